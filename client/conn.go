@@ -166,7 +166,7 @@ func (l *serverConn) read(g *pendingCalls, frameMax uint32) error {
 func (l *serverConn) allocate(g *pendingCalls, n int) []byte {
 	l.readProgress.inFrame.Store(true)
 	h, err := wire.DecodeReplyHeader(l.header[:])
-	if err != nil {
+	if _, notice := h.ThrottleNotice(); err != nil || notice {
 		return make([]byte, n)
 	}
 	return g.buffer(callKey{requestOperation(h.Operation), h.Request}, n)
@@ -183,6 +183,10 @@ func (l *serverConn) dispatch(g *pendingCalls, frame []byte) error {
 	h, err := wire.DecodeReplyHeader(frame)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
+	}
+	if µs, is := h.ThrottleNotice(); is {
+		g.throttle.note(frame[wire.HeaderSize:], time.Duration(µs)*time.Microsecond)
+		return nil
 	}
 	a := response{header: h, frame: frame}
 	_, a.payload, a.err = wire.ParseReply(frame)

@@ -364,9 +364,9 @@ func (c *connector) registerFrame(id galgo.ClientID) []byte {
 		Protocol: wire.VersionCurrent, SDKName: c.opts.name, SDKVersion: c.opts.version,
 	}}
 	if c.opts.token != "" {
-		r.Token = &wire.TokenLogin{Token: c.opts.token}
+		r.Token = &wire.TokenLogin{Token: c.opts.token, Context: wire.WantsThrottleNotices}
 	} else {
-		r.Password = &wire.PasswordLogin{Username: c.opts.username, Password: c.opts.password}
+		r.Password = &wire.PasswordLogin{Username: c.opts.username, Password: c.opts.password, Context: wire.WantsThrottleNotices}
 	}
 	body := r.Append(nil)
 	h := wire.RequestHeader{Client: id, Operation: wire.OperationRegister, RequestChecksum: wire.RequestChecksum(body)}

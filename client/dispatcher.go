@@ -122,7 +122,7 @@ func (d *dispatcher) interrupted(ctx context.Context) error {
 	if err := d.pending.terminalErr(); err != nil {
 		return err
 	}
-	return context.Cause(ctx)
+	return d.pending.throttle.explain(context.Cause(ctx))
 }
 
 // passTurn releases the metadata turn or the produce request number of a call that will not be
@@ -169,7 +169,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			}
 			continue
 		}
-		if isRefusedRead(k, a.err) {
+		if isRefusedRead(k, a.err) && !d.pending.throttle.active() {
 			if refusedSince.IsZero() {
 				refusedSince = time.Now()
 			}
@@ -183,7 +183,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			return d.result(k, a)
 		}
 		if err := d.backOff(ctx, jitter(delay), budget.C); err != nil {
-			return d.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
+			return d.result(k, response{err: d.pending.throttle.explain(fmt.Errorf("%w: %w", err, a.err))})
 		}
 		delay = min(2*delay, retryDelayMax)
 		if err := d.pending.submit(k); err != nil {
@@ -207,15 +207,15 @@ func (d *dispatcher) await(ctx context.Context, k *call, budget <-chan time.Time
 	if ended {
 		return a, nil
 	}
-	return response{}, &Error{Call: k.name, Outcome: outcome, Err: d.withConnErr(err)}
+	return response{}, &Error{Call: k.name, Outcome: outcome, Err: d.pendingOf(k).throttle.explain(d.withConnErr(err))}
 }
 
-// withConnErr adds the connection error to err, if the client is disconnected.
+// withConnErr adds the connection error to err, if the client is disconnected, and the quota, if it is throttled.
 func (d *dispatcher) withConnErr(err error) error {
 	if connErr := d.pending.connErr(); connErr != nil {
-		return fmt.Errorf("%w: %w", err, connErr)
+		err = fmt.Errorf("%w: %w", err, connErr)
 	}
-	return err
+	return d.pending.throttle.explain(err)
 }
 
 func (d *dispatcher) backOff(ctx context.Context, delay time.Duration, budget <-chan time.Time) error {

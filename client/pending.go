@@ -40,6 +40,8 @@ type pendingCalls struct {
 	connFailure error
 	held        bool // No call is written, because the client is about to leave the server.
 
+	throttle throttle
+
 	wake           chan struct{} // capacity 1: the queue is not empty
 	unknownSession chan uint64   // capacity 1: a session that the server reports as unknown
 	readRefused    chan struct{} // capacity 1: see refusalTimer

@@ -115,7 +115,7 @@ func accountOf(q *Query, u *metadata.User) Account {
 	for _, acl := range slices.Concat(q.view.Principal(u.Name).ACLs, q.view.Principal(metadata.Wildcard).ACLs) {
 		a.ACLs = append(a.ACLs, acl.String())
 	}
-	a.ProducerByteRate, a.ConsumerByteRate = q.view.Rate(u.ID, metadata.Produce), q.view.Rate(u.ID, metadata.Consume)
+	a.ProducerByteRate, a.ConsumerByteRate = uint64(q.view.Quota(u.ID, "", metadata.Produce).Value), uint64(q.view.Quota(u.ID, "", metadata.Consume).Value)
 	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
 	// A user who manages users can give itself the permission to see any name.
 	seesAll := u.Actor() == q.by.Actor || q.allows(metadata.RuleManageUsers, 0, 0)

@@ -80,7 +80,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.audit = audit.New(audit.Config{Logger: o.Logger, Clock: o.Clock, View: node.View, Propose: node.Metadata, Node: sync.OnceValue(func() string { return nodeName(node) }), Warn: b.Warn})
 	b.budget = b.limits.NewMemoryPool("memory_budget", o.ByteBudget)
 	b.slots = b.limits.NewSlots(o.Connections)
-	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits)
+	b.quotas = quota.NewMeter(node.View, o.Clock, b.limits, o.Logger)
 	b.limits.Watch(b.sampleLimits)
 	b.authn = authn.New(authn.Config{Backend: node, Clock: o.Clock, Hasher: o.Hasher, Limits: b.limits, Warn: b.Warn, Unthrottled: o.LoginsUnthrottled, SCRAM: o.SCRAM})
 	b.compression = compression.NewPool(compression.Limits{Wait: b.limits.Wait, Charge: b.budget.Adjust})

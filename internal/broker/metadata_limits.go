@@ -64,6 +64,8 @@ func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 		name = metadata.LimitGroupsPerTopic
 	case code == galgo.CodeInvalidOptionValue && op == schema.OperationAlterPrincipal:
 		name = metadata.LimitACLsPerUser
+	case code == metadata.CodeTooManyQuotas && op == schema.OperationAlterPrincipal:
+		return metadata.LimitQuotasPerUser
 	case code == galgo.CodeTooManyPartitions && b.options.PartitionsMax > 0 &&
 		int(view.Counts().Partitions)+metadata.PartitionsPerRequestMax > b.options.PartitionsMax:
 		return metadata.LimitPartitions

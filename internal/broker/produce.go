@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/quota"
 	"galgo/internal/codec"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
@@ -125,6 +126,7 @@ type Batch struct {
 	Follows    bool // see partition.SendRequest
 
 	Transaction partition.TransactionProof
+	ClientID    string // see quota.Client
 }
 
 // AsProducer returns the session and the number under which to send a batch of an idempotent producer that names
@@ -154,7 +156,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.counters.received(b.Records)
-	c.broker.quotas.Charge(s.Actor, metadata.Produce, len(b.Records))
+	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, metadata.Produce, float64(len(b.Records)))
 	if b.To.codec != compression.None {
 		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 	}

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
+	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -171,7 +172,7 @@ func (t *transformation) commit() error {
 	sum := sha256.Sum256([]byte(group))
 	id := fmt.Sprintf("%s%.50s-%d-%x", transactions.ReservedPrefix, group, t.source.Group, sum[:8])
 	open, busy := t.view.Unfinished(t.view.TransactionalID(id).OpenTransaction())
-	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformTakeover || !b.quotas.Wait(t.ctx, t.by.Actor, metadata.Produce) {
+	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformTakeover || b.quotas.Wait(t.ctx, quota.Client{Actor: t.by.Actor}, metadata.Produce) != nil {
 		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
 	call := Transaction(t.ctx, t.conn, t.by, id).Reserved()

@@ -162,7 +162,7 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(c.commit(reading)) }
 	cfg.OnLost = func(lost *client.LostError) { c.e.reportError(lost) }
 	cfg.OnOutage = func(err error) {
-		if cfg.End != (client.Position{}) { // A script that reads to an end must not hang.
+		if cfg.End != (client.Position{}) && !errors.Is(err, client.ErrThrottled) { // A script that reads to an end must not hang.
 			stop(err)
 			return
 		}
@@ -170,7 +170,7 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 			c.e.say("Waiting, because %v.", cause)
 			return
 		}
-		c.e.say("The server is unavailable; consume resumes when it is back: %v", err)
+		sayOutage(c.e, "consume", err)
 	}
 	if c.reader, err = client.NewReader(conn, cfg); err != nil {
 		return usagef("%v", err)

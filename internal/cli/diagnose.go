@@ -33,14 +33,20 @@ func isTransient(err error) bool {
 	return code.Retriable()
 }
 
-// isStalled reports whether a call has timed out.
+// isStalled reports whether a call has timed out, and not because of a quota.
 func isStalled(err error) bool {
+	if errors.Is(err, client.ErrThrottled) {
+		return false
+	}
 	return isTransient(err) || isCall(err) && (errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrRetryBudget))
 }
 
-// explainStall adds to the error of a timed-out call the likely reason: no majority, a node that
+// explainStall adds to the error of a timed-out call the likely reason: a quota, no majority, a node that
 // is catching up, or the most urgent problems of the cluster.
 func explainStall(ctx context.Context, c *client.Client, err error) error {
+	if errors.Is(err, client.ErrThrottled) {
+		return withHint(err, "Wait, give a longer --timeout, or have the quota raised with kafka-configs.sh.")
+	}
 	if !isStalled(err) || errors.Is(err, client.ErrDisconnected) || ctx.Err() != nil {
 		return err
 	}
@@ -67,6 +73,15 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 		return withHint(err, "These problems may be the cause; galgo cluster status lists all:\n- "+strings.Join(lines[:min(len(lines), problemsInHint)], "\n- "))
 	}
 	return withHint(err, "The server reports no problem, and may be busy: see its log, or give a longer --timeout.")
+}
+
+// sayOutage reports an error after which a command that follows a topic tries again.
+func sayOutage(e *env, command string, err error) {
+	if errors.Is(err, client.ErrThrottled) {
+		e.say("A quota is used up; %s goes on at its rate: %v", command, err)
+	} else {
+		e.say("The server is unavailable; %s resumes when it is back: %v", command, err)
+	}
 }
 
 func unreachableNodes(m client.ClusterMetadata) (names []string) {

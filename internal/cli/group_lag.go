@@ -280,7 +280,12 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
 			v.Lag, v.NoCommit = 0, true
 		}
-		if v.Lag > 0 {
+		if v.Lag > 0 { // Only the message has its time.
+			if next, err = p.find(ctx, galgo.FromOffset(next.Offset)); err != nil {
+				return all, total, err
+			}
+		}
+		if v.Lag > 0 && next.Time > 0 {
 			age := position.Age(next.Time, now)
 			v.Oldest, v.Age = when.Timestamp(next.Time), &age
 		}

@@ -62,7 +62,7 @@ type seekTo func(ctx context.Context, p partitionRef, from uint64) (position.Spo
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(s galgo.PollingStrategy) {
-		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) { return p.find(ctx, s) })
+		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) { return p.locate(ctx, s) })
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
@@ -79,10 +79,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		at(galgo.FromFirst())
 	}
 	if f.end {
-		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) {
-			s, err := p.find(ctx, galgo.FromLast())
-			return position.Spot{Offset: s.End, End: s.End}, err
-		})
+		at(galgo.FromLast())
 	}
 	if f.offset != "" {
 		offset, err := parseUint64("--offset", f.offset)
@@ -104,7 +101,7 @@ func (f *seekFlags) target() (seekTo, error) {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
 		given = append(given, func(ctx context.Context, p partitionRef, from uint64) (position.Spot, error) {
-			return p.find(ctx, galgo.FromOffset(moved(from, n)))
+			return p.locate(ctx, galgo.FromOffset(moved(from, n)))
 		})
 	}
 	if len(given) != 1 {

@@ -29,6 +29,19 @@ func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, coun
 	})
 }
 
+// locate is find without the time of the message, and with the end for galgo.FromLast. It reads no message, so it neither
+// waits for the user's quota nor uses it up.
+func (p partitionRef) locate(ctx context.Context, from galgo.PollingStrategy) (s position.Spot, err error) {
+	s.Offset, s.End, err = p.client.Admin().Locate(ctx, p.stream, p.topic, p.partition, from)
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand && code != galgo.CodeFeatureUnavailable {
+		return s, err
+	}
+	if s, err = p.find(ctx, from); from.Kind == galgo.PollLast {
+		s.Offset = s.End
+	}
+	return s, err
+}
+
 // find returns the position at which a poll would begin.
 func (p partitionRef) find(ctx context.Context, from galgo.PollingStrategy) (position.Spot, error) {
 	b, err := p.read(ctx, from, 1)
@@ -81,7 +94,7 @@ func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s posi
 	if err != nil {
 		return s, o, stored, err
 	}
-	s, err = p.find(ctx, position.After(o.Stored, stored))
+	s, err = p.locate(ctx, position.After(o.Stored, stored))
 	return s, o, stored, err
 }
 

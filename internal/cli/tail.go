@@ -84,7 +84,7 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 	}
 	for err == nil {
 		if err = m.follow(ctx, out); errors.Is(err, client.ErrRetryBudget) {
-			e.say("The server is unavailable; tail resumes when it is back: %v", err)
+			sayOutage(e, "tail", err)
 			err = out.out.Flush()
 		}
 	}
@@ -160,7 +160,7 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) error {
 	ends := map[uint32]uint64{} // of the partitions whose existing messages are still to be read
 	err := m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) {
-		end, err := p.find(ctx, galgo.FromLast())
+		end, err := p.locate(ctx, galgo.FromLast())
 		if err != nil || last == 0 {
 			return galgo.FromOffset(end.End), err
 		}

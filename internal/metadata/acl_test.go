@@ -74,6 +74,7 @@ func TestACLsOfAUserAreLimited(t *testing.T) {
 }
 
 func FuzzPrincipalChange(f *testing.F) {
+	f.Add(PrincipalChange{Name: AnyUser, Quotas: []Quota{{OneClientID, "c", RequestTime, 0.5}}}.Append(nil))
 	f.Add(PrincipalChange{Name: "ann", Add: []ACL{{ACLOnCluster, false, ACLCluster, ACLAll, false, ""}}}.Append(nil))
 	f.Add(hostDenial.Append(nil))
 	f.Add(EnforceACLs(true).Append(nil))

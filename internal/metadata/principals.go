@@ -30,42 +30,30 @@ const (
 // Principal is what Kafka's admin requests have stored for a user name, or for all users under the name Wildcard. The
 // user need not exist yet.
 type Principal struct {
-	Name  string
-	Rates Rates
-	ACLs  []ACL // sorted by CompareACLs
+	Name   string
+	Rates  Rates
+	Quotas []Quota // those that are not Rates, sorted by compareQuotas
+	ACLs   []ACL   // sorted by CompareACLs
 
 	restore uint64 // the number of the restore that has created it, or 0
 }
 
-// Rates are the quotas of a user at each node, in bytes a second. 0 means none.
-type Rates [2]uint64
-
-// Direction is an index of Rates.
-type Direction uint8
-
-const (
-	Produce Direction = iota
-	Consume
-)
-
-// String returns Kafka's name of the quota, which is also the name of the limit.
-func (d Direction) String() string { return [...]string{"producer_byte_rate", "consumer_byte_rate"}[d] }
-
 func (p *Principal) size() int {
-	n := principalSizeMin - 1 + len(p.Name)
+	n := principalSizeMin - 1 + len(p.Name) + quotasSize(p.Quotas)
 	for i := range p.ACLs {
 		n += aclSizeMin - 1 + len(p.ACLs[i].Name) + min(1, len(p.ACLs[i].Host)) + len(p.ACLs[i].Host)
 	}
 	return n
 }
 
-func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.ACLs) == 0 }
+func (p *Principal) isEmpty() bool { return p.Rates == Rates{} && len(p.Quotas)+len(p.ACLs) == 0 }
 
 // principalTable holds the principals that are not empty.
 type principalTable struct {
 	byName         cow.Map[string, *Principal]
 	reserved       cow.Map[string, int] // the number of ACLs, by their reservationKey
 	acls, hostACLs int                  // the number of all ACLs, and of those for a host
+	quotas         [len(QuotaNames)]int // the number of quotas of each kind
 
 	// origin is that of the op which is being applied, or of the requests for which a view is. It is not stored.
 	origin RequestOrigin
@@ -104,18 +92,21 @@ func (pt *principalTable) copied() principalTable {
 func (pt *principalTable) put(p *Principal) {
 	if pt.remove(p.Name); !p.isEmpty() {
 		cow.Set(&pt.byName, p.Name, p)
-		pt.countACLs(p, 1)
+		pt.count(p, 1)
 	}
 }
 
 func (pt *principalTable) remove(name string) {
 	if old, ok := cow.Get(pt.byName, name); ok {
 		cow.Delete(&pt.byName, name)
-		pt.countACLs(old, -1)
+		pt.count(old, -1)
 	}
 }
 
-func (pt *principalTable) countACLs(p *Principal, sign int) {
+func (pt *principalTable) count(p *Principal, sign int) {
+	for _, q := range p.AllQuotas() {
+		pt.quotas[q.Kind] += sign
+	}
 	for _, a := range p.ACLs {
 		if pt.acls += sign; a.Host != "" {
 			pt.hostACLs += sign
@@ -167,25 +158,13 @@ func (pt *principalTable) Principals() iter.Seq[*Principal] {
 	}
 }
 
-// Rate returns the quota of a user, or else the default for all users.
-func (v *View) Rate(user uint32, d Direction) uint64 {
-	if n := cow.Len(v.s.principals.byName); n == 0 || n == 1 && v.ACLsEnforced() {
-		return 0
-	}
-	if u, ok := cow.Get(v.s.users.records, user); ok {
-		if own := v.Principal(u.Name).Rates[d]; own > 0 {
-			return own
-		}
-	}
-	return v.Principal(Wildcard).Rates[d]
-}
-
 // PrincipalChange is the body of schema.OperationAlterPrincipal. Repeating it does no harm.
 //
 //	size  field
 //	   1  version  1, or 2 if the change needs level 5
 //	 1+n  name     as in the snapshot; empty in a change of the enforcement
 //	  18  rates    for producing and for consuming: 1 if the rate is set, and the rate as u64
+//	 8+n  quotas   only if there are any: as in the snapshot, but at most 1000, in any order; the value 0 removes one
 //	 4+n  remove   count, at most 1000; each as in the snapshot
 //	 4+n  add      the same
 //	   1  enforce  only with an empty name, and then the rest is empty: 0 or 1
@@ -193,6 +172,7 @@ type PrincipalChange struct {
 	Name        string
 	SetRate     [2]bool
 	Rates       Rates
+	Quotas      []Quota // see SetQuota
 	Remove, Add []ACL
 
 	enforce bool
@@ -206,7 +186,7 @@ func (c PrincipalChange) Enforcement() (on, is bool) { return c.enforce, c.Name 
 
 // Level returns the lowest feature level that has the change.
 func (c PrincipalChange) Level() schema.Level {
-	if c.Name == enforcedMark || len(c.Name) > principalNameMaxV1 || strings.HasPrefix(c.Name, notAUser) ||
+	if c.Name == enforcedMark || len(c.Name) > principalNameMaxV1 || strings.HasPrefix(c.Name, notAUser) || len(c.Quotas) > 0 ||
 		slices.ContainsFunc(c.Add, ACL.needsLevel5) || slices.ContainsFunc(c.Remove, ACL.needsLevel5) {
 		return schema.Level5
 	}
@@ -224,6 +204,8 @@ func (c PrincipalChange) CheckLevel(level schema.Level) error {
 	what := fmt.Sprintf("the principal %q", PrincipalOf(c.Name))
 	if acls := slices.Concat(c.Add, c.Remove); c.Name == enforcedMark {
 		what = "the enforcement of ACLs"
+	} else if len(c.Quotas) > 0 {
+		what = fmt.Sprint("the quota ", c.Quotas[0])
 	} else if i := slices.IndexFunc(acls, ACL.needsLevel5); i >= 0 {
 		what = fmt.Sprint("the ACL ", acls[i])
 	}
@@ -242,7 +224,7 @@ func (c PrincipalChange) Append(b []byte) []byte {
 	for d, rate := range c.Rates {
 		b = le.AppendUint64(appendBool(b, c.SetRate[d]), rate)
 	}
-	if b = appendList(appendList(b, c.Remove, appendACL), c.Add, appendACL); c.Name == enforcedMark {
+	if b = appendList(appendList(appendQuotas(b, c.Quotas), c.Remove, appendACL), c.Add, appendACL); c.Name == enforcedMark {
 		b = appendBool(b, c.enforce)
 	}
 	return b
@@ -260,9 +242,10 @@ func readPrincipalChange(r *reader) PrincipalChange {
 	for d := range c.Rates {
 		c.SetRate[d], c.Rates[d] = r.bool(), r.u64()
 	}
+	c.Quotas = readQuotas(r, QuotasPerChangeMax)
 	c.Remove, c.Add = readACLs(r, ACLsPerChangeMax), readACLs(r, ACLsPerChangeMax)
 	if c.Name == enforcedMark {
-		if c.enforce = r.bool(); len(c.Add)+len(c.Remove) > 0 || c.SetRate != [2]bool{} {
+		if c.enforce = r.bool(); len(c.Add)+len(c.Remove) > 0 || c.changesQuotas() {
 			r.fail(ErrCorrupt, "a change of ACLs or quotas has no name")
 		}
 	}
@@ -286,7 +269,7 @@ func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
 		rule = RuleManageUsers
 	}
 	a := authorizerOf(&m.s)
-	if !a.allows(c.user, rule, 0, 0) || change.SetRate != [2]bool{} && !a.allows(c.user, RuleManageQuotas, 0, 0) {
+	if !a.allows(c.user, rule, 0, 0) || change.changesQuotas() && !a.allows(c.user, RuleManageQuotas, 0, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if change.Level() > max(m.s.level, schema.Level3) {
@@ -311,6 +294,9 @@ func (pt *principalTable) apply(c *PrincipalChange) galgo.Code {
 			p.Rates[d] = c.Rates[d]
 		}
 	}
+	if p.Quotas = changedQuotas(p.Quotas, c.Quotas); len(p.Quotas) > QuotasMax {
+		return CodeTooManyQuotas
+	}
 	removed := slices.SortedFunc(slices.Values(c.Remove), CompareACLs)
 	p.ACLs = append(slices.DeleteFunc(slices.Clone(p.ACLs), func(a ACL) bool {
 		_, found := slices.BinarySearchFunc(removed, a, CompareACLs)
@@ -330,14 +316,16 @@ func (pt *principalTable) rename(from, to string) galgo.Code {
 	if !ok || from == to {
 		return galgo.CodeOK
 	}
-	code := pt.apply(new(old.Change(to, old.ACLs)))
+	change := old.Change(to, old.ACLs)
+	change.Quotas = old.Quotas
+	code := pt.apply(&change)
 	if code == galgo.CodeOK {
 		pt.remove(from)
 	}
 	return code
 }
 
-// Change returns the change that gives a name the quotas of p, and adds ACLs.
+// Change returns the change that gives a name the Rates of p, and adds ACLs.
 func (p *Principal) Change(name string, acls []ACL) PrincipalChange {
 	return PrincipalChange{Name: name, SetRate: [2]bool{p.Rates[Produce] > 0, p.Rates[Consume] > 0}, Rates: p.Rates, Add: acls}
 }
@@ -370,8 +358,13 @@ func principalsSize(s *state) int {
 //
 //	size  field
 //	   4  principals   count; each, ascending by name:
-//	 1+n    name       of a user, or *, or the byte 255 and a principal of another type; empty, like the rest, if ACLs are enforced
+//	 1+n    name       of a user, or *, or the byte 255 and a principal of another type, or that byte alone for client ids of any user; empty, like the rest, if ACLs are enforced
 //	  16    rates      bytes a second for producing and for consuming, u64 each; 0: none
+//	   8    quotas     from level 5, only if there are any: 0xffffffff and the count; each, ascending:
+//	   1      scope      0: all clients together; 1: each client id; 2: one client id
+//	 1+n      client_id  empty unless the scope is 2
+//	   1      kind       0: producing, 1: consuming, neither with scope 0; 2: request time; 3: mutations
+//	   8      value      f64, above 0
 //	   4    acls       count; each, ascending by resource, prefixed, name, operation, flags and host:
 //	   1      resource   Kafka's number
 //	   1      flags      1: prefixed; from level 5 also 2: deny, 4: has a host
@@ -383,7 +376,7 @@ func appendPrincipals(s *state, b []byte) []byte {
 	var all []*Principal
 	cow.Each(s.principals.byName, func(_ string, p *Principal) bool { all = append(all, p); return true })
 	return appendList(b, all, func(b []byte, p *Principal) []byte {
-		return le.AppendUint64(appendList(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.ACLs, appendACL), p.restore)
+		return le.AppendUint64(appendList(appendQuotas(appendUint64s(appendName(b, p.Name), p.Rates[:]...), p.Quotas), p.ACLs, appendACL), p.restore)
 	})
 }
 
@@ -415,13 +408,17 @@ func readACLs(r *reader, most uint64) []ACL {
 func decodePrincipals(s *state, r *reader) {
 	before := ""
 	for i := range r.count(StateMax, principalSizeMin-1) {
-		p := &Principal{readPrincipalName(r), Rates{r.u64(), r.u64()}, readACLs(r, ACLsMax), r.u64()}
+		p := &Principal{readPrincipalName(r), Rates{r.u64(), r.u64()}, readQuotas(r, QuotasMax), readACLs(r, ACLsMax), r.u64()}
 		if i == 0 && p.Name == enforcedMark && p.isEmpty() && p.restore == 0 {
 			s.principals.enforce(true)
 			continue
 		}
 		if p.Name <= before || p.isEmpty() || !slices.IsSortedFunc(p.ACLs, CompareACLs) || len(slices.Compact(p.ACLs)) < len(p.ACLs) {
 			r.fail(ErrCorrupt, "the principal %q is empty, or it or its ACLs are out of order", p.Name)
+			return
+		}
+		if r.err != nil || !slices.Equal(changedQuotas(nil, p.Quotas), p.Quotas) {
+			r.fail(ErrCorrupt, "a quota of the principal %q is 0 or out of order", p.Name)
 			return
 		}
 		s.principals.put(p)

@@ -13,6 +13,7 @@ const (
 	LimitGroupsPerTopic        = "consumer_groups_per_topic"
 	LimitUsers                 = "users"
 	LimitACLsPerUser           = "acls_per_user"
+	LimitQuotasPerUser         = "quotas_per_user"
 	LimitLogoutsPerUser        = "logouts_per_user"
 	LimitSessions              = "sessions"
 	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
@@ -54,6 +55,7 @@ func (v *View) Limits() []Limit {
 		quota,
 		{LimitNodes, uint64(cow.Len(s.nodes.byID)), NodesMax},
 		{LimitACLsPerUser, uint64(s.principals.mostACLs()), ACLsMax},
+		{LimitQuotasPerUser, uint64(s.principals.mostQuotas()), QuotasMax},
 		s.transactions.highestCharge(),
 		{LimitLogoutsPerUser, uint64(s.users.logouts.highestCount(s.timestamp)), LogoutsMax},
 	}

@@ -51,16 +51,19 @@ func (p *planner) addPrincipals() error {
 			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
 			return existed == a.Deny || !a.Deny && p.wouldRevive(now.Name)
 		})
-		if len(acls) == 0 {
+		if len(acls) == 0 && now.Name != metadata.AnyUser {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
 		}
 		for part := range slices.Chunk(acls, metadata.ACLsPerChangeMax) {
 			p.principals = append(p.principals, now.Change(now.Name, part))
 		}
+		for part := range slices.Chunk(now.Quotas, metadata.QuotasPerChangeMax) {
+			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, Quotas: part})
+		}
 	}
 	for _, c := range p.principals {
 		if err := c.CheckLevel(p.target.Level()); err != nil {
-			return fmt.Errorf("the ACLs of the backup: %w", err)
+			return fmt.Errorf("the ACLs and quotas of the backup: %w", err)
 		}
 	}
 	return nil

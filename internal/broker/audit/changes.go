@@ -249,6 +249,9 @@ func principalChange(c metadata.PrincipalChange) []slog.Attr {
 		return []slog.Attr{slog.Bool("acls_enforced", on)}
 	}
 	about := []slog.Attr{slog.String("target_user", strings.TrimPrefix(metadata.PrincipalOf(c.Name), metadata.UserPrefix))}
+	if c.Name == metadata.AnyUser {
+		about = nil
+	}
 	addList := func(key string, acls []metadata.ACL) {
 		var texts []string
 		for _, a := range acls {
@@ -262,8 +265,15 @@ func principalChange(c metadata.PrincipalChange) []slog.Attr {
 	addList("acls_added", c.Add)
 	for d, set := range c.SetRate {
 		if set {
-			about = append(about, slog.Uint64(metadata.Direction(d).String(), c.Rates[d]))
+			about = append(about, slog.Uint64(metadata.QuotaKind(d).String(), c.Rates[d]))
 		}
+	}
+	var quotas []string
+	for _, q := range c.Quotas {
+		quotas = append(quotas, q.String())
+	}
+	if quotas != nil {
+		about = append(about, listOf("quotas", quotas))
 	}
 	return about
 }

@@ -73,6 +73,7 @@ type Fetcher struct {
 	waiter    *await.Waiter
 	ahead     readAhead
 	responses *limits.MemoryPool
+	overQuota error
 }
 
 // NewFetcher returns a fetcher whose reads have the timeout of the waiter.

@@ -50,6 +50,7 @@ var (
 	limitRefusals = define(counter, "galgo_limit_refusals_total", "Times that a limit refused a request or closed a connection.", "limit")
 	waits         = define(counter, "galgo_waits_total", "Times that a request waited for a resource that clients share.", "resource")
 	waitTime      = define(counter, "galgo_wait_seconds_total", "Time that requests waited for a resource that clients share.", "resource")
+	throttleTime  = define(counter, "galgo_quota_throttled_seconds_total", "Delay that clients have incurred by exceeding a quota. It has a client id if the quota names one.", "user", "client_id", "quota")
 )
 
 // Topics and consumer groups.

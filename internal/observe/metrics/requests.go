@@ -7,6 +7,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
+	"galgo/internal/broker/quota"
 )
 
 // The upper bounds of all histogram buckets are powers of two in microseconds, like those of the
@@ -22,7 +23,7 @@ func bucketEnd(i int) float64 { return float64(uint64(1)<<i) / 1e6 }
 func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
 	t := &topics{metrics: m, broker: b, lags: new(groups.LagMeter), namesMax: namesMax}
 	m.watch(&source{name: "requests", read: func(s *samples) { s.addTotals(b.Counters().Totals()); s.addUsage(b) }})
-	m.watch(&source{name: "limits", read: func(s *samples) { s.addLimits(b.Limits()) }})
+	m.watch(&source{name: "limits", read: func(s *samples) { s.addLimits(b.Limits()); s.addQuotas(b.Quotas()) }})
 	m.watch(&source{name: "topics", read: t.readSizes})
 	m.watch(&source{name: "consumer_groups", read: t.readLags})
 	m.watch(&source{name: "transactions", read: t.readTransactions})
@@ -76,6 +77,12 @@ func (s *samples) addUsage(b *broker.Broker) {
 	s.add(budgetUsed, float64(budget.Used))
 	s.add(budgetMax, float64(budget.Limit))
 	s.add(budgetWaits, float64(budget.Waits))
+}
+
+func (s *samples) addQuotas(m *quota.Meter) {
+	for who, seconds := range m.Totals() {
+		s.add(throttleTime, seconds, who.User, who.ClientID, who.Kind.String())
+	}
 }
 
 func (s *samples) addLimits(limits *limits.Registry) {

@@ -145,6 +145,9 @@ func (r *Request) Refusal(code galgo.Code) error {
 	if code == galgo.CodeOK {
 		return nil
 	}
+	if code == galgo.CodeTransientNotAccepted && r.Conn.Fetcher().OverQuota() != nil {
+		return overQuota(r, r.Conn.Fetcher().OverQuota())
+	}
 	return r.refusal(code, "")
 }
 

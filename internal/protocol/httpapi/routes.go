@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,6 +13,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/quota"
 	"galgo/internal/metadata"
 	"galgo/internal/permission"
 	"galgo/internal/protocol/transport"
@@ -198,16 +200,27 @@ func (r *Request) run(route *Route) (err error) {
 	return route.Serve(r)
 }
 
-// awaitQuota runs before the body is read. The broker would wait for a poll too, but could not name the reason of a refusal.
+// awaitQuota runs before the body is read.
 func (r *Request) awaitQuota(kind broker.Kind) error {
 	d := metadata.Produce
 	if kind == broker.KindPoll {
 		d = metadata.Consume
 	}
-	quotas := r.Server.Broker.Quotas()
-	if r.Session == nil || kind != broker.KindSend && kind != broker.KindPoll || quotas.Wait(r.Context(), r.Who.Actor, d) {
+	if r.Session == nil || kind != broker.KindSend && kind != broker.KindPoll {
 		return nil
 	}
-	r.w.Header().Set("Retry-After", fmt.Sprint(int(quotas.Delay(r.Who.Actor, d).Seconds())+1))
-	return Refuse(http.StatusTooManyRequests, "the user is far beyond its quota %v; nothing was done", d).Advise("try again later, with fewer requests at a time")
+	if err := r.Server.Broker.Quotas().Wait(r.Context(), quota.Client{Actor: r.Who.Actor}, d); err != nil {
+		return overQuota(r, err)
+	}
+	return nil
+}
+
+// overQuota returns the response to an error of quota.Meter.Wait.
+func overQuota(r *Request, err error) error {
+	exceeded, ok := errors.AsType[*quota.Exceeded](err)
+	if !ok {
+		return r.refusal(galgo.CodeTransientNotAccepted, "")
+	}
+	r.w.Header().Set("Retry-After", fmt.Sprint(int(min(exceeded.Delay, quota.WaitMax).Seconds())+1))
+	return Refuse(http.StatusTooManyRequests, "%v; nothing was done", exceeded).Advise("try again later, or have the quota raised")
 }

@@ -92,7 +92,7 @@ func (c *classicConn) readFrame(ctx context.Context) error {
 	c.number++
 	r := &classicRequest{RequestHeader: h, command: classicCommandOf(h.Command), number: c.number, session: c.Session()}
 	if r.command.kind == broker.KindSend {
-		if err := c.AwaitSendQuota(ctx, r.session); err != nil {
+		if err := c.AwaitSendQuota(ctx, r.session, ""); err != nil {
 			return err
 		}
 	}

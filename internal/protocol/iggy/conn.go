@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
@@ -21,6 +22,8 @@ type conn struct {
 	decided bool
 	v012    bool
 	as012   *conn012 // nil unless v012
+
+	throttleNotices bool // see announceThrottle; decided with the protocol
 
 	// Used only by the reading goroutine, until there are workers.
 	stable    bool // the client is of a stable release, see wire.ClientVersion
@@ -105,9 +108,13 @@ func (c *conn) readRequest(ctx context.Context) error {
 		return c.serve(ctx, r)
 	}
 	if r.Operation == wire.OperationSendMessages {
-		if err := c.AwaitSendQuota(ctx, r.session); err != nil {
+		announceThrottle(c, r, metadata.Produce)
+		if err := c.AwaitSendQuota(ctx, r.session, ""); err != nil {
 			return err
 		}
+	}
+	if r.Command == wire.CommandTransform {
+		announceThrottle(c, r, metadata.Produce)
 	}
 	if !c.reserve(ctx, r, size) {
 		return errStopped

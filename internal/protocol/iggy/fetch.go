@@ -100,6 +100,7 @@ func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait w
 		f.Cancel, cancel = context.WithDeadline(f.Cancel, r.worker.Begun().Add(time.Duration(wait.TimeLeft)*time.Microsecond))
 		defer cancel()
 	}
+	announceThrottle(c, r, metadata.Consume)
 	return r.worker.Consumer().Fetch(ctx, r.session.Caller(r.Request), f)
 }
 

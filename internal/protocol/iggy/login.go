@@ -35,6 +35,9 @@ func (c *conn) register(ctx context.Context, r *request) {
 		c.refuseLogin(r, wire.EvictionMalformedLogin)
 		return
 	}
+	if !c.decided {
+		c.throttleNotices = wantsThrottleNotices(rest)
+	}
 	who, no := c.Auth().Authenticate(ctx, by)
 	var in broker.SignedIn
 	switch {

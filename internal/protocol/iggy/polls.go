@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -17,6 +18,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 		return
 	}
 	p := c.pollOf(&m)
+	announceThrottle(c, r, metadata.Consume)
 	messages, code := c.Consumer().Poll(ctx, who, &p)
 	c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, m.Partition.ID)
 	if code == galgo.CodeTooManyConsumerOffsets && !c.stable {

@@ -17,6 +17,7 @@ func (c *conn) openSide(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 		return
 	}
+	c.throttleNotices = wantsThrottleNotices(rest)
 	session, code := c.Sessions().OpenSide(ctx, by, m.Client, m.Session, version.SDKName, version.SDKVersion)
 	if code != galgo.CodeOK {
 		c.refuse(r, code)

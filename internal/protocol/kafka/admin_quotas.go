@@ -1,8 +1,11 @@
 package kafka
 
 import (
-	"math"
+	"errors"
+	"fmt"
+	"iter"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,63 +15,119 @@ import (
 	"galgo/internal/permission"
 )
 
-// userEntity is the only kind of entity that has quotas. A client chooses its client id, so a quota on that would not bind it.
-const userEntity = "user"
+// The types of the parts of an entity. Addresses have no quotas.
+const (
+	userEntity    = "user"
+	clientEntity  = "client-id"
+	addressEntity = "ip"
+)
 
-var directions = []metadata.Direction{metadata.Produce, metadata.Consume}
+// entityPart has no name if it is the default of its type.
+type entityPart = kmsg.DescribeClientQuotasResponseEntryEntity
 
 func describeClientQuotas(r *request, q *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 	response := &kmsg.DescribeClientQuotasResponse{Entries: []kmsg.DescribeClientQuotasResponseEntry{}}
 	view, d := usersAdmin{r}.view(metadata.RuleReadQuotas, permission.ReadUsers)
+	if !d.failed() {
+		d = checkQuotaFilter(q.Components)
+	}
 	if d.failed() {
 		response.ErrorCode, response.ErrorMessage = d.code, d.text
 		return response
 	}
-	if len(q.Components) > 1 || len(q.Components) == 0 && q.Strict { // Each entity here has one component.
-		return response
+	count := 0
+	for range selectQuotas(view, q) {
+		count++
 	}
-	for p := range view.Principals() {
-		if p.Rates == (metadata.Rates{}) || len(q.Components) == 1 && !selectsUser(q.Components[0], p.Name) {
-			continue
-		}
-		entry := kmsg.DescribeClientQuotasResponseEntry{Entity: []kmsg.DescribeClientQuotasResponseEntryEntity{{Type: userEntity}}}
-		if p.Name != metadata.Wildcard {
-			entry.Entity[0].Name = &p.Name
-		}
-		for _, d := range directions {
-			if p.Rates[d] > 0 {
-				entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: d.String(), Value: float64(p.Rates[d])})
-			}
-		}
-		response.Entries = append(response.Entries, entry)
+	if !r.reserve(count) {
+		return nil
 	}
+	response.Entries = slices.AppendSeq(response.Entries, selectQuotas(view, q))
 	return response
 }
 
-func selectsUser(c kmsg.DescribeClientQuotasRequestComponent, name string) bool {
-	switch {
-	case c.EntityType != userEntity:
-		return false
-	case c.MatchType == kmsg.QuotasMatchTypeExact:
-		return textOf(c.Match) == name && name != metadata.Wildcard
-	case c.MatchType == kmsg.QuotasMatchTypeDefault:
-		return name == metadata.Wildcard
+func checkQuotaFilter(components []kmsg.DescribeClientQuotasRequestComponent) apiError {
+	seen := map[string]bool{}
+	for _, c := range components {
+		switch {
+		case c.EntityType == "" || seen[c.EntityType]:
+			return newAPIError(kerr.InvalidRequest, "the filter has an empty entity type, or one twice")
+		case c.EntityType != userEntity && c.EntityType != clientEntity && c.EntityType != addressEntity:
+			return newAPIError(kerr.UnsupportedVersion, "the entity type %.100q is unknown; want %s or %s", c.EntityType, userEntity, clientEntity)
+		case c.MatchType < kmsg.QuotasMatchTypeExact || c.MatchType > kmsg.QuotasMatchTypeAny || (c.MatchType == kmsg.QuotasMatchTypeExact) != (c.Match != nil):
+			return newAPIError(kerr.InvalidRequest, "the filter of %s has match type %d; want 0 with a name, or 1 or 2 without one", c.EntityType, c.MatchType)
+		}
+		seen[c.EntityType] = true
 	}
-	return true
+	if seen[addressEntity] && len(seen) > 1 {
+		return newAPIError(kerr.InvalidRequest, "a filter of %s can have no other component", addressEntity)
+	}
+	return apiError{}
+}
+
+// selectQuotas yields the entities that pass a filter, with their quotas.
+func selectQuotas(view *metadata.View, filter *kmsg.DescribeClientQuotasRequest) iter.Seq[kmsg.DescribeClientQuotasResponseEntry] {
+	return func(yield func(kmsg.DescribeClientQuotasResponseEntry) bool) {
+		for p := range view.Principals() {
+			for rest := p.AllQuotas(); len(rest) > 0; {
+				first := rest[0]
+				entry := kmsg.DescribeClientQuotasResponseEntry{Entity: entityOf(p.Name, first)}
+				for ; len(rest) > 0 && rest[0].Scope == first.Scope && rest[0].ClientID == first.ClientID; rest = rest[1:] {
+					entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: rest[0].Kind.String(), Value: rest[0].Value})
+				}
+				if selectsEntity(filter, entry.Entity) && !yield(entry) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func entityOf(principal string, q metadata.Quota) (parts []entityPart) {
+	if principal == metadata.Wildcard {
+		parts = append(parts, entityPart{Type: userEntity})
+	} else if principal != metadata.AnyUser {
+		parts = append(parts, entityPart{Type: userEntity, Name: new(principal)})
+	}
+	switch q.Scope {
+	case metadata.EachClientID:
+		parts = append(parts, entityPart{Type: clientEntity})
+	case metadata.OneClientID:
+		parts = append(parts, entityPart{Type: clientEntity, Name: new(q.ClientID)})
+	}
+	return parts
+}
+
+func selectsEntity(filter *kmsg.DescribeClientQuotasRequest, parts []entityPart) bool {
+	for _, c := range filter.Components {
+		if !slices.ContainsFunc(parts, func(p entityPart) bool {
+			return p.Type == c.EntityType && (c.MatchType == kmsg.QuotasMatchTypeAny || (p.Name == nil) == (c.Match == nil) && textOf(p.Name) == textOf(c.Match))
+		}) {
+			return false
+		}
+	}
+	return !filter.Strict || len(parts) == len(filter.Components)
 }
 
 func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Response {
 	response, admin := new(kmsg.AlterClientQuotasResponse), usersAdmin{r}
 	for _, e := range q.Entries {
 		d := r.retry(func() apiError {
-			if _, d := admin.viewToChange(metadata.RuleManageQuotas); d.failed() {
+			view, d := admin.viewToChange(metadata.RuleManageQuotas)
+			if d.failed() {
 				return d
 			}
-			change, d := quotaChangeOf(&e)
-			if d.failed() || q.ValidateOnly {
-				return d
+			change, err := quotaChangeOf(&e, view.Level())
+			switch {
+			case err != nil:
+				return newAPIError(kerr.InvalidRequest, "%s; nothing of this entry was stored", detailOf(err))
+			case q.ValidateOnly:
+				return apiError{}
 			}
-			return admin.change(schema.OperationAlterPrincipal, change)
+			if d = admin.change(schema.OperationAlterPrincipal, change); r.outcome == metadata.CodeTooManyQuotas {
+				return newAPIError(kerr.PolicyViolation, "the change would exceed the limit %s, which is %d; nothing of this entry was stored", metadata.LimitQuotasPerUser, metadata.QuotasMax)
+			}
+			return d
 		})
 		entity := mapped(e.Entity, func(part kmsg.AlterClientQuotasRequestEntryEntity) kmsg.AlterClientQuotasResponseEntryEntity {
 			return kmsg.AlterClientQuotasResponseEntryEntity{Type: part.Type, Name: part.Name}
@@ -78,32 +137,56 @@ func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 	return response
 }
 
-func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry) (c metadata.PrincipalChange, _ apiError) {
-	if len(e.Entity) != 1 || e.Entity[0].Type != userEntity {
-		return c, newAPIError(kerr.InvalidRequest, "only users have quotas, not client ids or addresses")
+func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (metadata.PrincipalChange, error) {
+	name, q, err := parseEntity(e.Entity)
+	c := metadata.PrincipalChange{Name: name}
+	if err != nil {
+		return c, err
 	}
-	c.Name = metadata.Wildcard
-	if name := e.Entity[0].Name; name != nil {
-		if err := schema.ValidateUsername(*name); err != nil {
-			return c, newAPIError(kerr.InvalidRequest, "%s", detailOf(err))
-		}
-		c.Name = *name
-	}
+	var seen [len(metadata.QuotaNames)]bool
 	for _, op := range e.Ops {
-		d := slices.IndexFunc(directions, func(d metadata.Direction) bool { return d.String() == op.Key })
+		kind := slices.Index(metadata.QuotaNames[:], op.Key)
+		q.Kind, q.Value = metadata.QuotaKind(kind), op.Value
 		switch {
-		case d < 0 && op.Remove: // It is not set, and tools remove all keys that they know.
-		case d < 0:
-			return c, newAPIError(kerr.InvalidRequest, "the quota %.100q is not supported; want %v or %v", op.Key, metadata.Produce, metadata.Consume)
-		case c.SetRate[d]:
-			return c, newAPIError(kerr.InvalidRequest, "the request changes %s twice", op.Key)
+		case op.Remove && (kind < 0 || q.Kind > metadata.Consume && level < schema.Level5): // It is not set, and tools remove all keys that they know.
+			continue
+		case kind < 0:
+			return c, fmt.Errorf("the quota %.100q is not supported; want one of %s", op.Key, strings.Join(metadata.QuotaNames[:], ", "))
+		case seen[kind]:
+			return c, fmt.Errorf("the request changes %s twice", op.Key)
 		case op.Remove:
-			c.SetRate[d] = true
-		case op.Value < 1 || op.Value > math.MaxInt64 || op.Value != math.Trunc(op.Value):
-			return c, newAPIError(kerr.InvalidRequest, "%s is %v, want a whole number of bytes a second, from 1", op.Key, op.Value)
+			q.Value = 0
+		case op.Value == 0:
+			return c, fmt.Errorf("%s is 0, want a number above 0, or remove the quota", op.Key)
+		}
+		if err := q.Check(); err != nil {
+			return c, err
+		}
+		seen[kind] = true
+		c.SetQuota(q)
+	}
+	return c, c.CheckLevel(level)
+}
+
+// parseEntity is the inverse of entityOf.
+func parseEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (principal string, q metadata.Quota, err error) {
+	if len(parts) == 0 || len(parts) > 2 || len(parts) == 2 && parts[0].Type == parts[1].Type {
+		return "", q, errors.New("want an entity of one user, one client id, or one of each")
+	}
+	principal = metadata.AnyUser
+	for _, p := range parts {
+		switch {
+		case p.Type == userEntity && p.Name == nil:
+			principal = metadata.Wildcard
+		case p.Type == userEntity:
+			principal, err = *p.Name, schema.ValidateUsername(*p.Name)
+		case p.Type == clientEntity && p.Name == nil:
+			q.Scope = metadata.EachClientID
+		case p.Type == clientEntity:
+			q.Scope, q.ClientID = metadata.OneClientID, *p.Name
 		default:
-			c.SetRate[d], c.Rates[d] = true, uint64(op.Value)
+			return "", q, fmt.Errorf("quotas of the entity type %.100q are not supported; want %s or %s", p.Type, userEntity, clientEntity)
 		}
 	}
-	return c, apiError{}
+	return principal, q, err
 }

@@ -135,13 +135,15 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	if validateOnly {
 		return apiError{}
 	}
-	if !hasStream {
-		code = r.change(schema.OperationCreateStream, schema.CreateStreamRequest{Name: path.Stream})
-	}
-	if code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists {
-		code = r.change(plan.change(path))
-	}
-	return r.brokerError(code, plan.name)
+	return mutate(r, plan.partitions, func() apiError {
+		if !hasStream {
+			code = r.change(schema.OperationCreateStream, schema.CreateStreamRequest{Name: path.Stream})
+		}
+		if code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists {
+			code = r.change(plan.change(path))
+		}
+		return r.brokerError(code, plan.name)
+	})
 }
 
 // change returns the metadata change that creates the topic. Without configs and a factor it uses the operation
@@ -165,7 +167,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	case 0, kerr.TopicAlreadyExists.Code:
 		r.refreshed = false
 		return r.topic(name, [16]byte{})
-	case kerr.NotController.Code, kerr.RequestTimedOut.Code:
+	case kerr.NotController.Code, kerr.RequestTimedOut.Code, kerr.ThrottlingQuotaExceeded.Code:
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
 		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) &&
@@ -196,12 +198,14 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 				return d
 			}
 			t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
-			if item.TopicID != [16]byte{} && r.conn.View().Level() >= schema.Level5 {
-				deletion := metadata.TopicDeletion{Stream: e.Stream.ID, Topic: e.Topic.ID, CreatedAt: e.Topic.CreatedAt}
-				return r.brokerError(r.change(schema.OperationDeleteTopicByID, deletion), *t.Topic)
-			}
-			stream, topic := identifiers(e)
-			return r.brokerError(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
+			return mutate(r, e.Topic.Partitions, func() apiError {
+				if item.TopicID != [16]byte{} && r.conn.View().Level() >= schema.Level5 {
+					deletion := metadata.TopicDeletion{Stream: e.Stream.ID, Topic: e.Topic.ID, CreatedAt: e.Topic.CreatedAt}
+					return r.brokerError(r.change(schema.OperationDeleteTopicByID, deletion), *t.Topic)
+				}
+				stream, topic := identifiers(e)
+				return r.brokerError(r.change(schema.OperationDeleteTopic, schema.TopicRequest{Stream: stream, Topic: topic}), *t.Topic)
+			})
 		})
 		t.ErrorCode, t.ErrorMessage = d.code, d.text
 		response.Topics = append(response.Topics, t)

@@ -149,7 +149,9 @@ func (r *request) alter(e broker.Entry, configs map[string]string, added uint32,
 	if d := r.checkUpgraded(); d.failed() || validateOnly {
 		return d
 	}
-	return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), e.FullName())
+	return mutate(r, added, func() apiError {
+		return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), e.FullName())
+	})
 }
 
 // timesNamed counts how often each key is in a list.

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/transport"
 )
@@ -102,8 +104,14 @@ func (c *connection) readAll(ctx context.Context) error {
 func (c *connection) admit(r *request) {
 	r.conn = c.conn.Fork(c.conn.Protocol)
 	serve := c.gate(r)
+	if r.session != nil {
+		r.quotas.client = quota.Client{Actor: r.session.Actor, ID: r.clientID}
+		r.quotas.timed = r.quotas.meter.InUse(metadata.RequestTime) // The login may be from this request.
+	}
 	if serve == nil && r.api.start != nil {
+		began := r.quotas.beginWork()
 		r.finish = r.api.start(r)
+		r.quotas.endWork(began)
 		r.recycleFrame()
 		c.queue <- r
 		return
@@ -111,7 +119,7 @@ func (c *connection) admit(r *request) {
 	if serve == nil {
 		serve = r.api.serve
 	}
-	r.finish = func() kmsg.Response { return serve(r) }
+	r.finish = func() kmsg.Response { return serveTimed(r, serve) }
 	c.exclusive.Add(1)
 	r.afterwards(c.exclusive.Done)
 	c.queue <- r

@@ -102,9 +102,10 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		response.ErrorCode = refusal.Code
 		return response
 	}
-	quotas, who := r.server.broker.Quotas(), r.session.Actor
-	if !quotas.Wait(r.ctx, who, metadata.Consume) {
-		response.SessionID, response.ThrottleMillis = session.id, int32(quotas.Delay(who, metadata.Consume).Milliseconds())
+	quotas, who := r.quotas.meter, r.quotas.client
+	if quotas.Wait(r.ctx, who, metadata.Consume) != nil {
+		response.SessionID = session.id
+		r.quotas.charge(metadata.Consume, 0)
 		return response
 	}
 	r.conn.Begin()
@@ -117,7 +118,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
-	response.ThrottleMillis = int32(quotas.Charge(who, metadata.Consume, f.stored).Milliseconds())
+	r.quotas.charge(metadata.Consume, float64(f.stored))
 	for i := range f.parts {
 		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
 			f.appendPartition(response, p, q.IsFlexible())
@@ -134,6 +135,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 // The first batch may have any size, and the statistics do not foresee it. If memory is too short for it, the fetch
 // releases what it holds, waits for that much, and reads again.
 func (f *fetching) readAll(all []*fetchPartition, last bool) {
+	defer f.quotas.endWork(f.quotas.beginWork())
 	f.awaited = 0
 	if f.readOnce(all, last); f.lacking > 0 {
 		f.awaited = f.lacking

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -13,9 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
-	"galgo/internal/metadata"
 	"galgo/internal/protocol/transport"
 )
 
@@ -44,10 +41,8 @@ func (c *connection) read(r *request) error {
 	if size > unauthenticatedFrameMax && c.login.expectsToken(r.api.key) {
 		return readLargeToken(c, r, size)
 	}
-	if r.api.key == kmsg.Produce.Int16() {
-		if err := c.awaitSendQuota(r); err != nil {
-			return err
-		}
+	if err := c.awaitQuotas(r, size); err != nil {
+		return err
 	}
 	held, err := c.reserveFrame(r, size)
 	if err != nil {
@@ -63,30 +58,13 @@ func (c *connection) read(r *request) error {
 	if err != nil {
 		return err
 	}
+	defer r.quotas.endWork(r.quotas.beginWork())
 	entries, err := r.decode(frame)
 	if err != nil {
 		return faultf("%s version %d of client %.100q: %w", kmsg.NameForKey(r.api.key), r.version, r.clientID, err)
 	}
 	settle(entries)
 	return nil
-}
-
-// awaitSendQuota waits for as long as it takes, as Kafka does. Closing the connection would lose records with acks=0.
-func (c *connection) awaitSendQuota(r *request) error {
-	if c.login.session == nil { // A client without SASL may begin with a Produce request. If this fails, gate refuses it.
-		r.conn = c.conn.Fork(c.conn.Protocol)
-		c.signInWithoutSASL(r)
-	}
-	if c.login.session == nil || r.server.broker.Quotas().Delay(c.login.session.Actor, metadata.Produce) == 0 {
-		return nil
-	}
-	began, err := time.Now(), broker.ErrOverQuota
-	for errors.Is(err, broker.ErrOverQuota) {
-		err = c.conn.AwaitSendQuota(r.ctx, c.login.session)
-	}
-	r.throttled = time.Since(began)
-	c.login.throttled += r.throttled
-	return err
 }
 
 // fill reads a frame for which the request has reserved held bytes of Server.requestMemory.
@@ -234,7 +212,10 @@ const pooledMax = 16 << 20
 
 func (c *connection) write(r *request, response kmsg.Response) error {
 	buffer := responseBuffers.Get().(*[]byte)
+	r.quotas.setThrottleTime(response)
+	began := r.quotas.beginWork()
 	*buffer = r.encode((*buffer)[:0], response)
+	r.quotas.endWork(began)
 	if *buffer == nil {
 		return faultf("the response to %s has a string that is too long for the protocol", kmsg.NameForKey(r.api.key))
 	}

@@ -58,7 +58,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 			partitions[i].Default()
 			partitions[i].Partition, partitions[i].BaseOffset = p.Partition, -1
 			d := delivery{response: &partitions[i], transaction: transaction}
-			if code, why := checkProduce(q, r.throttled); code != nil {
+			if code, why := checkProduce(q, &r.quotas); code != nil {
 				d.refuse(r, code, why)
 			} else {
 				d.start(ctx, &redirects, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records, q.Acks)
@@ -77,7 +77,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 		if q.Acks == 0 {
 			return nil
 		}
-		response.ThrottleMillis = int32(r.server.broker.Quotas().Delay(r.session.Actor, metadata.Produce).Milliseconds())
+		r.quotas.charge(metadata.Produce, 0)
 		if q.Version < produceBatchesFrom {
 			r.hangUp(errors.New(oldProduce))
 		}
@@ -87,15 +87,15 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 
 const oldProduce = "message formats older than Kafka 0.11 are not supported; if the client has a setting for Kafka's version, set it to 2.8.0"
 
-func checkProduce(q *kmsg.ProduceRequest, throttled time.Duration) (_ *kerr.Error, why string) {
+func checkProduce(q *kmsg.ProduceRequest, quotas *requestQuotas) (_ *kerr.Error, why string) {
 	switch {
 	case q.Version < produceBatchesFrom:
 		return kerr.UnsupportedVersion, oldProduce
 	case q.Acks < -1 || q.Acks > 1:
 		return kerr.InvalidRequiredAcks, "want acks of all, 1 or 0"
-	case q.Acks != 0 && throttled > max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin):
+	case q.Acks != 0 && quotas.waited > max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin):
 		// Its client has probably sent it again. Both copies would be stored, and would make the next retry late too.
-		return kerr.RequestTimedOut, "the request has waited for the user's producer_byte_rate beyond its timeout, and is not stored"
+		return kerr.RequestTimedOut, "the request has waited beyond its timeout, and is not stored: " + quotas.exceeded.Error()
 	}
 	return nil, ""
 }
@@ -240,7 +240,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	}
 	replies := make(chan partition.SendReply, 1)
 	d.reply = replies
-	b.To = broker.RefOf(d.log.Partition())
+	b.To, b.ClientID = broker.RefOf(d.log.Partition()), r.clientID
 	conn.Send(s, b, func(reply partition.SendReply) {
 		checked.Store(reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap)
 		<-window

@@ -3,7 +3,6 @@ package kafka
 import (
 	"context"
 	"net"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -38,7 +37,7 @@ type request struct {
 	charged          bool  // the request has reserved memory from the server's pools
 	refreshed, fresh bool  // see refresh
 
-	throttled time.Duration // how long a Produce request has waited for its user's quota
+	quotas requestQuotas
 }
 
 // afterwards runs f when the response has been written or abandoned.

@@ -194,7 +194,11 @@ func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
 }
 
 func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
-	stream := r.take(func(w *quicRequest) bool { return r.frame.dialect.matches(frame[0], w.header[:]) })
+	streamOf, final := r.take, !r.isNotice(frame[0])
+	if !final {
+		streamOf = r.find
+	}
+	stream := streamOf(func(w *quicRequest) bool { return r.frame.dialect.matches(frame[0], w.header[:]) })
 	if stream == nil {
 		return nil
 	}
@@ -206,8 +210,32 @@ func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
 			return err
 		}
 	}
-	stream.Close() // It fails only if the peer has cancelled the stream meanwhile.
+	if final {
+		stream.Close() // It fails only if the peer has cancelled the stream meanwhile.
+	}
 	return nil
+}
+
+// isNotice reports whether a frame precedes the response on the stream of its request.
+func (r *quicServerConn) isNotice(frame []byte) bool {
+	if r.frame.dialect != longHeaders {
+		return false
+	}
+	h, err := wire.DecodeReplyHeader(frame)
+	_, is := h.ThrottleNotice()
+	return err == nil && is
+}
+
+// find is take for a request that goes on waiting.
+func (r *quicServerConn) find(matches func(*quicRequest) bool) *quic.Stream {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.waiting, matches)
+	if i < 0 {
+		return nil
+	}
+	r.waiting[i].stream.SetWriteDeadline(r.writeDeadline)
+	return r.waiting[i].stream
 }
 
 // Drop resets the stream of the frame that was read last, unless that is complete and has its response. The connection

@@ -183,6 +183,9 @@ func (p *messagePage) fill(r *request) error {
 		if err != nil || p.count == p.limit || p.reader.Remaining() == 0 || len(p.Buf) > carriedMax || p.scanned > 0 && time.Since(begun) > readTime {
 			return err
 		}
+		if p.scanned > 0 && r.Conn.Fetcher().IsThrottled(r.Session.Actor) { // A refusal of the next round would discard what the quota has paid for.
+			return nil
+		}
 	}
 }
 

@@ -1,0 +1,98 @@
+package quota
+
+import (
+	"strings"
+	"time"
+
+	"galgo/internal/metadata"
+)
+
+const (
+	// clientIDsMax limits the buckets that a user gets for client ids which no quota names. Its further ids share one.
+	clientIDsMax = 4096
+	// limitClientIDs is the name of that limit.
+	limitClientIDs = "quota_client_ids"
+	// ClientIDMax is how many bytes of a client id count. It is one more than a quota can name.
+	ClientIDMax = metadata.NameMax + 1
+
+	sweepInterval = 10 * time.Second
+	// forgetAfter is how long a debt or a total is kept after its last use.
+	forgetAfter = time.Hour
+)
+
+// key identifies the clients that share a bucket.
+type key struct {
+	user     metadata.Actor // zero with anyUser
+	anyUser  bool
+	overflow bool // for the client ids beyond clientIDsMax
+	clientID string
+	kind     metadata.QuotaKind
+}
+
+func keyOf(who Client, q *metadata.AppliedQuota) key {
+	k := key{anyUser: q.Principal == metadata.AnyUser, kind: q.Kind}
+	if !k.anyUser {
+		k.user = who.Actor
+	}
+	if q.Scope != metadata.AllClients {
+		k.clientID = who.ID[:min(len(who.ID), ClientIDMax)]
+	}
+	return k
+}
+
+// bucket is a token bucket. It counts what was used and not the time to pay for it, so that a new rate also applies to a debt.
+type bucket struct {
+	used, rate float64
+	at         time.Time
+	chosenBy   *metadata.Actor // the user towards whose clientIDsMax it counts, or nil
+}
+
+func (b *bucket) usedAt(now time.Time) float64 { return max(b.used-b.rate*now.Sub(b.at).Seconds(), 0) }
+
+// charge returns the seconds of debt without and with the amount.
+func (b *bucket) charge(q *metadata.Quota, amount float64, now time.Time) (before, after float64) {
+	rule := rules[q.Kind]
+	b.rate = q.Value
+	used := b.usedAt(now)
+	b.used, b.at = min(used+amount, b.rate*(rule.burst+rule.debtMax)), now
+	return max(used/b.rate-rule.burst, 0), max(b.used/b.rate-rule.burst, 0)
+}
+
+// buckets holds only those that were used recently, because a new one is as good as one that has filled up.
+type buckets struct {
+	byKey  map[key]*bucket
+	chosen map[metadata.Actor]int
+}
+
+// find returns the bucket of a client, or nil, and its key.
+func (bs *buckets) find(who Client, q *metadata.AppliedQuota) (*bucket, key) {
+	k := keyOf(who, q)
+	b := bs.byKey[k]
+	if b == nil && q.Scope == metadata.EachClientID && bs.chosen[who.Actor] >= clientIDsMax {
+		k = key{user: who.Actor, overflow: true, kind: q.Kind}
+		b = bs.byKey[k]
+	}
+	return b, k
+}
+
+func (bs *buckets) add(k key, by metadata.Actor, scope metadata.QuotaScope) *bucket {
+	b := new(bucket)
+	if scope == metadata.EachClientID && !k.overflow {
+		b.chosenBy = new(by)
+		bs.chosen[by]++
+	}
+	k.clientID = strings.Clone(k.clientID) // It may be the start of a long string.
+	bs.byKey[k] = b
+	return b
+}
+
+func (bs *buckets) sweep(now time.Time) {
+	clear(bs.chosen)
+	for k, b := range bs.byKey {
+		if b.usedAt(now) == 0 || now.Sub(b.at) > forgetAfter {
+			delete(bs.byKey, k)
+		} else if b.chosenBy != nil {
+			bs.chosen[*b.chosenBy]++
+		}
+	}
+}

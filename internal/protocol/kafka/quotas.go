@@ -1,0 +1,141 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/broker/quota"
+	"galgo/internal/metadata"
+)
+
+// requestQuotas is the account of one request with the quotas of its client.
+type requestQuotas struct {
+	meter  *quota.Meter
+	client quota.Client
+	timed  bool // Somebody has a request_percentage.
+
+	exceeded *quota.Exceeded // why a Produce request has waited before it was read, or nil
+	waited   time.Duration   // and for how long
+	delay    time.Duration   // the throttle time of the response
+}
+
+// awaitQuotas runs before a request of a size is read, and so before it takes memory.
+func (c *connection) awaitQuotas(r *request, size int) error {
+	q, produces := &r.quotas, r.api.key == kmsg.Produce.Int16()
+	q.meter = c.server.broker.Quotas()
+	if produces && c.login.session == nil { // A client without SASL may begin with a Produce request. If this fails, gate refuses it.
+		r.conn = c.conn.Fork(c.conn.Protocol)
+		c.signInWithoutSASL(r)
+	}
+	if c.login.session == nil || r.bare {
+		return nil
+	}
+	if q.timed = q.meter.InUse(metadata.RequestTime); !q.timed && !(produces && q.meter.InUse(metadata.Produce)) {
+		return nil
+	}
+	id, err := c.peekClientID(size)
+	if err != nil {
+		return err
+	}
+	q.client = quota.Client{Actor: c.login.session.Actor, ID: id}
+	// One short pause, however busy the client's other connections are, so that its heartbeats stay in time.
+	c.login.throttled += q.meter.Pause(r.ctx, q.client, metadata.RequestTime)
+	if produces {
+		return c.awaitSendQuota(r)
+	}
+	return nil
+}
+
+// peekClientID returns as much of the client id in the next header as counts for quotas.
+func (c *connection) peekClientID(size int) (string, error) {
+	header, err := c.in.Peek(headerMin)
+	if err != nil {
+		return "", err
+	}
+	length := max(int(int16(binary.BigEndian.Uint16(header[headerMin-2:]))), 0)
+	if header, err = c.in.Peek(min(headerMin+min(length, quota.ClientIDMax), size)); err != nil {
+		return "", err
+	}
+	return string(header[headerMin:]), nil
+}
+
+// awaitSendQuota waits for as long as it takes, as Kafka does. Closing the connection would lose records with acks=0.
+func (c *connection) awaitSendQuota(r *request) (err error) {
+	q := &r.quotas
+	if q.exceeded = q.meter.Check(q.client, metadata.Produce); q.exceeded == nil {
+		return nil
+	}
+	began := time.Now()
+	for again := true; again; _, again = errors.AsType[*quota.Exceeded](err) {
+		err = c.conn.AwaitSendQuota(r.ctx, c.login.session, q.client.ID)
+	}
+	q.waited = time.Since(began)
+	c.login.throttled += q.waited
+	return err
+}
+
+// charge counts an amount, and has the response tell the client how long to wait.
+func (q *requestQuotas) charge(kind metadata.QuotaKind, amount float64) {
+	q.delay = max(q.delay, q.meter.Charge(q.client, kind, amount))
+}
+
+// beginWork and endWork enclose what counts towards request_percentage.
+func (q *requestQuotas) beginWork() (began time.Time) {
+	if q.timed {
+		began = time.Now()
+	}
+	return began
+}
+
+func (q *requestQuotas) endWork(began time.Time) {
+	if q.timed {
+		q.charge(metadata.RequestTime, 100*time.Since(began).Seconds())
+	}
+}
+
+// serveTimed serves an exclusive request. Only reads count as work: the others mostly wait, for records, a quorum or
+// the members of a group.
+func serveTimed(r *request, serve func(*request) kmsg.Response) kmsg.Response {
+	if r.api.kind == broker.KindRead {
+		defer r.quotas.endWork(r.quotas.beginWork())
+	}
+	return serve(r)
+}
+
+func (q *requestQuotas) setThrottleTime(response kmsg.Response) {
+	if q.delay == 0 {
+		return
+	}
+	if throttled, ok := response.(kmsg.SetThrottleResponse); ok {
+		throttled.SetThrottle(int32(max(q.delay.Milliseconds(), 1)))
+	}
+}
+
+// refusesMutationsFrom has the first versions whose clients know THROTTLING_QUOTA_EXCEEDED. Earlier ones wait instead.
+var refusesMutationsFrom = map[kmsg.Key]int16{kmsg.CreateTopics: 6, kmsg.DeleteTopics: 5, kmsg.CreatePartitions: 3}
+
+// mutate runs a change that creates or deletes partitions, if the client's controller_mutation_rate allows it.
+func mutate(r *request, partitions uint32, change func() apiError) apiError {
+	q := &r.quotas
+	if exceeded := q.meter.Check(q.client, metadata.Mutations); exceeded != nil && partitions > 0 {
+		if r.version >= refusesMutationsFrom[kmsg.Key(r.api.key)] {
+			q.charge(metadata.Mutations, 0)
+			return newAPIError(kerr.ThrottlingQuotaExceeded, "%v", exceeded)
+		}
+		if err := q.meter.Wait(r.ctx, q.client, metadata.Mutations); err != nil {
+			return newAPIError(kerr.RequestTimedOut, "%v; nothing was changed", err)
+		}
+		r.conn.Begin()
+		return noQuorum // The metadata may have changed during the wait, so request.retry starts over.
+	}
+	d := change()
+	if !d.failed() && partitions > 0 {
+		q.charge(metadata.Mutations, float64(partitions))
+	}
+	return d
+}
