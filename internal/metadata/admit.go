@@ -55,7 +55,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationDeleteUserToken:
 		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
 	case schema.OperationAlterPrincipal:
-		return admittedAtLevel3(v, op, body, decodePrincipalChange)
+		return admitted(op, body, decodePrincipalChange, func(c PrincipalChange) ([]byte, error) { return c.Append(nil), c.CheckLevel(v.s.level) })
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
 	case schema.OperationUpdateStream:
