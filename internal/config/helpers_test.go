@@ -207,6 +207,7 @@ var others = map[string]string{
 	"system.path":                               "/var/lib/galgo",
 	"system.memory_budget":                      "3 GB",
 	"system.cached_behind":                      "1 GiB",
+	"system.reset_root_password":                "true",
 	"system.shards":                             "2",
 	"system.runtime.path":                       "run",
 	"system.logging.path":                       "log/files",
@@ -260,6 +261,7 @@ var others = map[string]string{
 	"backup.keep_daily":          "0",
 
 	"personal_access_token.max_tokens_per_user":      "7",
+	"personal_access_token.independent":              "true",
 	"personal_access_token.cleaner.enabled":          "false",
 	"personal_access_token.cleaner.interval":         "5m",
 	"cluster.heartbeat_timeout":                      "6s",
