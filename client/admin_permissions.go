@@ -38,7 +38,19 @@ func (a Admin) alterPermissions(ctx context.Context, call string, user galgo.Ide
 			return u.Permissions, err
 		},
 		Write: func(p *galgo.Permissions) error { return a.c.UpdatePermissions(ctx, user, p) },
-		Now:   time.Now,
+		CreatedAt: func(on permission.Target) (uint64, error) {
+			switch permission.Scope(len(on)) {
+			case permission.OnStream:
+				s, err := a.c.Stream(ctx, galgo.NumericID(on[0]))
+				return s.CreatedAt, err
+			case permission.OnTopic:
+				t, err := a.c.Topic(ctx, galgo.NumericID(on[0]), galgo.NumericID(on[1]))
+				return t.CreatedAt, err
+			}
+			u, err := a.c.User(ctx, user)
+			return u.CreatedAt, err
+		},
+		Now: time.Now,
 		Sleep: func(d time.Duration) {
 			select {
 			case <-ctx.Done():

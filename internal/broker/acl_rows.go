@@ -36,12 +36,41 @@ func aclRowOf(view *metadata.View, b metadata.Binding) ACLRow {
 	case row.Warning != "":
 	case strings.Contains(b.Name, metadata.Wildcard) && (b.Prefixed || b.Name != metadata.Wildcard):
 		row.Warning = "* is a wildcard only as the whole name; use a prefix without it"
+	case checkTopicPrefix(b.ACL) != nil:
+		row.Warning = checkTopicPrefix(b.ACL).Error()
 	case !exists && name != metadata.Wildcard:
 		row.Warning = "no user has this name yet"
 	case exists && u.ID == metadata.RootUser:
 		row.Warning = "the root user may do everything"
 	}
 	return row
+}
+
+// checkTopicPrefix refuses a prefix that no full name begins with. One with a wildcard has its own warning.
+func checkTopicPrefix(a metadata.ACL) error {
+	if a.Resource != metadata.ACLOnTopic || !a.Prefixed || !strings.ContainsFunc(a.Name, func(c rune) bool { return c != '*' && !topicname.IsLegalRune(c) }) {
+		return nil
+	}
+	stream, topic, _ := topicname.Split(a.Name + "x")
+	return fmt.Errorf("the prefix %.255q matches no topic, because ACLs apply to Kafka's names, in which such characters are escaped; use the prefix %.255q",
+		a.Name, strings.TrimSuffix(topicname.Join(stream, topic), "x"))
+}
+
+// warnOfEscapedTopics marks the prefixes of streams, such as "shop.", that miss a topic of the stream.
+func warnOfEscapedTopics(view *metadata.View, rows []ACLRow) {
+	escaped := map[string]bool{}
+	for i, row := range rows {
+		stream, whole := strings.CutSuffix(row.Name, ".")
+		if !whole || !row.Prefixed || row.Resource != metadata.ACLOnTopic.String() || row.Warning != "" {
+			continue
+		}
+		if _, known := escaped[stream]; !known {
+			escaped[stream] = metadata.HasEscapedTopics(view, stream)
+		}
+		if escaped[stream] {
+			rows[i].Warning = fmt.Sprintf("it misses the stream's topics with escaped names; they need the prefix %q", topicname.EscapedPrefix(stream))
+		}
+	}
 }
 
 func (row ACLRow) binding(view *metadata.View) (metadata.Binding, error) {

@@ -102,8 +102,28 @@ func (r Rights) AlterPermissions(c PermissionsChange) error {
 		Write: func(p *galgo.Permissions) error {
 			return r.writePermissions("", metadata.NewPermissions{User: c.User, Permissions: p})
 		},
-		Now: clock.Now, Sleep: func(d time.Duration) { clock.Wait(r.q.ctx, nil, clock.Now().Add(d)) },
+		CreatedAt: func(on permission.Target) (uint64, error) { return creationTime(r.q.view, c.User, on), nil },
+		Now:       clock.Now, Sleep: func(d time.Duration) { clock.Wait(r.q.ctx, nil, clock.Now().Add(d)) },
 	}.Run(c.Change)
+}
+
+// creationTime is permission.Rewriter.CreatedAt. It returns 0 for what does not exist.
+func creationTime(view *metadata.View, user galgo.Identifier, on permission.Target) uint64 {
+	switch permission.Scope(len(on)) {
+	case permission.OnStream:
+		if s, ok := view.Stream(galgo.NumericID(on[0])); ok {
+			return s.CreatedAt
+		}
+	case permission.OnTopic:
+		if t, err := view.Topic(galgo.NumericID(on[0]), galgo.NumericID(on[1])); err == nil {
+			return t.CreatedAt
+		}
+	default:
+		if u, ok := view.User(user); ok {
+			return u.CreatedAt
+		}
+	}
+	return 0
 }
 
 func (r Rights) writePermissions(key string, n metadata.NewPermissions) error {
@@ -146,10 +166,16 @@ func (r Rights) AlterACLs(list ACLList, remove bool) (done ACLList, _ error) {
 	var bindings []metadata.Binding
 	for _, row := range list.ACLs {
 		b, err := row.binding(r.q.view)
+		if err == nil && !remove {
+			err = checkTopicPrefix(b.ACL)
+		}
 		if err != nil {
 			return done, galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)
 		}
 		bindings, done.ACLs = append(bindings, b), append(done.ACLs, aclRowOf(r.q.view, b))
+	}
+	if !remove {
+		warnOfEscapedTopics(r.q.view, done.ACLs)
 	}
 	changes, err := ACLsOf(r.q).Changes(bindings, remove)
 	if err != nil {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"galgo/client"
 )
@@ -59,26 +60,40 @@ func aclEnforceCommand() *command {
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			return e.with(ctx, func(limited context.Context, c *client.Client) error {
+				if off { // The way back must not depend on the report.
+					return setEnforcement(limited, e, c, client.ACLReport{})
+				}
 				r, err := c.Admin().ACLReport(limited)
-				if err == nil && !off && !r.Enforced {
+				if err == nil && !r.Enforced {
 					err = showACLReport(e, r)
 				}
 				if err != nil {
 					return err
 				}
-				loss := func(context.Context) (string, error) { return "the access that galgo acl report lists", nil }
-				return e.confirmThen(ctx, limited, yes || off || len(r.Missing) == 0, loss, func(ctx context.Context) error {
-					if err := c.Admin().EnforceACLs(ctx, !off); err != nil {
-						return err
-					}
-					if r.Enforced = !off; off {
-						e.say("ACLs are not enforced.")
-					} else {
-						e.say("ACLs are enforced. To undo it: galgo acl enforce --off")
-					}
-					return printIfJSON(e, r)
+				lost := "the access that galgo acl report lists"
+				incomplete := !r.Enforced && slices.ContainsFunc(r.Nodes, func(n client.ReportingNode) bool { return !n.Answered })
+				if incomplete {
+					lost += ", and any that only the missing nodes know of"
+				}
+				loss := func(context.Context) (string, error) { return lost, nil }
+				return e.confirmThen(ctx, limited, yes || len(r.Missing) == 0 && !incomplete, loss, func(ctx context.Context) error {
+					r.Enforced = true
+					return setEnforcement(ctx, e, c, r)
 				})
 			})
 		},
 	}
+}
+
+// setEnforcement makes r.Enforced the state of the cluster, and prints the result.
+func setEnforcement(ctx context.Context, e *env, c *client.Client, r client.ACLReport) error {
+	if err := c.Admin().EnforceACLs(ctx, r.Enforced); err != nil {
+		return err
+	}
+	if r.Enforced {
+		e.say("ACLs are enforced. To undo it: galgo acl enforce --off")
+	} else {
+		e.say("ACLs are not enforced.")
+	}
+	return printIfJSON(e, r)
 }

@@ -69,6 +69,7 @@ func TestACLCommands(t *testing.T) {
 		{"acl remove app read --topic s. --prefix", ExitOK, "Removed 1 ACL"},
 		{"acl remove app read --topic s. --prefix", ExitNotFound, "galgo user revoke"},
 		{"acl add app read --topic s.*", ExitOK, "use a prefix"},
+		{"acl add app read --topic a+b. --prefix", ExitUsage, "_x.a_2bb."},
 		{"acl add ap read --group g", ExitOK, "no user has this name"},
 		{"acl add app reed --group g", ExitUsage, "is no operation"},
 		{"acl add app read", ExitUsage, "--topic"},

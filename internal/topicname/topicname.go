@@ -37,8 +37,11 @@ func Join(stream, topic string) string {
 	if s, t := cut(name); IsLegal(name) && !strings.HasPrefix(name, EscapedMark) && s == stream && t == topic {
 		return name
 	}
-	return EscapedMark + escape(stream) + "." + escape(topic)
+	return EscapedPrefix(stream) + escape(topic)
 }
+
+// EscapedPrefix returns the start of those names in a stream that need escaping.
+func EscapedPrefix(stream string) string { return EscapedMark + escape(stream) + "." }
 
 // Split is the inverse of Join. It also takes a name as people type it, without escapes, such as "my shop.orders".
 // It returns false for an empty name, for one with wrong escapes, and for one that is made of an id.
@@ -64,8 +67,11 @@ func cut(name string) (stream, topic string) {
 // IsLegal is Kafka's rule for names.
 func IsLegal(name string) bool {
 	return name != "" && name != "." && name != ".." && len(name) <= Max &&
-		!strings.ContainsFunc(name, func(c rune) bool { return !isPlain(c) && c != '.' && c != '_' })
+		!strings.ContainsFunc(name, func(c rune) bool { return !IsLegalRune(c) })
 }
+
+// IsLegalRune reports whether Kafka allows a character in names.
+func IsLegalRune(c rune) bool { return isPlain(c) || c == '.' || c == '_' }
 
 func isPlain(c rune) bool {
 	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-'
