@@ -1,6 +1,7 @@
 package client
 
 import (
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -63,6 +64,8 @@ type call struct {
 	staysAtMain bool
 	// side is the connection of the current attempt, or nil for the main one. Only the caller uses it.
 	side *side
+	// throttled means that the current attempt has waited for a quota, so its refusal says nothing about the node.
+	throttled atomic.Bool
 
 	// -----
 

@@ -185,6 +185,7 @@ func (l *serverConn) dispatch(g *pendingCalls, frame []byte) error {
 		return fmt.Errorf("%w: %w", ErrProtocol, err)
 	}
 	if µs, is := h.ThrottleNotice(); is {
+		g.markThrottled(callKey{requestOperation(h.Operation), h.Request})
 		g.throttle.note(frame[wire.HeaderSize:], time.Duration(µs)*time.Microsecond)
 		return nil
 	}

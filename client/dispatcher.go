@@ -159,6 +159,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			d.passTurn(k)
 			return response{}, err
 		}
+		throttled := k.throttled.Swap(false)
 		d.routes.observe(k, &a)
 		if failedAtSide(k, &a) {
 			if refused(a.err, galgo.CodeTransientNotCommitted) {
@@ -169,7 +170,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			}
 			continue
 		}
-		if isRefusedRead(k, a.err) && !d.pending.throttle.active() {
+		if isRefusedRead(k, a.err) && !throttled {
 			if refusedSince.IsZero() {
 				refusedSince = time.Now()
 			}

@@ -169,6 +169,15 @@ func (p *pendingCalls) buffer(key callKey, n int) []byte {
 	return make([]byte, n)
 }
 
+// markThrottled notes that the call with this key waits for a quota.
+func (p *pendingCalls) markThrottled(key callKey) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if k := p.calls[key]; k != nil {
+		k.throttled.Store(true)
+	}
+}
+
 // deliver ends the attempt of the call with this key. It returns false if no such call was sent on
 // this connection.
 func (p *pendingCalls) deliver(key callKey, a response) bool {
