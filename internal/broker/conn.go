@@ -165,6 +165,7 @@ func (c *Conn) Acquire(ctx context.Context, n int64) (charge int64, ok bool) {
 	if c.broker.budget.TryAcquire(n) {
 		return n, true
 	}
+	defer c.waiter.Waits().Start().Stop()
 	c.link.Flush()
 	c.fetcher.DropReadAhead()
 	if c.broker.budget.Acquire(ctx, n) != nil {

@@ -19,6 +19,9 @@ func (c *Conn) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 	return c.waiter.Retry(ctx, run)
 }
 
+// MeasureWaits returns a stopwatch that runs while the connection waits for memory, a disk or other nodes.
+func MeasureWaits(c *Conn) *await.Stopwatch { return c.waiter.MeasureWaits() }
+
 // Refresh waits until the metadata of this node includes everything that any node acknowledged before the call.
 func (c *Conn) Refresh(ctx context.Context) bool {
 	return await.True(ctx, &c.waiter, c.broker.backend.Fresh)

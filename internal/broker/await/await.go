@@ -32,6 +32,7 @@ type Waiter struct {
 	isolated func() bool
 	output   Flusher
 	begun    time.Time
+	waits    *Stopwatch
 }
 
 // NewWaiter returns a waiter whose calls time out when the given duration has passed since Begin, or when the node
@@ -67,7 +68,7 @@ func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 			return code
 		}
 		unknown = unknown || code == galgo.CodeTransientNotCommitted
-		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && !w.isolated() && clock.Sleep(ctx, w.clock, backoff) {
+		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && !w.isolated() && w.sleep(ctx, backoff) {
 			continue
 		}
 		if unknown {
@@ -75,6 +76,11 @@ func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 		}
 		return code
 	}
+}
+
+func (w *Waiter) sleep(ctx context.Context, d time.Duration) bool {
+	defer w.waits.Start().Stop()
+	return clock.Sleep(ctx, w.clock, d)
 }
 
 // Call starts an asynchronous operation and waits for its result. It returns false if the request times out, ctx ends or
@@ -105,6 +111,7 @@ func await[T any](ctx context.Context, w *Waiter, start func(done func(T)), late
 
 // wait reports whether the signal has arrived before the request had to end.
 func (w *Waiter) wait(ctx context.Context, signal <-chan struct{}, hopeless func() bool) bool {
+	defer w.waits.Start().Stop()
 	for deadline := w.begun.Add(w.timeout); ; {
 		next := w.clock.Now().Add(IsolationInterval)
 		if !next.Before(deadline) {

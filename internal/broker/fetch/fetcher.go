@@ -92,6 +92,7 @@ func (f *Fetcher) ResponsePool() *limits.MemoryPool { return f.responses }
 
 // Reserve takes memory for a response that can be shortened. See limits.MemoryPool.AcquireResponse.
 func (f *Fetcher) Reserve(ctx context.Context, least, expected int64) (charge, capacity int64, ok bool) {
+	defer f.waiter.Waits().Start().Stop()
 	return f.service.cfg.Memory.AcquireResponse(ctx, least, expected, func() {
 		f.waiter.Flush()
 		f.DropReadAhead()
@@ -224,7 +225,9 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 		if f.ahead.serve(into) {
 			return galgo.CodeOK, nil
 		}
+		disk := f.waiter.Waits().Start()
 		request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply)
+		disk.Stop()
 		if errors.Is(err, partition.ErrStale) {
 			stale++
 			if stale < stalePlansMax {

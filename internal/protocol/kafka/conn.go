@@ -108,6 +108,9 @@ func (c *connection) admit(r *request) {
 		r.quotas.client = quota.Client{Actor: r.session.Actor, ID: r.clientID}
 		r.quotas.timed = r.quotas.meter.InUse(metadata.RequestTime) // The login may be from this request.
 	}
+	if r.quotas.timed {
+		r.quotas.waits = broker.MeasureWaits(r.conn)
+	}
 	if serve == nil && r.api.start != nil {
 		began := r.quotas.beginWork()
 		r.finish = r.api.start(r)

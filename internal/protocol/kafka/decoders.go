@@ -27,7 +27,10 @@ func (r *request) measure(ctx context.Context, p records.Produced, limit int) (d
 
 func (r *request) measureInSlot(ctx context.Context, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
 	slots := r.server.data.decoders
-	if d = slots.Acquire(ctx, limit); d == nil {
+	r.quotas.waits.Start()
+	d = slots.Acquire(ctx, limit)
+	r.quotas.waits.Stop()
+	if d == nil {
 		return nil, 0, nil, errNoCapacity
 	}
 	done = func() {

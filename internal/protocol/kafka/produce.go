@@ -231,6 +231,7 @@ func (d *delivery) send(ctx context.Context, r *request, s *broker.Session, b br
 	if len(window) == cap(window) {
 		defer r.server.broker.Limits().Wait("kafka_partition_queue")()
 	}
+	defer r.quotas.waits.Start().Stop()
 	select {
 	case window <- struct{}{}:
 	case <-ctx.Done():

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker"
+	"galgo/internal/broker/await"
 	"galgo/internal/broker/quota"
 	"galgo/internal/metadata"
 )
@@ -22,6 +24,9 @@ type requestQuotas struct {
 	exceeded *quota.Exceeded // why a Produce request has waited before it was read, or nil
 	waited   time.Duration   // and for how long
 	delay    time.Duration   // the throttle time of the response
+
+	waits            *await.Stopwatch // for the node, which are not the client's time; nil unless timed
+	mutationDeadline time.Time        // see awaitMutationQuota
 }
 
 // awaitQuotas runs before a request of a size is read, and so before it takes memory.
@@ -44,7 +49,8 @@ func (c *connection) awaitQuotas(r *request, size int) error {
 	}
 	q.client = quota.Client{Actor: c.login.session.Actor, ID: id}
 	// One short pause, however busy the client's other connections are, so that its heartbeats stay in time.
-	c.login.throttled += q.meter.Pause(r.ctx, q.client, metadata.RequestTime)
+	paused := q.meter.Pause(r.ctx, q.client, metadata.RequestTime)
+	c.login.noteThrottled(paused, time.Now())
 	if produces {
 		return c.awaitSendQuota(r)
 	}
@@ -75,7 +81,7 @@ func (c *connection) awaitSendQuota(r *request) (err error) {
 		err = c.conn.AwaitSendQuota(r.ctx, c.login.session, q.client.ID)
 	}
 	q.waited = time.Since(began)
-	c.login.throttled += q.waited
+	c.login.noteThrottled(q.waited, time.Now())
 	return err
 }
 
@@ -87,16 +93,19 @@ func (q *requestQuotas) charge(kind metadata.QuotaKind, amount float64) {
 // beginWork and endWork enclose what counts towards request_percentage.
 func (q *requestQuotas) beginWork() (began time.Time) {
 	if q.timed {
-		began = time.Now()
+		began = q.workClock()
 	}
 	return began
 }
 
 func (q *requestQuotas) endWork(began time.Time) {
 	if q.timed {
-		q.charge(metadata.RequestTime, 100*time.Since(began).Seconds())
+		q.charge(metadata.RequestTime, 100*max(q.workClock().Sub(began), 0).Seconds())
 	}
 }
+
+// workClock stands still while the request waits for the node.
+func (q *requestQuotas) workClock() time.Time { return time.Now().Add(-q.waits.Total()) }
 
 // serveTimed serves an exclusive request. Only reads count as work: the others mostly wait, for records, a quorum or
 // the members of a group.
@@ -127,8 +136,8 @@ func mutate(r *request, partitions uint32, change func() apiError) apiError {
 			q.charge(metadata.Mutations, 0)
 			return newAPIError(kerr.ThrottlingQuotaExceeded, "%v", exceeded)
 		}
-		if err := q.meter.Wait(r.ctx, q.client, metadata.Mutations); err != nil {
-			return newAPIError(kerr.RequestTimedOut, "%v; nothing was changed", err)
+		if !awaitMutationQuota(r) {
+			return newAPIError(kerr.RequestTimedOut, "%v; nothing was changed", exceeded)
 		}
 		r.conn.Begin()
 		return noQuorum // The metadata may have changed during the wait, so request.retry starts over.
@@ -138,4 +147,19 @@ func mutate(r *request, partitions uint32, change func() apiError) apiError {
 		q.charge(metadata.Mutations, float64(partitions))
 	}
 	return d
+}
+
+// awaitMutationQuota reports whether the quota allows a change in time. All topics of a request share one deadline.
+func awaitMutationQuota(r *request) bool {
+	q := &r.quotas
+	if q.mutationDeadline.IsZero() {
+		wait := quota.WaitMax
+		if body, ok := r.body.(kmsg.TimeoutRequest); ok && body.Timeout() > 0 {
+			wait = min(wait, time.Duration(body.Timeout())*time.Millisecond)
+		}
+		q.mutationDeadline = time.Now().Add(wait)
+	}
+	ctx, cancel := context.WithDeadline(r.ctx, q.mutationDeadline)
+	defer cancel()
+	return q.meter.Wait(ctx, q.client, metadata.Mutations) == nil
 }

@@ -42,7 +42,7 @@ type login struct {
 	overdue     *time.Timer
 	claims      authn.Claims
 	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
-	throttled   time.Duration   // the waits for the quota since the last login
+	throttled   time.Duration   // how long it outlasts the deadline; see noteThrottled
 	session     *broker.Session // nil until the user is known
 	name        string          // of the user, as the client has given it
 	reported    bool            // its refusal is logged
@@ -66,6 +66,19 @@ func (c *connection) reportLogin(r *request, reason string) {
 // throttledGraceMax bounds how long a login outlasts its token, because the requests that were sent in time, and the next
 // login behind them, have waited for a quota.
 const throttledGraceMax = 5 * time.Minute
+
+// backlogTime is the time to serve the requests that have queued up by the deadline, apart from their waits for a quota.
+const backlogTime = 5 * time.Second
+
+// noteThrottled counts a wait for a quota that has ended now. Waits before the deadline delay the next login only by the
+// backlog that they leave, so together they count for at most backlogTime.
+func (l *login) noteThrottled(wait time.Duration, now time.Time) {
+	late := min(wait, max(now.Sub(l.deadline), 0))
+	if late < wait {
+		l.throttled = min(l.throttled+wait-late, backlogTime)
+	}
+	l.throttled += late
+}
 
 // gate authenticates a request. If the request must not be served, gate returns the handler that
 // rejects it.
