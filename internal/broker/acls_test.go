@@ -11,9 +11,11 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
+	"galgo/internal/codec"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 	"galgo/internal/problem"
 )
 
@@ -61,18 +63,82 @@ func TestAMemberWithoutItsRightLosesItsSessionBelowLevel5(t *testing.T) {
 		r := newRig(t)
 		app, onGroup := r.withReader(), reading(metadata.ACLOnGroup, "g")
 		r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: onGroup})
-		r.options.HeartbeatInterval = time.Second
+		r.options.HeartbeatInterval = 0 // It must not depend on heartbeats.
 		r.broker = broker.New(r.options, r.node)
 		defer r.broker.Serve()()
 		c, _ := r.connect()
 		in, _ := c.SignIn(t.Context(), galgo.ClientID{7}, &app, "test", "1")
 		c.Change(t.Context(), in.Session, broker.RequestID{Number: 1}, broker.ChangeOf(schema.OperationJoinConsumerGroup, schema.GroupRequest{Stream: stream, Topic: topic, Group: group}))
 		for _, want := range []int{1, 0} {
-			time.Sleep(2 * time.Second)
+			time.Sleep(61 * time.Second)
 			if got := len(slices.Collect(r.node.View().Memberships(in.Session.Client))); got != want {
 				t.Fatalf("%d memberships, want %d", got, want)
 			}
 			r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Remove: onGroup})
 		}
 	})
+}
+
+func TestTheReportForgetsWhatAPrefixOrPermissionAllows(t *testing.T) {
+	for op, body := range map[schema.Operation]schema.Body{
+		schema.OperationAlterPrincipal:    metadata.PrincipalChange{Name: "app", Add: []metadata.ACL{{Resource: metadata.ACLOnGroup, Prefixed: true, Name: "app-", Operation: metadata.ACLRead}}},
+		schema.OperationUpdatePermissions: metadata.NewPermissions{User: galgo.NamedID("app"), Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}},
+	} {
+		r := newRig(t)
+		app := r.withReader()
+		for i := range 300 {
+			r.conn.View().AllowsCoordinatedGroup(app.Actor, metadata.ACLRead, fmt.Sprint("app-", i))
+		}
+		var before, after problem.List
+		r.broker.CheckACLs(&before, "n")
+		r.node.AsRoot(t, op, body)
+		if r.broker.CheckACLs(&after, "n"); len(before) != 1 || len(after) != 0 {
+			t.Errorf("%v: %v before, and %v after", op, before, after)
+		}
+	}
+}
+
+func TestListsHeedHostsAndDenialsOfGroups(t *testing.T) {
+	r := newRig(t)
+	r.makeTopic(1)
+	r.node.RaiseToLevel5()
+	who := r.node.UserWith(t, "ann", galgo.GlobalPermissions{ReadServers: true, ReadTopics: true},
+		metadata.ACL{Resource: metadata.ACLOnCluster, Name: metadata.ACLCluster, Operation: metadata.ACLDescribe, Host: "192.0.2.1"},
+		metadata.ACL{Resource: metadata.ACLOnGroup, Name: "g", Operation: metadata.ACLDescribe, Deny: true})
+	c, _ := r.connect()
+	r.signedIn(c, galgo.ClientID{1})
+	q := r.broker.NewRequestConn(broker.TransportHTTP, "192.0.2.1:9").QueryNode(t.Context(), &broker.Session{Actor: who})
+	if page, code := q.Connections(broker.ConnectionsRequest{}); !slices.ContainsFunc(page.Clients, func(c broker.Connection) bool { return c.User != "" }) {
+		t.Errorf("%+v, %v, want the name of root", page, code)
+	}
+	if _, code := q.UncommittedPartitions(stream, topic, group); code != galgo.CodeUnauthorized {
+		t.Errorf("the denied group: %v", code)
+	}
+}
+
+func TestAPollerOwnsALimitedNumberOfConsumers(t *testing.T) {
+	r := newRig(t)
+	r.makeTopic(1)
+	r.node.RaiseToLevel5()
+	c, _ := r.connect()
+	s := r.signedIn(c, galgo.ClientID{1})
+	r.send(s, galgo.ToPartition(0), 1, "m")
+	polls := galgo.GlobalPermissions{PollMessages: true}
+	greedy, other := r.node.UserWith(t, "greedy", polls), r.node.UserWith(t, "other", polls)
+	for key := range uint32(metadata.ConsumersPerUserMax) {
+		r.node.Apply(metadata.Input{Operation: schema.OperationClaimConsumer, Body: metadata.ConsumerClaim{Partition: 1, Key: 10 + key, User: greedy}.Encode()})
+	}
+	for i, try := range []struct {
+		who  metadata.Actor
+		key  uint32
+		want galgo.Code
+	}{{greedy, 5, galgo.CodeTooManyConsumerOffsets}, {greedy, 10, galgo.CodeOK}, {other, 5, galgo.CodeOK}} {
+		caller, replies := s.Caller(uint64(2+i)), make(chan partition.OffsetReply, 1)
+		caller.Actor = try.who
+		to, _ := c.Consumer().OffsetTarget(caller, galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(try.key)}, stream, topic, codec.OptionalPartition{Present: true})
+		c.Consumer().StoreOffset(&to, 0, func(r partition.OffsetReply) { replies <- r })
+		if got := <-replies; got.Code != try.want {
+			t.Errorf("%+v: %v", try, got.Code)
+		}
+	}
 }

@@ -82,8 +82,8 @@ const (
 
 var transportNames = map[Transport]string{TransportTCP: "tcp", TransportQUIC: "quic", TransportHTTP: "http", TransportWebSocket: "websocket"}
 
-func (b *Broker) reportConnections(node string, by metadata.Actor, r *ConnectionsRequest) []reportedConnection {
-	d := connectionDescriber{view: b.backend.View(), by: by}
+func (b *Broker) reportConnections(node string, view *metadata.View, by metadata.Actor, r *ConnectionsRequest) []reportedConnection {
+	d := connectionDescriber{view: view, by: by}
 	d.indexSubscribers()
 	var all []reportedConnection
 	for _, c := range b.registry.active() {

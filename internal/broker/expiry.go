@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -13,11 +14,23 @@ import (
 // get their partitions. Clients that are in no group may be silent forever.
 func (b *Broker) watchSessions(ctx context.Context) {
 	interval := b.options.HeartbeatInterval
-	if interval <= 0 {
-		return
+	for clock.Sleep(ctx, b.clock, cmp.Or(interval, defaultHeartbeatInterval)) {
+		if interval > 0 {
+			b.expireSessions(backend.SessionTimeout(interval))
+		}
+		for _, c := range b.registry.active() {
+			endLostMember(c)
+		}
 	}
-	for clock.Sleep(ctx, b.clock, interval) {
-		b.expireSessions(backend.SessionTimeout(interval))
+}
+
+// endLostMember ends the session of a group member that may no longer read, and would hold its partitions.
+func endLostMember(c *Conn) {
+	b, s := c.broker, c.bound.Load()
+	if s != nil && len(c.View().LostGroups(s.Actor.User, s.Client)) > 0 && b.backend.Current() && b.registry.unbind(c, s) {
+		c.Warn("a session is ended, because its user may no longer read in a consumer group of which it is a member")
+		c.Forget(s)
+		c.link.SessionEnded(schema.EndUnknown)
 	}
 }
 
@@ -42,10 +55,6 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 		case s.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
 			s.detach()
 			c.link.SessionEnded(schema.EndSilent)
-		case len(c.View().LostGroups(s.Actor.User, s.Client)) > 0 && b.backend.Current() && b.registry.unbind(c, s):
-			c.Warn("a session is ended, because its user may no longer read in a consumer group of which it is a member")
-			c.Forget(s)
-			c.link.SessionEnded(schema.EndUnknown)
 		}
 	}
 }

@@ -34,6 +34,7 @@ func newTurns(n int) chan struct{} {
 // reportRequest is the request for a report, as JSON. The requesting node has checked the user's permission.
 type reportRequest struct {
 	By          metadata.Actor      `json:"by"`
+	Address     string              `json:"address,omitempty"` // of the user's client
 	Connections *ConnectionsRequest `json:"connections,omitempty"`
 	Audit       *AuditRequest       `json:"audit,omitempty"`
 	Load        bool                `json:"load,omitempty"`
@@ -77,7 +78,7 @@ func nodeName(node backend.Backend) string {
 func (b *Broker) report(r *reportRequest) (out report) {
 	node := nodeName(b.backend)
 	if r.Connections != nil {
-		out.Connections = b.reportConnections(node, r.By, r.Connections)
+		out.Connections = b.reportConnections(node, b.ViewFrom(b.backend.View(), r.Address), r.By, r.Connections)
 	}
 	if r.Audit != nil {
 		out.Audit, out.AuditSince = b.reportAudit(r.Audit)
@@ -98,7 +99,7 @@ func (b *Broker) report(r *reportRequest) (out report) {
 // gather returns the merged reports of this node and, with others, of the other nodes that respond in time. It needs no
 // quorum. It returns CodeTransientNotAccepted if it has waited too long for other lists.
 func (q *Query) gather(r reportRequest, others bool) (all report, nodes []ReportingNode, _ galgo.Code) {
-	r.By = q.by.Actor
+	r.By, r.Address = q.by.Actor, q.conn.Address
 	cluster := q.conn.Cluster()
 	responses := make([]chan []byte, len(cluster.Nodes))
 	if b := q.conn.broker; others {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -140,7 +141,7 @@ func (r Restores) Start(request backend.RestoreRequest) (started Restore, _ erro
 		about = append(about, slog.Bool("allow_partial", true))
 	}
 	err := r.administer("start restore", about, func(ctx context.Context, restorer Restorer) error {
-		if err := r.checkRights(&request); err != nil {
+		if err := cmp.Or(r.checkRights(&request), checkDenials(r.q.view, r.q.by.Actor, &request)); err != nil {
 			return err
 		}
 		m, err := restorer.Start(ctx, request)
@@ -170,6 +171,22 @@ func (r Restores) checkRights(request *backend.RestoreRequest) error {
 		return lacks(permission.ManageUsers, "a restore that names a URL")
 	}
 	return nil
+}
+
+// checkDenials keeps a user from reading a topic through a copy, and from filling one that it may not write. A whole restore
+// keeps all names, and needs the right to change ACLs.
+func checkDenials(view *metadata.View, who metadata.Actor, r *backend.RestoreRequest) error {
+	check := func(op metadata.ACLOperation, stream, topic string) error {
+		if acl, denied := view.DenialOn(who, op, stream, topic); denied && r.Stream != "" {
+			return galgo.Errorf(galgo.CodeUnauthorized, "the user's ACL %v forbids this restore; restore other topics, or ask another user", acl)
+		}
+		return nil
+	}
+	stream, topic := cmp.Or(r.AsStream, r.Stream), cmp.Or(r.AsTopic, r.Topic)
+	if err := check(metadata.ACLRead, r.Stream, r.Topic); err != nil && (stream != r.Stream || topic != r.Topic) {
+		return err
+	}
+	return cmp.Or(check(metadata.ACLCreate, stream, topic), check(metadata.ACLWrite, stream, topic))
 }
 
 // Cancel makes the running restore remove what it has created, and does not wait for that.

@@ -51,6 +51,9 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 	if !ok {
 		return nil, galgo.CodeConsumerGroupIDNotFound
 	}
+	if !q.view.MayDescribeGroup(q.by.Actor, g) {
+		return nil, galgo.CodeUnauthorized
+	}
 	return groups.UncommittedPartitions(q.view, g), galgo.CodeOK
 }
 

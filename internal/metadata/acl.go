@@ -154,7 +154,7 @@ func (a ACL) network() netip.Prefix {
 }
 
 // appliesTo reports whether the ACL counts for a request. An unknown host gets the fewest rights.
-func (a ACL) appliesTo(o *RequestOrigin) bool {
+func (a ACL) appliesTo(o *RequestOrigin, index *aclIndex) bool {
 	switch {
 	case a.Host == "":
 		return true
@@ -163,7 +163,7 @@ func (a ACL) appliesTo(o *RequestOrigin) bool {
 	case !o.Host.IsValid():
 		return a.Deny
 	}
-	return a.network().Contains(o.Host)
+	return index.network(a.Host).Contains(o.Host)
 }
 
 // Check says why an ACL cannot be stored.
@@ -205,9 +205,11 @@ func (a ACL) isForAllNames() bool { return !a.Prefixed && a.Name == Wildcard }
 
 // reserves reports whether the ACL gives its user some groups or transactional ids. One for all names reserves none, because
 // it would stop the new programs of all other users.
-func (a ACL) reserves() bool {
+func (a ACL) reserves() bool { return a.allowsUseOfName() && !a.isForAllNames() }
+
+func (a ACL) allowsUseOfName() bool {
 	uses := a.Resource == ACLOnGroup && a.Operation.implied()&(1<<ACLRead) != 0 || a.Resource == ACLOnTransactionalID && a.Operation.implied()&(1<<ACLWrite) != 0
-	return uses && !a.Deny && !a.isForAllNames()
+	return uses && !a.Deny
 }
 
 // CompareACLs is the order in which ACLs are stored.

@@ -80,7 +80,7 @@ func (a authorizer) match(user uint32, resource ACLResource, name string) (allow
 	for _, list := range a.acls(user) {
 		list.each(resource, name, func(acl ACL) {
 			switch {
-			case !acl.appliesTo(a.origin):
+			case !acl.appliesTo(a.origin, &a.s.principals.index):
 			case acl.Deny:
 				denied |= acl.operations()
 			default:
@@ -129,6 +129,12 @@ func (a authorizer) decide(user uint32, x Action, ownRules func() bool) bool {
 // Decide reports whether a user may take an action. ownRules is the verdict without an ACL on it.
 func (a authorizer) Decide(who Actor, x Action, ownRules bool) bool {
 	return a.s.users.exists(who) && a.decide(who.User, x, func() bool { return ownRules })
+}
+
+// Forbids reports whether ACLs refuse an action, whatever galgo's own rules say. Unlike Decide it reports nothing as tolerated,
+// so it suits a request that may still fail.
+func (a authorizer) Forbids(who Actor, x Action) bool {
+	return !a.s.users.exists(who) || a.Denies(who, x) || a.IsConfined(who) && !a.Grants(who, x)
 }
 
 // Grants reports whether an ACL allows an action, and none denies it.
@@ -189,6 +195,9 @@ func (a authorizer) permitted(user uint32, rule Rule, stream, topic uint32) bool
 // allows reports whether the user passes the rule. Root passes every rule, a user that does not exist passes none.
 func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	permitted := a.permitted(user, rule, stream, topic)
+	if permitted && a.s.principals.index.denials == 0 {
+		return true
+	}
 	if lists := a.acls(user); len(lists[0])+len(lists[1]) == 0 {
 		return permitted
 	}
@@ -209,6 +218,8 @@ func (a authorizer) passes(user uint32, rule Rule, name string, permitted bool) 
 	allowed, denied := a.match(user, row.resource, name)
 	switch lacking := row.operations &^ allowed; {
 	case denied&row.operations != 0:
+		return false
+	case rule == RuleDiagnostics && denied&describing != 0: // A snapshot has all that these operations show.
 		return false
 	case permitted || row.onlyDeny || row.operations == 0:
 		return permitted

@@ -120,20 +120,42 @@ func (a authorizer) AllowsCoordinatedGroupIn(who Actor, op ACLOperation, t *Topi
 // MayStoreOffset reports whether a user who may poll a topic may write the offset of a consumer in it. g is nil for a single
 // consumer, whose name or number counts as that of a group, as it would in Kafka.
 func (a authorizer) MayStoreOffset(who Actor, t *Topic, c galgo.Consumer, g *ConsumerGroup) bool {
-	if a.s.principals.acls == 0 {
+	owner, owned := ownerOfConsumer(a.s, t, c)
+	ofOther := owned && owner != who.User
+	if a.s.principals.acls == 0 && !ofOther {
 		return true
 	}
 	x := ACLRead.On(ACLOnGroup, consumerName(c, g))
-	return a.decide(who.User, x, func() bool {
-		if g != nil { // Only members write the offsets of a group.
-			return a.mayUseGroup(who.User, g)
+	if g != nil { // Only members write the offsets of a group.
+		return a.decide(who.User, x, func() bool { return a.mayUseGroup(who.User, g) })
+	}
+	overrides := func(x Action) bool {
+		return a.allows(who.User, RuleGetTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
+	}
+	for name := range namesOfKey(a.s, c) {
+		same := ACLRead.On(ACLOnGroup, name)
+		if a.denies(who.User, same) || a.s.principals.isReserved(ACLOnGroup, name) && !a.grants(who.User, same) && !overrides(same) {
+			return false
 		}
-		return !a.s.principals.isReserved(ACLOnGroup, x.Name) || a.allows(who.User, RuleGetTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
-	})
+	}
+	return a.decide(who.User, x, func() bool { return !ofOther && !a.s.principals.isReserved(ACLOnGroup, x.Name) || overrides(x) })
+}
+
+// namesOfKey returns the groups of literal ACLs whose names have the offset of a consumer, because partitions store only a hash.
+func namesOfKey(s *state, c galgo.Consumer) (names map[string]int) {
+	if key, _ := c.OffsetKey(); c.Kind != galgo.ConsumerGroup {
+		names, _ = cow.Get(s.principals.index.groupsByKey, key)
+	}
+	return names
 }
 
 // MayReadOffset reports whether a user may read the stored offset of a consumer. g is as for MayStoreOffset.
 func (a authorizer) MayReadOffset(who Actor, t *Topic, c galgo.Consumer, g *ConsumerGroup) bool {
+	for name := range namesOfKey(a.s, c) {
+		if a.denies(who.User, ACLDescribe.On(ACLOnGroup, name)) {
+			return false
+		}
+	}
 	polls := a.Allows(who, RulePoll, t.Stream, t.ID)
 	return (polls || a.Allows(who, RuleDescribeTopic, t.Stream, t.ID)) && a.Decide(who, ACLDescribe.On(ACLOnGroup, consumerName(c, g)), polls)
 }

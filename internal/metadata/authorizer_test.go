@@ -14,6 +14,7 @@ import (
 func aclRig(t *testing.T) *rig {
 	r := coordinatedRig(t)
 	r.raiseToLevel5()
+	r.alter(EnforceACLs(false))
 	return r
 }
 

@@ -71,7 +71,10 @@ func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
 	if !a.allows(user, RuleManageTopic, t.Stream, t.ID) || !a.passes(user, RuleManageTopic, full, a.permitted(user, RuleManageTopic, t.Stream, t.ID)) {
 		return false
 	}
-	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !a.namesTopic(func(acl ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
+	if denialsToKeep(a, user).missNewName(a.nameOf(t), full) {
+		return false
+	}
+	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !namesTopic(a, func(acl ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
 }
 
 func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bool {
@@ -81,16 +84,50 @@ func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bo
 	if !a.mayManageStream(user, stream, RuleManageTopic) {
 		return false
 	}
+	denials := denialsToKeep(a, user)
 	for t := range a.s.catalog.Topics(stream) {
-		if _, denied := a.match(user, ACLOnTopic, topicname.Join(name, t.Name)); denied != 0 {
+		full := topicname.Join(name, t.Name)
+		if _, denied := a.match(user, ACLOnTopic, full); denied != 0 || denials.missNewName(a.nameOf(t), full) {
 			return false
 		}
 	}
-	return a.allows(user, RuleCreateStream, 0, 0) || !a.namesTopic(func(acl ACL) bool { return acl.reachesInto(name) })
+	return a.allows(user, RuleCreateStream, 0, 0) || !namesTopic(a, func(acl ACL) bool { return acl.reachesInto(name) })
+}
+
+// denialsToKeep returns the denials of all users and hosts, or none for a user who could remove them anyway.
+func denialsToKeep(a authorizer, user uint32) (denials aclList) {
+	if a.s.principals.index.denials == 0 || a.allows(user, RuleManageUsers, 0, 0) {
+		return nil
+	}
+	for p := range a.s.principals.Principals() {
+		denials = append(denials, slices.DeleteFunc(slices.Clone(p.ACLs), func(acl ACL) bool { return !acl.Deny })...)
+	}
+	slices.SortFunc(denials, CompareACLs)
+	return slices.Compact(denials)
+}
+
+// missNewName reports whether one of the ACLs would no longer match a topic after a rename.
+func (l aclList) missNewName(from, to string) (misses bool) {
+	l.each(ACLOnTopic, from, func(acl ACL) {
+		misses = misses || !acl.Matches(to) || len(to) > topicname.Max && !acl.isForAllNames() // An id replaces so long a name.
+	})
+	return misses
+}
+
+// DenialOn returns an ACL that denies a user an operation on a topic, from any host. An empty topic means any that the
+// stream could have.
+func (a authorizer) DenialOn(who Actor, op ACLOperation, stream, topic string) (ACL, bool) {
+	lists, name := a.acls(who.User), topicname.Join(stream, topic)
+	for _, acl := range slices.Concat(lists[:]...) {
+		if acl.Deny && acl.Resource == ACLOnTopic && acl.operations()&(1<<op) != 0 && (acl.Matches(name) || topic == "" && acl.reachesInto(stream)) {
+			return acl, true
+		}
+	}
+	return ACL{}, false
 }
 
 // namesTopic reports whether any user has a wanted ACL on topics, other than one for all names.
-func (a authorizer) namesTopic(wanted func(ACL) bool) bool {
+func namesTopic(a authorizer, wanted func(ACL) bool) bool {
 	for p := range a.s.principals.Principals() {
 		if slices.ContainsFunc(p.ACLs, func(acl ACL) bool { return acl.Resource == ACLOnTopic && !acl.isForAllNames() && wanted(acl) }) {
 			return true

@@ -2,18 +2,24 @@ package metadata
 
 // MayUseTransactionalID reports whether a user may run transactions under a name, and so fence its current producer.
 func (a authorizer) MayUseTransactionalID(who Actor, name string, aborts bool) bool {
-	return a.s.users.exists(who) && a.decide(who.User, ACLWrite.On(ACLOnTransactionalID, name), func() bool { return a.hasTransactionalID(who, name, aborts) })
+	return a.s.users.exists(who) && a.decide(who.User, ACLWrite.On(ACLOnTransactionalID, name), func() bool { return hasTransactionalID(a, who, name, aborts) })
 }
 
 // hasTransactionalID is galgo's own rule. An id belongs to the user who initialised it first, while that user may send or poll.
 // If that user is deleted, others may use it only for a request that aborts. Nobody takes an id that an ACL gives to another user.
-func (a authorizer) hasTransactionalID(who Actor, name string, aborts bool) bool {
+func hasTransactionalID(a authorizer, who Actor, name string, aborts bool) bool {
 	id := a.s.transactions.TransactionalID(name)
-	if id != nil && id.Owner == who && a.keepsName(who.User, ACLWrite.On(ACLOnTransactionalID, name)) ||
+	if id != nil && id.Owner == who && keepsTransactionalID(a, who, name) ||
 		(id == nil || aborts && a.s.users.isDeleted(id.Owner)) && !a.s.principals.isReserved(ACLOnTransactionalID, name) {
 		return a.AllowsSomewhere(who, RuleSend) || a.AllowsSomewhere(who, RulePoll)
 	}
 	return a.AllowsEverywhere(who, RuleManageTopic)
+}
+
+// keepsTransactionalID is keepsName for an id. An owner who cannot send must not fence the producer that an ACL gives it to.
+func keepsTransactionalID(a authorizer, owner Actor, name string) bool {
+	givenAway := a.s.principals.isReserved(ACLOnTransactionalID, name) && !a.AllowsSomewhere(owner, RuleSend)
+	return !givenAway && a.keepsName(owner.User, ACLWrite.On(ACLOnTransactionalID, name))
 }
 
 // takesTransactionalID reports whether an id passes to a user who initialises it: an ACL allows it to this user, and either
@@ -32,7 +38,7 @@ func (a authorizer) MayAbortAnyTransaction(who Actor) bool {
 // MayDescribeTransactionalID reports whether a user may see an id and its transaction.
 func (a authorizer) MayDescribeTransactionalID(who Actor, name string) bool {
 	return a.s.users.exists(who) && a.decide(who.User, ACLDescribe.On(ACLOnTransactionalID, name), func() bool {
-		return a.hasTransactionalID(who, name, false) || a.seesServer(who)
+		return hasTransactionalID(a, who, name, false) || a.seesServer(who)
 	})
 }
 

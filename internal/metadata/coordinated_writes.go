@@ -82,7 +82,8 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
 		writer = w.Rebalance.By
 	}
-	if !exists || s.isUseOfGroup(w, by) {
+	byOperator := w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !isByOperator(s, &c, by) })
+	if !exists && !byOperator || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
 	}
 	e := subscriptionEdit{s, w.Name, map[groupKey]*Subscription{}}
@@ -99,7 +100,11 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
-	s.putCoordinatedAs(&k, writer.Born)
+	if exists && byOperator && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
+		s.putCoordinated(&k) // A reset adds no more than the group's own commits would.
+	} else {
+		s.putCoordinatedAs(&k, &writer)
+	}
 	s.sweepExpired()
 	return res
 }

@@ -112,7 +112,7 @@ func Explain(v *View, u *User, host netip.Addr, x Action) (e Explanation) {
 }
 
 func (e *Explanation) reason(a authorizer, u *User, x Action) string {
-	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin) })
+	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin, &a.s.principals.index) })
 	isName := x.Resource == ACLOnGroup || x.Resource == ACLOnTransactionalID
 	switch {
 	case u.ID == RootUser:

@@ -40,7 +40,7 @@ func ExplainPermission(v *View, u *User, host netip.Addr, word string, path []st
 		for _, acl := range a.acls(u.ID)[i] {
 			if t.isConcernedBy(acl, operations[acl.Resource]) {
 				e.Bindings = append(e.Bindings, Binding{Principal: PrincipalOf(name), ACL: acl})
-				e.Allowed = e.Allowed && !(acl.Deny && acl.appliesTo(a.origin))
+				e.Allowed = e.Allowed && !(acl.Deny && acl.appliesTo(a.origin, &a.s.principals.index))
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func ExplainPermission(v *View, u *User, host netip.Addr, word string, path []st
 }
 
 func (e *Explanation) permissionReason(a authorizer, u *User, covering string) string {
-	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin) })
+	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin, &a.s.principals.index) })
 	switch {
 	case u.ID == RootUser || !u.Active:
 		return e.reason(a, u, Action{})
@@ -64,7 +64,7 @@ func (e *Explanation) permissionReason(a authorizer, u *User, covering string) s
 		return fmt.Sprint("the ACL ", e.Bindings[deciding], " applies")
 	case e.Allowed:
 		return "the user's permissions and ACLs allow it together"
-	case slices.ContainsFunc(e.Bindings, func(b Binding) bool { return b.appliesTo(a.origin) }):
+	case slices.ContainsFunc(e.Bindings, func(b Binding) bool { return b.appliesTo(a.origin, &a.s.principals.index) }):
 		return "no permission of the user includes it, and its ACLs allow only a part of it"
 	}
 	return "no permission of the user includes it, and no ACL allows it"

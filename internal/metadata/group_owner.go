@@ -35,11 +35,37 @@ func (a authorizer) OwnsGroup(who Actor, g *ConsumerGroup) bool {
 }
 
 // keepsName reports whether it still counts that a user was the first to use a group or a transactional id. A user without
-// permissions loses the name when ACLs give it only to others, because its own ACL may have been withdrawn.
+// permissions loses a name that an ACL spells out for another: below Level5, that is the only trace of a withdrawn ACL.
 func (a authorizer) keepsName(user uint32, use Action) bool {
 	pt := &a.s.principals
 	return a.keepsOldRules() || a.grants(user, use) ||
-		!a.denies(user, use) && (a.hasPermissions(user) || !pt.ACLsEnforced() && !pt.isReserved(use.Resource, use.Name))
+		!a.denies(user, use) && (a.hasPermissions(user) || !pt.ACLsEnforced() && !pt.isReservedLiterally(use.Resource, use.Name))
+}
+
+// releaseNames follows the removal of ACLs. It takes the groups and transactional ids that they allowed from their owners.
+func releaseNames(s, before *state) {
+	then, now := authorizerOf(before).atAnyHost(), authorizerOf(s).atAnyHost()
+	lost := func(who Actor, use Action) bool { return then.grants(who.User, use) && !now.grants(who.User, use) }
+	for id := range before.transactions.TransactionalIDs() {
+		if lost(id.Owner, ACLWrite.On(ACLOnTransactionalID, id.Name)) {
+			released := *id
+			released.Owner.Born = 0 // No user has that, so the id counts as that of a deleted one.
+			s.transactions.putID(&released)
+		}
+	}
+	for g := range before.groups.AllConsumerGroups() {
+		if !g.madeByCoordinator() || !lost(g.Subscription.Owner, ACLRead.On(ACLOnGroup, g.Name)) {
+			continue
+		}
+		released := g.Subscription.copied()
+		released.Owner = Actor{}
+		s.groups.setSubscription(g, released)
+		if k, ok := cow.Get(s.coordinated.records, g.Name); ok && k.account.creator == g.Subscription.Owner.Born {
+			k = new(*k)
+			k.account.creator = 0
+			s.coordinated.put(k)
+		}
+	}
 }
 
 // mayUseThroughCoordinator is mayUseGroup for a client of the group coordinator. Below Level3 no
@@ -129,10 +155,15 @@ func (e *subscriptionEdit) takeOwnership(g *ConsumerGroup, by Actor) {
 // a manager of the topic who prepares the offsets of a new group, which nobody does in a transaction.
 func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, c *Commit, by Actor) {
 	a := authorizerOf(e.s).atAnyHost()
-	prepares := !a.keepsOldRules() && c.Transaction == 0 && a.allows(by.User, RuleManageTopic, g.Stream, g.Topic)
-	if g.Subscription == nil && !prepares || !a.mayNameGroup(by.User, g.Stream, g.Topic, g.Name) {
+	if g.Subscription == nil && !isByOperator(e.s, c, by) || !a.mayNameGroup(by.User, g.Stream, g.Topic, g.Name) {
 		e.takeOwnership(g, by)
 	}
+}
+
+// isByOperator reports whether a commit counts as the preparation or the reset of another user's offset.
+func isByOperator(s *state, c *Commit, by Actor) bool {
+	p, ok := s.catalog.PartitionOf(c.Group)
+	return s.level >= schema.Level5 && ok && c.Transaction == 0 && authorizerOf(s).atAnyHost().allows(by.User, RuleManageTopic, p.Stream, p.Topic)
 }
 
 // MayReclaimGroup reports whether a user may remove the current members of a group in order to join

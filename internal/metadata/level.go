@@ -72,14 +72,14 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 	if o.Level <= s.level {
 		return Output{Body: schema.AppendResultError(nil, galgo.CodeInvalidCommand)}
 	}
-	first := s.level < schema.Level3
+	first, reachesLevel5 := s.level < schema.Level3, s.level < schema.Level5 && o.Level >= schema.Level5
 	s.level = o.Level
 	if first {
 		s.id = o.ID
 		s.removeDanglingPermissions()
 		s.upgradeCoordinatedGroups()
 	}
-	if s.level >= schema.Level5 && !s.rooted { // A new cluster has no user who could be locked out.
+	if reachesLevel5 && !enforcementMayLockOut(s) {
 		s.principals.enforce(true)
 	}
 	out := Output{Body: schema.AppendResultOK(nil)}
@@ -87,6 +87,17 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		out.Changes = nodeEditor{s}.found(o.Founders)
 	}
 	return out
+}
+
+// enforcementMayLockOut reports whether there is an ACL, or a user who could lose a single consumer that it shares with another.
+func enforcementMayLockOut(s *state) bool {
+	a := authorizerOf(s)
+	for u := range s.users.Users() {
+		if a.AllowsSomewhere(u.Actor(), RulePoll) && !a.AllowsEverywhere(u.Actor(), RuleGetTopic) {
+			return true
+		}
+	}
+	return s.principals.acls > 0
 }
 
 // Level returns the cluster's feature level. It is Level2 until the first raise, because releases

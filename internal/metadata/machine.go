@@ -158,6 +158,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onReassign(&in)
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
+	case schema.OperationClaimConsumer:
+		return applyConsumerClaim(&m.s, decoded(&in, DecodeConsumerClaim))
 	case schema.OperationLogin:
 		return applyLoginOp(&m.s, decoded(&in, DecodeLoginOp))
 	case schema.OperationRegister:

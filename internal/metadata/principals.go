@@ -54,6 +54,7 @@ type principalTable struct {
 	reserved       cow.Map[string, int] // the number of ACLs, by their reservationKey
 	acls, hostACLs int                  // the number of all ACLs, and of those for a host
 	quotas         [len(QuotaNames)]int // the number of quotas of each kind
+	index          aclIndex
 
 	// origin is that of the op which is being applied, or of the requests for which a view is. It is not stored.
 	origin RequestOrigin
@@ -74,17 +75,13 @@ func (pt *principalTable) enforce(on bool) {
 // HasHostACLs reports whether any decision depends on the address of a client.
 func (pt *principalTable) HasHostACLs() bool { return pt.hostACLs > 0 }
 
-// DependsOnOrigin reports whether View.From makes any difference.
-func (pt *principalTable) DependsOnOrigin() bool {
-	return pt.HasHostACLs() || pt.acls > 0 && !pt.ACLsEnforced()
-}
-
 func newPrincipalTable() principalTable {
-	return principalTable{byName: newTable[string, *Principal](), reserved: cow.New[string, int]()}
+	return principalTable{byName: newTable[string, *Principal](), reserved: cow.New[string, int](), index: newACLIndex()}
 }
 
 func (pt *principalTable) copied() principalTable {
 	c := *pt
+	c.index = pt.index.copied()
 	c.byName, c.reserved = cow.Clone(pt.byName), cow.Clone(pt.reserved)
 	return c
 }
@@ -111,6 +108,7 @@ func (pt *principalTable) count(p *Principal, sign int) {
 		if pt.acls += sign; a.Host != "" {
 			pt.hostACLs += sign
 		}
+		pt.index.count(a, sign)
 		if !a.reserves() {
 			continue
 		}
@@ -138,6 +136,10 @@ func (pt *principalTable) isReserved(resource ACLResource, name string) bool {
 			return true
 		}
 	}
+	return pt.isReservedLiterally(resource, name)
+}
+
+func (pt *principalTable) isReservedLiterally(resource ACLResource, name string) bool {
 	return cow.Has(pt.reserved, reservationKey(resource, false, name))
 }
 
@@ -275,7 +277,11 @@ func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
 	if change.Level() > max(m.s.level, schema.Level3) {
 		return rejected(galgo.CodeFeatureUnavailable)
 	}
+	before := m.s.copied()
 	code := m.s.principals.apply(&change)
+	if m.s.level >= schema.Level5 && slices.ContainsFunc(change.Remove, ACL.allowsUseOfName) {
+		releaseNames(&m.s, &before)
+	}
 	if code == galgo.CodeOK && rule == RuleManageUsers {
 		endLostMemberships(&m.s, cmp.Or(change.Name, Wildcard))
 	}

@@ -91,19 +91,21 @@ type restoreTable struct {
 	// paused holds the restored topics whose retention waits for the operator. An old backup of a topic with a short
 	// expiry would otherwise be deleted at once.
 	paused cow.Map[topicKey, struct{}]
+	// denials undoes what the running restore has added to principals that it has not created.
+	denials cow.Map[uint32, *PrincipalChange]
 }
 
 func newRestoreTable() restoreTable {
-	return restoreTable{Restore{}, cow.New[uint32, struct{}](), cow.New[uint32, struct{}](), cow.New[topicKey, struct{}](), cow.New[topicKey, struct{}]()}
+	return restoreTable{Restore{}, cow.New[uint32, struct{}](), cow.New[uint32, struct{}](), cow.New[topicKey, struct{}](), cow.New[topicKey, struct{}](), newRestoredDenials()}
 }
 
 func (rt *restoreTable) copied() restoreTable {
-	return restoreTable{rt.last, cow.Clone(rt.streams), cow.Clone(rt.users), cow.Clone(rt.topics), cow.Clone(rt.paused)}
+	return restoreTable{rt.last, cow.Clone(rt.streams), cow.Clone(rt.users), cow.Clone(rt.topics), cow.Clone(rt.paused), cow.Clone(rt.denials)}
 }
 
 // size is the number of bytes that the marks take in a snapshot.
 func (rt *restoreTable) size() int {
-	return 8 * (cow.Len(rt.streams) + cow.Len(rt.users) + cow.Len(rt.topics) + cow.Len(rt.paused))
+	return 8*(cow.Len(rt.streams)+cow.Len(rt.users)+cow.Len(rt.topics)+cow.Len(rt.paused)) + listSectionSize(rt.denials.Bytes)
 }
 
 // forgetTopic removes the marks of a deleted topic, because its id is reused.
@@ -304,6 +306,7 @@ func (s restorer) resumeRetention(stream, topic string) {
 func (s restorer) removeRestored() (res result) {
 	rt := &s.restore
 	s.principals.removeRestored(rt.last.Number)
+	rt.undoDenials(&s.principals)
 	for work := 0; work+len(res.changes) < RestoreBatchMax; work++ {
 		if id, _, ok := cow.At(rt.users, 0); ok {
 			u, _ := cow.Get(s.users.records, id)

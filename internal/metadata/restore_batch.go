@@ -23,7 +23,7 @@ type RestoreBatch struct {
 	Users  []RestoredUser
 	Tokens []RestoredToken
 	Groups []RestoredGroup
-	// Principals has at most one. It is skipped if the cluster had a user or a principal of that name before.
+	// Principals has at most one. Only its denials count if the cluster had a user or a principal of that name before.
 	Principals []PrincipalChange
 }
 
@@ -219,12 +219,9 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
 	id, isUser := cow.Get(s.users.names, c.Name)
 	old, exists := cow.Get(s.principals.byName, c.Name)
-	if isUser && !cow.Has(s.restore.users, id) {
-		return nil
-	}
-	kept := exists && old.restore != s.restore.last.Number
-	if kept { // Without the denials, restored users would have more rights than they had.
-		c = &PrincipalChange{Name: c.Name, Add: slices.DeleteFunc(slices.Clone(c.Add), func(a ACL) bool { return !a.Deny })}
+	kept := isUser && !cow.Has(s.restore.users, id) || exists && old.restore != s.restore.last.Number
+	if kept { // Without the denials, the restored ACLs would allow more than they did.
+		c = s.restore.noteDenials(c, s.principals.Principal(c.Name))
 	}
 	if code := s.principals.apply(c); code != galgo.CodeOK {
 		return exceeds(code, LimitACLsPerUser, ACLsMax)

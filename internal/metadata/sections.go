@@ -27,6 +27,16 @@ var sections = []section{
 	{8, func(s *state) bool { return s.transactions.totalBytes() > 0 }, appendTransactions, decodeTransactions},
 	{10, func(s *state) bool { return s.users.loginsSize() > 0 }, appendLogins, decodeLogins},
 	{11, func(s *state) bool { return s.audit.used() }, appendAudit, decodeAudit},
+	{13, func(s *state) bool { return cow.Len(s.restore.denials) > 0 }, appendRestoredDenials, decodeRestoredDenials},
+	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, appendConsumerOwners, decodeConsumerOwners},
+}
+
+// listSectionSize is the number of bytes that a section adds to a snapshot, if it is one list with entries of so many bytes.
+func listSectionSize(entries int) int {
+	if entries == 0 {
+		return 0
+	}
+	return 1 + 1 + 4 + entries
 }
 
 // encodeSections returns nothing if the state needs no section.

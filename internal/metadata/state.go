@@ -26,6 +26,7 @@ type state struct {
 	catalog     catalog
 	groups      groupTable
 	coordinated coordinatedTable
+	consumers   consumerOwners
 
 	transactions transactionTable
 
@@ -47,6 +48,7 @@ func newState() state {
 		catalog:     newCatalog(),
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
+		consumers:   newConsumerOwners(),
 		restore:     newRestoreTable(),
 		audit:       newAuditTable(),
 		nodes:       newNodeTable(),
@@ -64,6 +66,7 @@ func (s *state) copied() state {
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
+	c.consumers = s.consumers.copied()
 	c.transactions = s.transactions.copied()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()

@@ -98,6 +98,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 
 // purge increments the purge generation of each partition of the topic.
 func (s *state) purge(t *Topic, changes []Change) []Change {
+	s.consumers.forgetTopic(t)
 	changes = s.catalog.purge(t, s.level, changes)
 	s.rewindSubscriptions(t)
 	return changes
@@ -106,6 +107,7 @@ func (s *state) purge(t *Topic, changes []Change) []Change {
 // removeTopic removes a topic with its partitions and consumer groups. The caller updates the stream's
 // count of topics.
 func (s *state) removeTopic(t *Topic, changes []Change) []Change {
+	s.consumers.forgetTopic(t)
 	for _, g := range slices.Collect(s.groups.ConsumerGroups(t)) {
 		s.groups.remove(g)
 		s.removeSubscribersWithoutTopic(g)

@@ -25,7 +25,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
 		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s) +
-		s.audit.sectionSize()
+		s.audit.sectionSize() + s.consumers.size()
 }
 
 func (u *User) size() int {

@@ -15,6 +15,7 @@ const (
 	LimitACLsPerUser           = "acls_per_user"
 	LimitQuotasPerUser         = "quotas_per_user"
 	LimitLogoutsPerUser        = "logouts_per_user"
+	LimitConsumersPerUser      = "consumers_per_user"
 	LimitSessions              = "sessions"
 	LimitCoordinatedGroupBytes = "kafka_group_bytes_per_user"
 	LimitTransactionBytes      = "transaction_bytes_per_user"
@@ -58,6 +59,7 @@ func (v *View) Limits() []Limit {
 		{LimitQuotasPerUser, uint64(s.principals.mostQuotas()), QuotasMax},
 		s.transactions.highestCharge(),
 		{LimitLogoutsPerUser, uint64(s.users.logouts.highestCount(s.timestamp)), LogoutsMax},
+		{LimitConsumersPerUser, uint64(s.consumers.highestCount()), ConsumersPerUserMax},
 	}
 }
 

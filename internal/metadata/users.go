@@ -95,6 +95,7 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 func removeUser(s *state, u *User) (ended []galgo.ClientID) {
 	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
+	s.consumers.forgetUser(u.ID)
 	cow.Delete(&s.restore.users, u.ID)
 	return ended
 }

@@ -49,6 +49,11 @@ func (v *View) From(o RequestOrigin) *View {
 	return from
 }
 
+// DependsOnOrigin reports whether From makes any difference.
+func (v *View) DependsOnOrigin() bool {
+	return v.HasHostACLs() || v.s.principals.acls+cow.Len(v.s.consumers.owners) > 0 && !v.ACLsEnforced()
+}
+
 // Op is the last op that the view includes, or 0 if no op was applied.
 func (v *View) Op() uint64 { return v.s.applied }
 

@@ -71,7 +71,7 @@ var (
 	NodeWaits          = advisory("node_waiting", "galgo node list and galgo cluster moves show the progress")
 	NodeOutdated       = advisory("node_outdated", "upgrade it; until then, watch its own overview and its log")
 	StrandedClients    = advisory("clients_without_failover", "restart them before this node stops, or they may hang; galgo client list shows them")
-	ACLsNotEnforced    = advisory("acls_not_enforced", "the log of the node names the missing ACLs; add those that are needed, and then enforce ACLs")
+	ACLsNotEnforced    = advisory("acls_not_enforced", "galgo acl report lists the missing ACLs; add those that are needed, and then run galgo acl enforce")
 	RestoreDelayed     = advisory("restore_delayed", "it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
 	RetentionPaused    = advisory("retention_paused", "check that their expiry and size limits keep what you need, then run galgo restore resume-retention")
 	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -16,8 +17,10 @@ func TestARestoreDropsNoDenial(t *testing.T) {
 	}
 	source.succeed(raise)
 	source.logged(schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "ann", Add: deny("then")})
+	source.logged(schema.OperationCreateUser, metadata.NewUser{Username: "ann", PasswordHash: "$argon2id$x", Active: true})
 	line := timeline{earlier: source.backup()}
 	source.logged(schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "ann", Remove: deny("then"), Add: deny("now")})
+	source.request(schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NamedID("ann"), Username: new("anna")})
 	line.from = source.backup()
 	if _, err := newPlan(line, new(metadata.RestoreSource), target.m.View()); err == nil || !strings.Contains(err.Error(), "level 5") {
 		t.Errorf("at level 3: %v", err)
@@ -28,7 +31,7 @@ func TestARestoreDropsNoDenial(t *testing.T) {
 		t.Fatal(err)
 	}
 	target.restore(metadata.RestoreSource{}, p, false)
-	if got := target.m.View().Principal("ann").ACLs; len(got) != 2 {
+	if got := target.m.View().Principal("anna").ACLs; len(got) != 2 {
 		t.Errorf("restored %v", got)
 	}
 }

@@ -42,14 +42,17 @@ func (p *planner) addPrincipals() error {
 	for then := range cmp.Or(p.earlier, p.from).Principals() {
 		denials := slices.DeleteFunc(slices.Clone(then.ACLs), func(a metadata.ACL) bool { return !a.Deny })
 		for part := range slices.Chunk(denials, metadata.ACLsPerChangeMax) {
-			p.principals = append(p.principals, metadata.PrincipalChange{Name: then.Name, Add: part})
+			p.principals = append(p.principals, metadata.PrincipalChange{Name: p.laterName(then.Name), Add: part})
 		}
 	}
 	for now := range p.from.Principals() {
 		then := cmp.Or(p.earlier, p.from).Principal(now.Name)
 		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a metadata.ACL) bool {
 			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
-			return existed == a.Deny || !a.Deny && p.wouldRevive(now.Name)
+			if a.Deny {
+				return existed && p.laterName(now.Name) == now.Name // It was added above.
+			}
+			return !existed || p.wouldRevive(now.Name)
 		})
 		if len(acls) == 0 && now.Name != metadata.AnyUser {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
@@ -67,6 +70,16 @@ func (p *planner) addPrincipals() error {
 		}
 	}
 	return nil
+}
+
+// laterName returns the name that a principal of the earlier backup has in the later one, because ACLs follow a renamed user.
+func (p *planner) laterName(name string) string {
+	if then, ok := cmp.Or(p.earlier, p.from).User(galgo.NamedID(name)); ok {
+		if now, ok := p.from.User(galgo.NumericID(then.ID)); ok && now.Born == then.Born {
+			return now.Name
+		}
+	}
+	return name
 }
 
 // wouldRevive reports whether an inactive user is left out, so that its ACLs would let its first login create it again.

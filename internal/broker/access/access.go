@@ -6,9 +6,11 @@ import (
 	"cmp"
 	"log/slog"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -29,18 +31,26 @@ type Service struct {
 	clock clock.Clock
 	warn  func(string, ...slog.Attr)
 
-	viewsMu sync.RWMutex
-	base    *metadata.View
-	views   map[netip.Addr]*metadata.View // of base
+	views atomic.Pointer[hostViews]
 
-	mu        sync.Mutex
+	mu        sync.RWMutex
 	tolerated map[metadata.Actor]map[metadata.Action]use
 	count     int // of all actions in tolerated
 }
 
+// hostViews caches the views of one op. Connections do not, because an idle one would keep old metadata in memory.
+type hostViews struct {
+	base   *metadata.View
+	byHost sync.Map // netip.Addr to *metadata.View
+	count  atomic.Int32
+}
+
+// use is the last request for an action.
 type use struct {
-	host netip.Addr
-	time time.Time
+	host        netip.Addr
+	time        time.Time          // exact to a second
+	permissions *galgo.Permissions // of the user at that time
+	prefix      string             // of all names that are merged into the action
 }
 
 // New returns a service that warns of each tolerated action once.
@@ -59,47 +69,73 @@ func (s *Service) From(view *metadata.View, address string) *metadata.View {
 	if !view.DependsOnOrigin() {
 		return view
 	}
-	host := HostOf(address)
-	s.viewsMu.RLock()
-	base, from := s.base, s.views[host]
-	s.viewsMu.RUnlock()
-	if base == view && from != nil {
-		return from
+	host, cache := HostOf(address), s.views.Load()
+	if cache == nil || cache.base.Op() < view.Op() || cache.count.Load() >= viewsMax {
+		cache = &hostViews{base: view}
+		s.views.Store(cache)
 	}
-	from = view.From(metadata.RequestOrigin{Host: host, Tolerated: func(u *metadata.User, x metadata.Action) { s.note(u, x, host) }})
-	s.viewsMu.Lock()
-	defer s.viewsMu.Unlock()
-	if s.base == nil || s.base.Op() < view.Op() || len(s.views) >= viewsMax {
-		s.base, s.views = view, map[netip.Addr]*metadata.View{}
+	if from, ok := cache.byHost.Load(host); ok && cache.base == view {
+		return from.(*metadata.View)
 	}
-	if s.base == view {
-		s.views[host] = from
+	from := view.From(metadata.RequestOrigin{Host: host, Tolerated: func(u *metadata.User, x metadata.Action) { s.note(u, x, host) }})
+	if cache.base == view {
+		cache.byHost.Store(host, from)
+		cache.count.Add(1)
 	}
 	return from
 }
 
 func (s *Service) note(u *metadata.User, x metadata.Action, host netip.Addr) {
-	if x.ACL().Check() == nil && s.remember(u.Actor(), x, host) { // No ACL could allow an invalid name.
-		s.warn("a request is allowed only because ACLs are not enforced; add the ACL before you enforce them",
+	if !s.isRecent(u, x) && x.ACL().Check() == nil && s.remember(u, x, host) { // No ACL could allow an invalid name.
+		s.warn("a request is allowed only because ACLs are not enforced; add the ACLs that galgo acl report lists, then run galgo acl enforce",
 			slog.String("user", u.Name), slog.String("acl", x.ACL().String()), slog.Any("host", host))
 	}
 }
 
-func (s *Service) remember(who metadata.Actor, x metadata.Action, host netip.Addr) (isNew bool) {
+func (s *Service) isRecent(u *metadata.User, x metadata.Action) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	last, known := s.tolerated[u.Actor()][s.merged(u.Actor(), x)]
+	return known && last.permissions == u.Permissions && strings.HasPrefix(x.Name, last.prefix) && s.clock.Now().Sub(last.time) < time.Second
+}
+
+// merged returns the action under which another is remembered.
+func (s *Service) merged(who metadata.Actor, x metadata.Action) metadata.Action {
+	actions := s.tolerated[who]
+	if _, known := actions[x]; !known && x.Resource != metadata.ACLOnCluster && (len(actions) >= toleratedPerUserMax || s.count >= toleratedMax) {
+		x.Name = metadata.Wildcard
+	}
+	return x
+}
+
+func (s *Service) remember(u *metadata.User, x metadata.Action, host netip.Addr) (isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	who := u.Actor()
 	if s.tolerated[who] == nil {
 		s.tolerated[who] = map[metadata.Action]use{}
 	}
-	actions := s.tolerated[who]
-	before := len(actions)
-	if _, known := actions[x]; !known && x.Resource != metadata.ACLOnCluster && (before >= toleratedPerUserMax || s.count >= toleratedMax) {
-		x.Name = metadata.Wildcard
-	}
 	x.Name = strings.Clone(x.Name) // It may point into a request.
-	actions[x] = use{host, s.clock.Now()}
-	s.count += len(actions) - before
-	return len(actions) > before
+	prefix, key := x.Name, s.merged(who, x)
+	last, known := s.tolerated[who][key]
+	for known && !strings.HasPrefix(last.prefix, prefix) {
+		prefix = prefix[:len(prefix)-1]
+	}
+	if s.tolerated[who][key] = (use{host, s.clock.Now(), u.Permissions, prefix}); !known {
+		s.count++
+	}
+	return !known
+}
+
+// isSettled reports whether an ACL or a new permission now decides an action.
+func isSettled(view *metadata.View, u *metadata.User, x metadata.Action, last use) bool {
+	if x.Name == metadata.Wildcard {
+		x.Name = last.prefix + "\xff" // Only an ACL for the whole prefix matches this name.
+	}
+	if from := view.From(metadata.RequestOrigin{Host: last.host}); from.Grants(u.Actor(), x) || from.Denies(u.Actor(), x) {
+		return true
+	}
+	return !reflect.DeepEqual(last.permissions, u.Permissions) && !metadata.Explain(view, u, last.host, x).Tolerated
 }
 
 // Tolerated is an action that will be refused once ACLs are enforced. Nodes exchange it as JSON.
@@ -111,15 +147,14 @@ type Tolerated struct {
 	Time time.Time  `json:"time"`
 }
 
-// Tolerated returns what this node has tolerated since it started, and forgets what an ACL has decided since.
+// Tolerated returns what this node has tolerated since it started, and forgets what an ACL or a permission has decided since.
 func (s *Service) Tolerated(view *metadata.View) (all []Tolerated) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for who, actions := range s.tolerated {
 		u, exists := view.User(galgo.NumericID(who.User))
 		for x, last := range actions {
-			from := view.From(metadata.RequestOrigin{Host: last.host})
-			if exists && u.Actor() == who && !view.ACLsEnforced() && !from.Grants(who, x) && !from.Denies(who, x) {
+			if exists && u.Actor() == who && !view.ACLsEnforced() && !isSettled(view, u, x, last) {
 				all = append(all, Tolerated{u.Name, x, last.host, last.time})
 				continue
 			}

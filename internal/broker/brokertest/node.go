@@ -327,7 +327,7 @@ func (n *Node) Decide(req metadata.Request) metadata.Response {
 		default:
 			return metadata.Response{Outcome: metadata.OutcomeReply, Op: out.Session, Born: out.Born}
 		}
-	case schema.OperationAudit, schema.OperationLogin:
+	case schema.OperationAudit, schema.OperationLogin, schema.OperationClaimConsumer:
 		in.Body = req.Body
 		return metadata.Response{Outcome: metadata.OutcomeReply, Body: n.Apply(in).Body, Op: n.CommitOp()}
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationReportSessions, schema.OperationCompleteGroupRevocation:
@@ -589,4 +589,18 @@ func (n *Node) Advance(µs uint64) {
 // Corruption implements backend.Backend.
 func (n *Node) Corruption(done func(backend.Corruption)) {
 	n.Post(func() { done(backend.Corruption{RecentlyRepaired: []backend.Finding{}, Waiting: []backend.Finding{}}) })
+}
+
+// RaiseToLevel5 raises the feature level. Create topics before, because this node does not place partitions.
+func (n *Node) RaiseToLevel5() {
+	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: metadata.DiskID{1}}}}
+	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+}
+
+// UserWith adds a user with global permissions and ACLs, whose password is "secret".
+func (n *Node) UserWith(t testing.TB, name string, global galgo.GlobalPermissions, acls ...metadata.ACL) metadata.Actor {
+	n.AddUser(t, name, "secret", true, &galgo.Permissions{Global: global})
+	n.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: name, Add: acls})
+	u, _ := n.View().User(galgo.NamedID(name))
+	return u.Actor()
 }

@@ -51,11 +51,12 @@ type Service struct {
 	cfg     Config
 	offsets *offsetStore
 	waiting *waitingPolls
+	claims  *claims
 }
 
 func New(cfg Config) *Service {
 	cfg.Polls = cfg.Polls.withDefaults()
-	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits)}
+	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that
@@ -64,6 +65,7 @@ type Consumer struct {
 	cfg     *Config
 	offsets *offsetStore
 	waiting *waitingPolls
+	claims  *claims
 	waiter  *await.Waiter
 	fetcher *fetch.Fetcher
 	address string // for the audit log
@@ -73,7 +75,7 @@ type Consumer struct {
 // NewConsumer returns the consumer for a connection from the given address, which it passes on to the fetcher.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
 	f.Address = address
-	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, waiter: w, fetcher: f, address: address}
+	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, waiter: w, fetcher: f, address: address}
 }
 
 // newInternalConsumer returns a consumer for work of the node itself.

@@ -25,6 +25,7 @@ type OffsetTarget struct {
 
 	request    partition.OffsetRequest
 	consumer   galgo.Consumer // for the audit log
+	by         metadata.Actor
 	hasSession bool
 	positioned bool // the offset comes from a position that was read
 }
@@ -49,6 +50,10 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		return OffsetTarget{}, code
 	}
 	if !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) || !view.MayStoreOffset(who.Actor, t, consumer, group) {
+		if group == nil && view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) {
+			c.cfg.Warn("a user may not write the offset of a single consumer, which is another user's or is under ACLs; use another name, or add a Read ACL on the group of this name",
+				slog.Any("user", who.Actor.User), slog.String("consumer", consumer.ID.String()))
+		}
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
@@ -68,7 +73,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	} else if isFencedByLogin(&request) && !view.IsLatest(who.Client, who.Epoch) {
 		return OffsetTarget{}, galgo.CodeStaleClient
 	}
-	return OffsetTarget{p, request, consumer, who.Login.IsBound(), false}, galgo.CodeOK
+	return OffsetTarget{p, request, consumer, who.Actor, who.Login.IsBound(), false}, galgo.CodeOK
 }
 
 // isFencedByLogin reports whether a write of an offset is refused once its session is replaced or ended. A client that
@@ -103,22 +108,21 @@ func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 // StoreOffset writes an offset. done is called once, on a goroutine of the node, and must not block.
 func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
 	to.request.Offset = offset
-	group := to.request.Group
-	finish := func(r partition.OffsetReply) {
-		if r.Code == galgo.CodeTooManyConsumerOffsets {
-			c.reportOffsetLimit(group)
-		}
-		done(r)
-	}
 	if c.seeks.expected || to.hasSession && c.seeks.isSeek(&to.request, to.positioned) {
-		finish = c.audited("store offset", to, finish, slog.Uint64("offset", offset))
+		done = c.audited("store offset", to, done, slog.Uint64("offset", offset))
 	}
-	c.offsets.write(backend.StoreOffset, to.request, finish)
+	c.storeAs(to.by, to.request, done)
 }
 
 // DeleteOffset deletes an offset. done is called as for StoreOffset.
 func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
-	c.offsets.write(backend.DeleteOffset, to.request, c.audited("delete offset", to, done))
+	by, request := to.by, to.request
+	c.offsets.write(backend.DeleteOffset, request, c.audited("delete offset", to, func(r partition.OffsetReply) {
+		if r.Code == galgo.CodeOK {
+			c.claims.release(by, &request)
+		}
+		done(r)
+	}))
 }
 
 func (c *Consumer) reportOffsetLimit(group uint64) {

@@ -170,12 +170,9 @@ func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch
 	request.Offset, request.Monotone = m.Last, true
 	request.Member, request.OwnerEpoch = poll.Member, poll.OwnerEpoch
 	fetch.GuardAgainstPurge(&request, view, m.Generation())
-	c.offsets.write(backend.StoreOffset, request, func(r partition.OffsetReply) {
-		switch {
-		case isMember && r.Code == galgo.CodeResourceNotFound:
+	c.storeAs(who.Actor, request, func(r partition.OffsetReply) {
+		if isMember && r.Code == galgo.CodeResourceNotFound {
 			r.Code = galgo.CodeConsumerGroupPartitionNotOwned
-		case r.Code == galgo.CodeTooManyConsumerOffsets:
-			c.reportOffsetLimit(group)
 		}
 		done(r)
 	})

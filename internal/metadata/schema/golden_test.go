@@ -224,6 +224,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationNode:                  105,
 		OperationReassign:              106,
 		OperationLogin:                 114,
+		OperationClaimConsumer:         116,
 		OperationBalance:               107,
 		OperationAudit:                 108,
 		OperationGroupWrite:            110,

@@ -86,6 +86,8 @@ const (
 
 	// OperationLogin records a fact about logins that have no session. It needs Level5.
 	OperationLogin Operation = 114
+	// OperationClaimConsumer gives a single consumer an owner, or takes it away. It needs Level5.
+	OperationClaimConsumer Operation = 116
 )
 
 // The changes that only Kafka's protocol requests, within a session.
@@ -181,6 +183,7 @@ var operationNames = map[Operation]string{
 	OperationGroupWrite:                      "write Kafka group",
 	OperationTransaction:                     "transaction",
 	OperationLogin:                           "record login",
+	OperationClaimConsumer:                   "claim consumer",
 	OperationBundle:                          "bundle",
 	OperationMemberCommit:                    "commit as member",
 }

@@ -31,7 +31,7 @@ func (m *Metrics) Handler(names bool) http.Handler {
 			return
 		}
 		defer slots.Release(1)
-		m.serve(w, r, func(*metadata.Topic) bool { return names })
+		m.serve(w, r, func(sample) bool { return names })
 	})
 }
 
@@ -51,11 +51,14 @@ func (m *Metrics) Route(path string) httpapi.Route {
 			}
 			defer limit.Release(1)
 		}
-		m.serve(r.Writer(), r.Request, func(t *metadata.Topic) bool {
-			return r.Conn.View().Allows(r.Session.Actor, metadata.RuleGetTopic, t.Stream, t.ID)
-		})
+		m.serve(r.Writer(), r.Request, func(s sample) bool { return s.isShownTo(r.Conn.View(), r.Session.Actor) })
 		return nil
 	}}
+}
+
+func (s sample) isShownTo(view *metadata.View, who metadata.Actor) bool {
+	return view.Allows(who, metadata.RuleGetTopic, s.topic.Stream, s.topic.ID) &&
+		(s.group == "" || !view.Denies(who, metadata.ACLDescribe.On(metadata.ACLOnGroup, s.group)))
 }
 
 // authorize checks the user's permission. If the local metadata grants it, no other node is
@@ -73,7 +76,7 @@ func authorize(r *httpapi.Request) error {
 	return r.Refusal(code)
 }
 
-func (m *Metrics) serve(w http.ResponseWriter, r *http.Request, sees func(*metadata.Topic) bool) {
+func (m *Metrics) serve(w http.ResponseWriter, r *http.Request, sees func(sample) bool) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(httpapi.StallTime)) // Fails only for a writer without a connection.
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(scrape{m.watched(), sees})

@@ -34,6 +34,7 @@ func (m *Metrics) watched() []*source {
 type sample struct {
 	prometheus.Metric
 	topic *metadata.Topic // The topic in the labels, if any.
+	group string          // The consumer group or single consumer in the labels, if any.
 }
 
 type samples []sample
@@ -42,7 +43,12 @@ func (s *samples) add(f *family, value float64, labels ...string) { s.addOf(nil,
 
 // addOf adds a series that is shown only to users who may see the topic.
 func (s *samples) addOf(topic *metadata.Topic, f *family, value float64, labels ...string) {
-	*s = append(*s, sample{f.series(value, labels...), topic})
+	s.addOfGroup(topic, "", f, value, labels...)
+}
+
+// addOfGroup is addOf for users who may also see a group.
+func (s *samples) addOfGroup(topic *metadata.Topic, group string, f *family, value float64, labels ...string) {
+	*s = append(*s, sample{f.series(value, labels...), topic, group})
 }
 
 // series returns one series of a counter or a gauge.
@@ -79,7 +85,7 @@ func oneIf(b bool) float64 {
 // scrape is the prometheus.Collector of one request.
 type scrape struct {
 	sources []*source
-	sees    func(*metadata.Topic) bool
+	sees    func(sample) bool
 }
 
 // Describe sends no descriptions, because the set of families depends on how far the node has
@@ -96,7 +102,7 @@ func (s scrape) Collect(out chan<- prometheus.Metric) {
 		found := r.wait()
 		out <- sourceUp.series(oneIf(len(found) > 0 || s.sources[i].optional && r.ended()), s.sources[i].name)
 		for _, one := range found {
-			if one.topic == nil || s.sees(one.topic) {
+			if one.topic == nil || s.sees(one) {
 				out <- one.Metric
 			}
 		}

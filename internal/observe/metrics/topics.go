@@ -85,7 +85,7 @@ func (t *topics) readHolds(s *samples) {
 		}
 		p := held.Path()
 		for _, h := range held.Holders {
-			s.addOf(held.Topic, consumerHeld, float64(h.Bytes), p.Stream, p.Topic, h.Kind, h.Name)
+			s.addOfGroup(held.Topic, h.Name, consumerHeld, float64(h.Bytes), p.Stream, p.Topic, h.Kind, h.Name)
 		}
 	}
 	s.add(heldBytes, float64(sum))
@@ -121,8 +121,8 @@ func (t *topics) readLags(s *samples) {
 	s.add(omitted, float64(len(all)-len(named)), "consumer_group")
 	for _, one := range named {
 		p := one.Path()
-		s.addOf(one.Topic, groupLag, float64(one.messages), p.Stream, p.Topic, p.Group)
-		s.addOf(one.Topic, groupAge, one.age.Seconds(), p.Stream, p.Topic, p.Group)
+		s.addOfGroup(one.Topic, p.Group, groupLag, float64(one.messages), p.Stream, p.Topic, p.Group)
+		s.addOfGroup(one.Topic, p.Group, groupAge, one.age.Seconds(), p.Stream, p.Topic, p.Group)
 	}
 }
 

@@ -189,6 +189,7 @@ func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest)
 		var d apiError
 		if clearsThrottles(&item) {
 			d = checkCluster(r, metadata.ACLAlterConfigs)
+			noteUse(r, metadata.ACLAlterConfigs.OnCluster())
 		} else {
 			d = r.editConfigs(item.ResourceType, item.ResourceName, q.ValidateOnly, func(configs map[string]string) apiError {
 				for _, c := range item.Configs {

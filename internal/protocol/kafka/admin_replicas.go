@@ -65,6 +65,9 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 		query := r.conn.QueryNode(r.ctx, r.session)
 		defer query.Done()
 		for i, err := range broker.ReplicasOf(query).Move(all.moves) {
+			if err == nil {
+				noteUse(r, metadata.ACLAlter.OnCluster())
+			}
 			d := r.moveError(err)
 			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
 		}
@@ -341,6 +344,9 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	elections, found := r.findElections(q, response)
 	if !r.reserve(partitionsOf(found)) {
 		return nil
+	}
+	if len(elections) > 0 {
+		noteUse(r, metadata.ACLAlter.OnCluster())
 	}
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
 	var due []election

@@ -171,7 +171,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
 		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) &&
-			r.conn.View().Decide(r.session.Actor, metadata.ACLCreate.On(metadata.ACLOnTopic, name), true) {
+			!r.conn.View().Forbids(r.session.Actor, metadata.ACLCreate.On(metadata.ACLOnTopic, name)) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",

@@ -167,6 +167,8 @@ func writeTxnMarkers(r *request, q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
 			refusal := broker.AbortTransaction(r.ctx, r.conn, r.session, t.Name, t.Begun)
 			if err = transactionError(r, t.Name, refusal, false); refusal == transactions.Unauthorized {
 				err = kerr.ClusterAuthorizationFailed
+			} else if err == nil && !r.conn.View().MayAbortAnyTransaction(r.session.Actor) {
+				noteUse(r, metadata.ACLAlter.OnCluster())
 			}
 		}
 		return kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID, Topics: mapped(m.Topics, func(t kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {

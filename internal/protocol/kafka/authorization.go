@@ -76,14 +76,20 @@ func finder(r *request) *broker.Session {
 // refuses checks an action that needs no permission, so that only ACLs can refuse it. It logs the reason, because few
 // responses carry a text.
 func refuses(r *request, x metadata.Action) bool {
-	allowed := func() bool { return r.conn.View().Decide(r.session.Actor, x, true) }
+	allowed := func() bool { return !r.conn.View().Forbids(r.session.Actor, x) }
 	if allowed() || r.refresh() && allowed() { // The ACL may have just been created through another node.
+		if x.Operation != metadata.ACLAlter && x.Operation != metadata.ACLAlterConfigs { // Most such requests fail a later check.
+			noteUse(r, x)
+		}
 		return false
 	}
 	r.outcome = galgo.CodeUnauthorized
 	r.conn.Warn("the ACLs of a Kafka client refuse its request", slog.String("request", kmsg.NameForKey(r.api.key)), slog.String("reason", whyRefused(r, x, "")))
 	return true
 }
+
+// noteUse reports the action of an accepted request, if enforced ACLs would refuse it.
+func noteUse(r *request, x metadata.Action) { r.conn.View().Decide(r.session.Actor, x, true) }
 
 // whyRefused explains the refusal of an action by ACLs. For other refusals it returns otherwise.
 func whyRefused(r *request, x metadata.Action, otherwise string) string {
@@ -108,7 +114,7 @@ func checkCluster(r *request, op metadata.ACLOperation) apiError {
 // hidesTopic reports whether a user who has some right on a name lacks the one for this API.
 func hidesTopic(r *request, name string) bool {
 	op := needsOf(r).topic
-	return op != 0 && !r.conn.View().Decide(finder(r).Actor, op.On(metadata.ACLOnTopic, name), true)
+	return op != 0 && r.conn.View().Forbids(finder(r).Actor, op.On(metadata.ACLOnTopic, name))
 }
 
 // mayOnGroup reports whether the user may send this request about a group.

@@ -102,6 +102,9 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationReassign:
 		_, err := metadata.DecodeReassignOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+	case schema.OperationClaimConsumer:
+		_, err := metadata.DecodeConsumerClaim(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level5
 	case schema.OperationLogin:
 		_, err := metadata.DecodeLoginOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level5
@@ -242,7 +245,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
-		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin:
+		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -119,4 +120,42 @@ func TestHostsAndDenialsCountOnEveryNode(t *testing.T) {
 	member := c.Kafka(withPassword("near", "password"), kgo.ConsumerGroup("crew"), kgo.ConsumeTopics(crewTopic))
 	c.ok(member.PollFetches(t.Context()).Err())
 	c.ok(member.CommitUncommittedOffsets(t.Context()))
+}
+
+func TestASingleConsumerBelongsToItsFirstUser(t *testing.T) {
+	t.Parallel()
+	const offsets = " /streams/shop/topics/orders/consumer-offsets"
+	ledger := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NamedID("ledger")}
+	for n, status := range map[*kafkatest.Node]int{kafkatest.Start(t): 403, kafkatest.Start(t, withoutEnforcement): 204} {
+		c := newCrew(t, n)
+		c.ok(c.own.StoreOffset(t.Context(), ledger, crewStreamID, crewTopicID, 0, 2))
+		c.as("poller", 0, true)
+		web := c.SignIn("poller", "password")
+		store := func(consumer any, status int) {
+			t.Helper()
+			web.Do("PUT"+offsets, fmt.Sprintf(`{"consumer_id":"%v","partition_id":0,"offset":9}`, consumer)).Want(status)
+		}
+		store("own", 204)
+		store("ledger", status)
+		store(galgo.HashKey([]byte("ledger")), status)
+		store("own", 204)
+		if status == 403 {
+			web.Do("GET"+crewMessages+"&consumer_id=ledger&auto_commit=true", "").Want(403)
+		}
+		c.ok(c.own.DeleteOffset(t.Context(), ledger, crewStreamID, crewTopicID, 0))
+		c.makeTopic("later") // This op follows the release.
+		store("ledger", 204)
+	}
+}
+
+func TestARefusedRequestAsksForNoACL(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t, withoutEnforcement))
+	app := c.withACLs("app", "read topic shop.orders")
+	app.conn.Ask(&kmsg.ElectLeadersRequest{Version: 2, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: crewTopic, Partitions: []int32{0}}}})
+	app.conn.Ask(&kmsg.AlterReplicaLogDirsRequest{Version: 2})
+	c.code(app.commit(outsider, 0, 1, ""), nil)
+	if report := c.Do("GET /v1/acls/enforcement", "").Want(200).Body; !strings.Contains(report, "crew") || strings.Contains(report, "kafka-cluster") {
+		t.Error(report)
+	}
 }

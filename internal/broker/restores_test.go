@@ -1,0 +1,26 @@
+package broker
+
+import (
+	"testing"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/metadata"
+)
+
+func TestARestoreHeedsDenials(t *testing.T) {
+	n := brokertest.NewNode(t)
+	n.RaiseToLevel5()
+	who := n.UserWith(t, "ann", galgo.GlobalPermissions{ManageStreams: true},
+		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "s.secret", Operation: metadata.ACLRead, Deny: true},
+		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "pay.", Prefixed: true, Operation: metadata.ACLWrite, Deny: true})
+	for r, allowed := range map[backend.RestoreRequest]bool{
+		{Stream: "s", Topic: "secret", AsTopic: "copy"}: false, {Stream: "s", AsStream: "copy"}: false, {Stream: "x", AsStream: "pay"}: false,
+		{Stream: "s", Topic: "open", AsTopic: "copy"}: true, {Stream: "s"}: true,
+	} {
+		if err := checkDenials(n.View(), who, &r); (err == nil) != allowed {
+			t.Errorf("%+v: %v", r, err)
+		}
+	}
+}

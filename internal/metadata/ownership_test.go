@@ -1,0 +1,187 @@
+package metadata
+
+import (
+	"fmt"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+var writeTopic = ACLWrite.On(ACLOnTopic, "s.t").ACL()
+
+func denial(x Action, host string) ACL {
+	return ACL{x.Resource, false, x.Name, x.Operation, true, host}
+}
+
+func (r *rig) initAs(u *User, name string) {
+	op := TransactionOp{Kind: TransactionInit, Name: name, Producer: NoProducer, By: u.Actor(), Timeout: 1, Spare: 1}
+	if id := r.m.View().TransactionalID(name); id != nil {
+		op.After = id.Version
+	}
+	r.apply(Input{Operation: schema.OperationTransaction, Body: op.Encode()})
+}
+
+func TestAnUpgradeLeavesNamesToTheirFirstUsers(t *testing.T) {
+	r, use := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, "app-1")
+	first, reader := r.userWith("first", nil, readTopic.ACL(), writeTopic), r.userWith("reader", nil, readTopic.ACL())
+	r.mustWriteAs(first.Actor(), joined("app-1", first.Actor()))
+	r.initAs(first, "app-1")
+	r.initAs(reader, "app-2")
+	r.userWith("later", nil, ACL{ACLOnGroup, true, "app", ACLRead, false, ""}, ACL{ACLOnTransactionalID, true, "app", ACLWrite, false, ""})
+	r.wantExplained(first, "", ACLRead.On(ACLOnGroup, "app-1"), true, "not enforced")
+	r.wantExplained(first, "", use, true, "not enforced")
+	r.wantExplained(reader, "", ACLWrite.On(ACLOnTransactionalID, "app-2"), false, "others")
+	r.alter(PrincipalChange{Name: "later", Add: []ACL{use.ACL()}})
+	r.wantExplained(first, "", use, false, "others")
+}
+
+func TestOwnershipEndsWithItsACL(t *testing.T) {
+	r, use, read := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, "pay"), ACLRead.On(ACLOnGroup, "pay")
+	old := r.userWith("old", &galgo.Permissions{Global: pollsAll}, writeTopic, use.ACL(), read.ACL())
+	next := r.userWith("next", nil, ACLWrite.On(ACLOnTransactionalID, Wildcard).ACL(), read.ACL())
+	r.initAs(old, "pay")
+	r.mustWriteAs(old.Actor(), joined("pay", old.Actor()))
+	r.raiseToLevel5()
+	r.alter(PrincipalChange{Name: "old", Remove: []ACL{use.ACL(), read.ACL()}})
+	r.m = restored(t, r.m)
+	r.initAs(next, "pay")
+	r.wantExplained(old, "", use, false, "another user")
+	r.wantExplained(old, "", read, false, "others")
+}
+
+func TestARaiseEnforcesACLsIfItLocksNobodyOut(t *testing.T) {
+	for name, prepare := range map[string]func(*rig){
+		"unused": func(*rig) {}, "an ACL": func(r *rig) { r.userWith("app", nil, writeTopic) }, "a poller": func(r *rig) { r.poller("app") },
+	} {
+		r := coordinatedRig(t).raise()
+		prepare(r)
+		if r.raiseToLevel5(); r.m.View().ACLsEnforced() != (name == "unused") {
+			t.Errorf("%s: enforced is %v", name, r.m.View().ACLsEnforced())
+		}
+	}
+}
+
+func TestARenameEscapesNobodysDenial(t *testing.T) {
+	for op, body := range map[schema.Operation]schema.Body{
+		schema.OperationUpdateStream: schema.UpdateStreamRequest{Stream: id(0), Name: "other"},
+		schema.OperationUpdateTopic:  schema.UpdateTopicRequest{Stream: id(0), Topic: id(0), Name: "other"},
+	} {
+		r := aclRig(t)
+		r.userWith("bob", nil, denial(readTopic, "10.0.0.0/8"))
+		manager := r.userWith("manager", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageStreams: true}})
+		r.wantCodeAs(clientID(manager.Born), galgo.CodeUnauthorized, op, body.Append(nil))
+		r.must(op, body.Append(nil))
+	}
+}
+
+func TestDiagnosticsHeedDenials(t *testing.T) {
+	r, reads := aclRig(t), &galgo.Permissions{Global: galgo.GlobalPermissions{ReadServers: true}}
+	ann, bob := r.userWith("ann", reads), r.userWith("bob", reads, denial(ACLDescribeConfigs.OnCluster(), ""))
+	if v := r.m.View(); !v.Allows(ann.Actor(), RuleDiagnostics, 0, 0) || v.Allows(bob.Actor(), RuleDiagnostics, 0, 0) {
+		t.Error("want a snapshot for ann only")
+	}
+}
+
+func TestADeniedMemberMayLeave(t *testing.T) {
+	r := aclRig(t)
+	app := r.userWith("app", nil, readTopic.ACL(), readGroup.ACL())
+	for _, op := range []schema.Operation{schema.OperationJoinConsumerGroup, schema.OperationLeaveConsumerGroup} {
+		if _, _, err := r.as(clientID(app.Born), op, groupG); err != nil {
+			t.Fatal(op, err)
+		}
+		r.alter(PrincipalChange{Name: "app", Add: []ACL{denial(readGroup, "::1")}})
+	}
+}
+
+func TestACLsCostAPermittedUserNoAllocation(t *testing.T) {
+	r := aclRig(t)
+	ann := r.userWith("ann", &galgo.Permissions{Global: pollsAll}, ACL{ACLOnTopic, false, "s.t", ACLRead, false, "name"}).Actor()
+	v := r.m.View().From(RequestOrigin{Host: netip.IPv6Loopback()})
+	if n := testing.AllocsPerRun(10, func() { v.Allows(ann, RulePoll, 0, 0); v.Grants(ann, readTopic) }); n > 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestAGroupIsAccountedToItsMainUser(t *testing.T) {
+	r := coordinatedRig(t)
+	r.createTopic(0, "other", 1)
+	r.raiseToLevel5()
+	root, ann, eve := r.m.s.users.actorOf(RootUser), r.poller("ann"), r.poller("eve")
+	large := commitAt(1)
+	large[0].Text = strings.Repeat("x", CommitTextMax)
+	r.mustWriteAs(root, GroupWrite{Name: "k", Commits: commitAt(1)})
+	r.mustWriteAs(eve, GroupWrite{Name: "k", Commits: large})
+	r.mustWriteAs(ann, GroupWrite{Name: "k", Commits: []Commit{{Group: 3}}})
+	for p := range r.m.View().AllPartitions() {
+		if c := CommitIn(p, 1, NoEpoch, ""); c.Group != large[0].Group {
+			r.mustWriteAs(root, GroupWrite{Name: "k", Commits: []Commit{c}})
+		}
+	}
+	if k, _ := r.m.View().CoordinatedGroup("k"); k.account.creator != eve.Born || k.account.payer != eve.Born {
+		t.Errorf("%+v, want %d as creator and payer", k.account, eve.Born)
+	}
+}
+
+func TestAnACLCoversTheHashOfAConsumer(t *testing.T) {
+	r, read := aclRig(t), ACLRead.On(ACLOnGroup, "ledger")
+	r.alter(EnforceACLs(true))
+	polls := &galgo.Permissions{Global: pollsAll}
+	ann, bob := r.userWith("ann", polls, read.ACL()).Actor(), r.userWith("bob", polls, denial(ACLDescribe.On(ACLOnGroup, "ledger"), "")).Actor()
+	v, topic, c := r.m.View(), r.topic(id(0), id(0)), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id(galgo.HashKey([]byte("ledger")))}
+	if got := fmt.Sprint(v.MayStoreOffset(ann, topic, c, nil), v.MayStoreOffset(bob, topic, c, nil), v.MayReadOffset(bob, topic, c, nil)); got != "true false false" {
+		t.Error(got)
+	}
+}
+
+func (r *rig) claim(by Actor, key uint32) {
+	r.apply(Input{Operation: schema.OperationClaimConsumer, Body: ConsumerClaim{Partition: 1, Key: key, User: by}.Encode()})
+}
+
+func TestOwnersOfConsumersEndWithUserAndTopic(t *testing.T) {
+	for op, body := range map[schema.Operation][]byte{
+		schema.OperationDeleteUser: deleteUserBody(name("ann")), schema.OperationDeleteStream: schema.StreamRequest{Stream: id(0)}.Append(nil),
+		schema.OperationDeleteTopic: deleteTopicBody(id(0), id(0)), schema.OperationPurgeTopic: deleteTopicBody(id(0), id(0)),
+	} {
+		r := aclRig(t)
+		r.claim(r.poller("ann"), 7)
+		r.claim(r.poller("bob"), 7)
+		r.m = restored(t, r.m)
+		if got := fmt.Sprintf("%x", appendConsumerOwners(&r.m.s, nil)); got != "01000000"+"000000000000000000000007"+"01000000" {
+			t.Fatal(got)
+		}
+		if r.must(op, body); r.limit(LimitConsumersPerUser).Used > 0 {
+			t.Errorf("the owner outlasts %v", op)
+		}
+	}
+}
+
+func FuzzConsumerClaim(f *testing.F) {
+	seed := ConsumerClaim{2, 3, Actor{4, 5}, true}.Encode()
+	if got := fmt.Sprintf("%x", seed); got != "01"+"0200000000000000"+"03000000"+"040000000500000000000000"+"01" {
+		f.Fatal(got)
+	}
+	f.Add(seed)
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if c, err := DecodeConsumerClaim(b); err == nil && string(c.Encode()) != string(b) {
+			t.Errorf("%+v encodes to other bytes", c)
+		}
+	})
+}
+
+func TestRestoredDenialsBindExistingUsersUntilACancel(t *testing.T) {
+	r, own, added := newRig(t), denial(readGroup, ""), denial(readTopic, "")
+	r.raiseToLevel5()
+	bob := r.userWith("bob", &galgo.Permissions{Global: pollsAll}, own)
+	r.restore(wholeRestore(t, 1)[0], RestoreOp{Step: RestoreAdd, Number: 1, Batch: RestoreBatch{Principals: []PrincipalChange{{Name: "bob", Add: []ACL{added, own, writeTopic}}}}})
+	r.wantExplained(bob, "", readTopic, false, "Deny")
+	if got := string(appendRestoredDenials(&r.m.s, nil)); got != "\x01\x00\x00\x00\x02\x03bob"+strings.Repeat("\x00", 18)+"\x01\x00\x00\x00\x02\x02\x03s.t\x03\x00\x00\x00\x00" {
+		t.Errorf("%q", got)
+	}
+	r.restore(RestoreOp{Step: RestoreAbort, Number: 1}, RestoreOp{Step: RestoreRemove, Number: 1})
+	if got := r.m.View().Principal("bob").ACLs; len(got) != 1 || got[0] != own {
+		t.Errorf("%v are left", got)
+	}
+}
