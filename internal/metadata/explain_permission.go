@@ -20,6 +20,7 @@ func ExplainPermission(v *View, u *User, host netip.Addr, word string, path []st
 		return e, err
 	}
 	e.Allowed = u.Active
+	hasEscaped := len(path) == 1 && HasEscapedTopics(v, path[0])
 	operations := map[ACLResource]aclOperations{}
 	for rule := range ruleEnd {
 		if !permits(&asked, rule.broadened(), t.ids[0], t.ids[1]) {
@@ -34,6 +35,9 @@ func ExplainPermission(v *View, u *User, host netip.Addr, word string, path []st
 		}
 		if rule < ruleCount { // Who manages users by an ACL must not get a no because quotas need another one.
 			e.Allowed = e.Allowed && a.passes(u.ID, rule, name, a.permitted(u.ID, rule, t.ids[0], t.ids[1]))
+			if hasEscaped && row.resource == ACLOnTopic {
+				e.Allowed = e.Allowed && a.passes(u.ID, rule, topicname.EscapedPrefix(path[0]), a.permitted(u.ID, rule, t.ids[0], t.ids[1]))
+			}
 		}
 	}
 	for i, name := range [...]string{u.Name, Wildcard} {
@@ -81,6 +85,9 @@ func permissionTargetOf(v *View, path []string) permissionTarget {
 	t := permissionTarget{path, [2]uint32{anyTopic, anyTopic}, Wildcard}
 	if len(path) > 0 {
 		t.topicName = path[0] + "."
+		if escaped := topicname.EscapedPrefix(path[0]); topicname.Join(path[0], "x") == escaped+"x" {
+			t.topicName = escaped
+		}
 		if s, ok := v.Stream(galgo.NamedID(path[0])); ok {
 			t.ids[0] = s.ID
 		}
@@ -102,8 +109,10 @@ func (t permissionTarget) isConcernedBy(acl ACL, operations aclOperations) bool 
 	switch {
 	case acl.operations()&operations == 0:
 		return false
+	case len(t.path) == 1 && acl.Resource == ACLOnTopic && acl.Prefixed && !topicname.IsLegal(acl.Name+"x"):
+		return false
 	case len(t.path) == 1:
-		return acl.isForAllNames() || acl.reachesInto(t.path[0])
+		return acl.isForAllNames() || acl.reachesInto(t.path[0]) || acl.Matches(topicname.EscapedPrefix(t.path[0]))
 	}
 	return len(t.path) == 0 || acl.Matches(t.topicName)
 }
