@@ -30,7 +30,7 @@ var transportKeys = []key{
 	{name: "admin.address", def: "", check: optional(checkAddress), at: func(c *Config) any { return &c.Admin.Address },
 		help: "host and port for /livez, /readyz and /metrics, over HTTP without TLS or authentication; empty: disabled"},
 	{name: "admin.show_names", def: "false", at: func(c *Config) any { return &c.Admin.ShowNames },
-		help: "include the series that name streams, topics and consumer groups in the metrics at admin.address"},
+		help: "include the series that name users, streams, topics and consumer groups at admin.address"},
 	{name: "tcp.enabled", def: "true", at: func(c *Config) any { return &c.TCP.Enabled },
 		help: "accept clients over TCP"},
 	{name: "tcp.address", def: "127.0.0.1:8090", check: checkAddress, at: func(c *Config) any { return &c.TCP.Address },

@@ -50,11 +50,13 @@ type Meter struct {
 	mu      sync.Mutex
 	buckets buckets
 	totals  map[Throttled]*total
+	sums    map[metadata.QuotaKind]float64
 	sweptAt time.Time
 }
 
 func NewMeter(view func() *metadata.View, c clock.Clock, l *limits.Registry, log *slog.Logger) *Meter {
 	m := &Meter{view: view, clock: c, limits: l, log: log, buckets: buckets{map[key]*bucket{}, map[metadata.Actor]int{}}, totals: map[Throttled]*total{}}
+	m.sums = map[metadata.QuotaKind]float64{}
 	l.Watch(m.usage)
 	return m
 }

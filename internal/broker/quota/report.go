@@ -3,6 +3,7 @@ package quota
 import (
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"galgo/internal/metadata"
@@ -56,8 +57,16 @@ func (m *Meter) Totals() map[Throttled]float64 {
 	return all
 }
 
+// Sums returns the delay of all clients together. It includes those that Totals has forgotten, so it never falls.
+func (m *Meter) Sums() map[metadata.QuotaKind]float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return maps.Clone(m.sums)
+}
+
 // countLocked adds to the delay of a client, and reports whether a log record is due.
 func (m *Meter) countLocked(q *metadata.AppliedQuota, seconds float64, now time.Time) (due bool) {
+	m.sums[q.Kind] += seconds
 	who := Throttled{q.User, q.ClientID, q.Kind}
 	if m.totals[who] == nil && len(m.totals) >= totalsMax {
 		who = Throttled{Kind: q.Kind}

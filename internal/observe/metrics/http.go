@@ -21,7 +21,7 @@ const scrapesMax = 8
 
 const tooManyScrapes = "too many concurrent scrapes; try again"
 
-// Handler serves the metrics without authentication. It includes the series with names of topics
+// Handler serves the metrics without authentication. It includes the series with names of users, topics
 // and consumer groups only if names is true.
 func (m *Metrics) Handler(names bool) http.Handler {
 	slots := semaphore.NewWeighted(scrapesMax)
@@ -31,12 +31,12 @@ func (m *Metrics) Handler(names bool) http.Handler {
 			return
 		}
 		defer slots.Release(1)
-		m.serve(w, r, func(sample) bool { return names })
+		m.serve(w, r, names, func(sample) bool { return names })
 	})
 }
 
 // Route serves the metrics to users with the read_servers permission. A user sees the names of only
-// those topics that the user may read.
+// those topics that the user may read, and those of users only with read_users.
 func (m *Metrics) Route(path string) httpapi.Route {
 	slots := semaphore.NewWeighted(scrapesMax)
 	users := limits.NewPerUser(scrapesMax / 2)
@@ -51,7 +51,8 @@ func (m *Metrics) Route(path string) httpapi.Route {
 			}
 			defer limit.Release(1)
 		}
-		m.serve(r.Writer(), r.Request, func(s sample) bool { return s.isShownTo(r.Conn.View(), r.Session.Actor) })
+		seesUsers := r.Conn.View().Allows(r.Session.Actor, metadata.RuleReadUsers, 0, 0)
+		m.serve(r.Writer(), r.Request, seesUsers, func(s sample) bool { return s.isShownTo(r.Conn.View(), r.Session.Actor) })
 		return nil
 	}}
 }
@@ -76,9 +77,9 @@ func authorize(r *httpapi.Request) error {
 	return r.Refusal(code)
 }
 
-func (m *Metrics) serve(w http.ResponseWriter, r *http.Request, sees func(sample) bool) {
+func (m *Metrics) serve(w http.ResponseWriter, r *http.Request, seesUsers bool, sees func(sample) bool) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(httpapi.StallTime)) // Fails only for a writer without a connection.
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(scrape{m.watched(), sees})
+	registry.MustRegister(scrape{m.watched(), sees, seesUsers})
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}).ServeHTTP(w, r)
 }

@@ -35,7 +35,18 @@ type sample struct {
 	prometheus.Metric
 	topic *metadata.Topic // The topic in the labels, if any.
 	group string          // The consumer group or single consumer in the labels, if any.
+	users userDetail
 }
+
+// userDetail marks the series about users. A scrape gets either those with names or their sums.
+type userDetail uint8
+
+const (
+	namedUsers userDetail = iota + 1
+	summedUsers
+)
+
+func (d userDetail) isShown(seesUsers bool) bool { return d == 0 || (d == namedUsers) == seesUsers }
 
 type samples []sample
 
@@ -48,7 +59,7 @@ func (s *samples) addOf(topic *metadata.Topic, f *family, value float64, labels 
 
 // addOfGroup is addOf for users who may also see a group.
 func (s *samples) addOfGroup(topic *metadata.Topic, group string, f *family, value float64, labels ...string) {
-	*s = append(*s, sample{f.series(value, labels...), topic, group})
+	*s = append(*s, sample{Metric: f.series(value, labels...), topic: topic, group: group})
 }
 
 // series returns one series of a counter or a gauge.
@@ -84,8 +95,9 @@ func oneIf(b bool) float64 {
 
 // scrape is the prometheus.Collector of one request.
 type scrape struct {
-	sources []*source
-	sees    func(sample) bool
+	sources   []*source
+	sees      func(sample) bool
+	seesUsers bool
 }
 
 // Describe sends no descriptions, because the set of families depends on how far the node has
@@ -102,7 +114,7 @@ func (s scrape) Collect(out chan<- prometheus.Metric) {
 		found := r.wait()
 		out <- sourceUp.series(oneIf(len(found) > 0 || s.sources[i].optional && r.ended()), s.sources[i].name)
 		for _, one := range found {
-			if one.topic == nil || s.sees(one) {
+			if one.users.isShown(s.seesUsers) && (one.topic == nil || s.sees(one)) {
 				out <- one.Metric
 			}
 		}

@@ -81,7 +81,10 @@ func (s *samples) addUsage(b *broker.Broker) {
 
 func (s *samples) addQuotas(m *quota.Meter) {
 	for who, seconds := range m.Totals() {
-		s.add(throttleTime, seconds, who.User, who.ClientID, who.Kind.String())
+		*s = append(*s, sample{Metric: throttleTime.series(seconds, who.User, who.ClientID, who.Kind.String()), users: namedUsers})
+	}
+	for kind, seconds := range m.Sums() {
+		*s = append(*s, sample{Metric: throttleTime.series(seconds, "", "", kind.String()), users: summedUsers})
 	}
 }
 
