@@ -138,7 +138,7 @@ func (ut *userTable) decodeOrigins(r *reader) {
 	for range r.count(StateMax, originSize(new(Token))) {
 		var hash TokenHash
 		copy(hash[:], r.bytes(uint64(len(hash))))
-		old, ok := ut.token(hash)
+		old, ok := ut.TokenWithHash(hash)
 		if !ok || string(hash[:]) <= before {
 			r.fail(ErrCorrupt, "an origin is out of order, or its token does not exist")
 			return

@@ -52,7 +52,7 @@ func readTokenOrigin(r *reader) TokenOrigin {
 
 // isOrphaned reports whether the origin of a new token is a token that the user does not have.
 func (ut *userTable) isOrphaned(user uint32, o TokenOrigin) bool {
-	parent, ok := ut.token(o.Parent)
+	parent, ok := ut.TokenWithHash(o.Parent)
 	return o.Maker == MadeByToken && (!ok || parent.User != user)
 }
 

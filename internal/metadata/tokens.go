@@ -14,7 +14,7 @@ import (
 func (m *Machine) createToken(c call, user uint32, req NewToken) result {
 	s := &m.s
 	owner, _ := cow.Get(s.users.records, user)
-	_, known := s.users.token(req.Hash)
+	_, known := s.users.TokenWithHash(req.Hash)
 	expiresAt, inTime := expiryAt(c.timestamp, req.Expiry)
 	switch {
 	case owner.Tokens >= s.settings.TokensMax:

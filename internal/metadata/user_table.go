@@ -145,8 +145,8 @@ func (ut *userTable) editPermissions(remove func(*galgo.Permissions) []galgo.Str
 	}
 }
 
-// token finds a token by its hash, whether it has expired or not.
-func (ut *userTable) token(hash TokenHash) (*Token, bool) {
+// TokenWithHash finds a token by its hash, whether it has expired or not.
+func (ut *userTable) TokenWithHash(hash TokenHash) (*Token, bool) {
 	key, ok := cow.Get(ut.tokenHashes, string(hash[:]))
 	if !ok {
 		return nil, false
@@ -212,7 +212,7 @@ func (ut *userTable) decodeTokens(r *reader, u *User, applied uint64) {
 		t := &Token{User: u.ID, Name: r.name(1, NameMax)}
 		copy(t.Hash[:], r.bytes(uint64(len(t.Hash))))
 		t.Op, t.ExpiresAt = r.u64(), r.u64()
-		_, known := ut.token(t.Hash)
+		_, known := ut.TokenWithHash(t.Hash)
 		switch {
 		case r.err != nil:
 			return

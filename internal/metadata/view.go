@@ -90,7 +90,7 @@ func (v *View) Counts() Counts {
 // TokenOwner finds a token by its hash, and its user. It returns false for a token that has expired by
 // the time of the last op, even if it was not swept yet.
 func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
-	t, ok := v.s.users.token(hash)
+	t, ok := v.s.users.TokenWithHash(hash)
 	if !ok || t.expiredAt(v.s.timestamp) {
 		return nil, nil, false
 	}
@@ -98,12 +98,9 @@ func (v *View) TokenOwner(hash TokenHash) (*Token, *User, bool) {
 	return t, u, ok
 }
 
-// TokenWithHash finds a token, whether it has expired or not.
-func (v *View) TokenWithHash(hash TokenHash) (*Token, bool) { return v.s.users.token(hash) }
-
 // IsExpired reports whether a token has expired and has not been swept yet.
 func (v *View) IsExpired(hash TokenHash) bool {
-	t, ok := v.s.users.token(hash)
+	t, ok := v.s.users.TokenWithHash(hash)
 	return ok && t.expiredAt(v.s.timestamp)
 }
 
