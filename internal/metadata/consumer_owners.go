@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// ConsumersPerUserMax limits the single consumers that a user owns. It is a quarter of the offsets that a partition stores.
+	// ConsumersPerUserMax limits the single consumers that a user owns.
 	ConsumersPerUserMax = 1 << 14
 	// sharedConsumerMax is the highest number that clients use when a program names no consumer. These get no owner.
 	sharedConsumerMax = 1
@@ -111,6 +111,11 @@ func DecodeConsumerClaim(body []byte) (ConsumerClaim, error) {
 
 // Due returns the topic of the consumer, or nil if the claim is not needed. atLimit means that the user can own no more.
 func (c ConsumerClaim) Due(v *View) (t *Topic, atLimit bool) { return c.due(&v.s) }
+
+// HasOwner reports whether the consumer has an owner in its topic.
+func (c ConsumerClaim) HasOwner(v *View, t *Topic) bool {
+	return cow.Has(v.s.consumers.owners, t.key().group(c.Key))
+}
 
 func (c ConsumerClaim) due(s *state) (t *Topic, atLimit bool) {
 	p, ok := s.catalog.PartitionOf(c.Partition)

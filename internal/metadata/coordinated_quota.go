@@ -11,7 +11,7 @@ import (
 // total number. Otherwise an application that picks a new group.id at each start would exhaust the
 // limit for all users.
 //
-// Each group is charged to the user who last made it grow, unless most of it is of other users. A user may create a group as long as
+// Each group is charged to the user who last made it grow. A user may create a group as long as
 // their total charge is at most the free quota. So one user can take half of the quota, the next
 // half of the rest, and a user with few groups is not rejected. Existing groups may grow further.
 const (
@@ -132,38 +132,20 @@ func (q *groupQuota) oldest(expiry expiryKind) (name string, ok bool) {
 
 // putCoordinated stores a group and updates its account. Its subscriptions must be stored first.
 func (s *state) putCoordinated(k *CoordinatedGroup) {
-	s.putCoordinatedAs(k, nil)
+	s.putCoordinatedAs(k, k.account.payer)
 }
 
 // putCoordinatedAs is putCoordinated, and charges the group to writer if it has grown. Otherwise
 // one user could exhaust another's quota by inflating that user's groups.
-func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer *Actor) {
+func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 	if s.level >= schema.Level3 {
 		charged := k.account.charge
 		k.account.charge, k.account.expiry = s.groups.chargeAndExpiry(k)
-		if k.account.charge > charged && writer != nil && !isMostlyOfOthers(s, k, *writer) {
-			k.account.payer = writer.Born
+		if k.account.charge > charged {
+			k.account.payer = writer
 		}
 	}
 	s.coordinated.put(k)
-}
-
-// isMostlyOfOthers reports whether over half of a group's charge is for parts that a user cannot write. Otherwise one user
-// could exhaust another's quota by inflating, in its own topics, the groups that the other will use.
-func isMostlyOfOthers(s *state, k *CoordinatedGroup, who Actor) bool {
-	if s.level < schema.Level5 || k.account.payer == 0 || k.account.payer == who.Born {
-		return false
-	}
-	others := 0
-	if k.By != who {
-		others = k.size()
-	}
-	for _, g := range s.groups.Subscriptions(k.Name) {
-		if !authorizerOf(s).atAnyHost().mayUseGroup(who.User, g) {
-			others += g.size()
-		}
-	}
-	return uint64(others) > k.account.charge/2
 }
 
 // rechargeIfEmpty updates the account of a group that has lost its last topic, so that it expires

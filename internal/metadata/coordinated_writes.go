@@ -100,11 +100,7 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
-	if exists && byOperator && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
-		s.putCoordinated(&k) // A reset adds no more than the group's own commits would.
-	} else {
-		s.putCoordinatedAs(&k, &writer)
-	}
+	s.putCoordinatedAs(&k, writer.Born)
 	s.sweepExpired()
 	return res
 }

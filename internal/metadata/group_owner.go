@@ -45,7 +45,10 @@ func (a authorizer) keepsName(user uint32, use Action) bool {
 // releaseNames follows the removal of ACLs. It takes the groups and transactional ids that they allowed from their owners.
 func releaseNames(s, before *state) {
 	then, now := authorizerOf(before).atAnyHost(), authorizerOf(s).atAnyHost()
-	lost := func(who Actor, use Action) bool { return then.grants(who.User, use) && !now.grants(who.User, use) }
+	lost := func(who Actor, use Action) bool {
+		neededNoACL := now.hasPermissions(who.User) && !before.principals.isReserved(use.Resource, use.Name)
+		return !neededNoACL && then.grants(who.User, use) && !now.grants(who.User, use)
+	}
 	for id := range before.transactions.TransactionalIDs() {
 		if lost(id.Owner, ACLWrite.On(ACLOnTransactionalID, id.Name)) {
 			released := *id

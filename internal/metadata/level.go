@@ -89,11 +89,12 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 	return out
 }
 
-// enforcementMayLockOut reports whether there is an ACL, or a user who could lose a single consumer that it shares with another.
+// enforcementMayLockOut reports whether there is an ACL, or a user who would be confined or could lose a shared single consumer.
+// What an inactive user may do is not known.
 func enforcementMayLockOut(s *state) bool {
 	a := authorizerOf(s)
 	for u := range s.users.Users() {
-		if a.AllowsSomewhere(u.Actor(), RulePoll) && !a.AllowsEverywhere(u.Actor(), RuleGetTopic) {
+		if !u.Active || !a.hasPermissions(u.ID) || a.AllowsSomewhere(u.Actor(), RulePoll) && !a.AllowsEverywhere(u.Actor(), RuleGetTopic) {
 			return true
 		}
 	}

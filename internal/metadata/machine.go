@@ -121,10 +121,13 @@ func (m *Machine) Apply(in Input) Output {
 	if in.Op <= m.s.applied {
 		panic(fmt.Sprintf("metadata: bug: op %d applied after op %d", in.Op, m.s.applied))
 	}
-	if op := OperationOf(in.Operation, in.Body); op != schema.OperationTransaction && op != schema.OperationGroupWrite && op != schema.OperationAudit {
+	switch OperationOf(in.Operation, in.Body) {
+	case schema.OperationTransaction, schema.OperationGroupWrite, schema.OperationAudit, schema.OperationClaimConsumer:
+		if m.permissionsOp == 0 {
+			m.permissionsOp = m.s.applied
+		}
+	default:
 		m.permissionsOp = 0
-	} else if m.permissionsOp == 0 {
-		m.permissionsOp = m.s.applied
 	}
 	m.s.applied, m.s.timestamp = in.Op, in.Timestamp
 	m.view = nil

@@ -105,23 +105,23 @@ func TestACLsCostAPermittedUserNoAllocation(t *testing.T) {
 	}
 }
 
-func TestAGroupIsAccountedToItsMainUser(t *testing.T) {
+func TestAPreparedGroupHasItsProgramAsCreator(t *testing.T) {
 	r := coordinatedRig(t)
-	r.createTopic(0, "other", 1)
 	r.raiseToLevel5()
-	root, ann, eve := r.m.s.users.actorOf(RootUser), r.poller("ann"), r.poller("eve")
-	large := commitAt(1)
-	large[0].Text = strings.Repeat("x", CommitTextMax)
-	r.mustWriteAs(root, GroupWrite{Name: "k", Commits: commitAt(1)})
-	r.mustWriteAs(eve, GroupWrite{Name: "k", Commits: large})
-	r.mustWriteAs(ann, GroupWrite{Name: "k", Commits: []Commit{{Group: 3}}})
-	for p := range r.m.View().AllPartitions() {
-		if c := CommitIn(p, 1, NoEpoch, ""); c.Group != large[0].Group {
-			r.mustWriteAs(root, GroupWrite{Name: "k", Commits: []Commit{c}})
-		}
+	eve := r.poller("eve")
+	r.mustWriteAs(r.m.s.users.actorOf(RootUser), GroupWrite{Name: "k", Commits: commitAt(1)})
+	r.mustWriteAs(eve, GroupWrite{Name: "k", Commits: commitAt(2)})
+	if k, _ := r.m.View().CoordinatedGroup("k"); k.account.creator != eve.Born {
+		t.Errorf("%+v, want %d as creator", k.account, eve.Born)
 	}
-	if k, _ := r.m.View().CoordinatedGroup("k"); k.account.creator != eve.Born || k.account.payer != eve.Born {
-		t.Errorf("%+v, want %d as creator and payer", k.account, eve.Born)
+}
+
+func TestRemovingAnACLForAllNamesKeepsAFirstUse(t *testing.T) {
+	r, all := aclRig(t), ACLWrite.On(ACLOnTransactionalID, Wildcard).ACL()
+	app := r.userWith("app", &galgo.Permissions{Global: pollsAll}, all)
+	r.initAs(app, "pay")
+	if r.alter(PrincipalChange{Name: "app", Remove: []ACL{all}}); !r.m.View().MayUseTransactionalID(app.Actor(), "pay", false) {
+		t.Error("the running producer has lost its id")
 	}
 }
 

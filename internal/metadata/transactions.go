@@ -205,7 +205,7 @@ func (x transactor) decide(id *TransactionalID, commit bool) {
 	for _, name := range slices.Sorted(maps.Keys(edits)) {
 		edits[name].finish()
 		if k, ok := cow.Get(x.coordinated.records, name); ok { // If this exceeds the user's quota, their next write of a group is refused.
-			x.putCoordinatedAs(new(*k), &open.Owner)
+			x.putCoordinatedAs(new(*k), open.Owner.Born)
 		}
 	}
 	t := *open

@@ -59,10 +59,11 @@ func (cs *claims) propose(c metadata.ConsumerClaim, done func()) {
 	cs.backend.Metadata(metadata.Request{Operation: schema.OperationClaimConsumer, Body: c.Encode()}, func(metadata.Response) { done() })
 }
 
-// release frees a single consumer whose offset was deleted.
-func (cs *claims) release(who metadata.Actor, r *partition.OffsetRequest) {
+// release frees a single consumer that has no offset. If it has just had one, its claim may still be on the way.
+func (cs *claims) release(who metadata.Actor, r *partition.OffsetRequest, hadOffset bool) {
 	c := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who, Release: true}
-	if t, _ := c.Due(cs.backend.View()); t != nil && r.Kind == galgo.ConsumerSingle {
+	view := cs.backend.View()
+	if t, _ := c.Due(view); t != nil && r.Kind == galgo.ConsumerSingle && (hadOffset || c.HasOwner(view, t)) {
 		cs.propose(c, func() {})
 	}
 }
@@ -98,10 +99,9 @@ func (c *Consumer) checkClaim(kind galgo.ConsumerKind, claim metadata.ConsumerCl
 	}
 	key = claimKey{t.Stream, t.ID, claim.Key}
 	switch {
-	case !view.ACLsEnforced() || view.AllowsForwarded(claim.User, metadata.RuleGetTopic, t.Stream, t.ID):
-	case atLimit:
+	case atLimit: // The offset is stored without an owner, because older clients would take a refused auto-commit for a success.
 		c.cfg.Limits.Refused(metadata.LimitConsumersPerUser, slog.Any("user", claim.User.User))
-		return key, false, galgo.CodeTooManyConsumerOffsets
+	case !view.ACLsEnforced() || view.AllowsForwarded(claim.User, metadata.RuleGetTopic, t.Stream, t.ID):
 	case c.claims.isOfOther(key, claim.User.User):
 		return key, false, galgo.CodeTransientNotAccepted
 	}

@@ -118,8 +118,8 @@ func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partit
 func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
 	by, request := to.by, to.request
 	c.offsets.write(backend.DeleteOffset, request, c.audited("delete offset", to, func(r partition.OffsetReply) {
-		if r.Code == galgo.CodeOK {
-			c.claims.release(by, &request)
+		if r.Code == galgo.CodeOK || r.Code == galgo.CodeConsumerOffsetNotFound {
+			c.claims.release(by, &request, r.Code == galgo.CodeOK)
 		}
 		done(r)
 	}))
