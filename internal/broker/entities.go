@@ -80,7 +80,7 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 	switch {
 	case !ok:
 		return schema.StreamDetails{}, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetStream, s.ID, 0):
+	case !q.allows(metadata.RuleGetStream, s.ID, 0) && !seesStreamByACL(q, s):
 		return schema.StreamDetails{}, galgo.CodeUnauthorized
 	case q.strict && q.incompleteStream(s), !q.reserve(int(s.Topics)*topicSize + streamSize):
 		return schema.StreamDetails{}, galgo.CodeTransientNotAccepted
@@ -174,13 +174,18 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 	switch {
 	case !ok:
 		return 0, nil, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetTopics, s.ID, 0):
+	case !q.allows(metadata.RuleGetTopics, s.ID, 0) && !seesStreamByACL(q, s):
 		return 0, nil, galgo.CodeUnauthorized
 	case q.strict && q.incompleteStream(s), !q.reserve(int(s.Topics) * topicSize):
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
 	topics := describedTopics(q, s)
 	return len(topics), each(slices.Values(topics), q.topicInfo), galgo.CodeOK
+}
+
+// seesStreamByACL lets a user who has only ACLs look up the stream of a topic, as Iggy's SDKs do. No ACL names a stream.
+func seesStreamByACL(q *Query, s *metadata.Stream) bool {
+	return q.view.IsConfined(q.by.Actor) && len(describedTopics(q, s)) > 0
 }
 
 // describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.

@@ -180,7 +180,7 @@ func TestRevokeAtAnEarlierRelease(t *testing.T) {
 		return clienttest.OK(schema.UserDetails{UserInfo: ann, Permissions: &galgo.Permissions{Global: g}}.Append(nil))
 	}
 	before, overwritten := with(galgo.GlobalPermissions{PollMessages: true}), with(galgo.GlobalPermissions{PollMessages: true, SendMessages: true})
-	s.Script(wire.CommandGetUser, before, before, overwritten, with(galgo.GlobalPermissions{SendMessages: true}))
+	s.Script(wire.CommandGetUser, before, before, before, overwritten, overwritten, with(galgo.GlobalPermissions{SendMessages: true}))
 	s.Script(wire.CommandUpdatePermissions, clienttest.OK(nil))
 	s.Script(wire.CommandAlterPermissions, clienttest.Deny(galgo.CodeInvalidCommand))
 	s.Script(wire.CommandGetPrincipal, clienttest.OK([]byte(`{"acls":["Read on topic t"]}`)))

@@ -146,6 +146,8 @@ func (a *awaitedRestore) sayDone(e *env) {
 	}
 	if r.Stream != "" {
 		e.say("Permissions on single streams and topics are not restored; galgo user grant gives them.")
+	} else {
+		e.say("Restored users have the passwords, tokens and rights of the backup. Withdraw again what you have withdrawn since.")
 	}
 	sayRestart(e, r)
 	sayPaused(e, &a.RestoreStatus)

@@ -90,9 +90,12 @@ const markdownValues = `
 GALGO_ROOT_USERNAME=admin GALGO_ROOT_PASSWORD=secret galgo server
 ^^^
 
-A server that has no users creates the root user from these variables; later they have no effect. Set both or
+A server that has no users creates the root user from these variables. Set both or
 neither. ^IGGY_ROOT_USERNAME^ and ^IGGY_ROOT_PASSWORD^ also work, but a file or ^--set^ does not. Without them the
 user is ^iggy^. Its password is ^iggy^ if only loopback addresses are bound, and otherwise a random one that is logged once.
+
+If the password is lost, restart any one node with both variables and ^--set system.reset_root_password=true^, and then remove that setting. Root gets the new password,
+and keeps its access tokens and its name, which the log shows. In a cluster a majority must be running.
 
 ## The log level
 

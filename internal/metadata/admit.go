@@ -55,6 +55,9 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationDeleteUserToken:
 		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
 	case schema.OperationAlterPrincipal:
+		if v.s.level < schema.Level3 {
+			return 0, nil, needsLevel3(op.String())
+		}
 		return admitted(op, body, decodePrincipalChange, func(c PrincipalChange) ([]byte, error) { return c.Append(nil), c.CheckLevel(v.s.level) })
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)

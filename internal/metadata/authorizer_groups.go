@@ -129,6 +129,9 @@ func (a authorizer) MayStoreOffset(who Actor, t *Topic, c galgo.Consumer, g *Con
 	if g != nil { // Only members write the offsets of a group.
 		return a.decide(who.User, x, func() bool { return a.mayUseGroup(who.User, g) })
 	}
+	if c.ID.Kind == galgo.IdentifierNumeric && c.ID.ID <= sharedConsumerMax { // One user's ACL must not take these from all others.
+		return a.decide(who.User, x, func() bool { return true })
+	}
 	overrides := func(x Action) bool {
 		return a.allows(who.User, RuleGetTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
 	}

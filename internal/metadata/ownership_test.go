@@ -185,3 +185,12 @@ func TestRestoredDenialsBindExistingUsersUntilACancel(t *testing.T) {
 		t.Errorf("%v are left", got)
 	}
 }
+
+func TestNoACLReservesTheDefaultConsumer(t *testing.T) {
+	r := aclRig(t)
+	r.alter(EnforceACLs(true))
+	r.userWith("app", nil, ACLRead.On(ACLOnGroup, "0").ACL())
+	if ann := r.poller("ann"); !r.m.View().MayStoreOffset(ann, r.topic(id(0), id(0)), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id(0)}, nil) {
+		t.Error("a poller has lost it")
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -158,4 +159,19 @@ func TestARefusedRequestAsksForNoACL(t *testing.T) {
 	if report := c.Do("GET /v1/acls/enforcement", "").Want(200).Body; !strings.Contains(report, "crew") || strings.Contains(report, "kafka-cluster") {
 		t.Error(report)
 	}
+}
+
+func TestAnACLOnATopicShowsItsStream(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t)
+	for _, name := range []string{"shop.orders", "shop.secret", "other.topic"} {
+		n.Topic(name, 1)
+	}
+	n.Do("POST /users", `{"username":"app","password":"secret","status":"active"}`).Want(200)
+	if _, err := kadm.NewClient(n.Kafka()).CreateACLs(t.Context(), kadm.NewACLs().Allow("User:app").Topics("shop.orders").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpAll)); err != nil {
+		t.Fatal(err)
+	}
+	app := n.SignIn("app", "secret")
+	app.Do("GET /streams/shop", "").Want(200, "orders", `"topics_count":1`)
+	app.Do("GET /streams/other", "").Want(403)
 }
