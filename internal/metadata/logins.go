@@ -83,7 +83,7 @@ func (ut *userTable) loginsSize() int {
 	if n == 0 {
 		return 0
 	}
-	return 1 + 1 + 3*4 + n
+	return 1 + 3*4 + n
 }
 
 // appendLogins appends

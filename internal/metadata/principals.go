@@ -357,6 +357,9 @@ func principalsSize(s *state) int {
 	if cow.Len(s.principals.byName) == 0 {
 		return 0
 	}
+	if s.level >= schema.Level5 { // The section of the members has paid for the count of sections.
+		return listSectionSize(s.principals.byName.Bytes)
+	}
 	return 1 + 1 + 4 + s.principals.byName.Bytes
 }
 

@@ -31,12 +31,12 @@ var sections = []section{
 	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, appendConsumerOwners, decodeConsumerOwners},
 }
 
-// listSectionSize is the number of bytes that a section adds to a snapshot, if it is one list with entries of so many bytes.
+// listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.
 func listSectionSize(entries int) int {
 	if entries == 0 {
 		return 0
 	}
-	return 1 + 1 + 4 + entries
+	return 1 + 4 + entries
 }
 
 // encodeSections returns nothing if the state needs no section.

@@ -206,7 +206,7 @@ func TestAuditOfKafkaGroups(t *testing.T) {
 	defer c.Close()
 	ask := func(requests ...kmsg.Request) {
 		for _, q := range requests {
-			_, err := c.Request(n.Context(), q)
+			_, err := c.SeedBrokers()[0].Request(n.Context(), q) // A user without rights finds no coordinator.
 			n.must(err)
 		}
 	}
