@@ -87,7 +87,9 @@ func TestWhatEndsALogin(t *testing.T) {
 // No operation is committed meanwhile, so the log's clock does not advance.
 func TestAnAccessTokenExpiresOnAQuietServer(t *testing.T) {
 	inRig(t, func(r *rig) {
+		r.end() // Its timers would tick through the years up to the time of the log.
 		time.Sleep(time.Until(time.UnixMicro(int64(r.node.Now()))))
+		r = newRig(r.T, r.node)
 		r.node.AsRoot(t, schema.OperationCreateToken, metadata.NewToken{Name: "job", Expiry: 60e6, Hash: auth.HashToken("raw")})
 		r.with("raw").want(200, "POST /grow", "")
 		login := r.signIn("token", "raw")
