@@ -34,7 +34,7 @@ def described(value):
     return value
 
 
-def call(operation, *path, refused=False, **arguments):
+def call(operation, /, *path, refused=False, **arguments):
     called.add(operation)
     name = re.sub("([A-Z]+)", r"_\1", operation).lower()
     answer = importlib.import_module(f"galgo_client.api.{tags[operation]}.{name}").sync_detailed(*path, client=client, **arguments)
@@ -102,6 +102,14 @@ assert [login("a/1", password).is_success for password in ("first", "second")] =
 assert call("getTokens", "a/1").tokens[0].expires_at
 call("deleteToken", "a/1", "key")
 assert not call("getTokens", "a/1").tokens
+call("alterGrants", "a/1", body=models.GrantChanges.from_dict({"grant": [{"rights": ["read_users"]}]}))
+acls = models.ACLs.from_dict({"acls": [{"principal": "User:a/1", "operation": "Read", "resource": "topic", "name": "x.y", "deny": True}]})
+call("addAcls", body=acls)
+assert [acl.name for acl in call("getAcls").acls] == ["x.y"]
+assert call("checkAccess", "a/1", operation="Read", resource="topic", name="x.y").acls[0].deny
+call("removeAcls", body=acls)
+call("enforceAcls", body=models.ACLEnforcement(False))
+assert not call("getAclReport").enforced
 call("updateUser", "a/1", body=models.UserUpdate(name="a/2", active=False))
 assert [(user.name, user.active) for user in call("listUsers", q="a/").users] == [("a/2", False)]
 call("deleteUser", "a/2")

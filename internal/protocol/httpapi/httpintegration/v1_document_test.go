@@ -29,7 +29,7 @@ var bodies = map[string]string{
 	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
 	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
 	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
-	"setBalance": `{}`, "addACLs": `{"acls":[]}`, "removeACLs": `{"acls":[]}`, "enforceACLs": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
+	"setBalance": `{}`, "addAcls": `{"acls":[]}`, "removeAcls": `{"acls":[]}`, "enforceAcls": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
