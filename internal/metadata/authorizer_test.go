@@ -134,6 +134,9 @@ func TestATransactionalIDPassesWithItsACL(t *testing.T) {
 	first, next := r.userWith("first", &galgo.Permissions{Global: pollsAll}), r.userWith("next", nil, use.ACL())
 	r.m.s.transactions.putID(&TransactionalID{Name: "pay", Owner: first.Actor(), Version: 1})
 	transactor{&r.m.s}.apply(&TransactionOp{Kind: TransactionInit, Name: "pay", After: 1, Producer: NoProducer, By: next.Actor()})
+	if owner := r.m.s.transactions.TransactionalID("pay").Owner; owner != next.Actor() {
+		t.Errorf("the owner is %v", owner)
+	}
 	r.alter(PrincipalChange{Name: "first"})
 	r.wantExplained(first, "", use, false, "give the name to others")
 	r.alter(PrincipalChange{Name: "next", Remove: []ACL{use.ACL()}})
