@@ -35,13 +35,18 @@ func TestFranzEndsATransactionAtAMovedCoordinator(t *testing.T) {
 	t.Parallel()
 	const seed = "seed.invalid:1" // It follows the node, as a name in DNS does.
 	var current atomic.Pointer[kafkatest.Node]
+	var inVain atomic.Int32
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
 	dial := func(_ context.Context, network, address string) (net.Conn, error) {
 		if address == seed {
 			address = current.Load().Addr
+		} else if address != current.Load().Addr && inVain.Add(1) == 30 { // franz-go would go on for ever.
+			giveUp()
 		}
 		return net.Dial(network, address)
 	}
-	ctx, dir := t.Context(), t.TempDir()
+	dir := t.TempDir()
 	before := startAtNewPorts(t, dir)
 	current.Store(before)
 	before.Topic("orders", 1)
