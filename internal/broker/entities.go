@@ -183,9 +183,12 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 	return len(topics), each(slices.Values(topics), q.topicInfo), galgo.CodeOK
 }
 
-// seesStreamByACL lets a user who has only ACLs look up the stream of a topic, as Iggy's SDKs do. No ACL names a stream.
+// seesStreamByACL lets a user look up the stream of a topic that an ACL shows it, as Iggy's SDKs do. No ACL names a stream.
 func seesStreamByACL(q *Query, s *metadata.Stream) bool {
-	return q.view.IsConfined(q.by.Actor) && len(describedTopics(q, s)) > 0
+	return slices.ContainsFunc(describedTopics(q, s), func(t *metadata.Topic) bool {
+		e := Entry{Stream: s, Topic: t}
+		return q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName()))
+	})
 }
 
 // describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.

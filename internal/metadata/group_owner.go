@@ -3,6 +3,7 @@ package metadata
 import (
 	"slices"
 
+	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
@@ -42,11 +43,22 @@ func (a authorizer) keepsName(user uint32, use Action) bool {
 		!a.denies(user, use) && (a.hasPermissions(user) || !pt.ACLsEnforced() && !pt.isReservedLiterally(use.Resource, use.Name))
 }
 
+// sendsByPermission reports whether a user has a permission to send, which no later removal of an ACL takes.
+func sendsByPermission(s *state, who Actor) bool {
+	u, ok := cow.Get(s.users.records, who.User)
+	inTopic := func(t galgo.TopicPermissions) bool { return permitsInTopic(t, RuleSend) }
+	inStream := func(in galgo.StreamPermissions) bool {
+		return permitsInStream(&in, RuleSend) || slices.ContainsFunc(in.Topics, inTopic)
+	}
+	return ok && u.Permissions != nil && (permitsGlobally(&u.Permissions.Global, RuleSend) || slices.ContainsFunc(u.Permissions.Streams, inStream))
+}
+
 // releaseNames follows the removal of ACLs. It takes the groups and transactional ids that they allowed from their owners.
 func releaseNames(s, before *state) {
 	then, now := authorizerOf(before).atAnyHost(), authorizerOf(s).atAnyHost()
 	lost := func(who Actor, use Action) bool {
-		neededNoACL := now.hasPermissions(who.User) && !before.principals.isReserved(use.Resource, use.Name)
+		neededNoACL := now.hasPermissions(who.User) && !before.principals.isReserved(use.Resource, use.Name) &&
+			(use.Resource == ACLOnGroup || sendsByPermission(s, who))
 		return !neededNoACL && then.grants(who.User, use) && !now.grants(who.User, use)
 	}
 	for id := range before.transactions.TransactionalIDs() {

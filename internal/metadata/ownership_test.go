@@ -118,10 +118,12 @@ func TestAPreparedGroupHasItsProgramAsCreator(t *testing.T) {
 
 func TestRemovingAnACLForAllNamesKeepsAFirstUse(t *testing.T) {
 	r, all := aclRig(t), ACLWrite.On(ACLOnTransactionalID, Wildcard).ACL()
-	app := r.userWith("app", &galgo.Permissions{Global: pollsAll}, all)
-	r.initAs(app, "pay")
-	if r.alter(PrincipalChange{Name: "app", Remove: []ACL{all}}); !r.m.View().MayUseTransactionalID(app.Actor(), "pay", false) {
-		t.Error("the running producer has lost its id")
+	for name, sends := range map[string]bool{"sender": true, "poller": false} {
+		u := r.userWith(name, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true, SendMessages: sends}}, all, writeTopic)
+		r.initAs(u, name)
+		if r.alter(PrincipalChange{Name: name, Remove: []ACL{all}}); r.m.View().MayUseTransactionalID(u.Actor(), name, false) != sends {
+			t.Errorf("the %s keeps its id: %t", name, !sends)
+		}
 	}
 }
 

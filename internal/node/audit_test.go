@@ -211,7 +211,7 @@ func TestAuditOfKafkaGroups(t *testing.T) {
 		}
 	}
 	deleteGroup := &kmsg.DeleteGroupsRequest{Groups: []string{"app"}}
-	ask(deleteGroup)
+	ask(&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"app"}}, deleteGroup)
 	n.must(n.root.UpdatePermissions(n.Context(), galgo.NamedID("ann"), &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}))
 	ask(commit(1), commit(2), commit(3), commit(0), deleteGroup)
 	var got []string
@@ -221,6 +221,7 @@ func TestAuditOfKafkaGroups(t *testing.T) {
 		}
 	}
 	want := []string{ // A consumer's progress is no seek.
+		`FindCoordinator user=ann address=local group=app outcome=refused reason=Unauthorized`,
 		`DeleteGroups user=ann address=local group=app outcome=refused reason=Unauthorized`,
 		`OffsetCommit user=ann address=local group=app offsets="shop.orders/0=1" partitions=1 outcome=done`,
 		`OffsetCommit user=ann address=local group=app offsets="shop.orders/0=0" partitions=1 outcome=done`,

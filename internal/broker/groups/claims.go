@@ -59,7 +59,7 @@ func (cs *claims) propose(c metadata.ConsumerClaim, done func()) {
 	cs.backend.Metadata(metadata.Request{Operation: schema.OperationClaimConsumer, Body: c.Encode()}, func(metadata.Response) { done() })
 }
 
-// release frees a single consumer that has no offset. If it has just had one, its claim may still be on the way.
+// release frees a single consumer after the deletion of an offset. If it has just had one, its claim may still be on the way.
 func (cs *claims) release(who metadata.Actor, r *partition.OffsetRequest, hadOffset bool) {
 	c := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who, Release: true}
 	view := cs.backend.View()

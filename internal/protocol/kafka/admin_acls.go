@@ -111,6 +111,8 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 		}
 		if changes.add(b, &outcomes[i]); b.Warning() != "" {
 			r.conn.Warn("a new ACL has no effect", slog.String("acl", b.String()), slog.String("reason", b.Warning()))
+		} else if strings.HasPrefix(b.Principal, metadata.UserPrefix+"CN=") && r.server.cfg.Kafka.TLS.Clients.Username != "subject" {
+			r.conn.Warn("a new ACL applies to no client certificate; set kafka.tls.client_username=subject, or name the user", slog.String("acl", b.String()))
 		}
 	}
 	changes.commit(admin, false)

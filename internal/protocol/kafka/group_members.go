@@ -56,6 +56,9 @@ func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 		case err != nil:
 			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: err.Code, ErrorMessage: &why, NodeID: -1, Port: -1}
 		case refuses(r, metadata.ACLDescribe.On(resource, key)):
+			if resource == metadata.ACLOnGroup { // The client never gets to send the change that it has in mind.
+				r.auditGroup(key, refusal.Code)
+			}
 			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: refusal.Code, NodeID: -1, Port: -1}
 		}
 		return kmsg.FindCoordinatorResponseCoordinator{Key: key, NodeID: n.id, Host: n.host, Port: n.port}
