@@ -83,6 +83,28 @@ func TestPositionInAGapLeadsToTheFirstNewMessage(t *testing.T) {
 	check()
 }
 
+func TestGapDisplacesNoMessages(t *testing.T) {
+	const gap = 100 * math.MaxUint32
+	r := newRig(t, smallConfig(newDisk()))
+	r.send(3, 8)
+	r.meet(Circumstances{Recoveries: 1}, gap)
+	r.send(2, 8)
+	old, latest := r.m.Store().At(0).Size, r.m.Store().At(r.m.Store().Len()-1).Size
+	for _, c := range []struct {
+		rule  Retention
+		below uint64
+	}{
+		{Retention{Bytes: old + latest}, 0},
+		{Retention{Bytes: 1, Keep: latest + 1}, 0},
+		{Retention{Bytes: latest, Keep: latest}, 3},
+		{Retention{Bytes: 1, Keep: latest}, r.m.NextOffset() - 2},
+	} {
+		if below, _ := r.m.Disposable(c.rule); below != c.below {
+			t.Errorf("a limit of %d bytes that keeps %d drops the offsets below %d, want %d", c.rule.Bytes, c.rule.Keep, below, c.below)
+		}
+	}
+}
+
 func TestGapOutgrowsEarlierHistories(t *testing.T) {
 	const backup, minute, year = earliestBatch + 1e13, 60e6, 365 * 24 * 60 * 60e6
 	for _, c := range []struct{ since, now, want uint64 }{

@@ -99,12 +99,28 @@ func (l *messageLog) expired(r Retention) (n int) {
 	return n
 }
 
-// oversized counts the oldest segments that exceed the size limit.
+// oversized counts the oldest segments that exceed the size limit. Gaps do not count towards it, because they would displace
+// messages that the limit promises to keep.
 func (l *messageLog) oversized(r Retention) (n int) {
-	for size := l.store.Bytes(); n < l.store.Len() && r.exceeded(size, l.store.At(n)); n++ {
-		size -= l.store.At(n).Size
+	if l.store.Len() == 0 || !r.exceeded(l.store.Bytes(), l.store.At(0)) {
+		return 0 // the common case, which avoids a scan of all segments
+	}
+	size := uint64(0)
+	for i := range l.store.Len() {
+		size += countedSize(l.store.At(i))
+	}
+	for ; n < l.store.Len() && r.exceeded(size, l.store.At(n)); n++ {
+		size -= countedSize(l.store.At(n))
 	}
 	return n
+}
+
+// countedSize returns the bytes of a segment that count towards the size limit.
+func countedSize(s segment.Info) uint64 {
+	if s.IsGap() {
+		return 0
+	}
+	return s.Size
 }
 
 // endOf returns the offset after the n oldest segments, or 0 if that covers no segment. It stops

@@ -53,7 +53,7 @@ func (m *Machine) Disposable(r Retention) (below, forced uint64) {
 	return max(forced, m.log.endOf(all, m.barrier(r))), forced
 }
 
-// Exceeds reports whether the oldest segment exceeds the size limit, or holds only deleted records.
+// Exceeds reports whether the oldest segment may exceed the size limit, or holds only deleted records.
 // It takes constant time.
 func (m *Machine) Exceeds(r *Retention) bool {
 	store := m.log.store
@@ -62,7 +62,7 @@ func (m *Machine) Exceeds(r *Retention) bool {
 
 // exceeded reports whether a partition of the given size must drop its oldest segment.
 func (r *Retention) exceeded(size uint64, oldest segment.Info) bool {
-	return r.Bytes > 0 && oldest.Sealed && size > r.Bytes && size-oldest.Size >= r.Keep
+	return r.Bytes > 0 && oldest.Sealed && size > r.Bytes && size-countedSize(oldest) >= r.Keep
 }
 
 // barrier returns the highest offset that all consumers have processed, not counting abandoned
