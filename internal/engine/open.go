@@ -299,8 +299,9 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
-		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		MayMoveStaged: func() bool { return e.View().Level() >= schema.Level5 },
+		MayDowngrade:  func() bool { return e.View().Level() < schema.Level3 },
+		UnsyncedMax:   max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
 		return err

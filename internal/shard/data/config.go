@@ -53,6 +53,8 @@ type Config struct {
 	EraseAfter int
 	// MayDowngrade reports whether a release that ignores staged files may open the directory next. It may be nil.
 	MayDowngrade func() bool
+	// MayMoveStaged is that of segment.Config. It runs on any goroutine.
+	MayMoveStaged func() bool
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
 	// reaches it.
@@ -113,7 +115,7 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 		Incarnation: s.Incarnation, Producers: c.Producers,
 		Config: segment.Config{
 			Group: uint64(s.ID), Partition: s.Partition,
-			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom,
+			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom, MayMoveStaged: c.MayMoveStaged,
 			SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 		},
 	}

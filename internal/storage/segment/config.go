@@ -57,6 +57,8 @@ type Config struct {
 	AllowMissing bool
 	// Importing tells Recover that the checkpoint is in the middle of an import, whose direct writes have batches of any size.
 	Importing bool
+	// MayMoveStaged reports whether every release that may open the directory can complete a move; see moveRest. It may be nil.
+	MayMoveStaged func() bool
 }
 
 // withDefaults fills in the defaults and validates the result.

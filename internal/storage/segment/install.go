@@ -10,8 +10,8 @@ import (
 )
 
 // Install durably turns the files that a finished Transfer has staged into those of its manifest. A
-// segment that was fetched whole is renamed. The rest of a segment is copied to its place, and its
-// staged file stays until DiscardStaged, so that Install can be repeated after any failure.
+// segment that was fetched whole is renamed. The rest of a segment is copied or moved to its place, and its
+// staged file stays until DiscardStaged. Install can be repeated after any failure.
 //
 // No store of the group may have a job in flight. The caller then opens a new store.
 func Install(cfg Config, m *Manifest) error { return install(cfg, m, false) }
@@ -66,7 +66,7 @@ func (m *Manifest) installFile(cfg *Config, l *listing, f ManifestFile, resumed 
 	}
 	s, staged := l.complete(f.Name, size)
 	have, exists := l.sizes[f.Name]
-	switch {
+	switch begun, moving := l.partlyMoved(f.Name, size); {
 	case staged && s.from == 0:
 		if end := min(kept, have); end > size {
 			err = copyRange(d, s.name(), size, f.Name, size, end-size)
@@ -75,10 +75,14 @@ func (m *Manifest) installFile(cfg *Config, l *listing, f ManifestFile, resumed 
 			err = d.Rename(s.name(), f.Name)
 		}
 		have = l.sizes[s.name()]
+	case staged && cfg.movesRest(s.to-s.from):
+		err = moveRest(d, s, s.to-s.from)
 	case staged && s.from < s.to:
 		if err = ensureFile(d, f.Name); err == nil {
 			err = copyRange(d, f.Name, s.from, s.name(), 0, s.to-s.from)
 		}
+	case moving:
+		err = moveRest(d, begun, l.sizes[begun.name()])
 	case resumed && exists && have >= size:
 		err = renew(d, f.Name, stagedFile{f.Name, 0, size}.name()) // after a crash in between, the file counts as staged
 	}

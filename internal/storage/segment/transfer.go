@@ -128,13 +128,13 @@ func (m *Manifest) search(base uint64) (int, bool) {
 	return slices.BinarySearchFunc(m.Segments, base, func(s Info, base uint64) int { return cmp.Compare(s.Base, base) })
 }
 
-// Left returns the bytes that must still come from the peer, and the disk space that they need. The
-// rest of a segment needs its space twice, because Install copies it.
+// Left returns the bytes that must still come from the peer, and the disk space that they need. That
+// includes the bytes that Install has in two files at once.
 func (t *Transfer) Left() (bytes, space uint64) {
 	for _, in := range t.Missing {
 		bytes += in.Left()
 		if in.log.from > 0 {
-			space += in.want.Size - in.log.from
+			space += t.cfg.spaceToInstall(in.want.Size - in.log.from)
 		}
 	}
 	return bytes, space + bytes
