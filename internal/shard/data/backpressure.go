@@ -19,6 +19,7 @@ type throttle struct {
 	segments *segmentWriter
 	memory   *tailCache
 	ckpt     *checkpointer
+	window   *writeWindow
 
 	blocked []*dataGroup // groups whose queued requests are held back
 }
@@ -37,6 +38,9 @@ func (t *throttle) failing() bool { return t.segments.failing() || t.ckpt.failin
 
 // blocks reports whether the group's queued requests must wait before they are proposed.
 func (t *throttle) blocks(g *dataGroup) bool {
+	if t.window.delaysImports() && g.importsNext() {
+		return true
+	}
 	return t.writer.Full() || t.tooFarBehind(g) || g.directWriter.late() || !g.sync && t.writer.SyncOverdue()
 }
 

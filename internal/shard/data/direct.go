@@ -30,6 +30,7 @@ type directWrites struct {
 	writers []*directWriter // writers with direct writes that are not synced yet
 	recent  []*dataGroup    // groups that have made a direct write recently
 	backlog backlog
+	window  writeWindow
 }
 
 // tick starts the syncs that are due. diskTrouble says that the disk may be full.
@@ -66,7 +67,8 @@ type directWriter struct {
 	g  *dataGroup
 
 	pending  []*pendingRecord // records that wait for their own batch or for an earlier record
-	writing  int              // running direct writes
+	held     []heldWrite      // those of pending that wait for the writeWindow
+	writing  int              // direct writes that run or are held
 	unsynced []*pendingRecord // written but not synced, oldest first
 	syncing  bool
 	queue    sched.Queue // fixed while the writer is busy, so that its writes complete in order
@@ -99,6 +101,8 @@ func (p *directWriter) Append(rec wal.Record, sync bool, done func()) {
 }
 
 func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func()) {
+	window := &p.dw.window
+	window.proposed = 0
 	if !sync && (prepare.Operation == partition.OpImported || prepare.Operation == partition.OpHistory || belongsToTransaction(prepare)) {
 		// The metadata is about to record that a restore or a transaction is complete, so a power loss must not take it back.
 		// OpHistory is what shows after a power loss that later batches were not synced.
@@ -106,19 +110,37 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		p.advance()
 		return
 	}
-	place := p.beginDirectWrite(prepare)
-	if place == nil {
+	place, paced := p.beginDirectWrite(prepare), window.covers(p, prepare)
+	if place == nil && !paced {
 		p.Append(replica.PrepareRecord(prepare), sync, done)
 		return
 	}
-	if p.idle() {
-		p.queue = p.dw.leastUsedQueue()
-		p.dw.writers = append(p.dw.writers, p)
-	}
 	j := &pendingRecord{logRecord{replica.PrepareRecord(prepare), sync, done}, prepare.Op, place, true, false}
-	p.pending, p.highest = append(p.pending, j), max(p.highest, prepare.Op)
-	p.writing++
-	p.dw.noteWrite(p.g)
+	p.pending = append(p.pending, j)
+	if place != nil {
+		if p.idle() {
+			p.queue = p.dw.leastUsedQueue()
+			p.dw.writers = append(p.dw.writers, p)
+		}
+		p.highest = max(p.highest, prepare.Op)
+		p.writing++
+		p.dw.noteWrite(p.g)
+	}
+	if paced {
+		window.add(p, heldWrite{j, len(prepare.Body)})
+	} else {
+		p.start(j)
+	}
+}
+
+// start begins the direct write of a pending prepare, or lets it go to the WAL if it has none.
+func (p *directWriter) start(j *pendingRecord) {
+	place, sync := j.write, j.sync
+	if place == nil {
+		j.waits = false
+		p.advance()
+		return
+	}
 	p.dw.exec.Go(sched.QueueDirectWrite+p.queue, func() error { return place.Run(sync) }, func(err error) { p.written(j, err) })
 }
 

@@ -54,11 +54,17 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 				return vsr.Request{}, false
 			}
 			g.machine.Frontier().NoteImport(&op)
+			im.direct.window.proposed += len(body)
 			return vsr.Request{Operation: operation, Timestamp: max(ts, op.Time()), Offset: req.After, Body: body}, true
 		},
 		done:   func(_ *vsr.Prepare, r partition.Result) { done(importError(r.Code)) },
 		refuse: refuse, needsRaise: true, kind: bulkRequest,
 	})
+}
+
+// importsNext reports whether the next request is an import. Compaction has the same kind, but not in an empty partition.
+func (g *dataGroup) importsNext() bool {
+	return len(g.queue) > 0 && g.queue[0].kind == bulkRequest && (g.machine.Frontier().Importing() || g.machine.NextOffset() == 0)
 }
 
 func importError(code galgo.Code) error {

@@ -83,6 +83,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
 	d.direct = &directWrites{env: e, bodies: bodies, background: cfg.Background}
+	d.direct.window = writeWindow{now: host.Now, budget: cfg.Background, size: writeWindowMin}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = newTailCache(e, d.segments, cfg)
 	d.ckpt = &checkpointer{
@@ -91,7 +92,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	}
 	d.Eraser = &Eraser{env: e, ckpt: d.ckpt, after: cfg.EraseAfter, waiting: true} // The previous process may have deleted messages.
 
-	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt}
+	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt, window: &d.direct.window}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
 	d.transactions = newTransactions(e, cfg)
