@@ -57,8 +57,19 @@ func (w *world) outrun(slow *node, group vsr.GroupID) {
 	}
 	lag := func() vsr.Op { return w.model.group(group).head() - slow.commitMin(group) }
 
-	slow.bandwidth = bandwidth{}
-	produce(second/2, func() bool { return false })
+	// A job that began to hang earlier can stop the sends for most of a measurement. The disk would then get far less than a
+	// third of the load, and flow control does not wait for such a replica.
+	for try, hung := 0, true; try < 10 && hung; try++ {
+		slow.bandwidth, hung = bandwidth{}, false
+		written, at := int64(0), w.now
+		produce(second/2, func() bool {
+			if slow.bandwidth.written > written {
+				written, at = slow.bandwidth.written, w.now
+			}
+			hung = hung || w.now-at > second/4
+			return false
+		})
+	}
 	slow.bandwidth.rate = max(slow.bandwidth.written*2/3, 1)
 	w.logf("the disk of %v writes %d bytes a second", slow, slow.bandwidth.rate)
 	if produce(5*second, func() bool { return lag() > vsr.PipelineCeiling*3/2 }) { // Otherwise it has become the primary.
