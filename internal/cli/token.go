@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,7 +40,7 @@ func tokenCommand() *command {
 		subs: []*command{
 			{
 				use: "create NAME [EXPIRY...]", aliases: []string{"c"}, short: "Create a token and print it", args: atLeast(1), connects: true,
-				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.\nIt ends with the credential that makes it, unless an administrator gives --user.",
+				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.\nIt cannot expire later than the credential that makes it, and from level 5 on ends\nwith it, unless an administrator gives --user.",
 				example: "  galgo token create ci 30 days --user shop-service > token\n  galgo --token \"$(cat token)\" stream list",
 				flags:   userFlag, run: t.create,
 			},
@@ -171,20 +172,48 @@ func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
 func (t *tokenCommands) delete(ctx context.Context, e *env, yes bool, args []string) error {
 	return t.with(ctx, e, func(limited context.Context, c tokenStore) error {
 		loss := func(context.Context) (string, error) {
-			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, or with the tokens that they have made", nil
+			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, nor from level 5 on with the tokens that they have made", nil
 		}
-		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
-			for _, name := range args {
-				err := c.DeleteToken(ctx, name)
-				if code, _ := galgo.CodeOf(err); code == galgo.CodeResourceNotFound {
-					return missing(code, "token "+escape.Text(name))
-				}
-				if err != nil {
-					return err
-				}
-				e.say("Token %s is deleted.", name)
-			}
-			return nil
-		})
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error { return deleteTokens(ctx, e, c, args) })
 	})
+}
+
+// deleteTokens also names the tokens that have ended with these, and those that stay. The server does not know what has made
+// a token from below level 5, so the caller has to judge them.
+func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) error {
+	before, err := tokenNames(ctx, c)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		err := c.DeleteToken(ctx, name)
+		switch code, _ := galgo.CodeOf(err); {
+		case code == galgo.CodeResourceNotFound && !slices.Contains(before, name): // Otherwise it has ended with an earlier one.
+			return missing(code, "token "+escape.Text(name))
+		case code != galgo.CodeResourceNotFound && err != nil:
+			return err
+		}
+		e.say("Token %s is deleted.", name)
+		before = slices.DeleteFunc(before, func(other string) bool { return other == name })
+	}
+	left, err := tokenNames(ctx, c)
+	if err != nil { // The login itself may have ended with a token.
+		e.say("To see which tokens stay valid, run galgo token list.")
+		return nil
+	}
+	if gone := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(left, name) }); len(gone) > 0 {
+		e.say("These tokens have ended too: %s.", escape.Text(strings.Join(gone, ", ")))
+	}
+	if len(left) > 0 {
+		e.say("These stay valid: %s. After a leak, delete those that you do not know.", escape.Text(strings.Join(left, ", ")))
+	}
+	return nil
+}
+
+func tokenNames(ctx context.Context, c tokenStore) (names []string, _ error) {
+	tokens, err := c.Tokens(ctx)
+	for _, token := range tokens {
+		names = append(names, token.Name)
+	}
+	return names, err
 }
