@@ -11,7 +11,7 @@ import (
 )
 
 // watchSessions expires the sessions of silent group members until ctx ends, so that other members
-// get their partitions. Clients that are in no group may be silent forever.
+// get their partitions. Clients that are in no group may be silent forever. It also ends idle sessions that have lost their access.
 func (b *Broker) watchSessions(ctx context.Context) {
 	interval := b.options.HeartbeatInterval
 	for clock.Sleep(ctx, b.clock, cmp.Or(interval, defaultHeartbeatInterval)) {
@@ -19,6 +19,9 @@ func (b *Broker) watchSessions(ctx context.Context) {
 			b.expireSessions(backend.SessionTimeout(interval))
 		}
 		for _, c := range b.registry.active() {
+			if s := c.bound.Load(); s != nil && s.hasLostToken(b.backend.View(), b) {
+				s.endWithToken()
+			}
 			endLostMember(c)
 		}
 	}
@@ -35,7 +38,7 @@ func endLostMember(c *Conn) {
 }
 
 // expireSessions ends the sessions of group members that have been silent for longer than the
-// timeout, and sessions whose access token was deleted.
+// timeout.
 //
 // It also ends sessions that the metadata has detached although their connections are open. That
 // happens when this node was unreachable for so long that the others considered it down. The
@@ -50,8 +53,6 @@ func (b *Broker) expireSessions(timeout time.Duration) {
 			if b.registry.unbind(c, s) {
 				c.link.SessionEnded(schema.EndSilent)
 			}
-		case s.hasLostToken(view, b):
-			s.endWithToken()
 		case s.isSilent(timeout) && s.isMember(view) && b.registry.unbind(c, s):
 			s.detach()
 			c.link.SessionEnded(schema.EndSilent)

@@ -94,6 +94,8 @@ type Options struct {
 	SCRAM bool
 	// IndependentTokens lets new access tokens outlive the credentials that make them.
 	IndependentTokens bool
+	// ExpiryGrace is how long a session outlasts an expired token that the cleaner has not removed. 0 means no limit.
+	ExpiryGrace time.Duration
 
 	// Encrypted says that the node encrypts its data. The broker only reports that.
 	Encrypted bool

@@ -14,13 +14,14 @@ import (
 
 // sessionCredential is what a session has signed in with.
 //
-// A session ends when its access token is deleted, also by the cleaner after its expiry. Only if the session deletes the
-// token itself does it go on, because programs for Apache Iggy log in once and then replace their tokens.
+// A session ends when its access token expires or is deleted. Only if the session deletes the token itself does it go on,
+// because programs for Apache Iggy log in once and then replace their tokens.
 type sessionCredential struct {
 	tokenOp   uint64          // 0 without an access token
 	token     *metadata.Token // nil if it was gone when the connection joined the session
 	expiresAt uint64          // µs, of the token or certificate; 0: never
 	deletions atomic.Int32    // of the token by the session, which are in progress or have succeeded
+	swept     atomic.Bool     // the cleaner has removed the token, which the metadata remembers only for a while
 }
 
 func newSessionCredential(view *metadata.View, user uint32, tokenOp, expiresAt uint64) *sessionCredential {
@@ -47,22 +48,37 @@ func (c *sessionCredential) currentToken(view *metadata.View) *metadata.Token {
 	return t
 }
 
-// hasLostToken reports whether the session has ended with its access token. The metadata itself ends a shared session
-// whose token another one deletes.
+// hasLostToken reports whether the session has ended with its access token.
 func (s *Session) hasLostToken(view *metadata.View, b *Broker) bool {
 	c := s.credential
-	if c == nil || c.tokenOp == 0 || c.currentToken(view) != nil {
+	if c == nil || c.tokenOp == 0 {
 		return false
 	}
-	if authn.HasExpired(c.expiresAt, b.clock) {
-		return !b.options.IndependentTokens && !c.standsForPassword()
+	expires := c.expiresAt != 0 && !b.options.IndependentTokens && !c.outlastsExpiry()
+	switch {
+	case c.currentToken(view) != nil:
+		grace := b.options.ExpiryGrace
+		return expires && grace > 0 && c.expiresAt <= uint64(b.clock.Now().Add(-grace).UnixMicro())
+	case expires && authn.HasExpired(c.expiresAt, b.clock):
+		return true
+	case c.deletions.Load() > 0 || c.wasSwept(view):
+		return false
 	}
-	return !s.isShared() && c.deletions.Load() == 0
+	// Somebody has deleted it. The metadata ends a shared session for that, and knows whether it was another of its
+	// connections. But below level 5 it overlooks an expired token.
+	return !s.isShared() || view.Level() < schema.Level5 && authn.HasExpired(c.expiresAt, b.clock)
 }
 
-// standsForPassword reports whether the session outlasts the expiry of a token that its user has made with the password.
+func (c *sessionCredential) wasSwept(view *metadata.View) bool {
+	if !c.swept.Load() && c.token != nil && view.WasSwept(c.token) {
+		c.swept.Store(true)
+	}
+	return c.swept.Load()
+}
+
+// outlastsExpiry reports whether the session outlasts the expiry of a token that its user has made with the password.
 // Java's SDK goes on after it has deleted a token of 50 ms, and the end of galgo login must not break off a long export.
-func (c *sessionCredential) standsForPassword() bool {
+func (c *sessionCredential) outlastsExpiry() bool {
 	t := c.token
 	byPassword := t != nil && (t.Origin == metadata.TokenOrigin{Maker: metadata.MadeByLogin} || t.Origin.Maker == metadata.MadeByUnknown)
 	return byPassword && (c.deletions.Load() > 0 || t.Name == auth.SavedLoginName)

@@ -72,12 +72,16 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 	if ok {
 		actor, ok = c.broker.ActorOf(entry.User)
 	}
+	if ok && entry.Sharing.IsCertified() { // Otherwise the secret would outlast the removal of the certificate's authority.
+		who, certified := c.Auth().Certified()
+		ok = certified && who.Actor == actor
+	}
 	var bound *Session
 	if ok && actor.Born < entry.Born { // The user may have been deleted since, and its id reused.
 		bound = newSharedSession(client, entry.Epoch, actor, newSessionCredential(c.View(), actor.User, entry.Sharing.Token, entry.Sharing.ExpiresAt))
 	}
 	if bound == nil || bound.hasLostToken(c.View(), c.broker) {
-		c.Warn("a connection was not bound: the session has ended, or the secret is wrong; the client must sign in again", slog.String("client", client.String()))
+		c.Warn("a connection was not bound: the session has ended, or the secret or certificate is wrong; the client must sign in again", slog.String("client", client.String()))
 		clock.Sleep(ctx, c.broker.clock, refusedBindDelay)
 		return nil, galgo.CodeUnauthenticated
 	}

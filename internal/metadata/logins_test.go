@@ -146,3 +146,30 @@ func FuzzLogins(f *testing.F) {
 		}
 	})
 }
+
+func TestEvictedMarksAreRememberedOrInDoubt(t *testing.T) {
+	r := newRig(t)
+	id := func(n byte) (id galgo.ClientID) {
+		copy(id[:], sessionlessPrefix+string(n))
+		return id
+	}
+	var made []uint64
+	for n := range byte(3) {
+		made = append(made, r.login(id(n), RootUser).Session)
+		r.apply(Input{Operation: schema.OperationDetach, Client: id(n), Session: made[n]})
+	}
+	want := func(n byte, after uint64, marked, known bool) {
+		t.Helper()
+		if m, k := r.m.s.clients.WasMarked(RootUser, id(n), after); m != marked || k != known {
+			t.Errorf("mark %d after op %d: marked %t, known %t", n, after, m, k)
+		}
+	}
+	r.m.s.evictDownTo(r.m.s.clients.alive() + 1)
+	want(1, made[0], true, true)
+	want(9, made[0], false, true)
+	r.login(clientID(7), RootUser)
+	r.m = restored(t, r.m)
+	want(1, made[0], false, false)
+	want(2, made[0], true, true)
+	want(9, made[2], false, true)
+}

@@ -71,7 +71,7 @@ func (lt *logoutTable) trim(user uint32, most int, now uint64) {
 		if account.count <= most && l.expiresAt > now {
 			break
 		}
-		forgotten, account = append(forgotten, l), logoutAccount{account.count - 1, l.op}
+		forgotten, account = append(forgotten, l), logoutAccount{account.count - 1, max(account.floor, l.op)}
 	}
 	for _, l := range forgotten {
 		cow.Delete(&lt.byAge, logoutKey(user, l.op))

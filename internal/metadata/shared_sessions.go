@@ -29,6 +29,9 @@ type Sharing struct {
 	ExpiresAt uint64
 }
 
+// IsCertified reports whether the login had a certificate, which is the only credential besides a token that expires.
+func (s Sharing) IsCertified() bool { return s.Token == 0 && s.ExpiresAt != 0 }
+
 const sharingSize, sharingExpirySize = 4 + 32 + 8 + 8, 8
 
 // slotExpires marks the slot of a shared session whose expiry follows.

@@ -19,7 +19,13 @@ type userTable struct {
 	tokenHashes cow.Map[string, tokenKey]
 	expiries    cow.Map[string, tokenKey] // tokens that expire, by expiryKey
 	withOrigin  cow.Map[string, *Token]   // by hash
+	// swept has the last tokens that this replica has removed at their expiry, by expiryKey. It is in no snapshot,
+	// and no op reads it.
+	swept cow.Map[string, bool]
 }
+
+// sweptMax only has to cover the time until the broker next checks its sessions.
+const sweptMax = 16 * TokensPerSweep
 
 func newUserTable() userTable {
 	return userTable{
@@ -29,6 +35,7 @@ func newUserTable() userTable {
 		tokenHashes: cow.New[string, tokenKey](),
 		expiries:    cow.New[string, tokenKey](),
 		withOrigin:  cow.NewSized[string](originSize),
+		swept:       cow.New[string, bool](),
 		logouts:     newLogoutTable(),
 		issuerPins:  cow.New[string, uint64](),
 	}
@@ -37,7 +44,7 @@ func newUserTable() userTable {
 func (ut *userTable) copied() userTable {
 	return userTable{
 		cow.Clone(ut.records), cow.Clone(ut.tokens), ut.logouts.copied(), cow.Clone(ut.issuerPins),
-		cow.Clone(ut.names), cow.Clone(ut.tokenHashes), cow.Clone(ut.expiries), cow.Clone(ut.withOrigin),
+		cow.Clone(ut.names), cow.Clone(ut.tokenHashes), cow.Clone(ut.expiries), cow.Clone(ut.withOrigin), cow.Clone(ut.swept),
 	}
 }
 
@@ -81,8 +88,15 @@ func (ut *userTable) sweepTokens(now uint64) {
 			return
 		}
 		ut.revokeToken(t)
+		if cow.Set(&ut.swept, expiryKey(t), true); cow.Len(ut.swept) > sweptMax {
+			oldest, _, _ := cow.At(ut.swept, 0)
+			cow.Delete(&ut.swept, oldest)
+		}
 	}
 }
+
+// WasSwept tells a token that was recently removed at its expiry from one that somebody has deleted.
+func (ut *userTable) WasSwept(t *Token) bool { return cow.Has(ut.swept, expiryKey(t)) }
 
 func (ut *userTable) User(id galgo.Identifier) (*User, bool) {
 	n, ok := resolve(id, func() (uint32, bool) { return cow.Get(ut.names, id.Name) })

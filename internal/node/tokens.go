@@ -2,9 +2,13 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"galgo/internal/metadata/schema"
 )
+
+// expiryGrace ends the sessions of expired tokens also if the cleaner is slow or disabled.
+const expiryGrace = time.Minute
 
 // sweepTokens removes expired access tokens at the configured interval until ctx ends. It uses an
 // operation of the metadata log, so that all replicas remove the same tokens. In a cluster only the

@@ -102,16 +102,16 @@ type Config struct {
 
 // Service remembers the failed logins of a node. It is safe for concurrent use.
 type Service struct {
-	cfg      Config
-	throttle *throttle
-	wrong    *wrongPasswords
-	logouts  *seenLogouts
+	cfg       Config
+	throttle  *throttle
+	wrong     *wrongPasswords
+	witnesses *witnesses
 }
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
-	logouts := &seenLogouts{ids: recent[galgo.ClientID, bool]{max: metadata.LogoutsMax}}
-	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), logouts}
+	marks := &witnesses{byUser: recent[metadata.Actor, witness]{max: witnessesMax}}
+	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), marks}
 }
 
 const limitPasswordHashes = "password_hashes"

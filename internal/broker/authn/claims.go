@@ -25,6 +25,7 @@ type Claims struct {
 	TokenOp        uint64 // that created the access token of the login; 0 for a password
 	TokenExpiresAt uint64 // of that token
 	Digest         string // of the signed token that the client presents
+	Witnessed      bool   // see Authenticator.Witness
 }
 
 // NewClaims returns false if the credential of the identity has been replaced since it was checked.
@@ -44,7 +45,7 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	}
 	view := a.backend.View()
 	u, known := view.User(galgo.NumericID(c.Actor.User))
-	if !known || a.isRevoked(view, c) || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
+	if !known || isRevoked(view, u, c) || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
 		return Identity{}, galgo.CodeUnauthenticated
 	}
 	who := passwordIdentity(u)
@@ -144,17 +145,19 @@ func (a Authenticator) UserSecret(user uint32) string {
 	return u.PasswordHash
 }
 
-func (c *Claims) revocation() galgo.ClientID { return c.markID(c.ID) }
+func (c *Claims) revocation() galgo.ClientID { return markID(c.Actor, c.ID) }
 
-func (c *Claims) tokenExemption() galgo.ClientID { return c.markID("kept without its token: " + c.ID) }
+func (c *Claims) tokenExemption() galgo.ClientID {
+	return markID(c.Actor, "kept without its token: "+c.ID)
+}
 
 func (c *Claims) passwordExemption(op uint64) galgo.ClientID {
-	return c.markID(fmt.Sprintf("kept at %d: %s", op, c.Digest))
+	return markID(c.Actor, fmt.Sprintf("kept at %d: %s", op, c.Digest))
 }
 
 // markID cannot collide with the id of a client's idempotency key, because no user is created at the inverted op.
-func (c *Claims) markID(key string) galgo.ClientID {
-	return KeyedClientID(metadata.Actor{User: c.Actor.User, Born: ^c.Actor.Born}, key)
+func markID(user metadata.Actor, key string) galgo.ClientID {
+	return KeyedClientID(metadata.Actor{User: user.User, Born: ^user.Born}, key)
 }
 
 // KeyedClientID derives the client id of a sessionless request from its user and a key. Logins under such ids are refused,

@@ -217,6 +217,7 @@ func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err erro
 	if err != nil {
 		return Login{}, err
 	}
+	r.Conn.Auth().Witness(r.Context(), &r.Who, rand.Text())
 	login, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
 	if !ok {
 		return Login{}, loginEnded()
@@ -230,15 +231,17 @@ func (r *Request) Renew(token string) (Login, error) {
 	if err := r.catchUp(); err != nil {
 		return Login{}, err
 	}
-	checkedAt := r.Server.Broker.AppliedOp()
-	if _, err := r.checkJWT(token); err != nil {
+	who, err := r.checkJWT(token)
+	if err != nil {
 		return Login{}, err
 	}
 	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
-	if r.token.Login.Level < schema.Level5 && r.Conn.View().Level() >= schema.Level5 { // Its logout may have been forgotten.
-		return Login{}, invalidToken("is from before the upgrade of the cluster, and cannot be renewed").Advise("sign in again")
+	r.Conn.Auth().Witness(r.Context(), &who, rand.Text())
+	checkedAt := r.Server.Broker.AppliedOp()
+	if _, err := r.checkJWT(token); err != nil { // The new token says that the login was valid at that op.
+		return Login{}, err
 	}
 	login := r.token.verified
 	login.Op = max(login.Op, checkedAt) // this login may have changed the password since it began

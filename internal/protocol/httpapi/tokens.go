@@ -211,7 +211,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	digest := sha512.Sum512_256([]byte(c.text))
 	c.verified = authn.Claims{
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
-		TokenExpiresAt: c.Login.TokenExpiresAt,
+		TokenExpiresAt: c.Login.TokenExpiresAt, Witnessed: c.Login.Cluster != "" && c.Login.Level < schema.Level5,
 	}
 	switch {
 	case err != nil || c.ID == "":

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -78,6 +79,8 @@ type Token struct {
 
 	issuer   *issuer
 	username string // empty if the issuer has a user_id
+	key      publicKey
+	foundIn  atomic.Pointer[keySet] // the last set that was seen to have the key
 }
 
 // claims stay encoded until they are needed, because anybody can send a large token.
@@ -89,12 +92,12 @@ func (c claims) hasAudience(i *issuer) bool {
 }
 
 // Verify checks a token. It may wait for the keys of its issuer.
-func (s *Set) Verify(text string) (Token, *Refusal) {
+func (s *Set) Verify(text string) (*Token, *Refusal) {
 	var standard jwt.Claims
 	var all claims
 	token, err := jwt.ParseSigned(text, Algorithms)
 	if err != nil || token.UnsafeClaimsWithoutVerification(&standard, &all) != nil {
-		return Token{}, refuse("is not a JWT with an accepted algorithm")
+		return nil, refuse("is not a JWT with an accepted algorithm")
 	}
 	at := slices.IndexFunc(s.issuers, func(i *issuer) bool { return i.Issuer == standard.Issuer && all.hasAudience(i) })
 	if at < 0 {
@@ -102,20 +105,21 @@ func (s *Set) Verify(text string) (Token, *Refusal) {
 		if len(standard.Audience) == 0 {
 			no.advise("for tokens without aud, set audience_claim")
 		}
-		return Token{}, no
+		return nil, no
 	}
 	i := s.issuers[at]
-	if no := s.checkSignature(i, token); no != nil {
-		return Token{}, no
+	key, no := s.checkSignature(i, token)
+	if no != nil {
+		return nil, no
 	}
 	if no := CheckTimes(&standard, s.clockSkew); no != nil {
-		return Token{}, no
+		return nil, no
 	}
 	username, no := i.usernameIn(all)
 	if no != nil {
-		return Token{}, no
+		return nil, no
 	}
-	return Token{Deadline: standard.Expiry.Time().Add(s.clockSkew), issuer: i, username: username}, nil
+	return &Token{Deadline: standard.Expiry.Time().Add(s.clockSkew), issuer: i, username: username, key: key}, nil
 }
 
 // CheckTimes refuses a token that is not valid now, or never expires.
@@ -130,7 +134,7 @@ func CheckTimes(c *jwt.Claims, clockSkew time.Duration) *Refusal {
 }
 
 // Identify returns the user that a token acts as, which is never root.
-func (s *Set) Identify(ctx context.Context, a authn.Authenticator, t Token) (authn.Identity, *Refusal) {
+func (s *Set) Identify(ctx context.Context, a authn.Authenticator, t *Token) (authn.Identity, *Refusal) {
 	i := t.issuer
 	if t.username != "" {
 		if !a.Provision(ctx, t.username) {

@@ -3,6 +3,7 @@ package issuer
 import (
 	"cmp"
 	"context"
+	"crypto"
 	"fmt"
 	"slices"
 	"sync"
@@ -48,25 +49,49 @@ func (c *keyCache) current() keySet {
 
 func (s keySet) usable() bool { return time.Now().Before(s.expires) }
 
-// verifies tries all keys that an id does not rule out. Both tokens and keys may lack one.
-func (s keySet) verifies(token *jwt.JSONWebToken) bool {
+// signerOf returns the key that has signed a token, or nil. It tries all keys that an id does not rule out. Both tokens and
+// keys may lack one.
+func (s keySet) signerOf(token *jwt.JSONWebToken) publicKey {
 	id := token.Headers[0].KeyID
-	return s.usable() && slices.ContainsFunc(s.keys, func(k jose.JSONWebKey) bool {
-		return (k.KeyID == id || k.KeyID == "" || id == "") && token.Claims(k.Key) == nil
-	})
+	for _, k := range s.keys {
+		if key, ok := k.Key.(publicKey); ok && s.usable() && (k.KeyID == id || k.KeyID == "" || id == "") && token.Claims(key) == nil {
+			return key
+		}
+	}
+	return nil
 }
 
-func (s *Set) checkSignature(i *issuer, token *jwt.JSONWebToken) *Refusal {
-	if i.current().verifies(token) {
-		return nil
+// publicKey is implemented by all public keys of the standard library.
+type publicKey interface{ Equal(crypto.PublicKey) bool }
+
+func (s *Set) checkSignature(i *issuer, token *jwt.JSONWebToken) (publicKey, *Refusal) {
+	if key := i.current().signerOf(token); key != nil {
+		return key, nil
 	}
-	switch set := s.demandKeys(i); {
-	case set.verifies(token):
-		return nil
+	set := s.demandKeys(i)
+	switch key := set.signerOf(token); {
+	case key != nil:
+		return key, nil
 	case set.failure != nil: // The token may have a new key, and clients do not retry a final refusal.
-		return &Refusal{Reason: fmt.Sprintf("the keys of the issuer %q cannot be fetched", i.Issuer), Temporary: true}
+		return nil, &Refusal{Reason: fmt.Sprintf("the keys of the issuer %q cannot be fetched", i.Issuer), Temporary: true}
 	}
-	return refuse("was not signed by its issuer")
+	return nil, refuse("was not signed by its issuer")
+}
+
+// IsWithdrawn reports whether the key of the token is no longer trusted. It is false for a nil token, and cheap enough for
+// each request.
+func (t *Token) IsWithdrawn() bool {
+	if t == nil {
+		return false
+	}
+	set := t.issuer.set.Load()
+	if t.foundIn.Load() != set {
+		if !slices.ContainsFunc(set.keys, func(k jose.JSONWebKey) bool { return t.key.Equal(k.Key) }) {
+			return true
+		}
+		t.foundIn.Store(set)
+	}
+	return !set.usable()
 }
 
 // demandKeys fetches the keys, unless a token has caused that within keySetPause, and returns the newest ones.

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
+	"galgo/internal/protocol/issuer"
 )
 
 // loginTime is how long a connection may hold its slot without authenticating.
@@ -41,6 +42,7 @@ type login struct {
 	next        saslStep // serves the next SaslAuthenticate, unless step is stepNone
 	overdue     *time.Timer
 	claims      authn.Claims
+	issued      *issuer.Token   // nil unless the token is from a trusted issuer
 	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
 	throttled   time.Duration   // how long it outlasts the deadline; see noteThrottled
 	session     *broker.Session // nil until the user is known
@@ -111,6 +113,8 @@ func (l *login) verify(r *request) (authn.Identity, error) {
 		return who, errors.New("the connection's access token has expired or was deleted")
 	case code != galgo.CodeOK:
 		return who, errors.New("the connection's user was deleted, made inactive or given another password")
+	case l.issued.IsWithdrawn():
+		return who, errors.New("the issuer of the connection's token no longer lists the key that has signed it")
 	case !l.deadline.IsZero() && time.Now().After(l.deadline.Add(min(l.throttled, throttledGraceMax))):
 		return who, errors.New("the connection's token has expired, and the client has not signed in again")
 	}
@@ -125,10 +129,12 @@ func fetchWhileSignedIn(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		q.MaxWaitMillis = int32(min(int64(q.MaxWaitMillis), max(0, time.Until(l.deadline).Milliseconds())))
 	}
 	response := fetchAnyTopic(r, q)
+	code := galgo.CodeOK
 	if r.conn.View().PermissionsOp() != before {
-		if _, code := r.conn.Auth().Verify(r.ctx, &l.claims); code != galgo.CodeOK {
-			return closing(errors.New("the login has ended while a fetch was waiting"))(r)
-		}
+		_, code = r.conn.Auth().Verify(r.ctx, &l.claims)
+	}
+	if code != galgo.CodeOK || l.issued.IsWithdrawn() {
+		return closing(errors.New("the login has ended while a fetch was waiting"))(r)
 	}
 	return response
 }
@@ -224,11 +230,11 @@ func challenge(r *request, message string, next saslStep) kmsg.Response {
 
 // saslResult is the end of an exchange.
 type saslResult struct {
-	who      authn.Identity
-	no       authn.Refusal
-	deadline time.Time // of a token of a trusted issuer
-	success  string    // the last message of the mechanism
-	wrong    string    // explains a refusal of the credentials
+	who     authn.Identity
+	no      authn.Refusal
+	issued  *issuer.Token
+	success string // the last message of the mechanism
+	wrong   string // explains a refusal of the credentials
 }
 
 func (s saslResult) respond(r *request) kmsg.Response {
@@ -246,7 +252,10 @@ func (s saslResult) respond(r *request) kmsg.Response {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, s.wrong)
 	}
 	response := &kmsg.SASLAuthenticateResponse{SASLAuthBytes: []byte(s.success)}
-	l.deadline, l.throttled = s.deadline, 0
+	l.issued, l.deadline, l.throttled = s.issued, time.Time{}, 0
+	if s.issued != nil {
+		l.deadline = s.issued.Deadline
+	}
 	if at := l.claims.TokenExpiresAt; at != 0 {
 		l.deadline = time.UnixMicro(int64(min(at, math.MaxInt64)))
 	}

@@ -123,7 +123,7 @@ func checkBearer(r *request, text string) (result saslResult, _ *issuer.Refusal)
 		result.no.Code = galgo.CodeTransientNotAccepted
 	default:
 		result.who, no = r.server.issuers.Identify(r.ctx, r.conn.Auth(), token)
-		result.deadline = token.Deadline
+		result.issued = token
 	}
 	return result, no
 }

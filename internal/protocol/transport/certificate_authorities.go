@@ -13,7 +13,8 @@ import (
 // changes.
 type Authorities struct {
 	reloadable[*x509.CertPool]
-	named atomic.Pointer[x509.CertPool] // the last pool that canBeNamed
+	named   atomic.Pointer[x509.CertPool] // the last pool that canBeNamed
+	clients certifiedClients
 }
 
 // OpenAuthorities reads a PEM file. Without a file it loads the system's CA pool, which is never

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+	"time"
 )
 
 // VerifyClients makes a server ask for client certificates, and accept only those of these authorities.
@@ -16,26 +17,33 @@ func (a *Authorities) VerifyClients(config *tls.Config, required bool) {
 	if required {
 		config.ClientAuth = tls.RequireAnyClientCert
 	}
-	config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		current := config.Clone()
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		current, client := config.Clone(), &certifiedClient{conn: closerOf(hello)}
 		if pool := a.Current(); pool == a.named.Load() {
 			current.ClientCAs = pool // A client with several keys chooses by these names.
 		}
+		current.VerifyConnection = func(state tls.ConnectionState) error { return a.admit(client, state.PeerCertificates) }
 		return current, nil
 	}
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		chain := state.PeerCertificates
-		if len(chain) == 0 { // ClientAuth has decided about that.
-			return nil
-		}
-		options := x509.VerifyOptions{Roots: a.Current(), Intermediates: x509.NewCertPool(), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
-		for _, c := range chain[1:] {
-			options.Intermediates.AddCert(c)
-		}
-		if _, err := chain[0].Verify(options); err != nil {
-			return fmt.Errorf("the client certificate of %.100q is not accepted by %s: %w", chain[0].Subject, a.setting, err)
-		}
+}
+
+func (a *Authorities) admit(c *certifiedClient, chain []*x509.Certificate) error {
+	if len(chain) == 0 { // ClientAuth has decided about that.
 		return nil
+	}
+	c.chain, c.roots, c.admitted = chain, a.Current(), time.Now()
+	if err := c.verifyAt(c.admitted); err != nil {
+		return fmt.Errorf("the client certificate of %.100q is not accepted by %s: %w", chain[0].Subject, a.setting, err)
+	}
+	a.clients.add(c)
+	return nil
+}
+
+// Check reloads a changed file, and closes the connections of the clients whose authority it no longer has.
+func (a *Authorities) Check() {
+	if closed, example := a.clients.closeUntrusted(a.Current()); closed > 0 {
+		a.log.Warn("closed the connections of clients whose certificate authority was removed; to end the access tokens that they have made, run galgo user reset-password or galgo token delete",
+			"setting", a.setting, "connections", closed, "example", fmt.Sprintf("%.100s", example.Subject))
 	}
 }
 

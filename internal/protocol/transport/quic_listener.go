@@ -107,6 +107,27 @@ func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Liste
 type pendingHandshake struct {
 	once    sync.Once
 	address netip.Addr // zero if not validated, because a source address can be spoofed
+	closer  quicCloser
+}
+
+// quicCloser closes a connection, which quic-go hands out only after its handshake.
+type quicCloser struct {
+	conn   atomic.Pointer[quicServerConn]
+	closed atomic.Bool
+}
+
+func (c *quicCloser) Close() error {
+	c.closed.Store(true)
+	if conn := c.conn.Load(); conn != nil {
+		return conn.Close()
+	}
+	return nil
+}
+
+func (c *quicCloser) attach(conn *quicServerConn) {
+	if c.conn.Store(conn); c.closed.Load() {
+		conn.Close()
+	}
 }
 
 // addressCounts counts handshakes by address.
@@ -165,10 +186,12 @@ func (l *quicListener) Accept() (Incoming, error) {
 		}
 		return nil, err
 	}
+	accepted := newQUICServerConn(conn)
 	if a, ok := conn.Context().Value(pendingKey{}).(*pendingHandshake); ok {
 		l.removePending(a)
+		a.closer.attach(accepted)
 	}
-	return incomingQUIC{newQUICServerConn(conn)}, nil
+	return incomingQUIC{accepted}, nil
 }
 
 // Stop refuses new connections. The port stays bound, as open connections use it.

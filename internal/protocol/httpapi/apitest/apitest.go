@@ -29,6 +29,7 @@ type Node struct {
 	Node interface {
 		Addr() net.Addr
 		Bound() config.Bound
+		CheckCertificates()
 	}
 	// Stop stops the node before the test ends.
 	Stop func()

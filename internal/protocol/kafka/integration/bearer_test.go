@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -27,14 +28,15 @@ import (
 // provider is an identity provider whose tokens name their user in client_id.
 type provider struct {
 	*httptest.Server
-	key jose.JSONWebKey
+	key       jose.JSONWebKey
+	successor atomic.Pointer[provider] // whose key it lists instead
 }
 
 func newProvider(t *testing.T) *provider {
 	private, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	p := &provider{key: jose.JSONWebKey{Key: private, KeyID: "k"}}
 	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{p.key.Public()}})
+		json.NewEncoder(w).Encode(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{cmp.Or(p.successor.Load(), p).key.Public()}})
 	}))
 	t.Cleanup(p.Close)
 	return p

@@ -34,13 +34,14 @@ type securedCluster struct {
 	ca      *tls.Certificate
 	issuer  *provider
 	dir     string
+	always  []func(*config.Config)
 	members []config.Node
 	nodes   [3]*apitest.Node
 	web     map[*tls.Certificate]*http.Transport
 }
 
-func newSecuredCluster(t *testing.T) *securedCluster {
-	c := &securedCluster{T: t, ca: certify(t, "ca", nil), issuer: newProvider(t), dir: t.TempDir(), web: map[*tls.Certificate]*http.Transport{}}
+func newSecuredCluster(t *testing.T, always ...func(*config.Config)) *securedCluster {
+	c := &securedCluster{T: t, always: always, ca: certify(t, "ca", nil), issuer: newProvider(t), dir: t.TempDir(), web: map[*tls.Certificate]*http.Transport{}}
 	writeCertificate(t, filepath.Join(c.dir, "ca.pem"), c.ca)
 	ports, err := freeport.Take(12)
 	c.must(err)
@@ -71,6 +72,9 @@ func (c *securedCluster) start(change func(*config.Config)) {
 				cfg.System.Path, cfg.Tokens.Cleaner.Interval = filepath.Join(c.dir, c.members[i].Name), time.Second
 				cfg.Cluster.Enabled, cfg.Cluster.Nodes, cfg.Cluster.ReplicaID = true, c.members, i
 				cfg.Cluster.Auth.Enabled, cfg.Cluster.Auth.SharedSecret = true, strings.Repeat("s", 32)
+				for _, change := range c.always {
+					change(cfg)
+				}
 			})
 		})
 	}
@@ -117,6 +121,9 @@ func (c *securedCluster) call(node int, by credential, line, body string) (statu
 		c.web[by.certificate] = &http.Transport{TLSClientConfig: by.tls()}
 	}
 	response, err := c.web[by.certificate].RoundTrip(request)
+	if err != nil && by.certificate != nil { // The handshake has refused it.
+		return http.StatusUnauthorized, ""
+	}
 	c.must(err)
 	text, _ := io.ReadAll(response.Body)
 	if response.Body.Close(); response.StatusCode == http.StatusServiceUnavailable {
@@ -231,7 +238,7 @@ func (c *securedCluster) connectClassic(node int, by credential) func() bool {
 	return func() bool { return ask(wire.CommandGetMe, "") }
 }
 
-// connectIggy uses a shared session at the next node, where only its secret is shown.
+// connectIggy uses a shared session at the next node, where only its secret is shown if that is enough.
 func (c *securedCluster) connectIggy(node int, by credential, protocol wire.Version) func() bool {
 	sizeOf := func(header []byte) int64 { return int64(wire.FrameSize(header)) }
 	exchange, h := c.dialIggy(node, by, wire.HeaderSize, sizeOf), wire.RequestHeader{Operation: wire.OperationRegister}
@@ -250,8 +257,12 @@ func (c *securedCluster) connectIggy(node int, by credential, protocol wire.Vers
 		return err == nil
 	}
 	if err == nil && login.Client.Is012() {
-		exchange = c.dialIggy((node+1)%len(c.nodes), credential{}, wire.HeaderSize, sizeOf)
-		ask(wire.CommandBindSession, wire.BindRequest{Version: login.Client, SessionRef: wire.SessionRef{Client: h.Client, Session: session.Session}, Secret: login.Secret}.Append(nil))
+		for _, shown := range []*tls.Certificate{nil, by.certificate} {
+			exchange = c.dialIggy((node+1)%len(c.nodes), credential{certificate: shown}, wire.HeaderSize, sizeOf)
+			if ask(wire.CommandBindSession, wire.BindRequest{Version: login.Client, SessionRef: wire.SessionRef{Client: h.Client, Session: session.Session}, Secret: login.Secret}.Append(nil)) {
+				break
+			}
+		}
 	}
 	return func() bool { return ask(wire.CommandGetMe, nil) }
 }

@@ -3,6 +3,7 @@ package integration
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -164,6 +165,76 @@ func TestAccessEndsAtTheExpiry(t *testing.T) {
 	c.restart(func(*config.Config) {})
 	c.awaitMetadata()
 	c.wantLogins("expired", 2, brief, "issued token")
+}
+
+// The access tokens that they have made stay, or a rotation of keys would be an outage.
+func TestAccessEndsWithItsAuthority(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const withdrawn = "issued$ certificate$"
+	c := newSecuredCluster(t)
+	all := c.credentialsOf("ann")
+	c.awaitMetadata()
+	var open []map[[2]string]func() bool
+	for node := range c.nodes {
+		open = append(open, c.wantLogins("before", node, all, ""))
+	}
+	ca, issuer := certify(t, "ca", nil), newProvider(t)
+	writeCertificate(t, filepath.Join(c.dir, "ca.pem"), ca)
+	c.issuer.successor.Store(issuer)
+	for node := range c.nodes {
+		for _, by := range []credential{{issued: issuer.token("ann", time.Hour)}, {certificate: certify(t, "ann", ca)}} {
+			for status := 0; status != 200; time.Sleep(50 * time.Millisecond) {
+				status, _ = c.call(node, by, "GET /v1/me", "")
+			}
+		}
+	}
+	for node := range c.nodes {
+		for of, isServed := range open[node] {
+			for start := time.Now(); isListed(of[0], withdrawn) && isServed(); time.Sleep(100 * time.Millisecond) {
+				for _, n := range c.nodes {
+					n.Node.CheckCertificates()
+				}
+				if time.Since(start) > 2*time.Minute {
+					t.Fatalf("the open connection of %v at node %d outlives its authority", of, node)
+				}
+			}
+			if !isListed(of[0], withdrawn) && !isServed() {
+				t.Errorf("the open connection of %v at node %d has ended", of, node)
+			}
+		}
+	}
+	c.restart(func(*config.Config) {})
+	c.awaitMetadata()
+	c.wantLogins("after a restart", 1, all, withdrawn)
+}
+
+func TestNoLogoutIsForgottenBelowLevel5(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const table = 16
+	c := newSecuredCluster(t, func(cfg *config.Config) { cfg.Cluster.LevelMax, cfg.Metadata.ClientsTableMax = 3, table })
+	logOut := func() credential {
+		login := c.logIn(rootPassword)
+		c.do(login, "DELETE /users/logout", "")
+		return login
+	}
+	check := func(when string, all map[string]credential) {
+		c.awaitMetadata()
+		for node := range c.nodes {
+			c.wantLogins(when, node, all, "out")
+		}
+	}
+	c.awaitMetadata()
+	all := map[string]credential{"in": c.logIn(rootPassword), "out": logOut()}
+	for range 2 * table {
+		logOut()
+	}
+	check("after a flood", all)
+	all["in"] = credential{login: c.do(credential{}, "POST /users/refresh-token", `{"token":%q}`, all["in"].login)}
+	all["in later"], all["out later"] = c.logIn(rootPassword), logOut()
+	c.restart(func(*config.Config) {})
+	check("after a restart", all)
 }
 
 func TestADeactivatedCertificateIsNotAnonymous(t *testing.T) {
