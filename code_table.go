@@ -163,7 +163,7 @@ var codeTable = []codeInfo{
 	{CodeConsumerOffsetNotFound, "ConsumerOffsetNotFound", "no stored offset for that consumer"},
 	{CodeNotResolvedConsumer, "NotResolvedConsumer", "consumer could not be resolved"},
 	{CodeCannotOpenConsumerOffsetsFile, "CannotOpenConsumerOffsetsFile", "offset file could not be opened"},
-	{CodeTooManyConsumerOffsets, "TooManyConsumerOffsets", "the partition keeps as many consumer offsets as it may: delete one that is no longer used"},
+	{CodeTooManyConsumerOffsets, "TooManyConsumerOffsets", "the partition keeps as many consumer offsets as it may, in all (limit stored_offsets) or for this user (stored_offsets_per_user): delete one that is no longer used"},
 	{CodeSegmentNotFound, "SegmentNotFound", "segment missing"},
 	{CodeSegmentClosed, "SegmentClosed", "segment already closed"},
 	{CodeInvalidSegmentSize, "InvalidSegmentSize", "segment size invalid"},

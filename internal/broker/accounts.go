@@ -112,7 +112,7 @@ func accountOf(q *Query, u *metadata.User) Account {
 		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
 		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
 	}
-	for _, acl := range slices.Concat(q.view.Principal(u.Name).ACLs, q.view.Principal(metadata.Wildcard).ACLs) {
+	for _, acl := range slices.Concat(q.view.Principal(u.Name).ListedACLs(), q.view.Principal(metadata.Wildcard).ListedACLs()) {
 		a.ACLs = append(a.ACLs, acl.String())
 	}
 	a.ProducerByteRate, a.ConsumerByteRate = uint64(q.view.Quota(u.ID, "", metadata.Produce).Value), uint64(q.view.Quota(u.ID, "", metadata.Consume).Value)

@@ -124,7 +124,7 @@ func (a ACLs) Page(r ACLsRequest) (ACLPage, galgo.Code) {
 		if prefix+"\xff" < r.After || r.Principal != "" && r.Principal != principal && p.Name != metadata.Wildcard {
 			continue
 		}
-		for _, acl := range p.ACLs {
+		for _, acl := range p.ListedACLs() {
 			if text := acl.String(); prefix+Cursor(text) > r.After && matches(principal, text, acl.Name) {
 				found = append(found, keyed{prefix + Cursor(text), metadata.Binding{Principal: principal, ACL: acl}})
 			}

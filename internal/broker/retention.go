@@ -221,21 +221,30 @@ func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool
 // partitionLimits reports the partitions and the shards that are nearest to each of their limits.
 func (b *Broker) partitionLimits() []limits.Limit {
 	offsets := limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax}
+	ofUser := offsetsOfUser(new(partition.Snapshot))
 	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
 	unsynced := limits.Limit{Name: limitUnsyncedSegments}
 	ranges, shardRanges := uint64(0), uint64(0)
 	view := b.backend.View()
 	for p := range view.AllPartitions() {
 		f, _ := b.ownStats(view, p)
+		if l := offsetsOfUser(&f); l.Used*ofUser.Max > ofUser.Used*l.Max {
+			ofUser = l
+		}
 		ranges, shardRanges = max(ranges, f.Ranges), max(shardRanges, f.Shard.Ranges)
 		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.Shard.Surplus)
 		unsynced.Used, unsynced.Max = max(unsynced.Used, f.Shard.Unsynced), max(unsynced.Max, f.Shard.UnsyncedMax)
 	}
 	most := partition.DefaultRangeLimits
 	return []limits.Limit{
-		offsets, producers, unsynced,
+		offsets, ofUser, producers, unsynced,
 		{Name: partition.LimitPartitionRanges, Used: ranges, Max: uint64(most.Partition)}, {Name: partition.LimitShardRanges, Used: shardRanges, Max: uint64(most.Shard)},
 	}
+}
+
+func offsetsOfUser(f *partition.Snapshot) limits.Limit {
+	quota := partition.OffsetQuota(int(f.OffsetsOfUser), partition.ConsumersMax-int(f.Offsets))
+	return limits.Limit{Name: groups.LimitStoredOffsetsPerUser, Used: f.OffsetsOfUser, Max: uint64(quota)}
 }
 
 // Restored reports whether a topic that a query has found is being restored, or has been and waits for its retention

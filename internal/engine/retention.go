@@ -106,6 +106,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers
 	// until its level is raised. So the raise proceeds even if the metadata may be corrupt.
 	r.Raise = view.Level() >= schema.Level3
+	r.OffsetQuotas = view.Level() >= schema.Level5
 	// The clocks are set even if no limit applies, because each pass records the uptime at which new
 	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.
 	if pass != nil {

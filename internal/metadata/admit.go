@@ -12,8 +12,8 @@ import (
 // Admit turns a client's metadata request into the operation and body for the log. It rejects an
 // invalid request with a *galgo.Error, whose code is the status of the reply. The primary runs it
 // before proposing, so that Apply never sees a body that does not decode, exceeds a static limit or
-// has an unknown option. The checks depend only on the request and the feature level, with one
-// exception: the options of an update are compared with the other options of the topic.
+// has an unknown option. The checks depend only on the request and the feature level, with two
+// exceptions: the options of an update are compared with the other options of the topic, and the removal of an ACL may get a tombstone.
 //
 // CreateTopic and CreatePartitions become the operations 64 and 65. Trailing bytes after the last
 // field, which clients may send, are dropped.
@@ -58,7 +58,9 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		if v.s.level < schema.Level3 {
 			return 0, nil, needsLevel3(op.String())
 		}
-		return admitted(op, body, decodePrincipalChange, func(c PrincipalChange) ([]byte, error) { return c.Append(nil), c.CheckLevel(v.s.level) })
+		return admitted(op, body, decodePrincipalChange, func(c PrincipalChange) ([]byte, error) {
+			return c.withTombstones(&v.s).Append(nil), c.CheckLevel(v.s.level)
+		})
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
 	case schema.OperationUpdateStream:

@@ -278,13 +278,18 @@ func (a authorizer) AllowsEverywhere(who Actor, rule Rule) bool {
 
 // AllowsSomewhere reports whether the user passes RulePoll or RuleSend on any topic, which need not exist.
 func (a authorizer) AllowsSomewhere(who Actor, rule Rule) bool {
-	u, ok := cow.Get(a.s.users.records, who.User)
-	inStream := func(s galgo.StreamPermissions) bool {
-		return a.Allows(who, rule, s.StreamID, anyTopic) ||
-			slices.ContainsFunc(s.Topics, func(t galgo.TopicPermissions) bool { return a.Allows(who, rule, s.StreamID, t.TopicID) })
-	}
-	permitted := a.AllowsEverywhere(who, rule) || ok && u.Permissions != nil && slices.ContainsFunc(u.Permissions.Streams, inStream)
+	permitted := permittedSomewhere(a.s, who.User, rule, func(stream, topic uint32) bool { return a.allows(who.User, rule, stream, topic) })
 	return a.s.users.exists(who) && (a.passes(who.User, rule, Wildcard, permitted) || a.hasTopicACL(who.User, ruleACLs[rule].operations, func(ACL) bool { return true }))
+}
+
+// permittedSomewhere reports whether the permissions of a user pass RulePoll or RuleSend globally, in a stream, or in a topic that counts.
+func permittedSomewhere(s *state, user uint32, rule Rule, counts func(stream, topic uint32) bool) bool {
+	u, ok := cow.Get(s.users.records, user)
+	inStream := func(in galgo.StreamPermissions) bool {
+		return permitsInStream(&in, rule) ||
+			slices.ContainsFunc(in.Topics, func(t galgo.TopicPermissions) bool { return permitsInTopic(t, rule) && counts(in.StreamID, t.TopicID) })
+	}
+	return user == RootUser || ok && u.Permissions != nil && (permitsGlobally(&u.Permissions.Global, rule) || slices.ContainsFunc(u.Permissions.Streams, inStream))
 }
 
 // OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's

@@ -87,7 +87,7 @@ func Bindings(v *View, principal string) iter.Seq[Binding] {
 			return slices.ContainsFunc(acls, func(a ACL) bool { return !yield(Binding{of, a, isPermission}) })
 		}
 		for p := range principals {
-			if ends(p.Name, p.ACLs, false) {
+			if ends(p.Name, p.ListedACLs(), false) {
 				return
 			}
 		}

@@ -11,7 +11,8 @@ import (
 // total number. Otherwise an application that picks a new group.id at each start would exhaust the
 // limit for all users.
 //
-// Each group is charged to the user who last made it grow. A user may create a group as long as
+// Each user is charged its share of a group, and below Level5 the whole group if it last made it grow.
+// A user may create a group as long as
 // their total charge is at most the free quota. So one user can take half of the quota, the next
 // half of the rest, and a user with few groups is not rejected. Existing groups may grow further.
 const (
@@ -49,6 +50,7 @@ type account struct {
 
 	charge uint64
 	expiry expiryKind
+	others []share // the parts of charge that payer does not bear
 }
 
 const accountSize = 8 + 8 + 8 + 1
@@ -56,8 +58,10 @@ const accountSize = 8 + 8 + 8 + 1
 // groupQuota indexes the accounts of all groups.
 type groupQuota struct {
 	total    uint64
-	byUser   cow.Map[uint64, uint64]   // charges by account.payer
+	byUser   cow.Map[uint64, uint64]   // charges by share.payer
 	expiring cow.Map[string, struct{}] // by expiryOrder
+
+	sharesSize int // the sum of CoordinatedGroup.sharesSize
 }
 
 func newGroupQuota() groupQuota {
@@ -65,7 +69,7 @@ func newGroupQuota() groupQuota {
 }
 
 func (q *groupQuota) copied() groupQuota {
-	return groupQuota{q.total, cow.Clone(q.byUser), cow.Clone(q.expiring)}
+	return groupQuota{q.total, cow.Clone(q.byUser), cow.Clone(q.expiring), q.sharesSize}
 }
 
 // expiryOrder sorts groups by their kind of expiry, then by their last use.
@@ -79,8 +83,11 @@ func (q *groupQuota) add(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	charged, _ := cow.Get(q.byUser, k.account.payer)
-	cow.Set(&q.byUser, k.account.payer, charged+k.account.charge)
+	for _, s := range k.account.shares() {
+		charged, _ := cow.Get(q.byUser, s.payer)
+		cow.Set(&q.byUser, s.payer, charged+s.bytes)
+	}
+	q.sharesSize += k.sharesSize()
 	q.total += k.account.charge
 	if k.account.expiry != expiresNever {
 		cow.Set(&q.expiring, expiryOrder(k), struct{}{})
@@ -91,21 +98,24 @@ func (q *groupQuota) remove(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
 		return
 	}
-	if charged, _ := cow.Get(q.byUser, k.account.payer); charged > k.account.charge {
-		cow.Set(&q.byUser, k.account.payer, charged-k.account.charge)
-	} else {
-		cow.Delete(&q.byUser, k.account.payer)
+	for _, s := range k.account.shares() {
+		if charged, _ := cow.Get(q.byUser, s.payer); charged > s.bytes {
+			cow.Set(&q.byUser, s.payer, charged-s.bytes)
+		} else {
+			cow.Delete(&q.byUser, s.payer)
+		}
 	}
+	q.sharesSize -= k.sharesSize()
 	q.total -= k.account.charge
 	cow.Delete(&q.expiring, expiryOrder(k))
 }
 
-// admits reports whether a write may change a group from before to after. before is nil for a new group.
-func (q *groupQuota) admits(before, after *CoordinatedGroup) bool {
+// admits reports whether a writer may change a group from before to after. before is nil for a new group.
+func (q *groupQuota) admits(before, after *CoordinatedGroup, writer uint64) bool {
 	if after == nil || after.account.charge == 0 || before != nil && after.account.charge <= before.account.charge {
 		return true
 	}
-	charged, _ := cow.Get(q.byUser, after.account.payer)
+	charged, _ := cow.Get(q.byUser, writer)
 	if before == nil {
 		return charged <= q.free()
 	}
@@ -135,15 +145,17 @@ func (s *state) putCoordinated(k *CoordinatedGroup) {
 	s.putCoordinatedAs(k, k.account.payer)
 }
 
-// putCoordinatedAs is putCoordinated, and charges the group to writer if it has grown. Otherwise
+// putCoordinatedAs is putCoordinated, and charges any growth to writer. Otherwise
 // one user could exhaust another's quota by inflating that user's groups.
 func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
 	if s.level >= schema.Level3 {
-		charged := k.account.charge
-		k.account.charge, k.account.expiry = s.groups.chargeAndExpiry(k)
-		if k.account.charge > charged {
+		charge, expiry := s.groups.chargeAndExpiry(k)
+		if s.level >= schema.Level5 {
+			k.account.resize(charge, writer)
+		} else if charge > k.account.charge {
 			k.account.payer = writer
 		}
+		k.account.charge, k.account.expiry = charge, expiry
 	}
 	s.coordinated.put(k)
 }

@@ -91,7 +91,7 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 }
 
 func (r *reader) account() account {
-	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8())}
+	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8()), nil}
 	if a.charge < chargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
 		r.fail(ErrCorrupt, "a coordinated group has an invalid quota account: charge %d, expiry kind %d", a.charge, a.expiry)
 	}
@@ -210,13 +210,13 @@ func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []
 	return list
 }
 
-// coordinatedSize is the number of bytes that appendCoordinatedGroups adds, except for the
+// coordinatedSize is the number of bytes that appendCoordinatedGroups and appendGroupShares add, except for the
 // subscriptions, which count towards their consumer groups.
 func (s *state) coordinatedSize() int {
 	if s.version() == stateVersion {
 		return 0
 	}
-	return 4 + s.coordinated.records.Bytes
+	return 4 + s.coordinated.records.Bytes + listSectionSize(s.coordinated.quota.sharesSize)
 }
 
 func (k *CoordinatedGroup) size() int {

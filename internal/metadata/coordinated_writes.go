@@ -32,7 +32,7 @@ func (m *Machine) onGroupWrite(in *Input) Output {
 	before, _ := cow.Get(s.coordinated.records, w.Name)
 	withinQuota := func() bool {
 		after, _ := cow.Get(s.coordinated.records, w.Name)
-		return s.coordinated.quota.admits(before, after)
+		return s.coordinated.quota.admits(before, after, w.writer(s.users.actorOf(in.User)).Born)
 	}
 	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.users.actorOf(in.User)) })
 }
@@ -57,6 +57,14 @@ func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func()
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
+// writer returns the user for whom the coordinator writes.
+func (w *GroupWrite) writer(by Actor) Actor {
+	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
+		return w.Rebalance.By
+	}
+	return by
+}
+
 func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	k := CoordinatedGroup{Name: w.Name}
 	old, exists := cow.Get(s.coordinated.records, w.Name)
@@ -78,10 +86,7 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	case !exists && s.level < schema.Level3:
 		s.sweepEmptyGroups()
 	}
-	writer := by
-	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
-		writer = w.Rebalance.By
-	}
+	writer := w.writer(by)
 	byOperator := w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !isByOperator(s, &c, by) })
 	if !exists && !byOperator || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
@@ -100,6 +105,11 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	}
 	e.finish()
 	k.Version, k.Used = s.applied, s.timestamp
+	if exists && w.Rebalance != nil && old.Members > 0 {
+		if charge, _ := s.groups.chargeAndExpiry(&k); charge < k.account.charge {
+			writer = old.By // That user was charged for the members who have left.
+		}
+	}
 	s.putCoordinatedAs(&k, writer.Born)
 	s.sweepExpired()
 	return res
@@ -226,7 +236,11 @@ func (s *state) removeSubscribers(name string) {
 	e := subscriptionEdit{s, name, map[groupKey]*Subscription{}}
 	e.setSubscribers(nil, Actor{})
 	e.finish()
-	s.putCoordinated(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account})
+	payer := k.account.payer
+	if s.level >= schema.Level5 {
+		payer = k.By.Born
+	}
+	s.putCoordinatedAs(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account}, payer)
 }
 
 // removeSubscribersWithoutTopic removes the members of a group whose only topic was deleted.

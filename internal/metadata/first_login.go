@@ -16,5 +16,5 @@ func awaitsFirstLogin(s *state, name string) bool {
 	if !s.principals.ACLsEnforced() || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
 		return false
 	}
-	return slices.ContainsFunc(s.principals.Principal(name).ACLs, func(a ACL) bool { return !a.Deny })
+	return slices.ContainsFunc(s.principals.Principal(name).ListedACLs(), func(a ACL) bool { return !a.Deny })
 }

@@ -3,7 +3,6 @@ package metadata
 import (
 	"slices"
 
-	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
@@ -35,52 +34,10 @@ func (a authorizer) OwnsGroup(who Actor, g *ConsumerGroup) bool {
 	return g.Subscription.Owner == who && a.keepsName(who.User, ACLRead.On(ACLOnGroup, g.Name))
 }
 
-// keepsName reports whether it still counts that a user was the first to use a group or a transactional id. A user without
-// permissions loses a name that an ACL spells out for another: below Level5, that is the only trace of a withdrawn ACL.
+// keepsName reports whether it still counts that a user was the first to use a group or a transactional id.
 func (a authorizer) keepsName(user uint32, use Action) bool {
-	pt := &a.s.principals
 	return a.keepsOldRules() || a.grants(user, use) ||
-		!a.denies(user, use) && (a.hasPermissions(user) || !pt.ACLsEnforced() && !pt.isReservedLiterally(use.Resource, use.Name))
-}
-
-// sendsByPermission reports whether a user has a permission to send, which no later removal of an ACL takes.
-func sendsByPermission(s *state, who Actor) bool {
-	u, ok := cow.Get(s.users.records, who.User)
-	inTopic := func(t galgo.TopicPermissions) bool { return permitsInTopic(t, RuleSend) }
-	inStream := func(in galgo.StreamPermissions) bool {
-		return permitsInStream(&in, RuleSend) || slices.ContainsFunc(in.Topics, inTopic)
-	}
-	return ok && u.Permissions != nil && (permitsGlobally(&u.Permissions.Global, RuleSend) || slices.ContainsFunc(u.Permissions.Streams, inStream))
-}
-
-// releaseNames follows the removal of ACLs. It takes the groups and transactional ids that they allowed from their owners.
-func releaseNames(s, before *state) {
-	then, now := authorizerOf(before).atAnyHost(), authorizerOf(s).atAnyHost()
-	lost := func(who Actor, use Action) bool {
-		neededNoACL := now.hasPermissions(who.User) && !before.principals.isReserved(use.Resource, use.Name) &&
-			(use.Resource == ACLOnGroup || sendsByPermission(s, who))
-		return !neededNoACL && then.grants(who.User, use) && !now.grants(who.User, use)
-	}
-	for id := range before.transactions.TransactionalIDs() {
-		if lost(id.Owner, ACLWrite.On(ACLOnTransactionalID, id.Name)) {
-			released := *id
-			released.Owner.Born = 0 // No user has that, so the id counts as that of a deleted one.
-			s.transactions.putID(&released)
-		}
-	}
-	for g := range before.groups.AllConsumerGroups() {
-		if !g.madeByCoordinator() || !lost(g.Subscription.Owner, ACLRead.On(ACLOnGroup, g.Name)) {
-			continue
-		}
-		released := g.Subscription.copied()
-		released.Owner = Actor{}
-		s.groups.setSubscription(g, released)
-		if k, ok := cow.Get(s.coordinated.records, g.Name); ok && k.account.creator == g.Subscription.Owner.Born {
-			k = new(*k)
-			k.account.creator = 0
-			s.coordinated.put(k)
-		}
-	}
+		!a.denies(user, use) && (a.hasPermissions(user) || !a.s.principals.ACLsEnforced()) && !isWithdrawn(a, user, use)
 }
 
 // mayUseThroughCoordinator is mayUseGroup for a client of the group coordinator. Below Level3 no

@@ -79,6 +79,9 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.removeDanglingPermissions()
 		s.upgradeCoordinatedGroups()
 	}
+	if reachesLevel5 {
+		resolveTombstones(s)
+	}
 	if reachesLevel5 && !enforcementMayLockOut(s) {
 		s.principals.enforce(true)
 	}

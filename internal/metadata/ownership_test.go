@@ -34,8 +34,48 @@ func TestAnUpgradeLeavesNamesToTheirFirstUsers(t *testing.T) {
 	r.wantExplained(first, "", ACLRead.On(ACLOnGroup, "app-1"), true, "not enforced")
 	r.wantExplained(first, "", use, true, "not enforced")
 	r.wantExplained(reader, "", ACLWrite.On(ACLOnTransactionalID, "app-2"), false, "others")
-	r.alter(PrincipalChange{Name: "later", Add: []ACL{use.ACL()}})
-	r.wantExplained(first, "", use, false, "others")
+	r.alter(PrincipalChange{Name: "later", Add: []ACL{use.ACL(), ACLRead.On(ACLOnGroup, "app-1").ACL()}})
+	want := func(allowed bool, reason string) {
+		t.Helper()
+		r.wantExplained(first, "", use, allowed, reason)
+		r.wantExplained(first, "", ACLRead.On(ACLOnGroup, "app-1"), allowed, reason)
+	}
+	want(true, "not enforced")
+	r.raiseToLevel5()
+	want(true, "not enforced")
+	r.alter(EnforceACLs(true))
+	want(false, "lacks")
+}
+
+func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
+	long := "pay" + strings.Repeat("é", 126)
+	for _, c := range []struct {
+		principal, pattern, name string
+		permissions              *galgo.Permissions
+	}{{"old", "pay", "pay", nil}, {"old", "p", "pay", &galgo.Permissions{Global: pollsAll}}, {Wildcard, Wildcard, "pay", nil}, {"old", long, long, nil}} {
+		r, use, read := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, c.name), ACLRead.On(ACLOnGroup, c.name)
+		old := r.userWith("old", c.permissions, readTopic.ACL(), writeTopic)
+		given := []ACL{{ACLOnTransactionalID, c.pattern == "p", c.pattern, ACLWrite, false, ""}, {ACLOnGroup, c.pattern == "p", c.pattern, ACLAll, false, ""}}
+		r.alter(PrincipalChange{Name: c.principal, Add: given})
+		r.initAs(old, c.name)
+		r.mustWriteAs(old.Actor(), joined(c.name, old.Actor()))
+		r.alter(PrincipalChange{Name: c.principal, Remove: given})
+		r.userWith("next", nil, use.ACL(), read.ACL())
+		r.m = restored(t, r.m)
+		for b := range Bindings(r.m.View(), "") {
+			if b.isTombstone() {
+				t.Errorf("%v is listed", b)
+			}
+		}
+		r.wantExplained(old, "", use, false, "others")
+		r.wantExplained(old, "", read, false, "others")
+		r.raiseToLevel5()
+		r.wantExplained(old, "", use, false, "others")
+		r.wantExplained(old, "", read, false, "others")
+		if n := r.m.s.principals.acls; n != 4 {
+			t.Errorf("%d ACLs after the raise, want the 4 that are in force", n)
+		}
+	}
 }
 
 func TestOwnershipEndsWithItsACL(t *testing.T) {

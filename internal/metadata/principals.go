@@ -136,10 +136,6 @@ func (pt *principalTable) isReserved(resource ACLResource, name string) bool {
 			return true
 		}
 	}
-	return pt.isReservedLiterally(resource, name)
-}
-
-func (pt *principalTable) isReservedLiterally(resource ACLResource, name string) bool {
 	return cow.Has(pt.reserved, reservationKey(resource, false, name))
 }
 
@@ -277,10 +273,13 @@ func (m *Machine) alterPrincipal(c call, change PrincipalChange) result {
 	if change.Level() > max(m.s.level, schema.Level3) {
 		return rejected(galgo.CodeFeatureUnavailable)
 	}
-	before := m.s.copied()
-	code := m.s.principals.apply(&change)
+	var before *state
 	if m.s.level >= schema.Level5 && slices.ContainsFunc(change.Remove, ACL.allowsUseOfName) {
-		releaseNames(&m.s, &before)
+		before = new(m.s.copied())
+	}
+	code := m.s.principals.apply(&change)
+	if before != nil {
+		releaseNames(&m.s, before, losesName(before, &m.s))
 	}
 	if code == galgo.CodeOK && rule == RuleManageUsers {
 		endLostMemberships(&m.s, cmp.Or(change.Name, Wildcard))

@@ -29,6 +29,7 @@ var sections = []section{
 	{11, func(s *state) bool { return s.audit.used() }, appendAudit, decodeAudit},
 	{13, func(s *state) bool { return cow.Len(s.restore.denials) > 0 }, appendRestoredDenials, decodeRestoredDenials},
 	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, appendConsumerOwners, decodeConsumerOwners},
+	{15, func(s *state) bool { return s.coordinated.quota.sharesSize > 0 }, appendGroupShares, decodeGroupShares},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

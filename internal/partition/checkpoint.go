@@ -40,7 +40,7 @@ type Checkpoint struct {
 //	off  size  field
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
-//	                         6 after a transaction; 7 after an operation of level 5
+//	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -74,7 +74,8 @@ type Checkpoint struct {
 //	             and each as { below u64, time u64 }
 //	           from version 5: u64, 1 during the import and 2 after it, or from version 6 also 0
 //	           from version 6: as TransactionState.Append says
-//	           version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
+//	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
+//	           version 8: for each consumer, its payer or 0, u64
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -85,6 +86,7 @@ const (
 	checkpointImported   = 5
 	checkpointTransacted = 6
 	checkpointHistory    = 7
+	checkpointCharged    = 8
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -130,6 +132,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointCharged:
+		n += 8 * len(c.consumers)
+		fallthrough
 	case checkpointHistory:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size() + historyStateSize
 	}
@@ -172,11 +177,14 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory:
+	case checkpointTransacted, checkpointHistory, checkpointCharged:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
-	if c.version() == checkpointHistory {
+	if c.version() >= checkpointHistory {
 		b = c.history.append(b)
+	}
+	if c.version() == checkpointCharged {
+		b = c.appendPayers(b)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -239,14 +247,17 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		d.raised(c)
 		d.compacted(c)
 		d.bad = d.bad || !c.compacted()
-	case checkpointImported, checkpointTransacted, checkpointHistory:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
 			c.transactions = d.transactions(c.Next)
 		}
-		if le.Uint32(b[4:]) == checkpointHistory {
+		if le.Uint32(b[4:]) >= checkpointHistory {
 			c.history = d.history()
+		}
+		if le.Uint32(b[4:]) == checkpointCharged {
+			d.payers(c)
 		}
 		d.bad = d.bad || c.version() != le.Uint32(b[4:])
 	}
@@ -268,8 +279,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointHistory {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointHistory)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCharged {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCharged)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -453,6 +464,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.hasPayers():
+		return checkpointCharged
 	case c.history != historyState{}:
 		return checkpointHistory
 	case c.transactions.Used():

@@ -14,13 +14,23 @@ type storedOffset struct {
 	key    uint32
 	offset uint64
 	stored uint64 // time of the last store, in µs; 0 before OpRaise
+	payer  uint64 // see StoreOffset
 }
 
 // consumers holds the stored offsets, sorted by kind and key, so that checkpoints of
 // all replicas have them in the same order.
 type consumers struct {
-	sorted []storedOffset
-	limit  int
+	sorted  []storedOffset
+	limit   int
+	charges offsetCharges
+}
+
+func newConsumers(sorted []storedOffset, limit int) consumers {
+	c := consumers{sorted: sorted, limit: limit}
+	for _, s := range sorted {
+		c.charges.add(s.payer)
+	}
+	return c
 }
 
 func compareConsumer(s storedOffset, want storedOffset) int {
@@ -56,7 +66,8 @@ func (c *consumers) store(s StoreOffset, now uint64) bool {
 	if len(c.sorted) >= c.limit {
 		return false
 	}
-	c.sorted = slices.Insert(c.sorted, i, storedOffset{s.Kind, s.Key, s.Offset, now})
+	c.sorted = slices.Insert(c.sorted, i, storedOffset{s.Kind, s.Key, s.Offset, now, s.Payer})
+	c.charges.add(s.Payer)
 	return true
 }
 
@@ -64,6 +75,7 @@ func (c *consumers) store(s StoreOffset, now uint64) bool {
 func (c *consumers) remove(kind galgo.ConsumerKind, key uint32) bool {
 	i, ok := c.find(kind, key)
 	if ok {
+		c.charges.remove(c.sorted[i].payer)
 		c.sorted = slices.Delete(c.sorted, i, i+1)
 	}
 	return ok
@@ -80,4 +92,4 @@ func (c *consumers) least() uint64 {
 	return least
 }
 
-func (c *consumers) clear() { c.sorted = nil }
+func (c *consumers) clear() { *c = newConsumers(nil, c.limit) }

@@ -22,7 +22,7 @@ func TestGoldenBytes(t *testing.T) {
 			{Base: 10, Size: 4100, Last: 29, Time: 1700000000000050, Indexed: 3000, Entries: 3, Sealed: true},
 			{Base: 30, Size: 600, Last: 39, Time: 1700000000000123, Indexed: 0, Entries: 1},
 		}},
-		consumers: []storedOffset{{galgo.ConsumerSingle, 5, 12, 0}, {galgo.ConsumerGroup, 1, 39, 0}},
+		consumers: []storedOffset{{galgo.ConsumerSingle, 5, 12, 0, 0}, {galgo.ConsumerGroup, 1, 39, 0, 0}},
 		producers: []producerState{
 			{client: galgo.ClientID{1, 2}, lastOp: 250, ring: []sent{{9, 30}}},
 			{client: galgo.ClientID{3}, lastOp: 299, floor: 4, anyForgotten: true, ring: []sent{{6, 31}, {5, 33}}},
@@ -35,7 +35,7 @@ func TestGoldenBytes(t *testing.T) {
 		want string
 	}{
 		{"checkpoint", c.Append(nil), goldenCheckpoint},
-		{"store offset", StoreOffset{galgo.ConsumerGroup, true, 7, 300, 5}.Append(nil), "0201070000002c010000000000000500000000000000"},
+		{"store offset", StoreOffset{galgo.ConsumerGroup, true, 7, 300, 5, 0}.Append(nil), "0201070000002c010000000000000500000000000000"},
 		{"delete offset", DeleteOffset{galgo.ConsumerGroup, 258, 6}.Append(nil), "02020100000600000000000000"},
 		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
 		{"purge", AppendPurge(nil, 3), "0300000000000000"},
@@ -81,9 +81,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 8
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 8") {
-		t.Fatalf("version 8: %v, want an error that says so", err)
+	future[4] = 9
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 9") {
+		t.Fatalf("version 9: %v, want an error that says so", err)
 	}
 }
 
@@ -177,7 +177,7 @@ func tryCheckpoint(t *testing.T, b []byte) {
 }
 
 func FuzzDecodeBodies(f *testing.F) {
-	f.Add(StoreOffset{1, true, 2, 3, 0}.Append(nil))
+	f.Add(StoreOffset{1, true, 2, 3, 0, 0}.Append(nil))
 	f.Add(DeleteOffset{2, 2, 4}.Append(nil))
 	f.Add(Fence{2, 4}.Append(nil))
 	f.Add(AppendPurge(nil, 9))

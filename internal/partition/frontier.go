@@ -208,12 +208,12 @@ func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdi
 
 // CheckStore reports whether an offset may be stored now. It returns CodeInvalidOffset if no
 // committed message has that offset or a higher one, except for an external group. It returns CodeTooManyConsumerOffsets if the
-// consumer is new and the table is full; the table stays full until an offset is deleted.
-func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset uint64) galgo.Code {
+// consumer is new and the table or the quota of the payer is full.
+func (m *Machine) CheckStore(kind galgo.ConsumerKind, key uint32, offset, payer uint64) galgo.Code {
 	if offset >= m.NextOffset() && kind != galgo.ConsumerExternal {
 		return galgo.CodeInvalidOffset
 	}
-	if len(m.consumers.sorted) >= m.consumers.limit {
+	if used, quota := m.consumers.usage(payer); used >= quota {
 		if _, known := m.consumers.find(kind, key); !known {
 			return galgo.CodeTooManyConsumerOffsets
 		}

@@ -96,6 +96,9 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyStoreOffset(e)
 	case OpDeleteOffset:
 		return m.applyDeleteOffset(e)
+	case OpExpireOffsets:
+		m.consumers.expire(decoded(m, e, decodeExpireOffsets))
+		return Result{}
 	case OpFence:
 		return m.applyFence(e)
 	case OpHistory:
@@ -186,7 +189,7 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 	s := decoded(m, e, DecodeStoreOffset)
 	code := m.ownerEpochs.fence(s.Kind, s.Key, s.OwnerEpoch)
 	if code == galgo.CodeOK {
-		code = m.CheckStore(s.Kind, s.Key, s.Offset)
+		code = m.CheckStore(s.Kind, s.Key, s.Offset, s.Payer)
 	}
 	if code == galgo.CodeOK {
 		m.consumers.store(s, m.storeTime(e))

@@ -40,7 +40,7 @@ func TestEmptyPartition(t *testing.T) {
 			t.Fatalf("poll %v of an empty partition: %v", s, got)
 		}
 	}
-	if code := r.m.CheckStore(galgo.ConsumerSingle, 1, 0); code != galgo.CodeInvalidOffset {
+	if code := r.m.CheckStore(galgo.ConsumerSingle, 1, 0, 0); code != galgo.CodeInvalidOffset {
 		t.Fatalf("store on an empty partition: %v, want InvalidOffset", code)
 	}
 }

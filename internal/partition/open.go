@@ -51,7 +51,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	m := &Machine{
 		group: cfg.Group, incarnation: cfg.Incarnation, partition: cfg.Partition, op: c.Op,
 		log:         messageLog{store: store, ages: make([]age, store.Len())},
-		consumers:   consumers{sorted: slices.Clone(c.consumers), limit: cfg.Consumers},
+		consumers:   newConsumers(slices.Clone(c.consumers), cfg.Consumers),
 		ownerEpochs: ownerEpochs{sorted: slices.Clone(c.ownerEpochs)},
 		producers:   newProducers(cfg.Producers, cfg.ProducerRing),
 		cleaned:     c.cleaned.export(),

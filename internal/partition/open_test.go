@@ -27,7 +27,7 @@ func TestRefusals(t *testing.T) {
 			c.producers, cfg.ProducerRing = []producerState{{ring: make([]sent, 3)}}, 2
 		}},
 		"fewer consumers allowed": {nil, "must not shrink", func(cfg *Config, c *Checkpoint) {
-			c.consumers, cfg.Consumers = append(c.consumers, storedOffset{2, 9, 1, 0}), 1
+			c.consumers, cfg.Consumers = append(c.consumers, storedOffset{2, 9, 1, 0, 0}), 1
 		}},
 	} {
 		r, d := checkpointedRig(t)

@@ -32,6 +32,7 @@ const (
 	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
 	OpHistory        uint8 = 176 // body: History
 	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
+	OpExpireOffsets  uint8 = 178 // body: ExpireOffsets
 )
 
 // Lengths in bytes of the encoded operations.
@@ -59,12 +60,14 @@ const flagMonotone = 1
 //	  2     4  key
 //	  6     8  offset       last processed message
 //	 14     8  owner epoch  of the group's member, see Fence; 0 for a consumer
+//	 22     8  payer        born of the user who is charged if the offset is new; left out if 0. It needs level 5, and OpRaise
 type StoreOffset struct {
 	Kind       galgo.ConsumerKind
 	Monotone   bool
 	Key        uint32
 	Offset     uint64
 	OwnerEpoch uint64
+	Payer      uint64
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
@@ -76,13 +79,21 @@ func (s StoreOffset) Append(b []byte) []byte {
 	b = append(b, byte(s.Kind), flags)
 	b = binary.LittleEndian.AppendUint32(b, s.Key)
 	b = binary.LittleEndian.AppendUint64(b, s.Offset)
-	return binary.LittleEndian.AppendUint64(b, s.OwnerEpoch)
+	b = binary.LittleEndian.AppendUint64(b, s.OwnerEpoch)
+	if s.Payer != 0 {
+		b = binary.LittleEndian.AppendUint64(b, s.Payer)
+	}
+	return b
 }
 
 // DecodeStoreOffset reads the body of OpStoreOffset.
 func DecodeStoreOffset(b []byte) (StoreOffset, error) {
-	if len(b) != StoreOffsetSize {
-		return StoreOffset{}, fmt.Errorf("partition: store offset body has %d bytes, want %d", len(b), StoreOffsetSize)
+	var payer uint64
+	if len(b) == StoreOffsetSize+8 {
+		payer = binary.LittleEndian.Uint64(b[StoreOffsetSize:])
+	}
+	if len(b) != StoreOffsetSize && payer == 0 {
+		return StoreOffset{}, fmt.Errorf("partition: store offset body has %d bytes, want %d, or 8 more with a payer", len(b), StoreOffsetSize)
 	}
 	if b[1] > flagMonotone {
 		return StoreOffset{}, fmt.Errorf("partition: store offset body has flags %#x, which this version does not know", b[1])
@@ -93,6 +104,7 @@ func DecodeStoreOffset(b []byte) (StoreOffset, error) {
 		Key:        binary.LittleEndian.Uint32(b[2:]),
 		Offset:     binary.LittleEndian.Uint64(b[6:]),
 		OwnerEpoch: binary.LittleEndian.Uint64(b[14:]),
+		Payer:      payer,
 	}
 	return s, checkOwnerEpoch(s.Kind, s.OwnerEpoch)
 }

@@ -61,7 +61,7 @@ func TestFullTableOfRetiredProducers(t *testing.T) {
 func raisedCheckpoint() *Checkpoint {
 	return &Checkpoint{
 		Group: 1, Op: 9, Manifest: segment.Manifest{Next: 5, Low: 5},
-		consumers: []storedOffset{{galgo.ConsumerSingle, 1, 2, 0x1111}},
+		consumers: []storedOffset{{galgo.ConsumerSingle, 1, 2, 0x1111, 0}},
 		retired:   &retiredState{{{client: galgo.ClientID{0xcc}, lastOp: 3, ring: []sent{{7, 4}}, retiredAt: 0x2222}}},
 	}
 }

@@ -20,6 +20,7 @@ type Stats struct {
 	arrived                   atomic.Uint64
 	applied                   atomic.Uint64 // op
 	generation, offsets, held atomic.Uint64
+	offsetsOfUser             atomic.Uint64
 	imported                  atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
 	usage                     *segment.Usage // nil in a zero Stats
@@ -105,6 +106,8 @@ type Snapshot struct {
 	Held       uint64     // see Machine.MeasureHeld
 	Shard      ShardUsage // the engine sets it
 	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
+
+	OffsetsOfUser uint64 // the most offsets that are charged to one user; 0 if Remote
 }
 
 // StableOffset returns the offset at which the oldest open transaction begins, or else HighWatermark.
@@ -134,7 +137,7 @@ func (s *Stats) Snapshot() Snapshot {
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
-		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(),
+		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(), OffsetsOfUser: s.offsetsOfUser.Load(),
 	}
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	stable := snapshot.StableOffset()
@@ -173,6 +176,9 @@ func (m *Machine) publish() {
 	s.arrived.Store(m.arrived)
 	s.generation.Store(m.Generation())
 	s.offsets.Store(uint64(len(m.consumers.sorted)))
+	if highest := uint64(m.consumers.charges.highest); s.offsetsOfUser.Load() != highest {
+		s.offsetsOfUser.Store(highest)
+	}
 	if s.cleanedAt.Load() != m.cleaned.time {
 		s.cleanedBelow.Store(m.cleaned.below)
 		s.cleanedAt.Store(m.cleaned.time)

@@ -421,7 +421,7 @@ func (p *fakePartition) write(n *Node, op backend.Op, req partition.OffsetReques
 	var e partition.Entry
 	switch op {
 	case backend.StoreOffset:
-		code = p.CheckStore(req.Kind, req.Key, req.Offset)
+		code = p.CheckStore(req.Kind, req.Key, req.Offset, 0)
 		body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
 		e = partition.Entry{Operation: partition.OpStoreOffset, Body: body}
 	case backend.DeleteOffset:

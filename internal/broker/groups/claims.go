@@ -79,7 +79,7 @@ func (c *Consumer) storeAs(who metadata.Actor, r partition.OffsetRequest, done f
 	c.offsets.write(backend.StoreOffset, r, func(reply partition.OffsetReply) {
 		switch {
 		case reply.Code == galgo.CodeTooManyConsumerOffsets:
-			c.reportOffsetLimit(claim.Partition)
+			c.reportOffsetLimit(claim.Partition, who.User)
 		case reply.Code == galgo.CodeOK && isNew && c.claims.begin(key, who.User):
 			c.claims.propose(claim, func() { c.claims.end(key) })
 		}
@@ -99,7 +99,7 @@ func (c *Consumer) checkClaim(kind galgo.ConsumerKind, claim metadata.ConsumerCl
 	}
 	key = claimKey{t.Stream, t.ID, claim.Key}
 	switch {
-	case atLimit: // The offset is stored without an owner, because older clients would take a refused auto-commit for a success.
+	case atLimit: // The offset is stored without an owner, because the consumer may be one that is already running.
 		c.cfg.Limits.Refused(metadata.LimitConsumersPerUser, slog.Any("user", claim.User.User))
 	case !view.ACLsEnforced() || view.AllowsForwarded(claim.User, metadata.RuleGetTopic, t.Stream, t.ID):
 	case c.claims.isOfOther(key, claim.User.User):

@@ -16,8 +16,11 @@ import (
 	"galgo/internal/partition"
 )
 
-// LimitStoredOffsets names the limit on the offsets that one partition stores.
-const LimitStoredOffsets = "stored_offsets"
+// The names of the limits on the offsets that one partition stores.
+const (
+	LimitStoredOffsets        = "stored_offsets"
+	LimitStoredOffsetsPerUser = "stored_offsets_per_user"
+)
 
 // OffsetTarget is an offset that a caller is permitted to write.
 type OffsetTarget struct {
@@ -125,9 +128,13 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 	}))
 }
 
-func (c *Consumer) reportOffsetLimit(group uint64) {
-	if p, ok := c.cfg.Backend.View().PartitionOf(group); ok {
-		c.cfg.Limits.Refused(LimitStoredOffsets, slog.Any("stream", p.Stream), slog.Any("topic", p.Topic), slog.Any("partition", p.ID))
+func (c *Consumer) reportOffsetLimit(group uint64, user uint32) {
+	view, limit := c.cfg.Backend.View(), LimitStoredOffsets
+	if stats, _ := c.cfg.Backend.Stats(group); view.Level() >= schema.Level5 && stats.Offsets < partition.ConsumersMax {
+		limit = LimitStoredOffsetsPerUser
+	}
+	if p, ok := view.PartitionOf(group); ok {
+		c.cfg.Limits.Refused(limit, slog.Any("user", user), slog.Any("stream", p.Stream), slog.Any("topic", p.Topic), slog.Any("partition", p.ID))
 	}
 }
 

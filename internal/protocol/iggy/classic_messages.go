@@ -77,10 +77,10 @@ func (c *classicConn) pollBytes() int {
 
 func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *groups.Poll) galgo.Code {
 	messages, code := c.Consumer().Poll(ctx, r.session.Caller(r.number), p)
-	if code == galgo.CodeTooManyConsumerOffsets {
-		code = galgo.CodeOK // classic clients do not know this code; they will get the messages again
-	}
-	if code != galgo.CodeOK {
+	if code = refusedAutoCommit(code, p.Strategy, false); code != galgo.CodeOK {
+		if messages != nil {
+			messages.Release()
+		}
 		return code
 	}
 	r.release = messages.Release

@@ -46,6 +46,15 @@ func refusedOffset(code galgo.Code, stable bool) galgo.Code {
 	return code
 }
 
+// refusedAutoCommit is refusedOffset for a poll. An earlier client that keeps its own position gets its messages. One that
+// relies on the stored offset would get the same ones for ever.
+func refusedAutoCommit(code galgo.Code, from galgo.PollingStrategy, stable bool) galgo.Code {
+	if code == galgo.CodeTooManyConsumerOffsets && !stable && from.Kind != galgo.PollNext {
+		return galgo.CodeOK
+	}
+	return refusedOffset(code, stable)
+}
+
 // missingTarget translates a missing stream, topic or partition to the one code that clients expect
 // from a write.
 func missingTarget(code galgo.Code) galgo.Code {

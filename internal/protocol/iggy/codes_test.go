@@ -63,8 +63,9 @@ func TestCodesOfReleases(t *testing.T) {
 	earlier.wantStatus(earlier.ask(earlier.header(wire.OperationStoreConsumerOffset), store), galgo.CodeCannotOpenConsumerOffsetsFile)
 	commit := pollBody(0, galgo.FromNext(), 1, true)
 	stable.wantStatus(stable.ask(stable.commandHeader(wire.CommandPollMessages), commit), galgo.CodeTooManyConsumerOffsets)
-	if got := earlier.poll(commit); len(got.Messages) != 1 {
-		t.Errorf("an earlier client is given %+v, want the message, again and again", got)
+	earlier.wantStatus(earlier.ask(earlier.commandHeader(wire.CommandPollMessages), commit), galgo.CodeCannotOpenConsumerOffsetsFile)
+	if got := earlier.poll(pollBody(0, galgo.FromOffset(0), 1, true)); len(got.Messages) != 1 {
+		t.Errorf("an earlier client with its own position is given %+v, want the message", got)
 	}
 
 	r.node.Between(func() { r.node.OnStore = nil })

@@ -21,9 +21,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	announceThrottle(c, r, metadata.Consume)
 	messages, code := c.Consumer().Poll(ctx, who, &p)
 	c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, m.Partition.ID)
-	if code == galgo.CodeTooManyConsumerOffsets && !c.stable {
-		code = galgo.CodeOK // the client does not know that code, and gets the messages again
-	}
+	code = refusedAutoCommit(code, p.Strategy, c.stable)
 	switch {
 	case code != galgo.CodeOK:
 		if messages != nil {

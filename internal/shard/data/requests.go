@@ -120,6 +120,7 @@ type Allowed func() galgo.Code
 
 // StoreOffset commits a consumer's offset through the group's log.
 func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+	payer := d.retention.payerOf(&req)
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
@@ -127,9 +128,9 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 		if g.awaitsPurge(&req) {
 			return galgo.CodeTransientNotAccepted
 		}
-		return g.machine.CheckStore(req.Kind, req.Key, req.Offset)
+		return g.machine.CheckStore(req.Kind, req.Key, req.Offset, payer)
 	}
-	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
+	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch, Payer: payer}.Append(nil)
 	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
 }
 
@@ -173,6 +174,7 @@ func (d *Shard) writeOffset(
 		return
 	}
 	idempotent := partition.ProducerOf(req.Client).Shared()
+	hasPayer := op == partition.OpStoreOffset && len(body) > partition.StoreOffsetSize
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if idempotent && g.respondIfDuplicate(partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
@@ -213,7 +215,7 @@ func (d *Shard) writeOffset(
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal, client: req.Client,
+		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal || hasPayer, client: req.Client,
 	})
 }
 
