@@ -12,8 +12,8 @@ import (
 
 // GrantPermissions adds permissions on the server or on existing streams and topics to those of a user.
 //
-// From feature level 5 on it is atomic, so concurrent grants and revocations all take effect. Below that, and with older
-// servers, all permissions are rewritten, and checked after 0.2 to 2 s. A writer that is slower still can undo the change.
+// It is atomic, so concurrent grants and revocations all take effect. While a server has an earlier
+// release, all permissions are rewritten, and checked after 0.2 to 2 s. A writer that is slower still can undo the change.
 func (a Admin) GrantPermissions(ctx context.Context, user galgo.Identifier, p galgo.Permissions) error {
 	return a.alterPermissions(ctx, describe("grant permissions to user", user), user, permission.Change{Grant: &p})
 }

@@ -81,14 +81,15 @@ type PermissionsChange struct {
 	Key          string // the same in each retry; may be empty
 }
 
-// AlterPermissions is one op from Level5 on, and otherwise runs a permission.Rewriter.
+// AlterPermissions is one op. If the metadata primary runs an earlier release, which cannot decode it, a permission.Rewriter takes over.
 func (r Rights) AlterPermissions(c PermissionsChange) error {
 	if err := r.begin(schema.OperationUpdatePermissions, slog.String("target_user", c.User.String())); err != nil {
 		return err
 	}
-	if r.q.view.Level() >= schema.Level5 {
-		revoked := cmp.Or(c.Revoke, new(galgo.Permissions))
-		return r.writePermissions(c.Key, metadata.NewPermissions{User: c.User, Permissions: c.Grant, Revoked: revoked, ExistingOnly: c.ExistingOnly})
+	revoked := cmp.Or(c.Revoke, new(galgo.Permissions))
+	err := r.writePermissions(c.Key, metadata.NewPermissions{User: c.User, Permissions: c.Grant, Revoked: revoked, ExistingOnly: c.ExistingOnly})
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand || r.q.view.Level() >= schema.Level5 {
+		return err
 	}
 	clock := r.q.conn.broker.clock
 	return permission.Rewriter{

@@ -160,7 +160,13 @@ func TestRemovingPermissionsNamesWhatRemains(t *testing.T) {
 
 func TestConcurrentGrantsAllTakeEffect(t *testing.T) {
 	t.Parallel()
-	n, environ := startWithApp(t, 5)
+	for _, level := range []int{4, 5} {
+		grantConcurrently(t, level)
+	}
+}
+
+func grantConcurrently(t *testing.T, level int) {
+	n, environ := startWithApp(t, level)
 	for range 5 {
 		must(t, environ, "user permissions app -s s.t:p_msg")
 		var all sync.WaitGroup
@@ -197,4 +203,12 @@ func TestGrantsBelowLevel5(t *testing.T) {
 	n.Do("PATCH /v1/users/app/grants", `{"grant":[{"rights":["p_msg"]}],"revoke":[{"rights":["r_usr"]}]}`).Want(204)
 	n.Do("GET /v1/users/app", "").Want(200, `["read_servers","poll_messages"]`)
 	n.Do("PATCH /v1/users/bob/grants", `{"grant":[{"rights":["p_msg"]}]}`).Want(404)
+}
+
+func TestARevocationDoesNotTrustItsRead(t *testing.T) {
+	t.Parallel()
+	s, environ := start(t)
+	s.Script(wire.CommandGetUser, clienttest.OK(schema.UserDetails{UserInfo: schema.UserInfo{ID: 1, Status: galgo.UserActive, Username: "ann"}}.Append(nil)))
+	s.Script(wire.CommandAlterPermissions, clienttest.Deny(galgo.CodeUnauthorized))
+	wantExit(t, environ, "user revoke ann poll_messages", ExitDenied)
 }

@@ -98,8 +98,8 @@ func userGrantCommand(to bool) *command {
 	return &command{
 		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
 		long: short + `. They apply globally, or to an
-existing stream or topic, which may be written as STREAM.TOPIC. From feature level 5 on
-the change is atomic. Below it, the command rewrites all permissions until the change stays.
+existing stream or topic, which may be written as STREAM.TOPIC. The change is atomic,
+unless a node still runs an earlier release.
 
 ` + permissionNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
@@ -133,10 +133,11 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 		change, send = permission.Change{Grant: &given}, c.Admin().GrantPermissions
 	}
 	p, names := change.Apply(u.Permissions), fetchTargetNames(ctx, c, u)
+	if err := send(ctx, user, given); err != nil { // Even if u shows nothing to change: it may be from a node that is behind.
+		return err
+	}
 	if p == u.Permissions {
 		e.say("Nothing is changed.")
-	} else if err := send(ctx, user, given); err != nil {
-		return err
 	}
 	if to { // The server names only the targets on which the user has permissions.
 		u.Permissions = p

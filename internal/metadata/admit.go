@@ -43,7 +43,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationChangePassword:
 		return admitted(op, body, DecodeNewPassword, canonical[NewPassword])
 	case schema.OperationUpdatePermissions:
-		return admitted(op, body, DecodeNewPermissions, func(n NewPermissions) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly) })
+		return admitted(op, body, DecodeNewPermissions, func(n NewPermissions) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly && n.Revoked == nil) })
 	case schema.OperationCreateToken:
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:

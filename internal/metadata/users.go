@@ -5,7 +5,6 @@ import (
 	"galgo/internal/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // The handlers of operations on users. Each looks up the user, checks permissions, and then
@@ -148,16 +147,9 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
 	}
-	if code := s.catalog.checkGranted(req.Permissions, req.ExistingOnly); code != galgo.CodeOK {
-		return rejected(code)
-	}
 	u := *old
-	u.Permissions = req.Permissions
-	if req.Revoked != nil {
-		u.Permissions = permission.Change{Grant: req.Permissions, Revoke: req.Revoked}.Apply(old.Permissions)
-		if !PermissionsFit(u.Permissions) {
-			return rejected(galgo.CodeInvalidSizeBytes)
-		}
+	if u.Permissions, code = req.resultFor(s, old); code != galgo.CodeOK {
+		return rejected(code)
 	}
 	s.users.put(&u)
 	endLostMemberships(s, u.Name)

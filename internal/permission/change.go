@@ -86,7 +86,7 @@ func (b *builder) result() *galgo.Permissions {
 	return &p
 }
 
-// Rewriter makes a Change where permissions can only be replaced as a whole: below feature level 5.
+// Rewriter makes a Change where permissions can only be replaced as a whole: at a server of an earlier release.
 type Rewriter struct {
 	Read  func() (*galgo.Permissions, error)
 	Write func(*galgo.Permissions) error
@@ -118,7 +118,7 @@ func (r Rewriter) Run(c Change) error {
 		case err != nil || changed == old:
 			return err
 		case written == rewritesMax:
-			return galgo.Errorf(galgo.CodeError, "concurrent changes have overwritten this one %d times; try again, or upgrade the cluster to level 5", written)
+			return galgo.Errorf(galgo.CodeError, "concurrent changes have overwritten this one %d times; try again, or upgrade all nodes", written)
 		case written > 0:
 			if err := checkUnchanged(); err != nil {
 				return galgo.Errorf(galgo.CodeError, "a concurrent change has undone this one or a part of it, and it is not repeated: %v; check the user's permissions", err)

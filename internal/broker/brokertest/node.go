@@ -364,6 +364,10 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}
+	body, code := metadata.WholePermissions(n.View(), op, body)
+	if code != galgo.CodeOK {
+		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
+	}
 	logged := metadata.Request{Operation: op, Body: body, Audit: req.Audit, Host: req.Host}.WithAudit()
 	in.Operation, in.Body = logged.Operation, logged.Body
 	out := n.Apply(in)

@@ -176,6 +176,9 @@ func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, boo
 // propose moves queued requests into the pipeline while it has capacity.
 func (m *Shard) propose() {
 	for len(m.queue.calls) > 0 && (m.group.Core().Capacity() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() && !m.Cutter.holding {
+		if m.awaitsPipeline(&m.queue.calls[0].req) {
+			return
+		}
 		call := m.queue.pop()
 		if !m.group.Verdict().Sound() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
@@ -190,7 +193,12 @@ func (m *Shard) propose() {
 			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, galgo.CodeTooManyPartitions)))
 			continue
 		}
-		body, ok := m.machine.View().Place(call.req.Operation, call.req.Body, m.cfg.ChooseNodes)
+		body, code := metadata.WholePermissions(m.machine.View(), call.req.Operation, call.req.Body)
+		if code != galgo.CodeOK {
+			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, code)))
+			continue
+		}
+		body, ok := m.machine.View().Place(call.req.Operation, body, m.cfg.ChooseNodes)
 		if !ok {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
@@ -213,6 +221,12 @@ func (m *Shard) propose() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 		}
 	}
+}
+
+// awaitsPipeline reports whether the op of a request is derived from the state, and the log has ops that are not applied yet.
+func (m *Shard) awaitsPipeline(req *metadata.Request) bool {
+	core := m.group.Core()
+	return core.IsPrimary() && core.Head() > core.CommitMin() && metadata.NeedsWholePermissions(m.machine.View().Level(), req.Operation, req.Body)
 }
 
 // admitPartitions enforces Config.PartitionsMax. It runs after the lookup in the client table, so
