@@ -2,10 +2,10 @@ package broker
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/topicname"
@@ -28,7 +28,7 @@ type AuditRequest struct {
 func (f *AuditRequest) selects(r *AuditRecord) bool {
 	return (f.User == "" || f.User == r.User) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || r.Time.Before(f.Until)) &&
-		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(metadata.ACLOnGroup, func(name string) bool { return name == f.Group })) &&
+		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(metadata.ACLOnGroup, func(a metadata.ACL) bool { return a.Matches(f.Group) })) &&
 		(f.TargetUser == "" || r.concernsUser(f.TargetUser)) &&
 		(f.Stream == "" && f.Topic == "" || r.concernsTopic(f.Stream, f.Topic))
 }
@@ -60,7 +60,11 @@ func (r *AuditRecord) concernsTopic(stream, topic string) bool {
 	case t != "": // Kafka's requests have full names.
 		return isFull(t)
 	}
-	if r.hasACLOn(metadata.ACLOnTopic, isFull) || r.hasPermissionOn(stream, topic) {
+	byACL := func(a metadata.ACL) bool {
+		return !a.Prefixed && isFull(a.Name) || a.Matches(topicname.Join(stream, topic))
+	}
+	byPermission := func(on audit.Target) bool { return is(on.Stream, on.Topic) || on == audit.Target{Stream: stream} }
+	if r.hasACLOn(metadata.ACLOnTopic, byACL) || slices.ContainsFunc(audit.PermissionTargets(d), byPermission) {
 		return true
 	}
 	return slices.ContainsFunc(strings.Fields(d["offsets"]+" "+d["moves"]+" "+d["elections"]), func(partition string) bool {
@@ -69,20 +73,7 @@ func (r *AuditRecord) concernsTopic(stream, topic string) bool {
 	})
 }
 
-// hasACLOn reports whether the record adds or removes an ACL with a wanted literal name.
-func (r *AuditRecord) hasACLOn(resource metadata.ACLResource, wanted func(name string) bool) bool {
-	return slices.ContainsFunc(strings.Split(r.Details["acls_added"]+" "+r.Details["acls_removed"], " on "+resource.String()+" "), func(rest string) bool {
-		quoted, _ := strconv.QuotedPrefix(rest)
-		name, err := strconv.Unquote(quoted)
-		return err == nil && wanted(name)
-	})
-}
-
-// hasPermissionOn reports whether the record names a permission on a stream, or on a topic in it.
-func (r *AuditRecord) hasPermissionOn(stream, topic string) bool {
-	all := " " + r.Details["rights"] + " " + r.Details["granted"] + " " + r.Details["revoked"]
-	if topic != "" {
-		topic += ":"
-	}
-	return strings.Contains(all, " "+stream+":") || strings.Contains(all, " "+stream+"/"+topic)
+// hasACLOn reports whether the record adds or removes a wanted ACL.
+func (r *AuditRecord) hasACLOn(resource metadata.ACLResource, wanted func(metadata.ACL) bool) bool {
+	return slices.ContainsFunc(audit.ACLPatterns(r.Details), func(a metadata.ACL) bool { return a.Resource == resource && wanted(a) })
 }

@@ -3,6 +3,8 @@ package broker
 import (
 	"testing"
 	"time"
+
+	"galgo/internal/metadata"
 )
 
 func TestAuditFilter(t *testing.T) {
@@ -21,6 +23,10 @@ func TestAuditFilter(t *testing.T) {
 		{orders, "alter", details{"acls_removed": `Read on group "shop.orders"`}, false},
 		{orders, "update permissions", details{"revoked": "read_users shop/orders:send_messages"}, true},
 		{orders, "update permissions", details{"granted": "shop/orders2:send_messages"}, false},
+		{orders, "update permissions", details{"granted": `"my shop"/orders:send_messages "a shop:b":read_stream`}, false},
+		{AuditRequest{Stream: "my shop"}, "update permissions", details{"granted": `read_users "my shop"/orders:send_messages`}, true},
+		{orders, "alter", details{"acls_added": metadata.ACL{Resource: metadata.ACLOnTopic, Prefixed: true, Name: "shop.", Host: "::1"}.String()}, true},
+		{AuditRequest{Group: `a on group "b"`}, "alter", details{"acls_added": metadata.ACLRead.On(metadata.ACLOnGroup, `a on group "b"`).ACL().String()}, true},
 		{orders, "delete stream", details{"stream": "shop"}, true},
 		{orders, "create stream", details{"stream": "shop"}, false},
 		{orders, "DeleteRecords", details{"topic": "shop.orders"}, true},

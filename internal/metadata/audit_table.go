@@ -24,6 +24,7 @@ func (k AuditKind) BytesMax() int { return [...]int{320 << 10, 128 << 10, 64 << 
 type auditTable struct {
 	trails cow.Map[string, *auditTrail] // by AuditOwner.key
 	byAge  cow.Map[string, AuditOwner]  // by auditTrail.ageKey
+	large  cow.Map[string, *auditTrail] // the few trails beyond auditBytesAssured
 	// since is the time from which no record is missing, except in the gaps of trails. It is 0 before the first record.
 	since uint64
 }
@@ -43,11 +44,11 @@ type auditTrail struct {
 }
 
 func newAuditTable() auditTable {
-	return auditTable{trails: newTable[string, *auditTrail](), byAge: cow.New[string, AuditOwner]()}
+	return auditTable{trails: newTable[string, *auditTrail](), byAge: cow.New[string, AuditOwner](), large: cow.New[string, *auditTrail]()}
 }
 
 func (t *auditTable) copied() auditTable {
-	return auditTable{cow.Clone(t.trails), cow.Clone(t.byAge), t.since}
+	return auditTable{cow.Clone(t.trails), cow.Clone(t.byAge), cow.Clone(t.large), t.since}
 }
 
 func (o AuditOwner) key() string {
@@ -76,6 +77,7 @@ func (t *auditTable) take(o AuditOwner) *auditTrail {
 	}
 	cow.Delete(&t.trails, o.key())
 	cow.Delete(&t.byAge, old.ageKey())
+	cow.Delete(&t.large, o.key())
 	return new(*old)
 }
 
@@ -83,6 +85,9 @@ func (t *auditTable) put(a *auditTrail) {
 	if len(a.records) > 0 {
 		cow.Set(&t.trails, a.records[0].key(), a)
 		cow.Set(&t.byAge, a.ageKey(), a.records[0].AuditOwner)
+	}
+	if a.bytes > auditBytesAssured {
+		cow.Set(&t.large, a.records[0].key(), a)
 	}
 }
 
@@ -126,7 +131,7 @@ func (t *auditTable) dropOne(own *auditTrail, now uint64) {
 // shrinkLargest reports false if no trail is beyond auditBytesAssured.
 func (t *auditTable) shrinkLargest() bool {
 	largest := &auditTrail{bytes: auditBytesAssured}
-	for a := range cow.From(t.trails, "") {
+	for a := range cow.From(t.large, "") {
 		if a.bytes > largest.bytes && len(a.records) > 1 {
 			largest = a
 		}

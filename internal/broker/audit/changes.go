@@ -357,10 +357,10 @@ func (n names) rights(p *galgo.Permissions) (list []string) {
 		var prefix string
 		switch on := g.Target; len(on) {
 		case 1:
-			prefix = n.stream(galgo.NumericID(on[0])).Value.String() + ":"
+			prefix = quoteIfNeeded(n.stream(galgo.NumericID(on[0])).Value.String()) + ":"
 		case 2:
 			path := n.topic(galgo.NumericID(on[0]), galgo.NumericID(on[1]))
-			prefix = path[0].Value.String() + "/" + path[1].Value.String() + ":"
+			prefix = quoteIfNeeded(path[0].Value.String()) + "/" + quoteIfNeeded(path[1].Value.String()) + ":"
 		}
 		for _, name := range g.Names {
 			list = append(list, prefix+name)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"path"
 
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/wal"
 )
@@ -91,7 +93,7 @@ func recordOf(it wal.Item) LogRecord {
 		r.Kind = it.Kind.String()
 	}
 	if it.Header != nil {
-		r.View, r.Operation = uint32(it.Header.View), it.Header.Operation
+		r.View, r.Operation = uint32(it.Header.View), uint8(metadata.OperationOf(schema.Operation(it.Header.Operation), it.Content))
 	}
 	if it.Problem != nil {
 		r.Problem = it.Problem.Error()

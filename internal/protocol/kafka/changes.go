@@ -120,9 +120,10 @@ func lacking(right permission.Name, name string) apiError {
 }
 
 // audit writes an audit record, named after the Kafka request, for a topic change that does not go
-// through the broker's Change.
+// through the broker's Change. It does not wait for the replication of the record.
 func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
-	r.conn.Audit(r.who.Actor, kmsg.NameForKey(r.api.key), code, append(about, slog.String("topic", fmt.Sprintf("%.249s", topic)))...)
+	about = append(about, slog.String("topic", fmt.Sprintf("%.249s", topic)))
+	r.server.broker.AuditLog().Begin(r.conn.View(), r.who.Actor, r.conn.Address, kmsg.NameForKey(r.api.key), about...).Write(code)
 }
 
 // checkUpgraded rejects a change while the cluster has nodes of an earlier release, which would

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"fmt"
 	"log/slog"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,16 +12,17 @@ import (
 )
 
 func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
-	response := kmsg.NewPtrDeleteRecordsResponse()
+	response, permitted := kmsg.NewPtrDeleteRecordsResponse(), false
 	for _, t := range q.Topics {
 		topic := kmsg.DeleteRecordsResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			first, code := r.deleteBelow(partitionName{topic: t.Topic, index: p.Partition}, p.Offset)
+			permitted = permitted || code != kerr.TopicAuthorizationFailed.Code
 			topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsResponseTopicPartition{Partition: p.Partition, LowWatermark: first, ErrorCode: code})
 		}
 		response.Topics = append(response.Topics, topic)
 	}
-	if r.outcome != galgo.CodeUnauthorized { // Refusals are collected, so that they cost few ops.
+	if permitted { // Refusals are collected, so that they cost few ops.
 		r.server.broker.AuditLog().Sync()
 	}
 	return response
@@ -31,8 +31,7 @@ func deleteRecords(r *request, q *kmsg.DeleteRecordsRequest) kmsg.Response {
 func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorCode int16) {
 	l, errorCode := r.openLog(n, metadata.RuleDeleteTopic)
 	audit := func(code galgo.Code) {
-		about := []slog.Attr{slog.Int("partition", int(n.index)), slog.Int64("offset", below), slog.String("topic", fmt.Sprintf("%.249s", n.topic))}
-		r.server.broker.AuditLog().Begin(r.conn.View(), r.who.Actor, r.conn.Address, kmsg.DeleteRecords.Name(), about...).Write(code)
+		r.audit(code, n.topic, slog.Int("partition", int(n.index)), slog.Int64("offset", below))
 	}
 	if errorCode == kerr.TopicAuthorizationFailed.Code {
 		audit(galgo.CodeUnauthorized)

@@ -25,6 +25,7 @@ type Item struct {
 	Header  *vsr.Header
 	BodyRef BodyRef // of a KindDirect record; Inspect does not read the body
 	State   []byte  // of a state record, until visit returns
+	Content []byte  // the body of a prepare, until visit returns
 	// Key is the id of the key that a record is encrypted with. Op and Header are set only if the
 	// vault can decrypt the record.
 	Key cipher.ID
@@ -131,7 +132,7 @@ func (in *inspector) run() error {
 func (in *inspector) visitRecord(f *file, r *record) error {
 	it := Item{
 		File: f.name, Record: true, At: Position{f.sequence, r.at}, Size: r.size(), Kind: r.kind,
-		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Key: r.key, BodyRef: r.ref,
+		Synced: r.synced, Group: r.group, Op: r.header.Op, State: r.state, Content: r.body, Key: r.key, BodyRef: r.ref,
 		Head: r.headBytes(), Body: frameSize + int64(r.length) - r.headBytes(),
 	}
 	switch {

@@ -67,6 +67,7 @@ type record struct {
 	ref        BodyRef    // of a KindDirect record
 	number     uint64     // the op of KindTruncate or KindDirectSynced; the lowest needed file of KindMark
 	state      []byte     // valid until the next record is read
+	body       []byte     // of a prepare; valid like state
 	key        cipher.ID  // the key that the record is encrypted with
 	decryptErr error      // why decryption failed; only a lenient scanner returns such records
 }
@@ -272,6 +273,7 @@ func (s *scanner) readPrepare(f *file, r *record, head []byte) (error, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.body = body
 	return s.passHole(f, r, r.header.CheckBody(body)), nil
 }
 
@@ -317,7 +319,8 @@ func (s *scanner) readEncrypted(f *file, r *record) (error, error) {
 func (s *scanner) decodeDecrypted(f *file, r *record) error {
 	err := s.decodeHeader(r, s.plain)
 	if err == nil && r.kind == KindPrepare {
-		err = r.header.CheckBody(s.plain[vsr.HeaderSize:])
+		r.body = s.plain[vsr.HeaderSize:]
+		err = r.header.CheckBody(r.body)
 	}
 	if fault, refusal := splitVersion(f, r, err); fault == nil {
 		return refusal
