@@ -65,7 +65,7 @@ func (k *call) explainDenial(err error) error {
 	}
 	for name, commands := range commandNeeds {
 		if slices.Contains(commands, command) {
-			return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.Lacking(name, k.path(name)...))
+			return galgo.Errorf(galgo.CodeUnauthorized, "an ACL denies this, or %s", permission.Lacking(name, k.path(name)...))
 		}
 	}
 	return err

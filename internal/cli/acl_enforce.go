@@ -9,8 +9,9 @@ import (
 
 const enforcementHelp = `In an upgraded cluster, ACLs allow what they did in earlier releases, which is more than in
 Kafka. galgo acl report lists the requests that have depended on this since each node started,
-and galgo acl enforce ends it. New clusters enforce ACLs from the start. While they are enforced,
-a name with ACLs becomes a user at its first login with a certificate or an issuer's token.`
+and galgo acl enforce ends it. That needs feature level 5, and a cluster that begins at that level
+enforces ACLs from the start. While they are enforced, a name that an ACL allows something
+becomes a user at its first login with a certificate or an issuer's token.`
 
 func aclReport(ctx context.Context, e *env, _ []string) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {

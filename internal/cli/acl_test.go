@@ -212,3 +212,17 @@ func TestARevocationDoesNotTrustItsRead(t *testing.T) {
 	s.Script(wire.CommandAlterPermissions, clienttest.Deny(galgo.CodeUnauthorized))
 	wantExit(t, environ, "user revoke ann poll_messages", ExitDenied)
 }
+
+func TestAPollerUsesWhatWasPreparedForIt(t *testing.T) {
+	t.Parallel()
+	const asApp = "--username app --password secret "
+	_, environ := startWithApp(t, 5)
+	for _, line := range []string{"user grant app p_msg s.t", "message send s t a b", "group create s t ledger"} {
+		must(t, environ, line)
+	}
+	r := must(t, environ, "offset set ledger s t 0 0")
+	runSuggested(t, environ, strings.ReplaceAll(r.stdout+r.stderr, "USER", "app"), 1)
+	must(t, environ, asApp+"offset set ledger s t 0 1")
+	wantExit(t, environ, asApp+"topic get s t", ExitDenied)
+	wantExit(t, environ, asApp+"group seek s t ledger --end -o json", ExitOK, `"to_offset":2`)
+}

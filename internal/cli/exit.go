@@ -158,7 +158,7 @@ func hintFor(err error) string {
 	case isCall(err) && client.OutcomeOf(err) == client.Unknown:
 		return "The outcome is unknown: check whether the change was applied before you retry."
 	case code == galgo.CodeUnauthorized:
-		return "This user lacks the permission: galgo user get USER shows the permissions, and galgo user grant adds to them. If it has it, galgo acl check shows whether an ACL denies it."
+		return "galgo acl check names the permission or the ACL that decides. galgo user get USER shows the permissions, and galgo user grant adds to them."
 	case isTransient(err):
 		return "The server cannot accept this request now. " + hintStalled
 	case isClientCertificate(err):

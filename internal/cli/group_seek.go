@@ -224,7 +224,7 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 // planSeek computes the seek for each partition of a topic, or for those in only.
 func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only []uint32, target seekTo) ([]seekStep, error) {
 	d, err := completeTopic(ctx, p.client, p.stream, p.topic)
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeUnauthorized { // The owner of a group need not see its topic.
+	if isDenied(err) { // The owner of a group need not see its topic.
 		var g client.GroupDetails
 		g, err = p.client.ConsumerGroup(ctx, p.stream, p.topic, group)
 		d.PartitionsCount = g.PartitionsCount

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/metadata"
 )
 
 func offsetCommand() *command {
@@ -120,8 +121,16 @@ func offsetSet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			return err
 		}
 		e.say("The offset of %v is %d.", p.consumer, offset)
+		sayWhoMayCommit(e, p.consumer)
 		return nil
 	})
+}
+
+// sayWhoMayCommit warns an operator who prepares an offset for the program of another user.
+func sayWhoMayCommit(e *env, c galgo.Consumer) {
+	if key, _ := c.OffsetKey(); c.Kind == galgo.ConsumerSingle && key > metadata.SharedConsumerMax {
+		e.say("If the consumer is new, it now belongs to you. Where ACLs are enforced, another user needs read_topic to commit under it, or:\n  galgo acl add USER read --group %s", shellWord(c.ID.String()))
+	}
 }
 
 func offsetDelete(ctx context.Context, e *env, p offsetTarget, args []string) error {

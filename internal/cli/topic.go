@@ -169,7 +169,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		v := topicOf(namedTopic{d.Topic, fullName})
 		v.Partitions = partitionsOf(d.Partitions)
 		v.TopicRetention, err = ignoreUnsupported(c.TopicRetention(ctx, stream, name))
-		if code, _ := galgo.CodeOf(err); code == galgo.CodeUnauthorized { // It names consumers, which an ACL on the topic does not show.
+		if isDenied(err) { // It names consumers, which an ACL on the topic does not show.
 			e.say("What holds messages is not shown, because that needs read_topic.")
 		} else if err != nil {
 			return err

@@ -129,7 +129,7 @@ func (a authorizer) MayStoreOffset(who Actor, t *Topic, c galgo.Consumer, g *Con
 	if g != nil { // Only members write the offsets of a group.
 		return a.decide(who.User, x, func() bool { return a.mayUseGroup(who.User, g) })
 	}
-	if c.ID.Kind == galgo.IdentifierNumeric && c.ID.ID <= sharedConsumerMax { // One user's ACL must not take these from all others.
+	if c.ID.Kind == galgo.IdentifierNumeric && c.ID.ID <= SharedConsumerMax { // One user's ACL must not take these from all others.
 		return a.decide(who.User, x, func() bool { return true })
 	}
 	overrides := func(x Action) bool {

@@ -11,8 +11,8 @@ import (
 const (
 	// ConsumersPerUserMax limits the single consumers that a user owns.
 	ConsumersPerUserMax = 1 << 14
-	// sharedConsumerMax is the highest number that clients use when a program names no consumer. These get no owner.
-	sharedConsumerMax = 1
+	// SharedConsumerMax is the highest number that clients use when a program names no consumer. These get no owner.
+	SharedConsumerMax = 1
 
 	consumerOwnerSize = groupKeySize + 4
 )
@@ -119,7 +119,7 @@ func (c ConsumerClaim) HasOwner(v *View, t *Topic) bool {
 
 func (c ConsumerClaim) due(s *state) (t *Topic, atLimit bool) {
 	p, ok := s.catalog.PartitionOf(c.Partition)
-	if !ok || s.level < schema.Level5 || c.Key <= sharedConsumerMax {
+	if !ok || s.level < schema.Level5 || c.Key <= SharedConsumerMax {
 		return nil, false
 	}
 	t, _ = s.catalog.TopicOf(p)

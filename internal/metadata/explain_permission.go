@@ -53,6 +53,22 @@ func ExplainPermission(v *View, u *User, host netip.Addr, word string, path []st
 	return e, nil
 }
 
+// DenialOf returns an ACL that denies a user some of what a permission allows, at the host of the view. path is as for ExplainPermission.
+func DenialOf(v *View, who Actor, needed permission.Name, path []string) (Binding, bool) {
+	u, exists := v.User(galgo.NumericID(who.User))
+	scopes := needed.Scopes()
+	if depth := int(scopes[len(scopes)-1]); exists && v.s.principals.index.denials > 0 && len(path) >= depth {
+		origin := &v.s.principals.origin
+		e, _ := ExplainPermission(v, u, origin.Host, string(needed), path[:depth]) // The permission has that scope.
+		for _, b := range e.Bindings {
+			if b.Deny && b.appliesTo(origin, &v.s.principals.index) {
+				return b, true
+			}
+		}
+	}
+	return Binding{}, false
+}
+
 func (e *Explanation) permissionReason(a authorizer, u *User, covering string) string {
 	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin, &a.s.principals.index) })
 	switch {

@@ -13,7 +13,6 @@ import (
 	"galgo"
 	"galgo/internal/auth"
 	"galgo/internal/broker"
-	"galgo/internal/permission"
 )
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
@@ -154,7 +153,7 @@ func (r *Request) Refusal(code galgo.Code) error {
 func (r *Request) refusal(code galgo.Code, detail string) *Error {
 	m := meanings[code]
 	if code == galgo.CodeUnauthorized && r.needs != "" {
-		m.reason = permission.Lacking(r.needs)
+		m.reason = whyDenied(r)
 	}
 	things := ""
 	for _, wildcard := range []string{"stream", "topic", "partition", "group", "user", "token", "client"} {

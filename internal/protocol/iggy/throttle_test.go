@@ -38,7 +38,7 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 			producer, consumer := dial(), dial()
 			calls := []func(context.Context) error{
 				metadata.Produce: func(ctx context.Context) error {
-					_, err := producer.SendMessages(ctx, id, id, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 10_000)}})
+					_, err := producer.SendMessages(ctx, id, id, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 900_000)}}) // more than the window of a QUIC stream
 					return err
 				},
 				metadata.Consume: func(ctx context.Context) error {

@@ -57,7 +57,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 			code = r.code(galgo.CodeUnauthorized)
 		}
 		if code == kerr.TopicAuthorizationFailed.Code {
-			return nil, lacking(permission.ReadTopic, name)
+			return nil, lacking(r, permission.ReadTopic, name)
 		}
 		if code != 0 {
 			return nil, topicError(code, name)

@@ -121,7 +121,7 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 		return newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create; %s", plan.name, path.Stream, permission.Lacking(permission.ManageStreams))
 	case code == galgo.CodeUnauthorized:
 		r.outcome = code
-		return lacking(permission.ManageTopics, plan.name)
+		return lacking(r, permission.ManageTopics, plan.name)
 	case code == galgo.CodeTooManyTopics:
 		r.outcome = code
 		return newAPIError(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",

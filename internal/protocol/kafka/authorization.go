@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/topicname"
 )
 
 // needs has the operations that Kafka asks of an API on the resources that a request names. Zero means none.
@@ -129,4 +130,16 @@ func mayOnGroup(r *request, view *metadata.View, name string) bool {
 // seesOffsets reports whether a user who may describe a group may see its offsets in a topic.
 func seesOffsets(view *metadata.View, who metadata.Actor, t *metadata.Topic) bool {
 	return (view.Allows(who, metadata.RulePoll, t.Stream, t.ID) || view.Allows(who, metadata.RuleDescribeTopic, t.Stream, t.ID)) && view.MayDescribeTopic(who, t)
+}
+
+// nameOfTarget returns the name of a topic that a request may have given by its id. The user may not be allowed to learn it.
+func nameOfTarget(r *request, n partitionName) string {
+	if n.topic != "" {
+		return n.topic
+	}
+	stream, topic := topicname.Numbers(n.id)
+	if e, code := broker.FindTopic(r.conn.View(), everyTopic, galgo.NumericID(stream), galgo.NumericID(topic)); code == galgo.CodeOK {
+		return e.FullName()
+	}
+	return ""
 }

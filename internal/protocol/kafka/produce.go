@@ -111,6 +111,9 @@ func (d *delivery) start(ctx context.Context, redirects *redirector, n partition
 	}
 	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
+		if x := metadata.ACLWrite.On(metadata.ACLOnTopic, nameOfTarget(r, n)); r.conn.View().Denies(r.session.Actor, x) {
+			d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
+		}
 	}
 	if d.response.ErrorCode != 0 {
 		if d.log.topic != nil && r.conn.View().IsRestoring(d.log.topic) {

@@ -68,21 +68,19 @@ func (a *quicClientConn) writeRequest(frame [][]byte, _ int) error {
 	if err != nil {
 		return errors.Join(err, context.Cause(ctx))
 	}
+	// The reader gets the stream first, because a throttle notice arrives while a large request is still being written.
+	select {
+	case a.unread <- stream:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 	stream.SetWriteDeadline(a.writeDeadline)
 	for _, p := range frame {
 		if _, err := stream.Write(p); err != nil {
 			return err
 		}
 	}
-	if err := stream.Close(); err != nil {
-		return err
-	}
-	select {
-	case a.unread <- stream:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return stream.Close()
 }
 
 func (a *quicClientConn) Read(p []byte) (int, error) {
