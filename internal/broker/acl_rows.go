@@ -160,7 +160,7 @@ type AccessDecision struct {
 	ACLs      []ACLRow `json:"acls"`
 }
 
-// Decide is Explain in words, also for permissions.
+// Decide says whether a user may do something, and why. Users may ask about themselves.
 func (a ACLs) Decide(c AccessCheck) (none AccessDecision, _ error) {
 	u, exists := a.q.view.User(galgo.NamedID(c.User))
 	switch {
@@ -188,12 +188,13 @@ func (a ACLs) explainCheck(u *metadata.User, c AccessCheck) (none metadata.Expla
 	if err != nil && c.Host != "" {
 		return none, fmt.Errorf("the host is %.100q, want an IP address", c.Host)
 	}
+	host = host.Unmap().WithZone("")
 	x, err := parseAction(c.Operation, c.Resource, c.Name)
 	if !slices.ContainsFunc(permission.All, func(p permission.Permission) bool { return c.Operation == string(p.Name) || c.Operation == p.Short }) {
 		if err != nil {
 			return none, fmt.Errorf("%w; or ask for a permission, such as poll_messages", err)
 		}
-		return a.Explain(galgo.NumericID(u.ID), host, x)
+		return a.explainAction(u, host, x)
 	}
 	var path []string
 	switch stream, topic, ok := topicname.Split(c.Name); {
@@ -204,7 +205,7 @@ func (a ACLs) explainCheck(u *metadata.User, c AccessCheck) (none metadata.Expla
 	case x.Resource != metadata.ACLOnCluster || x.Name != metadata.ACLCluster:
 		return none, errors.New("a permission applies to the cluster, or to a stream or topic with a name; for other resources, ask for an operation such as Read")
 	}
-	return metadata.ExplainPermission(a.q.view, u, host.Unmap().WithZone(""), c.Operation, path)
+	return metadata.ExplainPermission(a.q.view, u, host, c.Operation, path)
 }
 
 // ACLReport says who would be refused if ACLs were enforced.

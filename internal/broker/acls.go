@@ -13,11 +13,6 @@ import (
 	"galgo/internal/topicname"
 )
 
-// ViewFrom returns a view as it decides for a client's address. Conn.View has done that for its own.
-func (b *Broker) ViewFrom(view *metadata.View, address string) *metadata.View {
-	return b.fetch.Access().From(view, address)
-}
-
 // ACLs reads and changes ACLs for a session. Its errors are of the type *galgo.Error.
 type ACLs struct{ q *Query }
 
@@ -58,24 +53,18 @@ func (a ACLs) Enforcement(on bool) (Change, error) {
 	return ChangeOf(schema.OperationAlterPrincipal, c), c.CheckLevel(a.q.view.Level())
 }
 
-// Explain says whether a user may take an action from a host, which may be zero. Users may ask about themselves.
-func (a ACLs) Explain(user galgo.Identifier, host netip.Addr, x metadata.Action) (none metadata.Explanation, _ error) {
-	u, exists := a.q.view.User(user)
-	if err := a.check(metadata.RuleReadUsers, permission.ReadUsers); err != nil && (!exists || u.Actor() != a.q.by.Actor) {
-		return none, err
-	}
+// explainAction says whether a user may take an action from a host, which may be zero.
+func (a ACLs) explainAction(u *metadata.User, host netip.Addr, x metadata.Action) (none metadata.Explanation, _ error) {
 	if stream, topic, ok := topicname.Split(x.Name); ok && x.Resource == metadata.ACLOnTopic {
 		x.Name = topicname.Join(stream, topic) // People type names without escapes.
 	}
 	switch err := x.ACL().Check(); {
-	case !exists:
-		return none, galgo.Errorf(galgo.CodeResourceNotFound, "there is no user %q", user.String())
 	case err != nil:
-		return none, galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)
+		return none, err
 	case !slices.Contains(x.Resource.Operations(), x.Operation):
 		return none, galgo.Errorf(galgo.CodeInvalidFormat, "no request needs %v on a %v; want one of %v", x.Operation, x.Resource, x.Resource.Operations())
 	}
-	return metadata.Explain(a.q.view, u, host.Unmap().WithZone(""), x), nil
+	return metadata.Explain(a.q.view, u, host, x), nil
 }
 
 // Tolerated lists what the nodes have allowed since they started, and will refuse once ACLs are enforced.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo/internal/broker/access"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
@@ -92,6 +93,7 @@ func (b *Broker) newConn(id uint32, transport Transport, address string, link Li
 	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
 	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, b.options.Isolated, link), b.clock
 	c.fetcher = b.fetch.NewFetcher(&c.waiter)
+	c.fetcher.Host = access.HostOf(address)
 	c.consumer = b.groups.NewConsumer(&c.waiter, &c.fetcher, address)
 	return c
 }

@@ -185,10 +185,13 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 
 // seesStreamByACL lets a user look up the stream of a topic that an ACL shows it, as Iggy's SDKs do. No ACL names a stream.
 func seesStreamByACL(q *Query, s *metadata.Stream) bool {
-	return slices.ContainsFunc(describedTopics(q, s), func(t *metadata.Topic) bool {
+	for t := range q.view.Topics(s) {
 		e := Entry{Stream: s, Topic: t}
-		return q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName()))
-	})
+		if seesTopic(q, t) && q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName())) {
+			return true
+		}
+	}
+	return false
 }
 
 // describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.

@@ -78,7 +78,7 @@ func nodeName(node backend.Backend) string {
 func (b *Broker) report(r *reportRequest) (out report) {
 	node := nodeName(b.backend)
 	if r.Connections != nil {
-		out.Connections = b.reportConnections(node, b.ViewFrom(b.backend.View(), r.Address), r.By, r.Connections)
+		out.Connections = b.reportConnections(node, b.fetch.Access().From(b.backend.View(), access.HostOf(r.Address)), r.By, r.Connections)
 	}
 	if r.Audit != nil {
 		out.Audit, out.AuditSince = b.reportAudit(r.Audit)

@@ -134,7 +134,7 @@ func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code 
 }
 
 // View returns the metadata of this node. It checks no permission.
-func (c *Conn) View() *metadata.View { return c.broker.ViewFrom(c.broker.backend.View(), c.Address) }
+func (c *Conn) View() *metadata.View { return c.fetcher.View() }
 
 // LevelStatus is the cluster's feature level as one node sees it. All protocols report it as JSON.
 type LevelStatus struct {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/broker/access"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 )
@@ -35,7 +34,7 @@ func (c *Conn) Reach(ctx context.Context, op uint64) bool {
 // propose runs an operation of the metadata group. It returns false after a timeout; see await.Call for late.
 func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(metadata.Response)) (metadata.Response, bool) {
 	if c.View().HasHostACLs() && request.Operation.InSession() {
-		request.Host = access.HostOf(c.Address)
+		request.Host = c.fetcher.Host
 	}
 	if c.View().DependsOnOrigin() && c.View().RefusesAhead(&request) {
 		return refused(request.Operation, galgo.CodeUnauthorized), true

@@ -61,6 +61,15 @@ func (a authorizer) atAnyHost() authorizer {
 	return authorizer{a.s, &anyHostInLog}
 }
 
+// Unreported decides like the authorizer, but reports nothing as tolerated.
+func (a authorizer) Unreported() authorizer {
+	if a.origin.Tolerated != nil {
+		a.origin = new(*a.origin)
+		a.origin.Tolerated = nil
+	}
+	return a
+}
+
 // keepsOldRules reports whether the decision must be that of earlier releases, which may apply the same op.
 func (a authorizer) keepsOldRules() bool { return a.s.level < schema.Level5 && !a.origin.outsideLog }
 

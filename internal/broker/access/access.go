@@ -60,16 +60,19 @@ func New(c clock.Clock, warn func(string, ...slog.Attr)) *Service {
 
 // HostOf returns the metadata.RequestOrigin.Host of a client's address with its port.
 func HostOf(address string) netip.Addr {
+	if address == "" { // The error would allocate.
+		return netip.Addr{}
+	}
 	parsed, _ := netip.ParseAddrPort(address)
 	return parsed.Addr().Unmap().WithZone("")
 }
 
-// From returns a view as it decides for a client's address.
-func (s *Service) From(view *metadata.View, address string) *metadata.View {
+// From returns a view as it decides for a client's host.
+func (s *Service) From(view *metadata.View, host netip.Addr) *metadata.View {
 	if !view.DependsOnOrigin() {
 		return view
 	}
-	host, cache := HostOf(address), s.views.Load()
+	cache := s.views.Load()
 	if cache == nil || cache.base.Op() < view.Op() || cache.count.Load() >= viewsMax {
 		cache = &hostViews{base: view}
 		s.views.Store(cache)

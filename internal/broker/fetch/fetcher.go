@@ -12,6 +12,7 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"net/netip"
 	"runtime"
 
 	"golang.org/x/sync/semaphore"
@@ -65,8 +66,8 @@ func New(cfg Config) *Service {
 
 // Fetcher reads for one connection. Only the goroutine that serves its requests may use it.
 type Fetcher struct {
-	// Address is that of the client, or empty.
-	Address string
+	// Host is that of the client, or zero.
+	Host netip.Addr
 
 	service   *Service
 	backend   backend.Backend
@@ -84,8 +85,13 @@ func (s *Service) NewFetcher(w *await.Waiter) Fetcher {
 // Access returns the source of the clients' views.
 func (s *Service) Access() *access.Service { return s.access }
 
-// View returns the metadata as it decides for the client.
-func (f *Fetcher) View() *metadata.View { return f.service.access.From(f.backend.View(), f.Address) }
+// View returns the metadata as it decides for the client. Any goroutine may call it and ViewOf.
+func (f *Fetcher) View() *metadata.View { return f.ViewOf(f.backend.View()) }
+
+// ViewOf is View for given metadata.
+func (f *Fetcher) ViewOf(view *metadata.View) *metadata.View {
+	return f.service.access.From(view, f.Host)
+}
 
 // ResponsePool returns the pool that the responses of the connection are charged to.
 func (f *Fetcher) ResponsePool() *limits.MemoryPool { return f.responses }

@@ -72,9 +72,8 @@ type Consumer struct {
 	seeks   seekDetector
 }
 
-// NewConsumer returns the consumer for a connection from the given address, which it passes on to the fetcher.
+// NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
-	f.Address = address
 	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, waiter: w, fetcher: f, address: address}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/access"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -71,7 +72,7 @@ func (h *Host[M]) View() *metadata.View { return h.view }
 
 // ViewFrom is View as it decides for a client's address.
 func (h *Host[M]) ViewFrom(address string) *metadata.View {
-	return h.coordinator.service.cfg.Fetch.Access().From(h.view, address)
+	return h.coordinator.service.cfg.Fetch.Access().From(h.view, access.HostOf(address))
 }
 
 // Now returns the time of the node's clock.

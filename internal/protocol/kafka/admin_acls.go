@@ -106,7 +106,7 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 	for i := range q.Creations {
 		b, d := bindingOf(&q.Creations[i], r.conn.View().Level())
 		if outcomes[i] = cmp.Or(refusal, d); outcomes[i].failed() {
-			changes.lacksLimit = changes.lacksLimit || b.Deny
+			changes.narrowingFailed = changes.narrowingFailed || b.Deny
 			continue
 		}
 		if changes.add(b, &outcomes[i]); b.Warning() != "" {
@@ -188,8 +188,8 @@ var permissionStays = newAPIError(kerr.PolicyViolation, "this binding shows a pe
 type aclChanges struct {
 	bindings []metadata.Binding
 	outcomes []*apiError
-	// lacksLimit means that a part of the request which takes rights away has failed. The rest would grant what that forbids.
-	lacksLimit bool
+	// narrowingFailed means that a part of the request which takes rights away has failed. The rest would grant what that forbids.
+	narrowingFailed bool
 }
 
 var unlimitedGrant = newAPIError(kerr.InvalidRequest, "this binding is left as it is, because another one of the request, which takes rights away, has failed")
@@ -201,10 +201,10 @@ func (all *aclChanges) add(b metadata.Binding, outcome *apiError) {
 func (all *aclChanges) commit(admin usersAdmin, remove bool) {
 	for _, c := range metadata.ChangesOfBindings(all.bindings, remove) {
 		d := unlimitedGrant
-		if c.Narrows || !all.lacksLimit {
+		if c.Narrows || !all.narrowingFailed {
 			d = admin.retry(func() apiError { return admin.change(schema.OperationAlterPrincipal, c.PrincipalChange) })
 		}
-		all.lacksLimit = all.lacksLimit || c.Narrows && d.failed()
+		all.narrowingFailed = all.narrowingFailed || c.Narrows && d.failed()
 		for _, i := range c.Indexes {
 			*all.outcomes[i] = d
 		}

@@ -48,11 +48,11 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 		return response
 	}
 	r.refresh()
-	topics := broker.AccessibleTopics(r.conn.View(), finder(r))
+	topics := broker.AccessibleTopics(r.conn.View(), lookupSession(r))
 	if !r.reserve(partitionsOf(topics)) {
 		return nil
 	}
-	query := r.conn.QueryNode(r.ctx, finder(r))
+	query := r.conn.QueryNode(r.ctx, lookupSession(r))
 	defer query.Done()
 	total, free := broker.ReplicasOf(query).Disk()
 	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(total), UsableBytes: int64(free)}

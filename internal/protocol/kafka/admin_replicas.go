@@ -281,7 +281,7 @@ func listReassignments(r *request, q *kmsg.ListPartitionReassignmentsRequest) km
 		if !ok || q.Topics != nil && !named[a.Group] {
 			continue
 		}
-		e, code := broker.FindTopic(view, finder(r), galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
+		e, code := broker.FindTopic(view, lookupSession(r), galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
 		if code != galgo.CodeOK {
 			continue
 		}
@@ -452,8 +452,8 @@ func electionResult(kind int8, leader, preferred int32) apiError {
 // managedPartitions lists the partitions of all topics that the user may change.
 func managedPartitions(r *request) (list []kmsg.ElectLeadersRequestTopic) {
 	view := r.conn.View()
-	for _, e := range broker.AccessibleTopics(view, finder(r)) {
-		if view.Allows(finder(r).Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
+	for _, e := range broker.AccessibleTopics(view, lookupSession(r)) {
+		if view.Allows(lookupSession(r).Actor, metadata.RuleManageTopic, e.Stream.ID, e.Topic.ID) {
 			t := kmsg.ElectLeadersRequestTopic{Topic: e.FullName()}
 			for p := range int32(e.Topic.Partitions) {
 				t.Partitions = append(t.Partitions, p)

@@ -66,8 +66,8 @@ func needsOf(r *request) needs {
 // everyTopic has the rights of the root user.
 var everyTopic = &broker.Session{Actor: metadata.Actor{User: metadata.RootUser}}
 
-// finder returns the session with whose rights a request finds topics and groups.
-func finder(r *request) *broker.Session {
+// lookupSession returns the session with whose rights a request finds topics and groups.
+func lookupSession(r *request) *broker.Session {
 	if op := needsOf(r).cluster; op != 0 && r.conn.View().Grants(r.session.Actor, op.OnCluster()) {
 		return everyTopic
 	}
@@ -115,16 +115,16 @@ func checkCluster(r *request, op metadata.ACLOperation) apiError {
 // hidesTopic reports whether a user who has some right on a name lacks the one for this API.
 func hidesTopic(r *request, name string) bool {
 	op := needsOf(r).topic
-	return op != 0 && r.conn.View().Forbids(finder(r).Actor, op.On(metadata.ACLOnTopic, name))
+	return op != 0 && r.conn.View().Forbids(lookupSession(r).Actor, op.On(metadata.ACLOnTopic, name))
 }
 
 // mayOnGroup reports whether the user may send this request about a group.
 func mayOnGroup(r *request, view *metadata.View, name string) bool {
-	who, op := finder(r).Actor, needsOf(r).group
+	who, op := lookupSession(r).Actor, needsOf(r).group
 	if kmsg.Key(r.api.key) == kmsg.OffsetFetch { // In every protocol, a user who may poll a topic may read its stored offsets.
 		return view.Decide(who, op.On(metadata.ACLOnGroup, name), view.AllowsSomewhere(who, metadata.RulePoll))
 	}
-	return finder(r) == everyTopic || view.AllowsCoordinatedGroup(who, op, name) || r.joins() && view.MayReclaimGroup(who, name)
+	return lookupSession(r) == everyTopic || view.AllowsCoordinatedGroup(who, op, name) || r.joins() && view.MayReclaimGroup(who, name)
 }
 
 // seesOffsets reports whether a user who may describe a group may see its offsets in a topic.

@@ -3,7 +3,6 @@ package kafka
 import (
 	"math"
 
-	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
 )
 
@@ -15,8 +14,8 @@ func authorizedOperations(r *request, requested bool, resource metadata.ACLResou
 	if !requested {
 		return operationsNotRequested
 	}
-	// A question is no use of a right, so this view reports nothing as tolerated.
-	view, who := r.conn.View().From(metadata.RequestOrigin{Host: access.HostOf(r.conn.Address)}), r.session.Actor
+	// A question is no use of a right, so this reports nothing as tolerated.
+	view, who := r.conn.View().Unreported(), r.session.Actor
 	if !view.Decide(who, metadata.ACLDescribe.On(resource, name), true) {
 		return 0
 	}

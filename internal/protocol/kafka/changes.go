@@ -104,7 +104,7 @@ func (r *request) retry(try func() apiError) (d apiError) {
 // managed finds a topic that the user may change under the rule.
 func (r *request) managed(name string, id [16]byte, rule metadata.Rule) (broker.Entry, apiError) {
 	e, code := r.topic(name, id)
-	if code == 0 && !r.conn.View().Allows(finder(r).Actor, rule, e.Stream.ID, e.Topic.ID) {
+	if code == 0 && !r.conn.View().Allows(lookupSession(r).Actor, rule, e.Stream.ID, e.Topic.ID) {
 		code = r.code(galgo.CodeUnauthorized)
 	}
 	if code == kerr.TopicAuthorizationFailed.Code {

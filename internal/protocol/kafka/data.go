@@ -64,7 +64,7 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	l, code := r.conn.Fetcher().OpenLog(finder(r).Actor, e.Topic, uint32(n.index), rule)
+	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, e.Topic, uint32(n.index), rule)
 	return partitionLog{l, e.Topic}, r.code(code)
 }
 

@@ -115,7 +115,7 @@ func callGroup[T any](r *request, name string, run func(h *groupHost, respond fu
 	if !here {
 		return none, kerr.NotCoordinator
 	}
-	if err := r.checkGroup(r.server.broker.ViewFrom(view, r.conn.Address), name); err != nil {
+	if err := r.checkGroup(r.conn.Fetcher().ViewOf(view), name); err != nil {
 		return none, err
 	}
 	response, refusal, aborted := groups.Do(r.ctx, r.server.groups, name, func(h *groupHost, respond func(T)) {

@@ -39,7 +39,7 @@ type groupReader struct {
 func (r *request) readGroups() *groupReader {
 	r.refresh()
 	view, here := r.server.broker.Groups().Coordinating()
-	return &groupReader{request: r, view: r.server.broker.ViewFrom(view, r.conn.Address), here: here}
+	return &groupReader{request: r, view: r.conn.Fetcher().ViewOf(view), here: here}
 }
 
 func (s *groupReader) check(name string) *kerr.Error {
@@ -65,7 +65,7 @@ func (s *groupReader) native() map[string][]*metadata.ConsumerGroup {
 	if s.named == nil {
 		s.named = map[string][]*metadata.ConsumerGroup{}
 		for g := range s.view.AllConsumerGroups() {
-			if g.Subscription == nil && s.view.MayDescribeGroup(finder(s.request).Actor, g) {
+			if g.Subscription == nil && s.view.MayDescribeGroup(lookupSession(s.request).Actor, g) {
 				s.named[g.Name] = append(s.named[g.Name], g)
 			}
 		}

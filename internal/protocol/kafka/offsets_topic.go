@@ -13,7 +13,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"
@@ -57,7 +56,7 @@ func offsetsEnd(view *metadata.View) int64 { return int64(view.Op()) * offsetsPe
 
 func mayUseOffsetsTopic(r *request) bool {
 	view, who, op := r.conn.View(), r.session.Actor, cmp.Or(needsOf(r).topic, metadata.ACLDescribe)
-	return finder(r) == everyTopic || view.Decide(who, op.On(metadata.ACLOnTopic, metadata.OffsetsTopic), view.AllowsSomewhere(who, metadata.RulePoll))
+	return lookupSession(r) == everyTopic || view.Decide(who, op.On(metadata.ACLOnTopic, metadata.OffsetsTopic), view.AllowsSomewhere(who, metadata.RulePoll))
 }
 
 // checkOffsetsTopic returns a Kafka error code. The groups and topics in the records are checked one by one.
@@ -209,7 +208,7 @@ type readerRights struct {
 func rightsOf(r *request) (rights readerRights) {
 	view := r.conn.View()
 	if u, ok := view.User(galgo.NumericID(r.session.Actor.User)); ok {
-		rights = readerRights{u, view.Principal(u.Name), view.Principal(metadata.Wildcard), view.ACLsEnforced(), access.HostOf(r.conn.Address)}
+		rights = readerRights{u, view.Principal(u.Name), view.Principal(metadata.Wildcard), view.ACLsEnforced(), r.conn.Fetcher().Host}
 	}
 	return rights
 }

@@ -37,7 +37,7 @@ func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {
 	}
 	if p, ok := pathOf(name); ok {
 		e, code := findTopic(r, galgo.NamedID(p.Stream), galgo.NamedID(p.Topic))
-		if code == galgo.CodeTopicIDNotFound && finder(r) != everyTopic && (!broker.WouldAccess(r.conn.View(), r.session, p) || hidesTopic(r, name)) {
+		if code == galgo.CodeTopicIDNotFound && lookupSession(r) != everyTopic && (!broker.WouldAccess(r.conn.View(), r.session, p) || hidesTopic(r, name)) {
 			code = galgo.CodeUnauthorized // as in Kafka, a user without permission does not learn which topics exist
 		}
 		return e, code
@@ -64,7 +64,7 @@ func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 
 // findTopic also checks Describe if the API needs that.
 func findTopic(r *request, stream, topic galgo.Identifier) (broker.Entry, galgo.Code) {
-	view, as := r.conn.View(), finder(r)
+	view, as := r.conn.View(), lookupSession(r)
 	e, code := broker.FindTopic(view, as, stream, topic)
 	if code == galgo.CodeOK && needsOf(r).topic == metadata.ACLDescribe && !view.MayDescribeTopic(as.Actor, e.Topic) {
 		return broker.Entry{}, galgo.CodeUnauthorized
