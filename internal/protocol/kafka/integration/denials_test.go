@@ -47,4 +47,13 @@ func TestRefusalsNameTheMissingPermission(t *testing.T) {
 		t.Fatalf("the response to a send is %+v: %v", sent, err)
 	}
 	want(*sent.Topics[0].Partitions[0].ErrorMessage, "lacks the permission send_messages")
+
+	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:app","resource":"topic","name":"shop.a","operation":"All","deny":true}]}`).Want(200)
+	deleted, _ = admin.DeleteTopic(ctx, "shop.a")
+	want(deleted.ErrMessage, "the ACL Deny All on topic")
+	if sent, err = send.RequestWith(ctx, c); err != nil {
+		t.Fatal(err)
+	}
+	want(*sent.Topics[0].Partitions[0].ErrorMessage, "an ACL denies")
+	n.SignIn("app", "secret").Do("GET /v1/streams/shop/topics/a/messages", "").Want(403, "the ACL Deny All on topic")
 }
