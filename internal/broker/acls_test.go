@@ -145,3 +145,24 @@ func TestAPollerOwnsALimitedNumberOfConsumers(t *testing.T) {
 		}
 	}
 }
+
+func TestAGrantAtAPrimaryOfAnEarlierRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.withReader()
+		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
+			unknown := metadata.NeedsWholePermissions(schema.Level3, req.Operation, req.Body)
+			if unknown {
+				done(metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidCommand})
+			}
+			return unknown
+		}
+		c, _ := r.connect()
+		change := broker.PermissionsChange{User: galgo.NamedID("app"), Key: "key"}
+		change.Grant = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadUsers: true}}
+		err := broker.RightsOf(c.QueryNode(t.Context(), r.signedIn(c, galgo.ClientID{1})), nil).AlterPermissions(change)
+		if u, _ := r.node.View().User(change.User); err != nil || u.Permissions == nil || !u.Permissions.Global.ReadUsers {
+			t.Errorf("the user has %+v: %v", u.Permissions, err)
+		}
+	})
+}

@@ -225,4 +225,5 @@ func TestAPollerUsesWhatWasPreparedForIt(t *testing.T) {
 	must(t, environ, asApp+"offset set ledger s t 0 1")
 	wantExit(t, environ, asApp+"topic get s t", ExitDenied)
 	wantExit(t, environ, asApp+"group seek s t ledger --end -o json", ExitOK, `"to_offset":2`)
+	wantExit(t, environ, asApp+"group seek s.t ledger --first -o json", ExitOK, `"to_offset":0`)
 }

@@ -179,7 +179,9 @@ func resolvePath(ctx context.Context, c *client.Client, args []string) (given [3
 		}
 	default:
 		if ids[0], ids[1], err = resolveTopic(ctx, c, args); err == nil {
-			_, err = c.Topic(ctx, ids[0], ids[1])
+			if _, err = c.Topic(ctx, ids[0], ids[1]); isDenied(err) && len(args) == 3 {
+				err = nil // The user of a group need not see its topic.
+			}
 		}
 	}
 	if err == nil && len(args) == 3 {

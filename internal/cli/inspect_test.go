@@ -9,11 +9,14 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"galgo/internal/auth"
 	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
@@ -89,6 +92,9 @@ func inspectSound(t *testing.T, dir string) {
 	r := run([]string{"inspect", "wal", dir, "--records"}, nil, "")
 	if r.status != 0 || strings.Count(r.stdout, "prepare") < 10 {
 		t.Errorf("records: exit %d, %s%s", r.status, r.stdout, r.stderr)
+	}
+	if !slices.Contains(strings.Fields(r.stdout), strconv.Itoa(int(schema.OperationUpdateStream))) {
+		t.Errorf("no record shows the audited update of the stream: %s", r.stdout)
 	}
 	if after := contents(t, dir); len(after) != len(before) {
 		t.Errorf("%d files before inspecting, %d after", len(before), len(after))

@@ -61,8 +61,9 @@ func (a authorizer) atAnyHost() authorizer {
 	return authorizer{a.s, &anyHostInLog}
 }
 
-// Unreported decides like the authorizer, but reports nothing as tolerated.
-func (a authorizer) Unreported() authorizer {
+// Unreported decides like the view, but reports nothing as tolerated.
+func Unreported(v *View) authorizer {
+	a := v.authorizer
 	if a.origin.Tolerated != nil {
 		a.origin = new(*a.origin)
 		a.origin.Tolerated = nil

@@ -16,7 +16,8 @@ func crowdedRig(t *testing.T) (r *rig, store func(payer uint64, key uint32, offs
 	r.apply(Entry{Operation: OpRaise})
 	r.send(2, 1)
 	store = func(payer uint64, key uint32, offset uint64) galgo.Code {
-		return r.apply(Entry{Operation: OpStoreOffset, Body: StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: offset, Payer: payer}.Append(nil)}).Code
+		body := StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: offset, Payer: payer}.Append(nil)
+		return r.apply(Entry{Operation: OpStoreOffset, Timestamp: earliestBatch*2 + r.m.Op(), Body: body}).Code
 	}
 	store(1, 0, 0)
 	for key := uint32(1); store(2, key, 0) == galgo.CodeOK; key++ {

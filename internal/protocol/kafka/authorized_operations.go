@@ -15,7 +15,7 @@ func authorizedOperations(r *request, requested bool, resource metadata.ACLResou
 		return operationsNotRequested
 	}
 	// A question is no use of a right, so this reports nothing as tolerated.
-	view, who := r.conn.View().Unreported(), r.session.Actor
+	view, who := metadata.Unreported(r.conn.View()), r.session.Actor
 	if !view.Decide(who, metadata.ACLDescribe.On(resource, name), true) {
 		return 0
 	}

@@ -176,7 +176,7 @@ func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, boo
 // propose moves queued requests into the pipeline while it has capacity.
 func (m *Shard) propose() {
 	for len(m.queue.calls) > 0 && (m.group.Core().Capacity() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() && !m.Cutter.holding {
-		if m.awaitsPipeline(&m.queue.calls[0].req) {
+		if awaitsPipeline(m, &m.queue.calls[0].req) {
 			return
 		}
 		call := m.queue.pop()
@@ -224,7 +224,7 @@ func (m *Shard) propose() {
 }
 
 // awaitsPipeline reports whether the op of a request is derived from the state, and the log has ops that are not applied yet.
-func (m *Shard) awaitsPipeline(req *metadata.Request) bool {
+func awaitsPipeline(m *Shard, req *metadata.Request) bool {
 	core := m.group.Core()
 	return core.IsPrimary() && core.Head() > core.CommitMin() && metadata.NeedsWholePermissions(m.machine.View().Level(), req.Operation, req.Body)
 }
