@@ -224,6 +224,9 @@ func TestAPollerUsesWhatWasPreparedForIt(t *testing.T) {
 	runSuggested(t, environ, strings.ReplaceAll(r.stdout+r.stderr, "USER", "app"), 1)
 	must(t, environ, asApp+"offset set ledger s t 0 1")
 	wantExit(t, environ, asApp+"topic get s t", ExitDenied)
-	wantExit(t, environ, asApp+"group seek s t ledger --end -o json", ExitOK, `"to_offset":2`)
-	wantExit(t, environ, asApp+"group seek s.t ledger --first -o json", ExitOK, `"to_offset":0`)
+	for args, want := range map[string]string{"s t ledger --end": `"to_offset":2`, "s.t ledger --first": `"to_offset":0`} {
+		if r := must(t, environ, asApp+"group seek -o json "+args); !strings.Contains(r.stdout, want) {
+			t.Errorf("%s: %s, want %s", args, r.stdout, want)
+		}
+	}
 }
