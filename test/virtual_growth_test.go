@@ -216,10 +216,15 @@ func TestLibrdkafkaKeepsABrokerThatIsDown(t *testing.T) {
 
 // loginAs opens a session of protocol 0.12 at n0.
 func (g growing) loginAs(id byte, sdk string) *sharedConn {
+	v := version012
+	v.SDKName = sdk
+	return g.loginWith(id, v)
+}
+
+func (g growing) loginWith(id byte, v wire.ClientVersion) *sharedConn {
 	c := &sharedConn{&sharedSession{id: galgo.ClientID{id}, secret: [wire.SecretSize]byte{id}}, g.t, g.connect("n0:8090")}
 	h := wire.RequestHeader{Client: c.id, Operation: wire.OperationRegister}
-	login := wire.RegisterRequest{Client: version012, Secret: c.secret, Password: &wire.PasswordLogin{Username: "iggy", Password: "iggy"}}
-	login.Client.SDKName = sdk
+	login := wire.RegisterRequest{Client: v, Secret: c.secret, Password: &wire.PasswordLogin{Username: "iggy", Password: "iggy"}}
 	reply, err := wire.DecodeRegisterReply(c.want(galgo.CodeOK, h.AppendFrame(nil, login.Append(nil))))
 	g.must(nil, err)
 	c.session = reply.Session

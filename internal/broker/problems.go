@@ -103,7 +103,7 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 	}
 }
 
-// CheckStrandedClients reports the clients that were told of no other node. Call it if there are others now.
+// CheckStrandedClients reports the clients that know no other node. Call it if there are others now.
 func (b *Broker) CheckStrandedClients(l *problem.List, node string) {
 	var addresses []string
 	for _, c := range b.registry.active() {
@@ -112,7 +112,7 @@ func (b *Broker) CheckStrandedClients(l *problem.List, node string) {
 		}
 	}
 	if n := len(addresses); n > 0 {
-		l.Add(problem.StrandedClients, node, "clients that connected while %q was the only node, and were told of no other: %d, such as %s",
+		l.Add(problem.StrandedClients, node, "clients that know the address of node %q and of no other: %d, such as %s",
 			node, n, strings.Join(addresses[:min(n, problem.NamedMax)], ", "))
 	}
 }

@@ -211,7 +211,7 @@ func TestSecondNodeAddsNoRedundancy(t *testing.T) {
 		w.wantText(fmt.Sprint(second.node.warnings.Warnings()), "nothing is redundant")
 		w.awaitProblems(c, "no_redundancy node_waiting@n1 clients_without_failover@n0")
 		check, err := c.Admin().CheckStop(w.Context(), "n0")
-		w.wantText(fmt.Sprint(check, err), "told of no other: 1")
+		w.wantText(fmt.Sprint(check, err), "and of no other: 1")
 		w.must(c.ClusterMetadata(w.Context()))
 		w.awaitProblems(c, "no_redundancy node_waiting@n1")
 	})

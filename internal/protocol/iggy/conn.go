@@ -28,8 +28,9 @@ type conn struct {
 	// Used only by the reading goroutine, until there are workers.
 	stable    bool // the client is of a stable release, see wire.ClientVersion
 	attaching *attaching
-	workers   *workers // before protocol 0.12, nil until the first command for readers
-	routes    routes   // safe for concurrent use
+	failover  *failoverList // nil for most clients
+	workers   *workers      // before protocol 0.12, nil until the first command for readers
+	routes    routes        // safe for concurrent use
 	header    [wire.HeaderSize]byte
 	scratch   []byte // reusable buffer for the bodies of non-replicated commands
 }

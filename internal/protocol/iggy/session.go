@@ -59,6 +59,8 @@ func (c *conn) dispatch(ctx context.Context, r *request) {
 		c.refuse(r, galgo.CodeInvalidCommand)
 	case r.RequestChecksum != [16]byte{} && (!r.whole || !r.ChecksumMatches(r.body)):
 		c.refuse(r, galgo.CodeInvalidFormat)
+	case c.failover != nil && c.failover.refuses(r):
+		c.refuse(r, galgo.CodeUnauthenticated)
 	case r.Operation == wire.OperationLogout:
 		c.logout(ctx, r)
 	case r.Command.ForReaders():
