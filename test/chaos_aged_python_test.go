@@ -4,8 +4,8 @@ package test
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,6 +29,24 @@ func installPythonClients(t *testing.T) string {
 	return dir + "/bin/python"
 }
 
+// The host names that the Python programs can resolve.
+const (
+	nameOfOneNode  = "one.galgo.test"
+	nameOfAllNodes = "all.galgo.test"
+)
+
+func (c *agedChaos) hostsFile() string { return filepath.Join(c.dir, "hosts") }
+
+// publishNames points nameOfOneNode at a present node. That is repeated only if all addresses change at once, when no node
+// can tell the clients.
+func (c *agedChaos) publishNames() {
+	hosts := fmt.Appendln(nil, c.f[c.anyNode().machine].host.ip, nameOfOneNode)
+	for _, s := range c.f {
+		hosts = fmt.Appendln(hosts, s.host.ip, nameOfAllNodes)
+	}
+	c.must(os.WriteFile(c.hostsFile(), hosts, 0o600))
+}
+
 // pythonEvent is a line that a program in testdata/aged prints.
 type pythonEvent struct {
 	Partition int
@@ -40,18 +58,19 @@ type pythonEvent struct {
 }
 
 // runPython runs a program that must not end by itself. r is nil for a writer.
-func (c *agedChaos) runPython(library, role string, l *ledger, r *ledgerReader, args ...string) (stop func()) {
+func (c *agedChaos) runPython(library, role string, l *ledger, r *ledgerReader, args ...string) {
 	name := library + "-" + role + "-" + l.topic
-	ctx, cancel := context.WithCancel(l.ctx)
-	cmd := exec.CommandContext(ctx, c.python, append([]string{"testdata/aged/" + library + ".py", role, l.topic}, args...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	ctx := l.ctx
+	// The program has its own mounts, so that it sees the host names of the trial.
+	line := []string{"-c", `mount --bind "$0" /etc/hosts && exec "$@"`, c.hostsFile(), c.python, "testdata/aged/" + library + ".py", role, l.topic}
+	cmd := exec.CommandContext(ctx, "sh", append(line, args...)...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Unshareflags: syscall.CLONE_NEWNS}
+	cmd.Env = append(os.Environ(), "RESOLV_MULTI=on") // all addresses of a name
 	cmd.Stderr = c.logger(name).Writer()
 	out, err := cmd.StdoutPipe()
 	c.must(err)
 	c.must(c.f[0].host.net.clients.start(cmd))
-	ended := make(chan struct{})
 	c.clients.readers.Go(func() {
-		defer close(ended)
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			var e pythonEvent
 			switch err := json.Unmarshal(lines.Bytes(), &e); {
@@ -72,8 +91,4 @@ func (c *agedChaos) runPython(library, role string, l *ledger, r *ledgerReader, 
 		}
 		l.fail(ctx, "%s has ended: %v; see %[1]s.log", name, cmd.Wait())
 	})
-	return func() {
-		cancel()
-		<-ended
-	}
 }

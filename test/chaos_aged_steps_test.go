@@ -215,6 +215,7 @@ func (c *agedChaos) moveOne() { c.move(c.spareNode()) }
 func (c *agedChaos) moveAll() {
 	c.brokersVanish.Store(true)
 	c.move(c.nodes...)
+	c.publishNames()
 }
 
 // move gives nodes other addresses. As with pods, one may get the address that another has just had.

@@ -58,6 +58,7 @@ func tryAgedCluster(t *testing.T, seed uint64, duration time.Duration, clients i
 	c.enter("the beginning")
 	c.python = installPythonClients(t)
 	c.found(c.age)
+	c.publishNames()
 	c.clients.prepare(c.dial())
 	c.load(c.clients, clients)
 	for _, use := range agedUses {

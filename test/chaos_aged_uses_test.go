@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -127,31 +126,14 @@ func (c *agedChaos) runRdkafka(role string, l *ledger, r *ledgerReader, args ...
 	c.runPython("rdkafka", role, l, r, append([]string{strings.Join(c.kafka, ",")}, args...)...)
 }
 
-// runIggy restarts its program only where docs/clients.md demands it. The SDK fails over to the addresses that it has learned
-// when it connected, so two of those must be left before a step takes one away.
+// runIggy gives the SDK, which takes only one address, a host name. Only a member of a group gets that of all nodes, as
+// docs/clients.md advises. The others depend on the list of nodes that the server keeps up to date.
 func (c *agedChaos) runIggy(role string, l *ledger, r *ledgerReader) {
-	var known [growingSlots]bool
-	start := func() (stop func()) {
-		known = c.present
-		args := []string{c.f[c.anyNode().machine].address}
-		for p, acked := range l.goal(0) {
-			if r == nil {
-				args = append(args, fmt.Sprint(acked))
-			} else {
-				args = append(args, fmt.Sprint(r.end[p]))
-			}
-		}
-		return c.runPython("iggy", role, l, r, args...)
+	name := nameOfOneNode
+	if role == "member" {
+		name = nameOfAllNodes
 	}
-	stop := start()
-	c.afterStep = append(c.afterStep, func() {
-		if left := slices.DeleteFunc(slices.Clone(c.nodes), func(n *agedNode) bool { return !known[n.machine] }); len(left) < 2 {
-			c.say("Iggy's SDK (%s %s) is restarted, because it knows %d of the nodes", role, l.topic, len(left))
-			c.done["restarts of Iggy's SDK"]++
-			stop()
-			stop = start()
-		}
-	})
+	c.runPython("iggy", role, l, r, name+":8090", fmt.Sprint(ledgerPartitions))
 }
 
 // useTokens deletes a token after each step. The token that it has made before the step must work until then, and no longer.

@@ -1,4 +1,4 @@
-"""Iggy's SDK in the trial of an aged cluster. Arguments: ROLE TOPIC ADDRESS, and the first number or offset of each partition.
+"""Iggy's SDK in the trial of an aged cluster. Arguments: ROLE TOPIC ADDRESS PARTITIONS.
 
 A call that fails is repeated with the same client.
 """
@@ -13,7 +13,7 @@ from apache_iggy import AutoCommit, AutoCommitAfter, Consumer, IggyClient, Polli
 
 ROLE, (STREAM, TOPIC), ADDRESS = sys.argv[1], sys.argv[2].split("."), sys.argv[3]
 PACE = 0.5
-positions = [int(n) for n in sys.argv[4:]]
+positions = [0] * int(sys.argv[4])
 
 
 def report(**facts):
