@@ -38,11 +38,14 @@ func (dw *directWrites) tick(diskTrouble bool) {
 	for _, p := range dw.writers {
 		p.tick()
 	}
+	dw.window.ticks++
 	dw.backlog.tick()
 	dw.tickRuns(diskTrouble)
 }
 
-func (dw *directWrites) ticking() bool { return len(dw.writers) > 0 || len(dw.recent) > 0 }
+func (dw *directWrites) ticking() bool {
+	return len(dw.writers) > 0 || len(dw.recent) > 0 || dw.window.writing > 0
+}
 
 // close syncs all direct writes when the node stops.
 func (dw *directWrites) close() (err error) {
@@ -111,6 +114,9 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		return
 	}
 	place, paced := p.beginDirectWrite(prepare), window.covers(p, prepare)
+	if !paced {
+		window.unpaced += uint64(len(prepare.Body))
+	}
 	if place == nil && !paced {
 		p.Append(replica.PrepareRecord(prepare), sync, done)
 		return

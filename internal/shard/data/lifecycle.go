@@ -100,6 +100,7 @@ func (d *Shard) Remove(id vsr.GroupID, moved bool) {
 	d.Eraser.noteDeleted()
 	g.refuseQueue(queued)
 	g.replica.Remove(proposed)
+	d.direct.window.release(&g.directWriter)
 	g.runWaiting(true)
 	g.readers.RunApplied(g.reportedOp)
 	g.endWatches(true)

@@ -83,7 +83,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.resumer = &resumer{host: host, limit: cmp.Or(cfg.ResumedMax, resumedMax), timeout: uint64(cfg.Timing.Election())}
 	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
 	d.direct = &directWrites{env: e, bodies: bodies, background: cfg.Background}
-	d.direct.window = writeWindow{now: host.Now, budget: cfg.Background, size: writeWindowMin}
+	d.direct.window = writeWindow{budget: cfg.Background, size: writeWindowMin}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = newTailCache(e, d.segments, cfg)
 	d.ckpt = &checkpointer{

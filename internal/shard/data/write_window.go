@@ -19,9 +19,10 @@ const (
 // It is a window and not a rate, because the first burst must be short too, before the speed of the disk is known. To a
 // group, a write that is held back is one that waits for a slow disk.
 type writeWindow struct {
-	now    func() uint64 // in ticks
 	budget *sched.Budget
 
+	ticks    uint64
+	unpaced  uint64 // bytes of all prepares that the window has not covered
 	size     int
 	writing  int             // bytes that are started and not durable
 	led      int             // the part of writing that belongs to primaries
@@ -64,22 +65,33 @@ func (w *writeWindow) start(p *directWriter, h heldWrite) {
 	}
 	w.writing, w.led = w.writing+h.size, w.led+led
 	w.budget.Spend(uint64(h.size))
-	began, done := w.now(), h.done
+	began, unpaced, done := w.ticks, w.unpaced, h.done
 	h.done = func() {
 		w.led -= led
-		w.finished(h.size, w.now()-began)
+		w.finished(h.size, w.ticks-began, int(w.unpaced-unpaced))
 		done()
 	}
 	p.start(h.pendingRecord)
 }
 
-// finished adapts the window to the time that a write has taken, and starts the next ones.
-func (w *writeWindow) finished(size int, ticks uint64) {
-	if ticks >= sched.SlowWriteTicks {
-		w.size = max(w.size-size, writeWindowMin)
-	} else if 2*w.writing >= w.size { // A window that is hardly used says nothing about the disk.
-		w.size = min(w.size+size/2, writeWindowMax)
+// release starts the held writes of a removed group. Its files wait for them, and a full log, which keeps the window full, may
+// wait for the space of those files.
+func (w *writeWindow) release(p *directWriter) {
+	for _, h := range p.held {
+		p.start(h.pendingRecord)
 	}
+	p.held = nil
+}
+
+// finished adapts the window to the time that a write has taken, and starts the next ones. The window is at least as large as
+// the other writes of that time: if those make the disk slow, they must not starve a replica that has to catch up.
+func (w *writeWindow) finished(size int, ticks uint64, others int) {
+	if ticks >= sched.SlowWriteTicks {
+		w.size -= size
+	} else if 2*w.writing >= w.size { // A window that is hardly used says nothing about the disk.
+		w.size += size / 2
+	}
+	w.size = max(min(w.size, writeWindowMax), writeWindowMin, others)
 	w.writing -= size
 	for len(w.waiting) > 0 && !w.full() {
 		p := w.waiting[0]

@@ -146,10 +146,40 @@ func TestWriteWindowFollowsTheDisk(t *testing.T) {
 	for i, want := range []int{writeWindowMax, writeWindowMin} {
 		for range 20 {
 			w.writing = w.size
-			w.finished(1<<20, uint64(sched.SlowWriteTicks-1+i))
+			w.finished(1<<20, uint64(sched.SlowWriteTicks-1+i), 0)
 		}
 		if w.size != want {
 			t.Errorf("the window has %d bytes, want %d", w.size, want)
 		}
+	}
+	if w.finished(0, sched.SlowWriteTicks, 20<<20); w.size != 20<<20 {
+		t.Errorf("the window has %d bytes beside 20 MiB of other writes", w.size)
+	}
+}
+
+func TestRemovedGroupDoesNotWaitForTheWindow(t *testing.T) {
+	c := newSlowCluster(t)
+	slow := c.shards[0]
+	run := func() {
+		for range 100 {
+			c.device.tick()
+			c.run(1)
+		}
+	}
+	c.shards[1].store(1, burstBatchSize)
+	c.shards[1].store(1, burstBatchSize)
+	run()
+	c.lost = func(m *vsr.Message) bool { return m.To == 0 && m.Group == 1 }
+	c.shards[1].store(1, burstBatchSize)
+	c.run(2)
+	c.lost, slow.direct.window.writing = nil, writeWindowMax // as with a full log
+	run()
+	p := &slow.groups.byID[1].directWriter
+	if len(p.held) == 0 {
+		t.Fatal("no write is held")
+	}
+	slow.Remove(1, false)
+	if run(); len(p.pending) > 0 || !p.idle() {
+		t.Errorf("%d records still wait", len(p.pending))
 	}
 }
