@@ -61,10 +61,10 @@ func (w *world) outrun(slow *node, group vsr.GroupID) {
 	// third of the load, and flow control does not wait for such a replica.
 	for try, hung := 0, true; try < 10 && hung; try++ {
 		slow.bandwidth, hung = bandwidth{}, false
-		written, at := int64(0), w.now
+		head, at := vsr.Op(0), w.now
 		produce(second/2, func() bool {
-			if slow.bandwidth.written > written {
-				written, at = slow.bandwidth.written, w.now
+			if now := w.model.group(group).head(); now > head {
+				head, at = now, w.now
 			}
 			hung = hung || w.now-at > second/4
 			return false
