@@ -72,12 +72,15 @@ func (d *detacher) stop(grace time.Duration) {
 	d.wake.Notify()
 }
 
+func (r detachRequest) request() metadata.Request {
+	return metadata.Request{Operation: r.operation, Client: r.client, Session: r.epoch, User: r.user}
+}
+
 // run submits the queued requests, a bounded number at a time, until stop.
 func (d *detacher) run() {
 	for {
 		for _, r := range d.take() {
-			request := metadata.Request{Operation: r.operation, Client: r.client, Session: r.epoch, User: r.user}
-			d.propose(request, func(a metadata.Response) { d.finish(r, isRetriable(a)) })
+			d.propose(r.request(), func(a metadata.Response) { d.finish(r, isRetriable(a)) })
 		}
 		wakeAt, stopped := d.nextWake()
 		if stopped {

@@ -102,13 +102,18 @@ func (c *Conn) ChangeOnce(ctx context.Context, who *authn.Identity, key string, 
 // Forget frees the entry that ChangeOnce has made in the client table, once the change cannot be retried any more.
 func (c *Conn) Forget(s *Session) { c.broker.detacher.add(s.end(schema.OperationLogout)) }
 
-// mark implements authn.Marker.
+// mark implements authn.Marker. It waits until the entry is detached, because only such entries are evicted in the order of their ops.
 func (c *Conn) mark(ctx context.Context, who *authn.Identity, id galgo.ClientID) galgo.Code {
 	in, refusal := c.openSession(ctx, id, who, metadata.SecretHash{}, schema.OperationDetach)
-	if !refusal.Refused() {
-		c.broker.detacher.add(in.Session.end(schema.OperationDetach))
+	if refusal.Refused() {
+		return refusal.Code // A final refusal has no code: the login has ended anyway.
 	}
-	return refusal.Code // A final refusal has no code: the login has ended anyway.
+	end := in.Session.end(schema.OperationDetach)
+	if reply, ok := c.propose(ctx, end.request(), nil); !ok || isRetriable(reply) {
+		c.broker.detacher.add(end)
+		return galgo.CodeTransientNotCommitted
+	}
+	return galgo.CodeOK
 }
 
 // publicSum identifies a change with a secret by the part that is not secret.

@@ -171,5 +171,5 @@ func TestEvictedMarksAreRememberedOrInDoubt(t *testing.T) {
 	r.m = restored(t, r.m)
 	want(1, made[0], false, false)
 	want(2, made[0], true, true)
-	want(9, made[2], false, true)
+	want(9, r.op, false, true)
 }

@@ -21,12 +21,11 @@ func (c *Client) isMark() bool {
 // evictedMarks holds the marks that this replica has evicted since it has loaded its snapshot.
 type evictedMarks struct {
 	logoutTable
-	// completeAfter is an op after which no mark was made that the snapshot lacks.
-	completeAfter uint64
+	snapshotOp uint64
 }
 
 func (e *evictedMarks) copied() evictedMarks {
-	return evictedMarks{e.logoutTable.copied(), e.completeAfter}
+	return evictedMarks{e.logoutTable.copied(), e.snapshotOp}
 }
 
 // note remembers an entry that is being evicted, if it is a mark.
@@ -37,18 +36,6 @@ func (e *evictedMarks) note(c *Client) {
 	}
 }
 
-// oldestMark returns the op of the oldest mark, or applied if there is none. Marks are evicted in the order of their ops, so
-// all later ones are still in the table.
-func (ct *clientTable) oldestMark(applied uint64) uint64 {
-	cow.Each(ct.records, func(_ uint32, c *Client) bool {
-		if c.isMark() {
-			applied = min(applied, c.LatestCommit)
-		}
-		return true
-	})
-	return applied
-}
-
 // WasMarked reports whether a user has made a mark after an op, even if the table has evicted it since. If known is false,
 // this replica cannot rule that out.
 func (ct *clientTable) WasMarked(user uint32, id galgo.ClientID, after uint64) (marked, known bool) {
@@ -56,5 +43,5 @@ func (ct *clientTable) WasMarked(user uint32, id galgo.ClientID, after uint64) (
 		return true, true
 	}
 	account, _ := cow.Get(ct.evicted.accounts, user)
-	return false, after >= max(ct.evicted.completeAfter, account.floor)
+	return false, after >= max(ct.evicted.snapshotOp, account.floor)
 }

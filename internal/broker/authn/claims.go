@@ -25,7 +25,7 @@ type Claims struct {
 	TokenOp        uint64 // that created the access token of the login; 0 for a password
 	TokenExpiresAt uint64 // of that token
 	Digest         string // of the signed token that the client presents
-	Witnessed      bool   // see Authenticator.Witness
+	Witness        string // see Authenticator.Witness
 }
 
 // NewClaims returns false if the credential of the identity has been replaced since it was checked.

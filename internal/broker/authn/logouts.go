@@ -44,6 +44,6 @@ func isRevoked(view *metadata.View, u *metadata.User, c *Claims) bool {
 	id := c.revocation()
 	marked, known := view.WasMarked(u.ID, id, c.Op)
 	// A new password has removed the witness. The exemption, without which such a login ends, is one too.
-	inDoubt := !known && c.Witnessed && u.SessionsFrom <= c.Op
+	inDoubt := !known && c.Witness != "" && u.SessionsFrom <= c.Op && !c.hasWitness(view)
 	return marked || inDoubt || view.IsLoggedOut(u.ID, metadata.LoginID(id), c.Op)
 }

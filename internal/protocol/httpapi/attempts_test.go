@@ -135,6 +135,7 @@ func TestAChangeRunsOnce(t *testing.T) {
 	inRig(t, func(r *rig) {
 		want := func(partitions, clients int) {
 			t.Helper()
+			clients++ // the witness of the login
 			if n := r.node.View().Counts(); int(n.Partitions) != partitions || int(n.Clients) != clients {
 				r.Fatalf("%d partitions and %d entries of the client table, want %d and %d", n.Partitions, n.Clients, partitions, clients)
 			}

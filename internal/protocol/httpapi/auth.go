@@ -217,11 +217,12 @@ func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err erro
 	if err != nil {
 		return Login{}, err
 	}
-	r.Conn.Auth().Witness(r.Context(), &r.Who, rand.Text())
+	witness := r.Conn.Auth().Witness(r.Context(), &r.Who, rand.Text())
 	login, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
 	if !ok {
 		return Login{}, loginEnded()
 	}
+	login.Witness = witness
 	return r.sign(&login)
 }
 
@@ -238,13 +239,14 @@ func (r *Request) Renew(token string) (Login, error) {
 	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
-	r.Conn.Auth().Witness(r.Context(), &who, rand.Text())
+	witness := r.Conn.Auth().Witness(r.Context(), &who, rand.Text())
 	checkedAt := r.Server.Broker.AppliedOp()
 	if _, err := r.checkJWT(token); err != nil { // The new token says that the login was valid at that op.
 		return Login{}, err
 	}
 	login := r.token.verified
 	login.Op = max(login.Op, checkedAt) // this login may have changed the password since it began
+	login.Witness = witness
 	return r.sign(&login)
 }
 

@@ -79,13 +79,13 @@ func (r *Request) keysOf(user uint32) [][]byte {
 type claims struct {
 	jwt.Claims
 	Login struct {
-		Born           uint64       `json:"born"`
-		Op             uint64       `json:"op"`
-		TokenOp        uint64       `json:"token_op,omitempty"`
-		TokenExpiresAt uint64       `json:"token_expires_at,omitempty"`
-		Cluster        string       `json:"cluster,omitempty"` // its id; empty from an earlier release
-		Level          schema.Level `json:"level,omitempty"`
-		Nonce          string       `json:"nonce,omitempty"` // makes each token of a login differ from the others
+		Born           uint64 `json:"born"`
+		Op             uint64 `json:"op"`
+		TokenOp        uint64 `json:"token_op,omitempty"`
+		TokenExpiresAt uint64 `json:"token_expires_at,omitempty"`
+		Cluster        string `json:"cluster,omitempty"` // its id; empty from an earlier release
+		Witness        string `json:"witness,omitempty"`
+		Nonce          string `json:"nonce,omitempty"` // makes each token of a login differ from the others
 		Client
 	} `json:"galgo"`
 
@@ -108,7 +108,7 @@ func (r *Request) sign(login *authn.Claims) (Login, error) {
 	}}
 	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = login.Actor.Born, login.Op, login.TokenOp, r.Client
 	c.Login.Nonce, c.Login.TokenExpiresAt = rand.Text()[:12], login.TokenExpiresAt
-	c.Login.Cluster, c.Login.Level = r.Conn.View().ClusterID().String(), r.Conn.View().Level()
+	c.Login.Cluster, c.Login.Witness = r.Conn.View().ClusterID().String(), login.Witness
 	keys := r.keysOf(login.Actor.User)
 	if len(keys) == 0 {
 		return Login{}, loginEnded()
@@ -211,7 +211,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	digest := sha512.Sum512_256([]byte(c.text))
 	c.verified = authn.Claims{
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
-		TokenExpiresAt: c.Login.TokenExpiresAt, Witnessed: c.Login.Cluster != "" && c.Login.Level < schema.Level5,
+		TokenExpiresAt: c.Login.TokenExpiresAt, Witness: c.Login.Witness,
 	}
 	switch {
 	case err != nil || c.ID == "":

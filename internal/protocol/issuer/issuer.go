@@ -142,7 +142,7 @@ func (s *Set) Identify(ctx context.Context, a authn.Authenticator, t *Token) (au
 		}
 		who, ok := a.Trust(galgo.NamedID(t.username))
 		if !ok || who.Actor.User == metadata.RootUser {
-			return authn.Identity{}, refuse("maps to user %q, who does not exist, is inactive or is root", t.username).advise("run galgo user create --no-password, or from feature level 5 give the name an ACL, or correct username or username_claim")
+			return authn.Identity{}, refuse("maps to user %q, who does not exist, is inactive or is root", t.username).advise("run galgo user create --no-password, or give the name an ACL if ACLs are enforced, or correct username or username_claim")
 		}
 		return who, nil
 	}

@@ -70,9 +70,11 @@ func trust(i config.TrustedIssuer, over http.RoundTripper) *Set {
 func wantVerdict(t *testing.T, s *Set, text, want string) {
 	t.Helper()
 	token, no := s.Verify(text)
-	got := "user " + token.username
+	var got string
 	if no != nil {
 		got = no.Reason + "; " + no.Advice
+	} else {
+		got = "user " + token.username
 	}
 	if !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
