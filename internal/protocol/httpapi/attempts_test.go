@@ -153,7 +153,7 @@ func TestAChangeRunsOnce(t *testing.T) {
 		r.want(200, "POST /grow", "", withKey)
 		newRig(r.T, r.node).want(200, "POST /grow", "", withKey)
 		newRig(r.T, r.node).want(422, "POST /grow?other", "", withKey)
-		want(6, 1)
+		want(6, 1+2) // The logins at the other two nodes have their own witnesses.
 	})
 }
 
