@@ -48,13 +48,17 @@ func (r Rights) identity() *authn.Identity {
 	if r.who != nil {
 		return r.who
 	}
-	s := r.q.by
+	s, b := r.q.by, r.q.conn.broker
 	u, exists := r.q.view.User(galgo.NumericID(s.Actor.User))
 	entry, live := r.q.view.Client(s.Client)
-	if !exists || u.Actor() != s.Actor || !live || entry.Epoch != s.Epoch || entry.Detached || s.credential == nil || s.credential.tokenOp != 0 && s.credential.token == nil {
+	if !exists || u.Actor() != s.Actor || !live || entry.Epoch != s.Epoch || entry.Detached || s.credential == nil || s.hasLostToken(r.q.view, b) {
 		return nil
 	}
-	return new(authn.OfSession(u, s.credential.token))
+	token := s.credential.currentToken(r.q.view)
+	if token != nil && authn.HasExpired(token.ExpiresAt, b.clock) { // The session has outlasted it, but no new one can begin with it.
+		token = nil
+	}
+	return new(authn.OfSession(u, token))
 }
 
 // run makes a change. With a key, it does so at most once.
