@@ -63,7 +63,7 @@ func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
 		r.userWith("next", nil, use.ACL(), read.ACL())
 		r.m = restored(t, r.m)
 		for b := range Bindings(r.m.View(), "") {
-			if b.isTombstone() {
+			if b.IsTombstone() {
 				t.Errorf("%v is listed", b)
 			}
 		}

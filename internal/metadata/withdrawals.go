@@ -26,20 +26,21 @@ func (a ACL) tombstone() ACL {
 	return t
 }
 
-func (a ACL) isTombstone() bool {
+// IsTombstone reports whether the ACL only records the removal of another.
+func (a ACL) IsTombstone() bool {
 	return a.Operation == ACLIdempotentWrite && strings.HasPrefix(a.Name, tombstonePrefix)
 }
 
 // ListedACLs returns the ACLs without the tombstones of removed ones.
 func (p *Principal) ListedACLs() []ACL {
-	return slices.DeleteFunc(slices.Clone(p.ACLs), ACL.isTombstone)
+	return slices.DeleteFunc(slices.Clone(p.ACLs), ACL.IsTombstone)
 }
 
 // isWithdrawn reports whether a tombstone takes a name from its owner. It takes none that the owner could use again as a free one.
 func isWithdrawn(a authorizer, owner uint32, use Action) (found bool) {
 	if a.s.principals.isReserved(use.Resource, use.Name) {
 		for _, list := range a.acls(owner) {
-			list.each(use.Resource, tombstonePrefix+use.Name, func(acl ACL) { found = found || acl.isTombstone() })
+			list.each(use.Resource, tombstonePrefix+use.Name, func(acl ACL) { found = found || acl.IsTombstone() })
 		}
 	}
 	return found
@@ -105,7 +106,7 @@ func resolveTombstones(s *state) {
 	a := authorizerOf(&before).atAnyHost()
 	releaseNames(s, &before, func(who Actor, use Action) bool { return isWithdrawn(a, who.User, use) && !a.grants(who.User, use) })
 	for p := range before.principals.Principals() {
-		if slices.ContainsFunc(p.ACLs, ACL.isTombstone) {
+		if slices.ContainsFunc(p.ACLs, ACL.IsTombstone) {
 			p = new(*p)
 			p.ACLs = p.ListedACLs()
 			s.principals.put(p)

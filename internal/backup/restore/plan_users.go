@@ -52,7 +52,7 @@ func (p *planner) addPrincipals() error {
 			if a.Deny {
 				return existed && p.laterName(now.Name) == now.Name // It was added above.
 			}
-			return !existed || p.wouldRevive(now.Name)
+			return !existed && !a.IsTombstone() || p.wouldRevive(now.Name) // Without its tombstone, an owner would get its name back.
 		})
 		if len(acls) == 0 && now.Name != metadata.AnyUser {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
