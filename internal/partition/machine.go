@@ -96,9 +96,6 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyStoreOffset(e)
 	case OpDeleteOffset:
 		return m.applyDeleteOffset(e)
-	case OpExpireOffsets:
-		m.consumers.expire(decoded(m, e, decodeExpireOffsets))
-		return Result{}
 	case OpFence:
 		return m.applyFence(e)
 	case OpHistory:

@@ -27,7 +27,7 @@ func crowdedRig(t *testing.T) (r *rig, store func(payer uint64, key uint32, offs
 	return r, store
 }
 
-func TestAUserGetsHalfOfTheFreeOffsets(t *testing.T) {
+func TestAUserGetsHalfOfTheReserve(t *testing.T) {
 	r, store := crowdedRig(t)
 	if n, code := r.m.Stats().Snapshot().OffsetsOfUser, store(2, 5000, 0); n != 2000 || code != galgo.CodeTooManyConsumerOffsets {
 		t.Fatalf("the user has %d offsets, and one more gives %v", n, code)
@@ -41,18 +41,9 @@ func TestAUserGetsHalfOfTheFreeOffsets(t *testing.T) {
 	}
 }
 
-func TestOnlyAbandonedOffsetsNearAQuotaExpire(t *testing.T) {
-	r, store := crowdedRig(t)
-	store(2, 1, 1)
-	now := r.m.consumers.sorted[1].stored
-	if n := ExpiredOffsets(r.m, &Retention{Now: now}).Len(); n > 0 {
-		t.Errorf("%d fresh offsets expire", n)
-	}
-	expired := ExpiredOffsets(r.m, &Retention{Now: now + offsetExpiry})
-	store(2, 2, 0)
-	r.apply(Entry{Operation: OpExpireOffsets, Body: expired.Append(nil)})
-	if left := r.m.consumers.sorted; len(left) != 3 || left[2].key != 2 || r.m.Stats().Snapshot().OffsetsOfUser != 2 {
-		t.Errorf("%d offsets are left, want that of the other user, the one that has read everything, and the one that came back", len(left))
+func TestAUserMayFillAllButTheReserve(t *testing.T) {
+	if first, second := OffsetQuota(0, ConsumersMax), OffsetQuota(0, offsetsReserve); first != 61_440 || second != 2048 {
+		t.Errorf("the first user gets %d offsets, and the second %d", first, second)
 	}
 }
 
@@ -61,9 +52,8 @@ func FuzzOffsetQuotaFormats(f *testing.F) {
 	checkpoint := (&Checkpoint{retired: new(retiredState), consumers: one}).Append(nil)
 	f.Add(checkpoint)
 	for want, b := range map[string][]byte{
-		"0100000000000000" + "0302000000":                                             ExpireOffsets{1, one}.Append(nil),
 		"010002000000" + "0300000000000000" + "0000000000000000" + "0500000000000000": StoreOffset{Kind: 1, Key: 2, Offset: 3, Payer: 5}.Append(nil),
-		"08" + "0500000000000000":                                                     append([]byte{checkpoint[4]}, checkpoint[len(checkpoint)-checkpointTrailer-8:][:8]...),
+		"08" + "0500000000000000": append([]byte{checkpoint[4]}, checkpoint[len(checkpoint)-checkpointTrailer-8:][:8]...),
 	} {
 		if f.Add(b); hex.EncodeToString(b) != want {
 			f.Errorf("got %x, want %s", b, want)
@@ -75,7 +65,6 @@ func FuzzOffsetQuotaFormats(f *testing.F) {
 				t.Errorf("%+v encodes to other bytes", v)
 			}
 		}
-		check(decodeExpireOffsets(b))
 		check(DecodeStoreOffset(b))
 		check(DecodeCheckpoint(b))
 	})

@@ -32,7 +32,6 @@ const (
 	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
 	OpHistory        uint8 = 176 // body: History
 	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
-	OpExpireOffsets  uint8 = 178 // body: ExpireOffsets
 )
 
 // Lengths in bytes of the encoded operations.

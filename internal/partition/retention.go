@@ -21,7 +21,7 @@ type Retention struct {
 	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
 	Seal   bool   // every replica can apply OpSeal
 	Raise  bool   // every replica can apply OpRaise
-	// OffsetQuotas means that every replica can apply StoreOffset.Payer and OpExpireOffsets.
+	// OffsetQuotas means that every replica can apply StoreOffset.Payer.
 	OffsetQuotas bool
 	// GroupsExpire ends the hold of an idle consumer group like that of a single consumer.
 	GroupsExpire bool

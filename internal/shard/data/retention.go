@@ -89,7 +89,6 @@ func (rt *retention) tick() {
 			rt.dropSegments(g, r)
 			rt.sealEarly(g, r)
 			rt.raiseForConsumers(g, r)
-			rt.expireOffsets(g, &r)
 		}
 		rt.onPass(g, r)
 	}
