@@ -21,7 +21,7 @@ func Decode(state, clients []byte) (*Machine, error) {
 	if err := m.s.decodeClients(clients); err != nil {
 		return nil, err
 	}
-	m.s.clients.evicted.snapshotOp = m.s.applied
+	m.s.clients.noteSnapshot(m.s.applied, int(m.s.settings.ClientsMax))
 	return m, nil
 }
 

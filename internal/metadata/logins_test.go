@@ -172,4 +172,11 @@ func TestEvictedMarksAreRememberedOrInDoubt(t *testing.T) {
 	want(1, made[0], false, false)
 	want(2, made[0], true, true)
 	want(9, r.op, false, true)
+	ct := &r.m.s.clients
+	if ct.MayHaveEvicted(RootUser, made[0]) {
+		t.Error("a table that is nearly empty puts a login in doubt")
+	}
+	if ct.noteSnapshot(r.op, ct.alive()+1); !ct.MayHaveEvicted(RootUser, made[0]) || ct.MayHaveEvicted(RootUser, made[2]) {
+		t.Errorf("a full table puts the logins before op %d in doubt, want %d", ct.evicted.crowdedUntil, made[2])
+	}
 }

@@ -21,11 +21,12 @@ func (c *Client) isMark() bool {
 // evictedMarks holds the marks that this replica has evicted since it has loaded its snapshot.
 type evictedMarks struct {
 	logoutTable
-	snapshotOp uint64
+	snapshotOp   uint64
+	crowdedUntil uint64 // see MayHaveEvicted
 }
 
 func (e *evictedMarks) copied() evictedMarks {
-	return evictedMarks{e.logoutTable.copied(), e.snapshotOp}
+	return evictedMarks{e.logoutTable.copied(), e.snapshotOp, e.crowdedUntil}
 }
 
 // note remembers an entry that is being evicted, if it is a mark.
@@ -34,6 +35,24 @@ func (e *evictedMarks) note(c *Client) {
 		e.add(c.User, logout{LoginID(c.ID), c.LatestCommit, galgo.Never})
 		e.trim(c.User, LogoutsMax, 0)
 	}
+}
+
+// noteSnapshot records what a table that was just loaded says of earlier evictions. One that has evicted stays nearly full, and
+// has evicted nothing newer than its oldest entry without a connection.
+func (ct *clientTable) noteSnapshot(op uint64, capacity int) {
+	if ct.evicted.snapshotOp = op; cow.Len(ct.records) <= capacity/4*3 {
+		return
+	}
+	ct.evicted.crowdedUntil = op
+	if oldest := ct.victim((*Client).isDisconnected); oldest != nil {
+		ct.evicted.crowdedUntil = oldest.LatestCommit
+	}
+}
+
+// MayHaveEvicted estimates whether a mark that a user has made after an op is lost, where WasMarked does not know.
+func (ct *clientTable) MayHaveEvicted(user uint32, after uint64) bool {
+	account, _ := cow.Get(ct.evicted.accounts, user)
+	return after < max(ct.evicted.crowdedUntil, account.floor)
 }
 
 // WasMarked reports whether a user has made a mark after an op, even if the table has evicted it since. If known is false,

@@ -217,6 +217,7 @@ var documented = []struct {
 	{formats, "metadata.TokenDeletion", layout("metadata.TokenDeletion")},
 	{formats, "metadata.appendRestoredDenials", layout("metadata.appendRestoredDenials")},
 	{formats, "metadata.appendConsumerOwners", layout("metadata.appendConsumerOwners")},
+	{formats, "metadata.appendGroupShares", layout("metadata.appendGroupShares")},
 	{formats, "metadata.ConsumerClaim", layout("metadata.ConsumerClaim")},
 	{formats, "metadata.NewToken", layout("metadata.NewToken")},
 	{formats, "metadata.PasswordReset", layout("metadata.PasswordReset")},

@@ -20,6 +20,8 @@ const (
 	witnessesMax = 1024
 	// missingWitness is the name of one that is never made.
 	missingWitness = "none"
+	// EarlierRelease takes the place of the name in the claims of a release without witnesses.
+	EarlierRelease = "earlier release"
 )
 
 type witness struct {
@@ -70,6 +72,9 @@ func witnessID(user metadata.Actor, name string) galgo.ClientID {
 
 // hasWitness reports whether this node has seen the witness of the claims, and so all later marks.
 func (c *Claims) hasWitness(view *metadata.View) bool {
+	if c.Witness == EarlierRelease { // Refusing them all would end every login in an upgrade.
+		return !view.MayHaveEvicted(c.Actor.User, c.Op)
+	}
 	seen, _ := view.WasMarked(c.Actor.User, witnessID(c.Actor, c.Witness), 0)
 	return seen
 }

@@ -213,6 +213,9 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
 		TokenExpiresAt: c.Login.TokenExpiresAt, Witness: c.Login.Witness,
 	}
+	if c.Login.Cluster == "" {
+		c.verified.Witness = authn.EarlierRelease
+	}
 	switch {
 	case err != nil || c.ID == "":
 		return invalidToken("is not a login token")
