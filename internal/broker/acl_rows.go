@@ -61,7 +61,7 @@ func warnOfEscapedTopics(view *metadata.View, rows []ACLRow) {
 	escaped := map[string]bool{}
 	for i, row := range rows {
 		stream, whole := strings.CutSuffix(row.Name, ".")
-		if !whole || !row.Prefixed || row.Resource != metadata.ACLOnTopic.String() || row.Warning != "" {
+		if !whole || !row.Prefixed || row.Deny || row.Resource != metadata.ACLOnTopic.String() || row.Warning != "" {
 			continue
 		}
 		if _, known := escaped[stream]; !known {

@@ -88,7 +88,7 @@ func (a authorizer) acls(user uint32) (lists [2]aclList) {
 // match returns what the ACLs of a user say about a resource. No operation is in both sets.
 func (a authorizer) match(user uint32, resource ACLResource, name string) (allowed, denied aclOperations) {
 	for _, list := range a.acls(user) {
-		list.each(resource, name, func(acl ACL) {
+		list.eachApplying(a.s, resource, name, func(acl ACL) {
 			switch {
 			case !acl.appliesTo(a.origin, &a.s.principals.index):
 			case acl.Deny:

@@ -181,3 +181,15 @@ func TestDenialsAreAddedFirstAndRemovedLast(t *testing.T) {
 		t.Errorf("added as %+v, removed as %+v", added, removed)
 	}
 }
+
+func TestADeniedPrefixCoversEscapedNames(t *testing.T) {
+	r := aclRig(t)
+	prefix := ACL{Resource: ACLOnTopic, Prefixed: true, Name: "s.l", Operation: ACLRead, Deny: true}
+	eve := r.userWith("eve", &galgo.Permissions{Global: pollsAll}, prefix)
+	for topic, want := range map[string]bool{"löhne": false, "l a": false, strings.Repeat("l", 255): false, "größe": true} {
+		r.must(schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: id(0), Topic: id(0), Name: topic}.Append(nil))
+		if r.m.View().Allows(eve.Actor(), RulePoll, 0, 0) != want {
+			t.Errorf("%.9q may be read: %t", topic, !want)
+		}
+	}
+}

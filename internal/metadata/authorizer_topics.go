@@ -71,7 +71,7 @@ func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
 	if !a.allows(user, RuleManageTopic, t.Stream, t.ID) || !a.passes(user, RuleManageTopic, full, a.permitted(user, RuleManageTopic, t.Stream, t.ID)) {
 		return false
 	}
-	if denialsToKeep(a, user).missNewName(a.nameOf(t), full) {
+	if denialsToKeep(a, user).missNewName(a.s, a.nameOf(t), full) {
 		return false
 	}
 	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !namesTopic(a, func(acl ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
@@ -87,7 +87,7 @@ func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bo
 	denials := denialsToKeep(a, user)
 	for t := range a.s.catalog.Topics(stream) {
 		full := topicname.Join(name, t.Name)
-		if _, denied := a.match(user, ACLOnTopic, full); denied != 0 || denials.missNewName(a.nameOf(t), full) {
+		if _, denied := a.match(user, ACLOnTopic, full); denied != 0 || denials.missNewName(a.s, a.nameOf(t), full) {
 			return false
 		}
 	}
@@ -107,8 +107,8 @@ func denialsToKeep(a authorizer, user uint32) (denials aclList) {
 }
 
 // missNewName reports whether one of the ACLs would no longer match a topic after a rename.
-func (l aclList) missNewName(from, to string) (misses bool) {
-	l.each(ACLOnTopic, from, func(acl ACL) {
+func (l aclList) missNewName(s *state, from, to string) (misses bool) {
+	l.eachApplying(s, ACLOnTopic, from, func(acl ACL) {
 		misses = misses || !acl.Matches(to) || len(to) > topicname.Max && !acl.isForAllNames() // An id replaces so long a name.
 	})
 	return misses
@@ -119,7 +119,7 @@ func (l aclList) missNewName(from, to string) (misses bool) {
 func (a authorizer) DenialOn(who Actor, op ACLOperation, stream, topic string) (ACL, bool) {
 	lists, name := a.acls(who.User), topicname.Join(stream, topic)
 	for _, acl := range slices.Concat(lists[:]...) {
-		if acl.Deny && acl.Resource == ACLOnTopic && acl.operations()&(1<<op) != 0 && (acl.Matches(name) || topic == "" && acl.reachesInto(stream)) {
+		if acl.Deny && acl.Resource == ACLOnTopic && acl.operations()&(1<<op) != 0 && (acl.Matches(name) || acl.deniesUnescaped(stream, topic) || topic == "" && acl.reachesInto(stream)) {
 			return acl, true
 		}
 	}

@@ -98,7 +98,7 @@ func Explain(v *View, u *User, host netip.Addr, x Action) (e Explanation) {
 		e.Allowed, x = true, ACLDelete.OnCluster()
 	}
 	for i, name := range [...]string{u.Name, Wildcard} {
-		a.acls(u.ID)[i].each(x.Resource, x.Name, func(acl ACL) {
+		a.acls(u.ID)[i].eachApplying(a.s, x.Resource, x.Name, func(acl ACL) {
 			if acl.operations()&(1<<x.Operation) != 0 {
 				e.Bindings = append(e.Bindings, Binding{Principal: PrincipalOf(name), ACL: acl})
 			}

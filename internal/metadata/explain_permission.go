@@ -130,7 +130,7 @@ func (t permissionTarget) isConcernedBy(acl ACL, operations aclOperations) bool 
 	case len(t.path) == 1:
 		return acl.isForAllNames() || acl.reachesInto(t.path[0]) || acl.Matches(topicname.EscapedPrefix(t.path[0]))
 	}
-	return len(t.path) == 0 || acl.Matches(t.topicName)
+	return len(t.path) == 0 || acl.Matches(t.topicName) || acl.deniesUnescaped(t.path[0], t.path[1])
 }
 
 // covering names a permission of the user that includes the asked one, or is empty.

@@ -30,14 +30,19 @@ func Of(stream, topic string, id ID) string {
 
 // Join returns a name for which Split returns stream and topic. It is the full name unless it is longer than Max.
 func Join(stream, topic string) string {
-	name := topic
-	if stream != DefaultStream {
-		name = stream + "." + topic
-	}
+	name := Unescaped(stream, topic)
 	if s, t := cut(name); IsLegal(name) && !strings.HasPrefix(name, EscapedMark) && s == stream && t == topic {
 		return name
 	}
 	return EscapedPrefix(stream) + escape(topic)
+}
+
+// Unescaped returns the name of a topic as people type it.
+func Unescaped(stream, topic string) string {
+	if stream == DefaultStream {
+		return topic
+	}
+	return stream + "." + topic
 }
 
 // EscapedPrefix returns the start of those names in a stream that need escaping.
