@@ -115,8 +115,8 @@ func (a Admin) UpgradeCluster(ctx context.Context) error {
 	return err
 }
 
-// UpgradeClusterTo raises the cluster as far towards a level, of 4 or more, as all its nodes allow. [Client.Level] tells
-// the result. From level 5 on it also raises a single node. It cannot be undone.
+// UpgradeClusterTo raises the cluster to a level, of 4 or more, if all its nodes allow that. A server goes no further than
+// the levels that it knows, so [Client.Level] tells the result. From level 5 on it also raises a single node. It cannot be undone.
 func (a Admin) UpgradeClusterTo(ctx context.Context, level int) error {
 	_, err := explained[struct{}](ctx, a.c, "upgrade the cluster", wire.CommandUpgradeCluster, map[string]int{"level": level}, retryAlways)
 	return err

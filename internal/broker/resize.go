@@ -113,7 +113,7 @@ func (n ClusterNodes) SetBalance(c backend.BalanceChange) (b backend.Balance, er
 	return b, err
 }
 
-// Upgrade raises the cluster as far towards a level as all nodes allow. 0 means schema.Level4, because callers that name
+// Upgrade raises the cluster to a level that all nodes allow. 0 means schema.Level4, because callers that name
 // no level rely on keeping their way back to the release which introduced that one.
 func (n ClusterNodes) Upgrade(level int) error {
 	level = min(cmp.Or(level, int(schema.Level4)), int(schema.LevelKnown))

@@ -20,7 +20,6 @@ func TestUpgradeGoesNoFurtherThanAsked(t *testing.T) {
 			upgrade := func() error { return c.Admin().UpgradeClusterTo(w.Context(), int(schema.LevelKnown)) }
 			wantRefusal(w.T, upgrade(), "cluster.level_max is 3")
 			wantRefusal(w.T, c.Admin().UpgradeClusterTo(w.Context(), 3), "ask for 4 or more")
-			w.options.Config.Cluster.LevelMax = 0
 			restartAt := func(want schema.Level) {
 				for i, p := range nodes {
 					nodes[i] = w.start(i, w.halt(p))
@@ -30,6 +29,10 @@ func TestUpgradeGoesNoFurtherThanAsked(t *testing.T) {
 					w.Fatalf("%d nodes are at level %d, want %d", size, v.Level(), want)
 				}
 			}
+			w.options.Config.Cluster.LevelMax = int(schema.Level4)
+			restartAt(schema.Level3)
+			wantRefusal(w.T, upgrade(), "cluster.level_max")
+			w.options.Config.Cluster.LevelMax = 0
 			restartAt(schema.Level3)
 			if size == 1 {
 				wantRefusal(w.T, c.Admin().UpgradeCluster(w.Context()), "this is a single node")

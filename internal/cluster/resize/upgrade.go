@@ -11,12 +11,19 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// Upgrade raises the cluster to the highest level up to target that all nodes allow, which must be schema.Level4 or more.
+// Upgrade raises the cluster to target, which must be schema.Level4 or more. A raise cannot be undone, so it does not
+// go a part of the way if a node allows less.
 func (s *Service) Upgrade(ctx context.Context, target schema.Level) error {
-	if s.o.Engine.View().Level() >= max(min(target, s.o.Level), schema.Level4) {
+	if s.o.Engine.View().Level() >= target {
 		return nil
 	}
-	return s.raise(ctx, target, s.collect(ctx))
+	reports := s.collect(ctx)
+	for id, r := range reports {
+		if r != nil && cmp.Or(r.Level, schema.Level4) < target && (r.Obstacle == "" || s.o.Engine.View().Level() >= schema.Level4) {
+			return galgo.Errorf(codeRefused, "the cluster cannot be raised to level %d; %s runs an earlier release, or has a lower cluster.level_max", target, s.o.Name(membership.NodeID(id)))
+		}
+	}
+	return s.raise(ctx, target, reports)
 }
 
 // Begin is Upgrade for a cluster that has not served yet. It does nothing if the settings or the release of a node keep
