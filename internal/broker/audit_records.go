@@ -106,6 +106,11 @@ func (b *Broker) reportAudit(r *AuditRequest) (rows []reportedRecord, since uint
 	for _, e := range firstAfter(records, key, r.After, len(records)) {
 		row := reported(e)
 		texts := slices.AppendSeq([]string{row.Action, row.User, row.Address, row.Outcome, row.Reason}, maps.Values(row.Details))
+		for name, value := range row.Details {
+			if value == "true" { // The name of a flag is all that it says.
+				texts = append(texts, name+"=true")
+			}
+		}
 		if !r.selects(&row.AuditRecord) || !matches(texts...) || row.key() == previous {
 			continue
 		}

@@ -50,6 +50,7 @@ type report struct {
 	AuditSince    uint64               `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
 	Load          *Load                `json:"load,omitempty"`
 	Tolerated     []access.Tolerated   `json:"tolerated,omitempty"`
+	HasTolerated  bool                 `json:"has_tolerated,omitempty"` // an earlier release ignores that request
 	Backups       *BackupSettings      `json:"backups,omitempty"`
 }
 
@@ -85,7 +86,7 @@ func (b *Broker) report(r *reportRequest) (out report) {
 		out.AuditDisabled = !b.audit.Enabled()
 	}
 	if r.Tolerated {
-		out.Tolerated = b.tolerated()
+		out.Tolerated, out.HasTolerated = b.tolerated(), true
 	}
 	if r.Load {
 		out.Load = b.reportLoad()
@@ -119,7 +120,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 		case !others:
 			continue
 		case len(responses[i]) > 0:
-			answered = json.Unmarshal(<-responses[i], &one) == nil // An earlier release responds with no bytes.
+			answered = json.Unmarshal(<-responses[i], &one) == nil && one.HasTolerated == r.Tolerated // An earlier release responds with no bytes.
 		}
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		all.AuditSince = max(all.AuditSince, one.AuditSince)

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Transaction returns a request of a session about a transactional id. It has the timeout of the connection's request.
@@ -125,7 +126,9 @@ func (x Transactions) describe(t *metadata.Transaction) UnfinishedTransaction {
 	} else if t.Decided > 0 {
 		row.State = "aborting"
 	}
-	if u, ok := q.view.User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner {
+	// Below level 5 an id records its first user even after it has passed to another.
+	isFormer := q.view.Level() < schema.Level5 && !metadata.Unreported(q.view).MayUseTransactionalID(t.Owner, t.Name, false)
+	if u, ok := q.view.User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner && !isFormer {
 		row.User = u.Name
 	}
 	if id := q.view.TransactionalID(t.Name); id != nil {

@@ -77,9 +77,12 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 
 // sayOutage reports an error after which a command that follows a topic tries again.
 func sayOutage(e *env, command string, err error) {
-	if errors.Is(err, client.ErrThrottled) {
+	switch {
+	case errors.Is(err, client.ErrThrottled):
 		e.say("A quota is used up; %s goes on at its rate: %v", command, err)
-	} else {
+	case isClientCertificate(err):
+		e.say("The server no longer accepts the client certificate; run %s again with another --tls-cert-file, or it waits for the server's client_ca_file to change: %v", command, err)
+	default:
 		e.say("The server is unavailable; %s resumes when it is back: %v", command, err)
 	}
 }
