@@ -48,7 +48,12 @@ func TestRustSDKReconnectsIfItKnowsNoOtherNode(t *testing.T) {
 
 		producer, idle, otherSDK := g.login011(1, "rust-sdk"), g.login011(2, "rust-sdk"), g.login011(3, "other")
 		producer.wantRefusals(0, wire.CommandSendMessages, send)
+		renamed := g.login011(6, "rust-sdk")
 		g.add(1)
+		g.must(nil, g.own.UpdateUser(ctx, galgo.NumericID(0), client.UserUpdate{Name: "other"}))
+		renamed.wantRefusals(0, wire.CommandPing, nil) // Its next login would fail.
+		renamed.conn.Close()
+		g.must(nil, g.own.UpdateUser(ctx, galgo.NumericID(0), client.UserUpdate{Name: "iggy"}))
 		producer.ok(wire.CommandPing, nil) // The program's own call is refused instead.
 		producer.wantRefusals(2, wire.CommandSendMessages, send)
 		idle.wantRefusals(2, wire.CommandPing, nil)

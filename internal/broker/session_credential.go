@@ -84,6 +84,12 @@ func (c *sessionCredential) outlastsExpiry() bool {
 	return byPassword && (c.deletions.Load() > 0 || t.Name == auth.SavedLoginName)
 }
 
+// HasUsableCredential reports whether the token or certificate of the session, if it has one, would admit a new login.
+func (s *Session) HasUsableCredential(view *metadata.View) bool {
+	c := s.credential
+	return (c.tokenOp == 0 || c.currentToken(view) != nil) && !authn.HasExpired(c.expiresAt, s.conn.broker.clock)
+}
+
 // endWithToken ends a session that has lost its token. The metadata does not know of that.
 func (s *Session) endWithToken() {
 	if s.conn.EndSession(s); s.isShared() { // Otherwise another connection could join it.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -29,6 +30,7 @@ const (
 type failoverList struct {
 	conn     *conn
 	nodes    []backend.Node
+	user     *metadata.User // as at the login; nil if this node did not know it yet
 	checked  time.Time
 	busy     bool // there was a send or poll since the last ping
 	refusals int
@@ -36,11 +38,12 @@ type failoverList struct {
 
 // newFailoverList returns nil for a client that is not known to behave in that way. The nodes at the login count: the SDK reads
 // them just before or after it, and does not keep a list that its program asks for.
-func newFailoverList(c *conn, v wire.ClientVersion) *failoverList {
+func newFailoverList(c *conn, v wire.ClientVersion, who metadata.Actor) *failoverList {
 	if v.SDKName != rustSDK || !v.IsStable() || c.Transport != broker.TransportTCP {
 		return nil
 	}
-	return &failoverList{conn: c, nodes: c.Cluster().Nodes}
+	user, _ := c.View().User(galgo.NumericID(who.User))
+	return &failoverList{conn: c, nodes: c.Cluster().Nodes, user: user}
 }
 
 // refuses reports whether a request should be refused, so that the client connects again.
@@ -53,7 +56,7 @@ func (l *failoverList) refuses(r *request) bool {
 	m := c.Cluster()
 	stranded := !l.hasOtherNode(&m)
 	c.KnowsOneNode.Store(stranded)
-	if !stranded || l.refusals == failoverRefusalsMax || !isWorthReading(&m) || keepsMembership(c.View(), r.session, &m) {
+	if !stranded || l.refusals == failoverRefusalsMax || !isWorthReading(&m) || keepsMembership(c.View(), r.session, &m) || !l.canSignInAgain(r.session) {
 		return false
 	}
 	l.refusals++
@@ -70,6 +73,13 @@ func (l *failoverList) noteRequest(r *request) (refusable bool) {
 		refusable, l.busy = !l.busy, false
 	}
 	return refusable
+}
+
+// canSignInAgain reports whether the credentials that the SDK remembers still work. A session can outlast them.
+func (l *failoverList) canSignInAgain(s *broker.Session) bool {
+	view := l.conn.View()
+	now, exists := view.User(galgo.NumericID(s.Actor.User))
+	return exists && l.user != nil && now.Name == l.user.Name && now.PasswordOp == l.user.PasswordOp && s.HasUsableCredential(view)
 }
 
 func (l *failoverList) hasOtherNode(m *backend.Membership) bool {

@@ -133,7 +133,7 @@ func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.Signed
 	switch {
 	case c.workers != nil: // They read these fields, so a later login leaves them as they are.
 	case !v.Is012():
-		c.stable, c.failover = v.IsStable(), newFailoverList(c, v)
+		c.stable, c.failover = v.IsStable(), newFailoverList(c, v, in.Session.Actor)
 	case !c.decided:
 		c.v012, c.stable, c.as012, c.workers = true, true, &conn012{conn: c}, newWorkers(c)
 		c.as012.known.isRust = v.SDKName == rustSDK
