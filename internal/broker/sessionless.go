@@ -109,7 +109,9 @@ func (c *Conn) mark(ctx context.Context, who *authn.Identity, id galgo.ClientID)
 		return refusal.Code // A final refusal has no code: the login has ended anyway.
 	}
 	end := in.Session.end(schema.OperationDetach)
-	if reply, ok := c.propose(ctx, end.request(), nil); !ok || isRetriable(reply) {
+	request := end.request()
+	request.Revokes = true // The mark may be a logout.
+	if reply, ok := c.propose(ctx, request, nil); !ok || isRetriable(reply) {
 		c.broker.detacher.add(end)
 		return galgo.CodeTransientNotCommitted
 	}

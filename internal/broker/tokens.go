@@ -2,6 +2,7 @@ package broker
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"log/slog"
 	"time"
@@ -62,7 +63,9 @@ func (c *sessionCredential) origin(view *metadata.View) metadata.TokenOrigin {
 	case t == nil:
 		return metadata.TokenOrigin{Maker: metadata.MadeByLogin, ExpiresAt: c.expiresAt}
 	case t.Name == auth.SavedLoginName:
-		return t.Origin
+		origin := t.Origin
+		origin.Maker = cmp.Or(origin.Maker, metadata.MadeByLogin) // It may be from before the raise to level 5.
+		return origin
 	default:
 		return metadata.TokenOrigin{Maker: metadata.MadeByToken, ExpiresAt: t.ExpiresAt, Parent: t.Hash}
 	}

@@ -127,7 +127,7 @@ func (x Transactions) describe(t *metadata.Transaction) UnfinishedTransaction {
 		row.State = "aborting"
 	}
 	// Below level 5 an id records its first user even after it has passed to another.
-	isFormer := q.view.Level() < schema.Level5 && !metadata.Unreported(q.view).MayUseTransactionalID(t.Owner, t.Name, false)
+	isFormer := q.view.Level() < schema.Level5 && metadata.HasLostName(q.view, t.Owner, metadata.ACLWrite.On(metadata.ACLOnTransactionalID, t.Name))
 	if u, ok := q.view.User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner && !isFormer {
 		row.User = u.Name
 	}

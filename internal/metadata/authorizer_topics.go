@@ -108,8 +108,9 @@ func denialsToKeep(a authorizer, user uint32) (denials aclList) {
 
 // missNewName reports whether one of the ACLs would no longer match a topic after a rename.
 func (l aclList) missNewName(s *state, from, to string) (misses bool) {
+	stream, topic, _ := topicname.Split(to)
 	l.eachApplying(s, ACLOnTopic, from, func(acl ACL) {
-		misses = misses || !acl.Matches(to) || len(to) > topicname.Max && !acl.isForAllNames() // An id replaces so long a name.
+		misses = misses || !acl.Matches(to) && !acl.deniesUnescaped(stream, topic)
 	})
 	return misses
 }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"strings"
 
 	"galgo"
@@ -38,15 +39,20 @@ func (e *evictedMarks) note(c *Client) {
 }
 
 // noteSnapshot records what a table that was just loaded says of earlier evictions. One that has evicted stays nearly full, and
-// has evicted nothing newer than its oldest entry without a connection.
+// its entries without a connection are newer than what it has evicted. Their median counts, because a session that has lost
+// its connection since can be older.
 func (ct *clientTable) noteSnapshot(op uint64, capacity int) {
 	if ct.evicted.snapshotOp = op; cow.Len(ct.records) <= capacity/4*3 {
 		return
 	}
-	ct.evicted.crowdedUntil = op
-	if oldest := ct.victim((*Client).isDisconnected); oldest != nil {
-		ct.evicted.crowdedUntil = oldest.LatestCommit
+	ops := []uint64{op}
+	for c := range cow.From(ct.records, 0) {
+		if c.isDisconnected() {
+			ops = append(ops, c.LatestCommit)
+		}
 	}
+	slices.Sort(ops)
+	ct.evicted.crowdedUntil = ops[(len(ops)-1)/2]
 }
 
 // MayHaveEvicted estimates whether a mark that a user has made after an op is lost, where WasMarked does not know.

@@ -21,6 +21,8 @@ type Request struct {
 	Audit []AuditRecord
 	// Host is the client's address, by which the op of a change is authorized. It needs schema.Level5, and may be zero.
 	Host netip.Addr
+	// Revokes says that the request may take access away, although its operation does not show that. Only this node reads it.
+	Revokes bool
 }
 
 // Outcome is the type of a Response.

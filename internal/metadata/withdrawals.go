@@ -46,6 +46,12 @@ func isWithdrawn(a authorizer, owner uint32, use Action) (found bool) {
 	return found
 }
 
+// HasLostName reports whether the recorded owner of a group or a transactional id has lost it by a tombstone.
+func HasLostName(v *View, owner Actor, use Action) bool {
+	a := v.atAnyHost()
+	return isWithdrawn(a, owner.User, use) && !a.grants(owner.User, use)
+}
+
 // losesName returns the test of whether a change of ACLs between two states takes a name from its owner.
 func losesName(before, after *state) func(Actor, Action) bool {
 	then, now := authorizerOf(before).atAnyHost(), authorizerOf(after).atAnyHost()

@@ -115,6 +115,9 @@ func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGrou
 			creator, payer := k.Accountable()
 			group.Creator, group.Payer = p.userName(creator), p.userName(payer)
 		}
+		if metadata.HasLostName(backup.View, first.Subscription.Owner, metadata.ACLRead.On(metadata.ACLOnGroup, g.name)) {
+			group.Owner, group.Creator = "", "" // A user that exists already does not get its tombstones.
+		}
 	}
 	p.groups = append(p.groups, group)
 }

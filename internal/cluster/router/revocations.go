@@ -31,7 +31,7 @@ func revokes(req *metadata.Request) bool {
 		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
 		return true
 	}
-	return false
+	return req.Revokes
 }
 
 // awaitRevocation delays the response to an operation that revokes access until the other nodes
