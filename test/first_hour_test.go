@@ -90,7 +90,7 @@ func TestREADMERuns(t *testing.T) {
 	p := slices.DeleteFunc(readPage(t, "README.md"), func(b markdown.Block) bool { return b.Heading != "Run" })
 	// The demo has tests of its own. The shell has no second terminal, no Ctrl-C, and nobody who types a password.
 	script := strings.NewReplacer(
-		"make build", `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv`, "bin/galgo server ", "bin/galgo server & until galgo ping; do sleep 0.1; done ",
+		"make build", `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv`, "bin/galgo dev ", "bin/galgo dev --data data & until galgo ping; do sleep 0.1; done ",
 		"bin/galgo demo", "true", "galgo consume ", "galgo consume --to end ", "user create app ", "user create app secret-1 ")
 	for i := range p {
 		p[i].Text = script.Replace(p[i].Text)

@@ -28,6 +28,9 @@ func (e *occupiedError) Unwrap() error { return e.error }
 
 // statusOf extends exitOf with the exit statuses that only a server has.
 func statusOf(err error) Exit {
+	if child, ok := errors.AsType[*childError](err); ok {
+		return child.status
+	}
 	if _, ok := errors.AsType[*occupiedError](err); ok {
 		return ExitOccupied
 	}

@@ -23,7 +23,7 @@ groups. This program is the server and everything to work with it:
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
 		subs: []*command{
-			serverCommand(), configCommand(), produceCommand(), consumeCommand(),
+			devCommand(), serverCommand(), configCommand(), produceCommand(), consumeCommand(),
 			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), optionsCommand(), snapshotCommand(),
 			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(), transactionCommand(),
 			userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),

@@ -27,7 +27,7 @@ func (l *loader) choosePath(in LoadInput, env map[string]string) string {
 			return l.resolveNamed("configuration file", path)
 		}
 	}
-	if _, err := os.Stat(DefaultPath); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(DefaultPath); in.NoDefaultFile || errors.Is(err, fs.ErrNotExist) {
 		return ""
 	}
 	return DefaultPath

@@ -12,6 +12,8 @@ type LoadInput struct {
 	// File is the path given by --config. If it is empty, a variable may name the file, and
 	// else it is DefaultPath.
 	File string
+	// NoDefaultFile leaves out DefaultPath.
+	NoDefaultFile bool
 	// Env is the environment as os.Environ returns it.
 	Env []string
 	// Flags are the values of the flags that were given, by the name of the flag or by a

@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/dev"
+	"galgo/internal/config"
+	"galgo/internal/topicname"
+)
+
+// devFlags holds the flags of galgo dev.
+type devFlags struct {
+	dev.Options
+	topics []string
+}
+
+func devCommand() *command {
+	var f devFlags
+	return &command{
+		use: "dev [-- COMMAND [ARGUMENT...]]", short: "Run a server for development and tests, which Kafka's clients use without a login", args: atLeast(0),
+		long: `Run a server on 127.0.0.1 until it is interrupted, or until COMMAND has ended. Kafka's
+clients need no login at localhost:9092. The data is temporary, unless --data is given.
+It reads no configuration file and no GALGO_ variable.
+
+COMMAND gets the addresses in KAFKA_BOOTSTRAP_SERVERS, GALGO_ADDRESS and
+GALGO_HTTP_URL, and its exit status is passed on.`,
+		example: "  galgo dev\n  galgo dev --topic orders:3 --data ./data\n  galgo dev --free-ports -- pytest\n  galgo dev --nodes 3 --free-ports -o json",
+		flags: func(fs *flagSet) {
+			fs.SetInterspersed(false) // The flags after COMMAND are its own.
+			fs.StringVar(&f.Data, "data", "", "keep the data in this `directory`; galgo server can go on with that of one node")
+			fs.StringSliceVar(&f.topics, "topic", nil, "create the topic `NAME[:PARTITIONS]`, unless it exists (repeat)")
+			fs.IntVar(&f.Nodes, "nodes", 1, "1 or 3")
+			fs.BoolVar(&f.FreePorts, "free-ports", false, "listen on free ports, so that several can run at a time")
+			fs.StringArrayVar(&f.Set, "set", nil, "`key=value`, any setting of galgo server (repeat)")
+		},
+		run: f.run,
+	}
+}
+
+func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
+	topics, err := parseDevTopics(f.topics)
+	switch {
+	case err != nil:
+		return err
+	case f.Nodes != 1 && f.Nodes != 3:
+		return usagef("--nodes %d: want 1 or 3", f.Nodes)
+	case slices.ContainsFunc(f.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return strings.TrimSpace(key) == "system.path" }):
+		return usagef("--set system.path: give the directory with --data")
+	}
+	if f.Data, err = config.ResolvePath(f.Data, e.rawVariable); err != nil {
+		return usagef("--data: %v", err)
+	}
+	if !signal.Ignored(syscall.SIGHUP) { // A terminal that is closed must not leave the data behind.
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer stop()
+	}
+	f.Log, f.LogToFile, f.Version = e.program.Stderr, logToFile, Version
+	err = dev.Run(ctx, f.Options, func(ctx context.Context, nodes []config.Bound) error {
+		if err := createDevTopics(ctx, e, nodes[0].TCP, topics); err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			return runWithAddresses(ctx, e, args, devAddressesOf(nodes))
+		}
+		if err := f.announce(e, devAddressesOf(nodes)); err != nil {
+			return err
+		}
+		<-ctx.Done()
+		return nil
+	})
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return withHint(markOccupied(err), "Stop the program that has the port, or give --free-ports.")
+	}
+	return markOccupied(asUsage(err))
+}
+
+// devAddresses has the addresses of all nodes, separated by commas, and the URL of the first.
+type devAddresses struct {
+	Kafka string `json:"kafka"`
+	Iggy  string `json:"iggy"`
+	HTTP  string `json:"http"`
+}
+
+func devAddressesOf(nodes []config.Bound) (at devAddresses) {
+	for _, n := range nodes {
+		at.Kafka, at.Iggy = strings.Trim(at.Kafka+","+n.Kafka, ","), strings.Trim(at.Iggy+","+n.TCP, ",")
+	}
+	if nodes[0].HTTP != "" {
+		at.HTTP = "http://" + nodes[0].HTTP
+	}
+	return at
+}
+
+func (f *devFlags) announce(e *env, at devAddresses) error {
+	if e.globals.output == outputJSON {
+		return e.printJSON(at)
+	}
+	command := rootUse
+	if first, _, _ := strings.Cut(at.Iggy, ","); first != defaultAddress {
+		command += " -a " + first
+	}
+	_, err := fmt.Fprintf(e.program.Stdout, `galgo is ready. Ctrl-C stops it.
+  Kafka    %s
+  Iggy     %s
+  Console  %s (user and password: %s)
+  Data     %s
+Try: %s topic create hello && %[6]s produce hello world && %[6]s consume hello --from start
+`, cmp.Or(at.Kafka, "off"), cmp.Or(at.Iggy, "off"), cmp.Or(at.HTTP, "off"), defaultUsername, cmp.Or(f.Data, "deleted at the stop; --data keeps it"), command)
+	return err
+}
+
+type devTopic struct {
+	stream string
+	client.TopicSpec
+}
+
+func parseDevTopics(words []string) (all []devTopic, _ error) {
+	for _, word := range words {
+		name, count, hasCount := strings.Cut(word, ":")
+		if !hasCount {
+			count = "1"
+		}
+		stream, topic, ok := topicname.Split(strings.TrimSpace(name))
+		partitions, err := parseUint32("PARTITIONS", strings.TrimSpace(count))
+		if !ok || err != nil || partitions == 0 {
+			return nil, usagef("--topic %q: want NAME or NAME:PARTITIONS, such as orders:3", word)
+		}
+		// Keys then go to the same partition from the commands as from Kafka's Java client.
+		hash := galgo.Header{Key: galgo.StringValue(galgo.OptionKeyHash), Value: optionValue(galgo.OptionKeyHash, "kafka")}
+		all = append(all, devTopic{stream, client.TopicSpec{Name: topic, Partitions: partitions, Options: []galgo.Header{hash}}})
+	}
+	return all, nil
+}
+
+func createDevTopics(ctx context.Context, e *env, address string, topics []devTopic) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	c, err := client.Dial(ctx, address, client.WithPassword(defaultUsername, defaultPassword))
+	if err != nil {
+		return fmt.Errorf("--topic needs the listener tcp without TLS, and the user and password %s: %w", defaultUsername, err)
+	}
+	defer c.Close()
+	for _, t := range topics {
+		if err := t.create(ctx, e, c); err != nil {
+			return fmt.Errorf("--topic %s: %w", topicname.Unescaped(t.stream, t.Name), err)
+		}
+	}
+	return nil
+}
+
+func (t *devTopic) create(ctx context.Context, e *env, c *client.Client) error {
+	stream := galgo.NamedID(t.stream)
+	if _, err := c.CreateStream(ctx, t.stream); err != nil && exitOf(err) != ExitExists {
+		return err
+	}
+	if _, err := c.CreateTopic(ctx, stream, t.TopicSpec); exitOf(err) != ExitExists {
+		return err
+	}
+	d, err := c.Topic(ctx, stream, galgo.NamedID(t.Name))
+	if has := uint64(len(d.Partitions)); err == nil && has != uint64(t.Partitions) {
+		e.say("The topic %s exists already, and keeps its %s.", topicname.Unescaped(t.stream, t.Name), count(has, "partition"))
+	}
+	return err
+}

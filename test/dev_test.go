@@ -1,0 +1,97 @@
+//go:build linux
+
+package test
+
+import (
+	"encoding/json"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/internal/testenv"
+)
+
+// devProcess returns galgo dev on free ports, among the settings of a real server. The test fails if it leaves a temporary file.
+func devProcess(t *testing.T, args ...string) *exec.Cmd {
+	tmp, cmd := t.TempDir(), exec.CommandContext(t.Context(), binary, append([]string{"dev", "--free-ports"}, args...)...)
+	cmd.Dir = t.TempDir()
+	cmd.Env = []string{"TMPDIR=" + tmp, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH"), "GALGO_TOKEN=foreign", "GALGO_KAFKA_ENABLED=false"}
+	if err := os.WriteFile(filepath.Join(cmd.Dir, "galgo.toml"), []byte("tcp.enabled = false"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if left, _ := os.ReadDir(tmp); len(left) > 0 {
+			t.Errorf("galgo dev %v leaves %v", args, left)
+		}
+	})
+	return cmd
+}
+
+func TestDevRunsACommand(t *testing.T) {
+	t.Parallel()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	data := "--data=" + t.TempDir()
+	for _, c := range []struct {
+		args   []string
+		status int
+		says   string
+	}{
+		{[]string{data, "--topic", "a, shop.orders:3", "--", "sh", "-c", "galgo produce shop.orders kept && exit 42"}, 42, "exit status 42"},
+		{[]string{data, "galgo", "consume", "shop.orders", "--from", "start", "--to", "end"}, 0, "kept"},
+		{[]string{data, "--topic", "shop.orders:2", "true"}, 0, "keeps its 3 partitions"},
+		{[]string{data, "--nodes", "3", "true"}, 1, "leave out --nodes"},
+		{[]string{"sh", "-c", "kill -9 $$"}, 137, "killed"},
+		{[]string{"no-such-program"}, 127, "not found"},
+		{[]string{"--topic", "a:many", "true"}, 2, "NAME:PARTITIONS"},
+		{[]string{"--set", "kafka.partition=2", "true"}, 2, "kafka.partitions"},
+		{[]string{"--set", "kafka.address=" + taken.Addr().String(), "true"}, 75, "--free-ports"},
+	} {
+		cmd := devProcess(t, c.args...)
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {
+			t.Errorf("%q: status %d, want %d and %q in\n%s", c.args, cmd.ProcessState.ExitCode(), c.status, c.says, out)
+		}
+	}
+}
+
+func TestDevServesKafkaWithoutALogin(t *testing.T) {
+	t.Parallel()
+	for brokers, nodes := range map[int]string{1: "--nodes=1", 3: "--nodes=3"} {
+		t.Run(nodes, func(t *testing.T) {
+			if brokers > 1 {
+				testenv.Long(t)
+			}
+			must := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			cmd := devProcess(t, nodes, "-o", "json")
+			cmd.Stderr = t.Output()
+			stdout, _ := cmd.StdoutPipe()
+			must(cmd.Start())
+			var at struct{ Kafka string }
+			must(json.NewDecoder(stdout).Decode(&at))
+			seeds := strings.Split(at.Kafka, ",")
+			k, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1), kgo.ConsumeTopics("new"), kgo.ConsumerGroup("g"))
+			must(err)
+			must(k.ProduceSync(t.Context(), &kgo.Record{Topic: "new", Value: []byte("hello")}).FirstErr())
+			if got := k.PollFetches(t.Context()).Records(); len(got) != 1 || string(got[0].Value) != "hello" || len(seeds) != brokers {
+				t.Errorf("%v return %v", seeds, got)
+			}
+			k.Close()
+			must(cmd.Process.Signal(syscall.SIGTERM))
+			must(cmd.Wait())
+		})
+	}
+}
