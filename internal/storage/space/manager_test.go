@@ -214,3 +214,16 @@ func TestSparseReserveCountsForNothing(t *testing.T) {
 		t.Errorf("the new reserve on a full disk has %d bytes, with the notes %q", held, r.notes)
 	}
 }
+
+// A directory that was full at its first start has a reserve of any size.
+func TestSendsResumeWhateverTheSizeOfTheReserve(t *testing.T) {
+	for _, size := range []int64{slack, smallFiles - slack, smallFiles - slack/2, smallFiles, floor - 1} {
+		r := newRig(t)
+		r.reserve.release(0, r.reserve.size()-size, 0)
+		r.restart()
+		r.reserve.release(0, 1000, 0)
+		if r.Tend(); r.Level() != Ample {
+			t.Errorf("with a reserve of %d bytes, an empty disk has the level %d", size, r.Level())
+		}
+	}
+}

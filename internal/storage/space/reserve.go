@@ -94,7 +94,8 @@ func (r *reserve) fill(floor, size, free, watermark int64) bool {
 	}
 	least := max(peak, min(smallFiles, watermark/4)) // A directory that has never had a reserve must be able to record a deletion.
 	n := max(min(lacking, free-watermark*3/4), min(min(floor, least)-held, free-slack))
-	if !r.loaded || n <= 0 || n < slack && held+n != peak {
+	refills := held < peak && held+n >= peak // Only that is worth a small file, because sends wait for it.
+	if !r.loaded || n <= 0 || n < slack && !refills {
 		return false
 	}
 	e, ok := r.create(n)
