@@ -204,7 +204,7 @@ func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) err
 	if gone := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(left, name) }); len(gone) > 0 {
 		e.say("These tokens have ended too: %s.", escape.Text(strings.Join(gone, ", ")))
 	}
-	if len(left) > 0 {
+	if left = slices.DeleteFunc(left, func(name string) bool { return slices.Contains(names, name) }); len(left) > 0 {
 		e.say("These stay valid: %s. After a leak, delete those that you do not know.", escape.Text(strings.Join(left, ", ")))
 	}
 	return nil
