@@ -47,14 +47,21 @@ func TestDevRunsACommand(t *testing.T) {
 		says   string
 	}{
 		{[]string{data, "--topic", "a, shop.orders:3", "--", "sh", "-c", "galgo produce shop.orders kept && exit 42"}, 42, "exit status 42"},
-		{[]string{data, "galgo", "consume", "shop.orders", "--from", "start", "--to", "end"}, 0, "kept"},
-		{[]string{data, "--topic", "shop.orders:2", "true"}, 0, "keeps its 3 partitions"},
-		{[]string{data, "--nodes", "3", "true"}, 1, "leave out --nodes"},
-		{[]string{"sh", "-c", "kill -9 $$"}, 137, "killed"},
-		{[]string{"no-such-program"}, 127, "not found"},
-		{[]string{"--topic", "a:many", "true"}, 2, "NAME:PARTITIONS"},
-		{[]string{"--set", "kafka.partition=2", "true"}, 2, "kafka.partitions"},
-		{[]string{"--set", "kafka.address=" + taken.Addr().String(), "true"}, 75, "--free-ports"},
+		{[]string{data, "--", "galgo", "consume", "shop.orders", "--from", "start", "--to", "end"}, 0, "kept"},
+		{[]string{data, "--topic", "shop.orders:2", "--", "true"}, 0, "keeps its 3 partitions"},
+		{[]string{data, "--nodes", "3", "--", "true"}, 1, "leave out --nodes"},
+		{[]string{"--", "sh", "-c", "kill -9 $$"}, 137, "killed"},
+		{[]string{"--", "no-such-program"}, 127, "not found"},
+		{[]string{data, "--", "galgo", "user", "password", "iggy", "iggy", "other"}, 0, "changed"},
+		{[]string{data, "--", "true"}, 1, "open it with galgo server"},
+		{[]string{"--", "sh", "-c", "kill $PPID; exec sleep 600"}, 143, "terminated"},
+		{[]string{"--", "sh", "-c", "while kill -INT $PPID; do sleep 0.2; done"}, 137, "Ctrl-C kills it"},
+		{[]string{"--topic", "a", "3"}, 2, "put -- before"},
+		{[]string{"--topic", "a=3"}, 2, "NAME:PARTITIONS"},
+		{[]string{"--data="}, 2, "want a directory"},
+		{[]string{"--topic", "a:many", "--", "true"}, 2, "NAME:PARTITIONS"},
+		{[]string{"--set", "kafka.partition=2", "--", "true"}, 2, "kafka.partitions"},
+		{[]string{"--set", "kafka.address=" + taken.Addr().String(), "--", "true"}, 75, "--free-ports"},
 	} {
 		cmd := devProcess(t, c.args...)
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != c.status || !strings.Contains(string(out), c.says) {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
@@ -21,6 +20,7 @@ import (
 type devFlags struct {
 	dev.Options
 	topics []string
+	fs     *flagSet
 }
 
 func devCommand() *command {
@@ -35,7 +35,7 @@ COMMAND gets the addresses in KAFKA_BOOTSTRAP_SERVERS, GALGO_ADDRESS and
 GALGO_HTTP_URL, and its exit status is passed on.`,
 		example: "  galgo dev\n  galgo dev --topic orders:3 --data ./data\n  galgo dev --free-ports -- pytest\n  galgo dev --nodes 3 --free-ports -o json",
 		flags: func(fs *flagSet) {
-			fs.SetInterspersed(false) // The flags after COMMAND are its own.
+			f.fs = fs
 			fs.StringVar(&f.Data, "data", "", "keep the data in this `directory`; galgo server can go on with that of one node")
 			fs.StringSliceVar(&f.topics, "topic", nil, "create the topic `NAME[:PARTITIONS]`, unless it exists (repeat)")
 			fs.IntVar(&f.Nodes, "nodes", 1, "1 or 3")
@@ -51,6 +51,10 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 	switch {
 	case err != nil:
 		return err
+	case len(args) > 0 && f.fs.ArgsLenAtDash() != 0:
+		return usagef("unexpected argument %q: put -- before a command, and write a topic as NAME:PARTITIONS", args[0])
+	case f.fs.Changed("data") && (f.Data == "" || f.Data[0] == '-'): // An unset variable must not make the data temporary.
+		return usagef("--data %q: want a directory", f.Data)
 	case f.Nodes != 1 && f.Nodes != 3:
 		return usagef("--nodes %d: want 1 or 3", f.Nodes)
 	case slices.ContainsFunc(f.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return strings.TrimSpace(key) == "system.path" }):
@@ -59,18 +63,15 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 	if f.Data, err = config.ResolvePath(f.Data, e.rawVariable); err != nil {
 		return usagef("--data: %v", err)
 	}
-	if !signal.Ignored(syscall.SIGHUP) { // A terminal that is closed must not leave the data behind.
-		var stop context.CancelFunc
-		ctx, stop = signal.NotifyContext(ctx, syscall.SIGHUP)
-		defer stop()
-	}
+	ctx, stop, release := catchStopRequests(ctx)
+	defer release()
 	f.Log, f.LogToFile, f.Version = e.program.Stderr, logToFile, Version
 	err = dev.Run(ctx, f.Options, func(ctx context.Context, nodes []config.Bound) error {
-		if err := createDevTopics(ctx, e, nodes[0].TCP, topics); err != nil {
+		if err := f.prepare(ctx, e, nodes[0].TCP, topics); err != nil {
 			return err
 		}
 		if len(args) > 0 {
-			return runWithAddresses(ctx, e, args, devAddressesOf(nodes))
+			return runWithAddresses(ctx, e, args, devAddressesOf(nodes), stop)
 		}
 		if err := f.announce(e, devAddressesOf(nodes)); err != nil {
 			return err
@@ -132,8 +133,8 @@ func parseDevTopics(words []string) (all []devTopic, _ error) {
 		}
 		stream, topic, ok := topicname.Split(strings.TrimSpace(name))
 		partitions, err := parseUint32("PARTITIONS", strings.TrimSpace(count))
-		if !ok || err != nil || partitions == 0 {
-			return nil, usagef("--topic %q: want NAME or NAME:PARTITIONS, such as orders:3", word)
+		if !ok || !topicname.IsLegal(strings.TrimSpace(name)) || err != nil || partitions == 0 {
+			return nil, usagef("--topic %q: want NAME or NAME:PARTITIONS, such as orders:3, with a name of a-z A-Z 0-9 . _ -", word)
 		}
 		// Keys then go to the same partition from the commands as from Kafka's Java client.
 		hash := galgo.Header{Key: galgo.StringValue(galgo.OptionKeyHash), Value: optionValue(galgo.OptionKeyHash, "kafka")}
@@ -142,13 +143,17 @@ func parseDevTopics(words []string) (all []devTopic, _ error) {
 	return all, nil
 }
 
-func createDevTopics(ctx context.Context, e *env, address string, topics []devTopic) error {
-	if len(topics) == 0 {
+// prepare creates the topics. It also refuses a directory with other credentials than those that are announced.
+func (f *devFlags) prepare(ctx context.Context, e *env, address string, topics []devTopic) error {
+	if len(topics) == 0 && (f.Data == "" || address == "") {
 		return nil
 	}
 	c, err := client.Dial(ctx, address, client.WithPassword(defaultUsername, defaultPassword))
-	if err != nil {
-		return fmt.Errorf("--topic needs the listener tcp without TLS, and the user and password %s: %w", defaultUsername, err)
+	switch {
+	case exitOf(err) == ExitDenied:
+		return fmt.Errorf("%s has no user %s with the password %s; open it with galgo server, or choose another directory", f.Data, defaultUsername, defaultPassword)
+	case err != nil:
+		return fmt.Errorf("--topic and --data need the listener tcp without TLS: %w", err)
 	}
 	defer c.Close()
 	for _, t := range topics {

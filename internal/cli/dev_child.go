@@ -13,8 +13,6 @@ import (
 )
 
 const (
-	// childGrace lets a command handle Ctrl-C, which it gets from the terminal itself, before it gets SIGTERM too.
-	childGrace = 2 * time.Second
 	// childKillDelay is when a command that has not ended after an interrupt is killed.
 	childKillDelay = 30 * time.Second
 
@@ -29,35 +27,55 @@ type childError struct {
 }
 
 // runWithAddresses runs a command that uses the nodes of galgo dev.
-func runWithAddresses(ctx context.Context, e *env, args []string, at devAddresses) error {
+func runWithAddresses(ctx context.Context, e *env, args []string, at devAddresses, stop stopRequests) error {
 	// The user's own contexts and variables could lead the galgo commands of a test to a real cluster.
 	home, err := os.MkdirTemp("", "galgo-dev-home-")
 	if err != nil {
 		return fmt.Errorf("cannot create a temporary directory; set TMPDIR: %w", err)
 	}
 	defer os.RemoveAll(home)
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env = slices.DeleteFunc(slices.Clone(e.program.Environ), func(v string) bool {
 		name, _, _ := strings.Cut(v, "=")
 		return slices.Contains(otherEnv, name)
 	})
 	cmd.Env = append(cmd.Env, "KAFKA_BOOTSTRAP_SERVERS="+at.Kafka, "GALGO_ADDRESS="+at.Iggy, "GALGO_HTTP_URL="+at.HTTP,
 		"GALGO_USERNAME="+defaultUsername, "GALGO_PASSWORD="+defaultPassword, "GALGO_HOME="+home)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = e.program.Stdin, e.program.Stdout, e.program.Stderr, childKillDelay
-	cmd.Cancel = func() error {
-		time.AfterFunc(childGrace, func() { cmd.Process.Signal(syscall.SIGTERM) }) // It fails if the command has ended.
-		return nil
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.program.Stdin, e.program.Stdout, e.program.Stderr
+	if err = cmd.Start(); err == nil {
+		err = awaitChild(ctx, e, cmd, stop)
 	}
-	if err = cmd.Run(); err == nil {
+	if err == nil {
 		return nil
 	}
 	return &childError{fmt.Errorf("%s: %w", args[0], err), childStatus(cmd.ProcessState, err)}
 }
 
+// awaitChild does not pass Ctrl-C on, because the terminal sends that to the command too, and a second one would cut its cleanup short.
+func awaitChild(ctx context.Context, e *env, cmd *exec.Cmd, stop stopRequests) error {
+	ended, stopping := make(chan error, 1), ctx.Done()
+	go func() { ended <- cmd.Wait() }()
+	var overdue <-chan time.Time
+	for { // A signal fails only if the command has ended.
+		select {
+		case err := <-ended:
+			return err
+		case <-stopping:
+			e.say("Waiting up to %v for %s to end; Ctrl-C kills it.", childKillDelay, cmd.Args[0])
+			stopping, overdue = nil, time.After(childKillDelay)
+		case <-stop.terminate:
+			stop.terminate = nil
+			cmd.Process.Signal(syscall.SIGTERM)
+		case <-stop.repeated:
+			stop.repeated, overdue = nil, time.After(0)
+		case <-overdue:
+			cmd.Process.Kill()
+		}
+	}
+}
+
 func childStatus(state *os.ProcessState, err error) Exit {
 	switch {
-	case errors.Is(err, context.Canceled):
-		return ExitInterrupted
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist):
 		return exitNoCommand
 	case state == nil:

@@ -77,11 +77,15 @@ func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []c
 
 // checkNodeCount keeps a start with another number of nodes from showing an empty cluster beside the data.
 func checkNodeCount(dir string, nodes int) error {
-	other, advice := nodeName(0), "several nodes; give --nodes 3"
-	if nodes > 1 {
-		other, advice = layout.Identity, "a single node; leave out --nodes"
+	has := func(name string) bool {
+		_, err := os.Stat(filepath.Join(dir, name))
+		return err == nil
 	}
-	if _, err := os.Stat(filepath.Join(dir, other)); err == nil {
+	wanted, other, advice := layout.Identity, nodeName(0), "several nodes; give --nodes 3"
+	if nodes > 1 {
+		wanted, other, advice = other, wanted, "a single node; leave out --nodes"
+	}
+	if has(other) && !has(wanted) {
 		return fmt.Errorf("%s has the data of %s, or choose another directory", dir, advice)
 	}
 	return nil
