@@ -126,7 +126,9 @@ func (r *rpc) disconnectAfter(delay int64, id membership.NodeID, c *rpcConn) {
 	if r.closed {
 		return
 	}
-	r.from.after(delay, func() { r.close(id, c) })
+	// A slow node notices the break late. But the timer is not shortened when the slowness ends, and must not outlast the
+	// time in which the cluster has to converge.
+	r.from.after(min(delay, convergeTimeout/2/r.from.slow), func() { r.close(id, c) })
 }
 
 // close ends a broken connection, and fails its requests.
