@@ -83,6 +83,7 @@ func TestTransferBetweenReleases(t *testing.T) {
 			}
 			send(14)
 			node.kill()
+			releaseLogs() // If the node was repairing, the others would keep their logs for it beyond the next stop.
 			send(40)
 			r.growMetadataLog(admin)
 			releaseLogs()
