@@ -91,7 +91,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 			return plan, d
 		}
 	}
-	options := initialOptions(configs)
+	options := initialOptions(configs, r.conn.View().Level())
 	if rules.Placed && replicas > 0 && (replicas == 1 || replicas > commonReplicationFactor || rules.Nodes >= commonReplicationFactor) {
 		options = options.WithReplicationFactor(replicas)
 	}
@@ -146,11 +146,11 @@ func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
 	})
 }
 
-// change returns the metadata change that creates the topic. Without configs and a factor it uses the operation
+// change returns the metadata change that creates the topic. Without options of its own it uses the operation
 // that earlier releases know.
 func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	stream := galgo.NamedID(path.Stream)
-	if p.options.Configs == "" && p.options.ReplicationFactor == 0 {
+	if p.options.Configs == "" && p.options.ReplicationFactor == 0 && !p.options.Explicit(galgo.OptionKeyHash) {
 		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
 	}
 	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}

@@ -176,9 +176,13 @@ func (s *Server) addDefaultRetention(configs map[string]string) {
 }
 
 // initialOptions returns the options of a new topic, including the segment size, which cannot
-// change later.
-func initialOptions(configs map[string]string) schema.TopicOptions {
+// change later. Kafka's clients will place the keys, so those of the other protocols must hash them alike.
+func initialOptions(configs map[string]string, level schema.Level) schema.TopicOptions {
 	o := schema.DefaultTopicOptions()
+	if level >= schema.Level5 {
+		hash := galgo.StringValue(galgo.KeyHashKafka.String())
+		o, _ = o.Update(codec.AppendField(codec.AppendField(nil, galgo.StringValue(galgo.OptionKeyHash)), hash)) // The value is valid.
+	}
 	size := min(max(schema.NewTopicConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
 	return o

@@ -7,9 +7,11 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
@@ -18,9 +20,6 @@ func TestEveryProtocolPlacesKeysAsKafkaDoes(t *testing.T) {
 	t.Parallel()
 	n := kafkatest.Start(t)
 	n.Topic("t", 6)
-	if err := n.Client().UpdateTopic(t.Context(), kafkaStream, topicT, "t", client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("Kafka"))); err != nil {
-		t.Fatal(err)
-	}
 	producer, c, moved := n.Kafka(kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil))), n.Client(), 0
 	for i := range 40 {
 		key := fmt.Sprint("k", strings.Repeat("é", i%3), i)
@@ -45,6 +44,17 @@ func TestEveryProtocolPlacesKeysAsKafkaDoes(t *testing.T) {
 	err := c.UpdateTopic(t.Context(), kafkaStream, topicT, "t", client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("crc32")))
 	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidOptionValue {
 		t.Errorf("an unknown hash: %v", err)
+	}
+}
+
+func TestAutomaticTopicHasKafkasHashFromLevel5(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int]galgo.KeyHash{4: galgo.KeyHashIggy, 5: galgo.KeyHashKafka} {
+		n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = level })
+		n.Dial().Ask(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
+		if got, err := n.Client().FindTopic(t.Context(), "t"); err != nil || got.KeyHash != want {
+			t.Errorf("level %d: the hash is %v, want %v: %v", level, got.KeyHash, want, err)
+		}
 	}
 }
 
