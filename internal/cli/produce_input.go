@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"galgo/internal/cli/input"
@@ -37,6 +38,8 @@ type produceInput struct {
 	separator    byte
 	headerLine   int
 	columns      []string
+	quotes       input.Quotes
+	called       string // the value of --format, or else the extension of the file
 }
 
 func (in *produceInput) register(fs *flagSet) {
@@ -53,12 +56,20 @@ func (in *produceInput) register(fs *flagSet) {
 	})
 	fs.IntVar(&in.headerLine, "csv-header-line", 0, "line with the names of the columns, from 1 (default: as detected)")
 	fs.StringSliceVar(&in.columns, "csv-columns", nil, "names of the columns of CSV without a header, separated by commas")
+	fs.BoolFunc("csv-quotes", "quotes enclose cells of CSV; =false makes them plain text (default true)", func(text string) error {
+		on, err := strconv.ParseBool(text)
+		if in.quotes = input.QuotesOff; on {
+			in.quotes = input.QuotesOn
+		}
+		return err
+	})
 }
 
 // choose checks the flags, and settles the format.
 func (in *produceInput) choose(values []string, hasKeyField bool) error {
 	in.explicit = in.format != ""
-	isCSV := in.separator != 0 || in.headerLine != 0 || in.columns != nil
+	isCSV := in.separator != 0 || in.headerLine != 0 || in.columns != nil || in.quotes != input.QuotesAssumed
+	in.called = strings.ToLower(orElse(in.format, strings.TrimPrefix(filepath.Ext(in.file), ".")))
 	switch given := formatNames[strings.ToLower(in.format)]; {
 	case in.format != "" && given == "":
 		return usagef("--format %s: want lines, json, csv or whole; for a key in each line give --key-separator", in.format)
@@ -73,7 +84,7 @@ func (in *produceInput) choose(values []string, hasKeyField bool) error {
 	case isCSV:
 		in.format = formatCSV
 	default:
-		in.format = orElse(given, formatNames[strings.ToLower(strings.TrimPrefix(filepath.Ext(in.file), "."))])
+		in.format = formatNames[in.called]
 	}
 	if in.assumed = in.format == ""; in.assumed && hasKeyField {
 		in.format = formatJSON
@@ -133,10 +144,13 @@ func (in *produceInput) source(ctx context.Context, from io.Reader, name string,
 	options := input.Options{Name: name, RecordMax: messageMax, Encoding: in.encoding, Note: note}
 	switch in.format {
 	case formatJSON:
-		s.records = input.NewJSON(pipe, options)
+		values := input.NewJSON(pipe, options)
+		values.Lines = in.called == "jsonl" || in.called == "ndjson"
+		s.records = values
 	case formatCSV:
 		csv := input.NewCSV(pipe, options)
 		csv.Separator, csv.HeaderLine, csv.Columns = in.separator, in.headerLine, in.columns
+		csv.Quotes, csv.Tabs = in.quotes, in.called == "tsv"
 		s.records = csv
 	case formatWhole:
 		s.whole = pipe

@@ -14,11 +14,13 @@ import (
 // because the file does not tell whether 007 or 1.234 is a number, or which. Blank rows are skipped.
 //
 // The exported fields replace what is otherwise found in the first rows. Errors refer to them as --csv-separator,
-// --csv-header-line and --csv-columns.
+// --csv-header-line, --csv-columns and --csv-quotes.
 type CSV struct {
 	Separator  byte
 	HeaderLine int      // from 1; with Columns, those replace the names on that line
 	Columns    []string // the names of the columns of an input without a header
+	Quotes     Quotes
+	Tabs       bool // the input is called TSV
 
 	text
 	columns []column
@@ -27,6 +29,16 @@ type CSV struct {
 	row     row
 	object  jx.Writer
 }
+
+// Quotes says whether a quote at the start of a cell encloses it.
+type Quotes uint8
+
+// The values of Quotes.
+const (
+	QuotesAssumed Quotes = iota
+	QuotesOn
+	QuotesOff
+)
 
 type column struct {
 	name    string
@@ -47,7 +59,7 @@ func (c *CSV) Next() ([]byte, error) {
 		if err := c.readRow(&c.row); err != nil {
 			return nil, err
 		}
-		if !bytes.Equal(c.row.data, c.header.data) || !slices.Equal(c.row.ends, c.header.ends) {
+		if len(c.columns) == 1 || !bytes.Equal(c.row.data, c.header.data) || !slices.Equal(c.row.ends, c.header.ends) {
 			return c.encode()
 		}
 		c.notef("line %d repeats the header, and is skipped", c.record)
@@ -71,7 +83,9 @@ func (c *CSV) readRow(r *row) error {
 			return err
 		}
 		c.record = c.line
-		c.take(r.end)
+		if err := c.checkJoined(c.take(r.end), len(r.ends)); err != nil {
+			return err
+		}
 		if r.width() > 0 {
 			return nil
 		}
@@ -126,9 +140,6 @@ func (c *CSV) readHeader() error {
 			names = append(names, string(c.header.cell(i)))
 			c.spaced = c.spaced && (i == 0 || strings.HasPrefix(names[i], " "))
 		}
-		if first := strings.TrimSpace(names[0]); c.HeaderLine == 0 && strings.ContainsAny(first, "0123456789") && strings.Trim(first, "0123456789+-.,:/ TZ") == "" {
-			return c.errorf(c.record, "the row begins with %.40q, so it seems to be no header: give --csv-columns with the names, or --csv-header-line %d if it is one", first, c.record)
-		}
 	}
 	c.columns = columnsOf(names)
 	if c.Columns == nil {
@@ -163,19 +174,24 @@ func (c *CSV) seekHeader() error {
 		}
 		c.skipLine()
 	}
+	isTSV := c.Tabs && c.Separator == 0
+	if isTSV && c.takeSample('\t', rows).splitRows() > 0 {
+		candidates = []byte{'\t'}
+	}
 	s, err := c.bestSample(candidates, rows)
 	if err != nil {
 		return err
 	}
-	c.Separator = s.separator
-	if len(s.rows) > 0 && c.Columns == nil {
-		title := s.rows[s.header()].start
-		if err := c.checkText(title); err != nil {
-			return err
-		}
-		c.take(title)
+	if c.Separator = s.separator; isTSV && c.Separator != '\t' && c.Separator != noSeparator {
+		return c.errorf(c.line, "the input is called TSV, but has %q in place of tabs: give --csv-separator", c.Separator)
 	}
-	return nil
+	if c.Columns != nil || c.HeaderLine > 0 {
+		return nil
+	}
+	if s.rows == nil { // The input is no table, so it has no title either.
+		s = c.takeSample(c.Separator, 2)
+	}
+	return c.skipTitles(s)
 }
 
 func (c *CSV) skipLine() {

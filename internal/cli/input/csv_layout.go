@@ -22,20 +22,21 @@ type sample struct {
 type sampledRow struct {
 	start, cells, width int
 	beforeBlank         bool
+	values              []string // without the space around them
 }
 
 // takeSample reads the first rows. It ends at a row that does not parse, which Next reports in its turn. It does not
 // wait for more input once the rows are a plain table.
-func (t *text) takeSample(separator byte, rowsMax int) sample {
+func (c *CSV) takeSample(separator byte, rowsMax int) sample {
 	s := sample{separator: separator}
 	var r row
-	for i := 0; len(s.rows) < rowsMax && i < sampleBytes && t.has(i) && t.parseRow(&r, i, separator) == nil; i = t.afterLineEnding(r.end) {
+	for i := 0; len(s.rows) < rowsMax && i < sampleBytes && c.has(i) && c.parseRow(&r, i, separator) == nil; i = c.afterLineEnding(r.end) {
 		if r.width() > 0 {
-			s.rows = append(s.rows, sampledRow{start: i, cells: len(r.ends), width: r.width()})
+			s.rows = append(s.rows, sampledRow{start: i, cells: len(r.ends), width: r.width(), values: r.values()})
 		} else if len(s.rows) > 0 {
 			s.rows[len(s.rows)-1].beforeBlank = true
 		}
-		if len(s.rows) > 1 && s.regularRows() == len(s.rows) && len(bytes.TrimSpace(t.unread[r.end:])) == 0 {
+		if len(s.rows) > 1 && s.regularRows() == len(s.rows) && len(bytes.TrimSpace(c.unread[r.end:])) == 0 {
 			break
 		}
 	}
@@ -55,6 +56,14 @@ func (s sample) regularRows() (longest int) {
 		longest = max(longest, run)
 	}
 	return longest
+}
+
+// splitRows counts the rows that have the separator.
+func (s sample) splitRows() (n int) {
+	for _, r := range s.rows {
+		n += min(r.cells-1, 1)
+	}
+	return n
 }
 
 // header returns the index in rows of the first row that is no title. A title is narrower than most rows: it is at
@@ -99,21 +108,24 @@ func (s sample) score() (n int) {
 }
 
 // bestSample returns the sample of the separator that fits best.
-func (t *text) bestSample(candidates []byte, rowsMax int) (sample, error) {
+func (c *CSV) bestSample(candidates []byte, rowsMax int) (sample, error) {
 	// The separators of the first line go first, so that their samples can end the wait for more rows.
 	first := 0
-	for first < sampleBytes && !t.endsCell(first, noSeparator) {
+	for first < sampleBytes && !c.endsCell(first, noSeparator) {
 		first++
 	}
 	candidates = slices.Clone(candidates)
 	slices.SortStableFunc(candidates, func(a, b byte) int {
-		return bytes.Count(t.unread[:first], []byte{b}) - bytes.Count(t.unread[:first], []byte{a})
+		return bytes.Count(c.unread[:first], []byte{b}) - bytes.Count(c.unread[:first], []byte{a})
 	})
-	var best, rival sample
+	var best, rival, ragged sample
 	for _, separator := range candidates {
-		s := t.takeSample(separator, rowsMax)
+		s := c.takeSample(separator, rowsMax)
 		if len(s.rows) > 0 && s.regularRows() == len(s.rows) {
 			rowsMax = len(s.rows)
+		}
+		if ragged.rows == nil && len(s.rows) > 1 && s.rows[s.header()].cells > 1 && 2*s.splitRows() > len(s.rows) {
+			ragged = s
 		}
 		switch {
 		case s.score() > best.score():
@@ -125,10 +137,12 @@ func (t *text) bestSample(candidates []byte, rowsMax int) (sample, error) {
 	switch {
 	case best.rows == nil && len(candidates) == 1:
 		return sample{separator: candidates[0]}, nil
+	case best.rows == nil && ragged.rows != nil: // Next refuses its rows that are too wide.
+		return ragged, nil
 	case best.rows == nil:
 		return sample{separator: noSeparator}, nil
 	case rival.rows != nil && rival.rows[rival.header()].cells >= best.rows[best.header()].cells:
-		return best, t.errorf(t.line, "both %q and %q could separate the cells: give --csv-separator", best.separator, rival.separator)
+		return best, c.errorf(c.line, "both %q and %q could separate the cells: give --csv-separator", best.separator, rival.separator)
 	}
 	return best, nil
 }

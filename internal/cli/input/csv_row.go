@@ -21,6 +21,13 @@ func (r *row) cell(i int) []byte {
 	return r.data[r.ends[i-1]:r.ends[i]]
 }
 
+func (r *row) values() (all []string) {
+	for i := range r.width() {
+		all = append(all, string(bytes.TrimSpace(r.cell(i))))
+	}
+	return all
+}
+
 // width is the number of cells without the blank ones at the end, with which spreadsheets pad rows.
 func (r *row) width() int {
 	n := len(r.ends)
@@ -37,34 +44,34 @@ const noSeparator = '\n'
 const cellsMax = 16384
 
 // parseRow reads the row at an index of unread, and takes nothing.
-func (t *text) parseRow(r *row, start int, separator byte) (err error) {
+func (c *CSV) parseRow(r *row, start int, separator byte) (err error) {
 	r.data, r.ends, r.start = r.data[:0], r.ends[:0], start
-	i, limit := start, start+t.RecordMax
-	if t.hasPrefix(i, byteOrderMark) {
+	i, limit := start, start+c.RecordMax
+	if c.hasPrefix(i, byteOrderMark) {
 		i += len(byteOrderMark)
 	}
 	for ; ; i++ {
 		quote := i
-		for quote <= limit && t.has(quote) && t.unread[quote] == ' ' {
+		for quote <= limit && c.has(quote) && c.unread[quote] == ' ' {
 			quote++
 		}
-		if t.hasPrefix(quote, `"`) {
-			if i, err = t.parseQuoted(r, quote, separator); err != nil {
+		if c.Quotes != QuotesOff && c.hasPrefix(quote, `"`) {
+			if i, err = c.parseQuoted(r, quote, separator); err != nil {
 				return err
 			}
 		}
-		for ; i <= limit && !t.endsCell(i, separator); i++ {
-			r.data = append(r.data, t.unread[i])
+		for ; i <= limit && !c.endsCell(i, separator); i++ {
+			r.data = append(r.data, c.unread[i])
 		}
 		r.ends, r.end = append(r.ends, len(r.data)), i
 		switch {
 		case i > limit:
-			return t.tooLong(t.lineAt(start), "the row")
+			return c.tooLong(c.lineAt(start), "the row")
 		case len(r.ends) > cellsMax:
-			return t.errorf(t.lineAt(start), "the row has more than %d cells", cellsMax)
-		case !t.has(i):
-			return t.failure()
-		case t.endsCell(i, noSeparator):
+			return c.errorf(c.lineAt(start), "the row has more than %d cells", cellsMax)
+		case !c.has(i):
+			return c.failure()
+		case c.endsCell(i, noSeparator):
 			return nil
 		}
 	}
@@ -92,7 +99,7 @@ func (t *text) parseQuoted(r *row, open int, separator byte) (int, error) {
 				i++
 			}
 			if !t.endsCell(i, separator) {
-				return 0, t.errorf(t.lineAt(open), `text follows the closing quote of a cell, on line %d: write a quote within quotes as ""`, t.lineAt(i))
+				return 0, t.errorf(t.lineAt(open), `text follows the closing quote of a cell, on line %d: write a quote within quotes as "", or give --csv-quotes=false`, t.lineAt(i))
 			}
 			return i, nil
 		}
@@ -103,7 +110,7 @@ func (t *text) parseQuoted(r *row, open int, separator byte) (int, error) {
 	if err := t.failure(); err != nil {
 		return 0, err
 	}
-	return 0, t.errorf(t.lineAt(open), "%w before the quote that opens on this line is closed", ErrTruncated)
+	return 0, t.errorf(t.lineAt(open), "%w before the quote that opens on this line is closed; give --csv-quotes=false if quotes are plain text", ErrTruncated)
 }
 
 // afterLineEnding returns the index of the line that follows the line ending at index i.

@@ -10,6 +10,9 @@ import (
 // JSON is a Reader of JSON values: one on each line, indented ones, or the elements of an array that is the whole
 // input. A value on one line keeps its bytes, and one on several lines loses its white space.
 type JSON struct {
+	// Lines says that the input is called JSON Lines, where an array is a value like any other.
+	Lines bool
+
 	text
 	state   jsonState
 	compact bytes.Buffer
@@ -67,6 +70,12 @@ func (j *JSON) seekValue() error {
 	j.start()
 	for j.skipSpace() {
 		switch c := j.unread[0]; {
+		case j.state == atStart && c == '[' && j.Lines:
+			if n, complete := j.scan(); complete && lineEnds(j.unread[:n]) > 0 {
+				return j.errorf(j.line, "an array over several lines is not JSON Lines: give --format json to send each element")
+			}
+			j.state = inSequence
+			return nil
 		case j.state == atStart && c == '[' && !j.isLineOfSeveral():
 			j.state = beforeElement
 			j.notef("the input is a JSON array, and each element is a message")
