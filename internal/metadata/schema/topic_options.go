@@ -154,7 +154,7 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if err := o.checkInSync(&old); err != nil {
 		return TopicOptions{}, err
 	}
-	o = o.overriding(&old)
+	o = o.overriding(&old, level)
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
 	}

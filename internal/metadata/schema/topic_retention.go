@@ -68,12 +68,29 @@ func (o TopicOptions) Resized(from, to uint32) TopicOptions {
 
 // overriding takes the options after an update of old, and removes the Kafka configs that the update has
 // overridden. Otherwise they would take effect again if the values happened to agree later.
-func (o TopicOptions) overriding(old *TopicOptions) TopicOptions {
+//
+// From Level5 on, a limit that has deleted unread messages goes on doing so.
+func (o TopicOptions) overriding(old *TopicOptions, level Level) TopicOptions {
 	configs := maps.Collect(o.Configs.All)
-	if o.MessageExpiry != old.MessageExpiry {
+	keeps := level >= Level5 && !old.Configs.DeletesNothing()
+	configured, _ := old.ConfiguredRetention(1)
+	kafkaAge := keeps && configs[ConfigRetentionMs] != "" && old.MessageExpiry == configured
+	switch ms := (max(o.MessageExpiry, 1)-1)/1000 + 1; {
+	case o.MessageExpiry == old.MessageExpiry:
+	case !kafkaAge:
 		delete(configs, ConfigRetentionMs)
+	case ms > math.MaxInt64/1000:
+		configs[ConfigRetentionMs] = "-1"
+	default:
+		configs[ConfigRetentionMs], o.MessageExpiry = strconv.FormatUint(ms, 10), ms*1000
 	}
 	if o.MaxTopicSize != old.MaxTopicSize {
+		// retention.bytes cannot express a maximum for the whole topic. keep.unread covers the age too, so it is no way out if
+		// consumers hold that back.
+		kafkaSize := keeps && old.Configs.Scaled(ConfigRetentionBytes, 1) != galgo.Never
+		if kafkaSize && o.MaxTopicSize != galgo.Never && configs[ConfigKeepUnread] == "" && (kafkaAge || o.MessageExpiry == galgo.Never) {
+			configs[ConfigKeepUnread] = "false"
+		}
 		delete(configs, ConfigRetentionBytes)
 	}
 	o.Configs = NewTopicConfigs(configs)
