@@ -70,6 +70,10 @@ type WholeGroup struct {
 type Backlog struct {
 	Lag          *uint64   `json:"lag,omitempty"` // messages; nil if that is unknown
 	OldestUnread time.Time `json:"oldest_unread,omitzero"`
+	// AtMost says that Lag is an upper bound: counting costs too much, or a member has no commit yet.
+	AtMost bool `json:"lag_at_most,omitempty"`
+	// Partial says that Lag leaves out partitions in which the group has neither a commit nor a member.
+	Partial bool `json:"lag_partial,omitempty"`
 }
 
 // WholeGroupTopic is a group in one topic.
@@ -88,7 +92,7 @@ type WholeGroupTopic struct {
 // WholeGroupPartition is a group in one partition.
 type WholeGroupPartition struct {
 	Partition uint32  `json:"partition"`
-	Next      *uint64 `json:"next_offset,omitempty"` // nil if the lag is unknown
+	Next      *uint64 `json:"next_offset,omitempty"` // nil if that is unknown
 	End       *uint64 `json:"end_offset,omitempty"`
 	Backlog
 	NoCommit bool `json:"no_commit,omitempty"` // Kafka's clients choose where they start

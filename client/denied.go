@@ -45,7 +45,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	},
 	permission.PollMessages: {
 		wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset,
-		wire.CommandFetch, wire.CommandAwait, wire.CommandLocate, wire.CommandRelease,
+		wire.CommandFetch, wire.CommandAwait, wire.CommandLocate, wire.CommandMeasure, wire.CommandRelease,
 	},
 	permission.SendMessages: {wire.CommandSendMessages},
 }
@@ -60,7 +60,7 @@ func (k *call) explainDenial(err error) error {
 		return err
 	}
 	command := k.header.EffectiveCommand()
-	if command == wire.CommandFindTopic {
+	if command == wire.CommandFindTopic || command == wire.CommandCheckKeys {
 		return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.LackingAny(k.path("")...))
 	}
 	for name, commands := range commandNeeds {

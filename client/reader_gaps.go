@@ -5,14 +5,41 @@ import (
 	"time"
 
 	"galgo"
-	positions "galgo/internal/position"
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// After a loss of messages, as in a restore, offsets have a gap of up to billions. This file keeps a Reader from counting it.
+// This file turns times and numbers of records into offsets, and back. Only the server can, because offsets have gaps.
+
+// atRecordTime has its value in µs.
+const atRecordTime = atOffset + 1
+
+// AtRecordTime is the first record whose Time is t or later, which is what Kafka's clients find. It is [AtTime] in a topic
+// with LogAppendTime, and at an older server.
+func AtRecordTime(t time.Time) Position { return Position{atRecordTime, AtTime(t).value} }
+
+func (p Position) isTime() bool { return p.kind == atTime || p.kind == atRecordTime }
+
+// offsetsAt finds a record time with a request for each partition, because each may need all the time of one.
+func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) (offsets []uint64, err error) {
+	offsets, from := make([]uint64, len(ids)), galgo.FromTimestamp(µs)
+	for i := 0; i < len(ids) && err == nil; i++ {
+		offsets[i], err = t.client.Admin().findOffset(ctx, t.key.stream, t.key.topic, wire.MeasureTarget{Partition: ids[i], From: from})
+	}
+	if !isUnsupported(err) {
+		return offsets, t.failure(err)
+	}
+	found, err := t.locate(ctx, anonymous, targetsAt(ids, from))
+	if err != nil {
+		return nil, err
+	}
+	return t.offsetsOf(ctx, Position{atTime, µs}, ids, found)
+}
 
 // offsetsOf returns the offset of a position in each of some partitions, whose locations are given.
 func (t *readerTopic) offsetsOf(ctx context.Context, p Position, ids []uint32, found []wire.Location) ([]uint64, error) {
+	if p.kind == atRecordTime {
+		return t.offsetsAt(ctx, p.value, ids)
+	}
 	offsets := make([]uint64, len(ids))
 	var targets []wire.LocateTarget
 	var asked []int
@@ -35,40 +62,21 @@ func (t *readerTopic) offsetsOf(ctx context.Context, p Position, ids []uint32, f
 	return offsets, nil
 }
 
-const (
-	// largeLag is the lag from which it is worth two more requests to leave out gaps.
-	largeLag = 100_000
-	// discountTimeout limits those requests, one of which reads records that may be on a slow disk or under repair.
-	discountTimeout = time.Second
-)
+// discountTimeout limits the count, which may read records that are on a slow disk or under repair.
+const discountTimeout = 2 * time.Second
 
-// discountGaps lowers large lags to the records that the partition has, and to the offsets from the next record on. If a
-// request fails, they remain upper bounds.
+// discountGaps lowers lags from offsets to records. If the request fails, they remain upper bounds.
 func (t *readerTopic) discountGaps(ctx context.Context, lags []PartitionLag) {
-	var large []*PartitionLag
-	var targets []wire.LocateTarget
+	var behind []*PartitionLag
+	var ranges []OffsetRange
 	for i, l := range lags {
-		if l.Lag >= largeLag {
-			large = append(large, &lags[i])
-			targets = append(targets, wire.LocateTarget{Partition: l.Partition, Strategy: galgo.FromOffset(l.End - l.Lag)})
+		if l.Lag > 0 {
+			behind, ranges = append(behind, &lags[i]), append(ranges, OffsetRange{l.Partition, l.End - l.Lag, l.End})
 		}
 	}
-	if len(large) == 0 {
-		return
-	}
-	retained := map[uint32]positions.Retained{}
-	if topic, err := t.client.Topic(ctx, t.key.stream, t.key.topic); err == nil { // A reader may lack the permission.
-		for _, p := range topic.Partitions {
-			retained[p.ID] = positions.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
-		}
-	}
-	next, err := t.locate(ctx, anonymous, targets)
-	for i, l := range large {
-		from := l.End - l.Lag
-		if err == nil {
-			from = max(from, next[i].Offset)
-		}
-		l.Lag = retained[l.Partition].Between(from, l.End)
+	counts, _ := t.client.Admin().Count(ctx, t.key.stream, t.key.topic, ranges...)
+	for i, n := range counts {
+		behind[i].Lag = n.Messages
 	}
 }
 

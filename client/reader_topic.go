@@ -120,7 +120,7 @@ func (t *readerTopic) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stops, ended := slices.Repeat([]uint64{never}, len(ids)), t.cfg.End.kind != 0 && t.cfg.End.kind != atTime
+	stops, ended := slices.Repeat([]uint64{never}, len(ids)), t.cfg.End.kind != 0 && !t.cfg.End.isTime()
 	if ended {
 		for i := range found {
 			found[i].Offset = found[i].First
@@ -138,7 +138,7 @@ func (t *readerTopic) open(ctx context.Context) error {
 
 // resolveEnd finds the offsets of an End that is a time, once that time has come.
 func (t *readerTopic) resolveEnd(ctx context.Context) error {
-	if t.ended || t.cfg.End.kind != atTime || now() < t.cfg.End.value {
+	if t.ended || !t.cfg.End.isTime() || now() < t.cfg.End.value {
 		return nil
 	}
 	ids := slices.Concat(slices.Collect(maps.Keys(t.bounds)), idsOf(t.all()))
@@ -147,12 +147,16 @@ func (t *readerTopic) resolveEnd(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	stops, err := t.offsetsOf(ctx, t.cfg.End, ids, found)
+	if err != nil {
+		return err
+	}
 	for i, id := range ids {
 		b := t.bounds[id]
 		if b.incarnation != found[i].Incarnation {
 			b = bounds{incarnation: found[i].Incarnation}
 		}
-		b.stop = found[i].Offset
+		b.stop = stops[i]
 		t.bounds[id] = b
 		if p := t.partitions[id]; p != nil {
 			p.stop = min(p.stop, b.stop)

@@ -22,6 +22,16 @@ type TopicRetention struct {
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
 	// Compaction is nil unless the topic is compacted.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
+	// Hidden is nil unless transactions keep stored messages from readers.
+	Hidden *HiddenMessages `json:"hidden,omitempty"`
+}
+
+// HiddenMessages divides the stored messages of a topic by what transactions do to them.
+type HiddenMessages struct {
+	Readable uint64 `json:"readable_messages"`
+	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
+	Aborted  uint64 `json:"aborted_messages"`
+	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
 }
 
 // TopicCompaction is the progress of compaction in a topic.
@@ -66,7 +76,8 @@ type TopicOffset struct {
 	Name      string `json:"name"`
 	Partition uint32 `json:"partition"`
 	Stored    uint64 `json:"stored_offset"`
-	Lag       uint64 `json:"lag"` // counts offsets, so it is an upper bound after compaction
+	Lag       uint64 `json:"lag"`
+	AtMost    bool   `json:"lag_at_most,omitempty"` // Lag is an upper bound
 	HeldBytes uint64 `json:"held_bytes"`
 	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
 }

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"galgo"
-	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/compression"
@@ -61,6 +60,7 @@ type TopicRetention struct {
 	Configs []TopicConfig `json:"kafka_configs,omitempty"`
 	// WithoutEffect lists the options that are set but that the server does not implement.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`
+	Hidden        *Hidden  `json:"hidden,omitempty"`
 	// Compaction is set only by RetentionOf.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 }
@@ -71,6 +71,7 @@ type StoredOffset struct {
 	Partition uint32 `json:"partition"`
 	Offset    uint64 `json:"stored_offset"`
 	Lag       uint64 `json:"lag"`
+	AtMost    bool   `json:"lag_at_most,omitempty"`
 	Held      uint64 `json:"held_bytes"`
 	Abandoned bool   `json:"abandoned"`
 }
@@ -83,7 +84,7 @@ type StoredOffsets struct {
 
 // Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
-	r := TopicRetention{Holds: q.Holds(t)}
+	r := TopicRetention{Holds: q.Holds(t), Hidden: hiddenIn(q, t)}
 	configs := t.Options.Configs
 	for name, value := range configs.All {
 		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name, q.view.Level())})
@@ -184,8 +185,8 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
-				lag := fetch.Retained(&f).Between(max(c.Offset+1, f.FirstOffset), f.EndOffset)
-				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag, c.Held, c.Abandoned})
+				lag := q.conn.fetcher.Count(q.ctx, p, c.Offset+1, f.EndOffset)
+				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag.Messages, lag.AtMost, c.Held, c.Abandoned})
 			}
 		}
 	}

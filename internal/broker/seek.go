@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/position"
 )
 
 // Lag measures the lag of a group that the query has found. Partitions that are not measured when ctx ends are reported
@@ -58,12 +59,12 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 }
 
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
-func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy) ([]groups.Move, galgo.Code) {
+func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) ([]groups.Move, galgo.Code) {
 	if !MayOnGroup(q, metadata.ACLRead, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
-	return q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to)
+	return q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to, clock)
 }
 
 // SeekPlan is the moves of a group in one topic.

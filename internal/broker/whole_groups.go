@@ -36,6 +36,8 @@ type WholeGroup struct {
 // LagReport is how far a group is behind. It is zero if that is unknown.
 type LagReport struct {
 	Messages *uint64 `json:"lag,omitempty"`
+	AtMost   bool    `json:"lag_at_most,omitempty"`
+	Partial  bool    `json:"lag_partial,omitempty"` // see groups.Lag.LeftOut
 	Seconds  *int64  `json:"lag_seconds,omitempty"`
 	Oldest   Time    `json:"oldest_unread,omitzero"`
 }
@@ -163,56 +165,62 @@ type groupDescriber struct {
 
 func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartitions bool) WholeGroup {
 	g := WholeGroup{Name: parts[0].Group.Name, Protocol: protocolOf(parts), State: q.stateOf(parts), MemberCount: MemberCount(parts), Abandoned: true}
-	var messages, oldest uint64
+	var sum groups.Lag
 	measured, unreadable := false, false
 	for _, e := range parts {
 		l := q.Lag(ctx, q.meter, e)
 		t := GroupTopic{
 			Name: e.FullName(), Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, GroupID: e.Group.ID,
-			LagReport: q.lagReport(l.Known, l.Messages, l.Oldest), Restoring: q.view.IsRestoring(e.Topic), UnusedCopy: q.view.IsUnusedCopy(e.Group),
+			LagReport: ReportLag(q.Query, &l), Restoring: q.view.IsRestoring(e.Topic), UnusedCopy: q.view.IsUnusedCopy(e.Group),
 		}
 		if withPartitions {
-			t.Partitions = q.groupPartitions(l.Partitions)
+			t.Partitions = ReportPartitions(q.Query, &l)
 		}
 		g.Topics, g.Abandoned = append(g.Topics, t), g.Abandoned && q.IsAbandoned(e)
 		if t.Restoring || t.UnusedCopy {
 			continue
 		}
-		// As within a topic, partitions without a commit are left out of the sum, and one that cannot be read makes it unknown.
+		// As within a topic, partitions with neither a commit nor a member are left out of the sum, and one that cannot be read makes it unknown.
 		measured, unreadable = measured || l.Known, unreadable || !l.Known && !l.Uncommitted()
-		messages, g.NoCommit = messages+l.Messages, g.NoCommit+l.NoCommit
-		if l.Oldest > 0 && (oldest == 0 || l.Oldest < oldest) {
-			oldest = l.Oldest
+		sum.Count, sum.LeftOut, g.NoCommit = sum.Plus(l.Count), sum.LeftOut+l.LeftOut, g.NoCommit+l.NoCommit
+		if l.Oldest > 0 && (sum.Oldest == 0 || l.Oldest < sum.Oldest) {
+			sum.Oldest = l.Oldest
 		}
 	}
-	g.LagReport = q.lagReport(measured && !unreadable, messages, oldest)
+	sum.Known = measured && !unreadable
+	g.LagReport = ReportLag(q.Query, &sum)
 	return g
 }
 
-func (q groupDescriber) groupPartitions(lags []groups.PartitionLag) []GroupPartition {
+// ReportPartitions describes the partitions of a lag.
+func ReportPartitions(q *Query, lag *groups.Lag) []GroupPartition {
 	all := []GroupPartition{}
-	for id, l := range lags {
-		p := GroupPartition{Partition: id, LagReport: q.lagReport(l.Known, l.Messages, l.Time), NoCommit: l.NoCommit}
+	for id, l := range lag.Partitions {
+		p := GroupPartition{Partition: id, LagReport: ReportLag(q, &groups.Lag{Known: l.Known, Count: l.Count, Oldest: l.Time}), NoCommit: l.NoCommit}
 		if l.HasStored {
 			p.Stored = &l.Stored
 		}
-		if l.Known {
-			p.Next, p.End = &l.Offset, &l.End
+		if l.Known && !l.NoCommit {
+			p.Next = &l.Offset
+		}
+		if l.Known || l.NoCommit {
+			p.End = &l.End
 		}
 		all = append(all, p)
 	}
 	return all
 }
 
-// lagReport takes the time of the oldest unread message in µs.
-func (q groupDescriber) lagReport(known bool, messages, oldest uint64) LagReport {
-	switch {
-	case !known:
+// ReportLag describes the sum of a lag.
+func ReportLag(q *Query, l *groups.Lag) LagReport {
+	if !l.Known {
 		return LagReport{}
-	case messages == 0:
-		return LagReport{Messages: &messages, Seconds: new(int64)}
 	}
-	return LagReport{&messages, new(position.Age(oldest, q.conn.broker.clock.Now())), Time{time.UnixMicro(int64(oldest))}}
+	r := LagReport{Messages: new(l.Messages), AtMost: l.AtMost, Partial: l.LeftOut > 0, Seconds: new(int64)}
+	if l.Messages > 0 {
+		*r.Seconds, r.Oldest = position.Age(l.Oldest, q.conn.broker.clock.Now()), Time{time.UnixMicro(int64(l.Oldest))}
+	}
+	return r
 }
 
 // protocolOf returns the protocol of a group's members, or for a topic without members that of its last ones.

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/position"
 	"galgo/internal/search"
 )
 
@@ -21,6 +22,7 @@ type consumeFlags struct {
 	from, to, group, format string
 	partitions              []string
 	count                   uint64
+	clock                   position.Clock
 	search                  searchFlags
 	decode                  decodeFlags
 }
@@ -33,7 +35,7 @@ func consumeCommand() *command {
 of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
 
-A place is start, end, an offset such as 17, a number of offsets before the end
+A place is start, end, an offset such as 17, a number of messages before the end
 such as -10, or a time such as "1h ago" or "2026-01-31 12:00". It applies to
 each partition.
 
@@ -50,6 +52,7 @@ stopped, and commits what it has printed or filtered out.
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.from, "from", "start", "place to begin at; in a group, only when the group is new")
 			fs.StringVar(&f.to, "to", "", "place to stop before (default: never)")
+			registerClock(fs, &f.clock)
 			fs.StringVar(&f.group, "group", "", "consumer group to join; it is created if it is missing")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only these partitions, separated by commas")
 			fs.Uint64VarP(&f.count, "count", "n", 0, "stop after printing this many messages")
@@ -104,14 +107,14 @@ func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, e
 		}
 		cfg.Partitions = append(cfg.Partitions, p)
 	}
-	if cfg.Start, err = parsePlace("--from", f.from); err == nil && f.to != "" {
-		cfg.End, err = parsePlace("--to", f.to)
+	if cfg.Start, err = f.place("--from", f.from); err == nil && f.to != "" {
+		cfg.End, err = f.place("--to", f.to)
 	}
 	return cfg, err
 }
 
-// parsePlace reads the value of --from or --to.
-func parsePlace(flag, text string) (client.Position, error) {
+// place reads the value of --from or --to.
+func (f *consumeFlags) place(flag, text string) (client.Position, error) {
 	text = withoutCommas(strings.TrimSpace(text))
 	switch strings.ToLower(text) {
 	case "start", "first", "beginning", "earliest", "oldest":
@@ -131,9 +134,12 @@ func parsePlace(flag, text string) (client.Position, error) {
 	}
 	µs, err := parseWhen(flag, strings.TrimPrefix(before, "time:"), time.Now())
 	if err != nil {
-		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of offsets before the end such as -10.")
+		return client.Position{}, withHint(err, "A place is also start, end, an offset such as 17, or a number of messages before the end such as -10.")
 	}
-	return client.AtTime(time.UnixMicro(int64(min(µs, 1<<63-1)))), nil
+	if f.clock == position.ServerClock {
+		return client.AtTime(timeOfMicros(µs)), nil
+	}
+	return client.AtRecordTime(timeOfMicros(µs)), nil
 }
 
 // consumer prints what a reader returns. It commits a record only after the output has taken it.

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/problem"
 )
 
@@ -43,7 +44,11 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	warnOfUnavailable(ctx, e, c, stream, topic)
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
-	list, _ := c.TopicOffsets(ctx, stream, topic) // The update has succeeded, whatever happens here.
+	// The update has succeeded, whatever happens here.
+	if r, _ := c.TopicRetention(ctx, stream, topic); !keepsUnread(r.KafkaConfigs, options) {
+		return
+	}
+	list, _ := c.TopicOffsets(ctx, stream, topic)
 	// The held bytes would not do, because a limit by age counts only from the next pass of retention on.
 	var last client.TopicOffset
 	for _, o := range list.Offsets {
@@ -53,6 +58,18 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	}
 	if last.Lag > 0 {
 		e.say("Retention keeps unread messages, unless keep_unread is off: %s %s is %s behind in partition %d. See galgo offset list and galgo offset delete.",
-			last.Kind, escape.Text(last.Name), count(last.Lag, "message"), last.Partition)
+			last.Kind, escape.Text(last.Name), lagTotal{messages: last.Lag, atMost: last.AtMost}, last.Partition)
 	}
+}
+
+// keepsUnread reports whether consumers can hold back a limit that the options have set.
+func keepsUnread(configs []client.KafkaConfig, options []galgo.Header) bool {
+	set := map[string]string{}
+	for _, c := range configs {
+		set[c.Name] = c.Value
+	}
+	if asked := set[schema.ConfigKeepUnread]; asked != "" {
+		return asked == "true"
+	}
+	return set[schema.ConfigRetentionMs] == "" || slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == galgo.OptionMaxTopicSize })
 }

@@ -134,7 +134,7 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 
 // explainOutput catches -o beginning, which is how kcat and rpk take the offset.
 func explainOutput(c *cobra.Command, output string, err error) error {
-	if _, notPlace := parsePlace("", output); c.Name() == "consume" && notPlace == nil {
+	if _, notPlace := new(consumeFlags).place("", output); c.Name() == "consume" && notPlace == nil {
 		return withHint(err, "-o is --output; write --from "+output+".")
 	}
 	return err

@@ -23,8 +23,8 @@ func groupLagCommand() *command {
 		long: `Show the lag of all consumer groups, of those of a stream or topic, or of one group.
 For each partition it prints the number of unread messages and the age of the oldest.
 Without a stored offset all messages are unread; messages that retention has deleted
-do not count. Where a group of Kafka clients has no commit, its lag is unknown and
-counts as 0.
+do not count. Where a group of Kafka clients has no commit, all messages count
+while a member has the partition. Otherwise the lag there is unknown and left out.
 
 A single name that is no stream's is a group with all its topics, or else STREAM.TOPIC.
 --over then applies to the total of all topics. --group always means a group.
@@ -73,9 +73,50 @@ type lagView struct {
 	Group     string `json:"group"`
 	Partition uint32 `json:"partition_id"`
 	Lag       uint64 `json:"lag"`
-	NoCommit  bool   `json:"no_commit,omitempty"`                 // the lag is unknown
+	NoCommit  bool   `json:"no_commit,omitempty"`
+	AtMost    bool   `json:"lag_at_most,omitempty"`
+	Unknown   bool   `json:"lag_unknown,omitempty"`
+	End       uint64 `json:"end_offset,omitempty"`                // only with NoCommit
 	Oldest    string `json:"oldest_unread,omitempty"`             // its server timestamp
 	Age       *int64 `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
+}
+
+// lagTotal is the sum of the lags of a group.
+type lagTotal struct {
+	messages        uint64
+	atMost, partial bool
+}
+
+func (t *lagTotal) add(v *lagView) {
+	t.messages, t.atMost, t.partial = t.messages+v.Lag, t.atMost || v.AtMost, t.partial || v.Unknown && v.End > 0
+}
+
+func (t lagTotal) String() string {
+	if t.partial && t.messages == 0 {
+		return "an unknown number of messages"
+	}
+	return qualifier(t.atMost, t.partial) + count(t.messages, "message")
+}
+
+// qualifier returns the words before a number that is an upper bound, or leaves something out.
+func qualifier(atMost, partial bool) string {
+	switch {
+	case atMost && partial:
+		return "about "
+	case atMost:
+		return "at most "
+	case partial:
+		return "at least "
+	}
+	return ""
+}
+
+// lagCell stays a number for scripts.
+func lagCell(b client.Backlog) any {
+	if b.Lag == nil || !b.AtMost && !b.Partial {
+		return optionalCell(b.Lag, "unknown")
+	}
+	return dualCell{fmt.Sprint(*b.Lag), qualifier(b.AtMost, b.Partial) + withCommas(*b.Lag)}
 }
 
 func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []string) error {
@@ -107,6 +148,9 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 			return nil
 		}
 		lags, total, err := g.lag(ctx, c, time.Now())
+		if total.atMost || total.partial {
+			e.say("Group %s is %v behind in %s.", g.group.Name, total, topicname.Join(g.stream.Name, g.topic.Name))
+		}
 		behind := checkLag(fmt.Sprintf("%s of topic %s of stream %s", g.group.Name, g.topic.Name, g.stream.Name), total, over)
 		if behind != nil && g.isUnusedCopy(ctx, c) {
 			e.say(lagOfUnusedCopy, g.group.Name, topicname.Join(g.stream.Name, g.topic.Name))
@@ -123,15 +167,15 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 }
 
 // checkLag returns an error if the total lag of a group exceeds --over.
-func checkLag(group string, total uint64, over int64) error {
-	if over < 0 || total <= uint64(over) {
+func checkLag(group string, total lagTotal, over int64) error {
+	if over < 0 || total.messages <= uint64(over) {
 		return nil
 	}
-	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), count(total, "message"), withCommas(uint64(over)))
+	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), total, withCommas(uint64(over)))
 }
 
 func printWholeLag(e *env, g client.WholeGroup, over int64) error {
-	views, total, topics := []lagView{}, uint64(0), uint64(0)
+	views, total, topics := []lagView{}, lagTotal{}, uint64(0)
 	for _, t := range g.Topics {
 		switch {
 		case t.Restoring:
@@ -147,30 +191,41 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 				return fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(t.Name))
 			}
 			v := lagView{Stream: t.Stream, Topic: t.Topic, Group: g.Name, Partition: p.Partition, NoCommit: p.NoCommit, Age: ageOf(p.Backlog)}
-			if p.Lag != nil {
-				v.Lag = *p.Lag
+			if v.Unknown = p.Lag == nil; !v.Unknown {
+				v.Lag, v.AtMost = *p.Lag, p.AtMost
+			}
+			if p.NoCommit && p.End != nil {
+				v.End = *p.End
 			}
 			if v.Age != nil {
 				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
 			}
 			if views = append(views, v); !t.UnusedCopy {
-				total += v.Lag
+				total.add(&v)
 			}
 		}
 	}
 	err := e.print(views, lagTable(views))
-	e.say("Group %s is %s behind in %s.", g.Name, count(total, "message"), count(topics, "topic"))
+	e.say("Group %s is %s behind in %s.", g.Name, total, count(topics, "topic"))
 	return errors.Join(err, checkLag(g.Name, total, over))
 }
 
 func lagTable(views []lagView) table {
 	t := table{{"Stream", "Topic", "Group", "Partition", "Lag", "Oldest Unread"}}
+	// Without a commit, the end is the only sign of how much there is to read.
+	if slices.ContainsFunc(views, func(v lagView) bool { return v.NoCommit }) {
+		t[0] = append(t[0], "End Offset")
+	}
 	for _, v := range views {
-		lag := any(numberCell(v.Lag))
-		if v.NoCommit {
+		lag := lagCell(client.Backlog{Lag: &v.Lag, AtMost: v.AtMost})
+		if v.Unknown {
 			lag = "unknown"
 		}
-		t.add(v.Stream, v.Topic, v.Group, v.Partition, lag, ageCell(v.Age))
+		row := []any{v.Stream, v.Topic, v.Group, v.Partition, lag, ageCell(v.Age), "-"}
+		if v.NoCommit {
+			row[len(row)-1] = v.End
+		}
+		t.add(row[:len(t[0])]...)
 	}
 	return t
 }
@@ -264,32 +319,57 @@ func (g *groupRef) isUnusedCopy(ctx context.Context, c *client.Client) bool {
 }
 
 // lag returns the lag of the group in each partition, and the total.
-func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total uint64, err error) {
+func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total lagTotal, err error) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
-	uncommitted, err := ignoreUnsupported(c.UncommittedPartitions(ctx, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), group.ID))
+	topic := partitionRef{client: c, stream: galgo.NumericID(g.stream.ID), topic: galgo.NumericID(g.topic.ID)}
+	uncommitted, assigned, err := uncommittedIn(ctx, topic, group.ID)
 	if err != nil {
-		return nil, 0, err
+		return nil, total, err
 	}
+	var unread []client.OffsetRange
 	for _, partition := range g.topic.Partitions {
-		p := partitionRef{c, galgo.NumericID(g.stream.ID), galgo.NumericID(g.topic.ID), partition.ID}
+		p := topic.withPartition(partition.ID)
 		next, _, stored, err := p.next(ctx, group)
 		if err != nil {
-			return all, total, err
+			return nil, total, err
 		}
-		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID, Lag: retainedIn(g.topic.Partitions, partition.ID).Between(next.Offset, next.End)}
+		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID}
 		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
-			v.Lag, v.NoCommit = 0, true
+			v.NoCommit, v.End, v.Unknown = true, next.End, !assigned[partition.ID]
 		}
-		if v.Lag > 0 { // Only the message has its time.
+		if v.Unknown {
+			next.Offset = next.End
+		}
+		unread = append(unread, client.OffsetRange{Partition: partition.ID, From: next.Offset, To: next.End})
+		if next.Unread() > 0 { // Only the message has its time.
 			if next, err = p.find(ctx, galgo.FromOffset(next.Offset)); err != nil {
-				return all, total, err
+				return nil, total, err
 			}
 		}
-		if v.Lag > 0 && next.Time > 0 {
-			age := position.Age(next.Time, now)
-			v.Oldest, v.Age = when.Timestamp(next.Time), &age
+		if next.Unread() > 0 && next.Time > 0 {
+			v.Oldest, v.Age = when.Timestamp(next.Time), new(position.Age(next.Time, now))
 		}
-		all, total = append(all, v), total+v.Lag
+		all = append(all, v)
 	}
-	return all, total, nil
+	counts, err := topic.count(ctx, unread...)
+	for i, n := range counts {
+		all[i].Lag, all[i].AtMost = n.Messages, n.AtMost || all[i].NoCommit && n.Messages > 0
+		total.add(&all[i])
+	}
+	return all, total, err
+}
+
+// uncommittedIn returns the partitions in which a group of Kafka clients has no commit, and which of them have a member.
+func uncommittedIn(ctx context.Context, t partitionRef, group galgo.Identifier) (ids []uint32, assigned map[uint32]bool, err error) {
+	if ids, err = ignoreUnsupported(t.client.UncommittedPartitions(ctx, t.stream, t.topic, group)); len(ids) == 0 {
+		return nil, nil, err
+	}
+	details, err := t.client.ConsumerGroup(ctx, t.stream, t.topic, group)
+	assigned = map[uint32]bool{}
+	for _, m := range details.Members {
+		for _, id := range m.Partitions {
+			assigned[id] = true
+		}
+	}
+	return ids, assigned, err
 }

@@ -18,6 +18,7 @@ type seekFlags struct {
 	first, end            bool
 	offset, timestamp, by string
 	partitions, topics    []string
+	clock                 position.Clock
 	allTopics, dryRun     bool
 }
 
@@ -45,7 +46,8 @@ like a new group, and retention does not wait for it.`,
 			fs.BoolVar(&f.first, "first", false, "to the oldest retained message")
 			fs.BoolVar(&f.end, "end", false, "to the end, after the last message")
 			fs.StringVar(&f.offset, "offset", "", "to this offset, which is read next")
-			fs.StringVar(&f.timestamp, "timestamp", "", "to the first batch stored then or later; times as for message poll")
+			fs.StringVar(&f.timestamp, "timestamp", "", "to the first message of that time or later; times as for message poll")
+			registerClock(fs, &f.clock)
 			fs.StringVar(&f.by, "by", "", "by this many messages: -100 is back, 100 is forward")
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")
 			fs.StringSliceVar(&f.topics, "topic", nil, "with GROUP alone: only in this topic, as STREAM.TOPIC (repeat)")
@@ -56,19 +58,20 @@ like a new group, and retention does not wait for it.`,
 	}
 }
 
-// seekTo returns the target position of a group in a partition; from is its current offset.
-type seekTo func(ctx context.Context, p partitionRef, from uint64) (position.Spot, error)
+// seekTo sets the target of a step that has its partition and its current offset.
+type seekTo func(context.Context, *seekStep) error
 
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
-	at := func(s galgo.PollingStrategy) {
-		given = append(given, func(ctx context.Context, p partitionRef, _ uint64) (position.Spot, error) { return p.locate(ctx, s) })
+	at := func(to galgo.PollingStrategy) {
+		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aim(s.at.locate(ctx, to)) })
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
 		if err != nil {
 			return nil, err
 		}
+		meant.clock = f.clock
 		to, err := meant.target()
 		if err != nil {
 			return nil, err
@@ -93,16 +96,14 @@ func (f *seekFlags) target() (seekTo, error) {
 		if err != nil {
 			return nil, err
 		}
-		at(galgo.FromTimestamp(µs))
+		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aimAtTime(ctx, µs, f.clock) })
 	}
 	if f.by != "" {
 		n, err := strconv.ParseInt(withoutCommas(f.by), 10, 64)
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
-		given = append(given, func(ctx context.Context, p partitionRef, from uint64) (position.Spot, error) {
-			return p.locate(ctx, galgo.FromOffset(moved(from, n)))
-		})
+		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aim(s.at.skip(ctx, s.From, n)) })
 	}
 	if len(given) != 1 {
 		return nil, usagef("want exactly one of --to, --first, --end, --offset, --timestamp and --by")
@@ -120,15 +121,39 @@ func moved(offset uint64, n int64) uint64 {
 
 // seekStep is what a seek does in a partition.
 type seekStep struct {
-	Topic     string `json:"topic,omitempty"` // only if there are several
-	Partition uint32 `json:"partition_id"`
-	From      uint64 `json:"from_offset"`
-	To        uint64 `json:"to_offset"`
-	Again     uint64 `json:"messages_again"`
-	Passed    uint64 `json:"messages_passed_over"`
+	Topic     string  `json:"topic,omitempty"` // only if there are several
+	Partition uint32  `json:"partition_id"`
+	From      uint64  `json:"from_offset"`
+	To        uint64  `json:"to_offset"`
+	Again     uint64  `json:"messages_again"`
+	Passed    uint64  `json:"messages_passed_over"`
+	AtMost    bool    `json:"at_most,omitempty"`
+	Other     *uint64 `json:"other_clock_offset,omitempty"` // by the server's clock, if that differs
 
 	at    partitionRef
 	group galgo.Identifier
+}
+
+func (s *seekStep) aim(to position.Spot, err error) error {
+	s.To = to.Offset
+	return err
+}
+
+func (s *seekStep) aimAtTime(ctx context.Context, µs uint64, clock position.Clock) error {
+	stored, err := s.at.locate(ctx, galgo.FromTimestamp(µs))
+	if err != nil {
+		return err
+	}
+	to, err := s.at.since(ctx, µs, clock)
+	if s.To = stored.Offset; to.Kind == galgo.PollFromOffset && min(to.Value, stored.End) != stored.Offset {
+		s.To, s.Other = to.Value, &stored.Offset
+	}
+	return err
+}
+
+// place names the partition of a step.
+func (s *seekStep) place() string {
+	return strings.TrimSpace(fmt.Sprint(s.Topic, " partition ", s.Partition))
 }
 
 func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
@@ -215,8 +240,11 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 	}
 	for i := 0; i < len(all) && !dryRun; i++ {
 		if err := all[i].do(ctx); err != nil {
-			return fmt.Errorf("the offsets of %s and later ones are unchanged: %w", strings.TrimSpace(fmt.Sprint(all[i].Topic, " partition ", all[i].Partition)), err)
+			return fmt.Errorf("the offsets of %s and later ones are unchanged: %w", all[i].place(), err)
 		}
+	}
+	if i := slices.IndexFunc(all, func(s seekStep) bool { return s.Other != nil }); i >= 0 {
+		e.say("The messages' own times differ from when they were stored: --clock server gives offset %d in %s, instead of %d.", *all[i].Other, all[i].place(), all[i].To)
 	}
 	return e.print(all, seekTable(all))
 }
@@ -244,7 +272,7 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 			return nil, p.noPartition(d.PartitionsCount)
 		}
 	}
-	steps := []seekStep{}
+	steps, ranges := []seekStep{}, []client.OffsetRange(nil)
 	for _, p.partition = range all {
 		if len(only) > 0 && !slices.Contains(only, p.partition) {
 			continue
@@ -253,18 +281,21 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		if err != nil {
 			return nil, err
 		}
-		to, err := target(ctx, p, from.Offset)
-		if err != nil {
+		s := seekStep{Partition: p.partition, From: from.Offset, at: p, group: group}
+		if err := target(ctx, &s); err != nil {
 			return nil, err
 		}
-		has := retainedIn(d.Partitions, p.partition)
-		steps = append(steps, seekStep{
-			Partition: p.partition, From: from.Offset, To: to.Offset,
-			Again: has.Between(to.Offset, from.Offset), Passed: has.Between(from.Offset, to.Offset),
-			at: p, group: group,
-		})
+		steps, ranges = append(steps, s), append(ranges, client.OffsetRange{Partition: s.Partition, From: min(s.From, s.To), To: max(s.From, s.To)})
 	}
-	return steps, nil
+	counts, err := p.count(ctx, ranges...)
+	for i, n := range counts {
+		if s := &steps[i]; s.To < s.From {
+			s.Again, s.AtMost = n.Messages, n.AtMost
+		} else {
+			s.Passed, s.AtMost = n.Messages, n.AtMost
+		}
+	}
+	return steps, err
 }
 
 // do commits the new position of the group.
@@ -288,9 +319,9 @@ func seekTable(steps []seekStep) table {
 		what := any("-")
 		switch {
 		case s.Again > 0:
-			what = dualCell{fmt.Sprint(s.Again, " come again"), withCommas(s.Again) + " come again"}
+			what = dualCell{fmt.Sprint(s.Again, " come again"), qualifier(s.AtMost, false) + withCommas(s.Again) + " come again"}
 		case s.Passed > 0:
-			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), withCommas(s.Passed) + " are passed over"}
+			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), qualifier(s.AtMost, false) + withCommas(s.Passed) + " are passed over"}
 		}
 		t.add(s.Partition, s.From, s.To, what)
 	}

@@ -34,7 +34,7 @@ func wholeGroupTable(all ...client.WholeGroup) table {
 		for _, topic := range g.Topics {
 			topics = append(topics, topic.Name)
 		}
-		t.add(g.Name, g.Protocol, g.State, g.MemberCount, optionalCell(g.Lag, "unknown"), ageCell(ageOf(g.Backlog)), strings.Join(topics, ","))
+		t.add(g.Name, g.Protocol, g.State, g.MemberCount, lagCell(g.Backlog), ageCell(ageOf(g.Backlog)), strings.Join(topics, ","))
 	}
 	return t
 }
@@ -83,7 +83,7 @@ func wholeGroupPartitionTable(g client.WholeGroup) table {
 	t := table{{"Topic", "Partition", "Next Offset", "End Offset", "Lag", "Oldest Unread"}}
 	for _, topic := range g.Topics {
 		for _, p := range topic.Partitions {
-			t.add(topic.Name, p.Partition, optionalCell(p.Next, "-"), optionalCell(p.End, "-"), optionalCell(p.Lag, "unknown"), ageCell(ageOf(p.Backlog)))
+			t.add(topic.Name, p.Partition, optionalCell(p.Next, "-"), optionalCell(p.End, "-"), lagCell(p.Backlog), ageCell(ageOf(p.Backlog)))
 		}
 	}
 	return t

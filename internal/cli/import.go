@@ -17,6 +17,7 @@ import (
 
 type importFlags struct {
 	resume, append bool
+	byKey          bool
 	from           []uint
 	partition      int64
 	encoding       input.Encoding
@@ -29,6 +30,7 @@ func topicImportCommand() *command {
 		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, an
 export of the console, or what consume, message poll and tail print with --output
 json. They keep their partition, order, id, origin time, key, payload and headers.
+With --by-key the key chooses the partition instead, as in galgo produce.
 A FILE is checked before anything is sent.
 The topic must exist, and be empty unless --append is given.
 
@@ -42,6 +44,7 @@ what the topic has, and sends the rest.`,
 			fs.BoolVar(&f.append, "append", false, "append all messages to those that the topic has")
 			fs.UintSliceVar(&f.from, "from-offsets", nil, "with --resume: where an import with --append began in each partition, as it has printed")
 			fs.Int64Var(&f.partition, "partition", -1, "send all messages to this partition")
+			fs.BoolVar(&f.byKey, "by-key", false, "send each message to the partition of its key, by the topic's key hash")
 			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
 		},
 		run: f.run,
@@ -54,6 +57,8 @@ func (f *importFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("--resume with --append needs the --from-offsets that the first run has printed: they are the only record of where that run began")
 	case f.from != nil && !f.resume:
 		return usagef("--from-offsets needs --resume")
+	case f.byKey && f.partition >= 0:
+		return usagef("--by-key and --partition exclude each other")
 	case f.partition < -1 || f.partition > 1<<32-1:
 		return usagef("--partition %d: want %s", f.partition, uint32Forms)
 	case fileArgument(args) == "" && isTerminal(e.program.Stdin):
@@ -85,6 +90,7 @@ type importer struct {
 	resumeWith string // the flags that resume this import
 	held       int    // bytes buffered since the last sendAll
 	passed     uint64 // messages that the topic had already
+	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
 }
 
@@ -125,6 +131,9 @@ func (m *importer) open(ctx context.Context) error {
 		begins = append(begins, strconv.FormatUint(stored.next, 10))
 	}
 	m.resumeWith = "--resume"
+	if m.byKey {
+		m.resumeWith += " --by-key"
+	}
 	if m.append || m.from != nil {
 		m.resumeWith += " --from-offsets " + strings.Join(begins, ",")
 	}
@@ -180,6 +189,9 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 		if err != nil {
 			return err
 		}
+		if message.Key != nil && p.partition != m.keyHash.Partition(message.Key, uint32(len(m.partitions))) {
+			m.misplaced++
+		}
 		if err = m.add(ctx, p, message); err == nil && (m.held >= importHeldMax || !r.in.Buffered()) {
 			err = m.sendAll(ctx) // the next line may take long to arrive, as from galgo tail
 		}
@@ -202,6 +214,9 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	} else if err != nil {
 		return fmt.Errorf("%w\nthis run has imported %s for certain; %s", err, count(sent, "message"), completion)
 	}
+	if m.misplaced > 0 {
+		m.e.say("The topic's key hash (%v) chooses another partition for the keys of %s; --by-key places them by it.", m.keyHash, count(m.misplaced, "message"))
+	}
 	return m.e.print(struct {
 		Imported uint64 `json:"messages_imported"`
 		Passed   uint64 `json:"messages_already_there"`
@@ -217,11 +232,14 @@ func (m *importer) partitionOf(message inputMessage) (*importedPartition, error)
 	switch {
 	case m.partition >= 0:
 		id = uint32(m.partition)
-	case !message.HasPartition && message.Key != nil && !message.Printed && n > 0: // In the older form, no partition has always meant 0.
+	case n == 0:
+	case message.Key != nil && (m.byKey || !message.HasPartition && !message.Printed): // In the older form, no partition has always meant 0.
 		id = m.keyHash.Partition(message.Key, n)
+	case m.byKey:
+		id %= n
 	}
 	if id >= n {
-		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, and --partition sends all messages to one partition", message.number, m.topic.withPartition(id).noPartition(n))
+		return nil, fmt.Errorf("line %d: %w; galgo partition create adds partitions, --by-key places messages by their keys, and --partition sends all messages to one partition", message.number, m.topic.withPartition(id).noPartition(n))
 	}
 	return &m.partitions[id], nil
 }

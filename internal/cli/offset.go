@@ -75,16 +75,17 @@ func (p *offsetTarget) with(ctx context.Context, e *env, args []string, do func(
 
 func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error {
 	return p.with(ctx, e, args, func(ctx context.Context, c *client.Client) error {
-		next, o, found, err := partitionRef{c, p.stream, p.topic, p.partition}.next(ctx, p.consumer)
+		at := partitionRef{c, p.stream, p.topic, p.partition}
+		next, o, found, err := at.next(ctx, p.consumer)
 		if err != nil {
 			return err
 		}
 		if !found {
 			return galgo.Errorf(galgo.CodeConsumerOffsetNotFound, "%v has no offset stored in partition %d of topic %v of stream %v", p.consumer, p.partition, p.topic, p.stream)
 		}
-		lag := next.Unread()
-		if d, err := completeTopic(ctx, c, p.stream, p.topic); err == nil { // The user may be allowed only to poll.
-			lag = retainedIn(d.Partitions, p.partition).Between(next.Offset, next.End)
+		lag, err := at.count(ctx, client.OffsetRange{Partition: p.partition, From: next.Offset, To: next.End})
+		if err != nil {
+			return err
 		}
 		v := struct {
 			Consumer  string `json:"consumer"`
@@ -92,9 +93,10 @@ func offsetGet(ctx context.Context, e *env, p offsetTarget, args []string) error
 			Current   uint64 `json:"current_offset"`
 			Stored    uint64 `json:"stored_offset"`
 			Lag       uint64 `json:"lag"`
-		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, lag}
+			AtMost    bool   `json:"lag_at_most,omitempty"`
+		}{p.consumer.ID.String(), o.PartitionID, max(next.End, 1) - 1, o.Stored, lag[0].Messages, lag[0].AtMost}
 		t := table{{"Consumer", "Partition", "Current Offset", "Stored Offset", "Lag"}}
-		t.add(v.Consumer, v.Partition, v.Current, v.Stored, numberCell(v.Lag))
+		t.add(v.Consumer, v.Partition, v.Current, v.Stored, lagCell(client.Backlog{Lag: &v.Lag, AtMost: v.AtMost}))
 		return e.print(v, t)
 	})
 }

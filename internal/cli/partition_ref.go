@@ -98,12 +98,30 @@ func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s posi
 	return s, o, stored, err
 }
 
-// retainedIn returns the bound on counts of messages that the details of a topic give for one of its partitions.
-func retainedIn(partitions []client.Partition, id uint32) position.Retained {
-	for _, p := range partitions {
-		if p.ID == id && p.MessagesCount > 0 {
-			return position.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
-		}
+// count counts the messages in ranges of any partitions of the topic.
+func (p partitionRef) count(ctx context.Context, ranges ...client.OffsetRange) ([]client.MessageCount, error) {
+	return p.client.Admin().Count(ctx, p.stream, p.topic, ranges...)
+}
+
+// skip returns the position n messages after an offset, or before it. At an older server it counts offsets.
+func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (position.Spot, error) {
+	offset, err := p.client.Admin().Skip(ctx, p.stream, p.topic, p.partition, from, n)
+	if isTooOld(err) {
+		offset = moved(from, n)
+	} else if err != nil {
+		return position.Spot{}, err
 	}
-	return position.Retained{}
+	return p.locate(ctx, galgo.FromOffset(offset))
+}
+
+// since returns where the messages from a time on begin. An older server knows only its own clock.
+func (p partitionRef) since(ctx context.Context, µs uint64, clock position.Clock) (galgo.PollingStrategy, error) {
+	if clock == position.ServerClock {
+		return galgo.FromTimestamp(µs), nil
+	}
+	offset, err := p.client.Admin().LocateRecordTime(ctx, p.stream, p.topic, p.partition, timeOfMicros(µs))
+	if isTooOld(err) {
+		return galgo.FromTimestamp(µs), nil
+	}
+	return galgo.FromOffset(offset), err
 }

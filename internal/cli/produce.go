@@ -18,6 +18,7 @@ type produceFlags struct {
 	keys      produceKeys
 	headers   []string
 	partition int64
+	dryRun    bool
 }
 
 func produceCommand() *command {
@@ -30,7 +31,10 @@ Blank lines are skipped. A file is checked before anything is sent.
 
 Messages with the same key go to the same partition and keep their order. The
 others go to the partitions in turn, a batch to each. When the command succeeds,
-all messages are stored. It needs only the permission to send.`,
+all messages are stored. It needs only the permission to send.
+
+A tombstone reaches every partition that has its key, whichever producer has put
+it there. That may take a read of the topic, which --partition avoids.`,
 		example: `  galgo produce shop.orders '{"id": 1}' --key ada
   galgo produce shop.orders --file orders.csv --key-field customer
   printf 'ada:1\nbob:2\n' | galgo produce shop.visits --key-separator :`,
@@ -41,6 +45,7 @@ all messages are stored. It needs only the permission to send.`,
 			f.keys.register(fs)
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
+			fs.BoolVar(&f.dryRun, "dry-run", false, "check the input and print its first messages, without a server")
 			aliasFlags(fs, map[string]string{"header": "headers", "partition-id": "partition", "message-key": "key", "input-file": "file"})
 		},
 		run: f.run,
@@ -68,6 +73,9 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	var common galgo.Record
 	new(record.Decoder).Decode(galgo.Message{UserHeaders: headers}, &common)
 	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
+	if f.dryRun {
+		return f.preview(ctx, e, common, values)
+	}
 
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		topic, err := useTopic(limited, e, c, name)
@@ -77,35 +85,50 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		if f.partition >= int64(topic.Partitions) {
 			return errNoPartition(topic, uint32(f.partition))
 		}
-		if f.keys.tombstone {
-			warnIfNotCompacted(limited, e, c, topic)
+		var to recordSink
+		if f.checkKeys(limited, e, c, topic) {
+			to = newKeyDeleter(ctx, e, c, topic.Name)
+		} else {
+			to = client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0})
 		}
-		return f.send(ctx, e, c, common, values) // without a deadline, because stdin may be slow
+		return f.send(ctx, e, to, common, values) // without a deadline, because stdin may be slow
 	})
 }
 
-// warnIfNotCompacted is silent if the topic cannot be read, because produce needs only the permission to send.
-func warnIfNotCompacted(ctx context.Context, e *env, c *client.Client, topic client.TopicRef) {
-	d, err := c.Topic(ctx, galgo.NumericID(topic.StreamID), galgo.NumericID(topic.TopicID))
-	compacts := func(o galgo.Header) bool {
-		return o.Key.String() == galgo.OptionCompaction && o.Value.String() == "true"
+// checkKeys warns of keys that will not have their effect, and reports whether tombstones must search for theirs.
+func (f *produceFlags) checkKeys(ctx context.Context, e *env, c *client.Client, topic client.TopicRef) (search bool) {
+	k, hashed := &f.keys, f.partition < 0 && topic.Partitions > 1
+	if !k.tombstone && (!hashed || k.fixed == nil && k.field == "" && k.separator == nil) {
+		return false
 	}
-	if err == nil && !slices.ContainsFunc(d.Options, compacts) {
+	switch check, err := c.Admin().CheckKeys(ctx, topic); {
+	case !k.tombstone && check.Mixed:
+		e.say("Warning: %s has keys in other partitions than its key hash (%v) chooses, so these messages may not follow the earlier ones of their keys. "+
+			"A producer has another hash, or partitions were added. See --partition, and galgo topic update --key-hash.", topic.Name, topic.KeyHash)
+	case k.tombstone && err == nil && !check.Compacted:
 		e.say("%s is not compacted, so a tombstone deletes nothing; galgo topic update %[1]s --compact changes that.", topic.Name)
+	default:
+		return k.tombstone && hashed
 	}
+	return false
+}
+
+// recordSink is a client.Writer or a keyDeleter.
+type recordSink interface {
+	Send(context.Context, galgo.Record, func(client.Stored, error)) error
+	Close(context.Context) error
 }
 
 // send sends the input as records that have the fields of common.
-func (f *produceFlags) send(ctx context.Context, e *env, c *client.Client, common galgo.Record, values []string) error {
+func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, common galgo.Record, values []string) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
 	source, err := f.input.open(reading, e, values, func(text []byte) error { return f.keys.fill(&common, text) })
 	if err != nil {
-		return err
+		return cmp.Or(err, writer.Close(ctx))
 	}
 	defer source.close()
 
-	writer := client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0})
 	stored := produced{}
 	done := func(s client.Stored, err error) {
 		if err != nil {

@@ -38,6 +38,11 @@ func addRetention(t *table, r *client.TopicRetention) {
 		}
 		t.add("Kafka: "+c.Name, c.Value)
 	}
+	if h := r.Hidden; h != nil {
+		t.add("Messages that readers get", lagCell(client.Backlog{Lag: &h.Readable, AtMost: h.AtMost}))
+		t.add("Messages of aborted transactions", numberCell(h.Aborted))
+		t.add("Messages held by open transactions", numberCell(h.Pending))
+	}
 	if r.HeldBytes > 0 {
 		t.add(inBytes("Held beyond retention"), sizeCell(r.HeldBytes))
 	}
@@ -84,7 +89,7 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 			if o.Abandoned {
 				held = "abandoned"
 			}
-			t.add(o.Kind, o.Name, o.Partition, o.Stored, numberCell(o.Lag), held)
+			t.add(o.Kind, o.Name, o.Partition, o.Stored, lagCell(client.Backlog{Lag: &o.Lag, AtMost: o.AtMost}), held)
 		}
 		if list.Omitted > 0 {
 			e.say("The server has left out %s.", count(uint64(list.Omitted), "more offset"))

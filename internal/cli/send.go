@@ -45,9 +45,8 @@ Every line of stdin is a message; a blank line has an empty payload. The line
 ending and a byte order mark are not part of the message, and UTF-16 is converted
 to UTF-8. --encoding binary keeps every byte but LF.
 
---tombstone deletes a key from a compacted topic. It must go to the partition
-that has the key. Unless the topic has key_hash=kafka, Kafka's clients hash keys
-differently, so for their messages give --partition-id too.`,
+--tombstone deletes a key from a compacted topic. Without --partition-id it reaches
+every partition that has the key, as in galgo produce.`,
 		example:          "  galgo message send orders events hello world\n  tail -f log | galgo message send orders events --message-key web1\n  galgo message send orders customers --message-key ada --tombstone",
 		args:             atLeast(2),
 		connects:         true,
@@ -83,6 +82,10 @@ func messageSend(ctx context.Context, e *env, f *sendFlags, args []string) error
 	}
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		s := sender{e: e, client: c, stream: stream, topic: topic, to: to, headers: headers}
+		if f.tombstone && f.partition < 0 {
+			err := s.deleteKey(ctx)
+			return errors.Join(err, s.report())
+		}
 		err := s.run(ctx, source) // no deadline: stdin may be slow
 		return errors.Join(partitionRef{c, stream, topic, to.PartitionID}.nameMissing(ctx, err, galgo.Consumer{}), s.report())
 	})
@@ -193,6 +196,20 @@ func (s *sender) run(ctx context.Context, source payloads) error {
 			}
 		}
 	}
+}
+
+func (s *sender) deleteKey(ctx context.Context) error {
+	topic, err := s.client.FindTopicIn(ctx, s.stream, s.topic)
+	if err != nil {
+		return err
+	}
+	var tombstone galgo.Record
+	new(record.Decoder).Decode(galgo.Message{UserHeaders: s.headers}, &tombstone)
+	stored, err := s.client.Admin().DeleteKeys(ctx, topic.Name, tombstone)
+	for _, at := range stored {
+		s.sent = append(s.sent, sentRange{topic.StreamID, topic.TopicID, at.Partition, at.Offset, 1})
+	}
+	return err
 }
 
 func (s *sender) send(ctx context.Context) error {

@@ -3,6 +3,7 @@ package cli
 import (
 	"time"
 
+	"galgo/internal/position"
 	"galgo/internal/when"
 )
 
@@ -13,4 +14,11 @@ func parseWhen(what, s string, now time.Time) (uint64, error) {
 		return 0, usagef("%v", err)
 	}
 	return µs, nil
+}
+
+func timeOfMicros(µs uint64) time.Time { return time.UnixMicro(int64(min(µs, 1<<63-1))) }
+
+func registerClock(fs *flagSet, clock *position.Clock) {
+	*clock = position.ProducerClock
+	fs.Var(clock, "clock", "what a time means: producer for the message's own, as in Kafka, or server for when it was stored")
 }

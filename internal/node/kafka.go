@@ -65,10 +65,6 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	s := kafka.New(n.broker, &n.cfg, n.issuers, n.log)
 	defer s.Coordinate()()
 	all, ctx := errgroup.WithContext(ctx)
-	if n.owned != nil {
-		n.loadTimes(s)
-		all.Go(func() error { n.saveTimes(ctx, s); return nil })
-	}
 	for _, l := range n.kafka {
 		all.Go(func() error { return listener.Serve(ctx, l, n.broker, n.cfg.MessageBus.HandshakeGrace, s.Serve) })
 	}

@@ -11,6 +11,8 @@ import (
 type (
 	// Plan locates the messages of a poll. Any goroutine may read it.
 	Plan = segment.Plan
+	// Tally counts the messages of a Plan.
+	Tally = segment.Tally
 	// Reply holds the messages that a Plan has read.
 	Reply = segment.Reply
 	// Received holds the messages that another node has read.
@@ -37,8 +39,8 @@ type PollRequest struct {
 	Kind    galgo.ConsumerKind
 	Key     uint32
 	Lenient bool // see segment.Query
-	// Unless Below is 0, PollLast selects the last messages below this offset, and PollFromOffset begins earlier by the gaps
-	// between its offset and this one.
+	// Unless Below is 0, PollLast selects the last messages below this offset, and PollFromOffset sets Plan.Tally for
+	// the messages up to it.
 	Below uint64
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
@@ -62,7 +64,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	code := galgo.CodeOK
 	switch req.Strategy.Kind {
 	case galgo.PollFromOffset:
-		q.From, q.GapsBelow = req.Strategy.Value, req.Below
+		q.From, q.TallyBelow = req.Strategy.Value, req.Below
 	case galgo.PollFromTimestamp:
 		q.From, q.ByTime = req.Strategy.Value, true
 	case galgo.PollFirst:

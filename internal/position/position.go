@@ -46,3 +46,20 @@ type Retained struct{ Messages, End uint64 }
 func (r Retained) Between(from, to uint64) uint64 {
 	return min(to-min(from, to), r.Messages+to-min(r.End, to))
 }
+
+// Count is a number of the messages that a reader gets.
+type Count struct {
+	Messages uint64 `json:"messages"`
+	AtMost   bool   `json:"at_most,omitempty"` // there may be fewer
+}
+
+// Plus returns the sum of two counts.
+func (c Count) Plus(other Count) Count {
+	return Count{c.Messages + other.Messages, c.AtMost || other.AtMost}
+}
+
+// Answer is an offset that a client has asked for, and the messages that were counted from there.
+type Answer struct {
+	Offset uint64 `json:"offset"`
+	Count
+}

@@ -48,6 +48,9 @@ func (w *Waiter) Begin() { w.begun = w.clock.Now() }
 // Begun returns the time of the last Begin.
 func (w *Waiter) Begun() time.Time { return w.begun }
 
+// Expired reports whether the request has used up its time.
+func (w *Waiter) Expired() bool { return w.clock.Now().Sub(w.begun) > w.timeout }
+
 // Flush sends the buffered responses. Call it before any wait or slow computation that does not go through Call.
 func (w *Waiter) Flush() {
 	if w.output != nil {

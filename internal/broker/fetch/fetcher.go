@@ -11,7 +11,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"net/netip"
 	"runtime"
 
@@ -58,10 +57,12 @@ type Service struct {
 	access     *access.Service
 	cfg        Config
 	readAheads *semaphore.Weighted // never waited for
+	times      TimeIndex
+	keys       keyChecks
 }
 
 func New(cfg Config) *Service {
-	return &Service{access.New(cfg.Clock, cfg.Warn), cfg, semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
+	return &Service{access: access.New(cfg.Clock, cfg.Warn), cfg: cfg, readAheads: semaphore.NewWeighted(int64(cmp.Or(cfg.ReadAheadMax, max(runtime.NumCPU()/2, 1))))}
 }
 
 // Fetcher reads for one connection. Only the goroutine that serves its requests may use it.
@@ -117,8 +118,8 @@ func (f *Fetcher) Stats(ctx context.Context, group uint64) (_ partition.Snapshot
 	return stats, ok
 }
 
-// Retained returns the bound on counts of messages that the statistics of a partition give.
-func Retained(f *partition.Snapshot) position.Retained {
+// retained returns the bound on counts of messages that the statistics of a partition give.
+func retained(f *partition.Snapshot) position.Retained {
 	if f.Unknown {
 		return position.Retained{}
 	}
@@ -162,19 +163,7 @@ func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.Po
 	return s, span, code
 }
 
-// CountBack returns the offset of the first message in the last n offsets of a span. Gaps after lost messages do not count,
-// unless the batch there is corrupt: that is for the poll to report, whose reader can pass it.
-func (f *Fetcher) CountBack(ctx context.Context, p *metadata.Partition, of Span, n uint64) (offset uint64, span Span, code galgo.Code) {
-	offset, from := uint64(math.MaxUint64), of.End-min(n, of.End)
-	request := backend.PollRequest{Strategy: galgo.FromOffset(from), Below: of.End, Count: 1}
-	span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { offset = m.First })
-	if code == galgo.CodeCannotReadMessage {
-		return max(from, of.First), of, galgo.CodeOK
-	}
-	return min(offset, span.End), span, code
-}
-
-// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages,
+// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages or a tally,
 // and needs Messages.Keep to keep them. Batches of records with a codec in passThrough stay compressed.
 func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (Span, galgo.Code) {
 	m := newMessages(f.service.cfg.Memory, 0)
@@ -195,7 +184,7 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
 	span := Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
-	if m.Count > 0 {
+	if m.Count > 0 || m.plan.Tally != nil {
 		use(m)
 	}
 	return span, galgo.CodeOK

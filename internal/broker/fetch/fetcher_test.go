@@ -102,7 +102,7 @@ func TestCountingBackOntoACorruptBatch(t *testing.T) {
 	f := New(Config{Backend: &corruptBackend{}}).NewFetcher(&waiter)
 	whole := Span{First: 4, End: 10}
 	for n, want := range map[uint64]uint64{3: 7, 20: 4} {
-		if offset, span, code := f.CountBack(t.Context(), &metadata.Partition{}, whole, n); offset != want || span != whole || code != galgo.CodeOK {
+		if offset, span, code := f.CountBack(t.Context(), &metadata.Partition{}, whole, whole.End, n); offset != want || span != whole || code != galgo.CodeOK {
 			t.Errorf("the last %d begin at %d of %+v, %v; want %d", n, offset, span, code, want)
 		}
 	}

@@ -3,6 +3,7 @@ package fetch
 import (
 	"sync"
 
+	"galgo/internal/batch"
 	"galgo/internal/broker/limits"
 	"galgo/internal/partition"
 )
@@ -79,4 +80,15 @@ func (m *Messages) empty(partition uint32) {
 	clear(m.Chunks)
 	m.Chunks, m.Count, m.Bytes, m.Last = m.Chunks[:0], 0, 0, 0
 	m.Partition, m.Current = partition, 0
+}
+
+// each visits the messages, which must be decompressed. Their offsets lack the Base of a Log.
+func (m *Messages) each(visit func(offset uint64, header batch.Batch, f batch.Frame)) {
+	for chunks := m.Chunks; len(chunks) > 0; {
+		header, frames, rest := batch.CutChunks(chunks)
+		for it := batch.FramesIn(frames); it.Next(); {
+			visit(header.BaseOffset()+uint64(it.Frame().OffsetDelta()), header, it.Frame())
+		}
+		chunks = rest
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/position"
 )
 
 // ReaderPartitionsMax is the most partitions that a Reader merges.
@@ -36,6 +37,7 @@ type Reading struct {
 	Partition     codec.OptionalPartition // absent: all
 	// From is where to start; PollLast is the end. Marks, sorted by partition, override From unless they are nil.
 	From  galgo.PollingStrategy
+	Clock position.Clock // of a time in From
 	Marks []Mark
 	// Created is what Reader.Created returned with the marks. It detects marks from another
 	// cluster, or from before a reset, whose other numbers may match.
@@ -182,7 +184,7 @@ func (r *Reader) newCursor(ctx context.Context, p *metadata.Partition, from galg
 		from.Value++ // The message at the offset or time is included.
 	}
 	f, _ := r.fetcher.backend.Stats(p.Group)
-	spot, e, code := r.fetcher.Peek(ctx, p, from, false)
+	spot, e, code := r.fetcher.Locate(ctx, p, from, r.reading.Clock)
 	if from.Kind == galgo.PollFromOffset && !r.reading.Backward {
 		spot.Offset = from.Value // A deleted offset yields a gap, and a future offset is waited for.
 	}
@@ -224,10 +226,27 @@ func (r *Reader) RemainingMessages() (n uint64) {
 	for _, l := range r.cursors {
 		if left := r.left(l); left > 0 {
 			stats, _ := r.fetcher.backend.Stats(l.Group)
-			n += max(min(left, Retained(&stats).Between(0, l.end)), 1)
+			n += max(min(left, retained(&stats).Between(0, l.end)), 1)
 		}
 	}
 	return n
+}
+
+// CountRemaining counts the unread messages without a read. The result is 0 only if Remaining is.
+func (r *Reader) CountRemaining(ctx context.Context) (sum position.Count) {
+	for _, l := range r.cursors {
+		from, to := l.Offset, l.end
+		if r.reading.Backward {
+			from, to = l.first, l.Offset
+		}
+		stats, _ := r.fetcher.backend.Stats(l.Group)
+		t := r.fetcher.tally(ctx, l.partition, &stats, from, to)
+		sum = sum.Plus(position.Count{Messages: t.Certain + t.Most, AtMost: t.Most > 0})
+	}
+	if sum.Messages == 0 && r.Remaining() > 0 {
+		return position.Count{Messages: 1, AtMost: true}
+	}
+	return sum
 }
 
 func (r *Reader) left(l *cursor) uint64 {

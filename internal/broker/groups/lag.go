@@ -3,6 +3,7 @@ package groups
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 
 	"galgo"
@@ -13,27 +14,31 @@ import (
 
 // PartitionLag is the position of a consumer group in a partition.
 type PartitionLag struct {
-	Known         bool   // if false, this node could not read the partition, and the other fields are zero
-	position.Spot        // the first message that the group has not read
-	Messages      uint64 // unread, at most
-	Stored        uint64
-	HasStored     bool
+	Known          bool // if false, this node could not read the partition, and the other fields are zero
+	position.Spot       // the first message that the group has not read
+	position.Count      // unread
+	Stored         uint64
+	HasStored      bool
 	// NoCommit means that a coordinated group has no commit in this partition. Only its clients know where they will
-	// start, so the lag is not Known.
+	// start, so the lag is not Known, and only the Spot is set. Once a member has the partition, the lag is at most all
+	// messages: a member that is stuck before its first commit must not look healthy.
 	NoCommit bool
 }
 
 // Lag is how far a consumer group is behind.
 type Lag struct {
-	Known      bool // in every partition without NoCommit, and in at least one
-	NoCommit   int  // number of partitions
-	Messages   uint64
+	Known    bool // unless a partition cannot be read, or the group is Uncommitted
+	NoCommit int  // number of partitions
+	LeftOut  int  // those of them that have messages and no member, which makes the sum partial
+	position.Count
 	Oldest     uint64         // server time of the oldest unread message in µs; 0 if there is none
 	Partitions []PartitionLag // by id
 }
 
-// Uncommitted reports whether the group has no commit in any partition.
-func (l *Lag) Uncommitted() bool { return l.NoCommit > 0 && l.NoCommit == len(l.Partitions) }
+// Uncommitted reports whether the group has neither a commit nor a member in any partition.
+func (l *Lag) Uncommitted() bool {
+	return l.NoCommit > 0 && !slices.ContainsFunc(l.Partitions, func(p PartitionLag) bool { return p.Known || !p.NoCommit })
+}
 
 // lagCacheMax bounds the entries of a LagMeter.
 const lagCacheMax = 1 << 17
@@ -101,19 +106,31 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 		return Lag{Partitions: make([]PartitionLag, t.Partitions)}
 	}
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, t.Partitions)}
-	remote := remoteOffsets{view: view}
+	remote, assigned := remoteOffsets{view: view}, map[uint32]bool{}
+	for _, member := range g.Subscribers() {
+		for _, id := range member.Partitions {
+			assigned[id] = true
+		}
+	}
 	for p := range view.Partitions(t) {
 		one := PartitionLag{Known: true}
-		if !g.KeepsOffsets() || !startIsUnknown(g, p, false) {
+		if assigned[p.ID] || !g.KeepsOffsets() || !startIsUnknown(g, p, false) {
 			one = m.measurePartition(ctx, c, &remote, p, g)
 		}
 		if one.Known && startIsUnknown(g, p, one.HasStored) {
-			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true})
+			one.NoCommit, one.AtMost = true, one.Messages > 0
 			sum.NoCommit++
+		}
+		if one.NoCommit && !assigned[p.ID] {
+			stats, _ := c.fetcher.Stats(ctx, p.Group)
+			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true, Spot: position.Spot{Offset: stats.FirstOffset, End: stats.EndOffset}})
+			if stats.Unknown || stats.EndOffset > stats.FirstOffset {
+				sum.LeftOut++
+			}
 			continue
 		}
 		sum.Partitions = append(sum.Partitions, one)
-		sum.Known, sum.Messages = sum.Known && one.Known, sum.Messages+one.Messages
+		sum.Known, sum.Count = sum.Known && one.Known, sum.Plus(one.Count)
 		if one.Time > 0 && (sum.Oldest == 0 || one.Time < sum.Oldest) {
 			sum.Oldest = one.Time
 		}
@@ -128,7 +145,8 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 	m.mu.Lock()
 	was, cached := m.cache[key]
 	m.mu.Unlock()
-	if cached && was.applied == stats.Applied && !stats.Behind && !was.movedIn(g, p) {
+	// An upper bound is measured again while there is time, because a lack of that may have been its cause.
+	if cached && was.applied == stats.Applied && !stats.Behind && !was.movedIn(g, p) && (!was.AtMost || ctx.Err() != nil) {
 		return was.PartitionLag
 	}
 	if ctx.Err() != nil {
@@ -154,7 +172,11 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 	if code != galgo.CodeOK {
 		return PartitionLag{}
 	}
-	lag.Messages = fetch.Retained(&stats).Between(lag.Offset, lag.End)
+	if cached && was.start == start && !was.AtMost && was.End <= lag.End {
+		lag.Count = was.Plus(c.fetcher.Count(ctx, p, was.End, lag.End))
+	} else {
+		lag.Count = c.fetcher.Count(ctx, p, lag.Offset, lag.End)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.cache == nil {

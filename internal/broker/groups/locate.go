@@ -88,7 +88,7 @@ func (f *fetching) locateTarget(ctx context.Context, i int) (l Location, code ga
 	// Compaction may have removed the message at an offset, and only a read finds the next one.
 	spot, span, code := f.c.fetcher.Peek(ctx, p, t.Strategy, t.Strategy.Kind == galgo.PollFromOffset)
 	if code == galgo.CodeOK && t.Strategy.Kind == galgo.PollLast && t.Strategy.Value > 0 {
-		spot.Offset, span, code = f.c.fetcher.CountBack(ctx, p, span, t.Strategy.Value)
+		spot.Offset, span, code = f.c.fetcher.CountBack(ctx, p, span, span.End, t.Strategy.Value)
 	}
 	if code == galgo.CodeOK && span.Generation != p.PurgeGeneration {
 		code = galgo.CodeTransientNotAccepted

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -16,8 +15,9 @@ import (
 type Move struct {
 	Partition uint32
 	From, To  uint64
-	// Repeated and Skipped count messages, at most.
-	Repeated, Skipped uint64
+	// Repeated and Skipped count messages.
+	Repeated, Skipped position.Count
+	ByServerClock     uint64 // what To would be by that clock
 
 	// The offsets are valid only for this consumer group, consensus group and purge generation.
 	consumerGroup     uint32
@@ -26,7 +26,7 @@ type Move struct {
 
 // PlanSeek computes the moves of a group in the given partitions; galgo.PollLast means the end. It changes nothing and
 // checks no permission.
-func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadata.ConsumerGroup, partitions []uint32, to galgo.PollingStrategy) ([]Move, galgo.Code) {
+func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadata.ConsumerGroup, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) ([]Move, galgo.Code) {
 	var moves []Move
 	for _, id := range partitions {
 		p, ok := view.PartitionAt(g.Stream, g.Topic, id)
@@ -37,13 +37,16 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		target, span, code := c.fetcher.Peek(ctx, p, to, false)
+		target, span, code := c.fetcher.Locate(ctx, p, to, clock)
+		stored := target
+		if code == galgo.CodeOK && to.Kind == galgo.PollFromTimestamp {
+			stored, _, code = c.fetcher.Peek(ctx, p, to, false)
+		}
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		stats, _ := c.cfg.Backend.Stats(p.Group)
-		has := fetch.Retained(&stats)
-		moves = append(moves, Move{id, from.Offset, target.Offset, has.Between(target.Offset, from.Offset), has.Between(from.Offset, target.Offset), g.ID, p.Group, span.Generation})
+		repeated, skipped := c.fetcher.Count(ctx, p, target.Offset, from.Offset), c.fetcher.Count(ctx, p, from.Offset, target.Offset)
+		moves = append(moves, Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), g.ID, p.Group, span.Generation})
 	}
 	return moves, galgo.CodeOK
 }

@@ -109,7 +109,7 @@ type lag struct {
 }
 
 func (t *topics) readLags(s *samples) {
-	all, unknown := t.measureLags()
+	all, unknown, leftOut := t.measureLags()
 	var worst lag
 	for _, one := range all {
 		worst.messages, worst.age = max(worst.messages, one.messages), max(worst.age, one.age)
@@ -117,6 +117,7 @@ func (t *topics) readLags(s *samples) {
 	s.add(lagMax, float64(worst.messages))
 	s.add(ageMax, worst.age.Seconds())
 	s.add(lagUnknown, float64(unknown))
+	s.add(lagLeftOut, float64(leftOut))
 	named := largest(all, t.namesMax, func(one lag) uint64 { return uint64(one.age) })
 	s.add(omitted, float64(len(all)-len(named)), "consumer_group")
 	for _, one := range named {
@@ -126,11 +127,11 @@ func (t *topics) readLags(s *samples) {
 	}
 }
 
-func (t *topics) measureLags() (all []lag, unknown int) {
+func (t *topics) measureLags() (all []lag, unknown, leftOut int) {
 	ctx, cancel := t.shardContext() // Even if ctx is canceled, the meter has cached results for idle partitions.
 	defer cancel()
 	for e, found := range t.broker.Lags(ctx, t.lags) {
-		if found.Uncommitted() {
+		if leftOut += found.LeftOut; found.Uncommitted() {
 			continue
 		}
 		if !found.Known {
@@ -143,5 +144,5 @@ func (t *topics) measureLags() (all []lag, unknown int) {
 		}
 		all = append(all, one)
 	}
-	return all, unknown
+	return all, unknown, leftOut
 }

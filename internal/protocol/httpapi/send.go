@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
@@ -36,6 +37,7 @@ type Stored struct {
 // the same request numbers.
 type sending struct {
 	partitioner broker.Partitioner // of the topic, at the first try
+	keys        *fetch.KeyCheck    // likewise; nil unless the route has asked
 	parts       []sentPart
 	client      galgo.ClientID
 	number      uint64  // of the first part
@@ -121,6 +123,16 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 	return nil, r.sendRefusal(code, stored)
 }
 
+// CheckKeys is broker.CheckKeys for the split function of Send. A retry gets the result of the first try.
+func (r *Request) CheckKeys(stream, topic galgo.Identifier) fetch.KeyCheck {
+	s := &r.attempt.send
+	if s.keys == nil {
+		check, _ := broker.CheckKeys(r.Conn.QueryNode(r.Context(), r.Session), stream, topic) // The send reports a missing topic.
+		s.keys = &check
+	}
+	return *s.keys
+}
+
 // sendRefusal returns the error of a produce request, which lists the partitions that stored their part nevertheless.
 func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 	e := r.refusal(code, "")
@@ -146,7 +158,7 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.
 		return nil, code
 	}
 	a, parts := r.attempt, split(to.Partitioner())
-	s := sending{partitioner: to.Partitioner(), parts: make([]sentPart, len(parts)), number: 1}
+	s := sending{partitioner: to.Partitioner(), keys: a.send.keys, parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key

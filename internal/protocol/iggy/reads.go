@@ -80,6 +80,8 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandBarrier:            (*reader).barrier,
 	wire.CommandMovePartition:      movePartition,
 	wire.CommandFindTopic:          (*reader).findTopic,
+	wire.CommandCheckKeys:          checkKeys,
+	wire.CommandMeasure:            measure,
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
 	wire.CommandGetMetadataChanges: (*reader).metadataChanges,

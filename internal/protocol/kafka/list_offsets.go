@@ -13,7 +13,7 @@ import (
 const (
 	listEnd        = -1
 	listStart      = -2
-	listNewest     = -3
+	listNewest     = fetch.Newest
 	listLocalStart = -4
 	listTieredEnd  = -5
 )
@@ -78,7 +78,8 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 	if l.Uncommitted = uncommitted; uncommitted {
 		span = fetch.Span{Generation: span.Generation, First: span.First, End: span.HighWatermark()}
 	}
-	return r.searchTime(&l, span, time)
+	offset, time, code := r.conn.Fetcher().SearchTime(r.ctx, &l.Log, span, time)
+	return timedOffset{offset, time}, r.readCode(code)
 }
 
 // describeLog is openLog for a request that reads only offsets. As in Kafka, any permission on the

@@ -26,16 +26,6 @@ func (im Importer) AppendGap(before batch.Batch) {
 // IsGap reports whether AppendGap has made the segment: it has no messages although no rewrite has produced it.
 func (s Info) IsGap() bool { return s.Edition == 0 && s.Messages() == 0 }
 
-// widenByGaps moves the start of a range back until the range has as many offsets outside of gaps as it had in all.
-func (l segmentList) widenByGaps(from, end uint64) uint64 {
-	for i := len(l) - 1; from < end && i >= 0 && l[i].last >= from; i-- {
-		if s := l[i].info(); s.Base < end && s.IsGap() {
-			from -= min(from, min(s.Last+1, end)-s.Base)
-		}
-	}
-	return from
-}
-
 func (im Importer) sealActive() {
 	if s := im.segments.active(); s != nil {
 		im.Seal(s.base)

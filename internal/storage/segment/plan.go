@@ -13,6 +13,8 @@ type Plan struct {
 	Beyond Beyond
 	// Decompression is set by the reader, after Store.Plan.
 	Decompression Decompression
+	// Tally is nil unless the query has asked for it.
+	Tally *Tally
 
 	cfg    *Config
 	want   target
@@ -92,14 +94,13 @@ type Query struct {
 	// must consist of whole batches. A block has no hidden message, whatever offsets it covers.
 	Hidden   Ranges
 	Withheld uint64
-	// GapsBelow, unless it is 0, moves the offset From back by the gaps between the two.
-	GapsBelow uint64
+	// TallyBelow, unless it is 0, asks for the Tally from the offset From up to this one.
+	TallyBelow uint64
 }
 
 // Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
 // such messages.
 func (st *Store) Plan(q Query, p *Plan) {
-	q.From = st.segments.widenByGaps(q.From, q.GapsBelow)
 	q.First = max(q.First, st.low)
 	p.Reset()
 	p.cfg, p.tailSuspect = &st.cfg, &st.suspect
@@ -109,6 +110,9 @@ func (st *Store) Plan(q Query, p *Plan) {
 	p.count, p.bytes, p.lenient, p.salvage = q.Count, q.Bytes, q.Lenient, q.Lenient
 	if p.bytes <= 0 || p.bytes > ReplyMax {
 		p.bytes = ReplyMax
+	}
+	if q.TallyBelow > 0 {
+		p.Tally = st.segments.tally(max(q.From, q.First), min(q.TallyBelow, p.limit), q.Hidden)
 	}
 	want := target{value: q.Hidden.Skip(max(q.From, q.First))}
 	if q.ByTime {

@@ -23,23 +23,6 @@ import (
 // that would show why.
 const lagTime = 5 * time.Second
 
-type lag struct {
-	Messages *uint64   `json:"lag,omitempty"`
-	Seconds  *int64    `json:"lag_seconds,omitempty"`
-	Oldest   timestamp `json:"oldest_unread,omitzero"`
-}
-
-func lagOf(known bool, messages, oldest uint64) lag {
-	if !known {
-		return lag{}
-	}
-	l := lag{&messages, new(int64), timestamp(oldest)}
-	if messages > 0 {
-		*l.Seconds = position.Age(oldest, time.Now())
-	}
-	return l
-}
-
 type group struct {
 	Stream      string `json:"stream"`
 	StreamID    uint32 `json:"stream_id"`
@@ -48,12 +31,12 @@ type group struct {
 	ID          uint32 `json:"id"`
 	Name        string `json:"name"`
 	MemberCount int    `json:"member_count"`
-	lag
-	NoCommit   int              `json:"partitions_without_commit,omitempty"`
-	Abandoned  bool             `json:"abandoned,omitempty"`
-	Members    []member         `json:"members,omitzero"`
-	Partitions []groupPartition `json:"partitions,omitzero"`
-	Can        rights           `json:"can"`
+	broker.LagReport
+	NoCommit   int                     `json:"partitions_without_commit,omitempty"`
+	Abandoned  bool                    `json:"abandoned,omitempty"`
+	Members    []member                `json:"members,omitzero"`
+	Partitions []broker.GroupPartition `json:"partitions,omitzero"`
+	Can        rights                  `json:"can"`
 }
 
 type member struct {
@@ -64,19 +47,10 @@ type member struct {
 	Kafka      *string  `json:"kafka_client_id,omitempty"`
 }
 
-type groupPartition struct {
-	Partition int     `json:"partition"`
-	Stored    *uint64 `json:"stored_offset,omitempty"`
-	Next      *uint64 `json:"next_offset,omitempty"`
-	End       *uint64 `json:"end_offset,omitempty"`
-	lag
-	NoCommit bool `json:"no_commit,omitempty"`
-}
-
 func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
-		MemberCount: e.Group.MemberCount(), lag: lagOf(l.Known, l.Messages, l.Oldest),
+		MemberCount: e.Group.MemberCount(), LagReport: broker.ReportLag(q, &l),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
 		Can: rights{"seek": broker.MayOnGroup(q, metadata.ACLRead, e), "delete": broker.MayOnGroup(q, metadata.ACLDelete, e)},
 	}
@@ -112,12 +86,7 @@ func getGroup(r *request) error {
 	defer cancel()
 	l, nodes := q.Lag(ctx, r.lags, e), r.Conn.Cluster().Nodes
 	g := groupRow(q, e, l)
-	g.Members, g.Partitions = []member{}, []groupPartition{}
-	for id, p := range l.Partitions {
-		g.Partitions = append(g.Partitions, groupPartition{
-			id, optional(p.Stored, p.HasStored), optional(p.Offset, p.Known), optional(p.End, p.Known), lagOf(p.Known, p.Messages, p.Time), p.NoCommit,
-		})
-	}
+	g.Members, g.Partitions = []member{}, broker.ReportPartitions(q, &l)
 	for _, m := range e.Group.Members {
 		out := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
 		slices.Sort(out.Partitions)
@@ -150,20 +119,34 @@ type seek struct {
 	To         *string   `json:"to"`
 	Offset     *uint64   `json:"offset"`
 	Time       *string   `json:"time"`
+	Clock      *string   `json:"clock"`
 	Partitions []*uint32 `json:"partitions"` // pointers, because the decoder would turn null into 0
 	DryRun     bool      `json:"dry_run"`
 }
 
 type move struct {
-	Partition uint32 `json:"partition"`
-	From      uint64 `json:"from_offset"`
-	To        uint64 `json:"to_offset"`
-	Repeated  uint64 `json:"repeated"`
-	Skipped   uint64 `json:"skipped"`
+	Partition uint32  `json:"partition"`
+	From      uint64  `json:"from_offset"`
+	To        uint64  `json:"to_offset"`
+	Repeated  uint64  `json:"repeated"`
+	Skipped   uint64  `json:"skipped"`
+	AtMost    bool    `json:"at_most,omitempty"`
+	Other     *uint64 `json:"other_clock_offset,omitempty"`
 }
 
 func moveOf(m groups.Move) move {
-	return move{m.Partition, m.From, m.To, m.Repeated, m.Skipped}
+	return move{m.Partition, m.From, m.To, m.Repeated.Messages, m.Skipped.Messages, m.Repeated.AtMost || m.Skipped.AtMost, optional(m.ByServerClock, m.ByServerClock != m.To)}
+}
+
+// clock returns the clock by which a time is searched.
+func (r *request) clock(name *string) position.Clock {
+	clock := position.ProducerClock
+	if name != nil {
+		if err := clock.Set(*name); err != nil {
+			r.refuse("clock", "clock is %.40q, %v", *name, err)
+		}
+	}
+	return clock
 }
 
 func seekGroup(r *request) error {
@@ -206,7 +189,7 @@ func (r *request) seek(in *seek) ([]byte, error) {
 }
 
 func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err error) {
-	to := r.start("to", in.To, in.Offset, in.Time)
+	to, clock := r.start("to", in.To, in.Offset, in.Time), r.clock(in.Clock)
 	if to.Kind == 0 {
 		r.refuse("to", "want one of to, offset and time")
 	}
@@ -226,7 +209,7 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err e
 		r.SetPathValue("partition", fmt.Sprint(last)) // for the error response
 	}
 	err = r.Refusal(r.Try(func() (code galgo.Code) {
-		moves, code = q.PlanSeek(e, ids, to)
+		moves, code = q.PlanSeek(e, ids, to, clock)
 		return code
 	}))
 	return e, moves, err

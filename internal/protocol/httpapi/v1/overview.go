@@ -125,7 +125,11 @@ func (o *overview) checkGroup(g *group) {
 		next = "it has no members: start them, or delete the group if nobody needs it"
 	}
 	about := subject{Topics: []problem.Topic{{Stream: g.Stream, Name: g.Topic, FullName: topicname.Join(g.Stream, g.Topic)}}, Group: g.Name}
-	o.report(problem.Warning, "group_behind", about, fmt.Sprintf("group %q of topic %q is %v behind", g.Name, about.Topics[0].FullName, time.Duration(*g.Seconds)*time.Second), next)
+	reason := fmt.Sprintf("group %q of topic %q is %v behind", g.Name, about.Topics[0].FullName, time.Duration(*g.Seconds)*time.Second)
+	if g.NoCommit > 0 && g.AtMost {
+		reason += ", if its members began at the oldest message where they have no commit"
+	}
+	o.report(problem.Warning, "group_behind", about, reason, next)
 }
 
 // replicaKeys are the attributes of log records that have the id of a replica.

@@ -178,10 +178,20 @@ func (r *request) store(s *sending) error {
 		return httpapi.Invalid("", "the body has no message")
 	}
 	var out []sentPart
+	var spread tombstoneSpread
 	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitioner broker.Partitioner) (parts []httpapi.Part) {
 		out = nil
-		split := s.split(partitioner)
-		for _, id := range slices.Sorted(maps.Keys(split)) {
+		split := s.split(partitioner, false)
+		ids := slices.Sorted(maps.Keys(split))
+		if spread = r.planTombstones(s, partitioner); spread.everywhere {
+			for id := range partitioner.Partitions { // They come last, so that the others keep their request numbers.
+				if split[id] == nil {
+					ids = append(ids, id)
+				}
+			}
+			split = s.split(partitioner, true)
+		}
+		for _, id := range ids {
 			messages, to := split[id], galgo.ToPartition(id)
 			if id == anyPartition {
 				to = galgo.Balanced()
@@ -190,6 +200,9 @@ func (r *request) store(s *sending) error {
 			}
 			out = append(out, sentPart{Count: len(messages)})
 			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
+				if spread.refusal != nil {
+					return nil, spread.refusal
+				}
 				if err := record.FitTimes(messages); err != nil {
 					return nil, httpapi.Invalid("sent_at", "%v", err).Advise("send them in separate requests")
 				}
@@ -204,14 +217,18 @@ func (r *request) store(s *sending) error {
 	for i, at := range stored {
 		out[i].Partition, out[i].Offset = at.Partition, at.Base
 	}
-	return r.JSON(http.StatusOK, map[string]any{"count": len(s.messages), "partitions": out})
+	response := map[string]any{"count": len(s.messages), "partitions": out}
+	if spread.note != "" {
+		response["note"] = spread.note
+	}
+	return r.JSON(http.StatusOK, response)
 }
 
 const anyPartition = math.MaxUint32
 
 // split groups the messages by partition. Messages without a partition join the first message that
 // has one, so that no partition gets two batches.
-func (s *sending) split(partitioner broker.Partitioner) map[uint32][]galgo.Message {
+func (s *sending) split(partitioner broker.Partitioner, tombstonesEverywhere bool) map[uint32][]galgo.Message {
 	choose := func(to galgo.Partitioning, otherwise uint32) uint32 {
 		if s.to.Kind != 0 {
 			to = s.to
@@ -233,7 +250,13 @@ func (s *sending) split(partitioner broker.Partitioner) map[uint32][]galgo.Messa
 		if !m.timed {
 			m.Timestamp = now
 		}
-		split[id] = append(split[id], m.Message)
+		if !tombstonesEverywhere || !s.isHashedTombstone(m) {
+			split[id] = append(split[id], m.Message)
+			continue
+		}
+		for id := range partitioner.Partitions {
+			split[id] = append(split[id], m.Message)
+		}
 	}
 	return split
 }

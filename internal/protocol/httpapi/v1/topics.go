@@ -21,6 +21,7 @@ type topic struct {
 	FullName       string            `json:"full_name"`
 	CreatedAt      timestamp         `json:"created_at"`
 	PartitionCount uint32            `json:"partition_count"`
+	KeyHash        string            `json:"key_hash"`
 	Replicas       int               `json:"replicas,omitempty"`
 	Groups         uint32            `json:"group_count"`
 	Messages       uint64            `json:"message_count"`
@@ -90,7 +91,7 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
-		FullName: e.FullName(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic), Restoring: restoring, Paused: paused,
+		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic), Restoring: restoring, Paused: paused,
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),

@@ -41,6 +41,7 @@ type wholeSeek struct {
 	To     *string  `json:"to"`
 	Offset *uint64  `json:"offset"`
 	Time   *string  `json:"time"`
+	Clock  *string  `json:"clock"`
 	Topics []string `json:"topics"`
 	DryRun bool     `json:"dry_run"`
 }
@@ -79,7 +80,7 @@ func (r *request) seekWhole(in *wholeSeek) ([]byte, error) {
 }
 
 func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err error) {
-	to := r.start("to", in.To, in.Offset, in.Time)
+	to, clock := r.start("to", in.To, in.Offset, in.Time), r.clock(in.Clock)
 	if to.Kind == 0 {
 		r.refuse("to", "want one of to, offset and time")
 	}
@@ -119,7 +120,7 @@ func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err err
 			ids = append(ids, id)
 		}
 		if err := r.Refusal(r.Try(func() (code galgo.Code) {
-			plan.Moves, code = q.PlanSeek(e, ids, to)
+			plan.Moves, code = q.PlanSeek(e, ids, to, clock)
 			return code
 		})); err != nil {
 			return nil, err

@@ -90,6 +90,8 @@ const (
 	CommandSetTransferRate Command = 9011 // the rate limit of that; the response is that of CommandGetTransfers
 
 	CommandFindTopic Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
+	CommandCheckKeys Command = 9021 // whether the keys of a topic are where its hash puts them, likewise
+	CommandMeasure   Command = 9022 // see MeasureRequest
 
 	// These give sessions of protocol 0.11 polls that wait, and positions that name an incarnation.
 	CommandFetch   Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
@@ -239,6 +241,8 @@ var commandTable = []commandInfo{
 	{CommandGetTransfers, "cluster.transfers", OperationNonReplicated, PlaneLocal},
 	{CommandSetTransferRate, "cluster.transfer_rate", OperationNonReplicated, PlaneLocal},
 	{CommandFindTopic, "topic.find", OperationNonReplicated, PlaneLocal},
+	{CommandCheckKeys, "topic.check_keys", OperationNonReplicated, PlaneLocal},
+	{CommandMeasure, "topic.measure", OperationNonReplicated, PlaneLocal},
 	{CommandFetch, "reader.fetch", OperationNonReplicated, PlaneLocal},
 	{CommandAwait, "reader.await", OperationNonReplicated, PlaneLocal},
 	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},

@@ -25,8 +25,8 @@ type LocateRequest struct {
 	Targets       []LocateTarget
 }
 
-// LocateTarget is [u32 partition][strategy][u64 incarnation]. galgo.PollLast means as many offsets before the end as its
-// value, without the gaps after lost messages. Older servers ignore that value.
+// LocateTarget is [u32 partition][strategy][u64 incarnation]. galgo.PollLast means as many messages before the end as its
+// value. Older servers ignore that value.
 type LocateTarget struct {
 	Partition   uint32
 	Strategy    galgo.PollingStrategy

@@ -9,19 +9,19 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
-func TestLagIsUnknownWithoutACommit(t *testing.T) {
+func TestLagIsAnUpperBoundWithoutACommit(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, kafkatest.Start(t))
 	c.send(1, 5)
 	m := c.join("consumer", time.Minute)
 	c.code(c.commit(m, 1, 3, ""), nil)
-	c.Do("GET"+crewPath, "").Want(200, `"lag":2,`, `"partitions_without_commit":1`, `{"partition":0,"no_commit":true}`)
-	c.Do("GET /metrics", "").Want(200, "galgo_consumer_group_max_lag_messages 2\n")
+	c.Do("GET"+crewPath, "").Want(200, `"lag":12,"lag_at_most":true`, `"partitions_without_commit":1`, `{"partition":0,"end_offset":10,"lag":10,`)
+	c.Do("GET /metrics", "").Want(200, "galgo_consumer_group_max_lag_messages 12\n")
 	uncommitted, err := c.own.UncommittedPartitions(t.Context(), crewStreamID, crewTopicID, crewID)
 	c.ok(err)
 	c.is(uncommitted, "[0]")
 	c.code(c.commit(m, 0, 0, ""), nil)
-	c.Do("GET"+crewPath, "").Want(200, `"lag":12,`)
+	c.Do("GET"+crewPath, "").Want(200, `"lag":12,"lag_seconds"`)
 }
 
 func TestGroupThatHoldsRetentionIsNamed(t *testing.T) {

@@ -1,4 +1,4 @@
-package kafka
+package fetch
 
 import (
 	"cmp"
@@ -11,11 +11,10 @@ import (
 
 	"galgo"
 	"galgo/internal/batch"
-	"galgo/internal/broker/fetch"
 	"galgo/internal/compression"
 )
 
-// The node keeps the timeIndex in a file, so that a start does not cost another scan. The file has the magic "galgotm1",
+// The node keeps the TimeIndex in a file, so that a start does not cost another scan. The file has the magic "galgotm1",
 // an entry for each block, and the XXH3-64 of both. The entries of a log are in order.
 //
 //	off  size  field
@@ -28,7 +27,7 @@ import (
 const (
 	savedTimesMagic = "galgotm1"
 	savedBlockSize  = 64
-	// SavedTimesMax limits what SaveTimes writes, in bytes.
+	// SavedTimesMax limits what Save writes, in bytes.
 	SavedTimesMax = len(savedTimesMagic) + blocksMax*savedBlockSize + 8
 )
 
@@ -71,10 +70,11 @@ func decodeTimes(b []byte) (all []savedBlock, _ error) {
 	return all, nil
 }
 
-// LoadTimes takes what SaveTimes has written in an earlier process. It must precede Serve.
-func (s *Server) LoadTimes(b []byte) error {
+// Load takes what Save has written in an earlier process. It must precede the first search.
+func (x *TimeIndex) Load(b []byte) error {
 	all, err := decodeTimes(b)
-	x := &s.data.times
+	x.mu.Lock()
+	defer x.mu.Unlock()
 	x.loaded = map[indexedLog][]block{}
 	for _, e := range all {
 		x.loaded[e.log] = append(x.loaded[e.log], e.block)
@@ -82,10 +82,9 @@ func (s *Server) LoadTimes(b []byte) error {
 	return err
 }
 
-// SaveTimes writes what searches by time have scanned in the logs that still exist, unless they have added nothing since
+// Save writes what searches by time have scanned in the logs that still exist, unless they have added nothing since
 // the last successful write. Calls must not overlap.
-func (s *Server) SaveTimes(exists func(group, generation uint64) bool, write func([]byte) error) error {
-	x := &s.data.times
+func (x *TimeIndex) Save(exists func(group, generation uint64) bool, write func([]byte) error) error {
 	b, added := x.encodeUnsaved(exists)
 	if b == nil {
 		return nil
@@ -97,7 +96,7 @@ func (s *Server) SaveTimes(exists func(group, generation uint64) bool, write fun
 	return nil
 }
 
-func (x *timeIndex) encodeUnsaved(exists func(group, generation uint64) bool) (_ []byte, added uint64) {
+func (x *TimeIndex) encodeUnsaved(exists func(group, generation uint64) bool) (_ []byte, added uint64) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.added == x.saved {
@@ -119,7 +118,7 @@ func (x *timeIndex) encodeUnsaved(exists func(group, generation uint64) bool) (_
 // confirmLoaded indexes the blocks of an earlier process that still describe the log. A crash or a recovery may have given
 // their offsets to other records since. No two batches have the same server timestamp, so a block that still ends with
 // its stamp confirms all before it.
-func (s *timeSearch) confirmLoaded(x *timeIndex, l indexedLog, first uint64) (code galgo.Code) {
+func (s *timeSearch) confirmLoaded(x *TimeIndex, l indexedLog, first uint64) (code galgo.Code) {
 	x.mu.Lock()
 	all := x.loaded[l]
 	x.mu.Unlock()
@@ -143,8 +142,8 @@ func (s *timeSearch) confirmLoaded(x *timeIndex, l indexedLog, first uint64) (co
 
 // stampOf reads the server's timestamp at the end of a block. It is 0 if the log ends earlier.
 func (s *timeSearch) stampOf(b block) (stamp uint64, code galgo.Code) {
-	log := s.log.Log
+	log := *s.log
 	log.PassThrough = compression.All
-	_, code = s.conn.Fetcher().ReadLog(s.ctx, &log, galgo.FromOffset(b.to-1), 1, 0, func(m *fetch.Messages) { stamp = batch.Batch(m.Chunks[0]).BaseTimestamp() })
+	_, code = s.fetcher.ReadLog(s.ctx, &log, galgo.FromOffset(b.to-1), 1, 0, func(m *Messages) { stamp = batch.Batch(m.Chunks[0]).BaseTimestamp() })
 	return stamp, code
 }

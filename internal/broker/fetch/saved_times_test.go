@@ -1,4 +1,4 @@
-package kafka
+package fetch
 
 import (
 	"bytes"
@@ -37,11 +37,11 @@ func FuzzSavedTimes(f *testing.F) {
 }
 
 func TestTimesAreSavedUntilAWriteSucceeds(t *testing.T) {
-	s := Server{data: &dataState{}}
-	s.data.times.add(indexedLog{}, block{to: 1})
+	var x TimeIndex
+	x.add(indexedLog{}, block{to: 1})
 	writes := 0
 	for _, result := range []error{io.ErrShortWrite, nil, nil} {
-		if err := s.SaveTimes(func(_, _ uint64) bool { return true }, func([]byte) error { writes++; return result }); err != result {
+		if err := x.Save(func(_, _ uint64) bool { return true }, func([]byte) error { writes++; return result }); err != result {
 			t.Errorf("%v, want %v", err, result)
 		}
 	}

@@ -1,0 +1,101 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"galgo"
+	positions "galgo/internal/position"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// The calls of this file need the permission to poll, and transfer no message.
+
+// OffsetRange is the offsets of a partition from From up to, but not including, To.
+type OffsetRange struct {
+	Partition uint32
+	From, To  uint64
+}
+
+// MessageCount is a number of the messages that a reader gets.
+type MessageCount struct {
+	Messages uint64
+	AtMost   bool // an exact count would have cost too much, or the server is too old for it
+}
+
+// Count returns the number of messages in each range. Compaction and aborted transactions make it lower than the
+// distance of the offsets.
+func (a Admin) Count(ctx context.Context, stream, topic galgo.Identifier, ranges ...OffsetRange) ([]MessageCount, error) {
+	var targets []wire.MeasureTarget
+	for _, r := range ranges {
+		targets = append(targets, wire.MeasureTarget{Partition: r.Partition, From: galgo.FromOffset(r.From), CountTo: r.To})
+	}
+	answers, err := a.measure(ctx, stream, topic, targets...)
+	if isUnsupported(err) {
+		return a.boundCounts(ctx, stream, topic, ranges), nil
+	}
+	var counts []MessageCount
+	for _, answer := range answers {
+		counts = append(counts, MessageCount(answer.Count))
+	}
+	return counts, err
+}
+
+// boundCounts is Count for an older server.
+func (a Admin) boundCounts(ctx context.Context, stream, topic galgo.Identifier, ranges []OffsetRange) (counts []MessageCount) {
+	retained := map[uint32]positions.Retained{}
+	details, _ := a.c.Topic(ctx, stream, topic) // Without the permission for that, the distances are the bounds.
+	for _, p := range details.Partitions {
+		if p.MessagesCount > 0 {
+			retained[p.ID] = positions.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
+		}
+	}
+	for _, r := range ranges {
+		n := retained[r.Partition].Between(r.From, r.To)
+		counts = append(counts, MessageCount{n, n > 0})
+	}
+	return counts
+}
+
+// Skip returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
+// partition. An older server responds with CodeInvalidCommand or CodeFeatureUnavailable.
+func (a Admin) Skip(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
+	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
+}
+
+// LocateRecordTime returns the offset of [AtRecordTime] in a partition. An older server responds as to [Admin.Skip].
+func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, partition uint32, t time.Time) (uint64, error) {
+	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
+}
+
+func (a Admin) findOffset(ctx context.Context, stream, topic galgo.Identifier, target wire.MeasureTarget) (uint64, error) {
+	answers, err := a.measure(ctx, stream, topic, target)
+	if err != nil {
+		return 0, err
+	}
+	return answers[0].Offset, nil
+}
+
+func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {
+	call := describe("find offsets in", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return nil, err
+	}
+	for chunk := range slices.Chunk(targets, wire.FetchTargetsMax) {
+		answers, err := query(ctx, a.c, call, wire.CommandMeasure, wire.MeasureRequest{Stream: stream, Topic: topic, Targets: chunk}, decodeJSON[[]positions.Answer])
+		switch {
+		case err != nil:
+			return nil, err
+		case len(answers) != len(chunk):
+			return nil, &Error{Call: call, Err: fmt.Errorf("%w: %d results for %d partitions", ErrProtocol, len(answers), len(chunk))}
+		}
+		all = append(all, answers...)
+	}
+	return all, nil
+}
+
+func isUnsupported(err error) bool {
+	return refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable)
+}

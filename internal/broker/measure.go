@@ -1,0 +1,94 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/metadata"
+	"galgo/internal/position"
+)
+
+// Question asks for an offset of a partition, and for the number of messages from there up to CountTo.
+type Question struct {
+	Partition uint32
+	From      galgo.PollingStrategy // a time goes by position.ProducerClock
+	Skip      int64                 // messages from there, backwards if it is negative
+	CountTo   uint64
+}
+
+// Measure answers questions about the offsets of a topic. It needs the permission to poll.
+func Measure(q *Query, stream, topic galgo.Identifier, questions []Question) ([]position.Answer, galgo.Code) {
+	t, code := fetch.FindServedTopic(q.view, stream, topic)
+	switch {
+	case code != galgo.CodeOK:
+		return nil, code
+	case !q.view.Allows(q.by.Actor, metadata.RulePoll, t.Stream, t.ID):
+		return nil, galgo.CodeUnauthorized
+	}
+	answers := make([]position.Answer, len(questions))
+	for i := 0; i < len(questions) && code == galgo.CodeOK; i++ {
+		p, ok := q.view.Partition(t, questions[i].Partition)
+		if !ok {
+			return nil, galgo.CodePartitionNotFound
+		}
+		answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i])
+	}
+	return answers, code
+}
+
+func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Question) (a position.Answer, _ galgo.Code) {
+	spot, span, code := f.Locate(ctx, p, q.From, position.ProducerClock)
+	switch a.Offset = spot.Offset; {
+	case code != galgo.CodeOK:
+		return a, code
+	case q.Skip < 0:
+		a.Offset, _, code = f.CountBack(ctx, p, span, a.Offset, -uint64(q.Skip))
+	case q.Skip > 0:
+		a.Offset, code = f.CountForward(ctx, p, span, a.Offset, uint64(q.Skip))
+	}
+	a.Count = f.Count(ctx, p, a.Offset, min(q.CountTo, span.End))
+	return a, code
+}
+
+// Hidden divides the stored messages of a topic by what transactions do to them.
+type Hidden struct {
+	Readable uint64 `json:"readable_messages"`
+	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
+	Aborted  uint64 `json:"aborted_messages"`
+	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
+}
+
+// hiddenIn returns nil if readers get all messages.
+func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
+	var h Hidden
+	for p := range q.view.Partitions(t) {
+		stats := q.partitionStats(p)
+		pending := min(stats.Beyond.Unstable, stats.Messages)
+		readable := stats.Messages - pending
+		if q.conn.fetcher.MayHaveAborted(&stats) {
+			n := q.conn.fetcher.Count(q.ctx, p, stats.FirstOffset, stats.EndOffset)
+			readable, h.AtMost = min(readable, n.Messages), h.AtMost || n.AtMost
+		}
+		h.Readable, h.Aborted, h.Pending = h.Readable+readable, h.Aborted+stats.Messages-pending-readable, h.Pending+pending
+	}
+	if h.Aborted+h.Pending == 0 {
+		return nil
+	}
+	return &h
+}
+
+// keyCheckTimeout keeps a partition that cannot be read from delaying a send to the others for long.
+const keyCheckTimeout = time.Second
+
+// CheckKeys checks the placement of the keys of a topic on which the session has any permission.
+func CheckKeys(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
+	e, code := FindTopic(q.view, q.by, stream, topic)
+	if code != galgo.CodeOK {
+		return fetch.KeyCheck{}, code
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
+	defer cancel()
+	return q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic), code
+}

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/cli/escape"
+)
+
+// previewMessages is how many messages produce --dry-run prints.
+const previewMessages = 10
+
+// preview reads the whole input as send does.
+func (f *produceFlags) preview(ctx context.Context, e *env, r galgo.Record, values []string) error {
+	source, err := f.input.open(ctx, e, values, func(text []byte) error { return f.keys.fill(&r, text) })
+	if err != nil {
+		return err
+	}
+	defer source.close()
+	type message struct {
+		Key   *string `json:"key"`
+		Value *string `json:"value"` // nil in a tombstone
+	}
+	first, t, total := []message{}, table{{"Key", "Value"}}, uint64(0)
+	err = source.each(func(text []byte) error {
+		total++
+		if err := f.keys.fill(&r, text); err != nil || total > previewMessages {
+			return err
+		}
+		m, key, value := message{}, "-", "(tombstone)"
+		if r.Key != nil {
+			key, m.Key = string(r.Key), &key
+		}
+		if !r.Tombstone {
+			value, m.Value = string(r.Value), &value
+		}
+		first = append(first, m)
+		t.add(key, value)
+		return nil
+	})
+	if err == nil {
+		err = e.print(map[string]any{"topic": r.Topic, "dry_run": true, "messages": total, "first": first}, t)
+	}
+	if err == nil {
+		e.say("The input has %s for %s. Nothing was sent.", count(total, "message"), escape.Text(r.Topic))
+	}
+	return err
+}

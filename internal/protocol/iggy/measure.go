@@ -1,0 +1,28 @@
+package iggy
+
+import (
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+func measure(a *reader, body []byte) galgo.Code {
+	m, err := wire.DecodeMeasureRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	questions := make([]broker.Question, len(m.Targets))
+	for i, t := range m.Targets {
+		questions[i] = broker.Question(t)
+	}
+	return a.json(broker.Measure(a.Query, m.Stream, m.Topic, questions))
+}
+
+func checkKeys(a *reader, body []byte) galgo.Code {
+	m, err := schema.DecodeTopicRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic))
+}
