@@ -115,7 +115,7 @@ func (b *bundler) probeSupport() {
 	}
 	b.supported, b.probedAt, b.connection = false, time.Now(), connection
 	go func() {
-		abilities, err := b.abilities()
+		abilities, err := b.calls.abilities(context.Background())
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.connection == connection {
@@ -126,8 +126,8 @@ func (b *bundler) probeSupport() {
 
 // abilities requests the optional features of the server. Apache Iggy and earlier releases of galgo
 // refuse the command.
-func (b *bundler) abilities() (wire.Abilities, error) {
-	a, err := b.calls.do(context.Background(), b.calls.newCall("get abilities", wire.CommandGetAbilities, nil))
+func (d *dispatcher) abilities(ctx context.Context) (wire.Abilities, error) {
+	a, err := d.do(ctx, d.newCall("get abilities", wire.CommandGetAbilities, nil))
 	if err != nil {
 		return 0, err
 	}

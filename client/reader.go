@@ -49,7 +49,9 @@ type Reader struct {
 	maintaining bool
 
 	decoder record.Decoder
-	record  galgo.Record
+	decoded galgo.Record // points into the current fetch
+	slabs   recordSlabs
+	record  *galgo.Record // the one returned last
 	// unhandled is the partition of record, until that is handled. again says that Next must return it once more.
 	unhandled *readerPartition
 	again     bool
@@ -97,8 +99,10 @@ func (r *Reader) setDue() {
 	}
 }
 
-// Next waits for the next record. The record and its bytes are valid until the next call, which also counts it as
-// handled.
+// Next waits for the next record. The next call counts it as handled.
+//
+// The program may keep and modify the record, unless ReuseRecords is set. It shares an allocation of about 100 KiB with
+// its neighbours, so use [galgo.Record.Clone] to keep a few records out of many.
 //
 // The error is [io.EOF] at the End of the configuration, and a [*LostError] if records were deleted unread. After any
 // error Next may be called again.
@@ -122,7 +126,7 @@ func (r *Reader) Next(ctx context.Context) (*galgo.Record, error) {
 			}
 		case r.again || r.decodeNext():
 			r.again = false
-			return &r.record, nil
+			return r.record, nil
 		default:
 			if err := r.receive(ctx); err != nil {
 				return nil, err
@@ -156,7 +160,7 @@ func (r *Reader) Records(ctx context.Context) iter.Seq2[*galgo.Record, error] {
 }
 
 // Run calls handle for each record, until handle or the reader returns an error, and returns that error. It returns nil
-// at the End of the configuration. A record counts as handled when handle returns nil, and is valid until then.
+// at the End of the configuration. A record counts as handled when handle returns nil.
 func (r *Reader) Run(ctx context.Context, handle func(context.Context, *galgo.Record) error) error {
 	for record, err := range r.Records(ctx) {
 		if err == nil {

@@ -31,6 +31,10 @@ type ReaderConfig struct {
 	// read its own partitions.
 	End Position
 
+	// ReuseRecords saves a copy of each record. A record and its bytes are then valid only until the reader is asked for
+	// the next one; [galgo.Record.Clone] keeps one.
+	ReuseRecords bool
+
 	// ManualCommit leaves all commits of records to [Reader.Commit]. Otherwise a member commits the handled records at
 	// intervals, before it gives up a partition, and in [Reader.Close].
 	ManualCommit bool

@@ -24,8 +24,11 @@ func (r *Reader) decodeNext() bool {
 		case r.cfg.End.kind == atTime && m.ServerTimestamp >= r.cfg.End.value:
 			p.stop = m.Offset
 		default:
-			r.record.Topic, r.record.Partition = p.topic.name, p.id
-			r.decoder.Decode(m, &r.record)
+			r.decoded.Topic, r.decoded.Partition = p.topic.name, p.id
+			r.decoder.Decode(m, &r.decoded)
+			if r.record = &r.decoded; !r.cfg.ReuseRecords {
+				r.record = r.slabs.keep(r.record)
+			}
 			r.unhandled, r.offset = p, m.Offset
 			return true
 		}

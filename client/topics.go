@@ -118,7 +118,7 @@ func (c *Client) Topic(ctx context.Context, stream, topic galgo.Identifier) (Top
 }
 
 // CreateTopic creates a topic in a stream. If the name is taken the error has
-// CodeTopicNameAlreadyExists.
+// CodeTopicNameAlreadyExists. [Admin.CreateTopic] takes a full name.
 func (c *Client) CreateTopic(ctx context.Context, stream galgo.Identifier, spec TopicSpec) (TopicDetails, error) {
 	call := describe("create topic", stream, "/", spec.Name)
 	if err := checkTarget(call, stream); err != nil {

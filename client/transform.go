@@ -40,7 +40,7 @@ const (
 //
 // After a failure, or while another program transforms the same partitions, f may be called again for a record. Only one
 // of its results is stored. An output record goes to the partition of its key, or without a key to the one that corresponds
-// to its input. f must not keep its argument.
+// to its input. f may keep its argument.
 func (c *Client) Transform(ctx context.Context, cfg TransformConfig, f func(context.Context, *galgo.Record) ([]galgo.Record, error)) error {
 	t := &transformer{client: c, cfg: cfg, f: f}
 	for t.failed == nil {
@@ -71,6 +71,7 @@ type transformer struct {
 
 	input   Batch
 	decoder record.Decoder
+	slabs   recordSlabs
 	headers []byte
 }
 
@@ -160,7 +161,7 @@ func (t *transformer) step(ctx context.Context, source *TopicRef, id uint32) err
 	in := galgo.Record{Topic: source.Name, Partition: id}
 	for m := range t.input.Messages() {
 		t.decoder.Decode(m, &in)
-		out, err := t.f(ctx, &in)
+		out, err := t.f(ctx, t.slabs.keep(&in))
 		if t.failed = err; err != nil {
 			break
 		}

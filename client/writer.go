@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -29,6 +30,10 @@ type WriterConfig struct {
 	BatchBytes int
 	// BufferBytes limits the batches that are not acknowledged yet; 0 means 32 MiB. Send and Write wait at the limit.
 	BufferBytes int
+	// Compression compresses each batch, such as compress.Zstd of galgo/client/compress; nil does not. The server stores
+	// it so, unless the topic has a compression.type of its own. It needs feature level 5. The limits above count the
+	// bytes before compression.
+	Compression Compressor
 }
 
 // Stored is where a record was stored.
@@ -50,8 +55,9 @@ type Stored struct {
 //
 // The writer notices added partitions within 5 s. Most keys then move to another partition.
 type Writer struct {
-	client *Client
-	cfg    WriterConfig
+	client      *Client
+	cfg         WriterConfig
+	mayCompress atomic.Bool // the server has said so
 
 	ctx      context.Context // of the batches in flight
 	cancel   context.CancelFunc

@@ -117,7 +117,7 @@ func (p *writerPartition) take() *writerBatch {
 
 // send returns the offset of the batch's first record.
 func (w *Writer) send(p *writerPartition, b *writerBatch) (uint64, error) {
-	frame := b.Finish()
+	frame := w.compress(b.Finish(), p.topic.overhead-batch.HeaderSize)
 	p.topic.appendTarget(frame[:wire.HeaderSize], p.id, b.Count())
 	a, err := w.client.calls.do(w.ctx, w.client.calls.newFramedSend(p.topic.key, p.id, frame))
 	placement, err := decodePlacement(p.topic.key, p.id, a, err)

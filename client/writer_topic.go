@@ -48,6 +48,9 @@ func (w *Writer) topic(ctx context.Context, r *galgo.Record, now time.Time) (*wr
 	}
 	w.mu.Unlock()
 	ref, err := w.client.FindTopic(ctx, name)
+	if err == nil {
+		err = w.checkCompression(ctx)
+	}
 	w.mu.Lock()
 	switch {
 	case err == nil:

@@ -35,7 +35,7 @@ const (
 //	 44     4  span, or the messages of a block
 //
 // Code that reads only batch headers, such as the index, encryption and repair, therefore treats both kinds
-// alike. Validate refuses a compressed batch, so clients can neither send nor receive one.
+// alike. Validate refuses a compressed batch, so clients receive none, and one that they send is decompressed first.
 type Compressed struct {
 	Encoding   Encoding
 	Codec      uint8  // see package compression
@@ -101,6 +101,31 @@ func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint
 	le.PutUint64(h, xxh3.Hash(h[8:]))
 	b.WriteHeader(origin, messages)
 	return b
+}
+
+// SavingMin is the inverse of the part that compression must save. Otherwise a batch stays uncompressed, because every
+// read would cost CPU for nothing.
+const SavingMin = 16
+
+// WithCompressedFrames returns a valid batch in compressed form, given its frames after compression. It returns b itself
+// if that saves too little.
+func (b Batch) WithCompressedFrames(compressed []byte, codec uint8) Batch {
+	if CompressedHeaderSize+len(compressed) > len(b)-len(b)/SavingMin {
+		return b
+	}
+	described := Compressed{Encoding: EncodingFrames, Codec: codec, PlainSize: uint32(len(b) - HeaderSize), PolledSize: uint32(len(b))}
+	return NewCompressed(described, compressed, b.OriginTimestamp(), b.MessageCount())
+}
+
+// WithPlainFrames is the inverse of WithCompressedFrames. It returns nil if the frames have no valid layout.
+func (b Batch) WithPlainFrames(frames []byte) Batch {
+	plain := Batch(bytes.Join([][]byte{b[:HeaderSize], frames}, nil))
+	le.PutUint64(plain[offBatchLength:], uint64(len(plain)))
+	if plain.ValidateLayout() != nil {
+		return nil
+	}
+	plain.WriteHeader(b.OriginTimestamp(), b.MessageCount())
+	return plain
 }
 
 // PolledSize returns the size of the batch as a poll returns it, or an upper bound.

@@ -10,9 +10,6 @@ import (
 	"galgo/internal/record"
 )
 
-// A batch stays uncompressed unless compression saves at least 1/savingMin of it, because every read would cost CPU for nothing.
-const savingMin = 16
-
 // Compress returns a valid batch from a producer in compressed form, or b itself if it does not compress well.
 func (p *Pool) Compress(b batch.Batch, c Codec) (stored batch.Batch) {
 	if p == nil {
@@ -23,13 +20,8 @@ func (p *Pool) Compress(b batch.Batch, c Codec) (stored batch.Batch) {
 }
 
 func compress(buffer *[]byte, b batch.Batch, c Codec) batch.Batch {
-	frames := b[batch.HeaderSize:]
-	*buffer = c.Compress(*buffer, frames)
-	if batch.CompressedHeaderSize+len(*buffer) > len(b)-len(b)/savingMin {
-		return b
-	}
-	described := batch.Compressed{Encoding: batch.EncodingFrames, Codec: uint8(c), PlainSize: uint32(len(frames)), PolledSize: uint32(len(b))}
-	return batch.NewCompressed(described, *buffer, b.OriginTimestamp(), b.MessageCount())
+	*buffer = c.Compress(*buffer, b[batch.HeaderSize:])
+	return b.WithCompressedFrames(*buffer, uint8(c))
 }
 
 // Selection selects messages of a compressed batch.

@@ -89,7 +89,7 @@ var errBlockDiffers = errors.New("a new block does not read back as the messages
 func (k *BlockBuilder) Finish(partition, base uint64, offsets uint32, time uint64) (batch.Batch, error) {
 	c := batch.Compressed{Encoding: batch.EncodingBlock, PlainSize: uint32(len(k.plain)), PolledSize: uint32(k.polled), Messages: k.messages}
 	body := k.plain
-	if k.scratch = Zstd.Compress(k.scratch[:0], k.plain); len(k.scratch) < len(body)-len(body)/savingMin {
+	if k.scratch = Zstd.Compress(k.scratch[:0], k.plain); len(k.scratch) < len(body)-len(body)/batch.SavingMin {
 		c.Codec, body = uint8(Zstd), k.scratch
 	}
 	b, want := batch.NewCompressed(c, body, 0, offsets), k.sum

@@ -223,5 +223,8 @@ func (c *conn) getAbilities(r *request) {
 	if c.Cluster().Levels.Confirms(schema.Level2) {
 		abilities |= wire.AbilityBundles
 	}
+	if c.View().Level() >= schema.Level5 {
+		abilities |= wire.AbilityCompressedSends
+	}
 	c.respond(r, abilities.Append(nil))
 }

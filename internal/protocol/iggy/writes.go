@@ -45,13 +45,17 @@ func (c *conn) send(r *request) galgo.Code {
 		// The request number would be recorded under a client id other than the session's.
 		return galgo.CodeInvalidCommand
 	}
+	sent := m.Batch
+	if m.Batch, code = to.Expand(sent, wire.PollBatchesMax(int(c.server.options.FrameMax)), &r.charge); code != galgo.CodeOK {
+		return code
+	}
 	if err := m.CheckBatch(); err != nil {
 		return codeOf(err, galgo.CodeInvalidFormat)
 	}
 	var seen fingerprint
 	if !idempotent {
 		// The client may be retrying a produce request whose outcome was reported as unknown.
-		seen = fingerprintOf(r, m.Batch)
+		seen = fingerprintOf(r, sent)
 		if c.sends.handleRetry(r, seen) {
 			return galgo.CodeOK
 		}
@@ -64,7 +68,7 @@ func (c *conn) send(r *request) galgo.Code {
 		r.replyContext = wire.ContextSpread
 	}
 	w := c.sends.begin(r, place, seen)
-	c.Send(r.session, broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}, w.sent)
+	c.Send(r.session, to.KeepCompressed(broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}, sent), w.sent)
 	return galgo.CodeOK
 }
 

@@ -9,6 +9,9 @@ type Abilities uint64
 // AbilityBundles: all nodes of the cluster can apply OperationBundle.
 const AbilityBundles Abilities = 1
 
+// AbilityCompressedSends: all nodes of the cluster accept a send whose batch has compressed frames.
+const AbilityCompressedSends Abilities = 2
+
 func (a Abilities) Append(b []byte) []byte { return le.AppendUint64(b, uint64(a)) }
 
 func DecodeAbilities(body []byte) (Abilities, error) {

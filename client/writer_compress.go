@@ -1,0 +1,44 @@
+package client
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// Compressor compresses the batches of a [Writer]. The package galgo/client/compress has one for each codec.
+type Compressor interface {
+	// Compress may use the capacity of buffer, which is empty. codec is the number that Kafka has for the format.
+	// It is called concurrently.
+	Compress(buffer, plain []byte) (compressed []byte, codec uint8)
+}
+
+// checkCompression refuses to compress for a server that would take the batches for corrupt.
+func (w *Writer) checkCompression(ctx context.Context) error {
+	if w.cfg.Compression == nil || w.mayCompress.Load() {
+		return nil
+	}
+	abilities, err := w.client.calls.abilities(ctx)
+	if err != nil && !refused(err, galgo.CodeInvalidCommand) && !refused(err, galgo.CodeFeatureUnavailable) {
+		return err
+	}
+	if abilities&wire.AbilityCompressedSends == 0 {
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "compressed batches need galgo at feature level 5: upgrade the cluster, or leave out Compression")
+	}
+	w.mayCompress.Store(true)
+	return nil
+}
+
+// compress replaces the batch that begins at start in a frame, unless that would save too little.
+func (w *Writer) compress(frame []byte, start int) []byte {
+	if w.cfg.Compression == nil {
+		return frame
+	}
+	plain, frames := batch.Batch(frame[start:]), &w.client.calls.frames
+	buffer := frames.get(len(plain))
+	defer frames.put(buffer)
+	compressed, codec := w.cfg.Compression.Compress(buffer, plain[batch.HeaderSize:])
+	return append(frame[:start], plain.WithCompressedFrames(compressed, codec)...)
+}

@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/compression"
+	"galgo/internal/metadata/schema"
+)
+
+// Expand decompresses a batch that its producer has compressed, to at most limit bytes, and adds those to charge. It
+// returns any other batch as it is. The caller validates the result.
+func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.Batch, galgo.Code) {
+	if d.view.Level() < schema.Level5 || !compression.IsProducedFrames(sent) {
+		return sent, galgo.CodeOK
+	}
+	if sent.PolledSize() > limit {
+		return nil, galgo.CodeTooBigMessagePayload
+	}
+	more := min(int64(sent.PolledSize()), d.broker.options.ByteBudget-*charge)
+	if !d.acquireMore(more) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	*charge += more
+	plain := d.broker.compression.ExpandProduced(sent)
+	if plain == nil {
+		return nil, galgo.CodeInvalidFormat
+	}
+	return plain, galgo.CodeOK
+}
+
+// acquireMore gives up soon, because requests that wait for memory while they hold some can block each other.
+func (d *Destination) acquireMore(n int64) bool {
+	if d.broker.budget.TryAcquire(n) {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	return d.broker.budget.Acquire(ctx, n) == nil
+}
+
+// KeepCompressed has a batch that Expand has returned stored as it was sent, unless the topic asks for another codec.
+func (d *Destination) KeepCompressed(b Batch, sent batch.Batch) Batch {
+	if sent.IsCompressed() {
+		c, _ := sent.Compressed()
+		if codec := compression.Codec(c.Codec); StoredCodec(d.view, d.topic, codec) == codec {
+			b.Records, b.To.codec = sent, compression.None
+		}
+	}
+	return b
+}
