@@ -36,8 +36,10 @@ func tailCommand() *command {
 		long: `Print the new messages of all partitions of a topic as they arrive, until it is
 interrupted. Existing messages are merged in timestamp order. It
 stores no offsets and joins no group, so it does not affect other consumers. With
---output json each message is one line. --grep, --field, --header and --key select
-among the messages that --since or --lines has chosen.`,
+--output json each message is one line. Filters select among the messages that
+--since or --lines has chosen.
+
+` + filterHelp,
 		example:  "  galgo tail orders events -n 10\n  galgo tail orders events --since 1h --grep error",
 		args:     exactly(2),
 		connects: true,
@@ -66,9 +68,11 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 		}
 	}
 	out := &tailPrinter{humanized: e.humanized(), json: e.globals.output == outputJSON || f.encoder.v1, encoder: f.encoder, out: bufio.NewWriter(e.program.Stdout)}
-	if out.filter, err = f.search.filter(); err != nil {
+	filter, err := f.search.filter()
+	if err != nil {
 		return err
 	}
+	out.selector = newSelector(e, filter)
 	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		return f.follow(ctx, e, partitionRef{client: c, stream: stream, topic: topic}, since, out) // without a deadline
 	})
@@ -91,22 +95,21 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 	if ctx.Err() != nil {
 		err = nil // an interrupt is the normal way to stop
 	}
-	return errors.Join(err, out.out.Flush())
+	return errors.Join(err, out.out.Flush(), out.selector.finish())
 }
 
 // tailPrinter prints one message per line.
 type tailPrinter struct {
 	json      bool
 	humanized bool
-	filter    *search.Filter
-	matcher   search.Matcher
+	selector  selector
 	encoder   messageEncoder
 	out       *bufio.Writer
 }
 
 func (p *tailPrinter) print(m tailed) error {
 	r := p.encoder.decode(m.partition, &m.Message)
-	if !p.matcher.Matches(p.filter, r, nil) {
+	if !p.selector.selects(r, search.Decoded{}) {
 		return nil
 	}
 	if p.json {
@@ -147,6 +150,7 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 		if err := out.out.Flush(); err != nil {
 			return err
 		}
+		out.selector.idle()
 		select {
 		case <-ctx.Done():
 			return ctx.Err()

@@ -22,7 +22,7 @@ func TestNoAllocationForAMessage(t *testing.T) {
 		[]byte(`{"text":"some \"text\""}`), []byte(`{"base64":"AP8="}`), []byte(`{"text":"{\n}"}`), []byte(`{"key":"k","tombstone":true}`),
 	}
 	var filters []*search.Filter
-	for _, q := range []search.Query{{Text: "nowhere"}, {Fields: []string{"who.name=x"}}, {Headers: []string{"r=00fe"}}, {Key: new("x")}} {
+	for _, q := range []search.Query{{Texts: []string{"nowhere"}}, {Fields: []string{"who.name=x"}}, {Headers: []string{"r=00fe"}}, {Keys: []string{"x"}}} {
 		f, _ := search.New(q)
 		filters = append(filters, f)
 	}
@@ -46,7 +46,7 @@ func TestNoAllocationForAMessage(t *testing.T) {
 			decoder.Decode(l.Message, &r)
 			w.Complete(&r, l.ID, Style{})
 			for _, f := range filters {
-				matcher.Matches(f, &r, nil)
+				matcher.Selects(f, &r, search.Decoded{})
 			}
 		}
 	}); n > 0 {

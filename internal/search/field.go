@@ -1,36 +1,77 @@
 package search
 
-import "github.com/go-faster/jx"
+import (
+	"bytes"
+	"strconv"
 
-// findField looks for a value at a dotted path below the parser's next value. Keys may contain dots
-// themselves. If nothing is found, goOn reports that the parser has consumed the value and can
-// continue.
-func (m *Matcher) findField(path, want string, depth int) (found, goOn bool) {
-	d := &m.parser
+	"github.com/go-faster/jx"
+
+	"galgo/internal/jsonscan"
+)
+
+func (m *Matcher) findField(want reading) verdict {
+	document := m.record.Value
+	if m.decoded.Value != nil {
+		document = m.decoded.Value
+	}
+	if !jsonscan.MayBeValue(bytes.TrimSpace(document)) {
+		return no
+	}
+	m.walker.ResetBytes(document)
+	v, _ := m.walk(want.name, &want, jsonscan.DepthMax)
+	return v
+}
+
+// cutStep removes a name from the start of a dotted path. Names may contain dots themselves.
+func cutStep(path, name []byte) (rest []byte, ok bool) {
+	if rest, ok = bytes.CutPrefix(path, name); !ok || len(rest) == 0 {
+		return rest, ok
+	}
+	return bytes.CutPrefix(rest, []byte("."))
+}
+
+// walk tests the values at a dotted path below the walker's next value. Unless one meets the condition, goOn reports
+// that the walker has consumed the value and can continue.
+func (m *Matcher) walk(path []byte, want *reading, depth int) (v verdict, goOn bool) {
+	d := &m.walker
+	var found verdict
 	switch kind := d.Next(); {
 	case kind == jx.Array && depth > 0:
+		m.hasName = m.hasName || len(path) == 0
 		elements, err := d.ArrIter()
-		for goOn = err == nil; goOn && !found && elements.Next(); {
-			found, goOn = m.findField(path, want, depth-1)
-		}
-		return found, goOn && elements.Err() == nil
-	case kind == jx.Object && depth > 0 && path != "":
-		members, err := d.ObjIter()
-		for goOn = err == nil; goOn && !found && members.Next(); {
-			if n := len(members.Key()); n <= len(path) && path[:n] == string(members.Key()) && (n == len(path) || path[n] == '.') {
-				found, goOn = m.findField(path[min(n+1, len(path)):], want, depth-1)
+		goOn = err == nil
+		for i := int64(0); goOn && v != yes && elements.Next(); i++ {
+			rest, chosen := path, true
+			if step, _, _ := bytes.Cut(path, []byte(".")); want.indexes && len(step) > 0 && isDigits(step) {
+				m.text = strconv.AppendInt(m.text[:0], i, 10)
+				rest, chosen = cutStep(path, m.text)
+			}
+			if chosen {
+				found, goOn = m.walk(rest, want, depth-1)
+				v = max(v, found)
 			} else {
 				goOn = d.Skip() == nil
 			}
 		}
-		return found, goOn && members.Err() == nil
-	case path != "":
-		return false, d.Skip() == nil
-	case kind == jx.String:
-		var err error
-		m.text, err = d.StrAppend(m.text[:0])
-		return err == nil && string(m.text) == want, err == nil
+		return v, goOn && elements.Err() == nil
+	case kind == jx.Object && depth > 0 && len(path) > 0:
+		members, err := d.ObjIter()
+		for goOn = err == nil; goOn && v != yes && members.Next(); {
+			if rest, ok := cutStep(path, members.Key()); ok {
+				found, goOn = m.walk(rest, want, depth-1)
+				v = max(v, found)
+			} else {
+				goOn = d.Skip() == nil
+			}
+		}
+		return v, goOn && members.Err() == nil
+	case len(path) > 0:
+		return no, d.Skip() == nil
 	}
 	raw, err := d.Raw()
-	return err == nil && string(raw) == want, err == nil
+	if err != nil {
+		return no, false
+	}
+	m.results = m.results[:0]
+	return m.meets(m.fromJSON(raw), *want), true
 }

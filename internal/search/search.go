@@ -6,7 +6,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/go-faster/jx"
@@ -15,117 +15,167 @@ import (
 	"galgo/internal/jsonscan"
 )
 
-// TextMax is the length of the longest Query.Text, in characters.
+// TextMax is the length of the longest of Query.Texts, in characters.
 const TextMax = 1024
 
-// Query is the conditions of a search as people give them. A message must meet all.
+// Query is the conditions of a search as people give them. A message must have one of the texts and one of the keys,
+// and meet all other conditions.
 type Query struct {
-	Text    string   // in value, key or headers, ignoring case
-	Fields  []string // PATH=VALUE, in a value that is JSON
-	Headers []string // NAME=VALUE
-	Key     *string  // the whole key
+	Texts       []string  // in value, key or headers, ignoring case
+	Keys        []string  // the whole key
+	Fields      []string  // PATH=VALUE or another comparison, in a value that is JSON
+	Headers     []string  // NAME=VALUE or another comparison
+	Expressions []string  // in the syntax of Expr; see docs/filters.md
+	Now         time.Time // for the times in expressions, which also take its zone
 }
 
 // Error is a condition that is malformed.
 type Error struct {
-	Condition string // "text", "field" or "header"
+	Condition string // "text", "field", "header" or "filter"
 	Reason    string // to follow the name of the parameter or flag
 }
 
 func (e *Error) Error() string { return e.Condition + " " + e.Reason }
 
-// Filter is a checked Query. It does not change, and holds no buffers.
+// Filter is a checked Query, and the Report of one search with it. It holds no buffers, and is for one goroutine.
 type Filter struct {
-	texts           [][]byte // in lower case: as given, and with its escapes read if that differs
-	fields, headers []pair
-	key             *string
-}
+	conditions     []condition
+	texts          [][]byte // in lower case: as given, and with their escapes read if that differs
+	readsDecoded   bool
+	hasExpressions bool
 
-type pair struct{ name, value string }
+	sightings []*sighting
+	undecided uint64
+	reason    string
+}
 
 // New returns the filter of a query, or nil if that has no condition. Its error is an *Error.
 func New(q Query) (*Filter, error) {
-	if n := utf8.RuneCountInString(q.Text); n > TextMax {
-		return nil, &Error{"text", fmt.Sprintf("has %d characters, want at most %d", n, TextMax)}
+	f := &Filter{readsDecoded: len(q.Fields) > 0, hasExpressions: len(q.Expressions) > 0}
+	f.addKeys(q.Keys)
+	for _, text := range q.Headers {
+		s, err := f.newShorthand("header", text, "KEY=VALUE")
+		if err != nil {
+			return nil, err
+		}
+		f.conditions = append(f.conditions, s.condition((*Matcher).findHeader))
 	}
-	f := &Filter{key: q.Key}
-	if text := []byte(q.Text); len(text) > 0 {
-		f.texts = slices.CompactFunc([][]byte{appendLower(nil, text, false), appendLower(nil, text, true)}, bytes.Equal)
+	for _, text := range q.Fields {
+		s, err := f.newShorthand("field", text, "PATH=VALUE, such as customer.id=7")
+		if err != nil {
+			return nil, err
+		}
+		f.conditions = append(f.conditions, s.condition((*Matcher).findField))
 	}
-	var err error
-	if f.fields, err = pairs("field", q.Fields, "PATH=VALUE, such as customer.id=7"); err != nil {
+	c := compiler{filter: f, now: q.Now}
+	for _, text := range q.Expressions {
+		compiled, err := c.compile(text)
+		if err != nil {
+			return nil, &Error{"filter", err.Error()}
+		}
+		f.conditions = append(f.conditions, compiled)
+	}
+	if err := f.addTexts(q.Texts); err != nil || len(f.conditions) == 0 {
 		return nil, err
-	}
-	if f.headers, err = pairs("header", q.Headers, "KEY=VALUE"); err != nil {
-		return nil, err
-	}
-	if len(f.texts)+len(f.fields)+len(f.headers) == 0 && f.key == nil {
-		return nil, nil
 	}
 	return f, nil
 }
 
-func pairs(condition string, texts []string, form string) (all []pair, _ error) {
+func (f *Filter) addKeys(texts []string) {
+	var keys [][]byte
 	for _, text := range texts {
-		name, value, ok := strings.Cut(text, "=")
-		if !ok || name == "" {
-			return nil, &Error{condition, fmt.Sprintf("is %.200q, want %s", text, form)}
-		}
-		all = append(all, pair{name, value})
+		keys = append(keys, []byte(text))
 	}
-	return all, nil
+	if len(keys) > 0 {
+		f.conditions = append(f.conditions, func(m *Matcher) verdict { return verdictOf(slices.ContainsFunc(keys, m.isKey)) })
+	}
 }
 
-// ReadsValue reports whether the filter looks at values, so that a decoded form of them can matter.
-func (f *Filter) ReadsValue() bool { return f != nil && len(f.texts)+len(f.fields) > 0 }
+func (f *Filter) addTexts(texts []string) error {
+	for _, text := range texts {
+		if n := utf8.RuneCountInString(text); n > TextMax {
+			return &Error{"text", fmt.Sprintf("has %d characters, want at most %d", n, TextMax)}
+		}
+		f.texts = append(f.texts, appendLower(nil, []byte(text), false), appendLower(nil, []byte(text), true))
+	}
+	if len(texts) == 0 || slices.Contains(texts, "") { // Every message has the empty text.
+		return nil
+	}
+	f.texts, f.readsDecoded = slices.CompactFunc(f.texts, bytes.Equal), true
+	f.conditions = append(f.conditions, func(m *Matcher) verdict {
+		return verdictOf(m.contains(f, m.record.Value) || m.contains(f, m.decoded.Value) || m.contains(f, m.decoded.Key) || m.containsBesideValue(f, m.record))
+	})
+	return nil
+}
+
+// ReadsDecoded reports whether the decoded form of a key or a value can matter to the filter.
+func (f *Filter) ReadsDecoded() bool { return f != nil && f.readsDecoded }
+
+// HasExpressions reports whether matching a message can take far longer than reading it.
+func (f *Filter) HasExpressions() bool { return f != nil && f.hasExpressions }
+
+// Decoded has a key and a value as JSON if they have another format, such as Avro. Otherwise they are nil.
+type Decoded struct{ Key, Value []byte }
 
 // Matcher holds the buffers for matching. Once they have grown, it does not allocate for valid input. The zero value
 // is ready for use, by one goroutine.
 type Matcher struct {
-	parser     jx.Decoder
+	walker     jx.Decoder // follows the path of a shorthand
+	parser     jx.Decoder // holds no state between the steps of a condition
 	text, name []byte
+	results    []byte // a stack of the operands that are not in the message
+	evaluation
+}
+
+// evaluation is the state of a Matcher during one message.
+type evaluation struct {
+	record     *galgo.Record
+	decoded    Decoded
+	current    operand // the element of a list that # stands for
+	hasName    bool    // see shorthand.condition
+	failure    failure
+	stepsLeft  int64
+	resultsMax int
 }
 
 // Held returns the capacity of the buffers in bytes.
-func (m *Matcher) Held() int { return cap(m.text) + cap(m.name) }
+func (m *Matcher) Held() int { return cap(m.text) + cap(m.name) + cap(m.results) }
 
-// Matches reports whether a record meets all conditions of a filter. A nil filter has none. decoded is the value as
-// JSON if it has another format, such as Avro, and otherwise nil.
+// Matches is Selects for a record whose key is not decoded.
 func (m *Matcher) Matches(f *Filter, r *galgo.Record, decoded []byte) bool {
+	return m.Selects(f, r, Decoded{Value: decoded})
+}
+
+// Selects reports whether a record meets the conditions of a filter, and adds to its Report. A nil filter has none.
+func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 	if f == nil {
 		return true
 	}
-	if f.key != nil && !m.isKey(r.Key, *f.key) {
-		return false
+	size := len(r.Key) + len(r.Value) + len(decoded.Key) + len(decoded.Value)
+	for i := range r.Headers {
+		size += len(r.Headers[i].Value)
 	}
-	for _, want := range f.headers {
-		if !m.hasHeader(r, want) {
-			return false
-		}
+	m.record, m.decoded = r, decoded
+	m.stepsLeft, m.resultsMax = stepsBase+stepsPerByte*int64(size), resultsBase+resultsPerByte*size
+	v := yes
+	for i := 0; i < len(f.conditions) && v != no; i++ {
+		m.results = m.results[:0]
+		v = min(v, f.conditions[i](m))
 	}
-	document := r.Value
-	if decoded != nil {
-		document = decoded
+	if v == undecided {
+		f.countUndecided(r, &m.failure)
 	}
-	for _, want := range f.fields {
-		if !jsonscan.MayBeValue(bytes.TrimSpace(document)) {
-			return false
-		}
-		m.parser.ResetBytes(document)
-		found, _ := m.findField(want.name, want.value, jsonscan.DepthMax)
-		m.parser.ResetBytes(nil)
-		if !found {
-			return false
-		}
-	}
-	return len(f.texts) == 0 || m.contains(f, r.Value) || m.contains(f, decoded) || m.containsBesideValue(f, r)
+	m.evaluation = evaluation{} // An idle matcher must not keep the buffer of a read alive.
+	m.walker.ResetBytes(nil)
+	m.parser.ResetBytes(nil)
+	return v == yes
 }
 
-func (m *Matcher) isKey(key []byte, want string) bool { return key != nil && m.is(key, 0, want) }
+func (m *Matcher) isKey(want []byte) bool { return m.record.Key != nil && m.is(m.record.Key, 0, want) }
 
 // is compares a key, or a name or value of a header. Bytes that are not text also equal their hexadecimal digits.
-func (m *Matcher) is(data []byte, kind galgo.ValueKind, want string) bool {
-	return string(data) == want || len(want) == hex.EncodedLen(len(data)) && isRaw(data, kind) && strings.EqualFold(string(m.hex(data)), want)
+func (m *Matcher) is(data []byte, kind galgo.ValueKind, want []byte) bool {
+	return bytes.Equal(data, want) || len(want) == hex.EncodedLen(len(data)) && isRaw(data, kind) && bytes.EqualFold(m.hex(data), want)
 }
 
 func isRaw(data []byte, kind galgo.ValueKind) bool {
@@ -140,16 +190,6 @@ func (m *Matcher) hex(data []byte) []byte {
 func (m *Matcher) nameOf(h *galgo.RecordHeader) []byte {
 	m.name = append(m.name[:0], h.Name...)
 	return m.name
-}
-
-func (m *Matcher) hasHeader(r *galgo.Record, want pair) bool {
-	for i := range r.Headers {
-		if h := &r.Headers[i]; m.is(m.nameOf(h), h.NameKind, want.name) && m.is(h.Value, h.Kind, want.value) {
-			return true
-		}
-	}
-	// Before keys and tombstones had members of their own, these were the filters that found them.
-	return want.name == "galgo.key" && m.isKey(r.Key, want.value) || want == pair{"galgo.null", "true"} && r.Tombstone
 }
 
 func (m *Matcher) containsBesideValue(f *Filter, r *galgo.Record) bool {

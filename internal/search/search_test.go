@@ -13,7 +13,7 @@ func matches(t *testing.T, q Query, r *galgo.Record, decoded []byte) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return new(Matcher).Matches(f, r, decoded)
+	return new(Matcher).Selects(f, r, Decoded{Value: decoded})
 }
 
 func TestConditions(t *testing.T) {
@@ -27,13 +27,13 @@ func TestConditions(t *testing.T) {
 	}
 	for want, all := range map[bool][]Query{
 		true: {
-			{}, {Text: "ZOË"}, {Text: `zo\u00eb`}, {Text: "a/b"}, {Text: `c:\new`}, {Text: `"hi"`}, {Text: "boundary"}, {Text: "ada"}, {Text: "cafe"}, {Text: "EMPTY"},
+			{}, {Texts: []string{"ZOË"}}, {Texts: []string{`zo\u00eb`}}, {Texts: []string{"a/b"}}, {Texts: []string{`c:\new`}}, {Texts: []string{`"hi"`}}, {Texts: []string{"boundary"}}, {Texts: []string{"ada"}}, {Texts: []string{"cafe"}}, {Texts: []string{"EMPTY"}},
 			{Fields: []string{"who.name=Zoë", "n=7"}}, {Headers: []string{"error=" + long, "empty=", "raw=cafe", "try=1", "try=2"}},
-			{Key: new("Ada")}, {Headers: []string{"galgo.key=Ada"}},
+			{Keys: []string{"Ada"}}, {Headers: []string{"galgo.key=Ada"}},
 		},
 		false: {
-			{Text: "zoe"}, {Text: "galgo"}, {Fields: []string{"name=Zoë"}}, {Headers: []string{"try=3"}}, {Headers: []string{"error=x"}},
-			{Key: new("ada")}, {Key: new("")}, {Key: new("416461")}, {Key: new("Ada"), Text: "nowhere"}, {Headers: []string{"galgo.null=true"}},
+			{Texts: []string{"zoe"}}, {Texts: []string{"galgo"}}, {Fields: []string{"name=Zoë"}}, {Headers: []string{"try=3"}}, {Headers: []string{"error=x"}},
+			{Keys: []string{"ada"}}, {Keys: []string{""}}, {Keys: []string{"416461"}}, {Keys: []string{"Ada"}, Texts: []string{"nowhere"}}, {Headers: []string{"galgo.null=true"}},
 		},
 	} {
 		for _, q := range all {
@@ -42,23 +42,23 @@ func TestConditions(t *testing.T) {
 			}
 		}
 	}
-	if !matches(t, Query{Headers: []string{"galgo.null=true"}, Key: new("FF00")}, &galgo.Record{Key: []byte{255, 0}, Tombstone: true}, nil) {
+	if !matches(t, Query{Headers: []string{"galgo.null=true"}, Keys: []string{"FF00"}}, &galgo.Record{Key: []byte{255, 0}, Tombstone: true}, nil) {
 		t.Error("the tombstone of a binary key is not found")
 	}
-	if matches(t, Query{Key: new("")}, &galgo.Record{}, nil) || !matches(t, Query{Key: new("")}, &galgo.Record{Key: []byte{}}, nil) {
+	if matches(t, Query{Keys: []string{""}}, &galgo.Record{}, nil) || !matches(t, Query{Keys: []string{""}}, &galgo.Record{Key: []byte{}}, nil) {
 		t.Error("an empty key is taken for no key")
 	}
 }
 
 func TestADecodedValueIsSearched(t *testing.T) {
-	r, q := &galgo.Record{Value: []byte{8, 7}}, Query{Text: "ID", Fields: []string{"id=7"}}
+	r, q := &galgo.Record{Value: []byte{8, 7}}, Query{Texts: []string{"ID"}, Fields: []string{"id=7"}}
 	if matches(t, q, r, nil) || !matches(t, q, r, []byte(`{"id":7}`)) {
 		t.Error("want a match only with the decoded value")
 	}
 }
 
 func TestMalformedConditionsAreNamed(t *testing.T) {
-	for want, q := range map[string]Query{"text has 1025": {Text: strings.Repeat("ü", 1025)}, `field is "a"`: {Fields: []string{"a"}}, `header is "=a"`: {Headers: []string{"=a"}}} {
+	for want, q := range map[string]Query{"text has 1025": {Texts: []string{strings.Repeat("ü", 1025)}}, `field is "a"`: {Fields: []string{"a"}}, `header is "=a"`: {Headers: []string{"=a"}}} {
 		if _, err := New(q); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
 		}
@@ -70,7 +70,7 @@ func FuzzAnyValueIsSearched(f *testing.F) {
 	f.Fuzz(func(t *testing.T, value []byte, text string) {
 		text = text[:min(len(text), TextMax)]
 		matches(t, Query{Fields: []string{"a.b=" + text}}, &galgo.Record{Value: value}, nil)
-		if whole := strings.ToValidUTF8(text, ""); !matches(t, Query{Text: whole}, &galgo.Record{Value: append(value, whole...)}, nil) {
+		if whole := strings.ToValidUTF8(text, ""); !matches(t, Query{Texts: []string{whole}}, &galgo.Record{Value: append(value, whole...)}, nil) {
 			t.Errorf("%q is not found behind %q", whole, value)
 		}
 	})

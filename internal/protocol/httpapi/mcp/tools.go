@@ -95,8 +95,11 @@ func readingTools() []tool {
 		{"get_whole_group", "Show a group across topics", "Shows a consumer group in all its topics: state, total lag, members with client ids and hosts, offsets.",
 			"/v1/consumer-groups/{group}", properties{"group": text("Name of the group.")}},
 		{"read_messages", "Read messages", "Reads messages of a topic. A payload is in json, text or base64. A message with tombstone deletes its key." + continued + untrusted, topicPath + "/messages", reading},
-		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit." + continued + untrusted,
+		{"search_messages", "Search messages", "Finds the messages of a topic that meet all conditions. One call scans only a part, and may have no hit. " +
+			"search.missing names paths that no checked message has, and search.undecided counts messages on which a condition failed." + continued + untrusted,
 			topicPath + "/messages", reading.and(properties{
+				"filter": text(`A condition in the syntax of Expr on value, key, headers, partition, offset, time, sent_at, size and tombstone, without arithmetic. ` +
+					`Example: value.status not in ["paid"] and any(value.items, .price >= 10) and headers.source matches "^web" and time < "1h ago".`),
 				"contains": text("Text in payload, key or headers, in any case."),
 				"key":      text("The whole key; a binary one in hexadecimal."),
 				"field":    listOf(text("PATH=VALUE in a JSON payload, as customer.id=7.")),

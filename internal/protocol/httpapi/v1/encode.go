@@ -30,7 +30,7 @@ type encoder struct {
 	record       galgo.Record
 	matcher      search.Matcher
 	decoded      payload.Record
-	decoding     time.Duration // spent on values so far
+	busy         time.Duration // with decoding and expressions so far
 	undecoded    uint64        // values that failed to decode so far
 	scratch      []byte
 	headersMax   int // the length of the longest user headers that were decoded
@@ -60,7 +60,7 @@ func (e *encoder) done(b *broker.Broker) {
 		e.Reset()
 		clear(e.record.Headers[:cap(e.record.Headers)]) // They point into the buffer of a read.
 		e.decoder.Decode(galgo.Message{}, &e.record)
-		e.count, e.bytes, e.decoded, e.decoding, e.undecoded = 0, 0, payload.Record{}, 0, 0
+		e.count, e.bytes, e.decoded, e.busy, e.undecoded = 0, 0, payload.Record{}, 0, 0
 		encoders.Put(e)
 	}
 }
@@ -70,26 +70,29 @@ func (e *encoder) selects(ctx context.Context, v *view, partition uint32, m *gal
 	e.record.Partition, e.headersMax = partition, max(e.headersMax, len(m.UserHeaders))
 	e.decoder.Decode(*m, &e.record)
 	e.decoded = payload.Record{}
-	if !v.filter.ReadsValue() && !e.matcher.Matches(v.filter, &e.record, nil) {
+	if v.schemas != nil || v.filter.HasExpressions() {
+		defer e.addBusy(time.Now())
+	}
+	if !v.filter.ReadsDecoded() && !e.matcher.Selects(v.filter, &e.record, search.Decoded{}) {
 		return false
 	}
 	if v.schemas != nil {
-		begun := time.Now()
 		if e.decoded.Key = v.schemas.DecodeKey(ctx, v.topic, e.record.Key); !e.record.Tombstone {
 			e.decoded.Value = v.schemas.Decode(ctx, v.topic, e.record.Value)
 		}
-		e.decoding += time.Since(begun)
 		if e.decoded.Value.Err != nil {
 			e.undecoded++
 		}
 	}
-	return !v.filter.ReadsValue() || e.matcher.Matches(v.filter, &e.record, e.decoded.Value.JSON)
+	return !v.filter.ReadsDecoded() || e.matcher.Selects(v.filter, &e.record, search.Decoded{Key: e.decoded.Key.JSON, Value: e.decoded.Value.JSON})
 }
 
-// mayDecodeMore reports whether a round of reading may go on. The bytes that it reads bound neither the time that
-// decoding takes nor the length of the result.
-func (e *encoder) mayDecodeMore() bool {
-	return e.decoding == 0 || e.decoding < readTime && len(e.Buf) < readBytes
+func (e *encoder) addBusy(since time.Time) { e.busy += time.Since(since) }
+
+// mayGoOn reports whether a round of reading may go on. The bytes that it reads bound neither the time that decoding and
+// expressions take nor the length of the result.
+func (e *encoder) mayGoOn() bool {
+	return e.busy == 0 || e.busy < readTime && len(e.Buf) < readBytes
 }
 
 // message writes the message that selects has just read, on one line.

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"galgo"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/payload"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/search"
 )
 
 const (
@@ -74,9 +76,10 @@ type messageFeed struct {
 	reader *fetch.Reader
 	wake   func()
 
-	out        *encoder  // during a step
-	moved      bool      // the reader has advanced since the last id was written
-	positionAt time.Time // when the last position event was written
+	out        *encoder      // during a step
+	moved      bool          // the reader has advanced since the last id was written
+	positionAt time.Time     // when the last position event was written
+	reported   search.Report // by the last search event
 }
 
 func followMessages(r *request) (err error) {
@@ -114,6 +117,7 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 	}
 	f.writeGaps()
 	caughtUp := f.reader.Remaining() == 0
+	f.writeReport(caughtUp)
 	if f.moved && (len(f.out.Buf) > 0 || behind && caughtUp || time.Since(f.positionAt) > positionInterval) {
 		f.writePosition()
 	}
@@ -130,7 +134,7 @@ func (f *messageFeed) visit(ctx context.Context, partition uint32, m *galgo.Mess
 	f.writeGaps() // before any id that is past the gaps
 	f.moved = true
 	if !f.out.selects(ctx, &f.view, partition, m) {
-		return f.out.mayDecodeMore()
+		return f.out.mayGoOn()
 	}
 	if f.reader.Partitions() <= idPartitionsMax {
 		f.writeID()
@@ -138,7 +142,7 @@ func (f *messageFeed) visit(ctx context.Context, partition uint32, m *galgo.Mess
 	f.out.RawStr("data: ")
 	f.out.message(m, &f.view)
 	f.out.RawStr("\n\n")
-	return len(f.out.Buf) < 2*eventBytes && f.out.mayDecodeMore()
+	return len(f.out.Buf) < 2*eventBytes && f.out.mayGoOn()
 }
 
 func (f *messageFeed) writeID() {
@@ -151,6 +155,15 @@ func (f *messageFeed) writePosition() {
 	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.RemainingMessages())
 	f.out.RawStr("}\n\n")
 	f.positionAt = time.Now()
+}
+
+// writeReport tells of a missing path only when all stored messages were checked for it.
+func (f *messageFeed) writeReport(caughtUp bool) {
+	report := f.filter.Report()
+	if report.Undecided > f.reported.Undecided || caughtUp && !slices.Equal(report.Missing, f.reported.Missing) {
+		f.out.Raw(event("search", report))
+		f.reported = report
+	}
 }
 
 func (f *messageFeed) writeGaps() {

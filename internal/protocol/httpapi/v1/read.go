@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -113,7 +114,10 @@ func (p *messagePage) respondLines(r *request, wait time.Duration) error {
 	h.Set("Galgo-Cursor", string(p.appendCursor(nil, p.reader)))
 	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.RemainingMessages()))
 	h.Set("Galgo-Gaps", fmt.Sprint(len(p.gaps)))
-	h.Add("Access-Control-Expose-Headers", "Galgo-Cursor, Galgo-Remaining, Galgo-Gaps")
+	if report := reportOf(p.filter); report != nil {
+		h.Set("Galgo-Search", url.PathEscape(string(report)))
+	}
+	h.Add("Access-Control-Expose-Headers", "Galgo-Cursor, Galgo-Remaining, Galgo-Gaps, Galgo-Search")
 	return r.Bytes(http.StatusOK, ndjsonType, p.Buf)
 }
 
@@ -131,6 +135,10 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 		p.Comma()
 	}
 	p.EndArray()
+	if report := reportOf(p.filter); report != nil {
+		p.RawStr(`,"search":`)
+		p.Raw(report)
+	}
 	if p.undecoded > 0 {
 		p.Number(`,"undecoded":`, p.undecoded)
 	}
@@ -195,7 +203,7 @@ func (p *messagePage) visit(ctx context.Context, partition uint32, m *galgo.Mess
 		p.message(m, &p.view)
 		p.RawStr(p.separator)
 	}
-	return p.count < p.limit && p.mayDecodeMore()
+	return p.count < p.limit && p.mayGoOn()
 }
 
 func getMessage(r *request) error {
