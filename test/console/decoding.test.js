@@ -1,6 +1,8 @@
 // Payloads that the server decodes.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startServer } from './support/server.js';
@@ -40,4 +42,20 @@ test('a schema is named, decoded numbers are not rounded, and a failure is expla
   await tab.go(`${topic.address}?field=id%3D9007199254740993`);
   await tab.seesRows(['0:0']);
   await tab.sees('only the bytes of 1 message');
+});
+
+test('a key in Avro is shown, searched, and has columns', async (t) => {
+  const schema = JSON.stringify({ type: 'record', name: 'Key', fields: [{ name: 'id', type: 'int' }] });
+  const registry = createServer((_, response) => response.end(JSON.stringify({ schema }))).listen(0, '127.0.0.1');
+  await once(registry, 'listening');
+  t.after(() => registry.close());
+  const at = await startServer(`schemas.registry.url = "http://127.0.0.1:${registry.address().port}"`);
+  t.after(() => at.kill());
+  const topic = await at.topic('shop', 'keyed');
+  await topic.send(['0e', '10'].map((id) => ({ key_base64: hex(`0000000001${id}`).base64, text: 'x' })));
+  const tab = await visit(t, `${topic.address}?filter=key.id<8&columns=key.id`, { at });
+  await tab.seesRows(['0:0']);
+  await tab.sees('0:0 7 {id: 7} x');
+  await tab.follow('0:0');
+  await tab.sees('{ "id": 7 }', tab.detail);
 });

@@ -71,7 +71,7 @@ test('messages are found by text, field, header, offset and time, and hits are e
   assert.match(await tab.downloaded('Save'), /^[^\n]*"big":18446744073709551615[^\n]*\n$/);
 
   await search('Search in', 'JSON field', 'Search for', 'user.id');
-  await tab.sees('Write a name, = and a value');
+  await tab.sees('want PATH=VALUE');
   await search('Search in', 'JSON field', 'Search for', 'user.id = 7');
   await tab.seesRows(['0:2007', '0:1007', '0:7']);
   await search('Start', 'From an offset', 'Offset', '1,000');

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"galgo/internal/broker"
+	"galgo/internal/topicname"
 )
 
 const (
@@ -63,9 +64,13 @@ func (r *request) page(of broker.Level, whole bool) (p page, err error) {
 
 // list responds with one page, sorted by name.
 func list[T any](r *request, member string, of broker.Level, row func(*broker.Query, broker.Entry) T) error {
-	p, err := r.page(of, false)
+	byFullName := r.query.Get("sort") == "full_name"
+	p, err := r.page(of, byFullName)
 	if err != nil {
 		return err
+	}
+	if byFullName {
+		p.entries = firstByFullName(p.entries, p.after.Path, p.limit+1)
 	}
 	rows := []T{}
 	for e := range p.entries {
@@ -75,6 +80,22 @@ func list[T any](r *request, member string, of broker.Level, row func(*broker.Qu
 		rows, p.after.Path = append(rows, row(p.Query, e)), e.Path()
 	}
 	return r.JSON(http.StatusOK, map[string]any{member: rows})
+}
+
+// firstByFullName returns the n topics that follow a cursor in the order of their names as people type them.
+func firstByFullName(all iter.Seq[broker.Entry], after broker.Path, n int) iter.Seq[broker.Entry] {
+	order := func(e broker.Entry, b broker.Path) int {
+		a := e.Path()
+		return cmp.Or(cmp.Compare(topicname.Unescaped(a.Stream, a.Topic), topicname.Unescaped(b.Stream, b.Topic)), cmp.Compare(a.Stream, b.Stream))
+	}
+	var first []broker.Entry
+	for e := range all {
+		if (after == broker.Path{} || order(e, after) > 0) && (len(first) < n || order(first[n-1], e.Path()) > 0) {
+			at, _ := slices.BinarySearchFunc(first, e.Path(), order)
+			first = slices.Insert(first[:min(len(first), n-1)], at, e)
+		}
+	}
+	return slices.Values(first)
 }
 
 // ranking orders a list.

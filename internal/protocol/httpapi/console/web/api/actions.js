@@ -2,6 +2,7 @@
 import { partOf, streamOf, streamPath, topicOf, topicPath } from '../lib/address.js';
 import { fromText, toBase64 } from '../lib/payload.js';
 import { galgo, quote } from '../lib/shell.js';
+import { splitName } from '../lib/topic.js';
 
 const topicArgs = (topic) => [streamOf(topic), topic];
 const groupArgs = (group) => [...topicArgs(topicOf(group)), group];
@@ -48,11 +49,17 @@ export const wholeGroup = (group) => ({ path: ['consumer-groups', group.name], c
 export const createStream = (name) => post(['streams'], { name }, galgo('stream create', [name]));
 export const createGroup = (topic, name) => post([...topicPath(topic), 'groups'], { name }, galgo('group create', [...topicArgs(topic), name]));
 
-export function createTopic(stream, { name, partitions, expiry, size, compaction }) {
-  const options = { message_expiry: expiry || undefined, max_topic_size: size || undefined, compaction: compaction || undefined };
-  const flags = { 'max-topic-size': size, set: compaction && `compaction=${compaction}` };
-  const command = galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], flags);
-  return post([...streamPath(stream), 'topics'], { name, partition_count: partitions, options }, command);
+/** Without a stream, name is a full name, and the action has a prerequisite for the case that its stream is missing. */
+export function createTopic(stream, { name, partitions, expiry, size, compaction, hash }) {
+  const given = { message_expiry: expiry, max_topic_size: size, compaction, key_hash: hash };
+  const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value));
+  const flags = { 'max-topic-size': size, 'key-hash': hash, set: compaction && `compaction=${compaction}` };
+  const command = stream
+    ? galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], flags)
+    : galgo('topic create', [name], { partitions, retention: expiry, ...flags });
+  const place = stream ? { stream: stream.name, name } : splitName(name);
+  const action = post(['streams', place.stream, 'topics'], { name: place.name, partition_count: partitions, options }, command);
+  return stream ? action : { ...action, prerequisite: createStream(place.stream) };
 }
 
 export function setTopicOptions(topic, options) {
@@ -65,7 +72,14 @@ export const addPartitions = (topic, count) =>
 
 /** Moves a group in all its topics, or in one of them. */
 export function seek(group, topic, body) {
-  const flags = { first: body.to === 'start', end: body.to === 'end', offset: body.offset, timestamp: body.time, partition: body.partitions };
+  const flags = {
+    first: body.to === 'start',
+    end: body.to === 'end',
+    offset: body.offset,
+    timestamp: body.time,
+    clock: body.clock,
+    partition: body.partitions,
+  };
   if (!topic) return post([...wholeGroup(group).path, 'seek'], body, groupCommand('group seek', group, { ...flags, 'all-topics': true }));
   const part = partOf(group, topic);
   return post([...partPath(part), 'seek'], body, galgo('group seek', groupArgs(part), flags));
@@ -76,19 +90,30 @@ export function getMessage(topic, partition, offset) {
   return { path: [...topicPath(topic), 'partitions', partition, 'messages', offset], command };
 }
 
-const consume = (topic, { partition, contains, field, header, key }, flags) =>
-  galgo('consume', [topic.full_name], { partition, ...flags, grep: contains, field, header, key });
+const consume = (topic, { partition, filter, contains, field, header, key }, flags) =>
+  galgo('consume', [topic.full_name], { partition, ...flags, filter, grep: contains, field, header, key });
 
 function readCommand(topic, query) {
-  const { time, offset, contains, field, header, key, order, limit, format } = query;
-  const onlyLast = order === 'newest' && !format && !(contains || field || header || key);
-  return consume(topic, query, { from: time ?? offset ?? (onlyLast ? -limit : 'start'), to: 'end', output: format && 'json' });
+  const { time, clock, offset, filter, contains, field, header, key, order, limit, format } = query;
+  const onlyLast = order === 'newest' && !format && !(filter || contains || field || header || key);
+  const range = order && time ? { from: 'start', to: time } : { from: time ?? offset ?? (onlyLast ? -limit : 'start'), to: 'end' };
+  return consume(topic, query, { ...range, clock, output: format && 'json' });
 }
 
-export const read = (topic, query) => ({ path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) });
+/** The API has no end time. A read of the newest messages begins at it, and any other gets it as a further condition. */
+function withoutUntil({ until, clock, ...query }) {
+  if (until && query.order === 'newest') query.time = until;
+  else if (until) query.filter = [query.filter, `${clock === 'server' ? 'time' : 'sent_at'} <= ${JSON.stringify(until)}`];
+  return { ...query, clock: query.time && clock };
+}
 
-export function follow(topic, { partition, contains, field, header, key }) {
-  const query = { partition, contains, field, header, key };
+export function read(topic, search) {
+  const query = withoutUntil(search);
+  return { path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) };
+}
+
+export function follow(topic, { partition, filter, contains, field, header, key }) {
+  const query = { partition, filter, contains, field, header, key };
   return { path: [...topicPath(topic), 'events'], query, accept: 'text/event-stream', command: consume(topic, query, { from: 'end' }) };
 }
 

@@ -145,3 +145,17 @@ export {};
  * @property {string} [failure]
  */
 /** @typedef {{restore?: Restore, retention_paused: number, retention_paused_topics: string[]}} Restores */
+
+/** @typedef {{format: string, schema?: string, json?: string}} Decoded */
+/**
+ * @typedef {object} Message
+ * @property {string | null} [key]
+ * @property {string} [key_base64]
+ * @property {string} [base64]
+ * @property {boolean} [truncated]
+ * @property {Decoded} [decoded]
+ * @property {Decoded} [decoded_key]
+ * @property {{key: string, value?: string | null}[]} [headers]
+ */
+/** @typedef {{missing?: string[], found?: string[], undecided?: number, reason?: string}} SearchReport */
+/** @typedef {{columns?: string, key_as?: string, value_as?: string}} Layout */

@@ -1,25 +1,27 @@
 import { createGroup, createStream, createTopic } from '../api/actions.js';
-import { go, href, streamPath } from '../lib/address.js';
+import { go, groupPath, href, streamPath, topicPath } from '../lib/address.js';
 import { label, parseWhole } from '../lib/format.js';
+import { splitName } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Field, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 
-/** Asks for a name, and opens the new thing, which lies below the path. */
-function Create({ title, below, build, children }) {
+/** Asks for a name, and opens the new thing. */
+function Create({ title, pathOf, hint, build, children }) {
   const [values, bind] = useForm({ name: '' });
+  const name = values.name.trim();
   return html`
-    <${ActionDialog} title=${title} verb="Create" build=${() => build(values.name.trim())} done=${({ name }) => go(href([...below, name]))}>
-      <${Field} label="Name" required ...${bind('name')} />
+    <${ActionDialog} title=${title} verb="Create" build=${() => build(name)} done=${() => go(href(pathOf({ name })))}>
+      <${Field} label="Name" required placeholder=${hint} ...${bind('name')} />
       ${children}
     <//>`;
 }
 
-export const NewStream = () => html`<${Create} title="New stream" below=${['streams']} build=${createStream} />`;
+export const NewStream = () => html`<${Create} title="New stream" pathOf=${streamPath} build=${createStream} />`;
 
 export function NewGroup({ topic }) {
   const build = (name) => createGroup(topic, name);
-  return html`<${Create} title="New group of ${label(topic.name)}" below=${['groups']} build=${build} />`;
+  return html`<${Create} title="New group of ${label(topic.name)}" pathOf=${groupPath} build=${build} />`;
 }
 
 export const compactions = [
@@ -27,17 +29,25 @@ export const compactions = [
   ['true', 'Keep only the last message of each key'],
 ];
 
+const hashes = Object.entries({ '': 'Default', kafka: "Kafka's, as its Java client", iggy: "Iggy's" });
+
+/** Without a stream it asks for a full name. */
 export function NewTopic({ stream }) {
-  const [{ partitions, expiry, size, compaction }, bind] = useForm({ partitions: '1', expiry: '', size: '', compaction: '' });
-  const options = { expiry: expiry.trim(), size: size.trim(), compaction };
+  const [{ partitions, expiry, size, compaction, hash }, bind] = useForm({ partitions: '1', expiry: '', size: '', compaction: '', hash: '' });
+  const options = { expiry: expiry.trim(), size: size.trim(), compaction, hash };
   const build = (name) => createTopic(stream, { name, partitions: parseWhole(partitions, 'a number of partitions'), ...options });
+  const pathOf = ({ name }) => topicPath(stream ? { stream: stream.name, name } : splitName(name));
   return html`
-    <${Create} title="New topic in ${label(stream.name)}" below=${[...streamPath(stream), 'topics']} build=${build}>
+    <${Create} title=${stream ? `New topic in ${label(stream.name)}` : 'New topic'} hint=${stream ? '' : 'shop.orders'} pathOf=${pathOf} build=${build}>
+      ${!stream && html`<p class="dim">The part before the first dot is the stream, which is created if it is missing. Without a dot it is kafka.</p>`}
       <div class="row">
         <${Field} label="Partitions" inputmode="numeric" ...${bind('partitions')} />
         <${Field} label="Keep messages for" placeholder="optional, as 7 days" ...${bind('expiry')} />
         <${Field} label="Keep at most" placeholder="optional, as 10 GiB" ...${bind('size')} />
       </div>
-      <${Field} label="Compaction" options=${compactions} ...${bind('compaction')} />
+      <div class="row">
+        <${Field} label="Compaction" options=${compactions} ...${bind('compaction')} />
+        <${Field} label="Key hash" options=${hashes} ...${bind('hash')} />
+      </div>
     <//>`;
 }

@@ -5,6 +5,7 @@ import { open } from '../api/session.js';
 import { save } from '../lib/export.js';
 import { count, number, size } from '../lib/format.js';
 import { html, useState } from '../lib/view.js';
+import { mergeReports, Report } from '../messages/report.js';
 import { Button } from '../ui/controls.js';
 import { Commands, closeDialog, Dialog } from '../ui/dialog.js';
 import { Failure } from '../ui/notice.js';
@@ -28,6 +29,7 @@ async function collect(action, signal, report) {
         messages: found.messages + text.split('\n').length - 1,
         bytes: found.bytes + part.size,
         gaps: found.gaps + Number(response.headers.get('Galgo-Gaps')),
+        search: mergeReports(found.search, JSON.parse(decodeURIComponent(response.headers.get('Galgo-Search') ?? '{}'))),
         cursor: response.headers.get('Galgo-Cursor'),
         remaining: Number(response.headers.get('Galgo-Remaining')),
       };
@@ -46,7 +48,7 @@ function progress({ remaining, ended }) {
 }
 
 export function ExportHits({ topic, search }) {
-  const decode = search.contains || search.field ? true : undefined; // The list has searched decoded payloads too.
+  const decode = search.filter || search.contains || search.field ? true : undefined; // The list has searched decoded payloads too.
   const action = read(topic, { ...search, decode, format: 'ndjson', limit: pieceMax });
   const [found, setFound] = useState(nothing);
   useTask((signal) => collect(action, signal, setFound), []);
@@ -59,6 +61,7 @@ export function ExportHits({ topic, search }) {
       <p role="status"><strong>${count(found.messages, 'message')}, ${size(found.bytes)}.</strong> ${progress(found)}</p>
       ${search.order === 'newest' && html`<p class="dim">The newest message comes first. For a file to import, choose From the start before you export.</p>`}
       ${found.gaps > 0 && html`<p class="warning toned">Some messages were deleted before they could be read.</p>`}
+      <${Report} report=${found.search} />
       <${Failure} error=${found.error} />
       <details><summary>From a shell, where curl gets the first page</summary><${Commands} action=${action} /></details>
       <div class="row buttons">

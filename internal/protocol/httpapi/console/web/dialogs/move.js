@@ -1,6 +1,6 @@
 import { seek } from '../api/actions.js';
 import { useData } from '../api/changes.js';
-import { count, label, localTime, number, parseTime, parseWhole, timeExamples } from '../lib/format.js';
+import { clocks, count, label, localTime, number, parseTime, parseWhole, timeExamples } from '../lib/format.js';
 import { html, useMemo } from '../lib/view.js';
 import { attempt, Field, partitionOptions, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
@@ -9,21 +9,37 @@ import { Table } from '../ui/table.js';
 
 const targets = Object.entries({ start: 'The start', end: 'The end', time: 'A time', offset: 'An offset' });
 
+const bound = (moves, member) => (moves.some((move) => move.at_most && move[member] > 0) ? 'at most ' : '');
+
 const columns = [
   ['Partition', (move) => html`${move.topic && html`<span class="dim">${label(move.topic)}</span> `}${move.partition}`, 'name'],
   ['Next offset', (move) => `${move.from_offset} → ${move.to_offset}`, 'num'],
-  ['Again', (move) => number(move.repeated), 'num'],
-  ['Skipped', (move) => number(move.skipped), 'num'],
+  ['Again', (move) => bound([move], 'repeated') + number(move.repeated), 'num'],
+  ['Skipped', (move) => bound([move], 'skipped') + number(move.skipped), 'num'],
 ];
 
 const sum = (result, member) => result.partitions.reduce((total, move) => total + move[member], 0);
-const effect = (result) => `reads ${count(sum(result, 'repeated'), 'message')} again and skips ${number(sum(result, 'skipped'))}`;
 
-function targetOf({ to, time, offset, partition }) {
+function effect(result) {
+  const repeated = bound(result.partitions, 'repeated') + count(sum(result, 'repeated'), 'message');
+  return `reads ${repeated} again and skips ${bound(result.partitions, 'skipped')}${number(sum(result, 'skipped'))}`;
+}
+
+function targetOf({ to, time, clock, offset, partition }) {
   const partitions = partition ? [Number(partition)] : undefined;
-  if (to === 'time') return { time: parseTime(time), partitions };
+  if (to === 'time') return { time: parseTime(time), clock: clock || undefined, partitions };
   if (to === 'offset') return { offset: parseWhole(offset, 'an offset'), partitions };
   return { to, partitions };
+}
+
+function OtherClock({ moves }) {
+  const differing = moves.filter((move) => move.other_clock_offset !== undefined);
+  if (differing.length === 0) return null;
+  const [{ partition, other_clock_offset: offset }] = differing;
+  return html`
+    <${Notice} title="The clocks differ in ${count(differing.length, 'partition')}">
+      Messages were sent and stored at different times. By the other clock, partition ${partition} would move to offset ${offset}.
+    <//>`;
 }
 
 function Preview({ result, time }) {
@@ -34,11 +50,12 @@ function Preview({ result, time }) {
   return html`
     <p><strong>${time ? `From ${localTime(time).slice(0, 19)} on, the` : 'The'} group ${effect(result)}.</strong></p>
     <div class="card"><${Table} columns=${columns} rows=${result.partitions} /></div>
+    <${OtherClock} moves=${result.partitions} />
     ${result.member_count > 0 && members}`;
 }
 
 export function MoveGroup({ group }) {
-  const [values, bind, change] = useForm({ to: 'start', time: '1h ago', offset: '0', topic: '', partition: '' });
+  const [values, bind, change] = useForm({ to: 'start', time: '1h ago', clock: '', offset: '0', topic: '', partition: '' });
   const several = group.topics.length > 1;
   const topic = several ? group.topics.find(({ name }) => name === values.topic) : group.topics[0];
   const topics = [['', 'All topics'], ...group.topics.map(({ name }) => [name, name])];
@@ -55,6 +72,7 @@ export function MoveGroup({ group }) {
       <div class="row">
         <${Field} label="Move to" options=${targets} ...${bind('to')} />
         ${values.to === 'time' && html`<${Field} label="Time" placeholder=${timeExamples} ...${bind('time')} />`}
+        ${values.to === 'time' && html`<${Field} label="Clock" options=${clocks} ...${bind('clock')} />`}
         ${values.to === 'offset' && html`<${Field} label="Offset" inputmode="numeric" ...${bind('offset')} />`}
         ${several && html`<${Field} label="Topic" options=${topics} value=${values.topic} onInput=${chooseTopic} />`}
         ${topic && html`<${Field} label="Partition" options=${partitionOptions('All partitions', topic.partitions?.length)} ...${bind('partition')} />`}

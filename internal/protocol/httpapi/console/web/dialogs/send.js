@@ -1,6 +1,6 @@
 import { sendMessage } from '../api/actions.js';
 import { address, go, href, placeOf, topicPath } from '../lib/address.js';
-import { label } from '../lib/format.js';
+import { label, sentence } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
 import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
 import { topicTitle } from '../lib/topic.js';
@@ -76,8 +76,8 @@ export function SendMessage({ topic, original }) {
     if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
     return sendMessage(target, messageOf(draft));
   };
-  const done = ({ partitions: [stored] }) => {
-    tell(`Stored in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`);
+  const done = ({ partitions: [stored], note }) => {
+    tell(note ? sentence(note) : `Stored in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`);
     if (!elsewhere && topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
   };
   const chooseTopic = (event) => change({ to: event.target.value, partition: '' }); // There the key may belong in another partition.

@@ -20,8 +20,10 @@ function read() {
 export const address = store(read());
 addEventListener('hashchange', () => address.set(read()));
 
+/** A parameter whose value is an array is repeated. */
 export function queryString(query = {}) {
-  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== '');
+  const pairs = Object.entries(query).flatMap(([key, value]) => [value].flat().map((one) => [key, one]));
+  const given = pairs.filter(([, value]) => value !== undefined && value !== '');
   return given.map(([key, value], i) => `${i ? '&' : '?'}${encode(key)}=${encode(value)}`).join('');
 }
 

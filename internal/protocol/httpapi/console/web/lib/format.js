@@ -7,11 +7,12 @@ export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 
 export const perSecond = (n) => (n === undefined ? '–' : `${number(n < 10 ? Math.ceil(n * 10) / 10 : Math.round(n))} / s`);
 
+const readable = ({ hidden, message_count = 0 }) =>
+  (hidden?.readable_at_most ? 'at most ' : '') + count(hidden ? (hidden.readable_messages ?? 0) : message_count, 'message');
+
 // The messages and bytes of a stream or a topic. A node that is catching up has only some of them.
 export const contents = (thing) =>
-  thing.catching_up
-    ? ['messages that this node is still copying', 'size unknown']
-    : [count(thing.message_count ?? 0, 'message'), size(thing.size ?? 0)];
+  thing.catching_up ? ['messages that this node is still copying', 'size unknown'] : [readable(thing), size(thing.size ?? 0)];
 
 export function size(bytes) {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
@@ -40,6 +41,9 @@ const today = () => localTime(Date.now()).slice(0, 10);
 
 /** Local time, without the date if that is today. */
 export const shortTime = (time) => localTime(time).replace(`${today()} `, '');
+
+/** The clocks by which a time can be meant. The first is the default. */
+export const clocks = Object.entries({ '': 'When sent', server: 'When stored' });
 
 export const timeExamples = '15m ago, 14:30, 2026-01-31 12:00';
 

@@ -53,7 +53,7 @@ const unescaped = (string) =>
   string.replace(/(?:\\u[\da-fA-F]{4})+|\\./g, (escapes) => (escapes.length > 2 ? JSON.stringify(JSON.parse(`"${escapes}"`)).slice(1, -1) : escapes));
 
 /** Yields {kind, text} for JSON or a first part of it. */
-function* tokens(json) {
+export function* tokens(json) {
   const next = /[{}[\],:"]|[^\s{}[\],:"]+/g;
   const colon = /\s*:/y;
   for (let found = next.exec(json); found; found = next.exec(json)) {

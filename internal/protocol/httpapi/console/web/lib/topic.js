@@ -9,6 +9,15 @@
 export const topicTitle = ({ stream, name, full_name }) =>
   full_name === name || full_name === `${stream}.${name}` ? full_name : `${stream} / ${name}`;
 
+/**
+ * Splits a full name as people type it, by the rule of the package topicname.
+ * @param {string} full
+ */
+export function splitName(full) {
+  const [, stream = 'kafka', name] = /^([^.]+)\.(.+)$/s.exec(full) ?? [];
+  return { stream, name: stream === 'kafka' ? full : name };
+}
+
 /** @param {Retention} retention */
 export function retentionText({ message_expiry, max_topic_size, compaction }) {
   const limits = [message_expiry.replace(/^(\d+)(\D+)$/, '$1 $2').replace(/ m$/, ' min'), max_topic_size].filter((limit) => limit !== 'unlimited');

@@ -13,6 +13,8 @@ import { Notice, ReadFailure } from '../ui/notice.js';
 import { Detail } from './detail.js';
 import { Feed, pageSize, rowsMax } from './feed.js';
 import { Finder, filterOf, searchOf } from './finder.js';
+import { ChooseLayout, layoutOf } from './layout.js';
+import { Report } from './report.js';
 import { Rows } from './rows.js';
 
 /** Returns the feed of a search, its state, and the function that begins it anew, perhaps past some messages. */
@@ -32,10 +34,8 @@ function useFeed(topic, search, live) {
   return [feed, { ...state, skipped: run.key === key && run.skipped }, restart];
 }
 
-function Progress({ topic, feed, state: { rows, dropped, scanned, remaining, searching } }) {
+function Progress({ topic, feed, state: { rows, dropped, scanned, remaining, estimated, searching } }) {
   const found = rows.length + dropped;
-  // The server counts the remaining offsets, and compaction has removed the messages of some.
-  const estimated = remaining > 0 && topic.partitions?.some((p) => p.message_count < p.end_offset - p.first_offset);
   const total = Math.min(scanned + remaining, estimated ? Math.max(topic.message_count, scanned) : Number.POSITIVE_INFINITY);
   const text = filterOf(feed.search) ? `${count(found, 'hit')} in ${number(scanned)}` : number(found);
   return html`
@@ -43,7 +43,7 @@ function Progress({ topic, feed, state: { rows, dropped, scanned, remaining, sea
       ${searching && scanned > 0 && html`<${Gauge} part=${scanned} whole=${total} />`}
       ${remaining !== undefined && `${text} of ${estimated ? 'at most ' : ''}${count(total, 'message')}`}
     </span>
-    ${searching && filterOf(feed.search) && html`<${Button} onClick=${() => feed.stop()}>Stop<//>`}`;
+    ${searching && (filterOf(feed.search) || feed.search.until) && html`<${Button} onClick=${() => feed.stop()}>Stop<//>`}`;
 }
 
 function gapText({ partition, reason, count: lost }) {
@@ -57,7 +57,7 @@ function LeftOut({ search, state: { gaps, gapCount, undecoded, dropped, skipped 
     dropped > 0 && `${count(dropped, 'message')} left the list, which holds ${rowsMax}. Search and export still find them. `,
     skipped > 0 && `You skipped about ${count(skipped, 'message')}. `,
     undecoded > 0 &&
-      (search.contains || search.field) &&
+      (search.filter || search.contains || search.field) &&
       `The search saw only the bytes of ${count(undecoded, 'message')} that could not be decoded. `,
     ...gaps.map(gapText),
     gapCount > gaps.length && `${count(gapCount - gaps.length, 'more gap')} came before.`,
@@ -69,7 +69,9 @@ function LiveControls({ live, state: { head, behind, error }, restart }) {
   const current = !useStore(outage) && !error && head && behind === 0;
   const toggle = () => {
     if (!live && !head) restart();
-    go(here({ live: live ? undefined : 1, from: undefined, time: undefined, offset: undefined }), { replace: true });
+    go(here({ live: live ? undefined : 1, from: undefined, time: undefined, until: undefined, clock: undefined, offset: undefined }), {
+      replace: true,
+    });
   };
   return html`
     <${Button} icon=${live ? 'pause' : 'play'} aria-keyshortcuts="l" onClick=${toggle}>${live ? 'Pause' : 'Follow'}<//>
@@ -82,7 +84,7 @@ function emptyText(search, { searching, remaining }, live) {
   if (searching) return 'Reading…';
   if (remaining !== 0) return 'Nothing was found so far.';
   if (live) return 'Waiting for messages…';
-  if (/[:=]/.test(search.contains ?? '')) return 'No message has exactly this text. For a value, search in JSON field or Header.';
+  if (/[:=]/.test(search.contains ?? '')) return 'No message has exactly this text. For a value, search in Expression, JSON field or Header.';
   return filterOf(search) ? 'No message matches.' : 'No messages here.';
 }
 
@@ -97,31 +99,37 @@ function More({ feed, state: { searching, remaining, cursor } }) {
 
 export function Browser({ topic, query }) {
   const search = searchOf(query);
-  const live = Boolean(query.live && search.order);
+  const live = Boolean(query.live && search.order && !search.until);
+  const layout = layoutOf(query);
   const [feed, state, restart] = useFeed(topic, search, live);
   const onSearch = (wanted) => {
-    go(href(topicPath(topic), { ...wanted, live: searchOf(wanted).order && query.live }));
+    go(href(topicPath(topic), { ...wanted, ...layout, live: searchOf(wanted).order && query.live }));
     restart();
   };
   return html`
     <${Finder} search=${search} partitions=${topic.partition_count} onSearch=${onSearch} />
     <${ReadFailure} error=${state.error} />
     <${LeftOut} search=${search} state=${state} />
+    <${Report} report=${state.report} />
     <div class="split">
       <section class="card" aria-label="Messages" aria-busy=${state.searching}>
         <div class="top row">
           <${LiveControls} live=${live} state=${state} restart=${restart} />
           <div class="grow row"><${Progress} topic=${topic} feed=${feed} state=${state} /></div>
           <div class="row tight">
+            <${Button} class="quiet" icon="columns" name="View" onClick=${opens(ChooseLayout, { layout, rows: state.rows })}>
+              <span class="wide">View</span>
+            <//>
             <${Button} class="quiet" icon="download" name="Export" onClick=${opens(ExportHits, { topic, search })}>
               <span class="wide">Export</span>
             <//>
             <${ShowCommand} action=${live ? follow(topic, search) : read(topic, { ...search, limit: pageSize })} />
           </div>
         </div>
-        <${Rows} rows=${state.rows} opened=${query.message} needle=${search.contains} empty=${emptyText(search, state, live)} />
+        <${Rows} rows=${state.rows} opened=${query.message} needle=${search.contains} empty=${emptyText(search, state, live)}
+          layout=${layout} bySent=${(search.time || search.until) && search.clock !== 'server'} />
         <${More} feed=${feed} state=${state} />
       </section>
-      ${query.message && html`<${Detail} topic=${topic} place=${query.message} needle=${search.contains} />`}
+      ${query.message && html`<${Detail} topic=${topic} place=${query.message} layout=${layout} needle=${search.contains} />`}
     </div>`;
 }

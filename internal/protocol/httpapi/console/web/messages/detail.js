@@ -4,6 +4,7 @@ import { useData } from '../api/changes.js';
 import { open } from '../api/session.js';
 import { SendMessage } from '../dialogs/send.js';
 import { absolute, go, here, href, placeOf, topicPath } from '../lib/address.js';
+import { decodeAs, keyBytes } from '../lib/decoders.js';
 import { save } from '../lib/export.js';
 import { label, localTime, sentence, size } from '../lib/format.js';
 import { indented } from '../lib/json.js';
@@ -16,10 +17,11 @@ import { Loaded, Notice, tell } from '../ui/notice.js';
 import { coloured, headerValue, joined, marked } from './text.js';
 
 const shownBytesMax = 1 << 20;
+const besideLettersMax = 40; // A longer header goes below its name, where it has the whole width.
 const linkedLettersMax = 256; // A longer key or header would make an address that nobody can share.
 
 /** The ways to show a payload, the best first. Each returns what is shown and what is copied. */
-function viewsOf({ base64 = '', truncated, decoded }, needle) {
+function viewsOf({ base64 = '', truncated, decoded }, needle, decoder) {
   const bytes = fromBase64(base64);
   const { format, json, text } = recognise(bytes, truncated);
   const structure = (source, exact) => () => {
@@ -27,7 +29,9 @@ function viewsOf({ base64 = '', truncated, decoded }, needle) {
     return [html`<pre>${coloured(tokens, needle)}</pre>`, exact ?? joined(tokens)];
   };
   const byServer = decoded?.json && { [formatName(decoded)]: structure(decoded.json) };
+  const chosen = decodeAs(decoder, bytes);
   return {
+    ...(chosen.text && { [chosen.name]: () => [html`<pre>${marked(chosen.text, needle)}</pre>`, chosen.text] }),
     ...(decoded?.schema && byServer),
     ...(json && { [format]: structure(json, text) }),
     ...byServer,
@@ -54,9 +58,9 @@ function Decoding({ decoded, view }) {
   return html`<p class="dim">${decoded.schema ? `Schema: ${label(decoded.schema)}` : 'Without a schema, fields have numbers and their types are guessed.'}</p>`;
 }
 
-function Payload({ topic, message, needle }) {
+function Payload({ topic, message, needle, layout }) {
   const [chosen, choose] = useState();
-  const views = useMemo(() => viewsOf(message, needle), [message, needle]);
+  const views = useMemo(() => viewsOf(message, needle, layout.value_as), [message, needle, layout.value_as]);
   const view = chosen in views ? chosen : Object.keys(views)[0];
   const [shown, copied] = useMemo(views[view], [views, view]);
   return html`
@@ -73,16 +77,21 @@ function Payload({ topic, message, needle }) {
     </div>`;
 }
 
-function Headers({ topic, message, needle }) {
+function Headers({ topic, message, needle, layout }) {
   const { headers, headers_base64 } = message;
   if (!headers && !headers_base64) return undefined;
   const pair = ({ key, value, type = 'string' }) => {
-    const same = href(topicPath(topic), { header: `${key}=${value}` });
+    const same = href(topicPath(topic), { ...layout, header: `${key}=${value}` });
     const shown =
       value && value.length <= linkedLettersMax
         ? html`<a class="mono lines" href=${same} title="Find messages with this header">${marked(value, needle)}</a>`
         : html`<span class="mono lines">${headerValue(value, needle)}</span>`;
-    return [html`<code>${label(key)}</code>`, html`${shown} ${type !== 'string' && html`<span class="badge">${type}</span>`}`];
+    const long = value?.length > besideLettersMax || value?.includes('\n');
+    return [
+      html`<code>${label(key)}</code>`,
+      html`${shown} ${type !== 'string' && html`<span class="badge">${type}</span>`}`,
+      long ? 'whole' : undefined,
+    ];
   };
   return html`
     <div class="stack tight">
@@ -91,18 +100,19 @@ function Headers({ topic, message, needle }) {
     </div>`;
 }
 
-function Key({ topic, message, needle }) {
+function Key({ topic, message, needle, layout }) {
   const key = keyText(message);
   if (key === undefined) return undefined;
-  const shown = message.key ? marked(key, needle) : hexDump(fromBase64(message.key_base64)) || '(empty)';
-  const same = key && key.length <= linkedLettersMax && html`<a href=${href(topicPath(topic), { key })}>Find messages with this key</a>`;
+  const { text = message.decoded_key?.json ? joined(indented(message.decoded_key.json)) : message.key } = decodeAs(layout.key_as, keyBytes(message));
+  const shown = text ? marked(text, needle) : hexDump(fromBase64(message.key_base64)) || '(empty)';
+  const same = key && key.length <= linkedLettersMax && html`<a href=${href(topicPath(topic), { ...layout, key })}>Find messages with this key</a>`;
   return html`
     <div class="stack tight"><div class="row"><h3 class="grow">Key</h3>${same}</div><pre class="dump" tabindex="0">${shown}</pre></div>`;
 }
 
-function Message({ topic, message, needle }) {
+function Message({ topic, message, needle, layout }) {
   const { partition, offset } = message;
-  const around = href(topicPath(topic), { partition, offset: Math.max(offset - 10, 0), message: placeOf(message) });
+  const around = href(topicPath(topic), { ...layout, partition, offset: Math.max(offset - 10, 0), message: placeOf(message) });
   const time = (text) => html`<span title=${text}>${localTime(text)}</span>`;
   const given = (member) => !message.placeholders?.includes(member);
   const facts = {
@@ -113,9 +123,9 @@ function Message({ topic, message, needle }) {
   };
   return html`
     ${message.tombstone && html`<${Notice}>This is a tombstone. It has no payload, and deletes its key from a compacted topic.<//>`}
-    ${!message.tombstone && html`<${Payload} topic=${topic} message=${message} needle=${needle} />`}
-    <${Key} topic=${topic} message=${message} needle=${needle} />
-    <${Headers} topic=${topic} message=${message} needle=${needle} />
+    ${!message.tombstone && html`<${Payload} topic=${topic} message=${message} needle=${needle} layout=${layout} />`}
+    <${Key} topic=${topic} message=${message} needle=${needle} layout=${layout} />
+    <${Headers} topic=${topic} message=${message} needle=${needle} layout=${layout} />
     <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>
     <div class="row">
       <${Button} icon="send" may=${topic.can.send} right="send_messages" disabled=${message.truncated}
@@ -130,7 +140,7 @@ function close() {
   requestAnimationFrame(() => row?.focus()); // on a phone the list is hidden until then
 }
 
-export function Detail({ topic, place, needle }) {
+export function Detail({ topic, place, needle, layout }) {
   const [partition, offset = ''] = label(place).split('-');
   const action = getMessage(topic, partition, offset);
   const result = useData(withQuery(action, { encoding: 'base64', preview: shownBytesMax, decode: true }), []);
@@ -145,11 +155,11 @@ export function Detail({ topic, place, needle }) {
       <div class="top row tight">
         <h2 class="grow">Partition ${partition}, offset ${offset}</h2>
         <${ShowCommand} action=${action} />
-        <${Copy} icon="link" name="Copy its address" text=${absolute(href(topicPath(topic), { message: place }))} />
+        <${Copy} icon="link" name="Copy its address" text=${absolute(href(topicPath(topic), { ...layout, message: place }))} />
         <${Button} class="quiet" icon="close" name="Close the message" aria-keyshortcuts="Escape" onClick=${close} />
       </div>
       <div class="padded stack" inert=${result.stale}>
-        <${Loaded} result=${result}>${(message) => html`<${Message} topic=${topic} message=${message} needle=${needle} />`}<//>
+        <${Loaded} result=${result}>${(message) => html`<${Message} topic=${topic} message=${message} needle=${needle} layout=${layout} />`}<//>
       </div>
     </section>`;
 }

@@ -5,6 +5,7 @@ import { onChanges } from '../api/changes.js';
 import { ask } from '../api/session.js';
 import { sleep } from '../lib/clock.js';
 import { store } from '../lib/store.js';
+import { mergeReports } from './report.js';
 
 export const pageSize = 50;
 export const rowsMax = 500;
@@ -39,11 +40,11 @@ export class Feed {
 
   /** Adds a page at the top or the bottom, and reports whether rows left at the other end. */
   #add(page, atTop) {
-    const { rows, gaps, gapCount, undecoded, dropped } = this.state.value;
+    const { rows, gaps, gapCount, undecoded, report, dropped } = this.state.value;
     const all = atTop ? [...page.messages.toReversed(), ...rows] : [...rows, ...page.messages];
     const kept = atTop ? all.slice(0, rowsMax) : all.slice(-rowsMax);
     this.#update({ gaps: [...gaps, ...page.gaps].slice(-gapsMax), gapCount: gapCount + page.gaps.length });
-    this.#update({ undecoded: undecoded + (page.undecoded ?? 0) });
+    this.#update({ undecoded: undecoded + (page.undecoded ?? 0), report: mergeReports(report, page.search) });
     this.#update({ rows: kept, dropped: dropped + all.length - kept.length, error: undefined });
     return all.length > rowsMax;
   }
@@ -59,9 +60,9 @@ export class Feed {
         const { cursor, scanned } = this.state.value;
         const page = await this.#read({ cursor, limit: wanted }, signal);
         wanted -= page.messages.length;
-        if (!cursor && this.search.order === 'newest') this.#update({ head: page.start_cursor });
+        if (!cursor && this.search.order === 'newest' && !this.search.until) this.#update({ head: page.start_cursor });
         if (this.#add(page, false)) this.#update({ head: undefined });
-        this.#update({ cursor: page.cursor, scanned: scanned + page.scanned, remaining: page.remaining });
+        this.#update({ cursor: page.cursor, scanned: scanned + page.scanned, remaining: page.remaining, estimated: page.remaining_at_most });
       }
       this.stop();
     } catch (error) {

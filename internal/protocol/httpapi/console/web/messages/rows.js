@@ -1,9 +1,12 @@
 import { here, placeOf } from '../lib/address.js';
-import { shortTime, size } from '../lib/format.js';
+import { decodeAs, keyBytes, valueJSON } from '../lib/decoders.js';
+import { label, shortTime, size } from '../lib/format.js';
 import { oneLine } from '../lib/json.js';
 import { formatName, fromBase64, keyText, recognise, toHex } from '../lib/payload.js';
 import { html, useMemo } from '../lib/view.js';
 import { followRow } from '../ui/table.js';
+import { fieldsOf } from './fields.js';
+import { columnsOf } from './layout.js';
 import { coloured, headerValue, joined, marked, patternOf } from './text.js';
 
 const lettersMax = 240;
@@ -26,17 +29,24 @@ function excerpt(tokens, needle) {
   return kept;
 }
 
-function content(message, needle) {
+const notDecoded = (reason) => reason && html`<span class="badge warning" title=${reason}>not decoded</span>`;
+
+function content(message, needle, decoder) {
   if (message.size === 0) return html`<span class="badge">${message.tombstone ? 'tombstone' : 'empty'}</span>`;
   const bytes = fromBase64(message.base64);
+  const chosen = decodeAs(decoder, bytes);
+  if (chosen.text) return coloured(excerpt([{ kind: 'text', text: chosen.text }], needle), needle);
+  return html`${notDecoded(chosen.error)}${recognised(message, bytes, needle)}`;
+}
+
+function recognised(message, bytes, needle) {
   const { format, text, json } = recognise(bytes, message.truncated);
   const { decoded } = message;
-  // Without a schema, Protobuf is a guess that many bytes fit.
-  if (decoded?.json && (decoded.schema || !json)) {
+  if (decoded?.json && decoded.json === valueJSON(message)) {
     return html`<span class="badge" title=${decoded.schema}>${formatName(decoded)}</span>${coloured(excerpt(oneLine(decoded.json), needle), needle)}`;
   }
   if (decoded?.truncated) return html`<span class="badge">${formatName(decoded)}</span><span class="dim">too long for the list</span>`;
-  const failed = decoded?.error && html`<span class="badge warning" title=${decoded.error}>not decoded</span>`;
+  const failed = notDecoded(decoded?.error);
   const tokens = json ? oneLine(json) : [{ kind: 'text', text: text ?? toHex(bytes.subarray(0, lettersMax / 3)) }];
   return html`${failed}${text === undefined && html`<span class="badge">${format}</span>`}${coloured(excerpt(tokens, needle), needle)}`;
 }
@@ -47,48 +57,65 @@ function headers(message, needle) {
   return message.headers?.slice(0, headersMax).map(pair);
 }
 
-function keyOf(message, needle) {
-  const key = keyText(message);
-  if (key === undefined) return undefined;
+function keyOf(message, needle, decoder) {
+  const stored = keyText(message);
+  if (stored === undefined) return undefined;
+  const { text = message.decoded_key?.json && joined(oneLine(message.decoded_key.json)), error } = decodeAs(decoder, keyBytes(message));
+  const key = text ?? stored;
   const shown = key.length > keyMax ? `${key.slice(0, keyMax)}…` : key;
-  const binary = !message.key && key !== '';
-  return html`<span class="badge accent" title="Key">${binary && html`<i>hex </i>`}${marked(shown, needle) || 'empty key'}</span>${' '}`;
+  const binary = !text && !message.key && key !== '';
+  return html`
+    <span class="badge ${error ? 'warning' : 'accent'}" title=${error ?? 'Key'}>${binary && html`<i>hex </i>`}${marked(shown, needle) || 'empty key'}</span>${' '}`;
 }
 
-function Row({ message, opened, needle, withHeaders }) {
+const columnTitle = (name) => label(name.replace(/^value\./, ''));
+
+function fieldCells(message, needle, columns) {
+  const fields = columns.length > 0 && fieldsOf(message);
+  const absent = message.truncated || message.decoded?.truncated ? html`<span title="The list has only a part of this message">?</span>` : '–';
+  const shown = (json) => (json ? coloured(excerpt(oneLine(json), needle), needle) : absent);
+  return columns.map((name) => html`<td class="chosen mono" data-title=${columnTitle(name)}>${shown(fields.get(name))}</td>`);
+}
+
+function Row({ message, opened, needle, withHeaders, layout, bySent }) {
   // Preact skips what it has rendered already, so a new row does not cost the others.
   const cells = useMemo(
     () => ({
-      content: html`<td class="content mono">${keyOf(message, needle)}${content(message, needle)}</td>`,
+      fields: fieldCells(message, needle, columnsOf(layout)),
+      content: html`<td class="content mono">${keyOf(message, needle, layout.key_as)}${content(message, needle, layout.value_as)}</td>`,
       headers: html`<td class="headers mono">${headers(message, needle)}</td>`,
     }),
-    [message, needle],
+    [message, needle, ...Object.values(layout)],
   );
+  const time = bySent && !message.placeholders?.includes('sent_at') ? message.sent_at : message.time;
   return html`
     <tr aria-current=${opened}>
-      <td class="mono dim" title=${message.time}>${shortTime(message.time)}</td>
+      <td class="mono dim" title=${time}>${shortTime(time)}</td>
       <td class="mono">
         <a data-row href=${here({ message: placeOf(message) })} title="Partition ${message.partition}, offset ${message.offset}">
           <span class="dim">${message.partition}:</span>${message.offset}
         </a>
       </td>
+      ${cells.fields}
       ${cells.content}
       ${withHeaders && cells.headers}
       <td class="size num dim wide">${size(message.size)}</td>
     </tr>`;
 }
 
-export function Rows({ rows, opened, needle, empty }) {
+export function Rows({ rows, opened, needle, empty, layout, bySent }) {
   if (rows.length === 0) return html`<p class="empty">${empty}</p>`;
-  const withHeaders = rows.some((message) => message.headers);
+  const withHeaders = !layout.columns && rows.some((message) => message.headers);
   const row = (message) => html`
-    <${Row} key=${message.serial} message=${message} opened=${placeOf(message) === opened} needle=${needle} withHeaders=${withHeaders} />`;
-  return html`
+    <${Row} key=${message.serial} message=${message} opened=${placeOf(message) === opened} needle=${needle} withHeaders=${withHeaders}
+      layout=${layout} bySent=${bySent} />`;
+  const table = html`
     <table class="messages">
       <thead>
         <tr>
-          <th>Local time</th>
+          <th>${bySent ? 'Sent, local time' : 'Local time'}</th>
           <th title="Partition and offset">Offset</th>
+          ${columnsOf(layout).map((name) => html`<th class="chosen" title=${label(name)}>${columnTitle(name)}</th>`)}
           <th>Payload</th>
           ${withHeaders && html`<th class="headers">Headers</th>`}
           <th class="size num wide">Size</th>
@@ -96,4 +123,5 @@ export function Rows({ rows, opened, needle, empty }) {
       </thead>
       <tbody onClick=${followRow}>${rows.map(row)}</tbody>
     </table>`;
+  return layout.columns ? html`<div class="scrolls">${table}</div>` : table;
 }

@@ -30,7 +30,8 @@ const memberColumns = [
 ];
 
 function Partitions({ group, topic, members }) {
-  const next = ({ partition, next_offset: offset, lag }) => {
+  const next = ({ partition, next_offset: offset, lag, no_commit }) => {
+    if (no_commit) return html`<span class="dim">no commit</span>`;
     const to = href(topicPath(topicOf(topic)), { partition, offset, message: placeOf({ partition, offset }) });
     return lag > 0 ? html`<a data-row href=${to} title="Show the next message">${offset}</a>` : offset;
   };

@@ -11,7 +11,11 @@ import { Listing, RowLink } from '../ui/table.js';
 const topicsShown = 3;
 
 // These two take a group, one of its topics or one of its partitions.
-export const lagOf = ({ lag }) => (lag === undefined ? 'unknown' : number(lag));
+export function lagOf({ lag, lag_at_most, lag_partial }) {
+  if (lag === undefined) return 'unknown';
+  if (lag_partial) return `${lag_at_most ? 'about' : 'at least'} ${number(lag)}`;
+  return `${lag_at_most ? 'at most ' : ''}${number(lag)}`;
+}
 export const ageOf = ({ oldest_unread }) => (oldest_unread ? html`<${Age} since=${oldest_unread} />` : '–');
 
 /** The lag of a group in one topic has a curve of its own. */

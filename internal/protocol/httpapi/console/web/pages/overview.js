@@ -45,7 +45,7 @@ function GroupsBehind() {
   const { name, topics, curve, lag, age } = groupColumns;
   const result = useData(withQuery(listGroups(undefined, 'lag'), { limit: groupsShown }));
   const table = ({ groups }) => html`
-    <${Table} columns=${[name, topics, curve, lag, age]} rows=${groups.filter((group) => group.lag > 0)} empty="No group is known to be behind." />`;
+    <${Table} columns=${[name, topics, curve, lag, age]} rows=${groups.filter((group) => group.lag > 0 || group.lag_partial)} empty="No group is known to be behind." />`;
   return html`
     <${Card} title="Groups furthest behind" tools=${html`<a href="#/groups?sort=lag">All groups</a>`}>
       ${result.error && !result.data ? html`<p class="empty">The lag cannot be measured now.</p>` : html`<${Loaded} result=${{ data: result.data }}>${table}<//>`}

@@ -49,19 +49,30 @@ function Compaction({ topic: { compaction, partitions = [] } }) {
     <//>`;
 }
 
+function InSync({ partition }) {
+  const [replicas, inSync] = [partition.replicas ?? [], partition.in_sync ?? []];
+  const missing = replicas.filter((name) => !inSync.includes(name));
+  return html`
+    <span class=${missing.length > 0 ? 'dot warning' : undefined} title=${label(inSync.join(', '))}>${inSync.length} of ${replicas.length}</span>
+    ${missing.length > 0 && html`<div class="dim">not ${label(missing.join(', '))}</div>`}`;
+}
+
 function Details({ topic }) {
   const columns = [
     ['Partition', ({ partition }) => html`<${RowLink} to=${href(topicPath(topic), { partition })} name=${String(partition)} />`],
     ['Leader', (p) => (p.leader ? label(p.leader) : html`<span class="dot critical">none</span>`), 'wraps short'],
+    ...(topic.partitions?.some((p) => p.replicas?.length > 1) ? [['In sync', (p) => html`<${InSync} partition=${p} />`]] : []),
     ['First offset', (p) => p.first_offset, 'num wide'],
     ['Next offset', (p) => p.end_offset, 'num wide'],
-    ['Messages', (p) => number(p.message_count), 'num'],
+    [topic.hidden ? 'Stored' : 'Messages', (p) => number(p.message_count), 'num'],
     ['Segments', (p) => number(p.segment_count), 'num wide'],
     ['Size', (p) => size(p.size), 'num'],
   ];
   const fact = (name, value, hasEffect) => [label(name), label(value) + (hasEffect ? '' : ' (no effect)')];
   const options = [
-    ...Object.entries(topic.options ?? {}).map(([name, value]) => fact(name, value, !topic.options_without_effect?.includes(name))),
+    ...Object.entries({ key_hash: topic.key_hash ?? 'iggy', ...topic.options }).map(([name, value]) =>
+      fact(name, value, !topic.options_without_effect?.includes(name)),
+    ),
     ...(topic.kafka_configs ?? []).map((config) => fact(`Kafka: ${config.name}`, config.value, config.has_effect)),
   ];
   const change = (text, dialog) => html`<${Button} may=${topic.can.manage} right="manage_topic" onClick=${opens(dialog, { topic })}>${text}<//>`;
@@ -95,6 +106,16 @@ function Held({ topic }) {
     <//>`;
 }
 
+function Hidden({ topic: { hidden } }) {
+  if (!hidden) return null;
+  const { aborted_messages: aborted = 0, pending_messages: pending = 0 } = hidden;
+  return html`
+    <${Notice} title="Transactions hide ${count(aborted + pending, 'more message')} from readers">
+      ${aborted > 0 && `Aborted: ${number(aborted)}. `}
+      ${pending > 0 && html`Waiting for an open transaction to end: ${number(pending)}. <code>galgo transaction list</code> shows it.`}
+    <//>`;
+}
+
 function Restored({ topic }) {
   const link = html`<a href="#/backups">See the restore</a>`;
   if (topic.restoring) return html`<${Notice} title="This topic is being restored">Its clients wait until the restore ends. ${link}<//>`;
@@ -119,6 +140,7 @@ function Topic({ topic, tab, query }) {
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
     <//>
     <${Restored} topic=${topic} />
+    <${Hidden} topic=${topic} />
     <${Held} topic=${topic} />
     <${NotCompacted} topic=${topic} />
     <${Links} class="tabs" name="Topic" links=${links} />

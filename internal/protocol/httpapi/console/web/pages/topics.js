@@ -1,10 +1,13 @@
 import { listTopics, withQuery } from '../api/actions.js';
 import { useTicks } from '../api/changes.js';
+import { NewTopic } from '../dialogs/create.js';
 import { address, href, topicPath } from '../lib/address.js';
 import { number, perSecond, size } from '../lib/format.js';
 import { useStore } from '../lib/store.js';
 import { retentionText, topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
+import { Button } from '../ui/controls.js';
+import { opens } from '../ui/dialog.js';
 import { Heading } from '../ui/layout.js';
 import { Listing, RowLink, SortLink } from '../ui/table.js';
 
@@ -31,9 +34,11 @@ const columns = [
 
 /** The topics of a stream, or of all. */
 export function TopicList({ stream }) {
-  const action = withQuery(listTopics(stream), { sort: useStore(address).query.sort });
-  const empty = html`No topics to show. ${!stream && html`Topics are created in a <a href="#/streams">stream</a>.`}`;
-  return html`<${Listing} of="topics" action=${action} kinds=${['metadata', 'messages', 'tick']} columns=${columns} empty=${empty} />`;
+  const action = withQuery(listTopics(stream), { sort: useStore(address).query.sort ?? (stream ? undefined : 'full_name') });
+  return html`<${Listing} of="topics" action=${action} kinds=${['metadata', 'messages', 'tick']} columns=${columns} empty="No topics to show." />`;
 }
 
-export const TopicsPage = () => html`<${Heading} title="Topics" /><${TopicList} />`;
+// The permission to create a topic depends on its stream, so the server names it when it refuses.
+export const TopicsPage = () => html`
+  <${Heading} title="Topics"><${Button} class="primary" icon="plus" onClick=${opens(NewTopic)}>New topic<//><//>
+  <${TopicList} />`;

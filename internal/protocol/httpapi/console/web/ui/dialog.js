@@ -64,6 +64,16 @@ export function ShowCommand({ action }) {
     <${Button} class="quiet" icon="command" name="Command" onClick=${opens(CommandDialog, { action })}><span class="wide">Command</span><//>`;
 }
 
+async function perform(action, once) {
+  try {
+    return await ask(action, { once });
+  } catch (refusal) {
+    if (refusal.status !== 404 || !action.prerequisite) throw refusal;
+    await ask(action.prerequisite);
+    return ask(action, { once: `${once}-2` }); // The first key stands for the refusal.
+  }
+}
+
 /** Runs an action. After a lost answer the same action has the same key, so a second click does not do it twice. */
 function useAction(action, done) {
   const [{ busy, error }, setState] = useState({});
@@ -74,7 +84,7 @@ function useAction(action, done) {
     const dialog = shown.value;
     setState({ busy: true });
     try {
-      const answer = await ask(action.value, { once });
+      const answer = await perform(action.value, once);
       if (shown.value === dialog) closeDialog();
       done(answer);
       changes.set([...allKinds, 'own']);

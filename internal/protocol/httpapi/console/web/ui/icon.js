@@ -4,6 +4,7 @@ const ring = 'M8 1.75a6.25 6.25 0 1 0 0 12.5a6.25 6.25 0 0 0 0-12.5';
 
 const paths = {
   close: 'M4 4l8 8M12 4l-8 8',
+  columns: 'M2 3h12v10H2zM6 3v10M10 3v10',
   command: 'M2.5 4l4 4-4 4M8.5 12.5h5',
   copy: 'M5.5 5.5h8v8h-8zM10.5 2.5h-8v8',
   critical: `${ring}M8 4.75v3.75M8 11v.1`,

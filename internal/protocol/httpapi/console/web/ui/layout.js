@@ -35,7 +35,8 @@ export function Figure({ name, value, tone, children }) {
   return html`<div class=${tone}><dt class="dim">${name}</dt><dd class="value">${value}</dd><dd class="dim">${children}</dd></div>`;
 }
 
-export const Facts = ({ pairs }) => html`<dl class="facts">${pairs.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;
+export const Facts = ({ pairs }) =>
+  html`<dl class="facts">${pairs.map(([name, value, classes]) => html`<dt class=${classes}>${name}</dt><dd class=${classes}>${value}</dd>`)}</dl>`;
 
 /** Puts commas between elements. */
 export const listed = (elements) => elements.map((element, i) => html`${i > 0 && ', '}${element}`);
