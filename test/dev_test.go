@@ -3,8 +3,11 @@
 package test
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -58,6 +61,8 @@ func TestDevRunsACommand(t *testing.T) {
 		{[]string{"--", "sh", "-c", "while kill -INT $PPID; do sleep 0.2; done"}, 137, "Ctrl-C kills it"},
 		{[]string{"--topic", "a", "3"}, 2, "put -- before"},
 		{[]string{"--topic", "a=3"}, 2, "NAME:PARTITIONS"},
+		{[]string{"--host", "localhost:9092"}, 2, "without a port"},
+		{[]string{"--host", "127.0.0.9", "--", "sh", "-c", "galgo me && echo $KAFKA_BOOTSTRAP_SERVERS"}, 0, "127.0.0.9:"},
 		{[]string{"--data="}, 2, "want a directory"},
 		{[]string{"--topic", "a:many", "--", "true"}, 2, "NAME:PARTITIONS"},
 		{[]string{"--set", "kafka.partition=2", "--", "true"}, 2, "kafka.partitions"},
@@ -101,4 +106,58 @@ func TestDevServesKafkaWithoutALogin(t *testing.T) {
 			must(cmd.Wait())
 		})
 	}
+}
+
+// The ports are mapped after the start, and the clients can dial nothing else.
+func TestDevBehindMappedPorts(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := devProcess(t, "--host", "127.0.0.11", "--topic", "orders", "-o", "json")
+	cmd.Env, cmd.Stderr = append(cmd.Env, "GALGO_DEV_CONTAINER=true"), t.Output()
+	stdout, _ := cmd.StdoutPipe()
+	must(cmd.Start())
+	var inside struct{ Kafka, Iggy string }
+	must(json.NewDecoder(stdout).Decode(&inside))
+	kafka, iggy := freeAddress(t), freeAddress(t)
+	forwardPort(t, kafka, inside.Kafka)
+	forwardPort(t, iggy, inside.Iggy)
+	for _, c := range []struct {
+		host, path, header, value string
+		want                      int
+	}{
+		{kafka, "/ready", "Accept-Language", "*", 200}, // as Node's fetch
+		{"rebound.example:9092", "/ready", "Accept-Language", "en", 403},
+		{"localhost:1", "/ready", "Sec-Fetch-Site", "cross-site", 403},
+		{"localhost", "/ready", "Accept", "*/*", 400},
+		{"localhost:1", "/", "Accept", "*/*", 404},
+	} {
+		request, _ := http.NewRequest("GET", "http://"+kafka+c.path, nil)
+		request.Host, request.Header[c.header] = c.host, []string{c.value}
+		response, err := http.DefaultClient.Do(request)
+		must(err)
+		if response.Body.Close(); response.StatusCode != c.want {
+			t.Errorf("%+v: status %d", c, response.StatusCode)
+		}
+	}
+	ctx, fail := context.WithCancelCause(t.Context())
+	defer fail(nil)
+	k, err := kgo.NewClient(kgo.SeedBrokers(kafka), kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.Dialer(func(_ context.Context, _, address string) (net.Conn, error) {
+		if address != kafka {
+			fail(errors.New("the client is sent to " + address))
+		}
+		return net.Dial("tcp", kafka)
+	}))
+	must(err)
+	must(errors.Join(k.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("hello")}).FirstErr(), k.PollFetches(ctx).Err(), context.Cause(ctx)))
+	k.Close()
+	if out, _ := run(t, []string{"GALGO_HOME=" + t.TempDir()}, "-a", iggy, "consume", "orders", "--to", "end"); !strings.Contains(out, "hello") {
+		t.Errorf("consume prints %s", out)
+	}
+	must(cmd.Process.Signal(syscall.SIGTERM))
+	must(cmd.Wait())
 }

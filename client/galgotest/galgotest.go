@@ -1,6 +1,6 @@
 // Package galgotest runs an in-process galgo node for tests of programs that use galgo. The node is
 // the real server, on a free loopback port, and its data is deleted when the test ends. It hashes
-// passwords at the lowest cost, so that logins are quick.
+// passwords at the lowest cost, so that logins are quick, and lacks S3 and MCP, so that it compiles sooner.
 package galgotest
 
 import (
@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"os"
 	"testing"
 
@@ -17,6 +16,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/node/launch"
 	"galgo/internal/topicname"
 )
 
@@ -26,17 +26,30 @@ const (
 	Password = "iggy"
 )
 
+// Addresses are those of a node.
+type Addresses struct {
+	Addr      string // host:port for the Go client and Iggy's clients
+	KafkaAddr string // host:port for Kafka's clients, which act as root without SASL
+	HTTPURL   string // of the HTTP API and the console
+}
+
 // Node is a running server.
 type Node struct {
-	addr string
-	t    testing.TB
+	at Addresses
+	t  testing.TB
 }
 
 // Start runs a node until the test ends. It fails the test if the node does not start, or does not
 // stop cleanly.
 func Start(t testing.TB) *Node {
 	t.Helper()
-	addr, stop, err := run(t.TempDir(), t.Output())
+	return StartWith(t)
+}
+
+// StartWith is Start with settings of galgo server, such as "kafka.partitions=6".
+func StartWith(t testing.TB, settings ...string) *Node {
+	t.Helper()
+	at, stop, err := run(t.TempDir(), t.Output(), settings)
 	if err != nil {
 		t.Fatalf("galgotest: the node did not start: %v", err)
 	}
@@ -45,51 +58,49 @@ func Start(t testing.TB) *Node {
 			t.Errorf("galgotest: the node did not stop cleanly: %v", err)
 		}
 	})
-	return &Node{addr: addr, t: t}
+	return &Node{at: at, t: t}
 }
 
 // Open runs a node without a testing.TB, as in TestMain. It returns the host:port for clients, and
 // a function that stops the node and deletes its data.
 func Open() (addr string, stop func() error, err error) {
+	at, stop, err := OpenWith()
+	return at.Addr, stop, err
+}
+
+// OpenWith is Open with settings of galgo server, and returns all addresses.
+func OpenWith(settings ...string) (at Addresses, stop func() error, err error) {
 	dir, err := os.MkdirTemp("", "galgotest")
 	if err != nil {
-		return "", nil, fmt.Errorf("galgotest: %w", err)
+		return at, nil, fmt.Errorf("galgotest: %w", err)
 	}
-	addr, end, err := run(dir, os.Stderr)
+	at, end, err := run(dir, os.Stderr, settings)
 	if err != nil {
-		return "", nil, fmt.Errorf("galgotest: the node did not start: %w", errors.Join(err, os.RemoveAll(dir)))
+		return at, nil, fmt.Errorf("galgotest: the node did not start: %w", errors.Join(err, os.RemoveAll(dir)))
 	}
-	return addr, func() error { return errors.Join(end(), os.RemoveAll(dir)) }, nil
+	return at, func() error { return errors.Join(end(), os.RemoveAll(dir)) }, nil
 }
 
 // run starts a node with its data in dir; warnings go to log.
-func run(dir string, log io.Writer) (addr string, stop func() error, err error) {
-	c := config.Default()
-	c.System.Path = dir
-	c.TakeFreePorts()
-	c.QUIC.Enabled, c.WebSocket.Enabled = false, false
-	c.Root.Username, c.Root.Password = Username, Password
-	// Small files: most tests write little, and each starts a node of its own.
-	c.WAL.FileSize, c.WAL.Limit = 4<<20, 32<<20
-	ctx, cancel := context.WithCancel(context.Background())
-	ready, ended := make(chan string, 1), make(chan error, 1)
-	go func() {
-		ended <- node.Run(ctx, node.Options{
-			Config: c, Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})), Version: "0.0.0-test",
-			PasswordCost: auth.CheapParams(), Ready: func(n *node.Node) { ready <- n.Addr().String() },
-		})
-	}()
-	select {
-	case addr := <-ready:
-		return addr, func() error { cancel(); return <-ended }, nil
-	case err := <-ended:
-		cancel()
-		return "", nil, err
+func run(dir string, log io.Writer, settings []string) (at Addresses, stop func() error, err error) {
+	n, err := launch.Start(context.Background(), launch.Spec{
+		Dir: dir, Root: config.Root{Username: Username, Password: Password}, Settings: append(launch.Development(), settings...), Log: log,
+		Adjust: func(o *node.Options) { o.Version, o.PasswordCost = "0.0.0-test", auth.CheapParams() },
+	})
+	if err != nil {
+		return at, nil, err
 	}
+	return Addresses{n.Bound.TCP, n.Bound.Kafka, n.HTTPURL}, n.Stop, nil
 }
 
 // Addr is the host:port that clients connect to.
-func (n *Node) Addr() string { return n.addr }
+func (n *Node) Addr() string { return n.at.Addr }
+
+// KafkaAddr is the host:port for Kafka's clients, which act as root without SASL.
+func (n *Node) KafkaAddr() string { return n.at.KafkaAddr }
+
+// HTTPURL is the URL of the HTTP API and the console.
+func (n *Node) HTTPURL() string { return n.at.HTTPURL }
 
 // CreateTopic creates a topic with a full name such as "shop.orders", and its stream if that is missing.
 func (n *Node) CreateTopic(name string, partitions uint32, options ...galgo.Header) {
@@ -112,7 +123,7 @@ func (n *Node) CreateTopic(name string, partitions uint32, options ...galgo.Head
 // Client returns a client that is logged in as root. It is closed when the test ends.
 func (n *Node) Client(opts ...client.Option) *client.Client {
 	n.t.Helper()
-	c, err := client.Dial(context.Background(), n.addr, append([]client.Option{client.WithPassword(Username, Password)}, opts...)...)
+	c, err := client.Dial(context.Background(), n.Addr(), append([]client.Option{client.WithPassword(Username, Password)}, opts...)...)
 	if err != nil {
 		n.t.Fatalf("galgotest: %v", err)
 	}

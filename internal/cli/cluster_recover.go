@@ -12,6 +12,7 @@ import (
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/node/extras"
 	"galgo/internal/storage/layout"
 )
 
@@ -52,7 +53,7 @@ Without --yes the command only prints what it would do. It may be interrupted, a
 				return asUsage(err)
 			}
 			r.Addresses = args
-			report, err := node.Recover(ctx, cfg, nil, r)
+			report, err := node.Recover(ctx, cfg, nil, extras.All(), r)
 			if report.Metadata != nil || err == nil {
 				if err := printRecovery(e, &report); err != nil {
 					return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"syscall"
@@ -13,6 +14,8 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/dev"
 	"galgo/internal/config"
+	"galgo/internal/node"
+	"galgo/internal/node/launch"
 	"galgo/internal/topicname"
 )
 
@@ -29,7 +32,7 @@ func devCommand() *command {
 		use: "dev [-- COMMAND [ARGUMENT...]]", short: "Run a server for development and tests, which Kafka's clients use without a login", args: atLeast(0),
 		long: `Run a server on 127.0.0.1 until it is interrupted, or until COMMAND has ended. Kafka's
 clients need no login at localhost:9092. The data is temporary, unless --data is given.
-It reads no configuration file and no GALGO_ variable.
+It reads no configuration file and no variable of a server.
 
 COMMAND gets the addresses in KAFKA_BOOTSTRAP_SERVERS, GALGO_ADDRESS and
 GALGO_HTTP_URL, and its exit status is passed on.`,
@@ -39,6 +42,8 @@ GALGO_HTTP_URL, and its exit status is passed on.`,
 			fs.StringVar(&f.Data, "data", "", "keep the data in this `directory`; galgo server can go on with that of one node")
 			fs.StringSliceVar(&f.topics, "topic", nil, "create the topic `NAME[:PARTITIONS]`, unless it exists (repeat)")
 			fs.IntVar(&f.Nodes, "nodes", 1, "1 or 3")
+			fs.StringVar(&f.Host, "host", "", "listen at this `address` instead of 127.0.0.1; whoever reaches it is root")
+			fs.BoolVar(&f.Container, "container", false, "listen at 0.0.0.0, and expect clients through published ports; the default in galgo's image")
 			fs.BoolVar(&f.FreePorts, "free-ports", false, "listen on free ports, so that several can run at a time")
 			fs.StringArrayVar(&f.Set, "set", nil, "`key=value`, any setting of galgo server (repeat)")
 		},
@@ -55,6 +60,8 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 		return usagef("unexpected argument %q: put -- before a command, and write a topic as NAME:PARTITIONS", args[0])
 	case f.fs.Changed("data") && (f.Data == "" || f.Data[0] == '-'): // An unset variable must not make the data temporary.
 		return usagef("--data %q: want a directory", f.Data)
+	case f.Host != "" && net.ParseIP(f.Host) == nil && config.CheckHost(f.Host) != nil:
+		return usagef("--host %q: want an address of this machine without a port, or 0.0.0.0", f.Host)
 	case f.Nodes != 1 && f.Nodes != 3:
 		return usagef("--nodes %d: want 1 or 3", f.Nodes)
 	case slices.ContainsFunc(f.Set, func(s string) bool { key, _, _ := strings.Cut(s, "="); return strings.TrimSpace(key) == "system.path" }):
@@ -65,9 +72,10 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 	}
 	ctx, stop, release := catchStopRequests(ctx)
 	defer release()
-	f.Log, f.LogToFile, f.Version = e.program.Stderr, logToFile, Version
-	err = dev.Run(ctx, f.Options, func(ctx context.Context, nodes []config.Bound) error {
-		if err := f.prepare(ctx, e, nodes[0].TCP, topics); err != nil {
+	f.chooseHost(e)
+	f.Log, f.Version = e.program.Stderr, Version
+	err = dev.Run(ctx, f.Options, func(ctx context.Context, nodes []*launch.Running) error {
+		if err := createDevTopics(ctx, e, nodes[0], topics); err != nil {
 			return err
 		}
 		if len(args) > 0 {
@@ -79,10 +87,27 @@ func (f *devFlags) run(ctx context.Context, e *env, args []string) error {
 		<-ctx.Done()
 		return nil
 	})
-	if errors.Is(err, syscall.EADDRINUSE) {
+	switch {
+	case errors.Is(err, node.ErrOtherRoot):
+		return fmt.Errorf("%s: %w; open it with galgo server, or choose another directory", f.Data, err)
+	case errors.Is(err, syscall.EADDRINUSE):
 		return withHint(markOccupied(err), "Stop the program that has the port, or give --free-ports.")
 	}
 	return markOccupied(asUsage(err))
+}
+
+// containerVariable is set by the image. To look for the marks of a container instead would also open the ports of a
+// developer who merely works in one.
+const containerVariable = "GALGO_DEV_CONTAINER"
+
+func (f *devFlags) chooseHost(e *env) {
+	if !f.fs.Changed("container") {
+		f.Container = e.getenv(containerVariable) == "true"
+	}
+	if f.Container && cmp.Or(f.Host, "0.0.0.0") == "0.0.0.0" {
+		f.Host, f.Published = "0.0.0.0", e.getenv("KUBERNETES_SERVICE_HOST") == "" // Pods reach each other across networks.
+	}
+	f.Host = cmp.Or(f.Host, "127.0.0.1")
 }
 
 // devAddresses has the addresses of all nodes, separated by commas, and the URL of the first.
@@ -92,13 +117,11 @@ type devAddresses struct {
 	HTTP  string `json:"http"`
 }
 
-func devAddressesOf(nodes []config.Bound) (at devAddresses) {
+func devAddressesOf(nodes []*launch.Running) (at devAddresses) {
 	for _, n := range nodes {
-		at.Kafka, at.Iggy = strings.Trim(at.Kafka+","+n.Kafka, ","), strings.Trim(at.Iggy+","+n.TCP, ",")
+		at.Kafka, at.Iggy = strings.Trim(at.Kafka+","+n.Bound.Kafka, ","), strings.Trim(at.Iggy+","+n.Bound.TCP, ",")
 	}
-	if nodes[0].HTTP != "" {
-		at.HTTP = "http://" + nodes[0].HTTP
-	}
+	at.HTTP = nodes[0].HTTPURL
 	return at
 }
 
@@ -143,17 +166,13 @@ func parseDevTopics(words []string) (all []devTopic, _ error) {
 	return all, nil
 }
 
-// prepare creates the topics. It also refuses a directory with other credentials than those that are announced.
-func (f *devFlags) prepare(ctx context.Context, e *env, address string, topics []devTopic) error {
-	if len(topics) == 0 && (f.Data == "" || address == "") {
+func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []devTopic) error {
+	if len(topics) == 0 {
 		return nil
 	}
-	c, err := client.Dial(ctx, address, client.WithPassword(defaultUsername, defaultPassword))
-	switch {
-	case exitOf(err) == ExitDenied:
-		return fmt.Errorf("%s has no user %s with the password %s; open it with galgo server, or choose another directory", f.Data, defaultUsername, defaultPassword)
-	case err != nil:
-		return fmt.Errorf("--topic and --data need the listener tcp without TLS: %w", err)
+	c, err := client.Dial(ctx, n.Bound.TCP, client.WithPassword(n.Root.Username, n.Root.Password))
+	if err != nil {
+		return fmt.Errorf("--topic needs the listener tcp without TLS: %w", err)
 	}
 	defer c.Close()
 	for _, t := range topics {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"galgo/internal/cli/dev"
 )
 
 const (
@@ -63,6 +65,9 @@ func awaitChild(ctx context.Context, e *env, cmd *exec.Cmd, stop stopRequests) e
 		case <-stopping:
 			e.say("Waiting up to %v for %s to end; Ctrl-C kills it.", childKillDelay, cmd.Args[0])
 			stopping, overdue = nil, time.After(childKillDelay)
+			if errors.Is(context.Cause(ctx), dev.ErrNodeStopped) {
+				cmd.Process.Signal(syscall.SIGTERM)
+			}
 		case <-stop.terminate:
 			stop.terminate = nil
 			cmd.Process.Signal(syscall.SIGTERM)

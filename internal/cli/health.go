@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -93,7 +92,7 @@ func (f *healthFlags) address(e *env, args []string) (string, error) {
 		if address == "" || strings.ContainsAny(address, "/,@?# ") {
 			return "", fmt.Errorf("ADDRESS %q: want the host or host:port of one node; --live chooses the path", args[0])
 		}
-		return dialable(withPorts(address, healthPort)), nil
+		return config.Dialable(withPorts(address, healthPort)), nil
 	}
 	if e.flagAddress() != "" {
 		return "", errors.New("-a is the address for clients: give the node's admin.address as an argument, galgo health ADDRESS")
@@ -106,20 +105,11 @@ func (f *healthFlags) address(e *env, args []string) (string, error) {
 	}
 	switch {
 	case c.Admin.Address != "":
-		return dialable(c.Admin.Address), nil
+		return config.Dialable(c.Admin.Address), nil
 	case err != nil:
 		return "", withHint(fmt.Errorf("find admin.address: %w", err), "Run this with the server's variables, or give ADDRESS.")
 	}
 	return "", errors.New("admin.address is not set: start the server with GALGO_ADMIN_ADDRESS=127.0.0.1:" + healthPort + ", and give this command the same variable, --config or ADDRESS")
-}
-
-// dialable is the address at which this machine reaches a listener, which may be bound to all interfaces.
-func dialable(address string) string {
-	host, port, err := net.SplitHostPort(address)
-	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
-		return net.JoinHostPort("127.0.0.1", port) // a listener at [::] takes IPv4, too
-	}
-	return address
 }
 
 // getHealth uses no proxy and follows no redirect, so that the response comes from the node itself.

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/clock"
 	"galgo/internal/config"
-	"galgo/internal/node"
+	"galgo/internal/node/extras"
 	"galgo/internal/storage/objstore"
 )
 
@@ -55,7 +55,7 @@ func (f *storeFlags) open(e *env, args []string, more ...string) (objstore.Store
 	} else if url == "" {
 		return nil, c, usagef("store.url is not set: give the URL of the store, or the server's configuration with --config")
 	}
-	store, err := node.OpenStore(c, url)
+	store, err := extras.All().OpenStore(c, url)
 	if err != nil {
 		return nil, c, usagef("%v", err)
 	}

@@ -26,7 +26,8 @@ const (
 // foreignVariables have one of the prefixes but belong to other programs, so they are ignored. A
 // name that ends in _ matches all names that begin with it.
 var foreignVariables = map[string][]string{
-	ownPrefix: {"USERNAME", "PASSWORD", "HOME", "CLIENT_", "CLIENTS_", "BENCH_", "CHAOS_", "SIM_", "TEST_", "VIRTUAL_"},
+	ownPrefix: {"USERNAME", "PASSWORD", "HOME", "URL", "URI", "DSN", "ENDPOINT", "BROKERS", "BOOTSTRAP_SERVERS", "VERSION", "IMAGE", "DEV_",
+		"CLIENT_", "CLIENTS_", "BENCH_", "CHAOS_", "SIM_", "TEST_", "VIRTUAL_"},
 	referencePrefix: {"USERNAME", "PASSWORD", "HOME", "CONNECTORS_", "MCP_", "BENCH_", "TEST_", "CI_BUILD",
 		"SHARD_RUNTIME_CAPACITY", "SHARD_EVENT_INTERVAL"},
 }

@@ -55,3 +55,12 @@ func (l *loader) spreadHost() {
 // MayFound reports whether an empty node that lists no other may found a cluster. Settings without cluster.host are
 // older than --new-cluster, and do without it.
 func (c *Config) MayFound() bool { return c.NewCluster || c.Cluster.Host == "" }
+
+// Dialable is the address at which this machine reaches a listener, which may be bound to all interfaces.
+func Dialable(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("127.0.0.1", port) // a listener at [::] takes IPv4, too
+	}
+	return address
+}

@@ -208,7 +208,7 @@ var maintenanceKeys = []key{
 	{name: "data_maintenance.messages.cleaner_enabled", def: "true", at: func(c *Config) any { return &c.DataMaintenance.Messages.Enabled },
 		help: "enforce retention: the topic options message_expiry and max_topic_size, and compaction"},
 	{name: "data_maintenance.messages.interval", def: "1m", min: "100ms", at: func(c *Config) any { return &c.DataMaintenance.Messages.Interval },
-		help: "how often retention is enforced"},
+		help: "how often retention is enforced; at the default, topics with times of up to 5m are checked every 2s"},
 	{name: "data_maintenance.messages.keep_unread", def: "true", at: func(c *Config) any { return &c.DataMaintenance.Messages.Hold },
 		help: "retain messages that a consumer or group with a stored offset has not read yet, regardless of age and size"},
 	{name: "data_maintenance.compaction.memory", def: "64 MiB", min: "1 MiB", max: "64 GiB", at: func(c *Config) any { return &c.DataMaintenance.Compaction.Memory },

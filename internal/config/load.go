@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"slices"
@@ -28,6 +29,10 @@ type LoadInput struct {
 	Hostname string
 	// CPUs is the number of CPUs that the process may use; 0 counts as 1.
 	CPUs int
+	// Dir and Root, if set, are the defaults of system.path and of the root user. They are taken as they are, whereas in a
+	// setting a $ or a quote is interpreted.
+	Dir  string
+	Root Root
 }
 
 // Layer is where a value came from.
@@ -81,6 +86,7 @@ func Load(in LoadInput) (Config, Sources, error) {
 func applyLayers(in LoadInput) *loader {
 	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env, cpus: max(1, in.CPUs)}
 	l.sources.of = map[string]Source{}
+	l.cfg.System.Path, l.cfg.Root = cmp.Or(in.Dir, l.cfg.System.Path), in.Root
 	env := l.readEnvironment(in)
 	l.applyFile(l.choosePath(in, env))
 	l.applyEnvironment(env)

@@ -106,7 +106,7 @@ func (l *loader) resolveNamed(what, typed string) string {
 func (l *loader) resolvePaths() {
 	for i := range keys {
 		k := &keys[i]
-		if !k.isPath() {
+		if !k.isPath() || l.sources.Of(k.name).Layer == LayerDefault { // see LoadInput.Dir
 			continue
 		}
 		path, resolve := k.at(&l.cfg).(*string), ResolvePath

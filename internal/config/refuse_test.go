@@ -40,7 +40,7 @@ func TestUnknownNames(t *testing.T) {
 // warning.
 func TestSiblingVariables(t *testing.T) {
 	silent := []string{"IGGY_CONNECTORS_CONFIG_PATH=x", "IGGY_MCP_HTTP_ADDRESS=x", "IGGY_USERNAME=u", "IGGY_SHARD_EVENT_INTERVAL=1",
-		"GALGO_CLIENTS_CACHE=x", "GALGO_CHAOS_SEED=1", "GALGO_VIRTUAL_SEEDS=2",
+		"GALGO_CLIENTS_CACHE=x", "GALGO_URL=x", "GALGO_DEV_CONTAINER=true", "GALGO_CHAOS_SEED=1", "GALGO_VIRTUAL_SEEDS=2",
 		"GALGO_PASSWORD=p", "GALGO_CLIENT_RETRIES=3", "GALGO_SHELL=1", "PATH=/bin", "TCP_ADDRESS=x"}
 	_, s := mustLoad(t, LoadInput{Env: silent, OtherEnv: []string{"GALGO_SHELL"}})
 	if len(s.Warnings) > 0 {

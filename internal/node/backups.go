@@ -46,7 +46,7 @@ func newBackups(n *Node) (*backups, error) {
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
 	b.holder.WatchDisk(n.space, n.log)
 	b.restore = restore.NewService(restore.Options{
-		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
+		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{extras: n.extras, settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
 		PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
 		LeadsMetadata: func() bool {
 			leader, known := n.engine.MetadataLeader()
@@ -61,7 +61,7 @@ func newBackups(n *Node) (*backups, error) {
 	if c.Store.URL == "" {
 		return b, nil
 	}
-	store, err := OpenStore(c.Store, c.Store.URL)
+	store, err := n.extras.OpenStore(c.Store, c.Store.URL)
 	if err != nil {
 		return nil, fmt.Errorf("store.url: %w", err)
 	}

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
 	"galgo/internal/protocol/httpapi/iggyapi"
-	"galgo/internal/protocol/httpapi/mcp"
 	"galgo/internal/protocol/httpapi/v1"
 )
 
@@ -65,7 +64,9 @@ func (n *Node) addRoutes(s *httpapi.Server) error {
 	}
 	s.Handle(console.Routes(s)...)
 	s.Handle(iggyapi.Routes()...)
-	s.Handle(mcp.Routes(n.version)...)
+	if n.extras.Routes != nil {
+		s.Handle(n.extras.Routes(n.version)...)
+	}
 	s.Handle(v1.Routes(n.broker, new(groups.LagMeter), &n.warnings, schemas)...)
 	return n.addMetricsRoute(s)
 }

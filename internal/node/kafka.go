@@ -63,6 +63,7 @@ func (n *Node) serveKafka(ctx context.Context) error {
 		return nil
 	}
 	s := kafka.New(n.broker, &n.cfg, n.issuers, n.log)
+	s.UsePortMap(n.kafkaPorts)
 	defer s.Coordinate()()
 	all, ctx := errgroup.WithContext(ctx)
 	for _, l := range n.kafka {

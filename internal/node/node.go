@@ -24,10 +24,13 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/observe/logging"
 	"galgo/internal/observe/metrics"
+	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/issuer"
+	"galgo/internal/protocol/kafka"
 	"galgo/internal/protocol/transport"
 	"galgo/internal/storage/disk"
+	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/space"
 )
 
@@ -44,6 +47,12 @@ type Options struct {
 	Network Network
 	// PasswordCost, if set, is the cost of new password hashes. Tests lower it; no setting does.
 	PasswordCost auth.Params
+	// VerifyRoot refuses a directory whose root user has another name or password than Config.Root, with ErrOtherRoot.
+	VerifyRoot bool
+	// Extras are the parts that this package does not import.
+	Extras Extras
+	// KafkaPorts, if set, says which address to advertise to Kafka's clients.
+	KafkaPorts kafka.PortMap
 	// Version is the server version that is reported to clients.
 	Version string
 	// Tracer, if set, is called for the requests of clients.
@@ -57,6 +66,12 @@ type Options struct {
 	Ready func(*Node)
 }
 
+// Extras are optional parts of a node; package extras has them.
+type Extras struct {
+	OpenS3 func(c config.Store, bucket, prefix string) (objstore.Store, error)
+	Routes func(version string) []httpapi.Route
+}
+
 // Network is how a node listens for connections and dials other nodes.
 type Network interface {
 	Listen(network, address string) (net.Listener, error)
@@ -65,7 +80,10 @@ type Network interface {
 
 // Node is one running server.
 type Node struct {
-	passwordCost auth.Params // see Options
+	// See Options.
+	passwordCost auth.Params
+	extras       Extras
+	kafkaPorts   kafka.PortMap
 
 	cfg     config.Config
 	network Network // nil for the machine's network
@@ -126,7 +144,7 @@ func randomUint64() uint64 {
 // lock of the data directory, so the caller should exit the process. Only the founder of a second
 // cluster stays longer, until ctx ends at the latest.
 func Run(ctx context.Context, o Options) error {
-	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost}
+	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost, extras: o.Extras, kafkaPorts: o.KafkaPorts}
 	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
@@ -180,6 +198,11 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 		n.log.Error("the node failed to start", "err", err)
 		return err
 	}
+	if o.VerifyRoot && hasOtherRoot(n.engine.View(), &n.cfg) { // before retention or a client can change anything
+		n.fatal(nil)
+		n.cluster.wait()
+		return errors.Join(ErrOtherRoot, n.engine.Close())
+	}
 	queues, loops := n.start(work)
 	n.watchEngine(work)
 	err = n.serve(ctx, work, o.Ready)
@@ -213,6 +236,7 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	n.engine.Replicas().EraseInheritedLogs()
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
+	loops.Go(func() error { n.retainShortLived(work); return nil })
 	if c := n.cluster; c != nil {
 		loops.Go(func() error { c.services.Load().Watch(work); return nil })
 		loops.Go(func() error { c.watchEarlierDisks(work); return nil })

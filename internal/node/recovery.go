@@ -87,7 +87,7 @@ func (c *cluster) serveRecovery(ctx context.Context, s *recovery.Survivor) error
 }
 
 // Recover runs galgo cluster recover with the settings of a survivor. It fills in what those say. network may be nil.
-func Recover(ctx context.Context, cfg config.Config, network Network, r recovery.Request) (recovery.Report, error) {
+func Recover(ctx context.Context, cfg config.Config, network Network, extras Extras, r recovery.Request) (recovery.Report, error) {
 	self, ok := cfg.Cluster.Self()
 	if !ok || !cfg.Cluster.Enabled || !cfg.Cluster.Auth.Enabled {
 		return recovery.Report{}, errors.New("these settings have no cluster with a shared secret; run the command with the configuration file, the environment and the flags of a survivor, including its --host")
@@ -118,7 +118,7 @@ func Recover(ctx context.Context, cfg config.Config, network Network, r recovery
 	}
 	if cfg.Store.URL != "" {
 		r.NewestBackup = func(ctx context.Context, id metadata.ClusterID) (*recovery.Backup, error) {
-			return newestBackup(ctx, cfg.Store, id)
+			return newestBackup(ctx, extras, cfg.Store, id)
 		}
 	}
 	return recovery.Run(ctx, r)

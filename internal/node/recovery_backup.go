@@ -18,14 +18,14 @@ import (
 const backupSearchTimeout = 30 * time.Second
 
 // newestBackup is recovery.Request.NewestBackup. It tries every series, because the survivors may not know the newest.
-func newestBackup(ctx context.Context, settings config.Store, cluster metadata.ClusterID) (_ *recovery.Backup, failure error) {
+func newestBackup(ctx context.Context, extras Extras, settings config.Store, cluster metadata.ClusterID) (_ *recovery.Backup, failure error) {
 	ctx, cancel := context.WithTimeout(ctx, backupSearchTimeout)
 	defer cancel()
 	keys, err := StoreKeys(settings)
 	if err != nil {
 		return nil, err
 	}
-	store, err := OpenStore(settings, settings.URL)
+	store, err := extras.OpenStore(settings, settings.URL)
 	if err != nil {
 		return nil, err
 	}

@@ -78,7 +78,7 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	d.kill(0, 1)
 
 	d.await(true, 2)
-	r, err := Recover(t.Context(), d.cfg[2], nil, recovery.Request{Lost: []string{"n0", "n1"}, Yes: true})
+	r, err := Recover(t.Context(), d.cfg[2], nil, Extras{}, recovery.Request{Lost: []string{"n0", "n1"}, Yes: true})
 	if err != nil || r.Backup == nil || r.Backup.Ahead != 1 || r.Partitions[0].BackupEnd != 4 || r.Partitions[0].Time == 0 {
 		t.Fatalf("the plan does not show that the backup has more: %+v, %v", r, err)
 	}

@@ -111,7 +111,7 @@ func (d *disaster) await(flag bool, nodes ...int) {
 }
 
 func (d *disaster) recover(at int, r recovery.Request) (string, error) {
-	report, err := Recover(d.Context(), d.cfg[at], nil, r)
+	report, err := Recover(d.Context(), d.cfg[at], nil, Extras{}, r)
 	return summary(report), err
 }
 

@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"galgo/internal/clock"
 	"galgo/internal/cluster/router"
+	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
@@ -25,6 +27,17 @@ func (n *Node) retain(work context.Context) {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
 	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
+}
+
+// retainShortLived follows the topics' own times, unless the operator has chosen another interval than the default.
+func (n *Node) retainShortLived(work context.Context) {
+	if m := n.cfg.DataMaintenance.Messages; !m.Enabled || m.Interval != config.Default().DataMaintenance.Messages.Interval {
+		return
+	}
+	short := engine.NewShortRetention(n.engine, n.clock.uptime)
+	for pause := time.Second; clock.Sleep(work, clock.System{}, pause); {
+		pause = short.Pass()
+	}
 }
 
 // survey compares the clocks of the other nodes with that of this one. It returns the highest

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -67,4 +68,16 @@ func rootCredentials(cfg *config.Config, log *slog.Logger) (name, password strin
 	// The password is part of the message, because the logger masks attributes that hold secrets.
 	log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
 	return auth.WellKnown, password, true
+}
+
+// ErrOtherRoot is the refusal of Options.VerifyRoot.
+var ErrOtherRoot = errors.New("the root user of the data directory has another name or password")
+
+func hasOtherRoot(view *metadata.View, cfg *config.Config) bool {
+	root, exists := view.User(galgo.NumericID(metadata.RootUser))
+	if !exists {
+		return false
+	}
+	same, _ := auth.Verify(root.PasswordHash, []byte(cfg.Root.Password)) // A hash that cannot be checked admits nobody.
+	return root.Name != cfg.Root.Username || !same && !cfg.System.ResetRootPassword
 }

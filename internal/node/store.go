@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,12 +11,11 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/dirstore"
-	"galgo/internal/storage/objstore/s3store"
 )
 
 // OpenStore returns the store at a URL, with the endpoint and the credentials of c. It makes no request, and the store
 // does not retry; see objstore.Retrying. No error quotes the URL, which may hold credentials.
-func OpenStore(c config.Store, url string) (objstore.Store, error) {
+func (x Extras) OpenStore(c config.Store, url string) (objstore.Store, error) {
 	u, err := config.ParseStoreURL(url)
 	if err != nil {
 		return nil, fmt.Errorf("the URL of the store: %w", err)
@@ -23,16 +23,10 @@ func OpenStore(c config.Store, url string) (objstore.Store, error) {
 	if u.Dir != "" {
 		return dirstore.New(u.Dir), nil
 	}
-	store, err := s3store.New(s3store.Options{
-		Bucket: u.Bucket, Prefix: u.Prefix, Endpoint: c.Endpoint, Region: c.Region, CAFile: c.CAFile,
-		AccessKeyID: c.AccessKeyID, SecretAccessKey: c.SecretAccessKey, CredentialsFile: c.CredentialsFile,
-		Addressing: c.Addressing, ServerSideEncryption: c.ServerSideEncryption, KMSKeyID: c.KMSKeyID,
-		InstanceCredentials: c.InstanceCredentials, Getenv: os.Getenv,
-	})
-	if err != nil {
-		return nil, err
+	if x.OpenS3 == nil {
+		return nil, errors.New("this node was built without S3; use a file:// URL")
 	}
-	return store, nil
+	return x.OpenS3(c, u.Bucket, u.Prefix)
 }
 
 // SharedDeviceWarning returns "" unless the store at a URL is a directory on the device of the data directory.
@@ -53,6 +47,7 @@ func SharedDeviceWarning(url, data string) string {
 
 // lastStore keeps the store that was opened last, so that the retries of a restore share its connections.
 type lastStore struct {
+	extras   Extras
 	settings config.Store
 
 	mu    sync.Mutex
@@ -64,7 +59,7 @@ func (l *lastStore) open(url string) (objstore.Store, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.store == nil || l.url != url {
-		store, err := OpenStore(l.settings, url)
+		store, err := l.extras.OpenStore(l.settings, url)
 		if err != nil {
 			return nil, err
 		}

@@ -85,7 +85,7 @@ var table = map[string]row{
 		why: "jx reads and writes messages without reflection, and keeps the bytes of a value"},
 	"internal/protocol/httpapi/mcp": {internal: own("protocol/httpapi"), external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
 		why: "the tools for assistants are a client of /v1, and do not know the broker"},
-	"internal/protocol/httpapi/apitest": {internal: own("client auth config freeport node storage/disk"), why: "it starts real nodes for tests"},
+	"internal/protocol/httpapi/apitest": {internal: own("client auth config freeport node node/extras storage/disk"), why: "it starts real nodes for tests"},
 	"internal/protocol/issuer": {internal: own(". broker broker/authn config metadata/..."), external: []string{jose},
 		why: "it checks the tokens of identity providers for all protocols, and fetches their keys, which the broker cannot"},
 	"internal/protocol/kafka/sasl": {why: "a codec knows bytes and values, not users"},
@@ -195,7 +195,8 @@ var table = map[string]row{
 	"client/compress": {internal: own("compression"), why: "it keeps the codecs out of programs that do not compress"},
 	"client": {internal: own(". bookmark batch codec metadata/schema permission position protocol/iggy/wire protocol/transport record topicname"),
 		why: "a client must not link the server"},
-	"client/galgotest": {internal: own(". auth client node config topicname storage/disk/..."),
+	"embedded": {internal: own("auth client config node/..."), why: "it runs a node in a user's program"},
+	"client/galgotest": {internal: own(". auth client node node/launch config topicname storage/disk/..."),
 		why: "it runs a node in the process, for users' tests"},
 
 	// Tests.

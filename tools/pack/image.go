@@ -48,7 +48,7 @@ func containerConfig(t target) v1.Config {
 		// The user is numeric, because Kubernetes cannot check runAsNonRoot against a name.
 		User: fmt.Sprintf("%[1]d:%[1]d", imageUser),
 		// The token of galgo login stays out of the volume, and can be written with a read-only root.
-		Env:     []string{"PATH=/usr/bin", "GALGO_CONFIG_PATH=" + imageConfig, "GALGO_HOME=/dev/shm/galgo"},
+		Env:     []string{"PATH=/usr/bin", "GALGO_CONFIG_PATH=" + imageConfig, "GALGO_HOME=/dev/shm/galgo", "GALGO_DEV_CONTAINER=true"},
 		Volumes: map[string]struct{}{imageData: {}},
 		// With a mounted configuration that has no system.path, the data still go to the volume.
 		WorkingDir:   imageData,

@@ -7,17 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"sync"
-	"syscall"
 
 	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
-	"galgo/internal/node/host"
-	"galgo/internal/node/runtimetune"
-	"galgo/internal/observe/logging"
+	"galgo/internal/node/extras"
+	"galgo/internal/node/launch"
 	"galgo/internal/storage/layout"
 )
 
@@ -25,17 +24,21 @@ import (
 type Options struct {
 	Nodes     int
 	Data      string // directory; empty for a temporary one
+	Host      string // to listen at
 	FreePorts bool
+	Container bool     // It is the main process of a container, whose health check needs admin.address.
+	Published bool     // Clients from outside the container's network come through ports that their own machine publishes.
 	Set       []string // key=value, for every node
 	Log       io.Writer
-	// LogToFile is called when a node has locked its directory; see node.Options.Opened.
-	LogToFile func(*logging.Logs) (closing func())
 	Version   string
 }
 
+// ErrNodeStopped is the cause with which a node that has failed ends the context of Run's use.
+var ErrNodeStopped = errors.New("a node has stopped")
+
 // Run starts the nodes, calls use when all are ready, and stops them when it has returned. The context of use also ends if a
 // node fails. The nodes outlast ctx, so that a program which is interrupted can still flush and commit.
-func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []config.Bound) error) (err error) {
+func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []*launch.Running) error) (err error) {
 	dir := o.Data
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "galgo-dev-"); err != nil {
@@ -43,40 +46,45 @@ func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []c
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	}
-	if err := checkNodeCount(dir, o.Nodes); err != nil {
+	if err := CheckNodeCount(dir, o.Nodes); err != nil {
 		return err
 	}
-	all, err := inputs(&o, dir)
+	all, err := settings(&o)
 	if err != nil {
 		return err
 	}
-	serving, stop := context.WithCancel(context.WithoutCancel(ctx))
-	ctx, abort := context.WithCancel(ctx)
-	defer abort()
-	var running sync.WaitGroup
-	bound, failures, ready := make([]config.Bound, o.Nodes), make([]error, o.Nodes), make(chan struct{}, o.Nodes)
-	for i, in := range all {
-		running.Go(func() {
-			defer abort()
-			failures[i] = runNode(serving, &o, in, func(at config.Bound) { bound[i] = at; ready <- struct{}{} })
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	var starting, running sync.WaitGroup
+	nodes, failures, used := make([]*launch.Running, o.Nodes), make([]error, o.Nodes), make(chan struct{})
+	for i, set := range all {
+		starting.Go(func() {
+			n, err := launch.Start(ctx, o.spec(dir, i, set))
+			if nodes[i] = n; err != nil {
+				abort(err)
+				return
+			}
+			running.Go(func() {
+				select {
+				case <-n.Done():
+					abort(ErrNodeStopped)
+				case <-used:
+				}
+				failures[i] = n.Stop()
+			})
 		})
 	}
-	for range all {
-		select {
-		case <-ready:
-		case <-ctx.Done():
-		}
+	starting.Wait()
+	if err = context.Cause(ctx); err == nil {
+		err = use(ctx, nodes)
 	}
-	if err = ctx.Err(); err == nil {
-		err = use(ctx, bound)
-	}
-	stop()
+	close(used)
 	running.Wait()
 	return cmp.Or(cmp.Or(failures...), err)
 }
 
-// checkNodeCount keeps a start with another number of nodes from showing an empty cluster beside the data.
-func checkNodeCount(dir string, nodes int) error {
+// CheckNodeCount keeps a start with another number of nodes from showing an empty cluster beside the data.
+func CheckNodeCount(dir string, nodes int) error {
 	has := func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return err == nil
@@ -91,35 +99,19 @@ func checkNodeCount(dir string, nodes int) error {
 	return nil
 }
 
-func runNode(ctx context.Context, o *Options, in config.LoadInput, ready func(config.Bound)) error {
-	c, sources, err := config.Load(in)
-	if err != nil {
-		return err
+func (o *Options) spec(dir string, i int, settings []string) launch.Spec {
+	if o.Nodes > 1 {
+		dir = filepath.Join(dir, nodeName(i))
 	}
-	runtimetune.FitConfig(&c, &sources, host.AllowedMemory(os.DirFS("/")))
-	logs, err := logging.New(c.System.Logging, c.System.Path, o.Log, nil)
-	if err != nil {
-		return err
-	}
-	logs.Start()
-	defer logs.Stop()
-	for _, w := range sources.Warnings {
-		logs.Logger().Warn(w)
-	}
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	var unbound error
-	options := node.Options{Config: c, Sources: sources, Log: logs.Logger(), Version: o.Version, Opened: func() func() { return o.LogToFile(logs) }, Ready: func(n *node.Node) {
-		if c.Kafka.Enabled && n.Bound().Kafka == "" { // A server does without that port. Here, clients would reach whatever has it.
-			unbound = fmt.Errorf("cannot listen for Kafka's clients at %s: %w", c.Kafka.Address, syscall.EADDRINUSE)
-			stop()
-			return
+	adjust := func(n *node.Options) {
+		ports := &portMap{cfg: &n.Config, dialed: map[netip.Addr]string{}}
+		if o.Published {
+			ports.isPublished = isFromOutside
 		}
-		ready(n.Bound())
-	}}
-	if o.Data == "" { // No hash outlives the run.
-		options.PasswordCost = auth.CheapParams()
+		n.Version, n.Extras, n.KafkaPorts = o.Version, extras.All(), ports
+		if o.Data == "" { // No hash outlives the run.
+			n.PasswordCost = auth.CheapParams()
+		}
 	}
-	err = node.Run(ctx, options)
-	return cmp.Or(unbound, err)
+	return launch.Spec{Dir: dir, Root: config.Root{Username: auth.WellKnown, Password: auth.WellKnown}, Settings: settings, Log: o.Log, Adjust: adjust}
 }

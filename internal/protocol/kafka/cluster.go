@@ -42,7 +42,7 @@ type cluster struct {
 func (r *request) cluster() cluster {
 	members := r.conn.Cluster()
 	c := cluster{id: cmp.Or(members.ID.String(), members.Name), primary: -1, replicas: members.ReplicaMap(r.conn.View())}
-	local := r.link.socket.LocalAddr().String()
+	local := r.link.dialedAddress()
 	for i, m := range members.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}, KafkaExternal: m.BrokerExternal}, local)
 		n := node{int32(m.Replica), host, int32(port), m.Zone, m.MovedAt}

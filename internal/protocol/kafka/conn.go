@@ -75,6 +75,9 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	defer c.forgetOffsets()
+	if c.serveProbe() {
+		return
+	}
 	var responding sync.WaitGroup
 	responding.Go(c.respondAll)
 	c.report(c.readAll(ctx))

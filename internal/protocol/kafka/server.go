@@ -21,6 +21,7 @@ type Server struct {
 
 	mechanisms     map[string]saslStep
 	issuers        *issuer.Set
+	ports          PortMap // may be nil
 	offsetsCursors offsetsCursors
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.

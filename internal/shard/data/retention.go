@@ -78,20 +78,34 @@ func (rt *retention) tick() {
 		rt.rule, rt.next = nil, 0
 	}
 	for _, g := range slices.Clone(groups) {
-		r := rule(g.spec.ID)
-		r.Aborted = rt.transactions.abortedMax()
-		rt.transactions.abortOrphans(g)
-		g.machine.Observe(r.Uptime)
-		rt.findUnread(g, &r)
-		g.machine.MeasureHeld(r)
-		rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
-		if rt.mayRetain(g) {
-			rt.dropSegments(g, r)
-			rt.sealEarly(g, r)
-			rt.raiseForConsumers(g, r)
-		}
-		rt.onPass(g, r)
+		rt.visit(g, rule(g.spec.ID))
 	}
+}
+
+// RetainSome visits those of the groups that the shard has, between two passes. A compaction that has failed waits for the
+// next pass, because each attempt reads the whole partition.
+func (d *Shard) RetainSome(ids []vsr.GroupID) {
+	for _, id := range ids {
+		if g := d.groups.byID[id]; g != nil && g.cleaning.failures == 0 {
+			g.limits.revision = 0 // The cached rule has an earlier uptime.
+			d.retention.visit(g, *d.retention.limitsOf(g))
+		}
+	}
+}
+
+func (rt *retention) visit(g *dataGroup, r partition.Retention) {
+	r.Aborted = rt.transactions.abortedMax()
+	rt.transactions.abortOrphans(g)
+	g.machine.Observe(r.Uptime)
+	rt.findUnread(g, &r)
+	g.machine.MeasureHeld(r)
+	rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
+	if rt.mayRetain(g) {
+		rt.dropSegments(g, r)
+		rt.sealEarly(g, r)
+		rt.raiseForConsumers(g, r)
+	}
+	rt.onPass(g, r)
 }
 
 // Consumers lists the consumers of a partition, as partition.Machine.Consumers does. It returns

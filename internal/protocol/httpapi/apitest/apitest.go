@@ -18,6 +18,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/freeport"
 	"galgo/internal/node"
+	"galgo/internal/node/extras"
 	"galgo/internal/storage/disk"
 )
 
@@ -93,7 +94,7 @@ func launch(t testing.TB, d disk.Disk, changes []func(*config.Config)) func() *N
 	running.Go(func() {
 		defer close(ready)
 		log := slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
-		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, PasswordCost: auth.CheapParams(), Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
+		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, Extras: extras.All(), PasswordCost: auth.CheapParams(), Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
 			t.Errorf("the node ended: %v", err)
 		}
 	})
