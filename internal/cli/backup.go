@@ -81,7 +81,7 @@ type backupChoice struct {
 
 func (c *backupChoice) register(fs *flagSet, several bool) {
 	fs.StringVar(&c.id, "backup", "", "id or number of the backup (default: the newest)")
-	oneValue(fs, "backup")
+	refuseEmpty(fs, "backup")
 	if several {
 		fs.BoolVar(&c.all, "all", false, "every backup in the store")
 	}

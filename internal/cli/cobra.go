@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ type command struct {
 	use     string // the name, then the arguments
 	aliases []string
 	short   string // one line, no full stop
+	group   string // one of helpGroups, for a command of the first level
 	long    string
 	example string
 	args    argRange
@@ -48,12 +50,14 @@ func between(a, b int) argRange { return argRange{a, b} }
 
 // execute finds the command that args name and runs it.
 func execute(ctx context.Context, e *env, args []string) error {
+	leading, words := translateCommand(args)
+	args, e.words = append(slices.Clip(leading), words...), words
 	root := build(rootCommand(), e, func(name string) bool { return slices.Contains(args, name) })
 	root.SilenceErrors, root.SilenceUsage = true, true
 	// Global flags may also come before the command's name. In that position each keeps its
 	// shorthand, even if the command uses that letter for another flag.
 	root.TraverseChildren = true
-	root.SetArgs(args)
+	root.SetArgs(append([]string{}, args...)) // For nil, cobra reads those of the process.
 	root.SetIn(e.program.Stdin)
 	root.SetOut(e.program.Stdout)
 	root.SetErr(e.program.Stderr)
@@ -85,17 +89,18 @@ func isCobraUsage(err error) bool {
 // build makes a command and its subcommands for cobra. A subcommand gets the global flags only if one of its names is
 // wanted: declaring them for all takes milliseconds, and a command line cannot reach a command that it does not name.
 func build(c *command, e *env, wanted func(name string) bool) *cobra.Command {
-	cc := buildWithOwnFlags(c, e, wanted)
+	cc := buildWithOwnFlags(c, "", e, wanted)
 	addGlobalFlags(cc.Flags(), e, c)
 	return cc
 }
 
 func everyCommand(string) bool { return true }
 
-func buildWithOwnFlags(c *command, e *env, wanted func(name string) bool) *cobra.Command {
+// buildWithOwnFlags takes the words of the command, without the name of the program, as path.
+func buildWithOwnFlags(c *command, path string, e *env, wanted func(name string) bool) *cobra.Command {
 	cc := &cobra.Command{
 		Use: c.use, Aliases: c.aliases, Short: c.short, Long: c.long, Example: c.example, Hidden: c.hidden,
-		DisableFlagsInUseLine: true, SuggestionsMinimumDistance: 2,
+		DisableFlagsInUseLine: true, SuggestionsMinimumDistance: 2, Annotations: map[string]string{groupMark: c.group},
 	}
 	if c.flags != nil {
 		c.flags(cc.Flags())
@@ -107,10 +112,12 @@ func buildWithOwnFlags(c *command, e *env, wanted func(name string) bool) *cobra
 		return flagError(cc, err)
 	})
 	for _, sub := range c.subs {
-		built := buildWithOwnFlags(sub, e, wanted)
+		subPath := strings.TrimSpace(path + " " + commandPath("", sub))
+		built := buildWithOwnFlags(sub, subPath, e, wanted)
 		built.Aliases = aliasesOf(sub, c)
 		if wanted(built.Name()) || slices.ContainsFunc(built.Aliases, wanted) {
 			addGlobalFlags(built.Flags(), e, sub)
+			addForeignFlags(built.Flags(), sub, subPath)
 		}
 		cc.AddCommand(built)
 	}
@@ -130,27 +137,30 @@ func buildWithOwnFlags(c *command, e *env, wanted func(name string) bool) *cobra
 		cc.RunE = func(cc *cobra.Command, _ []string) error { return cc.Help() }
 		return cc
 	}
-	cc.Args = func(cc *cobra.Command, args []string) error {
-		return explainArguments(cc, args, c.acceptedArgs().check(cc.UseLine(), len(args)))
-	}
-	cc.ValidArgsFunction = e.completeTopicNames(c)
-	cc.RunE = func(cc *cobra.Command, args []string) error {
-		if err := e.globals.check(); err != nil {
-			return explainOutput(cc, e.globals.output, err)
-		}
-		if err := e.resolvePaths(c, cc.Flags()); err != nil {
-			return err
-		}
-		args, err := e.splitTopicArgument(cc.Context(), c, args)
-		if err != nil {
-			return err
-		}
-		if err := e.resolvePathArguments(c, args); err != nil {
-			return err
-		}
-		return e.explainMissingTopic(c.run(cc.Context(), e, args))
-	}
+	cc.Args, cc.ValidArgsFunction = cobra.ArbitraryArgs, e.completeTopicNames(c)
+	cc.RunE = func(cc *cobra.Command, args []string) error { return runCommand(e, c, cc, args) }
 	return cc
+}
+
+func runCommand(e *env, c *command, cc *cobra.Command, args []string) error {
+	l := newCommandLine(e, c, cc.Flags(), args)
+	if err := l.obeyForeignFlags(pathOf(cc)); err != nil {
+		return err
+	}
+	if err := cmp.Or(explainArguments(cc, l.args, c.acceptedArgs().check(cc.UseLine(), len(l.args))), l.checkRepeats(), e.globals.check()); err != nil {
+		return err
+	}
+	if err := e.resolvePaths(c, cc.Flags()); err != nil {
+		return err
+	}
+	args, err := e.splitTopicArgument(cc.Context(), c, l.args)
+	if err != nil {
+		return err
+	}
+	if err := e.resolvePathArguments(c, args); err != nil {
+		return err
+	}
+	return e.explainMissingTopic(c.run(cc.Context(), e, args))
 }
 
 func (r argRange) check(use string, n int) error {
@@ -212,17 +222,27 @@ func writeUsage(w io.Writer, c *cobra.Command) error {
 		section("Aliases", "  "+strings.Join(append([]string{c.Name()}, c.Aliases...), ", "))
 	}
 	section("Examples", c.Example)
-	section("Commands", commandList(c))
+	if c.HasParent() {
+		section("Commands", commandList(c, ""))
+	} else {
+		for _, g := range helpGroups {
+			section(g, commandList(c, g))
+		}
+	}
 	section("Flags", flagUsages(c, false))
 	section("Global flags", flagUsages(c, true))
 	_, err := io.WriteString(w, strings.TrimRight(b.String(), "\n")+"\n")
 	return err
 }
 
-func commandList(c *cobra.Command) string {
+// groupMark is the annotation with the title under which the first page of help lists a command.
+const groupMark = "group"
+
+// commandList lists the subcommands of a group, or all for "".
+func commandList(c *cobra.Command, group string) string {
 	var b strings.Builder
 	for _, sub := range c.Commands() {
-		if sub.IsAvailableCommand() {
+		if sub.IsAvailableCommand() && (group == "" || group == orElse(sub.Annotations[groupMark], groupOther)) {
 			fmt.Fprintf(&b, "  %-*s %s\n", sub.NamePadding(), sub.Name(), sub.Short)
 		}
 	}

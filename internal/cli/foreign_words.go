@@ -11,7 +11,7 @@ import (
 )
 
 // This file has the words that people bring from rpk, kcat, nats and Kafka's scripts. A word that means the same here
-// is an alias, and any other gets a hint.
+// is obeyed; see also foreignCommands and foreignFlags. Any other gets a hint.
 
 // verbAliases apply to every subcommand of that name.
 var verbAliases = map[string][]string{
@@ -35,33 +35,15 @@ func aliasesOf(sub, parent *command) []string {
 
 // commandHints has galgo's words for commands that it lacks.
 var commandHints = map[string]string{
-	"security":             "galgo user",
-	"consumer":             "galgo consume, or galgo group",
-	"send":                 "galgo produce",
-	"read":                 "galgo consume",
-	"list":                 "galgo topic list",
-	"ls":                   "galgo topic list",
-	"describe":             "galgo topic get",
-	"profile":              "galgo context",
-	"copy":                 hintCopy,
-	"backup restore":       "galgo restore",
-	"topic restore":        "galgo restore --topic",
-	"stream restore":       "galgo restore --stream",
-	"topic copy":           hintCopy,
-	"topic produce":        "galgo produce",
-	"topic consume":        "galgo consume",
-	"topic alter-config":   "galgo topic update",
-	"topic add-partitions": "galgo partition create TOPIC COUNT",
-	"topic partitions":     "galgo partition list TOPIC",
-	"topic trim-prefix":    "galgo segment delete, or galgo topic purge",
-	"topic tail":           "galgo consume TOPIC --from end",
-	"stream view":          "galgo consume TOPIC --to end",
-	"stream report":        "galgo topic list",
-	"stream subjects":      "galgo topic list STREAM",
-	"group reset-offsets":  "galgo group seek",
-	"group offset-delete":  "galgo offset delete",
-	"cluster health":       "galgo cluster status",
-	"cluster info":         "galgo cluster status",
+	"security":            "galgo user",
+	"consumer":            "galgo consume, or galgo group",
+	"copy":                hintCopy,
+	"topic restore":       "galgo restore --topic",
+	"stream restore":      "galgo restore --stream",
+	"topic copy":          hintCopy,
+	"topic trim-prefix":   "galgo segment delete, or galgo topic purge",
+	"stream view":         "galgo consume TOPIC --to end",
+	"group offset-delete": "galgo offset delete",
 }
 
 const (
@@ -71,7 +53,6 @@ const (
 	hintPlaces    = "galgo consume takes --from and --to, each with start, end, a time or an offset."
 	hintSubjects  = "A topic is what NATS calls a stream with one subject: galgo topic create STREAM.TOPIC."
 	hintCopy      = "galgo consume FROM --to end --output json | galgo topic import TO"
-	hintLifetime  = "The lifetime is an argument: galgo token create NAME 90d."
 	hintReset     = "Without the current password, use galgo user reset-password USER."
 	hintSubaction = "The action is a subcommand, as in galgo topic list."
 )
@@ -95,16 +76,8 @@ var flagHints = map[string]string{
 	"-n":           "galgo consume stops after --count messages.",
 	"-f":           "galgo consume takes --format.",
 	"-k":           "galgo produce takes --key.",
-	"-r":           "Every node stores every partition, so a topic needs no number of replicas.",
 
-	"topic create -c": hintOptions, "topic update -c": hintOptions,
-	"produce -f":            "galgo produce reads --file FILE, takes --format lines, json, csv or whole, and finds keys with --key-separator or --key-field.",
-	"produce -l":            "galgo produce reads the lines of --file FILE.",
 	"produce -Z":            "galgo produce deletes keys with --tombstone.",
-	"consume -k":            "galgo consume finds messages by --key.",
-	"consume -K":            "galgo consume prints keys with --format '%k %v\\n'.",
-	"consume -D":            "galgo consume prints values without a line ending with --format %v.",
-	"token create --expiry": hintLifetime, "token create --expires": hintLifetime, "token create --ttl": hintLifetime,
 	"user password --reset": hintReset, "user password --new-password": hintReset,
 }
 
@@ -128,14 +101,6 @@ func takesTopic(c *cobra.Command) bool { return strings.Contains(c.Use, "TOPIC")
 func explainArguments(c *cobra.Command, args []string, err error) error {
 	if err != nil && len(args) == 0 && takesTopic(c) && c.Flags().Changed("token") {
 		return withHint(err, hintTopic+" -t is --token.")
-	}
-	return err
-}
-
-// explainOutput catches -o beginning, which is how kcat and rpk take the offset.
-func explainOutput(c *cobra.Command, output string, err error) error {
-	if _, notPlace := new(consumeFlags).place("", output); c.Name() == "consume" && notPlace == nil {
-		return withHint(err, "-o is --output; write --from "+output+".")
 	}
 	return err
 }

@@ -1,24 +1,18 @@
 package cli
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "user create svc secret-1")
 	for line, says := range map[string]string{
-		"topic produce s.a -k ada":               "here that is galgo produce",
-		"topic add-partitions s.a --num 2":       "galgo partition create",
 		"topic copy s.a s.b":                     "galgo topic import",
-		"topic --list":                           "is a subcommand",
-		"topic create s.a -c retention.ms=1":     "--retention",
-		"topic get --topic s.a":                  "The topic is an argument",
 		"produce s.a -f a.csv":                   "--file",
 		"produce s.a -Z":                         "--tombstone",
-		"consume s.a -f %s":                      "takes --format",
-		"consume s.a -o beginning":               "write --from beginning",
-		"consume -t s.a":                         "-t is --token",
-		"token create ci --expiry 90d":           "NAME 90d",
 		"user create app --password secret-1":    "the second argument",
 		"user password svc secret-2":             "reset-password",
 		"user password svc --new-password words": "reset-password",
@@ -28,4 +22,75 @@ func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
 	wantExit(t, environ, "user password svc forgotten secret-2", ExitDenied, "reset-password")
 	wantExit(t, environ, "topic create s.a --set cleanup.policy=compact", ExitError, "here it is --compact")
 	wantExit(t, environ, "token create svc", ExitOK, "It has your permissions")
+}
+
+// The steps build on each other. Each has the output, or for a table a part of it.
+func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	for _, step := range []struct{ line, stdin, prints string }{
+		{"topic create s.a -p 2 -r 1 -c compaction=true -o json", "", `*"partitions_count":2`},
+		{"topics --create --topic plain --partitions 1", "", "*plain"},
+		{"topic add-partitions s.a --num 2", "", ""},
+		{"topic --alter --topic s.a --partitions 5", "", ""},
+		{"-o json topic --describe --topic s.a", "", `*"partitions_count":5`},
+		{"topic describe s.a -o words", "", "*Current Offset"},
+		{"topic describe s.a", "", "*key_hash"},
+		{"ls -o words", "", "*yes\n"},
+		{"topic produce s.a -k ada -p 4", "1\n", ""},
+		{`produce -P -t s.a -p 4 -f %k=%v\n`, "bob=2\n", ""},
+		{"produce --topic s.a -p 4 --property parse.key=true --property key.separator=:", "eve:3\n", ""},
+		{"topic consume s.a -o :end -f %p%k", "", "4ada4bob4eve"},
+		{"consume -C -t s.a -p 3 -p 4 -o -2 -e -K % -D ;", "", "bob%2;eve%3;"},
+		{"consume s.a -p 4 --offset 1:2", "", "2\n"},
+		{"consume s.a -o @2020-01-01:end -k eve -J", "", `*"offset":2`},
+		{"consume --topic s.a --from-beginning -c 1 --property print.key=true --property print.offset=true", "", "Offset:0\tada\t1\n"},
+		{"consume s.a -g g -n 2", "", "1\n2\n"},
+		{"group --reset-offsets --group g --topic s.a --to-earliest", "", "*"},
+		{"consume s.a -G g -n 1", "", "3\n"},
+		{"group --reset-offsets --group g --topic s.a --to-datetime 2020-01-01T00:00:00.000 --execute", "", "*"},
+		{"consume s.a -g g -n 1", "", "1\n"},
+		{"security user create svc secret-1", "", "*"},
+		{"user grant svc -g read_servers -s s#a:poll_messages", "", ""},
+		{"-u svc -p secret-1 consume s.a -n 1", "", "1\n"},
+		{"token create ci --expiry 90d", "", "*"},
+		{"cluster info -o json", "", "*{"},
+	} {
+		r := run(strings.Fields(step.line), environ, step.stdin)
+		if part, isPart := strings.CutPrefix(step.prints, "*"); r.status != 0 || !strings.Contains(r.stdout, part) || !isPart && r.stdout != part {
+			t.Fatalf("%s: %+v, want %q", step.line, r, step.prints)
+		}
+	}
+	wantExit(t, environ, "topic update s.a --partitions 4", ExitUsage, "the topic has 5")
+	wantExit(t, environ, "consume s.a --property print.keys=true", ExitUsage, "--format")
+	wantExit(t, environ, "topic purge --topic s a", ExitUsage, "beside --topic")
+}
+
+func TestFlagThatNamesDataIsNotOverridden(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	for _, line := range []string{
+		"produce s.a --file a --file b", "produce s.a -k a --key b", "produce s.a -p 1 -p 2", "consume s.a -g a --group b", "consume s.a --since 1 --from 2",
+		"topic purge --topic s.a --topic s.b", "restore --topic s.a --topic s.b", "group lag --group a --group b", "audit --user a --user b", "token list --user a --user b",
+		"message poll s a 0 -o 1 --offset 2", "topic create s.a --retention 1d --set message_expiry=2d",
+	} {
+		wantExit(t, environ, line, ExitUsage, "is given twice")
+	}
+	wantExit(t, environ, "topic create s.a --retention 1d --retention 2d -o json -o table", ExitOK, "the last one counts")
+}
+
+func TestSeveralTopicsAreDeleted(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	for _, name := range []string{"s.a", "s.b", "s.c", "x", "y"} {
+		must(t, environ, "topic create "+name)
+	}
+	wantExit(t, environ, "topic delete s.a s.missing", ExitNotFound, "nothing is deleted")
+	wantExit(t, environ, "topic delete x y", ExitNotFound, "--topic before each")
+	for _, line := range []string{"s.a s.b", "--topic x --topic y", "s.a s.c --if-exists", "s.a --if-exists"} {
+		must(t, environ, "topic delete "+line)
+	}
+	if r := run([]string{"topic", "list", "-o", "json"}, environ, ""); r.stdout != "[]\n" {
+		t.Errorf("left: %+v", r)
+	}
 }

@@ -95,31 +95,53 @@ func userGrantCommand(to bool) *command {
 	if to {
 		name, short = "grant", "Grant permissions to a user, keeping the others"
 	}
+	var rights permissionFlags
 	return &command{
-		use: name + " USER RIGHT[,RIGHT...] [STREAM [TOPIC]]", short: short, args: between(2, 4), connects: true,
+		use: name + " USER [RIGHT[,RIGHT...] [STREAM [TOPIC]]]", short: short, args: between(1, 4), connects: true, flags: rights.register,
 		long: short + `. They apply globally, or to an
-existing stream or topic, which may be written as STREAM.TOPIC. The change is atomic,
-unless a node still runs an earlier release.
+existing stream or topic, which may be written as STREAM.TOPIC. -g and -s are those of
+galgo user create. The change of each stream or topic is atomic, unless a node still
+runs an earlier release.
 
 ` + permissionNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
 		run: func(ctx context.Context, e *env, args []string) error {
-			g := grantArgument{args[2:], permissionWords(args[1])}
-			if err := g.check(); err != nil {
+			grants, err := rights.parse()
+			if err == nil && len(args) > 1 {
+				grants = append(grants, grantArgument{args[2:], permissionWords(args[1])})
+				err = grants[len(grants)-1].check()
+			}
+			grants = slices.DeleteFunc(grants, func(g grantArgument) bool { return g.words == nil }) // the stream of STREAM#TOPIC:LIST
+			switch {
+			case err != nil:
 				return err
+			case len(grants) == 0:
+				return usagef("too few arguments: give the permissions after USER, or with -g and -s")
 			}
 			return e.onUser(ctx, args[0], func(ctx context.Context, c *client.Client, user galgo.Identifier) error {
-				return e.changePermissions(ctx, c, user, g, to)
+				return changeAllPermissions(ctx, e, c, user, grants, to)
 			})
 		},
 	}
 }
 
-func (e *env) changePermissions(ctx context.Context, c *client.Client, user galgo.Identifier, g grantArgument, to bool) error {
-	on, err := resolveTarget(ctx, c, g.path)
-	if err != nil {
-		return err
+// changeAllPermissions changes nothing if a name is wrong.
+func changeAllPermissions(ctx context.Context, e *env, c *client.Client, user galgo.Identifier, grants []grantArgument, to bool) (err error) {
+	targets := make([]permission.Target, len(grants))
+	for i, g := range grants {
+		if targets[i], err = resolveTarget(ctx, c, g.path); err != nil {
+			return err
+		}
 	}
+	for i, g := range grants {
+		if err := e.changePermissions(ctx, c, user, g, targets[i], to); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *env) changePermissions(ctx context.Context, c *client.Client, user galgo.Identifier, g grantArgument, on permission.Target, to bool) error {
 	u, err := c.User(ctx, user)
 	if err != nil {
 		return err

@@ -58,24 +58,59 @@ func partitionList(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		withNodes := replicas > 0 && e.humanized() // Scripts rely on the columns.
-		t := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}
-		if withNodes {
-			t[0] = append(t[0], "Primary", "Replicas")
-		}
-		for i, p := range d.Partitions {
+		for i := range views {
 			views[i].Incomplete = incomplete
-			t.add(p.ID, dateCell(p.CreatedAt), ifKnown(p.SegmentsCount, incomplete), ifKnown(p.CurrentOffset, incomplete),
-				ifKnown(sizeCell(p.Size), incomplete), ifKnown(numberCell(p.MessagesCount), incomplete))
-			if withNodes {
-				t[i+1] = append(t[i+1], views[i].Primary, replicasCell(&views[i].PartitionReplicas))
-			}
+		}
+		t := partitionTable(d, views, replicas > 0 && e.humanized()) // Scripts rely on the columns.
+		if replicas > 0 && !e.humanized() && e.globals.output != outputJSON && isTerminal(e.program.Stderr) {
+			e.say("With -o words or -o json, a pipe also gets Primary and Replicas.")
 		}
 		if err = printList(e, views, t, incomplete); errors.Is(err, errCatchingUp) {
 			return fmt.Errorf("%w%s", err, withoutPrimary(views))
 		}
 		return err
 	})
+}
+
+func partitionTable(d client.TopicDetails, views []partitionView, withNodes bool) table {
+	t, incomplete := table{{"ID", "Created", "Segments", "Current Offset", inBytes("Size"), "Messages"}}, isIncomplete(d.Topic)
+	if withNodes {
+		t[0] = append(t[0], "Primary", "Replicas")
+	}
+	for i, p := range d.Partitions[:len(views)] {
+		t.add(p.ID, dateCell(p.CreatedAt), ifKnown(p.SegmentsCount, incomplete), ifKnown(p.CurrentOffset, incomplete),
+			ifKnown(sizeCell(p.Size), incomplete), ifKnown(numberCell(p.MessagesCount), incomplete))
+		if withNodes {
+			t[i+1] = append(t[i+1], views[i].Primary, replicasCell(&views[i].PartitionReplicas))
+		}
+	}
+	return t
+}
+
+// printFirstPartitions prints as many as leave the options above them on the screen.
+func printFirstPartitions(e *env, d client.TopicDetails, views []partitionView, withNodes bool) error {
+	const most = 24
+	t := partitionTable(d, views[:min(most, len(views))], withNodes)
+	t[0][0] = "Partition"
+	if len(views) > most {
+		defer e.say("galgo partition list shows all %d partitions.", len(views))
+	}
+	fmt.Fprintln(e.program.Stdout)
+	return e.print(nil, t)
+}
+
+const keysMove = "Many keys now go to another partition than their earlier messages."
+
+// growTopic adds partitions until a topic has as many as wanted.
+func growTopic(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, t client.Topic, wanted uint32) error {
+	if wanted <= t.PartitionsCount {
+		return nil
+	}
+	if err := c.CreatePartitions(ctx, stream, galgo.NumericID(t.ID), wanted-t.PartitionsCount); err != nil {
+		return err
+	}
+	e.say("The topic has %d partitions. %s", wanted, keysMove)
+	return nil
 }
 
 func partitionCreate(ctx context.Context, e *env, args []string) error {
@@ -85,7 +120,7 @@ func partitionCreate(ctx context.Context, e *env, args []string) error {
 	}
 	done := "Topic %s of stream %s has " + count(uint64(n), "more partition") + "."
 	if n > 0 {
-		done += "\nMany keys now go to another partition than their earlier messages."
+		done += "\n" + keysMove
 	}
 	return e.onTopic(ctx, args, done, func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		return c.CreatePartitions(ctx, stream, topic, n)

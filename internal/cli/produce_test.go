@@ -199,7 +199,7 @@ func TestConsumeFromAPlaceToAPlace(t *testing.T) {
 	wantExit(t, environ, "produce s.a x --partition 2", ExitNotFound, "it has 2")
 	for line, says := range map[string]string{
 		"consume s.a --from soon": "A place is", "consume s.a --from 1767225600": "offset:1767225600", "consume s.a --format %x": "%x is not a field",
-		"consume s.a --format value": "with a field", "consume s.a -p 0": "--partition", "consume s.a --group g --partition 0": "either",
+		"consume s.a --format value": "with a field", "-p 0 consume s.a": "--partition", "consume s.a --group g --partition 0": "either",
 		"produce s.a produce_test.go": "--file produce_test.go", "produce s.a x --key a -K :": "exclude", "produce s.a --format xml": "want lines",
 	} {
 		wantExit(t, environ, line, ExitUsage, says)

@@ -51,7 +51,7 @@ Needs manage_servers and manage_streams, and also manage_users to restore everyt
 			allowUnencryptedFlag(fs, &f.allowUnencrypted)
 			fs.BoolVar(&f.allowPartial, "allow-partial", false, "accept partitions of which the backup lacks messages")
 			fs.BoolVar(&f.noWait, "no-wait", false, "return once the restore has begun")
-			oneValue(fs, "backup", "at", "stream", "topic", "as")
+			refuseEmpty(fs, "backup", "at", "stream", "topic", "as")
 		},
 		run:  f.restore,
 		subs: []*command{restoreStatusCommand(f), restoreCancelCommand(f), resumeRetentionCommand(f)},
@@ -210,23 +210,19 @@ func storeURLForNodes(e *env, typed string) (string, error) {
 	return "", err
 }
 
-// oneValue makes string flags refuse an empty value, and a second one. A script with an unset variable would otherwise
-// select everything, and of two topics only the last would be restored.
-func oneValue(fs *flagSet, names ...string) {
+// refuseEmpty makes string flags refuse an empty value. A script with an unset variable would otherwise select everything.
+func refuseEmpty(fs *flagSet, names ...string) {
 	for _, name := range names {
 		flag := fs.Lookup(name)
-		flag.Value = &singleValue{Value: flag.Value}
+		flag.Value = &nonEmptyValue{Value: flag.Value}
 	}
 }
 
-type singleValue struct{ pflag.Value }
+type nonEmptyValue struct{ pflag.Value }
 
-func (v *singleValue) Set(text string) error {
-	switch earlier := v.String(); {
-	case text == "":
+func (v *nonEmptyValue) Set(text string) error {
+	if text == "" {
 		return errors.New("want a value, or leave the flag out")
-	case earlier != "" && earlier != text:
-		return fmt.Errorf("the flag takes one value, and already has %q; run the command once for each", earlier)
 	}
 	return v.Value.Set(text)
 }

@@ -87,7 +87,7 @@ deleted then. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.stream, "stream", "", "only the topics of this stream")
 			fs.StringVar(&f.topic, "topic", "", "only this topic, such as shop.orders")
-			oneValue(fs, "stream", "topic")
+			refuseEmpty(fs, "stream", "topic")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
 			if *f != (restoreFlags{stream: f.stream, topic: f.topic}) {

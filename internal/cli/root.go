@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 )
 
 const rootUse = "galgo"
@@ -15,22 +16,42 @@ func rootCommand() *command {
 		long: `galgo is a message-streaming server: streams, topics, partitions, consumer
 groups. This program is the server and everything to work with it:
 
-  galgo server
+  galgo dev
   galgo topic create shop.orders
   galgo produce shop.orders hello
   galgo consume shop.orders --from start --to end
 
 Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 5 no connection, 6 outcome unknown, 7 exists already, 130 interrupted.`,
-		subs: []*command{
-			devCommand(), serverCommand(), configCommand(), produceCommand(), consumeCommand(),
-			healthCommand(), pingCommand(), meCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), optionsCommand(), snapshotCommand(),
-			streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), messageCommand(), tailCommand(), offsetCommand(), transactionCommand(),
-			userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(),
-			backupCommand(), restoreCommand(), storeCommand(),
-			mcpCommand(), benchCommand(), demoCommand(), simCommand(), inspectCommand(), verifyCommand(), trustCommand(), versionCommand(), sleepCommand(),
-		},
+		subs: slices.Concat(
+			grouped(groupRun, devCommand(), serverCommand(), configCommand(), demoCommand()),
+			grouped(groupMessages, produceCommand(), consumeCommand(), messageCommand(), tailCommand()),
+			grouped(groupTopics, streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), offsetCommand(), transactionCommand(), optionsCommand()),
+			grouped(groupAccess, userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(), meCommand()),
+			grouped(groupCluster, healthCommand(), pingCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), backupCommand(), restoreCommand(), storeCommand()),
+			grouped(groupRepair, snapshotCommand(), inspectCommand(), verifyCommand(), trustCommand()),
+			grouped(groupOther, mcpCommand(), benchCommand(), simCommand(), versionCommand(), sleepCommand()),
+		),
 	}
+}
+
+const (
+	groupRun      = "Run a server"
+	groupMessages = "Send and read"
+	groupTopics   = "Topics and groups"
+	groupAccess   = "Users and logins"
+	groupCluster  = "Cluster and backups"
+	groupRepair   = "Diagnose and repair"
+	groupOther    = "Other commands"
+)
+
+var helpGroups = []string{groupRun, groupMessages, groupTopics, groupAccess, groupCluster, groupRepair, groupOther}
+
+func grouped(group string, all ...*command) []*command {
+	for _, c := range all {
+		c.group = group
+	}
+	return all
 }
 
 func versionCommand() *command {

@@ -62,6 +62,8 @@ type env struct {
 	ignoreLogin    bool
 	addressPrinted sync.Once  // see printAddress
 	fullName       string     // of the topic, if an argument has given it; see splitTopicArgument
+	namedByFlag    bool       // The topic was given with --topic, so it is a full name.
+	words          []string   // the command line from the name of the command on
 	shorthandNotes []string   // see legacyShorthand
 	topics         []topicIDs // see restoreBehind
 }

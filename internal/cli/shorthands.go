@@ -32,8 +32,15 @@ func keepLegacyShorthand(e *env, c *command, own, global *pflag.Flag) *pflag.Fla
 func (l *legacyShorthand) String() string { return l.own.Value.String() }
 func (l *legacyShorthand) Type() string   { return l.own.Value.Type() }
 
-func (l *legacyShorthand) Set(value string) error {
+func (l *legacyShorthand) flagFor(value string) *pflag.Flag {
 	if l.meansGlobal != nil && l.meansGlobal(value) {
+		return l.global
+	}
+	return l.own
+}
+
+func (l *legacyShorthand) Set(value string) error {
+	if l.flagFor(value) == l.global {
 		return l.global.Value.Set(value)
 	}
 	note := fmt.Sprintf("In this command -%s is --%s; if you mean --%s, write that.", l.letter, l.own.Name, l.global.Name)

@@ -26,8 +26,9 @@ func TestAShorthandHasOneMeaning(t *testing.T) {
 	walk = func(c *cobra.Command) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			use := strings.TrimPrefix(c.CommandPath(), "galgo ") + " -" + f.Shorthand
+			_, foreign := f.Annotations[foreignMark] // Other tools have chosen those letters, and help does not show them.
 			switch i := slices.Index(left, use); {
-			case f.Shorthand == "":
+			case f.Shorthand == "" || foreign:
 			case i >= 0:
 				left = slices.Delete(left, i, i+1)
 			case meanings[f.Shorthand] == "":

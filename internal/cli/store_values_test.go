@@ -13,7 +13,7 @@ func TestMistypedSelectionsOfBackupsNameTheCause(t *testing.T) {
 	store := t.TempDir()
 	r := startWithStore(t, store)
 	r.all("topic create shop.orders", "backup create")
-	r.expect("restore --topic shop.a --topic shop.orders --as b", ExitUsage, `already has "shop.a"`)
+	r.expect("restore --topic shop.a --topic shop.orders --as b", ExitUsage, `twice, as "shop.a"`)
 	r.expect("restore --stream a --stream shop --as b", ExitUsage, "takes one value")
 	r.expect("restore resume-retention --topic shop.a --topic shop.orders", ExitUsage, "takes one value")
 	r.expect("backup verify "+store+" --backup 2 --backup 1", ExitUsage, "takes one value")

@@ -198,14 +198,14 @@ func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) err
 	}
 	left, err := tokenNames(ctx, c)
 	if err != nil { // The login itself may have ended with a token.
-		e.say("To see which tokens stay valid, run galgo token list.")
+		e.say("To see which tokens stay, run galgo token list.")
 		return nil
 	}
 	if gone := slices.DeleteFunc(before, func(name string) bool { return slices.Contains(left, name) }); len(gone) > 0 {
 		e.say("These tokens have ended too: %s.", escape.Text(strings.Join(gone, ", ")))
 	}
 	if left = slices.DeleteFunc(left, func(name string) bool { return slices.Contains(names, name) }); len(left) > 0 {
-		e.say("These stay valid: %s. After a leak, delete those that you do not know.", escape.Text(strings.Join(left, ", ")))
+		e.say("These stay: %s. After a leak, delete those that you do not know.", escape.Text(strings.Join(left, ", ")))
 	}
 	return nil
 }

@@ -12,6 +12,6 @@ func TestTokenDeleteSaysWhatEndsAndWhatStays(t *testing.T) {
 	must(t, environ, asParent+" token create named")
 	must(t, environ, asParent+" token create unnamed")
 	must(t, environ, "token create other")
-	wantExit(t, environ, "token delete parent named", ExitOK, "ended too: unnamed.", "stay valid: other.")
+	wantExit(t, environ, "token delete parent named", ExitOK, "ended too: unnamed.", "stay: other.")
 	wantExit(t, environ, "token delete named", ExitNotFound)
 }

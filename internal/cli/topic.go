@@ -18,7 +18,7 @@ func topicCommand() *command {
 			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
 			{use: "list [STREAM]", aliases: []string{"l"}, short: "List all topics, or those of a stream", args: between(0, 1), connects: true, run: topicList},
 			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
-			destructive(&command{use: "delete STREAM TOPIC", aliases: []string{"d"}, short: "Delete a topic and everything in it", args: exactly(2)}, topicDelete),
+			topicDeleteCommand(),
 			destructive(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
 		},
 	}
@@ -33,6 +33,13 @@ func (t namedTopic) isIncomplete() bool { return isIncomplete(t.Topic) }
 func (t namedTopic) size() any          { return ifKnown(sizeCell(t.Size), t.isIncomplete()) }
 func (t namedTopic) messages() any      { return ifKnown(numberCell(t.MessagesCount), t.isIncomplete()) }
 
+func (t namedTopic) compacted() string {
+	if topicOf(t).Options[galgo.OptionCompaction] == "true" {
+		return "yes"
+	}
+	return "no"
+}
+
 type topic struct {
 	ID          uint32            `json:"id"`
 	CreatedAt   string            `json:"created_at"`
@@ -45,6 +52,7 @@ type topic struct {
 	Messages    uint64            `json:"messages"`
 	Count       uint32            `json:"partitions_count"`
 	Replicas    int               `json:"replicas,omitempty"`
+	KeyHash     string            `json:"key_hash"`
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
 	Restoring   bool              `json:"restoring,omitempty"`
@@ -61,6 +69,7 @@ func topicOf(t namedTopic) topic {
 	for _, o := range append(t.DefaultOptions, t.Options...) {
 		v.Options[o.Key.String()] = o.Value.String()
 	}
+	v.KeyHash = orElse(v.Options[galgo.OptionKeyHash], galgo.KeyHashIggy.String())
 	return v
 }
 
@@ -68,12 +77,12 @@ func topicOf(t namedTopic) topic {
 func topicTable(humanized bool, topics ...namedTopic) table {
 	t := table{{"ID", "Created", "Name", inBytes("Size"), inBytes("Max Topic Size"), "Compression", "Message Expiry", "Messages", "Partitions"}}
 	if humanized {
-		t[0] = append(t[0], "Full Name")
+		t[0] = append(t[0], "Compacted", "Full Name")
 	}
 	for i, v := range topics {
 		t.add(v.ID, dateCell(v.CreatedAt), v.Name, v.size(), limitCell(v.MaxSize), v.Compression, durationCell(v.MessageExpiry), v.messages(), v.PartitionsCount)
 		if humanized {
-			t[i+1] = append(t[i+1], v.fullName)
+			t[i+1] = append(t[i+1], v.compacted(), v.fullName)
 		}
 	}
 	return t
@@ -115,8 +124,11 @@ func topicListAll(ctx context.Context, e *env) error {
 			return err
 		}
 		t := table{{"Topic", "Partitions", "Messages", inBytes("Size"), "Message Expiry", inBytes("Max Topic Size")}}
+		if e.humanized() { // Scripts rely on the columns.
+			t[0] = append(t[0], "Compacted")
+		}
 		for _, v := range topics {
-			t.add(v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), limitCell(v.MaxSize))
+			t.add([]any{v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), limitCell(v.MaxSize), v.compacted()}[:len(t[0])]...)
 		}
 		defer noteRestoring(e, topics...)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
@@ -197,20 +209,25 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		for _, o := range d.DefaultOptions {
 			// Servers report false for an enforce_fsync that is not set. A user who copied that
 			// value would disable syncs.
-			if o.Key.String() != galgo.OptionEnforceFsync {
+			if key := o.Key.String(); key != galgo.OptionEnforceFsync && !(e.humanized() && slices.Contains(keptForClients, key)) {
 				t.add(o.Key, optionCell(o, " (default)"))
 			}
+		}
+		if _, shown := v.Options[galgo.OptionKeyHash]; !shown {
+			t.add(galgo.OptionKeyHash, v.KeyHash+" (default)")
 		}
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
 		defer noteRestoring(e, namedTopic{d.Topic, fullName})
-		return e.print(v, t)
+		if err := e.print(v, t); err != nil || !e.humanized() || e.globals.output == outputJSON {
+			return err
+		}
+		return printFirstPartitions(e, d, v.Partitions, v.Replicas > 0)
 	})
 }
 
-func topicDelete(ctx context.Context, e *env, yes bool, args []string) error {
-	return e.confirmOnTopic(ctx, yes, args, "", "Topic %s of stream %s is deleted.", (*client.Client).DeleteTopic)
-}
+// keptForClients are options of Iggy that have no effect here.
+var keptForClients = []string{galgo.OptionMessagesRequiredToSave, galgo.OptionSizeOfMessagesRequiredToSave}
 
 func topicPurge(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.confirmOnTopic(ctx, yes, args, onlyContent, "Topic %s of stream %s is empty.", (*client.Client).PurgeTopic)

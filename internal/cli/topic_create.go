@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -63,6 +64,9 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 		if err != nil {
 			return nil, err
 		}
+		if slices.ContainsFunc(all, func(other galgo.Header) bool { return other.Key.String() == o.Key.String() }) {
+			return nil, usagef("--set %s: the option is given twice", o.Key)
+		}
 		all = append(all, o)
 	}
 	return all, nil
@@ -103,7 +107,7 @@ COMPRESSION is none or gzip, and EXPIRY is the same as --retention.`,
 }
 
 func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err error) {
-	fullName := f.hasFullName(args)
+	fullName := e.namedByFlag || f.hasFullName(args)
 	if fullName {
 		stream, topic, ok := topicname.Split(args[0])
 		if !ok {
@@ -202,67 +206,4 @@ func warnOfMoreReplicas(ctx context.Context, e *env, c *client.Client, stream, t
 				"The option takes effect after galgo cluster upgrade, which needs a shared secret.", has.Replicas, wanted)
 		}
 	}
-}
-
-func topicUpdateCommand() *command {
-	var s topicSettings
-	return &command{
-		use: "update STREAM TOPIC [NAME [COMPRESSION] [EXPIRY...]]", aliases: []string{"u", "alter-config"},
-		short:    "Change the options of a topic, or rename it",
-		long:     "Set the given options of a topic, and with NAME rename it within its stream. Other options do not change.",
-		example:  "  galgo topic update shop.orders --retention 30d\n  galgo topic update shop.orders shop.sales",
-		args:     atLeast(2),
-		connects: true,
-		flags:    s.register,
-		run: func(ctx context.Context, e *env, args []string) error {
-			options, err := s.options(args[min(3, len(args)):])
-			if err != nil {
-				return err
-			}
-			name, err := e.newTopicName(args)
-			if err != nil {
-				return err
-			}
-			if name == "" && len(options) == 0 {
-				return usagef("nothing to change: give an option such as --retention, or a new NAME")
-			}
-			return e.onTopic(ctx, args, "Topic %s of stream %s is updated.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-				if name == "" {
-					d, err := c.Topic(ctx, stream, topic)
-					if err != nil {
-						return err
-					}
-					name = d.Name
-				}
-				err := c.UpdateTopic(ctx, stream, topic, name, options...)
-				if err == nil {
-					warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(name), options)
-					warnOfKeptMessages(ctx, e, c, stream, galgo.NamedID(name), options)
-				}
-				return explainOptions(err, options, schema.CheckTopicUpdate)
-			})
-		},
-	}
-}
-
-// newTopicName returns the argument NAME of topic update, or "". After a full name it may be a full name too.
-func (e *env) newTopicName(args []string) (string, error) {
-	if len(args) < 3 {
-		return "", nil
-	}
-	name := args[2]
-	stream, topic, _ := topicname.Split(name)
-	_, notNumber := strconv.Atoi(name)
-	_, notExpiry := schema.ParseExpiry(name)
-	switch {
-	case e.fullName == "":
-		return name, nil
-	case notNumber == nil || notExpiry == nil || name == "never" || strings.Contains(name, "="):
-		return "", usagef("%q would be the new name of the topic: give options as flags, such as --retention or --set, or write the new name as STREAM.TOPIC", name)
-	case !strings.Contains(name, "."):
-		return name, nil
-	case nameArgument(stream) != args[0]:
-		return "", usagef("NAME %s: a topic cannot move to another stream; galgo topic export and import copy its messages", name)
-	}
-	return topic, nil
 }

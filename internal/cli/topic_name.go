@@ -39,11 +39,16 @@ func (c *command) acceptedArgs() argRange {
 
 // splitTopicArgument replaces a full name in args by a stream and a topic.
 func (e *env) splitTopicArgument(ctx context.Context, c *command, args []string) ([]string, error) {
-	if !splitsTopic(c.use) || len(args) == c.args.max {
+	switch {
+	case !splitsTopic(c.use):
+		return args, nil
+	case len(args) == c.args.max && e.namedByFlag:
+		return nil, usagef("too many arguments beside --topic, which takes STREAM.TOPIC: %s", c.use)
+	case len(args) == c.args.max:
 		return args, nil
 	}
 	i := c.topicIndex()
-	if len(args) >= c.args.min { // The count fits both forms.
+	if len(args) >= c.args.min && !e.namedByFlag { // The count fits both forms.
 		if !strings.Contains(args[i], ".") {
 			return args, nil
 		}

@@ -61,10 +61,9 @@ func TestTopicOptionsInTheWordsOfOtherTools(t *testing.T) {
 		"topic update s.b 7d":             "would be the new name",
 		"topic update s.b other.b":        "cannot move",
 		"topic update s.b":                "nothing to change",
-		"topic create s.d -p 3":           "write --partitions",
+		"-p 3 topic create s.d":           "write --partitions",
 		"topic list --bootstrap-server x": "--address",
 		"topic add-partitions s.b":        "galgo partition create",
-		"topic update s.b --partitions 3": "galgo partition create",
 	} {
 		wantExit(t, environ, line, ExitUsage, says)
 	}

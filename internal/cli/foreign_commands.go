@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// foreignCommands has galgo's words for commands of rpk, nats and Kafka's scripts that mean the same.
+var foreignCommands = map[string]string{
+	"send":                 "produce",
+	"read":                 "consume",
+	"list":                 "topic list",
+	"ls":                   "topic list",
+	"describe":             "topic get",
+	"profile":              "context",
+	"groups":               "group",
+	"consumer-groups":      "group",
+	"security user":        "user",
+	"security acl":         "acl",
+	"backup restore":       "restore",
+	"topic produce":        "produce",
+	"topic consume":        "consume",
+	"topic tail":           "tail",
+	"topic add-partitions": "partition create",
+	"topic partitions":     "partition list",
+	"stream report":        "topic list",
+	"stream subjects":      "topic list",
+	"group reset-offsets":  "group seek",
+	"cluster health":       "cluster status",
+	"cluster info":         "cluster status",
+}
+
+// actionFlags are how Kafka's scripts name a subcommand of topic and group.
+var actionFlags = map[string]string{"--list": "list", "--create": "create", "--describe": "get", "--delete": "delete", "--alter": "update", "--reset-offsets": "seek"}
+
+// translateCommand splits a command line before the name of its command, and puts that into galgo's words.
+func translateCommand(args []string) (leading, words []string) {
+	global := pflag.NewFlagSet("", pflag.ContinueOnError)
+	global.SetOutput(io.Discard)
+	global.SetInterspersed(false)
+	addGlobalFlags(global, &env{}, &command{use: rootUse})
+	if global.Parse(args) != nil { // Cobra explains it.
+		return nil, args
+	}
+	leading, words = args[:len(args)-global.NArg()], global.Args()
+	for n := min(2, len(words)); n > 0; n-- {
+		if ours, ok := foreignCommands[strings.Join(words[:n], " ")]; ok {
+			words = slices.Concat(strings.Fields(ours), words[n:])
+			break
+		}
+	}
+	if len(words) > 1 && slices.Contains([]string{"topic", "topics", "group"}, words[0]) && strings.HasPrefix(words[1], "--") {
+		words = translateAction(words)
+	}
+	return leading, words
+}
+
+func translateAction(words []string) []string {
+	i := slices.IndexFunc(words, func(word string) bool { return actionFlags[word] != "" })
+	if i < 0 || slices.Contains(words[:i], "--") {
+		return words
+	}
+	action := []string{words[0], actionFlags[words[i]]}
+	if words[i] == "--reset-offsets" && !slices.Contains(words, "--execute") { // Kafka's script then only shows the plan.
+		action = append(action, "--dry-run")
+	}
+	return slices.Concat(action, words[1:i], words[i+1:])
+}

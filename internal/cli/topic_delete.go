@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+)
+
+func topicDeleteCommand() *command {
+	ifExists := false
+	c := destructive(&command{
+		use: "delete TOPIC...", aliases: []string{"d"}, short: "Delete topics and everything in them", args: atLeast(1),
+		long: `Delete topics and everything in them. If one is missing, none is deleted.
+Two arguments of which the first has no dot are STREAM TOPIC. For two topics
+with such names, write --topic before each.`,
+	}, func(ctx context.Context, e *env, yes bool, args []string) error {
+		err := topicDelete(ctx, e, yes, ifExists, args)
+		if ifExists && isMissing(err) {
+			e.say("There is no such topic, and nothing is deleted.")
+			return nil
+		}
+		return err
+	})
+	yesFlag := c.flags
+	c.flags = func(fs *flagSet) {
+		yesFlag(fs)
+		fs.BoolVar(&ifExists, "if-exists", false, "pass over a topic that is missing")
+	}
+	return c
+}
+
+func topicDelete(ctx context.Context, e *env, yes, ifExists bool, args []string) (err error) {
+	isOne := len(args) == 1 || len(args) == 2 && !e.namedByFlag
+	if isOne && len(args) == 2 && strings.Contains(args[0], ".") {
+		if isOne, err = e.namesStream(ctx, args); err != nil {
+			return err
+		}
+	}
+	if !isOne {
+		return deleteTopics(ctx, e, yes, ifExists, args)
+	}
+	if args, err = e.splitTopicArgument(ctx, &command{use: "delete " + streamAndTopic, args: exactly(2)}, args); err != nil {
+		return err
+	}
+	err = e.confirmOnTopic(ctx, yes, args, "", "Topic %s of stream %s is deleted.", (*client.Client).DeleteTopic)
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeStreamIDNotFound && e.fullName == "" {
+		const hint = "To delete two topics, write --topic before each."
+		if ifExists { // Success would hide that two topics were meant.
+			return usagef("%v. %s", err, hint)
+		}
+		return withHint(err, hint)
+	}
+	return err
+}
+
+func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []string) error {
+	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+		var found []client.TopicRef
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			switch ref, err := c.FindTopic(limited, name); {
+			case err == nil:
+				found = append(found, ref)
+			case !ifExists || !isMissing(err):
+				return fmt.Errorf("nothing is deleted: %w", err)
+			}
+		}
+		loss := func(ctx context.Context) (string, error) {
+			text := count(uint64(len(found)), "topic") + ":"
+			for _, t := range found {
+				d, err := completeTopic(ctx, c, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
+				if err != nil {
+					return "", err
+				}
+				text += fmt.Sprintf("\n  %s: %s, %s", t.Name, count(d.MessagesCount, "message"), sizeOf(d.Size))
+			}
+			return text, nil
+		}
+		return e.confirmThen(ctx, limited, yes || len(found) == 0, loss, func(ctx context.Context) error {
+			for i, t := range found {
+				if err := c.DeleteTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic)); err != nil && !isMissing(err) {
+					return fmt.Errorf("%d of %d topics are deleted: %w", i, len(found), err)
+				}
+				e.say("Topic %s is deleted.", t.Name)
+			}
+			return nil
+		})
+	})
+}
