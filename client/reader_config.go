@@ -93,9 +93,10 @@ type positionKind uint8
 
 const (
 	atBeginning positionKind = iota + 1
-	beforeEnd                // by value offsets
+	beforeEnd                // by value records
 	atTime                   // value is in µs
 	atOffset
+	atRecordTime // value is in µs
 )
 
 // Beginning is the oldest record that a partition retains.
@@ -104,11 +105,10 @@ func Beginning() Position { return Position{kind: atBeginning} }
 // End is the place after the newest record, at the time when the reader starts or seeks.
 func End() Position { return Last(0) }
 
-// Last is n offsets before [End]. After compaction these may hold fewer than n records. The gap that follows a loss of
-// records, as in a restore, does not count, unless compaction or a further restore has rewritten it.
+// Last is n records before [End]. An older server counts offsets.
 func Last(n uint64) Position { return Position{beforeEnd, n} }
 
-// AtTime is the first record that the server stored at t or later.
+// AtTime is the first record that the server stored at t or later. See also [AtRecordTime].
 func AtTime(t time.Time) Position { return Position{atTime, uint64(max(t.UnixMicro(), 0))} }
 
 // AtOffset is the record at an offset. A reader waits for an offset that the partition has not reached, and reports the
@@ -165,5 +165,5 @@ type PartitionLag struct {
 	TopicPartition
 	Next uint64 // the offset at which the reader continues
 	End  uint64 // the offset that the next record to be sent will get
-	Lag  uint64 // the records in between; an upper bound if their offsets have gaps
+	Lag  uint64 // the records in between; an upper bound where [Admin.Count] gives one, or fails
 }

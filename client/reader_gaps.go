@@ -10,9 +10,6 @@ import (
 
 // This file turns times and numbers of records into offsets, and back. Only the server can, because offsets have gaps.
 
-// atRecordTime has its value in µs.
-const atRecordTime = atOffset + 1
-
 // AtRecordTime is the first record whose Time is t or later, which is what Kafka's clients find. It is [AtTime] in a topic
 // with LogAppendTime, and at an older server.
 func AtRecordTime(t time.Time) Position { return Position{atRecordTime, AtTime(t).value} }

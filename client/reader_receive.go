@@ -21,7 +21,8 @@ func (r *Reader) decodeNext() bool {
 			r.client.calls.frames.put(r.current.frame)
 			r.current = nil
 		case m.Offset >= p.stop:
-		case r.cfg.End.kind == atTime && m.ServerTimestamp >= r.cfg.End.value:
+		case r.cfg.End.kind == atTime && m.ServerTimestamp >= r.cfg.End.value,
+			r.cfg.End.kind == atRecordTime && !p.topic.ended && m.ServerTimestamp >= r.cfg.End.value && (m.Timestamp == 0 || m.Timestamp >= r.cfg.End.value):
 			p.stop = m.Offset
 		default:
 			r.decoded.Topic, r.decoded.Partition = p.topic.name, p.id

@@ -112,6 +112,7 @@ func TestCountsLeaveOutAbortedAndOpenTransactions(t *testing.T) {
 	r.send(c, 0, "y y y y")
 	r.until("the commit is visible", func() bool { return r.values("") == "a b c" })
 	r.wantLag(2)
+	r.Do("GET"+toolsTopic+"/messages?limit=1", "").Want(200, `"remaining":2}`)
 	r.wantValues("--from -2", "b c")
 	wantOutput(t, r.environ, "group seek g --by 2", "0 1 503 2 are passed over")
 	r.Do("GET"+toolsTopic, "").Want(200, `"hidden":{"readable_messages":3,"aborted_messages":500,"pending_messages":4}`)
@@ -151,6 +152,8 @@ func TestOneTimeGivesOneOffset(t *testing.T) {
 		t.Errorf("Kafka's protocol finds %v, %v", listed, err)
 	}
 	r.wantValues("--from 36h", "1 0")
+	r.Do("GET"+toolsTopic+"/messages?time=36h+ago&limit=1", "").Want(200, `"offset":2`)
+	r.Do("GET"+toolsTopic+"/messages?time=36h+ago&limit=1&clock=server", "").Want(200, `"offset":0`)
 	r.wantValues("--from 36h --clock server", "3 2 1 0")
 	if got := must(t, r.environ, "consume s.t --to 36h").stdout; got != "3\n2\n" {
 		t.Errorf("--to prints %q", got)

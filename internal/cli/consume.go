@@ -43,7 +43,7 @@ Alone, it needs only the permission to poll, and stores no offsets. With --group
 it shares the partitions with the other members, continues where the group has
 stopped, and commits what it has printed or filtered out.
 
-` + formatHelp + "\n\n" + decodeHelp,
+` + filterHelp + "\n\n" + formatHelp + "\n\n" + decodeHelp,
 		example: `  galgo consume shop.orders --from start --to end
   galgo consume shop.orders --from "1h ago" --field customer=ada --format '%k %v\n'
   galgo consume shop.orders shop.returns --group billing`,
@@ -91,12 +91,12 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
 			e.say("Reading until Ctrl-C; --to end stops at the last message.")
 		}
-		return (&consumer{e: e, out: out, values: values, filter: filter, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
+		return (&consumer{e: e, out: out, values: values, selector: newSelector(e, filter), left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline
 	})
 }
 
 func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, err error) {
-	cfg = client.ReaderConfig{Topics: topics, Group: f.group, ManualCommit: f.group != ""}
+	cfg = client.ReaderConfig{Topics: topics, Group: f.group, ManualCommit: f.group != "", ReuseRecords: true}
 	if f.group != "" && len(f.partitions) > 0 {
 		return cfg, usagef("a group assigns the partitions of its members: give either --group or --partition")
 	}
@@ -144,12 +144,11 @@ func (f *consumeFlags) place(flag, text string) (client.Position, error) {
 
 // consumer prints what a reader returns. It commits a record only after the output has taken it.
 type consumer struct {
-	e       *env
-	out     *recordPrinter
-	values  *valueDecoder
-	filter  *search.Filter
-	matcher search.Matcher
-	left    uint64 // messages to print
+	e        *env
+	out      *recordPrinter
+	values   *valueDecoder
+	selector selector
+	left     uint64 // messages to print
 
 	reader      *client.Reader
 	inGroup     bool
@@ -164,7 +163,12 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 			stop(err)
 		}
 	}
-	cfg.OnIdle = func() { stopOn(cmp.Or(c.out.flush(), c.commitIfDue(reading))) }
+	cfg.OnIdle = func() {
+		stopOn(cmp.Or(c.out.flush(), c.commitIfDue(reading)))
+		if cfg.End == (client.Position{}) {
+			c.selector.idle()
+		}
+	}
 	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(c.commit(reading)) }
 	cfg.OnLost = func(lost *client.LostError) { c.e.reportError(lost) }
 	cfg.OnOutage = func(err error) {
@@ -201,6 +205,10 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 		err = cmp.Or(err, c.commit(closing))
 	} else {
 		cancel()
+	}
+	err = cmp.Or(err, c.selector.finish())
+	if c.inGroup && c.selector.mayBeMistyped() {
+		c.e.say("The filter may be mistyped, so the group has not committed these messages.")
 	}
 	c.inGroup = false // Close calls OnRevoked.
 	return cmp.Or(err, c.reader.Close(closing), c.values.result())
@@ -246,11 +254,23 @@ func (c *consumer) printIfSelected(ctx context.Context, r *galgo.Record) error {
 		c.inGroup = false // A commit would cover this record, which is not printed.
 		return err
 	}
-	if !c.matcher.Matches(c.filter, r, decoded.Value.JSON) {
+	if !c.selector.selects(r, search.Decoded{Key: decoded.Key.JSON, Value: decoded.Value.JSON}) {
+		if c.inGroup && c.selector.hasFailed() {
+			return c.stopBefore(ctx, r)
+		}
 		return nil
 	}
 	c.left--
 	return c.out.print(r, &decoded)
+}
+
+// stopBefore leaves a record to the next member of the group, whose filter may be able to decide it.
+func (c *consumer) stopBefore(ctx context.Context, r *galgo.Record) error {
+	if err := c.reader.Seek(ctx, client.AtOffset(r.Offset), client.TopicPartition{Topic: r.Topic, Partition: r.Partition}); err != nil {
+		c.inGroup = false
+		return err
+	}
+	return withHint(errors.New("the group has stopped before the message on which the filter failed"), conversionHint)
 }
 
 // commitIfDue ignores an outage, which the reader reports and outlasts. A later commit covers the same records.
@@ -266,7 +286,7 @@ func (c *consumer) commitIfDue(ctx context.Context) error {
 
 func (c *consumer) commit(ctx context.Context) error {
 	// After a failed write flush keeps failing, so nothing is committed that was not printed.
-	if err := c.out.flush(); err != nil || !c.inGroup {
+	if err := c.out.flush(); err != nil || !c.inGroup || c.selector.mayBeMistyped() {
 		return err
 	}
 	defer func() { c.committedAt = time.Now() }()

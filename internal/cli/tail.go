@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/position"
 	"galgo/internal/search"
 	"galgo/internal/when"
 )
@@ -24,6 +25,7 @@ const (
 
 type tailFlags struct {
 	since   string
+	clock   position.Clock
 	last    uint32
 	search  searchFlags
 	encoder messageEncoder
@@ -44,7 +46,8 @@ stores no offsets and joins no group, so it does not affect other consumers. Wit
 		args:     exactly(2),
 		connects: true,
 		flags: func(fs *flagSet) {
-			fs.StringVar(&f.since, "since", "", "begin with the messages stored then or later; times as for message poll")
+			fs.StringVar(&f.since, "since", "", "begin with the messages of that time or later; times as for message poll")
+			registerClock(fs, &f.clock)
 			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with the last N messages")
 			acceptCommas(fs, "lines")
 			f.search.register(fs)
@@ -81,7 +84,9 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64, out *tailPrinter) (err error) {
 	m := merger{partitionRef: topic}
 	switch {
-	case f.since != "":
+	case f.since != "" && timeOfMicros(since).Before(time.Now()):
+		err = m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) { return p.since(ctx, since, f.clock) })
+	case f.since != "": // No offset has that time yet.
 		err = m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
 	default:
 		err = m.openLast(ctx, uint64(f.last), out)

@@ -141,11 +141,6 @@ type evaluation struct {
 // Held returns the capacity of the buffers in bytes.
 func (m *Matcher) Held() int { return cap(m.text) + cap(m.name) + cap(m.results) }
 
-// Matches is Selects for a record whose key is not decoded.
-func (m *Matcher) Matches(f *Filter, r *galgo.Record, decoded []byte) bool {
-	return m.Selects(f, r, Decoded{Value: decoded})
-}
-
 // Selects reports whether a record meets the conditions of a filter, and adds to its Report. A nil filter has none.
 func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 	if f == nil {

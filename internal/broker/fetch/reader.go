@@ -46,6 +46,8 @@ type Reading struct {
 	// Search means that a filter drops most messages. The client's speed then does not limit the
 	// work, so the reader is paced.
 	Search bool
+	// Costly means that the filter can take far longer than reading, so that new messages are paced too.
+	Costly bool
 	Bytes  int // the approximate size of a round
 }
 

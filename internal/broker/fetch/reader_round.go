@@ -87,7 +87,7 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 			r.fetcher.Charge(r.actor, visited)
 		}
 	}
-	if r.reading.Search && (r.Remaining() > 0 || !r.waited) { // A reader that has caught up reads only new messages, and is not paced.
+	if r.reading.Search && (r.Remaining() > 0 || !r.waited || r.reading.Costly) { // A reader that has caught up reads only new messages, and is not paced.
 		r.all.paced(ctx, r.actor.User, func(turn *searchTurn) {
 			r.turn = turn
 			run(func(partition uint32, m *galgo.Message) bool { return visit(partition, m) && !turn.ended })

@@ -34,7 +34,6 @@ type dataState struct {
 	// cost them a backoff or, with acks=0, their records.
 	windows           [1024]chan struct{}
 	sessionPartitions atomic.Int64 // partitions in fetch sessions
-	times             timeIndex
 }
 
 func newDataState(cfg *config.Config, b *broker.Broker) *dataState {

@@ -85,7 +85,7 @@ type messageFeed struct {
 func followMessages(r *request) (err error) {
 	f := &messageFeed{view: r.view()}
 	f.wake = f.Wake
-	reading := fetch.Reading{From: galgo.FromLast(), Search: f.filter != nil, Bytes: eventBytes}
+	reading := fetch.Reading{From: galgo.FromLast(), Search: f.filter != nil, Costly: f.filter.HasExpressions(), Bytes: eventBytes}
 	f.reader, err = r.openReader(reading, cmp.Or(r.Header.Get("Last-Event-ID"), r.query.Get("cursor")))
 	if err != nil {
 		return err

@@ -48,6 +48,7 @@ func (r *request) openReader(reading fetch.Reading, cursor string) (reader *fetc
 	_, byOffset := r.value("offset")
 	from := r.start("from", optional(r.value("from")), optional(r.number("offset", 0, 0, math.MaxInt64), byOffset), optional(r.value("time")))
 	reading.Stream, reading.Topic, reading.Partition, reading.From = r.path.Stream, r.path.Topic, r.partition(), cmp.Or(from, reading.From)
+	reading.Clock = r.clock(optional(r.value("clock")))
 	reading.Marks, reading.Created = parseCursor(cursor)
 	if reading.Marks == nil && cursor != "" {
 		r.refuse("cursor", "the cursor does not come from a read or an event, or it is truncated")
@@ -87,7 +88,7 @@ type messagePage struct {
 func readMessages(r *request) (err error) {
 	p := messagePage{encoder: newEncoder(), view: r.view(), limit: int(r.number("limit", messagesDefault, 1, messagesMax))}
 	defer p.done(r.Server.Broker)
-	reading, wait := fetch.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Bytes: readBytes}, r.wait()
+	reading, wait := fetch.Reading{From: galgo.FromFirst(), Search: p.filter != nil, Costly: p.filter.HasExpressions(), Bytes: readBytes}, r.wait()
 	if r.query.Get("order") == "newest" {
 		reading.From, reading.Backward = galgo.FromLast(), true
 		if wait > 0 {
@@ -112,7 +113,7 @@ func (p *messagePage) respondLines(r *request, wait time.Duration) error {
 	}
 	h := r.Writer().Header()
 	h.Set("Galgo-Cursor", string(p.appendCursor(nil, p.reader)))
-	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.RemainingMessages()))
+	h.Set("Galgo-Remaining", fmt.Sprint(p.reader.CountRemaining(r.Context()).Messages))
 	h.Set("Galgo-Gaps", fmt.Sprint(len(p.gaps)))
 	if report := reportOf(p.filter); report != nil {
 		h.Set("Galgo-Search", url.PathEscape(string(report)))
@@ -142,7 +143,11 @@ func (p *messagePage) respondJSON(r *request, wait time.Duration) error {
 	if p.undecoded > 0 {
 		p.Number(`,"undecoded":`, p.undecoded)
 	}
-	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, p.reader.RemainingMessages())
+	remaining := p.reader.CountRemaining(r.Context())
+	if remaining.AtMost {
+		p.RawStr(`,"remaining_at_most":true`)
+	}
+	p.Buf = fmt.Appendf(p.Buf, `,"cursor":"%s","start_cursor":"%s","scanned":%d,"remaining":%d}`+"\n", p.appendCursor(nil, p.reader), start, p.scanned, remaining.Messages)
 	return r.Bytes(http.StatusOK, jsonType, p.Buf)
 }
 

@@ -136,17 +136,6 @@ func (e *Encoder) appendStored(b []byte, chunks [][]byte, s Style) (_ []byte, re
 	return b, rest
 }
 
-// Times calls visit with the offset and timestamp of each message, as Append would encode them.
-func (e *Encoder) Times(chunks [][]byte, s Style, visit func(offset, time int64)) {
-	for len(chunks) > 0 {
-		header, frames, rest := batch.CutChunks(chunks)
-		for it := batch.FramesIn(frames); it.Next(); {
-			visit(e.read(header, it.Frame(), s))
-		}
-		chunks = rest
-	}
-}
-
 // read fills e.record.
 func (e *Encoder) read(header batch.Batch, f batch.Frame, s Style) (offset, time int64) {
 	e.record.Read(f.UserHeaders())

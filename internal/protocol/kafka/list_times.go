@@ -1,4 +1,0 @@
-package kafka
-
-// timeIndex is empty, because fetch.TimeIndex serves all protocols.
-type timeIndex struct{}
