@@ -12,6 +12,7 @@ import (
 	"galgo/internal/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/node/extras"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -19,7 +20,7 @@ import (
 func startWith(t *testing.T, change func(*node.Options)) string {
 	t.Helper()
 	ready := make(chan string, 1)
-	o := node.Options{Config: config.Default(), PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
+	o := node.Options{Config: config.Default(), Extras: extras.All(), PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
 	o.Config.System.Path, o.Config.WAL.FileSize = t.TempDir(), 1<<20
 	o.Config.Root = config.Root{Username: "iggy", Password: "iggy"}
 	o.Config.TakeFreePorts()
