@@ -15,7 +15,8 @@ type HTTP struct {
 	MaxRequestSize ByteSize
 	MaxHeaderSize  ByteSize
 	Console        string // auto, on or off
-	WebUI          bool   // makes auto mean on
+	IdempotencyTTL time.Duration
+	WebUI          bool // makes auto mean on
 	CORS           CORS
 	JWT            JWT
 	Metrics        Metrics
@@ -59,6 +60,8 @@ var httpKeys = []key{
 		help: "maximum size of the headers of a request, its token included; more gets status 431. Each connection can hold this much before it signs in"},
 	{name: "http.console", def: "auto", oneOf: []string{"auto", "on", "off"}, at: func(c *Config) any { return &c.HTTP.Console },
 		help: "serve the console at /; auto: if http.address is a loopback address, or http.web_ui is true"},
+	{name: "http.idempotency_ttl", def: "24h", min: "1m", at: func(c *Config) any { return &c.HTTP.IdempotencyTTL },
+		help: "how long a node remembers an Idempotency-Key; it warns if system.memory_budget is too small for the keys of that time"},
 	{name: "http.web_ui", def: "false", at: func(c *Config) any { return &c.HTTP.WebUI },
 		help: "Apache Iggy's equivalent of http.console = on"},
 	{name: "http.cors.enabled", def: "true", at: func(c *Config) any { return &c.HTTP.CORS.Enabled },

@@ -12,6 +12,8 @@ type attemptCache struct {
 	byName map[digest][]cacheEntry
 	byUser map[uint32]*userEntries
 	weight int
+	// weightMax counts writes plus the partitions that they went to.
+	weightMax int
 }
 
 type userEntries struct {
@@ -22,7 +24,8 @@ type userEntries struct {
 // cacheEntry is an attempt's position in the global order and in its user's order.
 type cacheEntry struct{ ofAll, ofUser *list.Element }
 
-func (s *attemptCache) put(a *attempt, lifetime time.Duration) {
+// put reports whether it has evicted an attempt before its time.
+func (s *attemptCache) put(a *attempt, lifetime time.Duration) (evicted bool) {
 	if s.byName == nil {
 		s.byName, s.byUser = map[digest][]cacheEntry{}, map[uint32]*userEntries{}
 	}
@@ -36,9 +39,10 @@ func (s *attemptCache) put(a *attempt, lifetime time.Duration) {
 	s.weight += a.weight()
 	own.weight += a.weight()
 	s.expire()
-	for s.weight > cacheWeightMax {
+	for ; s.weight > s.weightMax; evicted = true {
 		s.take(s.aboveAverage().order.Front().Value.(*attempt).name)
 	}
+	return evicted
 }
 
 // aboveAverage returns the entries of a user with at least the average weight. The cache must not

@@ -6,7 +6,7 @@ import (
 )
 
 func TestBusyUserDoesNotPushOutTheKeysOfOthers(t *testing.T) {
-	var s attemptCache
+	s := attemptCache{weightMax: cacheWeightMax}
 	quiet := &attempt{user: 1, name: digestOf("quiet")}
 	s.put(quiet, time.Hour)
 	for i := range cacheWeightMax / 8 {

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/limits"
+	"galgo/internal/config"
 )
 
 // HTTP has no request numbers, and clients retry writes. A retry is recognised in two ways:
@@ -23,11 +26,12 @@ const (
 	idempotencyHeader = "Idempotency-Key"
 	idempotencyKeyMax = 255
 
-	keyedTTL          = 24 * time.Hour
 	unacknowledgedTTL = time.Minute
-	// cacheWeightMax limits each of the two caches, counted in writes plus the partitions that they
-	// went to.
-	cacheWeightMax = 1 << 16
+	// cacheWeightMax limits a cache. That of the keys may instead have one for each budgetPerWeight bytes of
+	// system.memory_budget, if that is more.
+	cacheWeightMax  = 1 << 16
+	budgetPerWeight = 4 << 10
+	limitKeys       = "http_idempotency_keys"
 	// retryRounds limits the broker's retry periods that are spent on a write with an unknown
 	// outcome.
 	retryRounds = 3
@@ -73,6 +77,20 @@ type attempts struct {
 	mu                    sync.Mutex
 	keyed, unacknowledged attemptCache
 	running               map[digest][]*attempt // owned by a request in progress
+	keyedTTL              time.Duration
+	limits                *limits.Registry
+}
+
+func newAttempts(c *config.Config, registry *limits.Registry) *attempts {
+	t := &attempts{keyedTTL: c.HTTP.IdempotencyTTL, limits: registry}
+	t.unacknowledged.weightMax, t.keyed.weightMax = cacheWeightMax, max(cacheWeightMax, int(c.System.MemoryBudget/budgetPerWeight))
+	registry.Watch(func() []limits.Limit {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.keyed.expire()
+		return []limits.Limit{{Name: limitKeys, Used: uint64(t.keyed.weight), Max: uint64(t.keyed.weightMax)}}
+	})
+	return t
 }
 
 // acquire returns the earlier attempt that a retries, or else a itself. If the original request is
@@ -119,7 +137,9 @@ func (t *attempts) release(a *attempt, acknowledged bool) (kept bool) {
 	case !a.hadEffect() || acknowledged && !a.keyed:
 		return false
 	case a.keyed:
-		t.keyed.put(a, keyedTTL)
+		if t.keyed.put(a, t.keyedTTL) {
+			t.limits.Refused(limitKeys, slog.String("effect", "the node forgets keys before http.idempotency_ttl, so a late retry can be stored twice"))
+		}
 	default:
 		t.unacknowledged.put(a, unacknowledgedTTL)
 	}

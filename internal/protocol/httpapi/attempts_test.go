@@ -178,7 +178,7 @@ func TestStatusesThatClientsWouldMisread(t *testing.T) {
 }
 
 func TestAttemptCacheIsBounded(t *testing.T) {
-	var s attemptCache
+	s := attemptCache{weightMax: cacheWeightMax}
 	for i := range cacheWeightMax {
 		s.put(&attempt{name: digestOf("%d", i), send: sending{parts: make([]sentPart, 3)}}, time.Hour)
 	}

@@ -45,7 +45,7 @@ type Server struct {
 	patterns  []string
 	tokens    *tokens
 	issuers   *issuer.Set
-	attempts  attempts
+	attempts  *attempts
 	lastPolls sync.Map // time.Time by user id
 	senders   senders
 	guard     *OriginGuard
@@ -59,7 +59,7 @@ type Server struct {
 
 // New returns a server without routes.
 func New(b *broker.Broker, c *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
-	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: issuers}
+	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: issuers, attempts: newAttempts(c, b.Limits())}
 	s.serving = semaphore.NewWeighted(math.MaxInt64)
 	s.guard, s.loopback = NewOriginGuard(c), config.IsLoopbackHost(hostName(c.HTTP.Address))
 	s.stopping, s.stop = context.WithCancel(context.Background())
