@@ -81,7 +81,7 @@ test('messages are found by text, field, header, offset and time, and hits are e
   await tab.page.goBack();
   await tab.page.reload();
   await tab.seesRows(['0:1007', '0:2007']);
-  assert.equal(await tab.field('Search for').inputValue(), 'user.id=7');
+  assert.equal(await tab.field('Search for').inputValue(), 'user.id = 7');
 
   await tab.field('Search for').fill('');
   await search('Start', 'From a time', 'Time', (await topic.ask('GET', '/partitions/0/messages/3000')).time);

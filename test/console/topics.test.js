@@ -98,22 +98,22 @@ test('all lag is one calm line with links', async (t) => {
 
 test('Topics creates a topic by its full name, and sorts by the names shown', async (t) => {
   const tab = await visit(t, '#/topics');
-  for (const name of ['word-sorted', 'new.sorted', 'a-sorted']) {
+  for (const name of ['word-named', 'new.named', 'a-named']) {
     await tab.click('New topic');
     await tab.field('Key hash').selectOption('kafka');
     await tab.field('Keep messages for').fill('7 days');
     await tab.field('Name').fill(name);
-    if (name === 'a-sorted') await node.shell((await tab.commands())[0]).then(() => tab.press('Escape'));
+    if (name === 'a-named') await node.shell((await tab.commands())[0]).then(() => tab.press('Escape'));
     else await tab.click('Create').then(() => tab.sees(`${name} · 0 messages`));
     const { options } = await node.ask('GET', `/v1/topics/${name}`);
     assert.deepEqual([options.key_hash, options.message_expiry], ['kafka', '7d']);
-    await tab.go('#/topics?q=sorted');
+    await tab.go('#/topics?q=named');
   }
-  const sorted = ['a-sorted', 'new.sorted', 'word-sorted'];
+  const sorted = ['a-named', 'new.named', 'word-named'];
   await tab.seesRows(sorted);
   let page = { cursor: '' };
   for (const name of sorted) {
-    page = await node.ask('GET', `/v1/topics?q=sorted&sort=full_name&limit=1&cursor=${page.cursor}`);
+    page = await node.ask('GET', `/v1/topics?q=named&sort=full_name&limit=1&cursor=${page.cursor}`);
     assert.equal(page.topics[0].full_name, name);
   }
   assert.equal(page.cursor, undefined);

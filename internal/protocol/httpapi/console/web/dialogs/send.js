@@ -87,7 +87,7 @@ export function SendMessage({ topic, original }) {
     <${ActionDialog} title=${original ? 'Send a copy' : `Send a message to ${label(topicTitle(topic))}`} verb="Send" build=${build} done=${done}>
       ${original && html`<${TopicField} label="To topic" topics=${topics} value=${draft.to} onInput=${chooseTopic} />`}
       ${!tombstone && html`<${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />`}
-      ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic. Send it to the partition that has the key.</p>`}
+      ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic.</p>`}
       ${doubtful && html`<p class="warning toned">This is not valid JSON. It would be sent as it is.</p>`}
       <div class="row">
         <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />

@@ -4,7 +4,7 @@ import { useData } from '../api/changes.js';
 import { open } from '../api/session.js';
 import { SendMessage } from '../dialogs/send.js';
 import { absolute, go, here, href, placeOf, topicPath } from '../lib/address.js';
-import { decodeAs, keyBytes } from '../lib/decoders.js';
+import { decodeAs, decoders, keyBytes } from '../lib/decoders.js';
 import { save } from '../lib/export.js';
 import { label, localTime, sentence, size } from '../lib/format.js';
 import { indented } from '../lib/json.js';
@@ -72,7 +72,7 @@ function Payload({ topic, message, needle, layout }) {
         <${Button} class="quiet" icon="download" name="Download the payload" onClick=${() => download(topic, message)} />
       </div>
       ${message.truncated && html`<${Notice}>This is the first ${size(shownBytesMax)} of ${size(message.size)}. The download has the whole payload.<//>`}
-      <${Decoding} decoded=${message.decoded} view=${view} />
+      ${view !== decoders.get(layout.value_as)?.name && html`<${Decoding} decoded=${message.decoded} view=${view} />`}
       ${shown}
     </div>`;
 }
