@@ -147,6 +147,7 @@ var others = map[string]string{
 	"tcp.advertised_address":                    "broker.example.com:9000",
 	"http.max_header_size":                      "128 KiB",
 	"http.max_request_size":                     "3 MB",
+	"http.idempotency_ttl":                      "1h",
 	"http.console":                              "on",
 	"http.web_ui":                               "true",
 	"http.cors.enabled":                         "false",
