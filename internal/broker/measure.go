@@ -48,7 +48,8 @@ func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Que
 	case q.Skip > 0:
 		a.Offset, code = f.CountForward(ctx, p, span, a.Offset, uint64(q.Skip))
 	}
-	a.Count = f.Count(ctx, p, a.Offset, min(q.CountTo, span.End))
+	stats, _ := f.Stats(ctx, p.Group)
+	a.Count = f.Count(ctx, p, &stats, a.Offset, min(q.CountTo, span.End))
 	return a, code
 }
 
@@ -68,7 +69,7 @@ func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
 		pending := min(stats.Beyond.Unstable, stats.Messages)
 		readable := stats.Messages - pending
 		if q.conn.fetcher.MayHaveAborted(&stats) {
-			n := q.conn.fetcher.Count(q.ctx, p, stats.FirstOffset, stats.EndOffset)
+			n := q.conn.fetcher.Count(q.ctx, p, &stats, stats.FirstOffset, stats.EndOffset)
 			readable, h.AtMost = min(readable, n.Messages), h.AtMost || n.AtMost
 		}
 		h.Readable, h.Aborted, h.Pending = h.Readable+readable, h.Aborted+stats.Messages-pending-readable, h.Pending+pending

@@ -185,7 +185,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
-				lag := q.conn.fetcher.Count(q.ctx, p, c.Offset+1, f.EndOffset)
+				lag := q.conn.fetcher.Count(q.ctx, p, &f, c.Offset+1, f.EndOffset)
 				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag.Messages, lag.AtMost, c.Held, c.Abandoned})
 			}
 		}

@@ -87,7 +87,7 @@ func TestClientsCrossGaps(t *testing.T) {
 
 	r.node.Do("POST "+gapTopic+"/groups", `{"name":"g"}`).Want(201)
 	r.node.Do("GET "+gapTopic+"/groups/g", "").Want(200, `"lag":6,`)
-	r.node.Do("GET "+gapTopic+"/messages?limit=1", "").Want(200, `"remaining":6}`)
+	r.node.Do("GET "+gapTopic+"/messages?limit=1", "").Want(200, `"remaining":5}`)
 	r.node.Do("GET "+gapTopic+"/messages?order=newest", "").Want(200, `"scanned":6,"remaining":0}`)
 	r.expect("group lag shop orders g -o json", ExitOK, `"lag":6,`)
 	r.expect("group seek shop orders g --to end --dry-run", ExitOK, " 6 are passed over")

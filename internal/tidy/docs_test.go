@@ -185,7 +185,7 @@ var documented = []struct {
 	{formats, "superblock.Identity", layout("superblock.Identity")},
 	{formats, "superblock.recordMagic", layout("superblock.recordMagic")},
 	{formats, "superblock.State", layout("superblock.State")},
-	{formats, "kafka.savedTimesMagic", layout("kafka.savedTimesMagic")},
+	{formats, "fetch.savedTimesMagic", layout("fetch.savedTimesMagic")},
 	{formats, "wal.fileHeader", layout("wal.fileHeader")},
 	{formats, "wal.frame", layout("wal.frame")},
 	{formats, "wal.BodyRef", layout("wal.BodyRef")},

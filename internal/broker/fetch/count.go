@@ -25,11 +25,10 @@ const (
 
 // Count returns how many messages a reader gets from one offset up to another, which must not be beyond the end. If that
 // costs too much or a read fails, the result is an upper bound.
-func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, from, to uint64) position.Count {
-	stats, _ := f.backend.Stats(p.Group)
-	t := f.tally(ctx, p, &stats, from, to)
+func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot, from, to uint64) position.Count {
+	t := f.tally(ctx, p, stats, from, to)
 	bound := position.Count{Messages: t.Certain + t.Most, AtMost: t.Most > 0}
-	if t.Most == 0 || t.Most > countBytes/uint64(max(MeanSize(&stats), 1)) {
+	if t.Most == 0 || t.Most > countBytes/uint64(max(MeanSize(stats), 1)) {
 		return bound
 	}
 	n, read := t.Certain, 0
@@ -58,7 +57,8 @@ func (f *Fetcher) tally(ctx context.Context, p *metadata.Partition, stats *parti
 	if from = max(from, stats.FirstOffset); from >= to {
 		return partition.Tally{}
 	}
-	if !stats.Unknown && !f.MayHaveAborted(stats) && stats.Messages == stats.HighWatermark()-stats.FirstOffset && stats.CleanedBelow <= from {
+	current := !stats.Unknown && (stats.Remote || to <= stats.EndOffset)
+	if current && !f.MayHaveAborted(stats) && stats.Messages == stats.HighWatermark()-stats.FirstOffset && stats.CleanedBelow <= from {
 		return partition.Tally{Certain: to - from}
 	}
 	t := partition.Tally{Unsure: partition.Ranges{{From: from, To: to}}, Most: retained(stats).Between(from, to)}

@@ -64,12 +64,13 @@ func (f *Fetcher) SearchTime(ctx context.Context, l *Log, span Span, ms int64) (
 
 // Locate is Peek with a choice of the clock, and without the time of the message.
 func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, clock position.Clock) (position.Spot, Span, galgo.Code) {
-	if from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock {
-		return f.Peek(ctx, p, from, false)
+	stored, span, code := f.Peek(ctx, p, from, false)
+	if code != galgo.CodeOK || from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock {
+		return stored, span, code
 	}
 	s := f.newTimeSearch(ctx, &Log{partition: p}, int64(from.Value/1000))
 	if s.appendTime {
-		return f.Peek(ctx, p, from, false)
+		return stored, span, code
 	}
 	likely, span, code := f.Peek(ctx, p, galgo.FromTimestamp(from.Value-min(from.Value, aheadMax)), false)
 	if code != galgo.CodeOK {
@@ -79,6 +80,9 @@ func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.
 	s.micros, s.likely = from.Value%1000, base+likely.Offset
 	if code = s.scan(Span{span.Generation, base + span.First, base + span.End, span.Beyond}); s.found != notFound {
 		spot.Offset = uint64(s.found.offset) - base
+	}
+	if stored.Time == from.Value { // It was copied from that message, whose own time is earlier, and which must not be skipped.
+		spot.Offset = min(spot.Offset, stored.Offset)
 	}
 	return spot, span, code
 }

@@ -173,9 +173,9 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 		return PartitionLag{}
 	}
 	if cached && was.start == start && !was.AtMost && was.End <= lag.End {
-		lag.Count = was.Plus(c.fetcher.Count(ctx, p, was.End, lag.End))
+		lag.Count = was.Plus(c.fetcher.Count(ctx, p, &stats, was.End, lag.End))
 	} else {
-		lag.Count = c.fetcher.Count(ctx, p, lag.Offset, lag.End)
+		lag.Count = c.fetcher.Count(ctx, p, &stats, lag.Offset, lag.End)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -45,7 +45,8 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		repeated, skipped := c.fetcher.Count(ctx, p, target.Offset, from.Offset), c.fetcher.Count(ctx, p, from.Offset, target.Offset)
+		stats, _ := c.cfg.Backend.Stats(p.Group)
+		repeated, skipped := c.fetcher.Count(ctx, p, &stats, target.Offset, from.Offset), c.fetcher.Count(ctx, p, &stats, from.Offset, target.Offset)
 		moves = append(moves, Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), g.ID, p.Group, span.Generation})
 	}
 	return moves, galgo.CodeOK

@@ -74,10 +74,10 @@ func (o TopicOptions) overriding(old *TopicOptions, level Level) TopicOptions {
 	configs := maps.Collect(o.Configs.All)
 	keeps := level >= Level5 && !old.Configs.DeletesNothing()
 	configured, _ := old.ConfiguredRetention(1)
-	kafkaAge := keeps && configs[ConfigRetentionMs] != "" && old.MessageExpiry == configured
+	ageByConfig := keeps && configs[ConfigRetentionMs] != "" && old.MessageExpiry == configured
 	switch ms := (max(o.MessageExpiry, 1)-1)/1000 + 1; {
 	case o.MessageExpiry == old.MessageExpiry:
-	case !kafkaAge:
+	case !ageByConfig:
 		delete(configs, ConfigRetentionMs)
 	case ms > math.MaxInt64/1000:
 		configs[ConfigRetentionMs] = "-1"
@@ -87,8 +87,8 @@ func (o TopicOptions) overriding(old *TopicOptions, level Level) TopicOptions {
 	if o.MaxTopicSize != old.MaxTopicSize {
 		// retention.bytes cannot express a maximum for the whole topic. keep.unread covers the age too, so it is no way out if
 		// consumers hold that back.
-		kafkaSize := keeps && old.Configs.Scaled(ConfigRetentionBytes, 1) != galgo.Never
-		if kafkaSize && o.MaxTopicSize != galgo.Never && configs[ConfigKeepUnread] == "" && (kafkaAge || o.MessageExpiry == galgo.Never) {
+		sizeByConfig := keeps && old.Configs.Scaled(ConfigRetentionBytes, 1) != galgo.Never
+		if sizeByConfig && o.MaxTopicSize != galgo.Never && configs[ConfigKeepUnread] == "" && (ageByConfig || o.MessageExpiry == galgo.Never) {
 			configs[ConfigKeepUnread] = "false"
 		}
 		delete(configs, ConfigRetentionBytes)

@@ -6,7 +6,7 @@ import (
 )
 
 func TestTally(t *testing.T) {
-	compacted, gap, whole := &segment{last: 99, removed: 90}, &segment{base: 100, last: 999, removed: 900}, &segment{base: 1000, last: 1099}
+	compacted, gap, whole := &segment{size: 1, last: 99, removed: 90}, &segment{size: 1, base: 100, last: 999, removed: 900}, &segment{size: 1, base: 1000, last: 1099}
 	for _, tt := range []struct {
 		from, to uint64
 		hidden   Ranges

@@ -36,7 +36,7 @@ func (r *request) planTombstones(s *sending, to broker.Partitioner) (spread tomb
 	if size <= 0 {
 		return spread
 	}
-	switch keys := r.CheckKeys(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic)); {
+	switch keys := httpapi.CheckKeys(r.Request, galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic)); {
 	case !keys.Compacted, keys.Complete:
 	case !keys.Mixed:
 		spread.note = "The tombstones went to the partitions of the topic's key hash. Not all of the topic is checked yet for keys in other partitions, which galgo produce --tombstone finds."

@@ -150,6 +150,7 @@ func TestCopyLeavesTheGroupOfTheOriginalAlone(t *testing.T) {
 		c.restoreOrders(store, "copy", phase)
 		c.code(c.commit(m, 0, 10, ""), nil)
 		c.is(c.offsets(), map[string]string{"importing": "[0:10]", "done": "[0:10 0:4]"}[phase])
+		c.code(c.commit(m, 1, map[string]int64{"done": 3}[phase], ""), nil)
 		g, err := c.own.Admin().Group(t.Context(), "crew")
 		if err != nil || len(g.Topics) != 2 || g.Lag == nil || *g.Lag != 0 {
 			t.Errorf("%s: got %+v, %v; want two topics and no lag", phase, g, err)
