@@ -236,7 +236,7 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	n.engine.Replicas().EraseInheritedLogs()
 	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
-	loops.Go(func() error { n.retainShortLived(work); return nil })
+	loops.Go(func() error { retainShortLived(work, n.cfg.DataMaintenance, n.engine, n.clock.uptime); return nil })
 	if c := n.cluster; c != nil {
 		loops.Go(func() error { c.services.Load().Watch(work); return nil })
 		loops.Go(func() error { c.watchEarlierDisks(work); return nil })

@@ -30,11 +30,11 @@ func (n *Node) retain(work context.Context) {
 }
 
 // retainShortLived follows the topics' own times, unless the operator has chosen another interval than the default.
-func (n *Node) retainShortLived(work context.Context) {
-	if m := n.cfg.DataMaintenance.Messages; !m.Enabled || m.Interval != config.Default().DataMaintenance.Messages.Interval {
+func retainShortLived(work context.Context, c config.DataMaintenance, e *engine.Engine, uptime func() uint64) {
+	if !c.Messages.Enabled || c.Messages.Interval != config.Default().DataMaintenance.Messages.Interval {
 		return
 	}
-	short := engine.NewShortRetention(n.engine, n.clock.uptime)
+	short := engine.NewShortRetention(e, uptime)
 	for pause := time.Second; clock.Sleep(work, clock.System{}, pause); {
 		pause = short.Pass()
 	}

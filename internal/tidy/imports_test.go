@@ -95,7 +95,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression membership metadata/... partition permission position problem topicname"), external: []string{xsync},
+	"internal/broker": {internal: own(". auth backend backup/archive batch broker/... clock codec compression membership metadata/... partition permission position problem record topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". auth backend membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -185,6 +185,7 @@ var table = map[string]row{
 
 	// Programs.
 	"internal/node": {internal: own(server + "node/host payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
+	"internal/node/extras": {internal: own("config node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
 	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
 	"internal/cli": {internal: own(server + "client bookmark freeport jsonscan messageline node/... payload permission position record search sim topicname verify when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},

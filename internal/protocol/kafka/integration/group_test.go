@@ -186,7 +186,7 @@ func TestGroupShowsInGalgoAndMovesThere(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, kafkatest.Start(t))
 	m := c.join("consumer", time.Minute)
-	c.Do("GET"+crewPath, "").Want(200, `"member_count":1,"partitions_without_commit":2`, `"partitions":[0,1]`, `"kafka_client_id":"test"`)
+	c.Do("GET"+crewPath, "").Want(200, `"member_count":1,"lag":10,"lag_at_most":true`, `"partitions":[0,1]`, `"kafka_client_id":"test"`)
 	c.code(c.commit(m, 0, 4, ""), nil)
 	c.Do("GET"+crewPath, "").Want(200, `"member_count":1,"lag":6`, `"stored_offset":3`)
 	c.Do("GET /metrics", "").Want(200, "galgo_consumer_group_max_lag_messages 6")
