@@ -84,7 +84,7 @@ test('messages are found by text, field, header, offset and time, and hits are e
   assert.equal(await tab.field('Search for').inputValue(), 'user.id = 7');
 
   await tab.field('Search for').fill('');
-  await search('Start', 'From a time', 'Time', (await topic.ask('GET', '/partitions/0/messages/3000')).time);
+  await search('Start', 'From a time', 'Time', (await topic.ask('GET', '/partitions/0/messages/3000')).sent_at);
   await tab.seesRows(['0:3000']);
 });
 

@@ -127,7 +127,7 @@ export function Browser({ topic, query }) {
           </div>
         </div>
         <${Rows} rows=${state.rows} opened=${query.message} needle=${search.contains} empty=${emptyText(search, state, live)}
-          layout=${layout} bySent=${(search.time || search.until) && search.clock !== 'server'} />
+          layout=${layout} bySent=${search.clock !== 'server'} />
         <${More} feed=${feed} state=${state} />
       </section>
       ${query.message && html`<${Detail} topic=${topic} place=${query.message} layout=${layout} needle=${search.contains} />`}

@@ -113,7 +113,7 @@ export function Rows({ rows, opened, needle, empty, layout, bySent }) {
     <table class="messages">
       <thead>
         <tr>
-          <th>${bySent ? 'Sent, local time' : 'Local time'}</th>
+          <th>${bySent ? 'Sent, local time' : 'Stored, local time'}</th>
           <th title="Partition and offset">Offset</th>
           ${columnsOf(layout).map((name) => html`<th class="chosen" title=${label(name)}>${columnTitle(name)}</th>`)}
           <th>Payload</th>
