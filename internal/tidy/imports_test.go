@@ -297,8 +297,8 @@ func checkOwn(dir string, test bool, target string, r row, owner string) string 
 		}
 		return ""
 	}
-	if target == "internal/storage/objstore/s3store" && dir != "internal/node" && dir != "internal/storage/objstore/storetest" {
-		return fmt.Sprintf("%s must not import %s: only the node links the library of S3; take an objstore.Store", dir, target)
+	if target == "internal/storage/objstore/s3store" && dir != "internal/node/extras" && dir != "internal/storage/objstore/storetest" {
+		return fmt.Sprintf("%s must not import %s: only node/extras links the library of S3; take an objstore.Store", dir, target)
 	}
 	listedInRow := slices.ContainsFunc(r.internal, func(pattern string) bool { return matches(pattern, target) })
 	if listedInRow || dir != owner && within(target, []string{owner}) {
