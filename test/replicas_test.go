@@ -118,14 +118,14 @@ func (c *zoned) first() (p kmsg.MetadataResponseTopicPartition, without int32) {
 
 func (c *zoned) createsTopics() {
 	ctx := c.t.Context()
-	made, err := c.kadmin.CreateTopic(ctx, zonedPartitions, 1, nil, "s.t")
-	c.want("a factor of 1", []any{made.ReplicationFactor, err}, "[3 <nil>]")
+	made, err := c.kadmin.CreateTopic(ctx, zonedPartitions, 3, nil, "s.t")
+	c.want("a factor of 3", []any{made.ReplicationFactor, err}, "[3 <nil>]")
 	_, err = c.kadmin.CreateTopic(ctx, 1, 3, map[string]*string{"min.insync.replicas": new("3")}, "s.strict")
 	c.want("three of three in sync", err, "INVALID_CONFIG")
 	_, err = c.kadmin.CreateTopic(ctx, 1, 6, nil, "s.six")
 	c.want("a factor of 6", err, "INVALID_REPLICATION_FACTOR")
 	made, err = c.kadmin.CreateTopic(ctx, 1, 4, map[string]*string{"min.insync.replicas": new("3")}, "s.five")
-	c.want("a factor of 4", []any{made.ReplicationFactor, err}, "[5 <nil>]")
+	c.want("a factor of 4", []any{made.ReplicationFactor, err}, "[4 <nil>]")
 	c.command(1, "topic update s.five --set replicas=3", 1, "min.insync.replicas")
 	c.command(1, "topic delete s.five --yes", 0, "")
 	settles(c.t, c.admin, 5, 5, 3*zonedPartitions)
@@ -293,7 +293,8 @@ func (c *zoned) movesByHand() {
 	c.want("an election", []any{elected["s.t"][0].Err, err}, "[<nil> <nil>]")
 	until(c.t, "the preferred node leads", func() bool { return c.metadata(0).Topics[0].Partitions[0].Leader == target[0] })
 
-	c.want("a move back", c.reassign(c.kadmin, []int32{other}), "<nil>")
+	p.Replicas[0] = other
+	c.want("a move back", c.reassign(c.kadmin, p.Replicas), "<nil>")
 	cancelled := c.reassign(c.kadmin, nil)
 	if !strings.HasPrefix(cancelled, "NO_REASSIGNMENT_IN_PROGRESS") {
 		c.want("a cancellation", cancelled, "<nil>")

@@ -62,6 +62,8 @@ type Backend interface {
 	// Consumers lists the consumers and groups that have an offset in a partition, and which
 	// messages each protects from retention. ok is false if the partition cannot be read now.
 	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
+	// Producers lists the sequenced producers of a partition. ok is false unless this node has a replica that can be read now.
+	Producers(group uint64, done func(producers []partition.ProducerState, ok bool))
 
 	// Leader reports the primary of a consensus group, as far as this node knows.
 	Leader(group uint64, done func(node membership.NodeID, known bool))

@@ -60,7 +60,7 @@ func TestKafkaRecordsComeBackFromEveryExport(t *testing.T) {
 	token, err := n.Client().CreateToken(t.Context(), "test", 0)
 	noError(t, err)
 	x := &copying{T: t, environ: []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_TOKEN=" + token}}
-	n.Topic("from", 2)
+	n.Topic("from", 2, "message.timestamp.after.max.ms=9223372036854775807")
 	records := oddRecords()
 	var want []string
 	for _, r := range records {

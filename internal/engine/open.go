@@ -415,22 +415,10 @@ func (e *Engine) specs(v *metadata.View, index, shards int) []shard.GroupSpec {
 func (e *Engine) spec(v *metadata.View, group uint64) (shard.GroupSpec, bool) {
 	s, o, ok := e.disk.Spec(v, vsr.GroupID(group))
 	if ok {
-		s.Sync, s.Doubtful = e.syncs(o), e.meta.Doubts(s.Incarnation)
+		s.Sync, s.Doubtful = o.Syncs(e.durable), e.meta.Doubts(s.Incarnation)
 		s.SegmentSize = cmp.Or(e.segmentSize, s.SegmentSize)
 	}
 	return s, ok
-}
-
-// syncs reports whether messages of a topic are acknowledged only after a sync: see the decision
-// on the durability of a topic in docs/decisions.
-func (e *Engine) syncs(o *schema.TopicOptions) bool {
-	switch o.Durability() {
-	case schema.DurabilityFsync:
-		return true
-	case schema.DurabilityMemory:
-		return false
-	}
-	return e.durable
 }
 
 // Close marks the WALs as complete and closes them. No request or disk job may be in flight.

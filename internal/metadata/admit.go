@@ -70,9 +70,11 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationCreateTopic:
 		return admitted(schema.Logged(op), body, schema.DecodeCreateTopicRequest, v.admitCreateTopic)
 	case schema.OperationCreateConfiguredTopic:
-		return admitted(op, body, decodeNewTopic, canonical[newTopic])
+		return admitted(op, body, decodeNewTopic, func(n newTopic) ([]byte, error) { return n.encode(), n.Nodes.checkLevel(v.s.level) })
 	case schema.OperationAlterTopic:
-		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
+		return admitted(op, body, decodeTopicAlteration, func(a TopicAlteration) ([]byte, error) { return a.Append(nil), a.Nodes.checkLevel(v.s.level) })
+	case schema.OperationAlterConfigs:
+		return admitted(op, body, decodeConfigChange, func(c ConfigChange) ([]byte, error) { return c.Append(nil), CheckConfigsLevel(v.s.level) })
 	case schema.OperationDeleteTopicByID:
 		return admitted(op, body, decodeTopicDeletion, v.admitTopicDeletion)
 	case schema.OperationUpdateTopic:

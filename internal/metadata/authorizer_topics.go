@@ -139,5 +139,7 @@ func namesTopic(a authorizer, wanted func(ACL) bool) bool {
 
 // mayRaiseReplicas admits the change that follows a reassignment to more nodes, for which Kafka asks no right on the topic.
 func (a authorizer) mayRaiseReplicas(user uint32, c *TopicAlteration) bool {
-	return !a.keepsOldRules() && c.Added == 0 && c.To == c.From.WithReplicas(int(c.To.Replicas)) && a.grants(user, ACLAlter.OnCluster())
+	raised, factor := c.From.WithReplicas(int(c.To.Replicas)), c.To.DeclaredFactor()
+	onlyFactor := c.To == raised || c.To == raised.WithDeclaredFactor(factor) || c.To == c.From.WithDeclaredFactor(factor)
+	return !a.keepsOldRules() && c.Added == 0 && onlyFactor && a.grants(user, ACLAlter.OnCluster())
 }

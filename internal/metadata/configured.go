@@ -13,8 +13,22 @@ type ConfiguredTopic = newTopic
 
 func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
 
+// ConfiguredPartitionsAt returns how many partitions one of these operations may create at a level.
+func ConfiguredPartitionsAt(level schema.Level) uint32 {
+	if level < schema.Level5 {
+		return PartitionsPerRequestMax
+	}
+	return ConfiguredPartitionsMax
+}
+
 func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
-	made := m.createTopic(c, req)
+	var err error // The defaults may have changed since the proposer read them.
+	if req.Options, err = req.Options.FollowingDefaults(req.Options.Configs.Inherited(), m.s.configs.TopicDefaults(), req.Partitions); err != nil {
+		return rejected(codeOf(err))
+	}
+	c.placement = req.Nodes.byReplicaIndex(&m.s, c.placement)
+	made := m.createTopic(c, req, ConfiguredPartitionsAt(m.s.level))
+	req.Nodes.pin(&m.s, made.changes)
 	made.payload, made.partitions = nil, 0
 	return made
 }
@@ -29,31 +43,34 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 //	  5     4  topic
 //	  9     8  created at
 //	 17     4  partitions  as seen
-//	 21     4  added       0..1000
+//	 21     4  added       0..1000, or from level 5 up to 10000
 //	 25  44+n  options     as seen, schema.TopicOptions.AppendState
 //	     44+n  options     from now on
+//	      4+n  nodes       of the added partitions, as in a new topic
 type TopicAlteration struct {
 	Stream, Topic     uint32
 	CreatedAt         uint64
 	Partitions, Added uint32
 	From, To          schema.TopicOptions
+	Nodes             RequestedNodes
 }
 
 // Altered returns an alteration that is conditional on the topic's current state.
 func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
-	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to}
+	return TopicAlteration{t.Stream, t.ID, t.CreatedAt, t.Partitions, added, t.Options, to, nil}
 }
 
 func (a TopicAlteration) Append(b []byte) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(b, internalVersion), a.Stream), a.Topic)
 	b = le.AppendUint32(le.AppendUint32(le.AppendUint64(b, a.CreatedAt), a.Partitions), a.Added)
-	return a.To.AppendState(a.From.AppendState(b))
+	return a.Nodes.append(a.To.AppendState(a.From.AppendState(b)))
 }
 
 func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
 	r := reader{part: "alter topic body", b: body}
 	r.version(internalVersion)
-	a := TopicAlteration{r.u32(), r.u32(), r.u64(), r.u32(), r.u32(), r.topicOptions(), r.topicOptions()}
+	a := TopicAlteration{r.u32(), r.u32(), r.u64(), r.u32(), r.u32(), r.topicOptions(), r.topicOptions(), nil}
+	a.Nodes = readRequestedNodes(&r, a.Added)
 	return a, r.end()
 }
 
@@ -64,6 +81,10 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	if a.Added > 0 && a.To.Configs == a.From.Configs {
 		rule = RuleAddPartitions
 	}
+	var err error
+	if m.s.level >= schema.Level5 {
+		a.To.Configs, err = a.To.Configs.Succeeding(a.From.Configs, c.timestamp)
+	}
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
@@ -71,13 +92,17 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		return rejected(galgo.CodeUnauthorized)
 	case m.s.restore.has(old):
 		return rejected(CodeRestoring)
-	case old.Altered(a.To, a.Added) != a:
+	case old.CreatedAt != a.CreatedAt || old.Partitions != a.Partitions || old.Options != a.From:
 		return outdated()
+	case err != nil:
+		return rejected(codeOf(err))
 	case a.Added > 0:
-		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added})
+		c.placement = a.Nodes.byReplicaIndex(&m.s, c.placement)
+		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}, ConfiguredPartitionsAt(m.s.level))
 		if res.code != galgo.CodeOK {
 			return res
 		}
+		a.Nodes.pin(&m.s, res.changes)
 		old, _ = m.s.catalog.topic(stream, topic)
 	}
 	t := *old

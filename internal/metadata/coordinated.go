@@ -32,7 +32,7 @@ const (
 	// write of another group removes it: always if it has no offsets, and otherwise only if there
 	// are many groups or its space is needed.
 	emptyGroupRetention = 10 * 60 * 1e6
-	offsetsRetention    = 7 * 24 * 60 * 60 * 1e6
+	OffsetsRetention    = 7 * 24 * 60 * 60 * 1e6
 )
 
 // CoordinatedGroup is a consumer group whose membership is managed by a group coordinator outside
@@ -114,7 +114,7 @@ func (g *ConsumerGroup) isAbandoned(now uint64) bool {
 }
 
 func (g *ConsumerGroup) isIdle(now uint64) bool {
-	return g.MemberCount() == 0 && g.Subscription.Used+offsetsRetention <= now
+	return g.MemberCount() == 0 && g.Subscription.Used+OffsetsRetention <= now
 }
 
 // HoldsMessages reports whether retention waits for a group that keeps its offsets in the metadata. now is in µs.

@@ -37,7 +37,7 @@ const (
 	// expiresEmpty: the group has no offsets, and is removed emptyGroupRetention after its last
 	// use.
 	expiresEmpty
-	// expiresWithOffsets: the group may be removed offsetsRetention after its last use, if there
+	// expiresWithOffsets: the group may be removed OffsetsRetention after its last use, if there
 	// are many groups.
 	expiresWithOffsets
 )
@@ -186,7 +186,7 @@ func (s *state) expire(expiry expiryKind) bool {
 		return false
 	}
 	k, _ := cow.Get(s.coordinated.records, name)
-	kept := uint64(offsetsRetention)
+	kept := uint64(OffsetsRetention)
 	if expiry == expiresEmpty {
 		kept = emptyGroupRetention
 	}

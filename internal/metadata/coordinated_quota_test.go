@@ -67,7 +67,7 @@ func TestForgottenGroupsShutOutOnlyTheirUser(t *testing.T) {
 	if code := r.writeAs(careless, GroupWrite{Name: "more"}); code != GroupStateFull {
 		t.Errorf("beyond the quota: %v", code)
 	}
-	r.op += offsetsRetention / 1000
+	r.op += OffsetsRetention / 1000
 	r.mustWriteAs(careless, GroupWrite{Name: "a week later", Commits: commitAt(1)})
 	if groups := r.m.s.coordinated; cow.Has(groups.records, "0") || !cow.Has(groups.records, "7") || !cow.Has(groups.records, "100") {
 		t.Error("only the oldest groups without members are to go")
@@ -97,7 +97,7 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 	r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
 	r.write(galgo.CodeOK, GroupWrite{Name: "lost its topic", Commits: []Commit{{Group: 3}}})
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
-	r.op += 2 * offsetsRetention / 1000
+	r.op += 2 * OffsetsRetention / 1000
 	r.write(galgo.CodeOK, GroupWrite{Name: "new"})
 	if groups := r.m.s.coordinated; !cow.Has(groups.records, "offsets") || cow.Has(groups.records, "bare") || cow.Has(groups.records, "lost its topic") {
 		t.Errorf("%v stay; while there are few groups, only those without offsets are to go", entriesOf(groups.records))
@@ -139,7 +139,7 @@ func TestOwnersOfCoordinatedGroups(t *testing.T) {
 			r.must(schema.OperationUpdatePermissions, permissionsBody(id(ann.User), nil))
 		}, true},
 		"the group is abandoned": {func(r *rig, _, _ Actor) {
-			r.op += offsetsRetention / 1000
+			r.op += OffsetsRetention / 1000
 			r.createStream("time passes")
 		}, true},
 	} {
@@ -223,7 +223,7 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 	case 4:
 		r.root(schema.OperationDeleteConsumerGroup, deleteGroupBody(id(0), id(0), name(group)))
 	case 5:
-		r.op += uint64(rng.IntN(offsetsRetention / 1000))
+		r.op += uint64(rng.IntN(OffsetsRetention / 1000))
 		r.must(schema.OperationPurgeTopic, deleteTopicBody(id(0), id(0)))
 	case 6:
 		if rng.IntN(5) == 0 {

@@ -145,7 +145,7 @@ func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Commits: commitAt(2)})
 			r.write(galgo.CodeOK, GroupWrite{Name: "bare"})
 			r.wantUnread(2)
-			r.op += offsetsRetention / 1000
+			r.op += OffsetsRetention / 1000
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Rebalance: new(Rebalance)}) // is not about this topic
 			r.wantUnread(9)
 			r.write(galgo.CodeOK, GroupWrite{Name: "one", Commits: commitAt(20)})

@@ -33,6 +33,10 @@ func (a authorizer) May(who Actor, x Action) bool {
 		return a.Decide(who, x, a.hasOnCluster(who, op))
 	case x.Resource == ACLOnGroup && (op == ACLRead || op == ACLDescribe || op == ACLDelete):
 		return a.AllowsCoordinatedGroup(who, op, x.Name) && (a.grants(who.User, x) || a.mayUseAny(who, a.s.groups.Subscriptions(x.Name)))
+	case x.Resource == ACLOnGroup && op == ACLDescribeConfigs:
+		return a.Decide(who, x, a.seesServer(who))
+	case x.Resource == ACLOnGroup && op == ACLAlterConfigs:
+		return a.Decide(who, x, a.permitted(who.User, RuleManageServer, 0, 0))
 	case x.Resource == ACLOnTransactionalID && op == ACLWrite:
 		return a.MayUseTransactionalID(who, x.Name, true)
 	case x.Resource == ACLOnTransactionalID && op == ACLDescribe:

@@ -78,7 +78,7 @@ func TestOnlyTopicsOfLevel5EndTheHoldOfAnIdleGroup(t *testing.T) {
 	for name, want := range map[string]bool{"old": true, "new": false} {
 		topic, _ := v.Topic(galgo.NamedID("s"), galgo.NamedID(name))
 		g := &ConsumerGroup{Stream: topic.Stream, Topic: topic.ID, Subscription: &Subscription{Origin: OriginAdopted}}
-		if got := v.HoldsMessages(g, offsetsRetention); got != want {
+		if got := v.HoldsMessages(g, OffsetsRetention); got != want {
 			t.Errorf("an idle group of the %s topic holds messages: %t", name, got)
 		}
 	}

@@ -18,6 +18,8 @@ const (
 	PartitionsMax = 1_000_000
 	// PartitionsPerRequestMax bounds one create or delete of partitions.
 	PartitionsPerRequestMax = 1000
+	// ConfiguredPartitionsMax takes its place from level 5 in the operations of Kafka's protocol, whose replies list no partitions.
+	ConfiguredPartitionsMax = 10_000
 	// ConsumerGroupsMax limits the consumer groups that a topic can ever create: their ids are
 	// never reused, and are u32 on the wire.
 	ConsumerGroupsMax = 1 << 32

@@ -318,7 +318,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationPurgeStream:
 		return func(c call) result { return m.purgeStream(c, decoded(in, schema.DecodeStreamRequest)) }
 	case schema.OperationCreateTopicWithAssignments:
-		return func(c call) result { return m.createTopic(c, decoded(in, decodeNewTopic)) }
+		return func(c call) result { return m.createTopic(c, decoded(in, decodeNewTopic), PartitionsPerRequestMax) }
 	case schema.OperationCreateConfiguredTopic:
 		return func(c call) result { return m.createConfiguredTopic(c, decoded(in, decodeNewTopic)) }
 	case schema.OperationAlterTopic:
@@ -329,12 +329,16 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.updateResource(c, decoded(in, schema.DecodeUpdateResourceRequest)) }
 	case schema.OperationDeleteTopic:
 		return func(c call) result { return m.deleteTopic(c, decoded(in, schema.DecodeTopicRequest)) }
+	case schema.OperationAlterConfigs:
+		return func(c call) result { return alterConfigs(&m.s, c, decoded(in, decodeConfigChange)) }
 	case schema.OperationDeleteTopicByID:
 		return func(c call) result { return m.deleteTopicByID(c, decoded(in, decodeTopicDeletion)) }
 	case schema.OperationPurgeTopic:
 		return func(c call) result { return m.purgeTopic(c, decoded(in, schema.DecodeTopicRequest)) }
 	case schema.OperationCreatePartitionsWithAssignments:
-		return func(c call) result { return m.createPartitions(c, decoded(in, schema.DecodePartitionsRequest)) }
+		return func(c call) result {
+			return m.createPartitions(c, decoded(in, schema.DecodePartitionsRequest), PartitionsPerRequestMax)
+		}
 	case schema.OperationDeletePartitions:
 		return func(c call) result { return m.deletePartitions(c, decoded(in, schema.DecodePartitionsRequest)) }
 	case schema.OperationCreateConsumerGroup:

@@ -7,7 +7,7 @@ import (
 
 // The handlers of operations on the partitions of a topic.
 
-func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result {
+func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMax uint32) result {
 	s := &m.s
 	old, code := s.catalog.topic(req.Stream, req.Topic)
 	if code != galgo.CodeOK {
@@ -20,7 +20,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(CodeRestoring)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
-	case count < 1 || count > PartitionsPerRequestMax:
+	case count < 1 || count > countMax:
 		return rejected(galgo.CodeTooManyPartitions)
 	case count > PartitionsMax-old.Partitions:
 		return rejected(galgo.CodePartitionIDSpaceExhausted)

@@ -12,6 +12,8 @@ type NewPartitions struct {
 	Topic   *Topic // nil if the operation creates it
 	Options schema.TopicOptions
 	Count   int
+
+	requested RequestedNodes
 }
 
 // ChooseNodes returns 1, 2, 3 or 5 distinct nodes of the view for each new partition, in the order of the topics, or nil
@@ -25,7 +27,7 @@ type ChooseNodes func(v *View, topics []NewPartitions) [][]membership.NodeID
 //	   1  marker        128
 //	   4  topics        count: 1, or one for each part of a bundle, or for each topic of a restore's batch; each:
 //	   4    partitions  count; 0 if the primary expects none to be created; each:
-//	 1+n      nodes     count, 1, 2, 3 or 5; a node id each, by replica index
+//	 1+n      nodes     count, 1, 2, 3 or 5; a node id each, by replica index, or the preferred primary first if the body has nodes
 //	   n  body
 type placement []topicPlacement
 
@@ -52,7 +54,7 @@ func splitPlacement(op schema.Operation, body []byte) (placement, []byte, error)
 		return nil, body, nil
 	}
 	r := reader{part: "placement", b: body, off: 1}
-	p := readList(&r, RestoreBatchMax, 4, func() topicPlacement { return readList(&r, PartitionsPerRequestMax, 2, r.placedNodes) })
+	p := readList(&r, RestoreBatchMax, 4, func() topicPlacement { return readList(&r, ConfiguredPartitionsMax, 2, r.placedNodes) })
 	return p, body[r.off:], r.err
 }
 
@@ -99,6 +101,7 @@ func (v *View) Place(op schema.Operation, body []byte, choose ChooseNodes) (_ []
 	p := make(placement, len(all))
 	for i, t := range all {
 		p[i], chosen = chosen[:t.Count], chosen[t.Count:]
+		t.requested.prefer(p[i])
 	}
 	body = p.encode(body)
 	_, _, err := splitPlacement(op, body) // Apply would panic at an invalid list.
@@ -118,7 +121,7 @@ func (v *View) newPartitions(op schema.Operation, body []byte) (topics []NewPart
 		o, _ := DecodeRestoreOp(body)
 		for _, e := range o.Batch.Topics {
 			t, _ := v.s.catalog.topic(galgo.NamedID(e.Stream), galgo.NamedID(e.Name))
-			topics = append(topics, NewPartitions{t, e.Options, len(e.Epochs)})
+			topics = append(topics, NewPartitions{t, e.Options, len(e.Epochs), nil})
 		}
 	default:
 		topics = append(topics, v.newPartitionsOfTopic(op, body))
@@ -131,18 +134,18 @@ func (v *View) newPartitionsOfTopic(op schema.Operation, body []byte) NewPartiti
 	switch op {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		req, err := decodeNewTopic(body)
-		if _, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); err == nil && code != galgo.CodeOK && req.Partitions <= PartitionsPerRequestMax {
-			return NewPartitions{nil, req.Options, int(req.Partitions)}
+		if _, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); err == nil && code != galgo.CodeOK && req.Partitions <= ConfiguredPartitionsAt(v.s.level) {
+			return NewPartitions{nil, req.Options, int(req.Partitions), req.Nodes}
 		}
 	case schema.OperationCreatePartitionsWithAssignments:
 		req, _ := schema.DecodePartitionsRequest(body)
 		if t, code := v.s.catalog.topic(req.Stream, req.Topic); code == galgo.CodeOK {
-			return NewPartitions{t, t.Options, int(req.Count)}
+			return NewPartitions{t, t.Options, int(req.Count), nil}
 		}
 	case schema.OperationAlterTopic:
 		req, _ := decodeTopicAlteration(body)
-		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= PartitionsPerRequestMax {
-			return NewPartitions{t, req.To, int(req.Added)}
+		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= ConfiguredPartitionsAt(v.s.level) {
+			return NewPartitions{t, req.To, int(req.Added), req.Nodes}
 		}
 	}
 	return NewPartitions{}

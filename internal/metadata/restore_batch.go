@@ -25,6 +25,8 @@ type RestoreBatch struct {
 	Groups []RestoredGroup
 	// Principals has at most one. Only its denials count if the cluster had a user or a principal of that name before.
 	Principals []PrincipalChange
+	// Configs count only for groups and nodes that have none. They change no topic.
+	Configs []ConfigSet
 }
 
 // RestoredStream is a new stream. The restore of a single topic uses an existing one of that name.
@@ -104,6 +106,12 @@ func (s restorer) addBatch(b *RestoreBatch, placed placement) (changes []Change,
 	}
 	for i := 0; err == nil && i < len(b.Principals); i++ {
 		err = s.addRestoredPrincipal(&b.Principals[i])
+	}
+	for i := 0; err == nil && i < len(b.Configs); i++ {
+		c := b.Configs[i]
+		if err = CheckConfigsLevel(s.level); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
+			s.configs.put(c)
+		}
 	}
 	if err == nil && s.size() > StateMax {
 		err = exceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)

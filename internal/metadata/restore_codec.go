@@ -94,7 +94,8 @@ func appendNames(b []byte, names ...string) []byte {
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at; from level 5 perhaps after a 0 and the origin
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
-//	principals  as PrincipalChange; an empty list has no count either
+//	principals  as PrincipalChange; an empty list at the end has no count either
+//	configs     from level 5, as in the snapshot; the same
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = appendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return appendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = appendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
@@ -116,10 +117,14 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 		b = append(appendBool(le.AppendUint32(appendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
 		return appendList(appendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, appendCommittedOffset)
 	})
-	if len(batch.Principals) == 0 {
+	if len(batch.Principals)+len(batch.Configs) == 0 {
 		return b
 	}
-	return appendList(b, batch.Principals, func(b []byte, c PrincipalChange) []byte { return c.Append(b) })
+	b = appendList(b, batch.Principals, func(b []byte, c PrincipalChange) []byte { return c.Append(b) })
+	if len(batch.Configs) == 0 {
+		return b
+	}
+	return appendList(b, batch.Configs, appendConfigSet)
 }
 
 func (r *reader) restoreBatch() RestoreBatch {
@@ -131,11 +136,16 @@ func (r *reader) restoreBatch() RestoreBatch {
 		}),
 		readList(r, RestoreBatchMax, 1, r.restoredToken),
 		readList(r, RestoreBatchMax, 1, r.restoredGroup),
-		nil,
+		nil, nil,
 	}
 	if r.err == nil && r.off < len(r.b) {
-		if b.Principals = readList(r, 1, 1, func() PrincipalChange { return readPrincipalChange(r) }); b.Principals == nil {
+		if b.Principals = readList(r, 1, 1, func() PrincipalChange { return readPrincipalChange(r) }); b.Principals == nil && r.off == len(r.b) {
 			r.fail(ErrCorrupt, "the list of principals is empty")
+		}
+	}
+	if r.err == nil && r.off < len(r.b) {
+		if b.Configs = readList(r, RestoreBatchMax, configSetSizeMin, func() ConfigSet { return readConfigSet(r) }); b.Configs == nil {
+			r.fail(ErrCorrupt, "the list of configs is empty")
 		}
 	}
 	if b.partitions() > RestoreBatchMax {

@@ -30,6 +30,7 @@ var sections = []section{
 	{13, func(s *state) bool { return cow.Len(s.restore.denials) > 0 }, appendRestoredDenials, decodeRestoredDenials},
 	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, appendConsumerOwners, decodeConsumerOwners},
 	{15, func(s *state) bool { return s.coordinated.quota.sharesSize > 0 }, appendGroupShares, decodeGroupShares},
+	{16, func(s *state) bool { return s.configs.Len() > 0 }, appendConfigs, decodeConfigs},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

@@ -1,6 +1,9 @@
 package metadata
 
-import "galgo/internal/metadata/schema"
+import (
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+)
 
 // state is the result of applying the metadata log. Its tables are copy-on-write B-trees of
 // immutable values, so it is copied in O(1). Snapshots hold only the records of the tables; Decode
@@ -27,6 +30,7 @@ type state struct {
 	groups      groupTable
 	coordinated coordinatedTable
 	consumers   consumerOwners
+	configs     ConfigTable
 
 	transactions transactionTable
 
@@ -49,6 +53,7 @@ func newState() state {
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
 		consumers:   newConsumerOwners(),
+		configs:     ConfigTable{newTable[string, *ConfigSet]()},
 		restore:     newRestoreTable(),
 		audit:       newAuditTable(),
 		nodes:       newNodeTable(),
@@ -67,6 +72,7 @@ func (s *state) copied() state {
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
 	c.consumers = s.consumers.copied()
+	c.configs.sets = cow.Clone(s.configs.sets)
 	c.transactions = s.transactions.copied()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()

@@ -25,7 +25,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
 		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s) +
-		s.audit.sectionSize() + s.consumers.size()
+		listSectionSize(s.configs.sets.Bytes) + s.audit.sectionSize() + s.consumers.size()
 }
 
 func (u *User) size() int {
@@ -91,9 +91,10 @@ func (s *state) ownsTooMuch(before *state) bool {
 }
 
 // growsWith reports whether an operation can add more than growthMax to the state, because each
-// partition takes space in every consumer group that has members.
+// partition takes space in every consumer group that has members, or because it concerns very many topics or partitions.
 func growsWith(op schema.Operation) bool {
-	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments || op == schema.OperationAlterTopic
+	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments || op == schema.OperationAlterTopic ||
+		op == schema.OperationAlterConfigs || op == schema.OperationCreateConfiguredTopic
 }
 
 // fullCode returns the error code for an operation that exceeds a limit of the state.

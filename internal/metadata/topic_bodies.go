@@ -11,22 +11,24 @@ import (
 //
 //	off  size  field
 //	  0     1  version     1
-//	  1     4  partitions  0..1000
+//	  1     4  partitions  0..1000, or from level 5 up to 10000 in a configured topic
 //	  5   1+n  name
 //	        n  stream      identifier as on the wire
 //	     44+n  options     schema.TopicOptions.AppendState
+//	      4+n  nodes       from level 5, only if a client has chosen them: count, as partitions; each a count as u8, and node ids
 type newTopic struct {
 	Stream     galgo.Identifier
 	Partitions uint32
 	Name       string
 	Options    schema.TopicOptions
+	Nodes      RequestedNodes
 }
 
 func (n newTopic) encode() []byte {
 	b := le.AppendUint32([]byte{internalVersion}, n.Partitions)
 	b = appendName(b, n.Name)
 	b = schema.StreamRequest{Stream: n.Stream}.Append(b)
-	return n.Options.AppendState(b)
+	return n.Nodes.append(n.Options.AppendState(b))
 }
 
 func decodeNewTopic(body []byte) (newTopic, error) {
@@ -36,6 +38,7 @@ func decodeNewTopic(body []byte) (newTopic, error) {
 	n.Name = r.name(1, NameMax)
 	n.Stream = r.identifier()
 	n.Options = r.topicOptions()
+	n.Nodes = readRequestedNodes(&r, n.Partitions)
 	return n, r.end()
 }
 

@@ -8,7 +8,7 @@ import (
 
 // The handlers of operations on topics.
 
-func (m *Machine) createTopic(c call, req newTopic) result {
+func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result {
 	s := &m.s
 	owner, ok := s.catalog.Stream(req.Stream)
 	if !ok {
@@ -23,7 +23,7 @@ func (m *Machine) createTopic(c call, req newTopic) result {
 		return rejected(galgo.CodeInvalidTopicName)
 	case owner.Topics >= s.limits().topics:
 		return rejected(galgo.CodeTooManyTopics)
-	case req.Partitions > PartitionsPerRequestMax:
+	case req.Partitions > partitionsMax:
 		return rejected(galgo.CodeTooManyPartitions)
 	case !c.placement.of(0).fits(s, int(req.Partitions)):
 		return unplaced()

@@ -66,8 +66,10 @@ func NewSequencedProducer(id uint64) Producer { return numbered(SequencedProduce
 // NewTransactionalProducer returns the SequencedProducer for the transactions of a producer id. Tools show these ids, so
 // a client without the right to the transactions must not be able to send under the same one.
 func NewTransactionalProducer(id int64) Producer {
-	return numbered(SequencedProducer, uint64(id)|1<<63)
+	return numbered(SequencedProducer, uint64(id)|transactionalBit)
 }
+
+const transactionalBit = 1 << 63
 
 // NewSharedProducer returns the SharedProducer of a session.
 func NewSharedProducer(session uint64) Producer { return numbered(SharedProducer, session) }

@@ -26,6 +26,7 @@ type plan struct {
 	tokens     [][]metadata.RestoredToken // of each user
 	principals []metadata.PrincipalChange
 	groups     []metadata.RestoredGroup
+	configs    []metadata.ConfigSet
 }
 
 // plannedTopic is a topic with all its partitions. The tasks have no Group yet.
@@ -63,7 +64,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		if err := p.addUsers(); err != nil {
 			return nil, err
 		}
-		if err := p.addPrincipals(); err != nil {
+		if err := cmp.Or(p.addPrincipals(), p.addConfigs()); err != nil {
 			return nil, err
 		}
 	case len(p.plan.streams) == 0:
@@ -72,6 +73,19 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		return nil, fmt.Errorf("%w topic %q in stream %q", errNotInBackup, source.Topic, source.Stream)
 	}
 	return &p.plan, nil
+}
+
+// addConfigs adds the configs of groups, and the defaults. Those of single nodes throttle moves of the former cluster.
+func (p *planner) addConfigs() error {
+	for c := range metadata.ConfigsIn(p.from.View).All() {
+		if c.Scope != metadata.ConfigsOfNode || c.Name == "" {
+			p.configs = append(p.configs, *c)
+		}
+	}
+	if len(p.configs) == 0 {
+		return nil
+	}
+	return metadata.CheckConfigsLevel(p.target.Level())
 }
 
 func (p *planner) addStream(s versions[metadata.Stream]) error {

@@ -46,6 +46,9 @@ func (p *plan) ops(number uint64) (ops []metadata.RestoreOp) {
 	}) {
 		add(metadata.RestoreBatch{Groups: groups})
 	}
+	for configs := range slices.Chunk(p.configs, most) {
+		add(metadata.RestoreBatch{Configs: configs})
+	}
 	return append(ops, metadata.RestoreOp{Step: metadata.RestoreImport, Number: number, Index: uint64(len(ops))})
 }
 

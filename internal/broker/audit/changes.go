@@ -193,7 +193,10 @@ func (n names) of(fields schema.Body) []slog.Attr {
 	case schema.UpdateTopicRequest:
 		return append(n.topic(f.Stream, f.Topic), slog.String("new_name", f.Name), listOf("options", topicOptions(f.Options)))
 	case metadata.TopicAlteration:
-		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs))))
+		return append(n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic)), number("partitions_added", f.Added), listOf("configs", strings.Fields(string(f.To.Configs.WithoutNotes()))))
+	case metadata.ConfigChange:
+		keys := map[metadata.ConfigScope]string{metadata.ConfigsOfNode: "broker", metadata.ConfigsOfGroup: "group"}
+		return []slog.Attr{slog.String(keys[f.Scope], f.Name), listOf("configs", strings.Fields(string(f.Values)))}
 	case metadata.TopicDeletion:
 		return n.topic(galgo.NumericID(f.Stream), galgo.NumericID(f.Topic))
 	case schema.TopicRequest:

@@ -457,6 +457,8 @@ func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
 	})
 }
 
+func (n *Node) Producers(_ uint64, done func([]partition.ProducerState, bool)) { done(nil, false) }
+
 func (n *Node) Leader(_ uint64, done func(membership.NodeID, bool)) { done(0, true) }
 
 // isMember checks that a member owns the partition.

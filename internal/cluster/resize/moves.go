@@ -74,6 +74,9 @@ func balanceOf(v *metadata.View) backend.Balance {
 	if v.Level() >= schema.Level4 && stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
+	if throttle := metadata.ThrottleIn(v); throttle != galgo.Never {
+		b.RateLimit = min(max(throttle, rateMin), rateMax)
+	}
 	return b
 }
 
@@ -89,6 +92,10 @@ func (s *Service) SetBalance(ctx context.Context, c backend.BalanceChange) (back
 	if rate := c.RateLimit; rate != nil {
 		if *rate > rateMax || *rate > 0 && *rate < rateMin {
 			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "the rate limit is %d bytes per second; want %d to %d, or 0 for none", *rate, rateMin, uint64(rateMax))
+		}
+		if metadata.ThrottleIn(s.o.Engine.View()) != galgo.Never {
+			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit; "+
+				"delete the broker configs %s and %s first", metadata.ConfigLeaderThrottle, metadata.ConfigFollowerThrottle)
 		}
 		o.SetsRate, o.Rate = true, cmp.Or(*rate, rateNone)
 	}

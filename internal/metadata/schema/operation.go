@@ -98,6 +98,8 @@ const (
 	OperationAlterPrincipal Operation = 122
 	// OperationDeleteTopicByID deletes a topic unless it has been created again. It needs Level5.
 	OperationDeleteTopicByID Operation = 123
+	// OperationAlterConfigs replaces the configs of a consumer group or of nodes. It needs Level5.
+	OperationAlterConfigs Operation = 124
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
@@ -112,7 +114,7 @@ const (
 
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
-	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationDeleteTopicByID
+	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterConfigs
 }
 
 // IsChange is InSession without the operations that only Kafka's protocol has.
@@ -167,6 +169,7 @@ var operationNames = map[Operation]string{
 	OperationAlterTopic:                      "alter topic",
 	OperationAlterPrincipal:                  "alter ACLs and quotas",
 	OperationDeleteTopicByID:                 "delete topic by id",
+	OperationAlterConfigs:                    "alter configs",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

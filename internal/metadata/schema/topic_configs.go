@@ -39,12 +39,18 @@ func (k TopicConfigs) All(yield func(name, value string) bool) {
 
 // Get returns a value; "" if it is not set.
 func (k TopicConfigs) Get(name string) string {
+	value, _ := k.Lookup(name)
+	return value
+}
+
+// Lookup returns a value, and whether it is set.
+func (k TopicConfigs) Lookup(name string) (string, bool) {
 	for n, value := range k.All {
 		if n == name {
-			return value
+			return value, true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // KeepsAll reports whether the cleanup policy forbids deletion by age and by size. Applications
@@ -75,7 +81,7 @@ var configEffects = map[string]string{
 	"message.timestamp.after.max.ms":      "how far the time of a record may be ahead of the server's",
 	"message.timestamp.before.max.ms":     "how far the time of a record may be behind the server's",
 	"message.timestamp.difference.max.ms": "stands for message.timestamp.after.max.ms and message.timestamp.before.max.ms where they are not set",
-	"message.timestamp.type":              "which time consumers get",
+	ConfigTimestampType:                   "which time consumers get for new records",
 	"min.insync.replicas":                 "a majority of the replicas has each batch before it is acknowledged",
 	ConfigRetentionBytes:                  "the least that each partition keeps",
 	ConfigRetentionMs:                     "the age at which segments are deleted",

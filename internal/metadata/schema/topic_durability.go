@@ -81,3 +81,9 @@ func encodeSorted(entries []galgo.Header) (b codec.Options) {
 	}
 	return b
 }
+
+// Syncs reports whether messages of a topic are acknowledged only after a sync, given the default of the node: see the
+// decision on the durability of a topic in docs/decisions.
+func (o *TopicOptions) Syncs(byDefault bool) bool {
+	return o.Durability() == DurabilityFsync || o.Durability() == DurabilityDefault && byDefault
+}

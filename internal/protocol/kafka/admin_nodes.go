@@ -11,9 +11,8 @@ import (
 	"galgo/internal/topicname"
 )
 
-// brokerEndpoints is the EndpointType with which DescribeCluster asks for brokers rather than
-// controllers.
-const brokerEndpoints = 1
+// The values of EndpointType in DescribeCluster.
+const brokerEndpoints, controllerEndpoints = 1, 2
 
 // replicas returns the replication factor of a topic with these options.
 func (s *Server) replicas(o *schema.TopicOptions) int { return s.broker.ReplicaRules().Of(o) }
@@ -30,6 +29,9 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeClusterResponse()
 	if q.EndpointType != brokerEndpoints {
 		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("there are only brokers: use bootstrap.servers")
+		if q.EndpointType != controllerEndpoints {
+			response.ErrorCode = kerr.UnsupportedEndpointType.Code
+		}
 		return response
 	}
 	c := r.cluster()

@@ -21,7 +21,7 @@ import (
 var (
 	noSuchPartition = newAPIError(kerr.UnknownTopicOrPartition, "the topic has no such partition")
 	noReassignment  = newAPIError(kerr.NoReassignmentInProgress, "the partition is not being moved")
-	badAssignment   = newAPIError(kerr.InvalidReplicaAssignment, "want the ids of one or more nodes, each once")
+	mixedFactors    = newAPIError(kerr.InvalidReplicationFactor, "all partitions of a topic have the same number of replicas, and the request gives another one more")
 	otherFactor     = newAPIError(kerr.InvalidReplicationFactor, "the request would change the replication factor")
 	fewerReplicas   = newAPIError(kerr.InvalidReplicationFactor, "a partition cannot have fewer replicas than its topic; galgo topic update --set replicas=N lowers their number")
 	namedAgain      = newAPIError(kerr.InvalidRequest, "the request names the partition more than once")
@@ -37,18 +37,21 @@ type reassignments struct {
 	named     map[uint64]bool
 	moves     []backend.PartitionMove
 	results   []*kmsg.AlterPartitionAssignmentsResponseTopicPartition // of the moves
-	raises    []raise
+	topics    []reassignedTopic
 }
 
-// raise is a topic with its moves, from first to end. Those that name more nodes than it has replicas raise that number,
-// because that is how Kafka's users change the replication factor.
-type raise struct {
-	topic      broker.Entry
+// reassignedTopic is a topic with its moves, from first to end. The length of its lists becomes its replication factor,
+// because that is how Kafka's users change it.
+type reassignedTopic struct {
+	broker.Entry
 	first, end int
+	factor     int
+	results    []kmsg.AlterPartitionAssignmentsResponseTopicPartition
+	ofFactor   []int // the indexes of the results whose lists have that length
 }
 
 // alterReassignments moves partitions from level 4 on. Programs that declare a replication factor send an assignment at
-// every start, and stop if it fails. So one that the current replicas satisfy succeeds at every level, and moves nothing.
+// every start, and stop if it fails. So one that the current replicas satisfy succeeds at every level.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
@@ -72,8 +75,8 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
 		}
 	}
-	for _, topic := range all.raises {
-		all.raiseFactor(topic)
+	for _, topic := range all.topics {
+		all.changeFactor(topic)
 	}
 	return response
 }
@@ -82,6 +85,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	e, refusal := all.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
 	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
+	topic, declares := reassignedTopic{Entry: e, first: first, factor: all.longestList(item), results: t.Partitions}, all.conn.View().Level() >= schema.Level5
 	var unchanged []unchangedAssignment
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
@@ -89,10 +93,15 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		var set backend.ReplicaSet
 		if !d.failed() {
 			set = all.nodes.replicas.Of(p.Group)
-			nodes, d = all.check(requested.Replicas, &set, placed)
+			nodes, d = all.check(requested.Replicas, new(shownReplicas(set, -1, e.Topic.Options.DeclaredFactor())), placed)
+		}
+		if len(nodes) > 0 && len(nodes) == topic.factor {
+			topic.ofFactor = append(topic.ofFactor, i)
 		}
 		switch {
 		case d.failed():
+		case declares && nodes != nil && len(nodes) < topic.factor && len(nodes) != all.server.shownFactor(&e.Topic.Options):
+			d = mixedFactors
 		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
 			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
 		case nodes != nil && slices.Equal(nodes, set.Future()):
@@ -101,7 +110,13 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			ignored = true
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
 			d = all.checkShorter(e, len(nodes))
-			shorter = shorter || !d.failed()
+			switch {
+			case d.failed() || declares && slices.Equal(nodes, set.Nodes[:len(nodes)]):
+			case declares && !all.named[p.Group] && all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0):
+				d = all.addMove(e, p, nodes, &t.Partitions[i])
+			default:
+				shorter = true
+			}
 		case all.named[p.Group]:
 			d = namedAgain
 		default:
@@ -117,11 +132,21 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			slog.String("topic", item.Topic))
 	}
 	if shorter {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; galgo topic update --set replicas=N lowers their number",
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5 and manage_servers",
 			slog.String("topic", item.Topic))
 	}
-	all.raises = append(all.raises, raise{e, first, len(all.moves)})
+	topic.end = len(all.moves)
+	all.topics = append(all.topics, topic)
 	return t
+}
+
+// longestList returns the length of the longest valid list of replicas.
+func (all *reassignments) longestList(item *kmsg.AlterPartitionAssignmentsRequestTopic) (n int) {
+	for _, p := range item.Partitions {
+		nodes, _ := all.nodes.nodesOf(p.Replicas)
+		n = max(n, len(nodes))
+	}
+	return n
 }
 
 // unchangedAssignment asks for the nodes that a partition has already.
@@ -171,41 +196,47 @@ func (all *reassignments) check(ids []int32, set *backend.ReplicaSet, placed boo
 	if ids == nil && placed {
 		return nil, apiError{}
 	}
-	for _, id := range ids {
-		if id < 0 || id >= membership.NodesMax || !all.nodes.all.Has(membership.NodeID(id)) || slices.Contains(nodes, membership.NodeID(id)) {
-			return nil, badAssignment
-		}
-		nodes = append(nodes, membership.NodeID(id))
-	}
+	nodes, d := all.nodes.nodesOf(ids)
 	switch {
 	case ids == nil:
 		return nil, noReassignment
-	case len(nodes) == 0:
-		return nil, badAssignment
+	case d.failed():
+		return nil, d
 	case len(nodes) != len(set.Future()) && !all.anyFactor:
 		return nil, otherFactor
 	}
 	return nodes, apiError{}
 }
 
-// raiseFactor follows the moves, so that a refused one changes no topic. If it fails, the allocator takes the new replicas
+// changeFactor follows the moves, so that a refused one changes no topic. If it fails, the allocator takes the new replicas
 // away again.
-func (all *reassignments) raiseFactor(r raise) {
-	replicas, results := 0, all.results[r.first:r.end]
-	for i, m := range all.moves[r.first:r.end] {
-		if results[i].ErrorCode == 0 {
-			replicas = max(replicas, m.Replicas)
+func (all *reassignments) changeFactor(t reassignedTopic) {
+	replicas, concerned := 0, []*kmsg.AlterPartitionAssignmentsResponseTopicPartition(nil)
+	for i := t.first; i < t.end; i++ {
+		if m := all.moves[i]; m.Replicas > 0 && all.results[i].ErrorCode == 0 {
+			replicas, concerned = max(replicas, m.Replicas), append(concerned, all.results[i])
 		}
 	}
-	if replicas == 0 {
+	for _, i := range t.ofFactor {
+		if t.results[i].ErrorCode == 0 {
+			concerned = append(concerned, &t.results[i])
+		}
+	}
+	if len(concerned) == 0 {
 		return
 	}
-	t := r.topic.Topic
-	d := all.brokerError(all.change(schema.OperationAlterTopic, t.Altered(t.Options.WithReplicas(replicas), 0)), r.topic.FullName())
-	for i, m := range all.moves[r.first:r.end] {
-		if m.Replicas > 0 && results[i].ErrorCode == 0 {
-			results[i].ErrorCode, results[i].ErrorMessage = d.code, d.text
-		}
+	to, d := t.Topic.Options, apiError{}
+	if replicas > 0 {
+		to = to.WithReplicas(replicas)
+	}
+	if all.conn.View().Level() >= schema.Level5 && all.anyFactor && t.factor != all.server.shownFactor(&to) {
+		to, d = withDeclaredFactor(to, t.factor)
+	}
+	if !d.failed() && to != t.Topic.Options {
+		d = all.brokerError(all.change(schema.OperationAlterTopic, t.Topic.Altered(to, 0)), t.FullName())
+	}
+	for _, result := range concerned {
+		result.ErrorCode, result.ErrorMessage = d.code, d.text
 	}
 }
 

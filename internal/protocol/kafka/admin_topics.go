@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"log/slog"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,6 +23,7 @@ type topicPlan struct {
 	name       string
 	partitions uint32
 	options    schema.TopicOptions
+	nodes      metadata.RequestedNodes
 }
 
 func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
@@ -29,14 +31,13 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		return nil
 	}
 	response := kmsg.NewPtrCreateTopicsResponse()
-	times := timesNamed(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic })
-	for _, item := range q.Topics {
-		plan, d := r.planTopic(&item)
-		if times[item.Topic] > 1 {
-			d = namedTwice
-		}
-		if !d.failed() {
-			d = r.retry(func() apiError { return r.createTopic(plan, q.ValidateOnly) })
+	for item, repeated := range distinct(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic }) {
+		plan, d := topicPlan{}, namedTwice
+		if !repeated {
+			d = r.retry(func() (d apiError) {
+				plan, d = r.createTopic(&item, q.ValidateOnly)
+				return d
+			})
 		}
 		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // rejected before it reached the broker's audit log
 			r.audit(galgo.CodeUnauthorized, item.Topic)
@@ -60,82 +61,106 @@ func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicP
 		t.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
 	}
-	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.replicas(&plan.options))
-	for _, c := range r.server.describeTopic(&plan.options, plan.partitions) {
+	t.NumPartitions, t.ReplicationFactor = int32(plan.partitions), int16(r.server.shownFactor(&plan.options))
+	for _, c := range r.server.describeTopic(r.conn.View(), plannedTopic(r.conn.View(), plan.options, plan.partitions)) {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: c.Name, Value: c.Value, Source: int8(c.Source)})
 	}
 }
 
 func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d apiError) {
 	partitions, replicas, rules := int(t.NumPartitions), int(t.ReplicationFactor), r.server.broker.ReplicaRules()
+	view := r.conn.View()
 	switch assigned := len(t.ReplicaAssignment); {
 	case assigned > 0 && (partitions != -1 || replicas != -1):
 		return plan, newAPIError(kerr.InvalidRequest, "give an assignment of replicas, or numbers of partitions and replicas, not both")
-	case assigned > 0: // The cluster chooses the nodes, and takes only their number.
-		partitions = assigned
-		if rules.Placed {
-			replicas = len(t.ReplicaAssignment[0].Replicas)
+	case assigned > 0:
+		lists, d := byPartition(t.ReplicaAssignment)
+		if d.failed() {
+			return plan, d
+		}
+		partitions, replicas = assigned, len(lists[0])
+		if plan.nodes, d = requestedNodes(r, t.Topic, lists, replicas); d.failed() {
+			return plan, d
 		}
 	case partitions == -1:
 		partitions = r.server.cfg.Kafka.Partitions
 	}
-	switch {
-	case partitions < 1 || partitions > metadata.PartitionsPerRequestMax:
-		return plan, newAPIError(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, metadata.PartitionsPerRequestMax)
+	switch most := int(metadata.ConfiguredPartitionsAt(view.Level())); {
+	case partitions < 1 || partitions > most:
+		return plan, newAPIError(kerr.InvalidPartitions, "%d partitions: want 1 to %d; more can be added later", partitions, most)
 	case replicas == 0 || replicas < -1 || !rules.Placed && replicas > max(rules.Nodes, commonReplicationFactor):
 		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: want -1 or %d", replicas, defaultFactor(rules))
 	}
-	configs := map[string]string{}
+	own := map[string]string{}
 	for _, c := range t.Configs {
-		if d := setConfig(configs, c.Name, c.Value); d.failed() {
+		if d := topicConfigs.set(own, c.Name, c.Value); d.failed() {
 			return plan, d
 		}
 	}
-	options := initialOptions(configs, r.conn.View().Level())
-	if rules.Placed && replicas > 0 && (replicas == 1 || replicas > commonReplicationFactor || rules.Nodes >= commonReplicationFactor) {
+	configs := schema.NewTopicConfigs(r.server.withOwn(view, maps.Collect(r.server.defaults(view).Initial().All), own))
+	options := r.server.initialOptions(configs, view.Level())
+	if rules.Placed && replicas > 0 && (replicas == 1 || replicas > commonReplicationFactor || rules.Nodes >= commonReplicationFactor || plan.nodes != nil) {
 		options = options.WithReplicationFactor(replicas)
 	}
 	options, err := rules.Complete(options)
 	if err != nil {
 		return plan, newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
 	}
-	if d := r.server.checkGuarantees(configs, &options); d.failed() {
+	if d := r.server.checkGuarantees(own, &options); d.failed() {
 		return plan, d
 	}
-	r.server.addDefaultRetention(configs)
-	plan = topicPlan{name: t.Topic, partitions: uint32(partitions)}
-	plan.options, d = withConfigs(options, configs, plan.partitions)
+	plan.name, plan.partitions = t.Topic, uint32(partitions)
+	if plan.options, d = withConfigs(options, maps.Collect(configs.All), plan.partitions); d.failed() || replicas < 0 || view.Level() < schema.Level5 {
+		return plan, d
+	}
+	plan.options, d = withDeclaredFactor(plan.options, replicas)
 	return plan, d
 }
 
-// createTopic creates a topic, and its stream if the stream does not exist.
-func (r *request) createTopic(plan topicPlan, validateOnly bool) apiError {
-	path, ok := pathOf(plan.name)
-	if !ok || isOffsetsTopic(r, plan.name, [16]byte{}) {
-		return topicError(kerr.InvalidTopicException.Code, plan.name)
+func withDeclaredFactor(o schema.TopicOptions, factor int) (schema.TopicOptions, apiError) {
+	o = o.WithDeclaredFactor(factor)
+	if err := o.Configs.CheckSize(); err != nil {
+		return o, newAPIError(kerr.InvalidConfig, "%s", detailOf(err))
+	}
+	return o, apiError{}
+}
+
+// checkNewName reports why the user cannot create a topic of that name.
+func checkNewName(r *request, name string) (hasStream bool, _ apiError) {
+	path, ok := pathOf(name)
+	if !ok || isOffsetsTopic(r, name, [16]byte{}) {
+		return false, topicError(kerr.InvalidTopicException.Code, name)
 	}
 	hasStream, code := r.conn.CanCreate(r.session, path)
+	d := r.brokerError(code, name)
 	switch {
 	case code == galgo.CodeUnauthorized && !hasStream:
-		r.outcome = code
-		return newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create; %s", plan.name, path.Stream, permission.Lacking(permission.ManageStreams))
+		d = newAPIError(kerr.TopicAuthorizationFailed, "topic %q belongs in stream %q, which the user may not create: see galgo stream create; %s", name, path.Stream, permission.Lacking(permission.ManageStreams))
 	case code == galgo.CodeUnauthorized:
-		r.outcome = code
-		return lacking(r, permission.ManageTopics, plan.name)
+		d = lacking(r, permission.ManageTopics, name)
 	case code == galgo.CodeTooManyTopics:
-		r.outcome = code
-		return newAPIError(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",
-			plan.name, path.Stream, metadata.LimitTopicsPerStream)
-	case code != galgo.CodeOK:
-		return r.brokerError(code, plan.name)
+		d = newAPIError(kerr.PolicyViolation, "topic %q: stream %q has reached the limit %s; delete topics, or use a name with another prefix before the first dot",
+			name, path.Stream, metadata.LimitTopicsPerStream)
 	}
-	if d := r.checkUpgraded(); d.failed() && plan.options.Configs != "" {
-		return d
+	return hasStream, d
+}
+
+// createTopic creates a topic, and its stream if the stream does not exist. It checks the name first, because a program that
+// creates its topics at each start goes on only after TOPIC_ALREADY_EXISTS.
+func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, validateOnly bool) (plan topicPlan, _ apiError) {
+	hasStream, d := checkNewName(r, t.Topic)
+	if !d.failed() {
+		plan, d = r.planTopic(t)
 	}
-	if validateOnly {
-		return apiError{}
+	if !d.failed() && plan.options.Configs != "" {
+		d = r.checkUpgraded()
 	}
-	return mutate(r, plan.partitions, func() apiError {
+	if d.failed() || validateOnly {
+		return plan, d
+	}
+	return plan, mutate(r, plan.partitions, func() apiError {
+		path, _ := pathOf(plan.name)
+		code := galgo.CodeOK
 		if !hasStream {
 			code = r.change(schema.OperationCreateStream, schema.CreateStreamRequest{Name: path.Stream})
 		}
@@ -153,16 +178,13 @@ func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	if p.options.Configs == "" && p.options.ReplicationFactor == 0 && !p.options.Explicit(galgo.OptionKeyHash) {
 		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
 	}
-	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options}
+	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options, Nodes: p.nodes}
 }
 
 // autoCreate creates a topic that a Metadata request names.
 func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	r.outcome = galgo.CodeOK
-	plan, d := r.planTopic(&kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1})
-	if !d.failed() {
-		d = r.createTopic(plan, false)
-	}
+	_, d := r.createTopic(&kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}, false)
 	switch d.code {
 	case 0, kerr.TopicAlreadyExists.Code:
 		r.refreshed = false
@@ -187,11 +209,17 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 		q.Topics = append(q.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
 	}
 	response := kmsg.NewPtrDeleteTopicsResponse()
-	for _, item := range q.Topics {
+	key := func(t kmsg.DeleteTopicsRequestTopic) partitionName {
+		return partitionName{topic: textOf(t.Topic), id: t.TopicID}
+	}
+	for item, repeated := range distinct(q.Topics, key) {
 		t := kmsg.DeleteTopicsResponseTopic{Topic: item.Topic, TopicID: item.TopicID}
 		d := r.retry(func() apiError {
-			if textOf(item.Topic) != "" && item.TopicID != [16]byte{} {
-				return newAPIError(kerr.InvalidRequest, "give the name of a topic or its id, not both")
+			if repeated {
+				return namedTwice
+			}
+			if (textOf(item.Topic) == "") == (item.TopicID == [16]byte{}) {
+				return newAPIError(kerr.InvalidRequest, "give either the name of a topic or its id")
 			}
 			e, d := r.managed(textOf(item.Topic), item.TopicID, metadata.RuleDeleteTopic)
 			if d.failed() {
@@ -215,10 +243,9 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 
 func createPartitions(r *request, q *kmsg.CreatePartitionsRequest) kmsg.Response {
 	response := kmsg.NewPtrCreatePartitionsResponse()
-	times := timesNamed(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic })
-	for _, item := range q.Topics {
+	for item, repeated := range distinct(q.Topics, func(t kmsg.CreatePartitionsRequestTopic) string { return t.Topic }) {
 		d := namedTwice
-		if times[item.Topic] == 1 {
+		if !repeated {
 			d = r.retry(func() apiError { return r.growTopic(&item, q.ValidateOnly) })
 		}
 		response.Topics = append(response.Topics, kmsg.CreatePartitionsResponseTopic{Topic: item.Topic, ErrorCode: d.code, ErrorMessage: d.text})
@@ -233,11 +260,20 @@ func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnl
 	}
 	has := int(e.Topic.Partitions)
 	added := int(item.Count) - has
-	switch {
-	case added < 1 || added > metadata.PartitionsPerRequestMax:
-		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+metadata.PartitionsPerRequestMax)
+	switch most := int(metadata.ConfiguredPartitionsAt(r.conn.View().Level())); {
+	case added < 1 || added > most:
+		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+most)
 	case len(item.Assignment) != 0 && len(item.Assignment) != added:
 		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions: want one for each", len(item.Assignment), added)
 	}
-	return r.alter(e, configsOf(&e.Topic.Options, e.Topic.Partitions), uint32(added), validateOnly)
+	lists := mapped(item.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) []int32 { return a.Replicas })
+	factor := r.server.shownFactor(&e.Topic.Options)
+	if len(lists) > 0 && e.Topic.Options.DeclaredFactor() == 0 { // The client may have declared fewer below level 5.
+		factor = min(factor, len(lists[0]))
+	}
+	nodes, d := requestedNodes(r, item.Topic, lists, factor)
+	if d.failed() {
+		return d
+	}
+	return r.alter(e, configsOf(&e.Topic.Options, e.Topic.Partitions), newPartitions{uint32(added), nodes}, validateOnly)
 }

@@ -111,8 +111,7 @@ func describeTransactions(r *request, q *kmsg.DescribeTransactionsRequest) kmsg.
 	})}
 }
 
-// describeProducers lists the producers that have an open transaction in a partition. It knows the first offset of only the
-// oldest one, which holds back the readers.
+// describeProducers knows the first offset of only the oldest open transaction, which holds back the readers.
 func describeProducers(r *request, q *kmsg.DescribeProducersRequest) kmsg.Response {
 	s, response := r.readGroups(), new(kmsg.DescribeProducersResponse)
 	all := slices.Collect(s.view.AllUnfinished())
@@ -138,6 +137,7 @@ func describeProducers(r *request, q *kmsg.DescribeProducersRequest) kmsg.Respon
 					}
 					return producer
 				})
+				a.ErrorCode = addSequences(s, &l, &a)
 			} else if code == 0 {
 				a.ErrorCode = kerr.InvalidRequest.Code
 			}
@@ -146,6 +146,33 @@ func describeProducers(r *request, q *kmsg.DescribeProducersRequest) kmsg.Respon
 		response.Topics = append(response.Topics, kmsg.DescribeProducersResponseTopic{Topic: t.Topic, Partitions: partitions})
 	}
 	return response
+}
+
+// addSequences adds the last sequence numbers, and the producers without an open transaction. Whoever knows the id of a
+// producer can send in its name, so a user who may send learns the ids only if it may also manage the topic.
+func addSequences(s *groupReader, l *partitionLog, a *kmsg.DescribeProducersResponseTopicPartition) (errorCode int16) {
+	may := func(rule metadata.Rule) bool { return s.view.Allows(s.session.Actor, rule, l.topic.Stream, l.topic.ID) }
+	if l.Stats.Remote || may(metadata.RuleSend) && !may(metadata.RuleDeleteTopic) {
+		return 0
+	}
+	producers, code := broker.Producers(s.ctx, s.conn, l.Group())
+	if !s.spend(groupEntrySize * len(producers)) {
+		return kerr.InvalidRequest.Code
+	}
+	open := map[int64]int{}
+	for i, p := range a.ActiveProducers {
+		open[p.ProducerID] = i
+	}
+	for _, p := range producers {
+		if i, ok := open[p.ID]; ok {
+			a.ActiveProducers[i].LastSequence = p.LastSequence
+			continue
+		}
+		a.ActiveProducers = append(a.ActiveProducers, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
+			ProducerID: p.ID, ProducerEpoch: p.Epoch, LastSequence: p.LastSequence, LastTimestamp: -1, CoordinatorEpoch: -1, CurrentTxnStartOffset: -1,
+		})
+	}
+	return s.code(code)
 }
 
 // writeTxnMarkers serves kafka-transactions.sh abort. It aborts the whole transaction of the producer, and not only its part

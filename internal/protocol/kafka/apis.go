@@ -24,7 +24,13 @@ type api struct {
 func handle[Q kmsg.Request](oldest, newest int16, kind broker.Kind, serve func(*request, Q) kmsg.Response) api {
 	var none Q
 	return api{key: none.Key(), oldest: oldest, newest: newest, kind: kind,
-		serve: func(r *request) kmsg.Response { return serve(r, r.body.(Q)) }}
+		serve: func(r *request) kmsg.Response {
+			long := shortenNames(r.body)
+			response := serve(r, r.body.(Q))
+			long.restoreIn(response)
+			logRefusals(r, response)
+			return response
+		}}
 }
 
 // pipeline defines an API with several requests in flight. start runs in arrival order and returns
@@ -48,6 +54,7 @@ func frontAPIs() []api {
 		handle(0, 4, broker.KindRead, describeConfigs),
 		handle(0, 2, broker.KindChange, alterConfigs),
 		handle(0, 1, broker.KindChange, incrementalAlterConfigs),
+		handle(0, 1, broker.KindRead, listConfigResources),
 		handle(0, 2, broker.KindRead, describeCluster),
 		handle(0, 4, broker.KindRead, describeLogDirs),
 		handle(0, 1, broker.KindRead, alterReassignments),
@@ -67,6 +74,14 @@ func frontAPIs() []api {
 // groupFeature announces the protocol "consumer" with its version 1.
 const groupFeature = "group.version"
 
+// Consoles derive the version of a cluster from this feature, and offer functions by it. Kafka 4.0 is the first that has
+// the versions of groups and transactions which galgo announces.
+const (
+	metadataFeature     = "metadata.version"
+	metadataVersion     = 25
+	metadataVersionName = "4.0-IV3"
+)
+
 func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
 	r.link.librdkafka, r.link.franz = isLibrdkafka(q), q.ClientSoftwareName == franzName
 	response := kmsg.NewPtrApiVersionsResponse()
@@ -81,6 +96,8 @@ func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
 		response.FinalizedFeaturesEpoch = 1
 		response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: 2, MaxVersionLevel: 2})
 	}
+	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: metadataFeature, MinVersion: metadataVersion, MaxVersion: metadataVersion})
+	response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: metadataFeature, MinVersionLevel: metadataVersion, MaxVersionLevel: metadataVersion})
 	if r.version > r.api.newest { // the client retries with a version from this response
 		r.version, response.ErrorCode = 0, kerr.UnsupportedVersion.Code
 		response.ApiKeys = slices.DeleteFunc(response.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey != r.api.key })

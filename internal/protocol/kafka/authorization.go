@@ -50,6 +50,7 @@ var apiNeeds = map[kmsg.Key]needs{
 	kmsg.OffsetDelete:           {group: metadata.ACLDelete, topic: metadata.ACLRead},
 	kmsg.DeleteGroups:           {group: metadata.ACLDelete},
 
+	kmsg.ListConfigResources:        {cluster: metadata.ACLDescribeConfigs},
 	kmsg.DescribeLogDirs:            {cluster: metadata.ACLDescribe},
 	kmsg.ListPartitionReassignments: {cluster: metadata.ACLDescribe},
 	kmsg.AlterPartitionAssignments:  {cluster: metadata.ACLAlter},

@@ -20,7 +20,7 @@ func authorizedOperations(r *request, requested bool, resource metadata.ACLResou
 		return 0
 	}
 	for _, op := range resource.Operations() {
-		if x := op.On(resource, name); view.Decide(who, x, op == metadata.ACLDescribe || view.May(who, x)) {
+		if x := op.On(resource, name); view.Decide(who, x, op == metadata.ACLDescribe || who.User == metadata.RootUser || view.May(who, x)) {
 			operations |= 1 << op
 		}
 	}

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"fmt"
+	"iter"
 	"log/slog"
 	"strings"
 
@@ -140,7 +141,8 @@ func (r *request) checkUpgraded() apiError {
 }
 
 // alter replaces the configs of a topic and adds partitions to it.
-func (r *request) alter(e broker.Entry, configs map[string]string, added uint32, validateOnly bool) apiError {
+func (r *request) alter(e broker.Entry, configs map[string]string, partitions newPartitions, validateOnly bool) apiError {
+	added := partitions.count
 	if r.conn.View().IsRestoring(e.Topic) { // The error is final, as in the other protocols.
 		return newAPIError(kerr.PolicyViolation, "topic %.249q: %s", e.FullName(), restoringText)
 	}
@@ -155,7 +157,9 @@ func (r *request) alter(e broker.Entry, configs map[string]string, added uint32,
 		return d
 	}
 	return mutate(r, added, func() apiError {
-		return r.brokerError(r.change(schema.OperationAlterTopic, e.Topic.Altered(to, added)), e.FullName())
+		alteration := e.Topic.Altered(to, added)
+		alteration.Nodes = partitions.nodes
+		return r.brokerError(r.change(schema.OperationAlterTopic, alteration), e.FullName())
 	})
 }
 
@@ -166,4 +170,17 @@ func timesNamed[T any, K comparable](list []T, key func(T) K) map[K]int {
 		times[key(item)]++
 	}
 	return times
+}
+
+// distinct yields the first item of each key, and whether others repeat that key.
+func distinct[T any, K comparable](list []T, key func(T) K) iter.Seq2[T, bool] {
+	return func(yield func(T, bool) bool) {
+		times := timesNamed(list, key)
+		for _, item := range list {
+			n := times[key(item)]
+			if delete(times, key(item)); n > 0 && !yield(item, n > 1) {
+				return
+			}
+		}
+	}
 }

@@ -1,8 +1,11 @@
 package kafka
 
 import (
+	"cmp"
+	"log/slog"
 	"maps"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +16,7 @@ import (
 	"galgo"
 	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
@@ -28,15 +32,22 @@ const (
 	configValueMax = schema.TopicConfigsMax / 2
 )
 
-// topicConfig is one of Kafka's configs of a topic. schema.ConfigEffect says what it does.
-type topicConfig struct {
+// configSpec defines one of Kafka's configs.
+type configSpec struct {
 	kind         kmsg.ConfigType
-	defaultValue string // the default; see also Server.defaultConfigs
-	least        int64  // minimum of a numeric value
+	defaultValue string // the default; see also Server.builtInDefault
+	least, most  int64  // of a numeric value; most is 0 for that of its kind
 	oneOf        string // allowed values, separated by spaces; empty allows any
+	pattern      *regexp.Regexp
 }
 
-var topicConfigs = map[string]topicConfig{
+var throttledReplica = regexp.MustCompile(`^(\*|\d+:\d+)$`)
+
+// configSpecs has the configs that a kind of resource can be given.
+type configSpecs map[string]configSpec
+
+// schema.ConfigEffect says what these do.
+var topicConfigs = configSpecs{
 	"cleanup.policy":         {kind: kmsg.ConfigTypeList, defaultValue: "delete", oneOf: "compact delete"},
 	"compression.type":       {kind: kmsg.ConfigTypeString, defaultValue: "producer", oneOf: "producer uncompressed gzip snappy lz4 zstd"},
 	"max.message.bytes":      {kind: kmsg.ConfigTypeInt},
@@ -46,17 +57,17 @@ var topicConfigs = map[string]topicConfig{
 	segmentBytes:             {kind: kmsg.ConfigTypeInt, least: 1},
 	schema.ConfigKeepUnread:  {kind: kmsg.ConfigTypeBoolean, oneOf: "true false"},
 
-	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "-1", least: -1},
-	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, defaultValue: "9"},
-	"compression.zstd.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "3", least: -131072},
+	"compression.gzip.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "-1", least: -1, most: 9},
+	"compression.lz4.level":                   {kind: kmsg.ConfigTypeInt, defaultValue: "9", least: 1, most: 17},
+	"compression.zstd.level":                  {kind: kmsg.ConfigTypeInt, defaultValue: "3", least: -131072, most: 22},
 	"delete.retention.ms":                     {kind: kmsg.ConfigTypeLong, defaultValue: "86400000"},
 	"errors.deadletterqueue.group.enable":     {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"file.delete.delay.ms":                    {kind: kmsg.ConfigTypeLong, defaultValue: "60000"},
-	"flush.messages":                          {kind: kmsg.ConfigTypeLong, defaultValue: longest},
+	"flush.messages":                          {kind: kmsg.ConfigTypeLong, defaultValue: longest, least: 1},
 	"flush.ms":                                {kind: kmsg.ConfigTypeLong, defaultValue: longest},
-	"follower.replication.throttled.replicas": {kind: kmsg.ConfigTypeList},
+	"follower.replication.throttled.replicas": {kind: kmsg.ConfigTypeList, pattern: throttledReplica},
 	"index.interval.bytes":                    {kind: kmsg.ConfigTypeInt, defaultValue: "4096"},
-	"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList},
+	"leader.replication.throttled.replicas":   {kind: kmsg.ConfigTypeList, pattern: throttledReplica},
 	"local.retention.bytes":                   {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
 	"local.retention.ms":                      {kind: kmsg.ConfigTypeLong, defaultValue: "-2", least: -2},
 	"max.compaction.lag.ms":                   {kind: kmsg.ConfigTypeLong, defaultValue: longest, least: 1},
@@ -75,22 +86,25 @@ var topicConfigs = map[string]topicConfig{
 	"remote.log.copy.disable":                 {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"remote.log.delete.on.disable":            {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "false"},
-	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, defaultValue: "10485760"},
+	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, defaultValue: "10485760", least: 4},
 	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, defaultValue: "0"},
 	"segment.ms":                              {kind: kmsg.ConfigTypeLong, defaultValue: "604800000", least: 1},
 	"unclean.leader.election.enable":          {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 }
 
-func unknownConfig(name string) apiError {
-	return newAPIError(kerr.InvalidConfig, "Unknown topic config name: %.100s", name)
+func (specs configSpecs) unknown(name string) apiError {
+	if _, ofTopic := specs[retentionMs]; ofTopic {
+		return newAPIError(kerr.InvalidConfig, "Unknown topic config name: %.100s", name)
+	}
+	return newAPIError(kerr.InvalidConfig, "%.100s cannot be set on this resource; these can: %s", name, strings.Join(slices.Sorted(maps.Keys(specs)), ", "))
 }
 
-// setConfig validates a value and stores it in canonical form.
-func setConfig(configs map[string]string, name string, value *string) apiError {
-	c, known := topicConfigs[name]
+// set validates a value and stores it in canonical form.
+func (specs configSpecs) set(configs map[string]string, name string, value *string) apiError {
+	c, known := specs[name]
 	switch {
 	case !known:
-		return unknownConfig(name)
+		return specs.unknown(name)
 	case value == nil || len(*value) > configValueMax || strings.Contains(*value, "\n"):
 		return newAPIError(kerr.InvalidConfig, "%s must be a single line of at most %d bytes", name, configValueMax)
 	}
@@ -121,18 +135,22 @@ func itemsOf(list string) (items []string) {
 	return items
 }
 
-func (c *topicConfig) accepts(item string) (ok bool, want string) {
+func (c *configSpec) accepts(item string) (ok bool, want string) {
 	switch c.kind {
 	case kmsg.ConfigTypeInt, kmsg.ConfigTypeLong:
 		most := int64(math.MaxInt64)
 		if c.kind == kmsg.ConfigTypeInt {
 			most = math.MaxInt32
 		}
+		most = cmp.Or(c.most, most)
 		n, err := strconv.ParseInt(item, 10, 64)
 		return err == nil && c.least <= n && n <= most, strconv.FormatInt(c.least, 10) + " to " + strconv.FormatInt(most, 10)
 	case kmsg.ConfigTypeDouble:
 		f, err := strconv.ParseFloat(item, 64)
 		return err == nil && 0 <= f && f <= 1, "0 to 1"
+	}
+	if c.pattern != nil {
+		return c.pattern.MatchString(item), "items that match " + c.pattern.String()
 	}
 	return c.oneOf == "" || slices.Contains(strings.Fields(c.oneOf), item), "one of: " + c.oneOf
 }
@@ -146,9 +164,16 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 		if err != nil || configs[name] == o.Configs.Get(name) {
 			continue
 		}
-		switch frame, majority := int64(s.cfg.MessageBus.MaxMessageSize), int64(s.replicas(o)/2+1); {
-		case name == "max.message.bytes" && n > frame:
-			return newAPIError(kerr.InvalidConfig, "%s=%d exceeds the server's maximum request size: want at most %d, or raise message_bus.max_message_size", name, n, frame)
+		warn := func(reason string) {
+			s.broker.Warn("a Kafka config asks for more than this cluster can give", slog.String("config", name+"="+configs[name]), slog.String("reason", reason))
+		}
+		switch majority := int64(s.replicas(o)/2 + 1); {
+		case name == "max.message.bytes" && n > int64(s.cfg.MessageBus.MaxMessageSize):
+			warn("a request above message_bus.max_message_size is still refused")
+		case name == "min.insync.replicas" && n > majority && s.broker.ReplicaRules().Nodes == 1:
+			warn("a single node has the only replica") // Kafka too waits for no more replicas than there are.
+		case name == segmentBytes && min(n, galgo.SegmentSizeMax)-int64(o.SegmentSize) >= galgo.SegmentSizeUnit:
+			warn("segments never exceed the size that their topic was created with")
 		case name == "min.insync.replicas" && n > majority:
 			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d replicas have it, so want at most %d", name, n, majority, s.replicas(o), majority)
 		case (name == "flush.messages" || name == "flush.ms") && n < math.MaxInt64 && !s.syncs(o):
@@ -161,29 +186,41 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster
 // they always are.
 func (s *Server) syncs(o *schema.TopicOptions) bool {
-	if rules := s.broker.ReplicaRules(); rules.Placed || rules.Nodes > 1 || o.Durability() == schema.DurabilityFsync {
-		return true
-	}
-	return o.Durability() == schema.DurabilityDefault && s.cfg.Partition.Durability != config.DurabilityMemory
+	rules := s.broker.ReplicaRules()
+	return rules.Placed || rules.Nodes > 1 || o.Syncs(s.cfg.Partition.Durability != config.DurabilityMemory)
 }
 
-// addDefaultRetention sets retention.ms to kafka.retention if it is not set. The topic stores the value, so a
-// later change of the setting deletes no messages, and nodes with different settings agree.
-func (s *Server) addDefaultRetention(configs map[string]string) {
-	if _, set := configs[retentionMs]; !set && s.cfg.Kafka.Retention > 0 {
-		configs[retentionMs] = strconv.FormatInt(max(s.cfg.Kafka.Retention.Milliseconds(), 1), 10)
+// defaults returns what topics inherit. A topic stores kafka.retention, so a later change of the setting deletes no
+// messages, and nodes with different settings agree.
+func (s *Server) defaults(view *metadata.View) schema.Defaults {
+	d := schema.Defaults{Cluster: metadata.ConfigsIn(view).TopicDefaults()}
+	if s.cfg.Kafka.Retention > 0 {
+		d.Static = schema.NewTopicConfigs(map[string]string{retentionMs: strconv.FormatInt(max(s.cfg.Kafka.Retention.Milliseconds(), 1), 10)})
 	}
+	return d
 }
 
-// initialOptions returns the options of a new topic, including the segment size, which cannot
+// withOwn is schema.Defaults.WithOwn. Below level 5 there are no notes, so an inherited value becomes the topic's own.
+func (s *Server) withOwn(view *metadata.View, all, own map[string]string) map[string]string {
+	configs := s.defaults(view).WithOwn(all, own)
+	if view.Level() < schema.Level5 {
+		return maps.Collect(schema.NewTopicConfigs(configs).WithoutNotes().All)
+	}
+	return configs
+}
+
+// initialOptions returns the options of a new topic, including the durability and the segment size, which cannot
 // change later. Kafka's clients will place the keys, so those of the other protocols must hash them alike.
-func initialOptions(configs map[string]string, level schema.Level) schema.TopicOptions {
-	o := schema.DefaultTopicOptions()
+func (s *Server) initialOptions(configs schema.TopicConfigs, level schema.Level) schema.TopicOptions {
+	var block codec.Options
 	if level >= schema.Level5 {
-		hash := galgo.StringValue(galgo.KeyHashKafka.String())
-		o, _ = o.Update(codec.AppendField(codec.AppendField(nil, galgo.StringValue(galgo.OptionKeyHash)), hash)) // The value is valid.
+		block = appendOption(block, galgo.OptionKeyHash, galgo.StringValue(galgo.KeyHashKafka.String()))
 	}
-	size := min(max(schema.NewTopicConfigs(configs).Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
+	if min(configs.Scaled("flush.messages", 1), configs.Scaled("flush.ms", 1)) < math.MaxInt64 && !s.syncs(new(schema.TopicOptions)) {
+		block = appendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true))
+	}
+	o, _ := schema.ParseTopicOptions(block, 0) // The values are valid.
+	size := min(max(configs.Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
 	return o
 }
@@ -199,45 +236,22 @@ func withConfigs(o schema.TopicOptions, configs map[string]string, partitions ui
 	stored, old := maps.Clone(configs), o.Configs
 	maps.DeleteFunc(stored, func(name, _ string) bool { return isSetElsewhere(configs, name) })
 	o.Configs = schema.NewTopicConfigs(stored)
-	if len(o.Configs) > schema.TopicConfigsMax {
-		return o, newAPIError(kerr.InvalidConfig, "the configs of the topic take %d bytes together, want at most %d", len(o.Configs), schema.TopicConfigsMax)
-	}
-	if o.Configs.LagsConflict(old) {
-		return o, newAPIError(kerr.InvalidConfig, "%s=%s is above %s=%s", schema.ConfigMinCompactionLag, stored[schema.ConfigMinCompactionLag],
-			schema.ConfigMaxCompactionLag, stored[schema.ConfigMaxCompactionLag])
-	}
-	expiry, size := o.ConfiguredRetention(partitions)
-	if old.DeletesNothing() || !o.Configs.DeletesNothing() {
-		if isSetElsewhere(configs, retentionMs) {
-			expiry = o.MessageExpiry
-		}
-		if isSetElsewhere(configs, retentionBytes) {
-			size = o.MaxTopicSize
-		}
-	}
-	var update codec.Options
-	if expiry != o.MessageExpiry {
-		update = appendOption(update, galgo.OptionMessageExpiry, expiry)
-	}
-	if size != o.MaxTopicSize {
-		update = appendOption(update, galgo.OptionMaxTopicSize, size)
-	}
-	o, err := o.Update(update)
+	o, err := o.Reconfigured(old, partitions, isSetElsewhere(configs, retentionMs), isSetElsewhere(configs, retentionBytes))
 	if err != nil {
-		return o, newAPIError(kerr.InvalidConfig, "%v", err)
+		return o, newAPIError(kerr.InvalidConfig, "%s", detailOf(err))
 	}
 	return o, apiError{}
 }
 
-func appendOption(b codec.Options, key string, value uint64) codec.Options {
-	return codec.AppendField(codec.AppendField(b, galgo.StringValue(key)), galgo.Uint64Value(value))
+func appendOption(b codec.Options, key string, value galgo.Value) codec.Options {
+	return codec.AppendField(codec.AppendField(b, galgo.StringValue(key)), value)
 }
 
 func isSetElsewhere(configs map[string]string, name string) bool {
 	return (name == retentionMs || name == retentionBytes) && configs[name] == setElsewhere
 }
 
-// configsOf returns the explicitly set configs of a topic, in the form that withConfigs takes.
+// configsOf returns the stored configs of a topic, in the form that withConfigs takes.
 func configsOf(o *schema.TopicOptions, partitions uint32) map[string]string {
 	configs := maps.Collect(o.Configs.All)
 	expiry, size := o.ConfiguredRetention(partitions)

@@ -71,7 +71,12 @@ func (l *partitionLog) setting(name string) string { return l.topic.Options.Conf
 
 func (l *partitionLog) style() records.Style {
 	codec, set := compression.Named(l.setting(schema.ConfigCompression))
-	return records.Style{Codec: codec, AsProduced: !set, AppendTime: l.setting("message.timestamp.type") == "LogAppendTime", Base: int64(l.Base())}
+	types := l.topic.Options.Configs.TimestampTypes()
+	s := records.Style{Codec: codec, AsProduced: !set, AppendTime: types.AppendTime, Base: int64(l.Base())}
+	if types.Changed() {
+		s.AppendTimeAt = types.IsAppendTime
+	}
+	return s
 }
 
 // batchMax is max.message.bytes, if the topic has one.

@@ -44,6 +44,9 @@ func (c *connection) read(r *request) error {
 	if err := c.awaitQuotas(r, size); err != nil {
 		return err
 	}
+	if most, _ := c.frameMax(r.api.key); size > most {
+		return readOversized(c, r, size)
+	}
 	held, err := c.reserveFrame(r, size)
 	if err != nil {
 		return err
@@ -95,7 +98,7 @@ func (c *connection) readStart(r *request) (size int, err error) {
 		return 0, fault{wrongProtocol(start)}
 	case r.api == nil:
 		return 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
-	case size > most:
+	case size > most && (key != kmsg.Produce.Int16() || size > oversizedMax || most == unauthenticatedFrameMax):
 		return 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
 	}
 	c.login.sentRequest = true

@@ -190,6 +190,9 @@ func leaveGroup(r *request, q *kmsg.LeaveGroupRequest) kmsg.Response {
 }
 
 func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) kmsg.Response {
+	if q.Group == "" {
+		return coordinator.RefusedHeartbeat(kerr.InvalidRequest, "set group.id")
+	}
 	a, err := callGroup(r, q.Group, func(h *groupHost, respond func(*kmsg.ConsumerGroupHeartbeatResponse)) {
 		if err, why := r.checkSubscription(h, q); err != nil && q.MemberEpoch >= 0 {
 			respond(coordinator.RefusedHeartbeat(err, why))

@@ -66,7 +66,10 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 func (r *request) requestedTopics(q *kmsg.MetadataRequest) (found []broker.Entry, others []kmsg.MetadataResponseTopic) {
 	creates := r.server.cfg.Kafka.AutoCreateTopics && (q.AllowAutoTopicCreation || q.Version < 4)
 	seen := map[[16]byte]bool{}
-	for _, item := range q.Topics {
+	key := func(t kmsg.MetadataRequestTopic) partitionName {
+		return partitionName{topic: textOf(t.Topic), id: t.TopicID}
+	}
+	for item := range distinct(q.Topics, key) {
 		if isOffsetsTopic(r, textOf(item.Topic), item.TopicID) {
 			if !seen[offsetsTopicID] {
 				seen[offsetsTopicID], others = true, append(others, describeOffsetsTopic(r))
@@ -104,12 +107,14 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 		t.ErrorCode = kerr.LeaderNotAvailable.Code
 		return t
 	}
+	declared := e.Topic.Options.DeclaredFactor()
 	for i, leader := range leaders {
 		var replicas backend.ReplicaSet // A partition that has just been deleted has none.
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {
 			replicas = c.replicas.Of(p.Group)
 		}
-		p := c.describePartition(int32(i), leader, replicas)
+		leader = c.leaderOf(&replicas, leader)
+		p := c.describePartition(int32(i), leader, shownReplicas(replicas, leader, declared))
 		if restoring { // With an error of the whole topic, librdkafka would not join its group, and not read its other topics.
 			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
 		}

@@ -102,12 +102,13 @@ func offsetsTopicConfigs(r *request) ([]describedConfig, apiError) {
 	}
 	voters := r.cluster().replicas.Of(0)
 	own := map[string]string{"cleanup.policy": "compact", "min.insync.replicas": strconv.Itoa(len(voters.Future())/2 + 1)}
-	configs := r.server.describeTopic(new(schema.DefaultTopicOptions()), 1)
+	configs := r.server.describeTopic(r.conn.View(), plannedTopic(r.conn.View(), schema.DefaultTopicOptions(), 1))
 	for i := range configs {
 		c := &configs[i]
 		c.ReadOnly = true
 		if value, ok := own[c.Name]; ok {
 			c.Value, c.IsDefault, c.Source = &value, false, kmsg.ConfigSourceDynamicTopicConfig
+			c.ConfigSynonyms = append(synonyms{}.or(c.Name, value, c.Source), c.ConfigSynonyms...)
 		}
 	}
 	return configs, apiError{}

@@ -43,6 +43,7 @@ type delivery struct {
 // produce submits all batches to the node. Regardless of acks, they are stored as durably as their
 // topic requires.
 func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
+	shortenNames(q) // The response has none of them.
 	timeout := r.server.broker.ReplyTimeout()
 	if q.Acks < 0 {
 		timeout = min(timeout, max(time.Duration(q.TimeoutMillis)*time.Millisecond, produceTimeMin))
@@ -58,7 +59,7 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 			partitions[i].Default()
 			partitions[i].Partition, partitions[i].BaseOffset = p.Partition, -1
 			d := delivery{response: &partitions[i], transaction: transaction}
-			if code, why := checkProduce(q, &r.quotas); code != nil {
+			if code, why := checkProduce(r, q); code != nil {
 				d.refuse(r, code, why)
 			} else {
 				d.start(ctx, &redirects, partitionName{t.Topic, t.TopicID, p.Partition}, p.Records, q.Acks)
@@ -87,8 +88,12 @@ func produce(r *request, q *kmsg.ProduceRequest) func() kmsg.Response {
 
 const oldProduce = "message formats older than Kafka 0.11 are not supported; if the client has a setting for Kafka's version, set it to 2.8.0"
 
-func checkProduce(q *kmsg.ProduceRequest, quotas *requestQuotas) (_ *kerr.Error, why string) {
-	switch {
+func checkProduce(r *request, q *kmsg.ProduceRequest) (_ *kerr.Error, why string) {
+	switch quotas := &r.quotas; {
+	case r.oversize > 0:
+		why = fmt.Sprintf("the request has %d bytes, and may have %d by message_bus.max_message_size, whatever max.message.bytes says", r.oversize, int(r.server.cfg.MessageBus.MaxMessageSize))
+		r.conn.Warn("the records of a Kafka producer are refused", slog.String("reason", why))
+		return kerr.MessageTooLarge, why
 	case q.Version < produceBatchesFrom:
 		return kerr.UnsupportedVersion, oldProduce
 	case q.Acks < -1 || q.Acks > 1:
@@ -164,21 +169,33 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	if size := configs.Scaled("max.decompressed.message.bytes", 1); size != galgo.Never {
 		b.Size = max(int(size), 1)
 	}
-	span := func(name string) uint64 {
+	span := func(name string, otherwise uint64) uint64 {
 		if ms := configs.Scaled(name, 1); ms != galgo.Never {
 			return ms
 		}
-		return configs.Scaled("message.timestamp.difference.max.ms", 1)
+		if ms := configs.Scaled("message.timestamp.difference.max.ms", 1); ms != galgo.Never {
+			return ms
+		}
+		return otherwise
 	}
 	b.Earliest, b.Latest = math.MinInt64, math.MaxInt64
-	if before := span("message.timestamp.before.max.ms"); before < math.MaxInt64 {
+	if before := span("message.timestamp.before.max.ms", math.MaxInt64); before < math.MaxInt64 {
 		b.Earliest = now - int64(before)
 	}
-	if after := span("message.timestamp.after.max.ms"); after < uint64(math.MaxInt64-now) {
+	if after := span("message.timestamp.after.max.ms", defaultTimeAhead(l.topic)); after < uint64(math.MaxInt64-now) {
 		b.Latest = now + int64(after)
 	}
 	b.Timed, b.Keyed = !l.style().AppendTime, configs.Compacted()
 	return b
+}
+
+// defaultTimeAhead returns the default of message.timestamp.after.max.ms. Topics from before level 5 have no limit, because
+// their producers may rely on that.
+func defaultTimeAhead(t *metadata.Topic) uint64 {
+	if createdAtLevel5 := t.GroupsExpire; createdAtLevel5 {
+		return uint64(time.Hour.Milliseconds())
+	}
+	return math.MaxInt64
 }
 
 var errNoCapacity = errors.New("timed out waiting for memory or for the partition's queue; the batch is not stored")

@@ -30,6 +30,7 @@ type request struct {
 	bare             bool         // neither request nor response has a header: see saslHandshake
 	body             kmsg.Request // its byte slices point into the frame: see newFrame
 	frame            *[]byte      // set if the frame is from framePools
+	oversize         int          // the size of a Produce request whose records were discarded: see readOversized
 	finish           func() kmsg.Response
 	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory
 	cleanups         []func()

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -25,10 +26,15 @@ func (r *request) topic(name string, id [16]byte) (broker.Entry, int16) {
 		errorCode = kerr.InvalidTopicException.Code
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
 		errorCode = kerr.UnknownTopicID.Code
-	case code == galgo.CodeTopicIDNotFound && !topicname.IsLegal(name):
+	case code == galgo.CodeTopicIDNotFound && !topicname.IsLegal(name) && validatesNames(r):
 		errorCode = kerr.InvalidTopicException.Code
 	}
 	return e, errorCode
+}
+
+// validatesNames reports whether the API tells an invalid name from that of a missing topic.
+func validatesNames(r *request) bool {
+	return r.api != nil && (kmsg.Key(r.api.key) == kmsg.Metadata || kmsg.Key(r.api.key) == kmsg.DescribeConfigs)
 }
 
 func (r *request) lookUp(name string, id [16]byte) (broker.Entry, galgo.Code) {

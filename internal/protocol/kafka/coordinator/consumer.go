@@ -16,16 +16,27 @@ import (
 // it.
 
 const (
-	consumerSession = 45 * time.Second
 	// Members learn of a change with their next heartbeat, so the interval is shorter during a
 	// rebalance.
-	stableIntervalMillis      = 2000
 	reconcilingIntervalMillis = 250
 
 	epochJoin        = 0
 	epochLeave       = -1
 	epochStaticLeave = -2 // a static member keeps its partitions for its successor
 )
+
+// Timing is what the configs of a group say about its members of the protocol "consumer".
+type Timing struct{ Session, Heartbeat time.Duration }
+
+// DefaultTiming is that of a group without configs.
+var DefaultTiming = Timing{Session: 45 * time.Second, Heartbeat: 2 * time.Second}
+
+func (g *Group) timing() Timing {
+	if g.env.Timing == nil {
+		return DefaultTiming
+	}
+	return g.env.Timing()
+}
 
 // Subscription is what a member has asked for, in a group that assigns the partitions.
 type Subscription struct {
@@ -57,9 +68,10 @@ func (g *Group) ConsumerHeartbeat(from Client, q *kmsg.ConsumerGroupHeartbeatReq
 	if err != nil {
 		return RefusedHeartbeat(err, "")
 	}
-	had := m.Assigned
+	had, timing := m.Assigned, g.timing()
+	m.Session, g.changed = timing.Session, g.changed || m.Session != timing.Session
 	g.reconcile(m, owned)
-	a := &kmsg.ConsumerGroupHeartbeatResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: stableIntervalMillis}
+	a := &kmsg.ConsumerGroupHeartbeatResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: int32(timing.Heartbeat.Milliseconds())}
 	if g.State != Stable {
 		a.HeartbeatIntervalMillis = reconcilingIntervalMillis
 	}
@@ -78,6 +90,8 @@ func (g *Group) checkHeartbeat(q *kmsg.ConsumerGroupHeartbeatRequest) *kmsg.Cons
 	switch {
 	case q.MemberID == "" && (!joins || q.Version >= 1), q.MemberEpoch < epochStaticLeave:
 		return RefusedHeartbeat(kerr.InvalidRequest, "a heartbeat needs a member id, and an epoch of -2 or more")
+	case text(q.InstanceID) == "" && (q.InstanceID != nil || q.MemberEpoch == epochStaticLeave):
+		return RefusedHeartbeat(kerr.InvalidRequest, "a static member needs a group.instance.id that is not empty")
 	case joins && (q.RebalanceTimeoutMillis < 0 || q.Topics == nil || len(q.Topics) > 0 || q.SubscribedTopicNames == nil && q.SubscribedTopicRegex == nil):
 		return RefusedHeartbeat(kerr.InvalidRequest, "a member joins with a rebalance timeout, a subscription and an empty list of partitions")
 	case q.ServerAssignor != nil && *q.ServerAssignor != uniformAssignor && *q.ServerAssignor != rangeAssignor:
@@ -186,7 +200,7 @@ func (g *Group) followTopics(m *Member) {
 // updatedBy returns a copy of the member with the fields that a heartbeat has.
 func (m Member) updatedBy(from Client, q *kmsg.ConsumerGroupHeartbeatRequest) *Member {
 	if q.MemberEpoch == epochJoin { // A joining member has revoked all its partitions.
-		m = Member{ID: q.MemberID, Instance: q.InstanceID, Client: from, Session: consumerSession}
+		m = Member{ID: q.MemberID, Instance: q.InstanceID, Client: from}
 	}
 	if q.RebalanceTimeoutMillis >= 0 {
 		m.Rebalance = millis(q.RebalanceTimeoutMillis)

@@ -47,6 +47,8 @@ type Env struct {
 	TopicName func(*Member, TopicID) (string, bool)
 	// MayMix reports whether every node can coordinate a group with members of both protocols.
 	MayMix func() bool
+	// Timing may be nil for DefaultTiming.
+	Timing func() Timing
 	// Refused logs why a client cannot join the members of the other protocol.
 	Refused func(why string)
 }

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	sessionMin = time.Second
-	sessionMax = 30 * time.Minute
+	SessionMin = time.Second
+	SessionMax = 30 * time.Minute
 	// initialRebalanceDelay is how long the first rebalance waits for another member. Consumers
 	// that start together then need one rebalance, and not a second one that waits for a heartbeat.
 	initialRebalanceDelay = 200 * time.Millisecond
@@ -104,7 +104,7 @@ func (g *Group) admit(m *Member, q *kmsg.JoinGroupRequest) (old *Member, err *ke
 	}
 	shared := func(p Protocol) bool { return g.allKnow(p.Name, old) }
 	switch {
-	case m.Session < sessionMin || m.Session > sessionMax:
+	case m.Session < SessionMin || m.Session > SessionMax:
 		return nil, kerr.InvalidSessionTimeout
 	case q.ProtocolType == "", len(g.Members) > 0 && q.ProtocolType != g.Type,
 		len(m.Protocols) > protocolsMax, !slices.ContainsFunc(m.Protocols, shared):

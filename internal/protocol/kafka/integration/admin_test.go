@@ -132,7 +132,7 @@ func TestDefaultRetention(t *testing.T) {
 	n.Topic("own", 1, "retention.ms=-1")
 	wantConfigs(t, n, "own", "retention.ms=-1")
 	n.Topic("created", 1)
-	wantConfigs(t, n, "created", "retention.ms=604800000")
+	wantConfigs(t, n, "created", "") // A declarative tool would take an own config for drift.
 
 	askMetadata(n.Dial(), true, kmsg.MetadataRequestTopic{Topic: new("t")})
 	wantRetention(n, uint64(week.Microseconds()), galgo.Never)

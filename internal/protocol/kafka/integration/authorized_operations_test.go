@@ -22,7 +22,7 @@ func TestAuthorizedOperationsFollowThePermissions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for c, want := range map[*kgo.Client]string{
-		n.Kafka(): "[READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS] [CREATE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE]",
+		n.Kafka(): "[READ WRITE CREATE DELETE ALTER DESCRIBE DESCRIBE_CONFIGS ALTER_CONFIGS] [CREATE ALTER DESCRIBE CLUSTER_ACTION DESCRIBE_CONFIGS ALTER_CONFIGS IDEMPOTENT_WRITE]",
 		n.Kafka(kgo.SASL(plain.Auth{User: sender, Pass: "password"}.AsMechanism())): "[WRITE DESCRIBE] [DESCRIBE IDEMPOTENT_WRITE]",
 	} {
 		topics, err := (&kmsg.MetadataRequest{IncludeTopicAuthorizedOperations: true}).RequestWith(t.Context(), c)

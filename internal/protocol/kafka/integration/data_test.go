@@ -112,9 +112,11 @@ func wantOddRecords(t *testing.T, got []*kgo.Record) {
 	}
 }
 
+const anyTime = "message.timestamp.after.max.ms=9223372036854775807"
+
 func TestRecordsComeBackUnchanged(t *testing.T) {
 	t.Parallel()
-	n := withTopic(kafkatest.Start(t), 1)
+	n := withTopic(kafkatest.Start(t), 1, anyTime)
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	for _, codec := range codecs {
 		if err := n.Kafka(kgo.DefaultProduceTopic("t"), kgo.ProducerBatchCompression(codec)).ProduceSync(t.Context(), oddRecords()...).FirstErr(); err != nil {
@@ -204,7 +206,7 @@ func TestProduceRefusals(t *testing.T) {
 
 func TestOneMessageEveryProtocol(t *testing.T) {
 	t.Parallel()
-	n := withTopic(kafkatest.Start(t), 1)
+	n := withTopic(kafkatest.Start(t), 1, anyTime)
 	if err := n.Kafka(kgo.DefaultProduceTopic("t")).ProduceSync(t.Context(), oddRecords()...).FirstErr(); err != nil {
 		t.Fatal(err)
 	}

@@ -141,7 +141,7 @@ func TestEveryNodeServesAndDeletes(t *testing.T) {
 
 func TestListOffsetsByTime(t *testing.T) {
 	const future = 9_000_000_000_000
-	c, times := withTopic(kafkatest.Start(t), 1).Dial(), make([]int64, 10_000)
+	c, times := withTopic(kafkatest.Start(t), 1, anyTime).Dial(), make([]int64, 10_000)
 	for i := range times {
 		times[i] = int64(10 * i)
 	}

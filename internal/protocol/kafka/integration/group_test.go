@@ -179,7 +179,7 @@ func TestGroupCommitsComeBackAsTheyWere(t *testing.T) {
 	c.is(c.offsets(), "[]")
 	c.code(c.delete("crew"), nil)
 	c.code(c.delete("crew"), kerr.GroupIDNotFound)
-	c.code(c.delete(strings.Repeat("x", 256)), kerr.InvalidGroupID)
+	c.code(c.delete(""), kerr.InvalidGroupID)
 }
 
 func TestGroupShowsInGalgoAndMovesThere(t *testing.T) {

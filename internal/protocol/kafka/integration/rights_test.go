@@ -42,7 +42,7 @@ func allowedUsers() map[kmsg.Key][]string {
 		kmsg.CreateDelegationToken: all, kmsg.RenewDelegationToken: all, kmsg.ExpireDelegationToken: all, kmsg.DescribeDelegationToken: all, kmsg.DescribeProducers: all[3:],
 		kmsg.DescribeClientQuotas: nil, kmsg.AlterClientQuotas: nil, kmsg.DescribeUserSCRAMCredentials: nil, kmsg.AlterUserSCRAMCredentials: nil, kmsg.AlterReplicaLogDirs: all[1:],
 		kmsg.AlterPartitionAssignments: manage, kmsg.ElectLeaders: manage, kmsg.DescribeQuorum: nil,
-		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.CreateTopics: nil,
+		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.ListConfigResources: nil, kmsg.CreateTopics: nil,
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,
 		kmsg.JoinGroup: seeGroups, kmsg.SyncGroup: seeGroups, kmsg.Heartbeat: seeGroups, kmsg.LeaveGroup: seeGroups, kmsg.ConsumerGroupHeartbeat: seeGroups,
 		kmsg.OffsetCommit: seeGroups, kmsg.OffsetDelete: seeGroups, kmsg.DescribeGroups: seeGroups, kmsg.ConsumerGroupDescribe: seeGroups, kmsg.DeleteGroups: seeGroups,

@@ -240,7 +240,7 @@ func TestRefusedTransactions(t *testing.T) {
 	c := newCrew(t, kafkatest.Start(t))
 	x := c.transactor("a", 1, time.Hour)
 	c.code(x.init(time.Hour+time.Millisecond), kerr.InvalidTransactionTimeout)
-	c.code((&transactor{crew: c, id: strings.Repeat("a", 256), producer: -1}).init(time.Minute), kerr.InvalidRequest)
+	c.code((&transactor{crew: c, id: "\xff", producer: -1}).init(time.Minute), kerr.InvalidRequest)
 	c.is(x.add(1, 7), "[55 3]")
 	c.code(x.produce("not added"), kerr.InvalidTxnState)
 

@@ -109,7 +109,7 @@ func (s *prober) topicProbes() []aclProbe {
 }
 
 func configProbes() (probes []aclProbe) {
-	unsupported := []*kerr.Error{kerr.InvalidRequest, kerr.InvalidConfig, kerr.PolicyViolation} // galgo changes only those of topics
+	unsupported := []*kerr.Error{kerr.InvalidRequest, kerr.InvalidConfig, kerr.PolicyViolation} // galgo has no loggers or client metrics
 	for _, r := range []struct {
 		variant   string
 		kind      kmsg.ConfigResourceType
@@ -198,6 +198,7 @@ func clusterProbes() []aclProbe {
 	first := []int32{0}
 	return []aclProbe{
 		probeOf("", &kmsg.ApiVersionsRequest{}),
+		probeOf("", &kmsg.ListConfigResourcesRequest{Version: 1}).showing(listedIn("Name", probeTopic)),
 		probeOf("", &kmsg.DescribeClusterRequest{IncludeClusterAuthorizedOperations: true}).showing(operationsIn("ClusterAuthorizedOperations")),
 		probeOf("", &kmsg.DescribeLogDirsRequest{Version: 4, Topics: []kmsg.DescribeLogDirsRequestTopic{{Topic: probeTopic, Partitions: first}}}).showing(listedIn("Topic", probeTopic)),
 		probeOf("", &kmsg.AlterReplicaLogDirsRequest{Version: 2, Dirs: []kmsg.AlterReplicaLogDirsRequestDir{

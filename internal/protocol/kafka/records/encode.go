@@ -19,7 +19,18 @@ type Style struct {
 	Base       int64 // is added to all offsets
 	Share      bool  // records that are stored as Kafka encodes them may go to Encoder.Shared instead of being copied
 
+	// AppendTimeAt, if set, replaces AppendTime for the batch that was stored at a time in µs.
+	AppendTimeAt func(stored uint64) bool
+
 	control bool
+}
+
+// of returns the style of one stored batch.
+func (s Style) of(header batch.Batch) Style {
+	if s.AppendTimeAt != nil {
+		s.AppendTime = s.AppendTimeAt(header.BaseTimestamp())
+	}
+	return s
 }
 
 // joinBelow is the size up to which stored batches are merged before compression.
@@ -49,7 +60,7 @@ type Encoder struct {
 // Append appends record batches with all messages of the chunks. plain is their size without compression.
 func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plain int) {
 	for len(chunks) > 0 {
-		start, s := len(b), style
+		start, s := len(b), style.of(chunks[0])
 		if batch.Batch(chunks[0]).IsCompressed() {
 			c, _ := batch.Batch(chunks[0]).Compressed()
 			plain += headerSize + int(c.PlainSize)
@@ -90,7 +101,7 @@ func (e *Encoder) AppendControl(b []byte, offset, time int64) []byte {
 // joins reports whether the next stored batch may be added to the record batch. To compress the few messages that
 // compaction leaves of each batch separately would cost much CPU, and save nothing.
 func (e *Encoder) joins(chunks [][]byte, s Style) bool {
-	if s.Codec == compression.None || s.AppendTime || batch.Batch(chunks[0]).IsCompressed() {
+	if s.Codec == compression.None || s.AppendTime || s.of(chunks[0]).AppendTime || batch.Batch(chunks[0]).IsCompressed() {
 		return false
 	}
 	header, frames, _ := batch.CutChunks(chunks)

@@ -1,0 +1,48 @@
+package metadata
+
+import (
+	"bytes"
+	"testing"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+const goldenConfigSet = "\x02\x01g\x04\x00\x00\x00a=1\n"
+
+var sampleConfigChange = ConfigChange{ConfigSet: ConfigSet{ConfigsOfGroup, "g", "a=1\n"}}
+
+func FuzzConfigChange(f *testing.F) {
+	b := sampleConfigChange.Append(nil)
+	if string(b) != "\x01"+goldenConfigSet+"\x00\x00\x00\x00" {
+		f.Fatalf("the format has changed: %q", b)
+	}
+	f.Add(b)
+	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, decodeConfigChange) })
+}
+
+func FuzzRequestedNodes(f *testing.F) {
+	a := TopicAlteration{Added: 1, From: schema.DefaultTopicOptions(), To: schema.DefaultTopicOptions()}
+	without := a.Append(nil)
+	a.Nodes = RequestedNodes{{2, 0}}
+	if b := a.Append(nil); string(b) != string(without)+"\x01\x00\x00\x00\x02\x02\x00" {
+		f.Fatalf("the format has changed: %q", b)
+	}
+	f.Add(a.Append(nil))
+	f.Fuzz(func(t *testing.T, body []byte) { encodesBack(t, body, decodeTopicAlteration) })
+}
+
+func TestConfigsNeedLevel5AndSurviveASnapshot(t *testing.T) {
+	r, body := clusterRig(t), sampleConfigChange.Append(nil)
+	wantAdmit(t, r.m.View(), galgo.CodeFeatureUnavailable, schema.OperationAlterConfigs, body)
+	r.raiseToLevel5()
+	size, sections := r.m.s.size(), len(r.m.s.encodeSections())
+	r.must(schema.OperationAlterConfigs, body)
+	r.wantCode(galgo.CodeTransientNotAccepted, schema.OperationAlterConfigs, body)
+	if b := r.m.s.encodeSections(); !bytes.HasSuffix(b, []byte("\x10\x01\x00\x00\x00"+goldenConfigSet)) || r.m.s.size()-size != len(b)-sections {
+		t.Errorf("the state has grown by %d bytes, and has the sections %q", r.m.s.size()-size, b)
+	}
+	if got := ConfigsIn(restored(t, r.m).View()).Of(ConfigsOfGroup, "g"); got != sampleConfigChange.Values {
+		t.Errorf("the group has the configs %q", got)
+	}
+}

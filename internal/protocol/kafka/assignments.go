@@ -1,0 +1,98 @@
+package kafka
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/backend"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// A partition has an odd number of replicas, and at least the floor. Declarative tools compare the number that they read with
+// the one that they have asked for, and never come to rest if the two differ. So clients see only as many as they have declared.
+
+// shownFactor returns the replication factor that clients see.
+func (s *Server) shownFactor(o *schema.TopicOptions) int {
+	return min(cmp.Or(o.DeclaredFactor(), s.replicas(o)), s.replicas(o))
+}
+
+// shownReplicas keeps the first replicas, and the leader. declared is 0 for all.
+func shownReplicas(set backend.ReplicaSet, leader int32, declared int) backend.ReplicaSet {
+	if declared == 0 || declared >= len(set.Future()) {
+		return set
+	}
+	nodes := slices.Clone(set.Nodes[:declared])
+	if id := membership.NodeID(leader); leader >= 0 && set.Has(id) && !slices.Contains(nodes, id) {
+		nodes[declared-1] = id
+	}
+	return backend.ReplicaSet{Nodes: nodes, InSync: set.InSync.Intersect(membership.SetOf(nodes...))}
+}
+
+// newPartitions are the partitions that a request adds.
+type newPartitions struct {
+	count uint32
+	nodes metadata.RequestedNodes
+}
+
+// nodesOf checks the replicas that a client has named for one partition.
+func (c *cluster) nodesOf(ids []int32) (nodes []membership.NodeID, _ apiError) {
+	for _, id := range ids {
+		if id < 0 || id >= membership.NodesMax || !c.all.Has(membership.NodeID(id)) || slices.Contains(nodes, membership.NodeID(id)) {
+			break
+		}
+		nodes = append(nodes, membership.NodeID(id))
+	}
+	if len(ids) == 0 || len(nodes) < len(ids) {
+		return nil, newAPIError(kerr.InvalidReplicaAssignment, "want one or more of the brokers %d, each once", slices.Collect(c.all.Nodes()))
+	}
+	return nodes, apiError{}
+}
+
+// byPartition orders the assignment of a new topic.
+func byPartition(assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([][]int32, apiError) {
+	lists := make([][]int32, len(assignment))
+	for _, a := range assignment {
+		if a.Partition < 0 || int(a.Partition) >= len(lists) || lists[a.Partition] != nil {
+			return nil, newAPIError(kerr.InvalidReplicaAssignment, "the assignment names partition %d: want 0 to %d, each once", a.Partition, len(lists)-1)
+		}
+		lists[a.Partition] = a.Replicas
+	}
+	return lists, apiError{}
+}
+
+// requestedNodes checks the assignment of new partitions. It returns no nodes where the cluster has no choice, or cannot be given one.
+func requestedNodes(r *request, topic string, lists [][]int32, factor int) (all metadata.RequestedNodes, _ apiError) {
+	if len(lists) == 0 {
+		return nil, apiError{}
+	}
+	c, view := r.cluster(), r.conn.View()
+	for _, ids := range lists {
+		nodes, d := c.nodesOf(ids)
+		if d.failed() {
+			return nil, d
+		}
+		if len(nodes) != factor {
+			return nil, newAPIError(kerr.InvalidReplicaAssignment, "the assignment %d has %d replicas, want %d for each partition", ids, len(ids), factor)
+		}
+		for _, id := range nodes {
+			if n, known := view.Node(id); known && n.State != metadata.NodeActive {
+				return nil, newAPIError(kerr.InvalidReplicaAssignment, "broker %d is joining or leaving; see galgo node list", id)
+			}
+		}
+		all = append(all, nodes)
+	}
+	switch {
+	case c.all.Len() == 1:
+		return nil, apiError{}
+	case view.Level() < schema.Level5:
+		r.conn.Warn("below level 5 the cluster chooses the nodes of new partitions, whatever a Kafka client assigns; see galgo cluster upgrade", slog.String("topic", topic))
+		return nil, apiError{}
+	}
+	return all, apiError{}
+}

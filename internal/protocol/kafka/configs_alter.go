@@ -1,0 +1,181 @@
+package kafka
+
+import (
+	"cmp"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+type configEdit = kmsg.IncrementalAlterConfigsRequestResourceConfig
+
+type configResource struct {
+	kind kmsg.ConfigResourceType
+	name string
+}
+
+// configAlteration is what either API asks for one resource.
+type configAlteration struct {
+	configResource
+	edits                  []configEdit
+	replaces, validateOnly bool
+}
+
+func alterConfigs(r *request, q *kmsg.AlterConfigsRequest) kmsg.Response {
+	all := mapped(q.Resources, func(item kmsg.AlterConfigsRequestResource) configAlteration {
+		edits := mapped(item.Configs, func(c kmsg.AlterConfigsRequestResourceConfig) configEdit {
+			return configEdit{Name: c.Name, Op: kmsg.IncrementalAlterConfigOpSet, Value: c.Value}
+		})
+		return configAlteration{configResource{item.ResourceType, item.ResourceName}, edits, true, q.ValidateOnly}
+	})
+	return &kmsg.AlterConfigsResponse{Resources: runAlterations(r, all)}
+}
+
+func incrementalAlterConfigs(r *request, q *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	all := mapped(q.Resources, func(item kmsg.IncrementalAlterConfigsRequestResource) configAlteration {
+		return configAlteration{configResource{item.ResourceType, item.ResourceName}, item.Configs, false, q.ValidateOnly}
+	})
+	return &kmsg.IncrementalAlterConfigsResponse{Resources: mapped(runAlterations(r, all), func(a kmsg.AlterConfigsResponseResource) kmsg.IncrementalAlterConfigsResponseResource {
+		return kmsg.IncrementalAlterConfigsResponseResource(a)
+	})}
+}
+
+func runAlterations(r *request, all []configAlteration) []kmsg.AlterConfigsResponseResource {
+	times := timesNamed(all, func(a configAlteration) configResource { return a.configResource })
+	return mapped(all, func(a configAlteration) kmsg.AlterConfigsResponseResource {
+		d := newAPIError(kerr.InvalidRequest, "the request names the resource, or one of its configs, more than once")
+		if times[a.configResource] == 1 && len(timesNamed(a.edits, func(e configEdit) string { return e.Name })) == len(a.edits) {
+			d = r.retry(func() apiError { return a.run(r) })
+		}
+		return kmsg.AlterConfigsResponseResource{ErrorCode: d.code, ErrorMessage: d.text, ResourceType: a.kind, ResourceName: a.name}
+	})
+}
+
+func (a *configAlteration) run(r *request) apiError {
+	if a.kind == kmsg.ConfigResourceTypeTopic {
+		return a.alterTopic(r)
+	}
+	switch d := checkOtherConfigs(r, metadata.ACLAlterConfigs, a.kind, storedName(a.name)); {
+	case d.failed():
+		return d
+	case a.kind == kmsg.ConfigResourceTypeBroker:
+		return alterNodeConfigs(r, a)
+	case a.kind == kmsg.ConfigResourceTypeGroupConfig:
+		return alterGroupConfigs(r, a)
+	}
+	return noSuchConfigs
+}
+
+// apply edits the configs that clients have set. inherited has the lists to which an edit may append.
+func (a *configAlteration) apply(specs configSpecs, own map[string]string, inherited schema.TopicConfigs) apiError {
+	if a.replaces {
+		clear(own)
+	}
+	for _, edit := range a.edits {
+		if d := specs.edit(own, inherited, &edit); d.failed() {
+			return d
+		}
+	}
+	return apiError{}
+}
+
+func (specs configSpecs) edit(configs map[string]string, inherited schema.TopicConfigs, edit *configEdit) apiError {
+	c, known := specs[edit.Name]
+	switch {
+	case edit.Op == kmsg.IncrementalAlterConfigOpDelete: // accepts any name: MirrorMaker also deletes configs of newer Kafka versions
+		delete(configs, edit.Name)
+		return apiError{}
+	case edit.Value == nil:
+		return newAPIError(kerr.InvalidRequest, "%.100s has no value", edit.Name)
+	case !known:
+		return specs.unknown(edit.Name)
+	case edit.Op == kmsg.IncrementalAlterConfigOpSet:
+		return specs.set(configs, edit.Name, edit.Value)
+	case c.kind != kmsg.ConfigTypeList || len(*edit.Value) > configValueMax:
+		return newAPIError(kerr.InvalidConfig, "%s: only lists can be appended to and subtracted from, by at most %d bytes", edit.Name, configValueMax)
+	}
+	list, isSet := configs[edit.Name]
+	if !isSet {
+		list = cmp.Or(inherited.Get(edit.Name), c.defaultValue)
+	}
+	items, given := itemsOf(list), itemsOf(*edit.Value)
+	switch edit.Op {
+	case kmsg.IncrementalAlterConfigOpAppend:
+		items = append(items, given...)
+	case kmsg.IncrementalAlterConfigOpSubtract:
+		items = slices.DeleteFunc(items, func(item string) bool { return slices.Contains(given, item) })
+	default:
+		return newAPIError(kerr.InvalidRequest, "%s: there is no operation %d", edit.Name, edit.Op)
+	}
+	return specs.set(configs, edit.Name, new(strings.Join(items, ",")))
+}
+
+func (a *configAlteration) alterTopic(r *request) apiError {
+	e, d := r.managed(a.name, [16]byte{}, metadata.RuleConfigureTopic)
+	if d.failed() {
+		return d
+	}
+	o := &e.Topic.Options
+	was, shown := configsOf(o, e.Topic.Partitions), shownConfigs(o, e.Topic.Partitions)
+	own := schema.OwnConfigs(shown)
+	if d := a.apply(topicConfigs, own, o.Configs.Inherited()); d.failed() {
+		return d
+	}
+	if d := r.server.checkGuarantees(own, o); d.failed() {
+		return d
+	}
+	configs := r.server.withOwn(r.conn.View(), shown, own)
+	for name, value := range configs {
+		if isSetElsewhere(was, name) && value == shown[name] {
+			configs[name] = setElsewhere
+		}
+	}
+	return r.alter(e, configs, newPartitions{}, a.validateOnly)
+}
+
+// store replaces the configs of a group or of nodes.
+func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiError {
+	view := r.conn.View()
+	if change.Values == change.From { // Kafka's tool deletes the throttles after each reassignment, at every level.
+		if change.Scope == metadata.ConfigsOfNode {
+			noteUse(r, metadata.ACLAlterConfigs.OnCluster())
+		}
+		return apiError{}
+	}
+	err := cmp.Or(metadata.CheckConfigsLevel(view.Level()), change.Values.CheckSize(), change.Check(view, r.session.Actor.User))
+	switch code, _ := galgo.CodeOf(err); {
+	case code == galgo.CodeUnauthorized:
+		d := usersAdmin{r}.deny(detailOf(err))
+		if change.Scope == metadata.ConfigsOfGroup {
+			d.code = kerr.GroupAuthorizationFailed.Code
+		}
+		return d
+	case err != nil:
+		return newAPIError(kerr.InvalidRequest, "%s", detailOf(err))
+	case a.validateOnly:
+		return apiError{}
+	}
+	if metadata.ConfigsIn(view).Len() >= metadata.ConfigSetsMax*8/10 {
+		r.conn.Warn("the groups with configs are near their limit; delete the configs of unused groups", slog.Int("limit", metadata.ConfigSetsMax))
+	}
+	d := usersAdmin{r}.change(schema.OperationAlterConfigs, change)
+	if r.outcome == galgo.CodeInvalidOptionValue {
+		return newAPIError(kerr.PolicyViolation, "the configs would exceed the limit %s", metadata.LimitStateBytes)
+	}
+	return d
+}
+
+// renamed returns the configs under other names. Those that are not listed keep theirs.
+func renamed(configs schema.TopicConfigs, names map[string]string) map[string]string {
+	return maps.Collect(func(yield func(name, value string) bool) {
+		configs.All(func(name, value string) bool { return yield(cmp.Or(names[name], name), value) })
+	})
+}

@@ -1,0 +1,167 @@
+package kafka
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/membership"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+// brokerNames maps topic configs to the broker configs that hold their defaults.
+var brokerNames = map[string]string{
+	"cleanup.policy":                  "log.cleanup.policy",
+	"compression.type":                "compression.type",
+	"delete.retention.ms":             "log.cleaner.delete.retention.ms",
+	"max.compaction.lag.ms":           "log.cleaner.max.compaction.lag.ms",
+	"max.message.bytes":               "message.max.bytes",
+	"message.timestamp.after.max.ms":  "log.message.timestamp.after.max.ms",
+	"message.timestamp.before.max.ms": "log.message.timestamp.before.max.ms",
+	"message.timestamp.type":          "log.message.timestamp.type",
+	"min.cleanable.dirty.ratio":       "log.cleaner.min.cleanable.ratio",
+	"min.compaction.lag.ms":           "log.cleaner.min.compaction.lag.ms",
+	"min.insync.replicas":             "min.insync.replicas",
+	retentionBytes:                    "log.retention.bytes",
+	retentionMs:                       "log.retention.ms",
+	segmentBytes:                      "log.segment.bytes",
+	"segment.ms":                      "log.roll.ms",
+}
+
+// throttleConfigs are all that a single broker can be given, because the replicas of a topic must agree on its configs.
+var throttleConfigs = configSpecs{
+	metadata.ConfigLeaderThrottle:   {kind: kmsg.ConfigTypeLong},
+	metadata.ConfigFollowerThrottle: {kind: kmsg.ConfigTypeLong},
+}
+
+// describeNode returns this node's settings under Kafka's names or, without a name, what was set for all nodes.
+func describeNode(r *request, name string) (all []describedConfig, _ apiError) {
+	s, self, view := r.server, r.cluster().self, r.conn.View()
+	switch {
+	case !r.mayReadServer(metadata.ACLDescribeConfigs):
+		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ReadServers))
+	case name != "" && name != fmt.Sprint(self.id):
+		return nil, newAPIError(kerr.InvalidRequest, "this is broker %d: send the request to broker %.20q", self.id, name)
+	}
+	table, static, topic := metadata.ConfigsIn(view), s.defaults(view).Static, plannedTopic(view, schema.DefaultTopicOptions(), 1)
+	ofAll := table.Of(metadata.ConfigsOfNode, "")
+	for key, config := range brokerNames {
+		values := synonyms{}.orFrom(ofAll, key, config, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
+		if name != "" {
+			values = values.orFrom(static, key, config, kmsg.ConfigSourceStaticBrokerConfig).or(config, s.builtInDefault(topic, key), kmsg.ConfigSourceDefaultConfig)
+		}
+		if len(values) > 0 {
+			all = append(all, values.describe(config, topicConfigs[key].kind, "the default of "+key+": "+topicDocumentation(key)))
+		}
+	}
+	for config, spec := range throttleConfigs {
+		var values synonyms
+		if name != "" {
+			values = values.orFrom(table.Of(metadata.ConfigsOfNode, name), config, config, kmsg.ConfigSourceDynamicBrokerConfig)
+		}
+		if values = values.orFrom(ofAll, config, config, kmsg.ConfigSourceDynamicDefaultBrokerConfig); len(values) > 0 {
+			all = append(all, values.describe(config, spec.kind, "bytes a second for moves; the lowest throttle of any broker applies to all"))
+		}
+	}
+	if name != "" {
+		all = append(all, s.fixedConfigs(self)...)
+	}
+	slices.SortFunc(all, func(a, b describedConfig) int { return cmp.Compare(a.Name, b.Name) })
+	return all, apiError{}
+}
+
+// fixedConfigs returns the configs of a broker that no request changes.
+func (s *Server) fixedConfigs(self node) (all []describedConfig) {
+	const text, number, flag = kmsg.ConfigTypeString, kmsg.ConfigTypeInt, kmsg.ConfigTypeBoolean
+	add := func(name string, kind kmsg.ConfigType, value any, documentation string) {
+		c := synonyms{}.or(name, fmt.Sprint(value), kmsg.ConfigSourceStaticBrokerConfig).describe(name, kind, documentation)
+		c.ReadOnly = true
+		all = append(all, c)
+	}
+	hours := -1
+	if s.cfg.Kafka.Retention > 0 {
+		hours = int((s.cfg.Kafka.Retention-1)/time.Hour) + 1
+	}
+	add("advertised.listeners", text, s.securityProtocol()+"://"+net.JoinHostPort(self.host, fmt.Sprint(self.port)), "the address that this client is told")
+	add("authorizer.class.name", text, "galgo", "ACLs and galgo's permissions always apply")
+	add("auto.create.topics.enable", flag, s.cfg.Kafka.AutoCreateTopics, "the setting kafka.auto_create_topics")
+	add("broker.id", number, self.id, "the id of the node")
+	if self.zone != "" {
+		add("broker.rack", text, self.zone, "the zone of the node")
+	}
+	add("default.replication.factor", number, defaultFactor(s.broker.ReplicaRules()), "the replicas of a new topic that asks for no number")
+	add("delete.topic.enable", flag, true, "topics can always be deleted")
+	for name, spec := range groupConfigs {
+		add("group."+name, spec.kind, spec.defaultValue, groupDocumentation[name])
+	}
+	add("group.max.session.timeout.ms", number, coordinator.SessionMax.Milliseconds(), "the longest session timeout of a member")
+	add("group.min.session.timeout.ms", number, coordinator.SessionMin.Milliseconds(), "the shortest session timeout of a member")
+	add("inter.broker.protocol.version", text, metadataVersionName, "the version of Kafka whose features galgo announces")
+	add("log.retention.hours", number, hours, "the setting kafka.retention, rounded up; log.retention.ms has precedence")
+	add("node.id", number, self.id, "the id of the node")
+	add("num.partitions", number, s.cfg.Kafka.Partitions, "the setting kafka.partitions")
+	add("offset.metadata.max.bytes", number, metadata.CommitTextMax, "the longest text of a commit")
+	add("offsets.retention.minutes", number, int(metadata.OffsetsRetention/60e6), "the least time for which an unused group keeps its offsets")
+	add("socket.request.max.bytes", number, int(s.cfg.MessageBus.MaxMessageSize), "the setting message_bus.max_message_size")
+	add("transaction.max.timeout.ms", number, metadata.TransactionTimeoutMax, "the longest timeout of a transaction")
+	add("unclean.leader.election.enable", flag, false, "a replica that lacks acknowledged records never leads")
+	return all
+}
+
+// defaultFactor returns the replicas of a new topic that asks for no number.
+func defaultFactor(rules schema.ReplicaRules) int {
+	o, _ := rules.Complete(schema.DefaultTopicOptions()) // It fails only while the nodes are too few for the floor.
+	return max(rules.Of(&o), rules.Floor)
+}
+
+func (s *Server) securityProtocol() string {
+	if s.cfg.Kafka.TLS.Enabled {
+		return "SASL_SSL"
+	}
+	return "SASL_PLAINTEXT"
+}
+
+// alterNodeConfigs stores defaults under the names that they have in a topic.
+func alterNodeConfigs(r *request, a *configAlteration) apiError {
+	view, specs, storedNames := r.conn.View(), maps.Clone(throttleConfigs), map[string]string{}
+	from := metadata.ConfigsIn(view).Of(metadata.ConfigsOfNode, a.name)
+	if a.name == "" {
+		for key, config := range brokerNames {
+			specs[config], storedNames[config] = topicConfigs[key], key
+		}
+	} else if !slices.ContainsFunc(slices.Collect(r.cluster().all.Nodes()), func(id membership.NodeID) bool { return strconv.Itoa(int(id)) == a.name }) {
+		return newAPIError(kerr.InvalidRequest, "there is no broker %.20q", a.name)
+	}
+	configs := renamed(from, brokerNames)
+	if d := a.apply(specs, configs, ""); d.failed() {
+		return newAPIError(kerr.InvalidRequest, "%s; defaults of topics are set for all brokers, and a node reads its other settings when it starts", *d.text)
+	}
+	configs = renamed(schema.NewTopicConfigs(configs), storedNames)
+	o := schema.DefaultTopicOptions()
+	o.Configs = from
+	_, unusable := withConfigs(o, configs, 1) // No topic could be created with them.
+	if d := cmp.Or(unusable, r.server.checkGuarantees(configs, &o)); d.failed() {
+		return d
+	}
+	d := a.store(r, metadata.ConfigChange{ConfigSet: metadata.ConfigSet{Scope: metadata.ConfigsOfNode, Name: a.name, Values: schema.NewTopicConfigs(configs)}, From: from})
+	if a.name == "" && !d.failed() && !a.validateOnly {
+		others := slices.DeleteFunc(broker.AccessibleTopics(view, everyTopic), func(e broker.Entry) bool { return e.Topic.Options.Configs.FollowsDefaults() })
+		if len(others) > 0 {
+			r.conn.Warn("the defaults of brokers do not apply to topics from other protocols or from before level 5; set their configs one by one",
+				slog.Int("topics", len(others)), slog.String("first", others[0].FullName()))
+		}
+	}
+	return d
+}
