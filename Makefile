@@ -224,6 +224,10 @@ clients: ## published clients, installed from their registries, against one node
 kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and Flink; needs Maven and PostgreSQL: PROGRAMS=streams,count,... FAULTS=1h
 	@$(GO) run ./test/clients -programs "$(or $(PROGRAMS),all)" -faults "$(or $(FAULTS),0s)"
 
+.PHONY: kafka-compare
+kafka-compare: ## the same calls on galgo and on Apache Kafka 4.4; needs Maven. RECORD=1 records the answers
+	@TEST_KAFKA_RECORD=$(RECORD) $(GO) run ./test/clients -programs compare
+
 .PHONY: sample-clients
 sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
 	@$(GO) run ./test/clients -sample "$$KEY"

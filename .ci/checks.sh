@@ -82,6 +82,7 @@ check_upgrade() { make upgrade; }
 check_kafka_clients() {
 	if $all; then
 		make clients CLIENTS=all-kafka
+		make kafka-compare
 	else
 		make clients CLIENTS=confluent-kafka,kafka-clients-4 CLIENT_FLAGS='-transports sasl -nodes 3'
 	fi

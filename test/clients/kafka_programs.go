@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,11 +37,16 @@ var programScenarios = []programScenario{
 	{"source", 3, true, runExactSource},
 	{"flink", 3, true, runFlink},
 	{"sign-in", 0, false, runSignIn},
+	{"compare", 0, true, runComparison},
 }
 
 var (
 	kafkaPrograms = &published{language: "kafka-programs", version: "4.1.1", kafka: "programs", build: mavenBuild}
-	flinkProgram  = &published{language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild}
+	// otherPrograms has the scenarios that need another version of Kafka.
+	otherPrograms = map[string]*published{
+		"flink":   {language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild},
+		"compare": {language: "kafka-broker", version: "4.4.0", kafka: "broker", build: mavenBuild},
+	}
 )
 
 // choosePrograms returns the scenarios with these names.
@@ -74,10 +80,7 @@ func runPrograms(ctx context.Context, names []string, keep string) error {
 	}
 	defer r.close()
 	for _, s := range chosen {
-		kafka := kafkaPrograms
-		if s.name == "flink" { // It brings its own version of Kafka's client.
-			kafka = flinkProgram
-		}
+		kafka := cmp.Or(otherPrograms[s.name], kafkaPrograms)
 		if kafka.dir == "" {
 			say("%s: installing", kafka.name())
 			if err := kafka.install(ctx, r.cache); err != nil {

@@ -101,9 +101,7 @@ func TestACLsAllowNoMoreOverHTTP(t *testing.T) {
 
 func TestHostsAndDenialsCountOnEveryNode(t *testing.T) {
 	t.Parallel()
-	nodes := kafkatest.StartCluster(t, func(c *config.Config) { // Level 5 needs a secret.
-		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
-	})
+	nodes := kafkatest.StartCluster(t, withSecret)
 	c := newCrew(t, nodes[0])
 	c.withACLs("near", "all topic shop.* 127.0.0.0/8", "all group crew 127.0.0.1", "!all topic * 192.0.2.1")
 	c.withACLs("far", "all topic shop.* 192.0.2.1")
