@@ -34,6 +34,21 @@ func shownReplicas(set backend.ReplicaSet, leader int32, declared int) backend.R
 	return backend.ReplicaSet{Nodes: nodes, InSync: set.InSync.Intersect(membership.SetOf(nodes...))}
 }
 
+// shownLeader prefers a declared replica to a primary that is not among them, so that an assignment reads back before the
+// primary has moved. That replica forwards the writes meanwhile.
+func (c *cluster) shownLeader(set *backend.ReplicaSet, primary int32, declared int) int32 {
+	leader, shown := c.leaderOf(set, primary), shownReplicas(*set, -1, declared)
+	if len(shown.Nodes) == len(set.Nodes) || leader < 0 || shown.Has(membership.NodeID(leader)) {
+		return leader
+	}
+	for _, id := range idsIn(shown.Nodes, shown.InSync) {
+		if _, live := c.node(id); live {
+			return id
+		}
+	}
+	return leader
+}
+
 // newPartitions are the partitions that a request adds.
 type newPartitions struct {
 	count uint32

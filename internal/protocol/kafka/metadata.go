@@ -113,7 +113,7 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 		if p, ok := view.Partition(e.Topic, uint32(i)); ok {
 			replicas = c.replicas.Of(p.Group)
 		}
-		leader = c.leaderOf(&replicas, leader)
+		leader = c.shownLeader(&replicas, leader, declared)
 		p := c.describePartition(int32(i), leader, shownReplicas(replicas, leader, declared))
 		if restoring { // With an error of the whole topic, librdkafka would not join its group, and not read its other topics.
 			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code

@@ -86,7 +86,7 @@ func (d *redirector) nearer(l *partitionLog, rack string) int32 {
 	if c.self.id != int32(l.Stats.Primary.Node) || c.self.zone == rack {
 		return -1
 	}
-	set := shownReplicas(c.replicas.Of(l.Group()), c.self.id, l.topic.Options.DeclaredFactor()) // Java's client reads from no other.
+	set := shownReplicas(c.replicas.Of(l.Group()), -1, l.topic.Options.DeclaredFactor()) // Java's client reads from no other.
 	for _, id := range set.Future() {
 		if n, ok := c.other(id); ok && n.zone == rack && set.InSync.Has(id) {
 			// A consumer that keeps coming back cannot reach it. One that can returns when its choice expires.

@@ -88,7 +88,8 @@ func TestDeclaredTopicReadsBack(t *testing.T) {
 
 func TestAssignmentsAndThrottlesAreFollowed(t *testing.T) {
 	t.Parallel()
-	c := crewAt(t, kafkatest.StartCluster(t, withSecret)[1])
+	nodes := kafkatest.StartCluster(t, withSecret)
+	c := crewAt(t, nodes[1])
 	c.succeeds(assignedCreationOf("t", []int32{2, 1, 0}, []int32{2, 1, 0}))
 	c.succeeds(growthOf("t", 3, []int32{2, 0, 1}))
 	c.is(c.replicasOf("t"), "[[2 1 0] [2 1 0] [2 0 1]]")
@@ -108,6 +109,16 @@ func TestAssignmentsAndThrottlesAreFollowed(t *testing.T) {
 			return strings.Contains(c.Do("GET /v1/cluster/moves", "").Want(http.StatusOK).Body, `"rate_limit":`+step[1])
 		})
 	}
+
+	nodes[2].Stop()
+	c.until("a hidden replica leads", func() bool {
+		response, served := c.Dial().Ask(metadataOf("short")).(*kmsg.MetadataResponse)
+		if !served {
+			return false
+		}
+		p := response.Topics[0].Partitions[1]
+		return p.Leader != 2 && len(p.Replicas) == 1 && p.Replicas[0] == p.Leader
+	})
 }
 
 func TestOneRequestCreatesOverAThousandPartitions(t *testing.T) {
