@@ -86,7 +86,7 @@ type StoredOffsets struct {
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t), Hidden: hiddenIn(q, t)}
 	configs := t.Options.Configs
-	for name, value := range configs.All {
+	for name, value := range configs.WithoutNotes().All {
 		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name, q.view.Level())})
 	}
 	if t.Options.Compression == galgo.CompressionGzip && StoredCodec(q.view, t, compression.None) != compression.Gzip {

@@ -218,6 +218,8 @@ var documented = []struct {
 	{formats, "metadata.appendRestoredDenials", layout("metadata.appendRestoredDenials")},
 	{formats, "metadata.appendConsumerOwners", layout("metadata.appendConsumerOwners")},
 	{formats, "metadata.appendGroupShares", layout("metadata.appendGroupShares")},
+	{formats, "metadata.appendConfigs", layout("metadata.appendConfigs")},
+	{formats, "metadata.ConfigChange", layout("metadata.ConfigChange")},
 	{formats, "metadata.ConsumerClaim", layout("metadata.ConsumerClaim")},
 	{formats, "metadata.NewToken", layout("metadata.NewToken")},
 	{formats, "metadata.PasswordReset", layout("metadata.PasswordReset")},

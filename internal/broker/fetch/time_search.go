@@ -8,6 +8,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/position"
 	"galgo/internal/record"
 )
@@ -31,7 +32,8 @@ type timeSearch struct {
 	fetcher       *Fetcher
 	ctx           context.Context
 	log           *Log
-	appendTime    bool
+	types         schema.TimestampTypes
+	appendTime    bool   // of all batches
 	time          int64  // ms, or Newest
 	micros        uint64 // after time
 	likely        uint64 // earlier offsets are skipped if they cost more than scanMax
@@ -40,9 +42,11 @@ type timeSearch struct {
 }
 
 func (f *Fetcher) newTimeSearch(ctx context.Context, l *Log, ms int64) *timeSearch {
-	t, ok := f.backend.View().TopicOf(l.partition)
-	appendTime := ok && t.Options.Configs.Get("message.timestamp.type") == "LogAppendTime"
-	return &timeSearch{fetcher: f, ctx: ctx, log: l, appendTime: appendTime, time: ms, found: notFound, newest: notFound}
+	var types schema.TimestampTypes
+	if t, ok := f.backend.View().TopicOf(l.partition); ok {
+		types = t.Options.Configs.TimestampTypes()
+	}
+	return &timeSearch{fetcher: f, ctx: ctx, log: l, types: types, appendTime: types.AppendTime && !types.Changed(), time: ms, found: notFound, newest: notFound}
 }
 
 // SearchTime finds the first record at or after a time by position.ProducerClock. It returns its offset and its time in ms,
@@ -204,10 +208,11 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 
 func (s *timeSearch) timeOf(header batch.Batch, f batch.Frame) (ms int64, micros uint64) {
 	µs := header.OriginTimestamp() + uint64(f.TimestampDelta())
+	appendTime := s.types.IsAppendTime(header.BaseTimestamp())
 	switch s.record.Read(f.UserHeaders()); {
-	case s.record.Timed && !s.appendTime:
+	case s.record.Timed && !appendTime:
 		return s.record.Time, 0
-	case s.appendTime || µs == 0:
+	case appendTime || µs == 0:
 		µs = header.BaseTimestamp()
 	}
 	return int64(µs / 1000), µs % 1000
