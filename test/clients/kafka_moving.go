@@ -79,16 +79,22 @@ func runMovingPage(p *programRun) {
 
 // startKafka starts one broker of Apache Kafka.
 func (p *programRun) startKafka(settings ...string) *kafkaClient {
+	broker, properties := p.formatKafka(settings...)
+	p.serve("broker", p.command(p.java("kafka.Kafka", properties)...)).await("Kafka has started", "Kafka Server started")
+	return p.dial([]string{broker})
+}
+
+// formatKafka returns the address and the file of settings of a new broker.
+func (p *programRun) formatKafka(settings ...string) (broker, properties string) {
 	broker, controller := freeport.Loopback(p.freePort()), freeport.Loopback(p.freePort())
-	properties := p.write("broker.properties",
+	properties = p.write("broker.properties",
 		"process.roles=broker,controller", "node.id=0", "log.dirs="+filepath.Join(p.dir, "kafka"),
 		"listeners=PLAINTEXT://"+broker+",CONTROLLER://"+controller, "controller.listener.names=CONTROLLER", "controller.quorum.voters=0@"+controller,
 		"offsets.topic.replication.factor=1", "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0",
 		"transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=1",
 		"log.cleaner.dedupe.buffer.size=8388608", strings.Join(settings, "\n"))
 	p.execute("format", p.command(p.java("kafka.tools.StorageTool", "format", "--config", properties, "--cluster-id", "Z2FsZ28tbW92aW5nLXRlcw")...))
-	p.serve("broker", p.command(p.java("kafka.Kafka", properties)...)).await("Kafka has started", "Kafka Server started")
-	return p.dial([]string{broker})
+	return broker, properties
 }
 
 // mirrorOverrides are added to the page's configuration, because the test's Kafka has one broker, and to save time.

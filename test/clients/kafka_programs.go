@@ -38,14 +38,17 @@ var programScenarios = []programScenario{
 	{"flink", 3, true, runFlink},
 	{"sign-in", 0, false, runSignIn},
 	{"compare", 0, true, runComparison},
+	{"start", 0, true, runStartBenchmark},
 }
 
 var (
 	kafkaPrograms = &published{language: "kafka-programs", version: "4.1.1", kafka: "programs", build: mavenBuild}
+	kafkaBroker   = &published{language: "kafka-broker", version: "4.4.0", kafka: "broker", build: mavenBuild}
 	// otherPrograms has the scenarios that need another version of Kafka.
 	otherPrograms = map[string]*published{
 		"flink":   {language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild},
-		"compare": {language: "kafka-broker", version: "4.4.0", kafka: "broker", build: mavenBuild},
+		"compare": kafkaBroker,
+		"start":   kafkaBroker,
 	}
 )
 
