@@ -52,11 +52,12 @@ type Service struct {
 	offsets *offsetStore
 	waiting *waitingPolls
 	claims  *claims
+	early   *earlyCommits
 }
 
 func New(cfg Config) *Service {
 	cfg.Polls = cfg.Polls.withDefaults()
-	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend)}
+	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that
@@ -66,6 +67,7 @@ type Consumer struct {
 	offsets *offsetStore
 	waiting *waitingPolls
 	claims  *claims
+	early   *earlyCommits
 	waiter  *await.Waiter
 	fetcher *fetch.Fetcher
 	address string // for the audit log
@@ -74,7 +76,7 @@ type Consumer struct {
 
 // NewConsumer returns the consumer for a connection from the given address.
 func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string) Consumer {
-	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, waiter: w, fetcher: f, address: address}
+	return Consumer{cfg: &s.cfg, offsets: s.offsets, waiting: s.waiting, claims: s.claims, early: s.early, waiter: w, fetcher: f, address: address}
 }
 
 // newInternalConsumer returns a consumer for work of the node itself.

@@ -49,9 +49,11 @@ type Fetch struct {
 	WaitOnly bool
 	// Cancel, which may be nil, ends the wait, and the fetch then reads and commits nothing. It must end when the
 	// context of the call does.
-	Cancel context.Context
-	Commit bool // see Poll
-	Copied bool // see Poll
+	Cancel        context.Context
+	Commit        bool       // see Poll
+	MayCommitLate bool       // see Poll
+	Late          LateCommit // see Poll
+	Copied        bool       // see Poll
 	// BeforeRead, which may be nil, is called before messages are read, and may wait. If it returns false, the fetch fails
 	// with CodeTransientNotAccepted. AfterEmptyRead follows it if the fetch goes on waiting.
 	BeforeRead     func() bool
@@ -127,6 +129,7 @@ type cursor struct {
 // CodeOK the caller must release the sections. It fails with CodeDeferredPollCapacityExceeded if it would have to wait,
 // and too many polls are waiting.
 func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Sections, galgo.Code) {
+	request.Late = nil
 	bytes, ok := c.fetcher.AwaitQuota(cmp.Or(request.Cancel, ctx), who.Actor, min(request.Bytes, c.cfg.Polls.BytesMax))
 	if !ok {
 		return nil, galgo.CodeTransientNotAccepted
@@ -230,7 +233,9 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 		f.sections.Release()
 		return true, galgo.CodeOK
 	}
-	if holding && f.Commit {
+	if f.Commit && f.mayCommitLate(f.bytes-bytes) {
+		f.Late = f.commitLate
+	} else if holding && f.Commit {
 		f.commit(ctx)
 	}
 	for i := range f.sections {
@@ -278,21 +283,33 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 // commit stores the offsets of all sections at once. It withholds the messages of a section whose offset is certainly not
 // stored. If the outcome is unknown they are delivered, since the next fetch might skip them.
 func (f *fetching) commit(ctx context.Context) {
-	codes := f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
+	codes := f.storeAll(ctx)
+	for i := range codes {
+		if code := refusalOf(galgo.Code(codes[i].Load())); code != galgo.CodeOK {
+			f.sections[i].drop(code)
+		}
+	}
+}
+
+func (f *fetching) storeAll(ctx context.Context) []atomic.Uint32 {
+	return f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
 		if m := f.sections[i].Messages; m != nil {
 			f.c.commitPolled(&f.who, &f.cursors[i].request, m, done)
 		} else {
 			done(partition.OffsetReply{})
 		}
 	})
-	for i := range codes {
-		switch code := galgo.Code(codes[i].Load()); code {
-		case galgo.CodeInvalidOffset: // The partition was purged, which the next fetch reports.
-			f.sections[i].drop(galgo.CodeTransientNotAccepted)
-		case galgo.CodeTransientNotAccepted, galgo.CodeConsumerGroupPartitionNotOwned, galgo.CodeTooManyConsumerOffsets:
-			f.sections[i].drop(code)
-		}
+}
+
+// refusalOf returns the error of a section whose commit has ended with a code, or CodeOK if it is delivered.
+func refusalOf(code galgo.Code) galgo.Code {
+	switch code {
+	case galgo.CodeInvalidOffset: // The partition was purged, which the next fetch reports.
+		return galgo.CodeTransientNotAccepted
+	case galgo.CodeTransientNotAccepted, galgo.CodeConsumerGroupPartitionNotOwned, galgo.CodeTooManyConsumerOffsets:
+		return code
 	}
+	return galgo.CodeOK
 }
 
 // writeAll starts a write for each target, and waits for them together. The code of one that has not ended in time is

@@ -21,6 +21,9 @@ type Poll struct {
 	Bytes         int // limit on the size of the batches
 	// Commit stores the offset of the last message before the client receives it.
 	Commit bool
+	// MayCommitLate lets the call set Late instead of committing, if the response is large.
+	MayCommitLate bool
+	Late          LateCommit
 	// Copied doubles the memory that is charged, for a protocol that copies the messages.
 	Copied bool
 }
@@ -38,6 +41,7 @@ type pollSource struct {
 // CodeTooManyConsumerOffsets comes with messages: the partition has no capacity for the offset that was to be
 // committed, and the protocol decides whether to deliver them.
 func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messages, galgo.Code) {
+	p.Late = nil
 	throttled := c.fetcher.IsThrottled(who.Actor)
 	bytes, ok := c.fetcher.AwaitQuota(ctx, who.Actor, p.Bytes)
 	if !ok {
@@ -56,7 +60,9 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	if m == nil || m.Count == 0 {
 		return m, code
 	}
-	if p.Commit {
+	if p.Commit && p.MayCommitLate && m.Bytes >= lateCommitMin && !c.early.has(&request.PollRequest, c.cfg.Clock.Now()) {
+		p.Late = c.lateCommit(who, request.PollRequest, m)
+	} else if p.Commit {
 		code = c.autoCommit(ctx, &who, &request.PollRequest, m)
 	}
 	if code == galgo.CodeConsumerGroupPartitionNotOwned {

@@ -13,6 +13,14 @@ type polledRange struct {
 	first       uint64
 	count       uint32
 	incarnation uint64
+	pending     bool // the commit waits for the response, so a retry polls anew
+}
+
+// Polled is the result of a poll.
+type Polled struct {
+	groups.Section
+	// Commit, unless it is nil, must be called when all but the end of the response is written. See groups.LateCommit.
+	Commit func() error
 }
 
 // Poll polls a partition. The messages are valid until the next Poll, Fetch, Query or ReleaseMemory, or
@@ -20,8 +28,9 @@ type polledRange struct {
 //
 // A poll with auto commit is a write: its retry gets the same messages as the first request, not
 // the following ones.
-func (r *Request) Poll(p groups.Poll) (groups.Section, error) {
-	return r.poll(p.Commit, func(again polledRange) groups.Section {
+func (r *Request) Poll(p groups.Poll) (Polled, error) {
+	p.MayCommitLate = true
+	return r.poll(p.Commit, &p.Late, func(again polledRange) groups.Section {
 		if again.count > 0 {
 			p.Strategy, p.Count, p.Commit = galgo.FromOffset(again.first), again.count, false
 		}
@@ -41,10 +50,11 @@ func (r *Request) Poll(p groups.Poll) (groups.Section, error) {
 }
 
 // Fetch is like Poll, for a fetch with one target. It may wait, and its messages are nil if there are none.
-func (r *Request) Fetch(f groups.Fetch) (groups.Section, error) {
+func (r *Request) Fetch(f groups.Fetch) (Polled, error) {
+	f.MayCommitLate = true
 	f.BeforeRead = r.stillSignedIn // The login may end during the wait.
 	end := time.Now().Add(f.Wait)
-	return r.poll(f.Commit, func(again polledRange) groups.Section {
+	return r.poll(f.Commit, &f.Late, func(again polledRange) groups.Section {
 		f.Wait = max(time.Until(end), 0)
 		if t := &f.Targets[0]; again.count > 0 {
 			t.Strategy, t.Expect.Incarnation = galgo.FromOffset(again.first), again.incarnation
@@ -59,7 +69,7 @@ func (r *Request) Fetch(f groups.Fetch) (groups.Section, error) {
 }
 
 // poll calls try until the node accepts it. try gets the messages that an earlier request has committed and not delivered.
-func (r *Request) poll(commit bool, try func(again polledRange) groups.Section) (s groups.Section, err error) {
+func (r *Request) poll(commit bool, late *groups.LateCommit, try func(again polledRange) groups.Section) (s Polled, err error) {
 	r.ReleaseMemory()
 	var again polledRange
 	if commit {
@@ -67,15 +77,30 @@ func (r *Request) poll(commit bool, try func(again polledRange) groups.Section) 
 		if err != nil {
 			return s, err
 		}
+		if a.polled.pending {
+			a.polled = polledRange{}
+		}
 		again = a.polled
 	}
 	code := r.Try(func() galgo.Code {
-		s = try(again)
+		s.Section = try(again)
 		r.messages = s.Messages
 		return s.Code
 	})
 	if m := s.Messages; code == galgo.CodeOK && commit && again.count == 0 && m != nil && m.Count > 0 {
-		r.attempt.polled = polledRange{m.First, m.Count, s.Position.Incarnation}
+		r.attempt.polled = polledRange{m.First, m.Count, s.Position.Incarnation, *late != nil}
+		if commit := *late; commit != nil {
+			s.Commit = func() error { return commitWritten(r, commit) }
+		}
 	}
 	return s, r.Refusal(code)
+}
+
+func commitWritten(r *Request, commit groups.LateCommit) error {
+	if err := r.Flush(); err != nil || r.withheld {
+		return err
+	}
+	code := commit(r.Context())
+	r.attempt.polled.pending = code != galgo.CodeOK
+	return r.Refusal(code)
 }

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // classicConn is a connection in the classic dialect, which predates protocol 0.11. Its client
@@ -55,8 +56,9 @@ type classicRequest struct {
 	outcomeUnknown bool                 // an earlier try may have taken effect
 	target         *broker.PartitionRef // the partition chosen by the first try of a send
 	firstID        galgo.MessageID
-	response       []byte // including the header; nil for an empty body
-	release        func() // frees the data from which the response was built; may be nil
+	response       []byte         // including the header; nil for an empty body
+	release        func()         // frees the data from which the response was built; may be nil
+	gate           transport.Gate // of the response; may be nil
 }
 
 // Errors that close a classic connection.
@@ -194,7 +196,11 @@ func (c *classicConn) serve(ctx context.Context, r *classicRequest) error {
 		copied = int64(len(r.response)) // the source data stays in memory until the client has read the response
 	}
 	c.out.transfer.Add(copied)
-	c.write(r.response)
+	if r.gate != nil {
+		c.out.writeGated(r.response[:classic.ReplyHeaderSize], nil, [][]byte{r.response[classic.ReplyHeaderSize:]}, r.gate)
+	} else {
+		c.write(r.response)
+	}
 	c.out.transfer.Add(-copied)
 	c.response = r.response
 	if cap(c.response) > bufferKeepMax {
@@ -235,7 +241,7 @@ func (r *classicRequest) drop() {
 	if r.release != nil {
 		r.release()
 	}
-	r.response, r.release = nil, nil
+	r.response, r.release, r.gate = nil, nil, nil
 }
 
 // dispatch runs the request's handler, and retries it for a few seconds while the code is

@@ -58,7 +58,7 @@ func (c *classicConn) flush(_ context.Context, r *classicRequest, m *classic.Flu
 func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.PollRequest) galgo.Code {
 	p := groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: c.pollBytes(), Commit: m.AutoCommit, Copied: true,
+		Bytes: c.pollBytes(), Commit: m.AutoCommit, MayCommitLate: true, Copied: true,
 	}
 	if c.isAmbiguous() {
 		p.Count, p.Commit = 0, false
@@ -83,7 +83,7 @@ func (c *classicConn) pollPartition(ctx context.Context, r *classicRequest, p *g
 		}
 		return code
 	}
-	r.release = messages.Release
+	r.release, r.gate = messages.Release, c.commitGate(ctx, p.Late, p.Strategy, false)
 	r.response, _, _ = classic.AppendPoll(c.response[:0], r.generation, &classic.Polled{
 		PartitionID: messages.Partition, CurrentOffset: messages.Current, Batches: messages.Chunks,
 	}, c.responseMax)

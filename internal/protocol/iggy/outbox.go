@@ -56,6 +56,7 @@ type frameBatch struct {
 type piece struct {
 	from, to int
 	outside  []byte
+	gate     transport.Gate // nil unless the piece ends a gated frame
 }
 
 func newOutbox(conn transport.Conn, timeout time.Duration, fail context.CancelFunc, changed func()) *outbox {
@@ -66,6 +67,18 @@ func newOutbox(conn transport.Conn, timeout time.Duration, fail context.CancelFu
 // must not change until release is called: once, after the frame was written or
 // dropped.
 func (o *outbox) push(head, body []byte, tail [][]byte, release func()) {
+	o.enqueue(head, body, tail, release, nil)
+}
+
+// writeGated is push for a frame with a tail and a gate. It returns when the frame is written or dropped.
+func (o *outbox) writeGated(head, body []byte, tail [][]byte, gate transport.Gate) {
+	done := make(chan struct{})
+	o.enqueue(head, body, tail, func() { close(done) }, gate)
+	o.flush()
+	<-done
+}
+
+func (o *outbox) enqueue(head, body []byte, tail [][]byte, release func(), gate transport.Gate) {
 	o.mu.Lock()
 	if o.closed {
 		o.mu.Unlock()
@@ -77,6 +90,7 @@ func (o *outbox) push(head, body []byte, tail [][]byte, release func()) {
 	before := o.pending.bytes
 	o.pending.add(head, body)
 	o.pending.refer(tail)
+	o.pending.pieces[len(o.pending.pieces)-1].gate = gate
 	if release != nil {
 		o.pending.releases = append(o.pending.releases, release)
 	}
@@ -167,13 +181,6 @@ func (o *outbox) flush() {
 }
 
 func (o *outbox) write(b *frameBatch) error {
-	o.vector = o.vector[:0]
-	for _, p := range b.pieces {
-		if p.outside == nil {
-			p.outside = b.arena[p.from:p.to]
-		}
-		o.vector = append(o.vector, p.outside)
-	}
 	if err := o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(b.bytes)))); err != nil {
 		return err
 	}
@@ -183,10 +190,40 @@ func (o *outbox) write(b *frameBatch) error {
 		o.transfer.Begin(0, b.bytes/8)
 		defer o.transfer.End(0)
 	}
+	o.vector = o.vector[:0]
+	for _, p := range b.pieces {
+		if p.outside == nil {
+			p.outside = b.arena[p.from:p.to]
+		}
+		if o.vector = append(o.vector, p.outside); p.gate != nil {
+			if err := o.writeUpTo(p.gate, b.bytes); err != nil {
+				return err
+			}
+		}
+	}
+	if len(o.vector) == 0 {
+		return nil
+	}
 	// The write consumes the slice header it is given, so the vector keeps its own copy of the header.
 	o.buffers = o.vector
 	err := o.conn.WriteFrames(&o.buffers)
 	clear(o.vector)
+	return err
+}
+
+// writeUpTo writes and empties the vector, which is part of a batch of so many bytes. The time in the gate is not the
+// client's, which must not be disconnected for it.
+func (o *outbox) writeUpTo(gate transport.Gate, bytes int) error {
+	err := transport.WriteGated(o.conn, o.vector, func() error {
+		o.transfer.End(0)
+		defer o.transfer.Begin(0, bytes/8)
+		if err := gate(); err != nil {
+			return err
+		}
+		return o.conn.SetWriteDeadline(time.Now().Add(allowance(o.timeout, int64(bytes))))
+	})
+	clear(o.vector)
+	o.vector = o.vector[:0]
 	return err
 }
 

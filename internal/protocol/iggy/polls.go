@@ -2,11 +2,13 @@ package iggy
 
 import (
 	"context"
+	"log/slog"
 
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // poll serves messages. For a consumer group it polls as who.Member.
@@ -34,14 +36,30 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	default:
 		var prefix [wire.PollPrefixSize]byte
 		wire.PollPrefix{PartitionID: messages.Partition, CurrentOffset: messages.Current, Count: messages.Count}.Put(prefix[:])
-		c.respondLong(r, prefix[:], messages.Chunks, messages.Release)
+		c.respondGated(r, prefix[:], messages.Chunks, messages.Release, c.commitGate(ctx, p.Late, p.Strategy, c.stable))
+	}
+}
+
+// commitGate returns nil if commit is nil. The last arguments are those of refusedAutoCommit.
+func (l *baseConn) commitGate(ctx context.Context, commit groups.LateCommit, from galgo.PollingStrategy, stable bool) transport.Gate {
+	if commit == nil {
+		return nil
+	}
+	return func() error {
+		code := commit(ctx)
+		if refusedAutoCommit(code, from, stable) == galgo.CodeOK {
+			return nil
+		}
+		err := galgo.Errorf(code, "the offset was not stored")
+		l.Warn("connection closed within the response to a poll, whose auto-commit was refused; the client must poll again", slog.Any("error", err))
+		return err
 	}
 }
 
 func (c *conn) pollOf(m *wire.PollMessagesRequest) groups.Poll {
 	return groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: wire.PollBatchesMax(c.responseMax), Commit: m.AutoCommit,
+		Bytes: wire.PollBatchesMax(c.responseMax), Commit: m.AutoCommit, MayCommitLate: true,
 	}
 }
 

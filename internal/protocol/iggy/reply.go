@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // transportID returns the connection id as a client id, which is what Iggy's server puts into reply
@@ -19,23 +20,38 @@ func (c *conn) transportID() (id galgo.ClientID) {
 // push queues a reply. The body is copied; the tail must stay as it is until
 // release is called.
 func (c *conn) push(h *wire.ReplyHeader, body []byte, tail [][]byte, release func()) {
+	head := headOf(h, body, tail)
+	c.out.push(head[:], body, tail, release)
+}
+
+func headOf(h *wire.ReplyHeader, body []byte, tail [][]byte) (head [wire.HeaderSize]byte) {
 	size := wire.HeaderSize + len(body)
 	for _, t := range tail {
 		size += len(t)
 	}
 	h.Size = uint32(size)
-	var head [wire.HeaderSize]byte
 	h.Put(head[:])
-	c.out.push(head[:], body, tail, release)
+	return head
 }
 
 // respond queues the successful reply to a non-replicated command.
 func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil) }
 
 func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func()) {
+	c.respondGated(r, body, tail, release, nil)
+}
+
+// respondGated waits for the write unless gate is nil, so that the next request finds what the gate has done.
+func (c *conn) respondGated(r *request, body []byte, tail [][]byte, release func(), gate transport.Gate) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Op, h.Commit, h.Context = r.Session, c.server.broker.CommitOp(), r.replyContext
-	c.push(&h, body, tail, release)
+	if gate == nil {
+		c.push(&h, body, tail, release)
+		return
+	}
+	head := headOf(&h, body, tail)
+	c.out.writeGated(head[:], body, tail, gate)
+	release()
 }
 
 // refuse fails a request with an error status and no body.

@@ -188,12 +188,16 @@ func (r *quicServerConn) Write(p []byte) (int, error) { return writeFrames(r, p)
 // WriteFrames writes responses to their waiting requests. It drops all other frames, because they
 // have no stream.
 func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
-	err := r.frame.dialect.responses.each(*pieces, r.writeResponse)
+	err := r.writeGated(*pieces, nil)
 	*pieces = nil
 	return err
 }
 
-func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
+func (r *quicServerConn) writeGated(pieces [][]byte, gate Gate) error {
+	return r.frame.dialect.responses.eachGated(pieces, gate, r.writeResponse)
+}
+
+func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate Gate) error {
 	streamOf, final := r.take, !r.isNotice(frame[0])
 	if !final {
 		streamOf = r.find
@@ -202,7 +206,10 @@ func (r *quicServerConn) writeResponse(frame [][]byte, _ int) error {
 	if stream == nil {
 		return nil
 	}
-	for _, p := range frame {
+	for i, p := range frame {
+		if err := gate.before(frame, i); err != nil {
+			return err
+		}
 		if _, err := stream.Write(p); err != nil {
 			if _, gone := errors.AsType[*quic.StreamError](err); gone {
 				return nil // the peer has cancelled the stream

@@ -52,6 +52,13 @@ func (s stream) quickAck() {
 	}
 }
 
+// limitUnsent makes writes wait for the peer. The kernel would otherwise take megabytes for one that reads nothing.
+func (s stream) limitUnsent() {
+	if tcp, ok := socket.Bare(s.Conn).(syscall.Conn); ok {
+		setUnsentMax(tcp, 128<<10)
+	}
+}
+
 // Reset closes a connection. Over TCP it does so with socket.Reset.
 func Reset(conn Conn) {
 	if s, ok := conn.(interface{ reset() }); ok {

@@ -94,15 +94,22 @@ var errPeerClosed = errors.New("transport: the peer closed the connection")
 func (m *webSocketConn) Write(p []byte) (int, error) { return writeFrames(m, p) }
 
 func (m *webSocketConn) WriteFrames(pieces *net.Buffers) error {
-	m.writing.Lock()
-	defer m.writing.Unlock()
-	err := m.frame.dialect.responses.each(*pieces, m.writeMessage)
+	err := m.writeGated(*pieces, nil)
 	*pieces = nil
 	return err
 }
 
-func (m *webSocketConn) writeMessage(frame [][]byte, size int) error {
-	if len(frame) > 1 && size <= gatherMax {
+func (m *webSocketConn) writeGated(pieces [][]byte, gate Gate) error {
+	m.writing.Lock()
+	defer m.writing.Unlock()
+	if gate != nil {
+		stream{m.Conn}.limitUnsent()
+	}
+	return m.frame.dialect.responses.eachGated(pieces, gate, m.writeMessage)
+}
+
+func (m *webSocketConn) writeMessage(frame [][]byte, size int, gate Gate) error {
+	if len(frame) > 1 && size <= gatherMax && gate == nil {
 		m.scratch = m.scratch[:0]
 		for _, p := range frame {
 			m.scratch = append(m.scratch, p...)
@@ -116,7 +123,10 @@ func (m *webSocketConn) writeMessage(frame [][]byte, size int) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range frame {
+	for i, p := range frame {
+		if err := gate.before(frame, i); err != nil {
+			return err
+		}
 		for len(p) > 0 {
 			n := min(len(p), fragmentMax)
 			if _, err := w.Write(p[:n]); err != nil {

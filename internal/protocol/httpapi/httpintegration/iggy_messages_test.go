@@ -159,6 +159,7 @@ func TestPollWhoseResponseWasCutOffIsServedAgain(t *testing.T) {
 	if _, err := conn.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
+	n.Do("GET "+messages+"?kind=next&count=1", "").Want(200, `"offset":0`) // Nothing is committed yet.
 	conn.Close()
 	for deadline := time.Now().Add(time.Minute); !strings.Contains(n.Do(line, "").Want(200).Body, fmt.Sprint(`"count":`, count)); {
 		if time.Now().After(deadline) { // the server notices the close a moment later

@@ -44,7 +44,7 @@ func (s *sink) Bytes(_ int, _ string, b []byte) error {
 }
 
 func (s *sink) poll(b batch.Batch, forms headerForms) error {
-	return respondInPieces(s, func(w *pieces) { w.polled(polledOf(b), forms) })
+	return respondInPieces(s, func(w *pieces) { w.polled(httpapi.Polled{Section: polledOf(b)}, forms) })
 }
 
 func polledOf(b batch.Batch) groups.Section {
@@ -104,7 +104,7 @@ func TestMessagesAllocateNothing(t *testing.T) {
 	m, to := polledOf(decoded(t, sendOf(`{"payload":"Pj4+","user_headers":`+listed+`},{"payload":"","user_headers":"AAAA"}`, 500)).batch), new(sink)
 	for _, forms := range []headerForms{listOrBase64, listOnly, mapOnly} {
 		w := &pieces{to: to, size: pieceSize}
-		if n := testing.AllocsPerRun(3, func() { to.Reset(); w.polled(m, forms) }); n > 2 {
+		if n := testing.AllocsPerRun(3, func() { to.Reset(); w.polled(httpapi.Polled{Section: m}, forms) }); n > 2 {
 			t.Errorf("forms %d: a poll of 1000 allocates %v times", forms, n)
 		}
 	}

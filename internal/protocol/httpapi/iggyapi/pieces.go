@@ -78,9 +78,12 @@ func (w *pieces) text(s string) { w.b = append(w.b, s...) }
 
 // spill writes the buffer once it holds a full piece.
 func (w *pieces) spill() {
-	if len(w.b) < w.size {
-		return
+	if len(w.b) >= w.size {
+		w.flush()
 	}
+}
+
+func (w *pieces) flush() {
 	if !w.begun {
 		w.to.Begin(http.StatusOK, jsonType)
 		w.begun = true

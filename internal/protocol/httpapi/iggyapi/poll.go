@@ -19,7 +19,7 @@ func poll(r *httpapi.Request) error {
 		return respondPolled(p, f, r.Fetch)
 	}
 	// Clients before Iggy 0.10 rely on the size limit and the errors of Poll, which differ from those of Fetch.
-	return respondPolled(p, f, func(f groups.Fetch) (groups.Section, error) {
+	return respondPolled(p, f, func(f groups.Fetch) (httpapi.Polled, error) {
 		t := f.Targets[0]
 		return r.Poll(groups.Poll{
 			Consumer: f.Consumer, Stream: f.Stream, Topic: f.Topic, Partition: codec.Partition(t.Partition), Strategy: t.Strategy,
@@ -39,7 +39,7 @@ func (p *params) autoCommit(otherwise bool) bool {
 	return p.oneOf("auto_commit", p.get("auto_commit", strconv.FormatBool(otherwise)), "true", "false") == "true"
 }
 
-func respondPolled(p *params, f groups.Fetch, read func(groups.Fetch) (groups.Section, error)) error {
+func respondPolled(p *params, f groups.Fetch, read func(groups.Fetch) (httpapi.Polled, error)) error {
 	if p.err != nil {
 		return p.err
 	}

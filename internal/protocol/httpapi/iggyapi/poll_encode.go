@@ -6,10 +6,10 @@ import (
 	"github.com/segmentio/asm/base64"
 
 	"galgo/internal/batch"
-	"galgo/internal/broker/groups"
+	"galgo/internal/protocol/httpapi"
 )
 
-func (w *pieces) polled(s groups.Section, forms headerForms) {
+func (w *pieces) polled(s httpapi.Polled, forms headerForms) {
 	var count uint32
 	var chunks [][]byte
 	if m := s.Messages; m != nil {
@@ -30,6 +30,11 @@ func (w *pieces) polled(s groups.Section, forms headerForms) {
 			w.spill()
 		}
 		chunks = rest
+	}
+	if s.Commit != nil {
+		if w.flush(); w.err == nil {
+			w.err = s.Commit()
+		}
 	}
 	w.text("]}\n")
 }

@@ -1,0 +1,95 @@
+package iggy
+
+import (
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+var (
+	largePayload = strings.Repeat("x", 300<<10)
+	committing   = pollBody(0, galgo.FromNext(), 1, true)
+)
+
+func (p *peer) unread() int { return len(payloads(p.poll(pollBody(0, galgo.FromNext(), 100, false)))) }
+
+func TestALargePollCommitsOnlyWhatIsRead(t *testing.T) {
+	for name, begin := range map[string]func(*rig) io.ReadCloser{
+		"classic": func(r *rig) io.ReadCloser {
+			p := r.classicSignedIn()
+			p.write(classicFrame(wire.CommandPollMessages, classicPoll(consumer7, broker.Chosen{Present: true}, galgo.FromNext(), 1, true)))
+			return p.conn
+		},
+		"0.11": func(r *rig) io.ReadCloser {
+			p := r.signedIn()
+			p.send(p.commandHeader(wire.CommandPollMessages), committing)
+			return p.conn
+		},
+		"0.12": func(r *rig) io.ReadCloser {
+			p := r.root012()
+			p.send(p.next(wire.CommandPollMessages, p.route(0)), committing)
+			return p.conn
+		},
+		"fetch": func(r *rig) io.ReadCloser {
+			p := r.root012()
+			f := p.fetchRequest(0)
+			f.AutoCommit, f.Count, f.Targets[0].Strategy = true, 1, galgo.FromNext()
+			p.send(p.next(wire.CommandFetchMessages, wire.PartitionContext{}), f.Append(nil))
+			return p.conn
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newRig(t).raise()
+				p := r.signedIn()
+				p.makeTopic(1)
+				p.sendTo(0, largePayload, largePayload, largePayload)
+				wantUnread := func(when string, want int) {
+					synctest.Wait()
+					if got := p.unread(); got != want {
+						t.Fatalf("%s, %d messages are unread, want %d", when, got, want)
+					}
+				}
+				read := func(conn io.ReadCloser) int64 {
+					size := make(chan int64)
+					go func() { n, _ := io.Copy(io.Discard, conn); size <- n }()
+					synctest.Wait()
+					conn.Close()
+					return <-size
+				}
+				conn := begin(r)
+				synctest.Wait()
+				conn.Close()
+				wantUnread("after the client has left", 3)
+				whole := read(begin(r))
+				wantUnread("after the response", 2)
+
+				conn = begin(r)
+				synctest.Wait()
+				p.poll(committing)
+				if got := read(conn); got != whole-1 {
+					t.Errorf("a poll whose message another has got receives %d of %d bytes", got, whole)
+				}
+				defer begin(r).Close()
+				wantUnread("during the poll after a refusal", 0)
+			})
+		})
+	}
+}
+
+func TestEachTransportCommitsALargePoll(t *testing.T) {
+	eachCarrier(t, func(t *testing.T, c carrier) {
+		p := overCarrier(t, c).signedIn()
+		p.makeTopic(1)
+		p.sendTo(0, largePayload, "next")
+		if got := payloads(p.poll(committing)); !slices.Equal(got, []string{largePayload}) || p.unread() != 1 {
+			t.Errorf("the poll has %d messages, and leaves %d", len(got), p.unread())
+		}
+	})
+}

@@ -1,0 +1,50 @@
+package transport
+
+import "net"
+
+// Gate is called when all of a frame but its last byte is written. After an error the peer never gets that byte, and the
+// connection must be closed.
+type Gate func() error
+
+// WriteGated is WriteFrames for a server, with a gate in the last frame. The last piece must not be empty, nor hold a header.
+// The gate is not called if the peer has abandoned the request.
+func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
+	n, last := len(pieces)-1, pieces[len(pieces)-1]
+	pieces = append(pieces[:n:n], last[:len(last)-1], last[len(last)-1:])
+	if framed, ok := conn.(interface{ writeGated([][]byte, Gate) error }); ok {
+		return framed.writeGated(pieces, gate)
+	}
+	if s, ok := conn.(interface{ limitUnsent() }); ok {
+		s.limitUnsent()
+	}
+	most, end := pieces[:n+1], pieces[n+1:]
+	if err := conn.WriteFrames(&most); err != nil {
+		return err
+	}
+	if err := gate(); err != nil {
+		return err
+	}
+	return conn.WriteFrames(&end)
+}
+
+// before calls a gate, which may be nil, if piece i is the last of its frame.
+func (g Gate) before(frame [][]byte, i int) error {
+	if g == nil || i < len(frame)-1 {
+		return nil
+	}
+	return g()
+}
+
+// eachGated is each, and passes the gate on with the last frame.
+func (f *framing) eachGated(pieces [][]byte, gate Gate, emit func(frame [][]byte, size int, gate Gate) error) error {
+	left := 0
+	for _, p := range pieces {
+		left += len(p)
+	}
+	return f.each(pieces, func(frame [][]byte, size int) error {
+		if left -= size; left > 0 {
+			return emit(frame, size, nil)
+		}
+		return emit(frame, size, gate)
+	})
+}
