@@ -83,13 +83,20 @@ func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
 // keyCheckTimeout keeps a partition that cannot be read from delaying a send to the others for long.
 const keyCheckTimeout = time.Second
 
-// CheckKeys checks the placement of the keys of a topic on which the session has any permission.
-func CheckKeys(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
+// CheckKeys checks the placement of the keys of a topic on which the session has any permission. It searches
+// for the wanted keys only with the permission to poll, because the result tells which exist.
+func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool) (fetch.KeyCheck, galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return fetch.KeyCheck{}, code
 	}
+	if wanted != nil && !e.Topic.Options.Configs.Compacted() {
+		return fetch.KeyCheck{}, code
+	}
+	if wanted != nil && !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
+		wanted = nil
+	}
 	ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
 	defer cancel()
-	return q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic), code
+	return q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted), code
 }

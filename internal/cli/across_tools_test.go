@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/testenv"
 )
 
 // toolsRig is a node with the topic s.t of a Kafka client, for comparing what commands, /v1 and Kafka's protocol say.
@@ -117,6 +120,7 @@ func TestCountsLeaveOutAbortedAndOpenTransactions(t *testing.T) {
 	wantOutput(t, r.environ, "group seek g --by 2", "0 1 503 2 are passed over")
 	r.Do("GET"+toolsTopic, "").Want(200, `"hidden":{"readable_messages":3,"aborted_messages":500,"pending_messages":4}`)
 	wantOutput(t, r.environ, "topic get s.t", "readers get 3", "aborted transactions 500", "open transactions 4")
+	wantExit(t, r.environ, "topic list", ExitOK, "s.t counts 504 messages")
 }
 
 func TestAMemberWithoutACommitIsBehind(t *testing.T) {
@@ -152,6 +156,7 @@ func TestOneTimeGivesOneOffset(t *testing.T) {
 		t.Errorf("Kafka's protocol finds %v, %v", listed, err)
 	}
 	r.wantValues("--from 36h", "1 0")
+	wantExit(t, r.environ, "consume s.t --from 36h --to end", ExitOK, "--clock server")
 	r.Do("GET"+toolsTopic+"/messages?time=36h+ago&limit=1", "").Want(200, `"offset":2`)
 	r.Do("GET"+toolsTopic+"/messages?time=36h+ago&limit=1&clock=server", "").Want(200, `"offset":0`)
 	r.wantValues("--from 36h --clock server", "3 2 1 0")
@@ -181,7 +186,10 @@ func TestADeletedKeyIsGoneWhoeverPlacedIt(t *testing.T) {
 	must(t, r.environ, "message send s t --tombstone --key c")
 	must(t, r.environ, "user create sender secret-enough -g send_messages")
 	must(t, append(r.environ[:2:2], "GALGO_USERNAME=sender", "GALGO_PASSWORD=secret-enough"), "produce s.t --tombstone --key d")
-	r.Do("POST"+toolsTopic+"/messages", tombstone).Want(200, "all 3 partitions")
+	r.Do("POST"+toolsTopic+"/messages", tombstone).Want(200, "that have their keys")
+	if sent := r.Do("POST"+toolsTopic+"/messages", tombstone).Want(200).Body; strings.Count(string(sent), `"offset"`) != 1 {
+		t.Errorf("a key that no other partition has gets the tombstones %s", sent)
+	}
 	newest := map[string]string{}
 	for line := range strings.FieldsSeq(r.values(`--format %p/%k=%v\n`)) {
 		place, value, _ := strings.Cut(line, "=")
@@ -222,4 +230,46 @@ func TestChangingALimitKeepsItsMeaning(t *testing.T) {
 	r.until("the unread messages have expired", func() bool { return r.values("") == "" })
 	must(t, r.environ, "topic update s.t --set max_topic_size=2GiB")
 	r.Do("GET"+toolsTopic, "").Want(200, `{"name":"keep.unread","value":"false"`)
+}
+
+func TestTimesInAWrongUnitGoByTheServersClock(t *testing.T) {
+	r := newToolsRig(t, 2)
+	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t", ManualPartitions: true})
+	defer w.Close(t.Context())
+	for id, µs := range []int64{time.Now().UnixMilli(), time.Now().UnixNano()} {
+		noError(t, w.Write(t.Context(), galgo.Record{Partition: uint32(id), Value: []byte("x"), Time: time.UnixMicro(µs)}))
+	}
+	r.wantValues("--from 1h", "x x")
+	r.wantValues("--from 2100-01-01", "")
+}
+
+func TestALargeTopicIsSearchedInFull(t *testing.T) {
+	testenv.Long(t)
+	r := newToolsRig(t, 2, "cleanup.policy=compact", "min.compaction.lag.ms=36000000")
+	ref, err := r.Client().FindTopic(t.Context(), "s.t")
+	noError(t, err)
+	key, stray := []byte("a"), []byte("b")
+	id := ref.KeyHash.Partition(key, 2)
+	for ref.KeyHash.Partition(stray, 2) == id {
+		stray[0]++
+	}
+	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t", ManualPartitions: true})
+	defer w.Close(t.Context())
+	ahead := time.Now().Add(30 * time.Minute)
+	noError(t, w.Write(t.Context(), slices.Repeat([]galgo.Record{{Partition: id, Key: key, Value: make([]byte, 1<<19), Time: ahead}}, 540)...))
+	noError(t, w.Write(t.Context(), galgo.Record{Partition: id, Key: stray}))
+	if offset, err := r.Client().Admin().LocateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), id, ahead); offset != 0 || err != nil {
+		t.Errorf("the time of the first message has offset %d, %v", offset, err)
+	}
+	r.Do("POST"+toolsTopic+"/messages", fmt.Sprintf(`{"messages":[{"key":%q,"tombstone":true}]}`, stray)).Want(200, `"offset":541`, "could not be searched")
+}
+
+func TestManyRangesAreCountedExactly(t *testing.T) {
+	r := newToolsRig(t, 1)
+	r.send(r.producer(), 0, "a b")
+	counts, err := r.Client().Admin().Count(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), slices.Repeat([]client.OffsetRange{{To: 2}}, 100)...)
+	noError(t, err)
+	if want := (client.MessageCount{Messages: 2}); counts[99] != want {
+		t.Errorf("got %+v, want %+v", counts[99], want)
+	}
 }

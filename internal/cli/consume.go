@@ -19,6 +19,8 @@ import (
 const consumeCommitInterval = time.Second
 
 type consumeFlags struct {
+	times []uint64 // of --from and --to by the producers' clocks, in µs
+
 	from, to, group, format string
 	partitions              []string
 	count                   uint64
@@ -82,6 +84,11 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 			if err != nil {
 				return err
 			}
+			for _, µs := range f.times {
+				if noteClocks(limited, e, partitionRef{c, galgo.NumericID(topic.StreamID), galgo.NumericID(topic.TopicID), 0}, topic.Partitions, µs) {
+					break
+				}
+			}
 			for _, p := range cfg.Partitions {
 				if p >= topic.Partitions {
 					return errNoPartition(topic, p)
@@ -139,6 +146,7 @@ func (f *consumeFlags) place(flag, text string) (client.Position, error) {
 	if f.clock == position.ServerClock {
 		return client.AtTime(timeOfMicros(µs)), nil
 	}
+	f.times = append(f.times, µs)
 	return client.AtRecordTime(timeOfMicros(µs)), nil
 }
 

@@ -110,6 +110,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
+		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
 		return printList(e, topicViews(topics), topicTable(e.humanized(), topics...), slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
@@ -130,6 +131,7 @@ func topicListAll(ctx context.Context, e *env) error {
 		for _, v := range topics {
 			t.add([]any{v.fullName, v.PartitionsCount, v.messages(), v.size(), durationCell(v.MessageExpiry), limitCell(v.MaxSize), v.compacted()}[:len(t[0])]...)
 		}
+		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})

@@ -3,6 +3,7 @@ package engine
 import (
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -127,6 +128,9 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 	id := vsr.GroupID(r.Group)
 	served := data.RemoteReads{Shard: d}.HasReached(id, vsr.Op(r.After.Op), r.After.Generation, r.After.Deleted) && !l.mustRefuseReads(r.Group)
 	result = backend.ReadResult{Outcome: backend.ReadBehind, Stats: l.localStats(r.Group).Snapshot()}
+	if l.View().Level() < schema.Level5 { // An older node would refuse the response.
+		result.Stats.Ranges = 0
+	}
 	switch {
 	case !served:
 	case r.What == backend.ReadOffset:

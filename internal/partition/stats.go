@@ -95,7 +95,7 @@ type Snapshot struct {
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
 	OldestOpen uint64 // the transaction that begins at the stable offset, by TransactionProof.Begun; 0 if none is open
-	Ranges     uint64 // see Transactions.Ranges; 0 if Remote
+	Ranges     uint64 // see Transactions.Ranges; if Remote at most 1, and 0 below level 5
 	// AbortedBefore counts the aborted offsets that directly precede FirstOffset. A reader among them has lost nothing.
 	AbortedBefore uint64
 	// EarlyOffsets is the number of offsets past the stable one that a poll with PollRequest.EarlyCommits may read; 0 if Remote.

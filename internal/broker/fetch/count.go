@@ -10,6 +10,7 @@ import (
 	"galgo/internal/batch"
 	"galgo/internal/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/position"
 )
@@ -68,10 +69,11 @@ func (f *Fetcher) tally(ctx context.Context, p *metadata.Partition, stats *parti
 	return t
 }
 
-// MayHaveAborted reports whether a partition may store aborted messages. Other nodes do not tell that, so for their
-// partitions it depends on whether the cluster has transactional producers.
+// MayHaveAborted reports whether a partition may store aborted messages. Below level 5 other nodes do not tell that,
+// so for their partitions it depends on whether the cluster has transactional producers.
 func (f *Fetcher) MayHaveAborted(stats *partition.Snapshot) bool {
-	return stats.Ranges > 0 || stats.Remote && f.backend.View().CountTransactionalIDs() > 0
+	view := f.backend.View()
+	return stats.Ranges > 0 || stats.Remote && view.Level() < schema.Level5 && view.CountTransactionalIDs() > 0
 }
 
 // inspect visits the messages of one read. next is the offset after them, or the highest if there are none. It does not wait

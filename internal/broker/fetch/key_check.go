@@ -9,12 +9,14 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/batch"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 	"galgo/internal/record"
 )
 
 const (
-	keyCheckBytes = 16 << 20 // that one check reads, in all partitions together
-	keyChecksMax  = 1 << 17  // partitions whose progress is remembered
+	keyCheckBytes  = 16 << 20  // that one check reads, in all partitions together
+	keySearchBytes = 256 << 20 // likewise, for one that searches for keys
+	keyChecksMax   = 1 << 17   // partitions whose progress is remembered
 	// keyCheckRecent is how many offsets are checked in a partition that is not compacted, where old keys do not matter.
 	keyCheckRecent = 100
 )
@@ -25,7 +27,12 @@ type KeyCheck struct {
 	Compacted bool `json:"compacted"`
 	Mixed     bool `json:"mixed"`    // some value is in another partition
 	Complete  bool `json:"complete"` // all messages were checked, and none is
-	Pending   bool `json:"pending"`  // with Mixed: an open transaction keeps messages from readers
+	More      bool `json:"more"`     // another check would get further
+	Pending   bool `json:"pending"`  // an open transaction keeps messages of Suspects from readers
+	// Suspects are the partitions of a compacted topic that may have a value of any key.
+	Suspects []uint32 `json:"suspects,omitempty"`
+	// Holders has for each key that was searched for the further partitions with a value of it, apart from that of its hash.
+	Holders map[string][]uint32 `json:"-"`
 }
 
 // keyChecks has for each placement the offset below which all keys agree with it, so that a message is read once.
@@ -55,44 +62,82 @@ func (c *keyChecks) set(p placement, below uint64) {
 	c.below[p] = below
 }
 
-// CheckKeys continues the check of a topic. It leaves out the partitions that it cannot read before ctx ends, and checks no permission.
-func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic) KeyCheck {
-	c := KeyCheck{Compacted: t.Options.Configs.Compacted(), Complete: true}
-	for p := range view.Partitions(t) {
-		if t.Partitions > 1 && !c.Mixed {
-			mixed, complete := f.checkKeysIn(ctx, t, p)
-			c.Mixed, c.Complete = mixed, c.Complete && complete
-		}
-		stats, _ := f.backend.Stats(p.Group)
-		c.Pending = c.Pending || stats.Beyond.Unstable > 0
-	}
-	c.Pending = c.Pending && c.Mixed
-	return c
+// keyChecker is the state of one check.
+type keyChecker struct {
+	KeyCheck
+	fetcher *Fetcher
+	topic   *metadata.Topic
+	wanted  map[string]bool
+	left    int // bytes
 }
 
-func (f *Fetcher) checkKeysIn(ctx context.Context, t *metadata.Topic, p *metadata.Partition) (mixed, complete bool) {
-	at, compacted := placement{p.Group, p.PurgeGeneration, t.Partitions, t.Options.KeyHash}, t.Options.Configs.Compacted()
-	stats, _ := f.backend.Stats(p.Group)
-	from := stats.EndOffset - min(stats.EndOffset, keyCheckRecent)
-	if compacted {
-		from = f.service.keys.get(at)
-		defer func() { f.service.keys.set(at, from) }()
+// CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
+func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, wanted map[string]bool) KeyCheck {
+	c := keyChecker{KeyCheck{Compacted: t.Options.Configs.Compacted()}, f, t, nil, keyCheckBytes}
+	if c.Compacted && len(wanted) > 0 {
+		c.wanted, c.left, c.Holders = wanted, keySearchBytes, map[string][]uint32{}
 	}
+	advanced := false
+	for p := range view.Partitions(t) {
+		switch stats, _ := f.backend.Stats(p.Group); {
+		case t.Partitions < 2:
+		case c.Compacted:
+			advanced = c.resume(ctx, p, &stats) || advanced
+		case !c.Mixed:
+			c.read(ctx, p, stats.EndOffset-min(stats.EndOffset, keyCheckRecent), func([]byte, bool) {})
+		}
+	}
+	c.More = advanced && (c.left <= 0 || ctx.Err() != nil)
+	c.Complete = t.Partitions < 2 || c.Compacted && !c.Mixed && c.Suspects == nil
+	return c.KeyCheck
+}
+
+// resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped
+// at a later offset that is not the end.
+func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
+	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.topic.Options.KeyHash}, &c.fetcher.service.keys
+	from, hasValue := checks.get(at), map[string]bool{}
+	below, ended := c.read(ctx, p, from, func(key []byte, isValue bool) {
+		if c.wanted[string(key)] && (isValue || hasValue[string(key)]) {
+			hasValue[string(key)] = isValue
+		}
+	})
+	checks.set(at, below)
+	if !ended {
+		c.Suspects, c.Pending = append(c.Suspects, p.ID), c.Pending || stats.Beyond.Unstable > 0
+		return below > from
+	}
+	now, _ := c.fetcher.backend.Stats(p.Group)
+	for key, has := range hasValue {
+		if has || now.Beyond.Unstable > 0 || c.fetcher.MayHaveAborted(&now) { // Its tombstone may never commit.
+			c.Holders[key] = append(c.Holders[key], p.ID)
+		}
+	}
+	return false
+}
+
+// read visits the misplaced keys from an offset on. Unless keys are wanted it stops at the first value. It returns the offset
+// below which it has seen no such value, and whether it has reached the end.
+func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint64, misplaced func(key []byte, isValue bool)) (below uint64, ended bool) {
 	var r record.Record
+	below, mixed := from, false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
-		r.Read(m.UserHeaders())
-		// The next check begins at a misplaced value, which compaction may have removed by then.
-		if mixed = mixed || r.Key != nil && !r.Null && at.hash.Partition(r.Key, at.partitions) != p.ID; !mixed {
-			from = offset + 1
+		if r.Read(m.UserHeaders()); r.Key != nil && c.topic.Options.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
+			misplaced(r.Key, !r.Null)
+			mixed = mixed || !r.Null
+		}
+		if c.Mixed = c.Mixed || mixed; !mixed {
+			below = offset + 1
 		}
 	}
-	for left := keyCheckBytes / int(t.Partitions); left > 0 && !mixed && ctx.Err() == nil; {
-		request := backend.PollRequest{Strategy: galgo.FromOffset(from), Count: math.MaxUint32, Bytes: min(left, searchRead), Uncommitted: true}
-		_, bytes, code := f.inspect(ctx, p, request, visit)
+	// The first message is often the misplaced one of the last check, which compaction may have removed since.
+	for count := uint32(1); c.left > 0 && (!mixed || c.wanted != nil) && ctx.Err() == nil; count = math.MaxUint32 {
+		request := backend.PollRequest{Strategy: galgo.FromOffset(from), Count: count, Bytes: searchRead, Uncommitted: true}
+		next, bytes, code := c.fetcher.inspect(ctx, p, request, visit)
 		if code != galgo.CodeOK || bytes == 0 {
-			return false, compacted && code == galgo.CodeOK
+			return below, code == galgo.CodeOK
 		}
-		left -= bytes
+		from, c.left = next, c.left-bytes
 	}
-	return mixed, false
+	return below, false
 }

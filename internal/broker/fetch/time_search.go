@@ -17,10 +17,18 @@ import (
 const Newest = -3
 
 // Rather than scan more than scanMax bytes of old messages, Locate takes it that no producer's clock was more than aheadMax µs
-// ahead of the server's. A look at the last hour of a large topic would otherwise read all of it.
+// ahead of the server's. A look at the last hour of a large topic would otherwise read all of it. It scans anyway
+// if a sample of those messages contradicts that.
 const (
-	scanMax  = 256 << 20
-	aheadMax = 10e6
+	scanMax      = 256 << 20
+	aheadMax     = 10e6
+	aheadSamples = 64
+)
+
+// A producer's time outside these bounds, the years 1973 and 5138 in ms, was given in a wrong unit.
+const (
+	plausibleMin = 1e11
+	plausibleMax = 1e14
 )
 
 // timedOffset is the offset of a record and its timestamp in ms.
@@ -85,6 +93,9 @@ func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.
 	if code = s.scan(Span{span.Generation, base + span.First, base + span.End, span.Beyond}); s.found != notFound {
 		spot.Offset = uint64(s.found.offset) - base
 	}
+	if s.time >= plausibleMin && s.time < plausibleMax && (s.found.time >= plausibleMax || s.found == notFound && s.newest.time < plausibleMin) {
+		return stored, span, code
+	}
 	if stored.Time == from.Value { // It was copied from that message, whose own time is earlier, and which must not be skipped.
 		spot.Offset = min(spot.Offset, stored.Offset)
 	}
@@ -128,9 +139,10 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		}
 		next = s.pass(b)
 	}
-	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); s.likely > next && min(s.likely-next, stats.Messages)*uint64(MeanSize(&stats)) > scanMax {
+	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); s.likely > next && min(s.likely-next, stats.Messages)*uint64(MeanSize(&stats)) > scanMax && !s.seemsAhead(next) {
 		// The index cannot keep what this reads, so a long search is left to the scan below, whose retries make progress.
-		if _, full, code := s.read(s.likely, span.End, scanMax); !full || s.found != notFound {
+		if b, full, code := s.read(s.likely, span.End, scanMax); !full || s.found != notFound {
+			s.pass(b)
 			return code
 		}
 	}
@@ -146,6 +158,22 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		next = s.pass(b)
 	}
 	return galgo.CodeOK
+}
+
+// seemsAhead reports whether a sample of the offsets between from and likely has a time that is ahead of the server's. It
+// looks more closely near likely, where a small lead matters.
+func (s *timeSearch) seemsAhead(from uint64) (ahead bool) {
+	visit := func(_ uint64, header batch.Batch, f batch.Frame) {
+		ms, _ := s.timeOf(header, f)
+		ahead = ahead || ms > int64((header.BaseTimestamp()+aheadMax)/1000)
+	}
+	step := (s.likely-from)/aheadSamples + 1
+	for at := from; at < s.likely && !ahead; at += min(step, (s.likely-at+1)/2) {
+		if _, code := s.fetcher.ReadLog(s.ctx, s.log, galgo.FromOffset(at), 1, 0, func(m *Messages) { m.each(visit) }); code != galgo.CodeOK {
+			return true // The scan reports the error.
+		}
+	}
+	return ahead
 }
 
 // mayBeDeleted reports whether retention or compaction may have deleted a record since it was indexed. The part of its

@@ -146,7 +146,11 @@ func (c *CSV) readHeader() error {
 		for i, column := range c.columns {
 			names[i] = column.name
 		}
-		c.notef("the header is on line %d, with the columns %.300s", c.record, strings.Join(names, ", "))
+		advice := ""
+		if c.HeaderLine == 0 {
+			advice = "; it is not sent, so give --csv-columns if it is data"
+		}
+		c.notef("the header is on line %d, with the columns %.300s%s", c.record, strings.Join(names, ", "), advice)
 	}
 	return nil
 }

@@ -84,6 +84,7 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 const (
 	flagPrimary = 1 << iota
 	flagImported
+	flagRanges
 
 	flagUncommitted = 1 << 7
 )
@@ -100,7 +101,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //
 //	off  size  field
 //	  0     1  outcome   0 absent, 1 behind, 2 served
-//	  1     1  flags     1: the replica has heard the primary recently; 2: a restore has filled the partition
+//	  1     1  flags     1: the replica has heard the primary recently; 2: a restore has filled the partition;
+//	                     4: Ranges is not 0
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
@@ -117,7 +119,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
-	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported), byte(s.Primary.Node), 0)
+	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges), byte(s.Primary.Node), 0)
 	b = le.AppendUint32(b, s.Primary.View)
 	for _, n := range counters(s) {
 		b = le.AppendUint64(b, *n)
@@ -165,7 +167,7 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 
 // cutResult decodes the first result of a response, and returns the rest. The batches of a poll share the memory of b.
 func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []byte, _ error) {
-	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
+	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
 		return r, nil, errMalformed
 	}
 	s := &r.Stats
@@ -174,6 +176,7 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 	for i, n := range counters(s) {
 		*n = le.Uint64(b[8+8*i:])
 	}
+	s.Ranges = uint64(bit(b[1]&flagRanges != 0, 1))
 	s.CurrentOffset = max(s.EndOffset, 1) - 1
 	if purged := (partition.PurgedLog{Generation: le.Uint64(b[136:]), End: le.Uint64(b[144:])}); purged != (partition.PurgedLog{}) {
 		s.Purged = &purged

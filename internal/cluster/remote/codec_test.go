@@ -57,7 +57,7 @@ func TestRequestsBeyondTheLimitsAreRefused(t *testing.T) {
 	}
 }
 
-const goldenStats = `02 03 04 00 05000000 0600000000000000 0700000000000000 0800000000000000 0900000000000000 0a00000000000000 0b00000000000000
+const goldenStats = `02 07 04 00 05000000 0600000000000000 0700000000000000 0800000000000000 0900000000000000 0a00000000000000 0b00000000000000
 	0c00000000000000 0d00000000000000 0e00000000000000 0f00000000000000 1000000000000000 1100000000000000
 	1400000000000000 1500000000000000 1600000000000000 1700000000000000 1200000000000000 1300000000000000 `
 
@@ -84,7 +84,7 @@ func TestGoldenResults(t *testing.T) {
 	for _, c := range goldenResults {
 		r, want := c.result, unhex(t, goldenStats+c.body)
 		r.Outcome, r.Stats = backend.ReadServed, partition.Snapshot{
-			Imported: true, Primary: partition.Primary{Known: true, Node: 4, View: 5}, Applied: 6, Generation: 7, FirstOffset: 8, CurrentOffset: 8, EndOffset: 9,
+			Imported: true, Ranges: 1, Primary: partition.Primary{Known: true, Node: 4, View: 5}, Applied: 6, Generation: 7, FirstOffset: 8, CurrentOffset: 8, EndOffset: 9,
 			SizeBytes: 10, Messages: 11, Segments: 12, Arrived: 13, CleanedBelow: 14, CleanedAt: 15, Offsets: 16, Held: 17, Purged: &partition.PurgedLog{Generation: 18, End: 19},
 			Beyond: partition.Beyond{Aborted: 20, Unstable: 21}, OldestOpen: 22, AbortedBefore: 23,
 		}

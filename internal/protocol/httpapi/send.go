@@ -124,10 +124,10 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 }
 
 // CheckKeys is broker.CheckKeys for the split function of Send. A retry gets the result of the first try.
-func CheckKeys(r *Request, stream, topic galgo.Identifier) fetch.KeyCheck {
+func CheckKeys(r *Request, stream, topic galgo.Identifier, wanted map[string]bool) fetch.KeyCheck {
 	s := &r.attempt.send
 	if s.keys == nil {
-		check, _ := broker.CheckKeys(r.Conn.QueryNode(r.Context(), r.Session), stream, topic) // The send reports a missing topic.
+		check, _ := broker.CheckKeys(r.Conn.QueryNode(r.Context(), r.Session), stream, topic, wanted) // The send reports a missing topic.
 		s.keys = &check
 	}
 	return *s.keys

@@ -210,7 +210,7 @@ func (c *conn) reserve(ctx context.Context, r *request, size int64) bool {
 // readLocal reads the body of a non-replicated command into the scratch buffer and serves it. The
 // fields of every such command fit into that buffer, and trailing bytes are ignored.
 func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
-	if c.v012 || r.Command.ForReaders() { // The request outlives the reading of the next one.
+	if c.v012 || r.Command.ForReaders() || r.Command == wire.CommandMeasure { // It outlives the reading of the next one, or lists partitions.
 		r.body = make([]byte, min(size, fetchBodyMax))
 	} else {
 		if c.scratch == nil {

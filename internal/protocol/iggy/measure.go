@@ -24,5 +24,5 @@ func checkKeys(a *reader, body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic))
+	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic, nil))
 }

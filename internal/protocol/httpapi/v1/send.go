@@ -181,15 +181,16 @@ func (r *request) store(s *sending) error {
 	var spread tombstoneSpread
 	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitioner broker.Partitioner) (parts []httpapi.Part) {
 		out = nil
-		split := s.split(partitioner, false)
+		split := s.split(partitioner, nil)
 		ids := slices.Sorted(maps.Keys(split))
-		if spread = r.planTombstones(s, partitioner); spread.everywhere {
-			for id := range partitioner.Partitions { // They come last, so that the others keep their request numbers.
+		if spread = r.planTombstones(s, partitioner); spread.copies != nil {
+			withCopies := s.split(partitioner, spread.copies)
+			for _, id := range slices.Sorted(maps.Keys(withCopies)) { // They come last, so that the others keep their request numbers.
 				if split[id] == nil {
 					ids = append(ids, id)
 				}
 			}
-			split = s.split(partitioner, true)
+			split = withCopies
 		}
 		for _, id := range ids {
 			messages, to := split[id], galgo.ToPartition(id)
@@ -228,7 +229,7 @@ const anyPartition = math.MaxUint32
 
 // split groups the messages by partition. Messages without a partition join the first message that
 // has one, so that no partition gets two batches.
-func (s *sending) split(partitioner broker.Partitioner, tombstonesEverywhere bool) map[uint32][]galgo.Message {
+func (s *sending) split(partitioner broker.Partitioner, copies map[*outgoing][]uint32) map[uint32][]galgo.Message {
 	choose := func(to galgo.Partitioning, otherwise uint32) uint32 {
 		if s.to.Kind != 0 {
 			to = s.to
@@ -250,12 +251,11 @@ func (s *sending) split(partitioner broker.Partitioner, tombstonesEverywhere boo
 		if !m.timed {
 			m.Timestamp = now
 		}
-		if !tombstonesEverywhere || !s.isHashedTombstone(m) {
-			split[id] = append(split[id], m.Message)
-			continue
-		}
-		for id := range partitioner.Partitions {
-			split[id] = append(split[id], m.Message)
+		split[id] = append(split[id], m.Message)
+		for _, other := range copies[m] {
+			if other != id {
+				split[other] = append(split[other], m.Message)
+			}
 		}
 	}
 	return split

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -15,11 +16,11 @@ import (
 const spreadMax = 8 << 20
 
 // tombstoneSpread says where the tombstones go that name no partition. A tombstone deletes its key only in its own
-// partition, and a search for the key would cost a read of the topic for each request.
+// partition. One too many harms a consumer that merges partitions, so they follow the keys as far as those can be found.
 type tombstoneSpread struct {
-	everywhere bool
-	note       string
-	refusal    error
+	copies  map[*outgoing][]uint32 // partitions, which may include that of the hash
+	note    string
+	refusal error
 }
 
 func (s *sending) isHashedTombstone(m *outgoing) bool {
@@ -27,25 +28,35 @@ func (s *sending) isHashedTombstone(m *outgoing) bool {
 }
 
 func (r *request) planTombstones(s *sending, to broker.Partitioner) (spread tombstoneSpread) {
-	size := 0
+	keys, wanted := map[*outgoing]string{}, map[string]bool{}
 	for i := range s.messages {
 		if m := &s.messages[i]; s.isHashedTombstone(m) {
-			size += (messageCost + len(m.UserHeaders)) * (int(to.Partitions) - 1)
+			var tombstone record.Record
+			tombstone.Read(m.UserHeaders)
+			keys[m] = string(tombstone.Key)
+			wanted[keys[m]] = true
 		}
 	}
-	if size <= 0 {
+	if len(keys) == 0 || to.Partitions < 2 {
 		return spread
 	}
-	switch keys := httpapi.CheckKeys(r.Request, galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic)); {
-	case !keys.Compacted, keys.Complete:
-	case !keys.Mixed:
-		spread.note = "The tombstones went to the partitions of the topic's key hash. Not all of the topic is checked yet for keys in other partitions, which galgo produce --tombstone finds."
-	case size > spreadMax:
-		spread.refusal = httpapi.Refuse(http.StatusRequestEntityTooLarge, "the topic has keys outside the partitions of its key hash, and copies of the tombstones for all %d partitions exceed %d MiB", to.Partitions, spreadMax>>20).
-			Advise("send fewer at a time, or give each its partition")
-	default:
-		spread.everywhere, spread.refusal = true, r.ReserveGrowth(size)
-		spread.note = fmt.Sprintf("The tombstones went to all %d partitions, because the topic has keys outside the partitions of its key hash.", to.Partitions)
+	found := httpapi.CheckKeys(r.Request, galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), wanted)
+	size, copies := 0, map[*outgoing][]uint32{}
+	for m, key := range keys {
+		copies[m] = slices.Concat(found.Holders[key], found.Suspects)
+		if size += (messageCost + len(m.UserHeaders)) * len(copies[m]); size > spreadMax {
+			spread.refusal = httpapi.Refuse(http.StatusRequestEntityTooLarge, "the keys may be outside the partitions of the topic's key hash, and the copies of their tombstones exceed %d MiB", spreadMax>>20).
+				Advise("send fewer at a time, or give each its partition")
+			return spread
+		}
+	}
+	if size == 0 {
+		return spread
+	}
+	spread = tombstoneSpread{copies, "The tombstones also went to the other partitions that have their keys.", r.ReserveGrowth(size)}
+	if len(found.Suspects) > 0 {
+		spread.note = fmt.Sprintf("The tombstones also went to the partitions that could not be searched for their keys (%d of %d). "+
+			"A consumer that merges partitions may get those after a later value; naming the partition avoids that.", len(found.Suspects), to.Partitions)
 	}
 	return spread
 }
