@@ -54,6 +54,9 @@ type Stored struct {
 // never stored after an earlier one of its key has failed unnoticed.
 //
 // The writer notices added partitions within 5 s. Most keys then move to another partition.
+//
+// A tombstone follows its key as in [Admin.DeleteKeys], so it may wait for a read of the partitions with misplaced keys. The
+// writer remembers those keys for 5 s, or longer if the read was slow.
 type Writer struct {
 	client      *Client
 	cfg         WriterConfig
@@ -103,7 +106,7 @@ func (w *Writer) Send(ctx context.Context, r galgo.Record, done func(Stored, err
 // Records of different partitions may fail independently. After an error, [OutcomeOf] is [NotApplied] only if none was
 // stored. If ctx ends, the records that were accepted are still sent.
 func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
-	now, call := time.Now(), &writeCall{stored: make([]Stored, len(records)), pending: 1, done: make(chan struct{})}
+	now, call := time.Now(), &writeCall{stored: make([]Stored, len(records)+1), pending: 1, done: make(chan struct{})}
 	w.mu.Lock()
 	var err error
 	for i := 0; i < len(records) && err == nil; i++ {
@@ -121,7 +124,7 @@ func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
 			return &Error{Call: "write", Outcome: Unknown, Err: w.client.calls.withConnErr(context.Cause(ctx))}
 		}
 	}
-	for i, s := range call.stored {
+	for i, s := range call.stored[:len(records)] {
 		if s.Topic != "" {
 			records[i].Topic, records[i].Partition, records[i].Offset = s.Topic, s.Partition, s.Offset
 		}
@@ -131,8 +134,8 @@ func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
 
 // writeCall is one call of Write. The writer's mutex guards it until done is closed.
 type writeCall struct {
-	stored  []Stored
-	pending int // records, and one more while they are being added
+	stored  []Stored // for each record, and one for all copies of tombstones
+	pending int      // records, and one more while they are being added
 	applied bool
 	err     error
 	done    chan struct{}
@@ -155,12 +158,19 @@ func (c *writeCall) result() error {
 
 // add puts a record into a batch. The caller holds the mutex, which add releases while it waits.
 func (w *Writer) add(ctx context.Context, r *galgo.Record, now time.Time, to recipient) error {
-	t, err := w.admit(ctx, r, now)
+	var t *writerTopic
+	further, err := w.strayPartitions(ctx, r, now)
+	if err == nil {
+		t, err = w.admit(ctx, r, now)
+	}
 	if err == nil && to.call != nil {
 		err = to.call.err // An earlier record of the same Write has failed during a wait.
 	}
+	if err == nil && len(further) > 0 {
+		err = w.addCopies(t, *r, now, to.call, further)
+	}
 	if err == nil {
-		err = w.addTo(t, r, now, to)
+		err = w.addTo(t, r, w.cfg.ManualPartitions, now, to)
 	}
 	if _, named := err.(*Error); err == nil || named {
 		return err
@@ -203,8 +213,8 @@ func completeMessage(m *galgo.Message, r *galgo.Record, now time.Time) {
 	}
 }
 
-func (w *Writer) addTo(t *writerTopic, r *galgo.Record, now time.Time, to recipient) error {
-	p, err := t.route(r, w.cfg.ManualPartitions)
+func (w *Writer) addTo(t *writerTopic, r *galgo.Record, manual bool, now time.Time, to recipient) error {
+	p, err := t.route(r, manual)
 	if err != nil {
 		return err
 	}

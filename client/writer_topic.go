@@ -26,6 +26,8 @@ type writerTopic struct {
 	count      uint32   // of partitions
 	keyHash    galgo.KeyHash
 	expires    time.Time
+	ref        TopicRef
+	strays     writerStrays
 	partitions []*writerPartition // nil for those that got no record; never shrinks
 	turn       uint32             // modulo count, the partition of records without a key
 }
@@ -69,6 +71,7 @@ func (w *Writer) remember(name string, ref *TopicRef) *writerTopic {
 		w.topics[name] = t
 	}
 	t.count, t.keyHash, t.expires = ref.Partitions, ref.KeyHash, time.Now().Add(writerTopicTTL)
+	t.ref = *ref
 	t.partitions = append(t.partitions, make([]*writerPartition, max(int(t.count)-len(t.partitions), 0))...)
 	return t
 }

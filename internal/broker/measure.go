@@ -33,6 +33,9 @@ func Measure(q *Query, stream, topic galgo.Identifier, questions []Question) ([]
 		if !ok {
 			return nil, galgo.CodePartitionNotFound
 		}
+		if q.conn.waiter.Expired() {
+			return nil, galgo.CodeTransientNotAccepted
+		}
 		answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i])
 	}
 	return answers, code

@@ -178,7 +178,7 @@ func TestADeletedKeyIsGoneWhoeverPlacedIt(t *testing.T) {
 		t.Errorf("a topic with one hash gets the tombstones %s", sent)
 	}
 	for partition := range int32(3) {
-		r.send(r.producer(), partition, "a b c d e stays")
+		r.send(r.producer(), partition, "a b c d e f stays")
 	}
 	wantExit(t, r.environ, "produce s.t x --key a", ExitOK, "keys in other partitions")
 	mustRun(t, r.environ, "a\nb\n", "produce", "s.t", "--tombstone")
@@ -190,6 +190,9 @@ func TestADeletedKeyIsGoneWhoeverPlacedIt(t *testing.T) {
 	if sent := r.Do("POST"+toolsTopic+"/messages", tombstone).Want(200).Body; strings.Count(string(sent), `"offset"`) != 1 {
 		t.Errorf("a key that no other partition has gets the tombstones %s", sent)
 	}
+	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t"})
+	defer w.Close(t.Context())
+	noError(t, w.Write(t.Context(), galgo.NewTombstone([]byte("f"))))
 	newest := map[string]string{}
 	for line := range strings.FieldsSeq(r.values(`--format %p/%k=%v\n`)) {
 		place, value, _ := strings.Cut(line, "=")

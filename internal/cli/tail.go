@@ -86,6 +86,9 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 	switch {
 	case f.since != "" && timeOfMicros(since).Before(time.Now()):
 		err = m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) { return p.since(ctx, since, f.clock) })
+		if err == nil && f.clock == position.ProducerClock {
+			noteClocks(ctx, e, topic, uint32(len(m.partitions)), since)
+		}
 	case f.since != "": // No offset has that time yet.
 		err = m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
 	default:

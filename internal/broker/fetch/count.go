@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -64,7 +65,7 @@ func (f *Fetcher) tally(ctx context.Context, p *metadata.Partition, stats *parti
 	}
 	t := partition.Tally{Unsure: partition.Ranges{{From: from, To: to}}, Most: retained(stats).Between(from, to)}
 	if !stats.Remote { // Other nodes send no tally. After an error the bound stays.
-		f.scan(ctx, p, backend.PollRequest{Strategy: galgo.FromOffset(from), Below: to}, compression.All, func(m *Messages) { t = *m.plan.Tally })
+		f.scan(ctx, p, backend.PollRequest{Strategy: galgo.FromOffset(from), Below: to}, compression.All, func(m *Messages) { t = *cmp.Or(m.plan.Tally, &t) })
 	}
 	return t
 }

@@ -102,7 +102,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	off  size  field
 //	  0     1  outcome   0 absent, 1 behind, 2 served
 //	  1     1  flags     1: the replica has heard the primary recently; 2: a restore has filled the partition;
-//	                     4: Ranges is not 0
+//	                     4, from level 5 on: it has ranges of open or aborted transactions
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view

@@ -13,7 +13,7 @@ type polledRange struct {
 	first       uint64
 	count       uint32
 	incarnation uint64
-	pending     bool // the commit waits for the response, so a retry polls anew
+	pending     bool // the commit waits for the response, so a retry is a new poll
 }
 
 // Polled is the result of a poll.

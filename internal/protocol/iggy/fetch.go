@@ -43,7 +43,7 @@ func (c *conn012) pollDeferred(ctx context.Context, r *request, f *groups.Fetch)
 		prefix.Count, batches = s.Messages.Count, s.Messages.Chunks
 	}
 	var body [pollPrefixSize012]byte
-	c.respondGated(r, contextOf(s).Append(prefix.Append(body[:0])), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
+	c.respondLong(r, contextOf(s).Append(prefix.Append(body[:0])), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
 }
 
 // fetch serves a poll of several partitions. The reply leaves out those that have neither messages nor an error.
@@ -87,7 +87,7 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 			table = append(table, wire.FetchSection{Partition: s.Partition, CurrentOffset: s.Current, Context: contextOf(s)})
 		}
 	}
-	c.respondGated(r, wire.AppendFetchSections(nil, table), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
+	c.respondLong(r, wire.AppendFetchSections(nil, table), batches, sections.Release, c.commitGate(ctx, f.Late, galgo.FromNext(), true))
 }
 
 func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {

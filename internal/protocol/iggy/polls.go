@@ -36,7 +36,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 	default:
 		var prefix [wire.PollPrefixSize]byte
 		wire.PollPrefix{PartitionID: messages.Partition, CurrentOffset: messages.Current, Count: messages.Count}.Put(prefix[:])
-		c.respondGated(r, prefix[:], messages.Chunks, messages.Release, c.commitGate(ctx, p.Late, p.Strategy, c.stable))
+		c.respondLong(r, prefix[:], messages.Chunks, messages.Release, c.commitGate(ctx, p.Late, p.Strategy, c.stable))
 	}
 }
 

@@ -35,14 +35,10 @@ func headOf(h *wire.ReplyHeader, body []byte, tail [][]byte) (head [wire.HeaderS
 }
 
 // respond queues the successful reply to a non-replicated command.
-func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil) }
+func (c *conn) respond(r *request, body []byte) { c.respondLong(r, body, nil, nil, nil) }
 
-func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func()) {
-	c.respondGated(r, body, tail, release, nil)
-}
-
-// respondGated waits for the write unless gate is nil, so that the next request finds what the gate has done.
-func (c *conn) respondGated(r *request, body []byte, tail [][]byte, release func(), gate transport.Gate) {
+// respondLong waits for the write unless gate is nil, so that the next request finds what the gate has done.
+func (c *conn) respondLong(r *request, body []byte, tail [][]byte, release func(), gate transport.Gate) {
 	h := wire.ReplyTo(&r.RequestHeader, galgo.CodeOK)
 	h.Op, h.Commit, h.Context = r.Session, c.server.broker.CommitOp(), r.replyContext
 	if gate == nil {
