@@ -84,7 +84,7 @@ func TestEmbeddedNodeKeepsItsData(t *testing.T) {
 	if err := createStream(`"secret"`, "http.address="+taken.Addr().String()); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("at a port that is taken: %v", err)
 	}
-	for _, c := range [][2]string{{"", "required"}, {"secret", "another name or password"}, {`"secret"`, "exists"}} {
+	for _, c := range [][2]string{{"", "required"}, {"secret", "another name or password"}, {`"secret"`, "already taken"}} {
 		if err := createStream(c[0]); err == nil || !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("with the password %q: %v, want %q", c[0], err, c[1])
 		}

@@ -45,11 +45,17 @@ type Binding struct {
 
 func (b Binding) String() string { return fmt.Sprintf("%v for %q", b.ACL, b.Principal) }
 
+// deniedPrefixMax is the least that Kafka's protocol keeps of a group name or transactional id above NameMax.
+const deniedPrefixMax = 219
+
 // Check says why a cluster at a level cannot store a binding.
 func (b Binding) Check(level schema.Level) error {
 	name := storedName(b.Principal)
 	if !strings.Contains(b.Principal, ":") || name == "" || len(name) > NameMax || !utf8.ValidString(b.Principal) {
 		return fmt.Errorf("the principal is %.100q; want User:* or User: and a name of 1 to %d bytes", b.Principal, NameMax)
+	}
+	if b.Deny && b.Prefixed && b.Resource != ACLOnTopic && len(b.Name) > deniedPrefixMax {
+		return fmt.Errorf("the prefix of a denial has %d bytes; want at most %d, because a long name keeps no more of its start", len(b.Name), deniedPrefixMax)
 	}
 	return cmp.Or(b.ACL.Check(), PrincipalChange{Name: name, Add: []ACL{b.ACL}}.CheckLevel(level))
 }

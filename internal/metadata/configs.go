@@ -20,7 +20,7 @@ const (
 	ConfigsOfGroup ConfigScope = 2
 )
 
-// ConfigSetsMax limits the groups and nodes that have configs.
+// ConfigSetsMax limits the groups that have configs. Nodes count too, but are never refused.
 const ConfigSetsMax = 10_000
 
 // The configs of a node that limit the bytes per second of moves. Its other configs are defaults, under the names that they have in a topic.
@@ -140,7 +140,7 @@ func (c *ConfigChange) affectedTopics(s *state, user uint32) (topics []*Topic, e
 	switch {
 	case !c.isAllowed(s, user, from != to):
 		return nil, galgo.Errorf(galgo.CodeUnauthorized, "the user needs the ACL AlterConfigs, or manage_servers and, for defaults of topics, manage_topics")
-	case c.From == "" && c.Values != "" && s.configs.Len() >= ConfigSetsMax:
+	case c.Scope == ConfigsOfGroup && c.From == "" && c.Values != "" && s.configs.Len() >= ConfigSetsMax:
 		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "the limit of %d groups with configs is reached; delete the configs of unused groups", ConfigSetsMax)
 	case from == to:
 		return nil, nil
@@ -151,8 +151,8 @@ func (c *ConfigChange) affectedTopics(s *state, user uint32) (topics []*Topic, e
 			t.Options.Configs, err = t.Options.Configs.Succeeding(old.Options.Configs, s.timestamp)
 		}
 		switch {
-		case err != nil:
-			err = galgo.Errorf(galgo.CodeInvalidOptionValue, "topic %q cannot follow the defaults: %v", t.Name, err)
+		case err != nil: // The topic keeps its values, or its owner could veto the defaults of all others.
+			err = nil
 		case t.Options == old.Options:
 		case s.restore.has(old):
 			err = galgo.Errorf(CodeRestoring, "topic %q is being restored; change the defaults afterwards", t.Name)

@@ -28,7 +28,7 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 	}
 	c.placement = req.Nodes.byReplicaIndex(&m.s, c.placement)
 	made := m.createTopic(c, req, ConfiguredPartitionsAt(m.s.level))
-	req.Nodes.pin(&m.s, made.changes)
+	req.Nodes.pin(&m.s, c.user, made.changes)
 	made.payload, made.partitions = nil, 0
 	return made
 }
@@ -102,7 +102,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		if res.code != galgo.CodeOK {
 			return res
 		}
-		a.Nodes.pin(&m.s, res.changes)
+		a.Nodes.pin(&m.s, c.user, res.changes)
 		old, _ = m.s.catalog.topic(stream, topic)
 	}
 	t := *old

@@ -101,7 +101,7 @@ func (v *View) Place(op schema.Operation, body []byte, choose ChooseNodes) (_ []
 	p := make(placement, len(all))
 	for i, t := range all {
 		p[i], chosen = chosen[:t.Count], chosen[t.Count:]
-		t.requested.prefer(p[i])
+		t.requested.prefer(v, p[i])
 	}
 	body = p.encode(body)
 	_, _, err := splitPlacement(op, body) // Apply would panic at an invalid list.

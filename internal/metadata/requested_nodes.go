@@ -39,12 +39,27 @@ func (n RequestedNodes) checkLevel(level schema.Level) error {
 	return nil
 }
 
-// prefer puts the requested nodes first. Those that the allocator has chosen complete a short list.
-func (n RequestedNodes) prefer(chosen topicPlacement) {
+// prefer puts the requested nodes first. Those that the allocator has chosen complete a short list, from other zones if they can.
+func (n RequestedNodes) prefer(v *View, chosen topicPlacement) {
 	for i, first := range n {
-		others := slices.DeleteFunc(slices.Clone(chosen[i]), func(id membership.NodeID) bool { return slices.Contains(first, id) })
-		chosen[i] = slices.Concat(first, others)[:len(chosen[i])]
+		var apart, beside []membership.NodeID
+		for _, id := range chosen[i] {
+			switch {
+			case slices.Contains(first, id):
+			case slices.ContainsFunc(first, func(other membership.NodeID) bool { return shareZone(v, id, other) }):
+				beside = append(beside, id)
+			default:
+				apart = append(apart, id)
+			}
+		}
+		chosen[i] = slices.Concat(first, apart, beside)[:len(chosen[i])]
 	}
+}
+
+func shareZone(v *View, a, b membership.NodeID) bool {
+	one, hasOne := v.Node(a)
+	other, hasOther := v.Node(b)
+	return hasOne && hasOther && one.Zone == other.Zone
 }
 
 // byReplicaIndex rotates the lists of prefer so that their first nodes become the preferred primaries. That depends on the
@@ -60,9 +75,13 @@ func (n RequestedNodes) byReplicaIndex(s *state, p placement) placement {
 	return placement{rotated}
 }
 
-// pin keeps the allocator from moving the created partitions to even out the load.
-func (n RequestedNodes) pin(s *state, created []Change) {
-	for i := 0; len(n) > 0 && s.assignments.used() && i < len(created); i++ {
-		s.assignments.setPinned(created[i].Group, true)
+// pin keeps the allocator from moving the created partitions to even out the load. That takes the right to move
+// partitions, or any owner of a topic could fill one node.
+func (n RequestedNodes) pin(s *state, user uint32, created []Change) {
+	if len(n) == 0 || !s.assignments.used() || !authorizerOf(s).allows(user, RuleManageServer, 0, 0) {
+		return
+	}
+	for _, c := range created {
+		s.assignments.setPinned(c.Group, true)
 	}
 }

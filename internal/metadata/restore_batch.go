@@ -109,6 +109,7 @@ func (s restorer) addBatch(b *RestoreBatch, placed placement) (changes []Change,
 	}
 	for i := 0; err == nil && i < len(b.Configs); i++ {
 		c := b.Configs[i]
+		c.Values = withoutThrottles(c.Values) // They were for moves in the other cluster.
 		if err = CheckConfigsLevel(s.level); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
 			s.configs.put(c)
 		}

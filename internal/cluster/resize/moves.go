@@ -74,10 +74,21 @@ func balanceOf(v *metadata.View) backend.Balance {
 	if v.Level() >= schema.Level4 && stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
-	if throttle := metadata.ThrottleIn(v); throttle != galgo.Never {
+	if throttle := metadata.ThrottleIn(v); throttle != galgo.Never && hasRequestedMove(v) {
 		b.RateLimit = min(max(throttle, rateMin), rateMax)
 	}
 	return b
+}
+
+// hasRequestedMove reports whether a move is under way that a client has asked for. Only then does a throttle of Kafka count, so
+// that one which a tool has left behind slows no repair.
+func hasRequestedMove(v *metadata.View) bool {
+	for a := range v.Reassignments() {
+		if v.IsPinned(a.Group) {
+			return true
+		}
+	}
+	return false
 }
 
 // SetBalance pauses, resumes or throttles the moves. Every node applies the rate within Options.Interval.

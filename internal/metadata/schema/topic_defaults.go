@@ -91,14 +91,19 @@ func (o TopicOptions) FollowingDefaults(from, to TopicConfigs, partitions uint32
 	old, configs := o.Configs, maps.Collect(o.Configs.All)
 	expiry, size := o.ConfiguredRetention(partitions)
 	overridden := map[string]bool{ConfigRetentionMs: expiry != o.MessageExpiry, ConfigRetentionBytes: size != o.MaxTopicSize}
+	overridden["min.insync.replicas"] = o.Replicas == 1 // It would promise copies that the topic does not have.
 	for name := range (from + to).All {
 		was, had := from.Lookup(name)
 		if value, has := to.Lookup(name); overridden[name] || had == has && was == value {
 			continue
 		}
+		if !had {
+			was = configs[noteStatic+name]
+		}
 		_, set := configs[name]
 		_, noted := configs[noteInherited+name]
-		if inherits(configs, name) || !set && !noted && !had {
+		// A restored topic may have inherited its value from another cluster, and keeps that.
+		if inherits(configs, name) && configs[name] == was || !set && !noted && !had {
 			Defaults{Cluster: to}.inherit(configs, name)
 		}
 	}
@@ -106,6 +111,22 @@ func (o TopicOptions) FollowingDefaults(from, to TopicConfigs, partitions uint32
 		return o, nil
 	}
 	return o.Reconfigured(old, partitions, overridden[ConfigRetentionMs], overridden[ConfigRetentionBytes])
+}
+
+// keepLiftedLimits stores "no limit" as the topic's own config if an update of another protocol has asked for that. A later
+// default of the cluster would otherwise begin to delete its messages.
+func (o *TopicOptions) keepLiftedLimits(old *TopicOptions) error {
+	if !o.Configs.FollowsDefaults() {
+		return nil
+	}
+	mayDeleteNow := old.Configs.DeletesNothing() && !o.Configs.DeletesNothing()
+	if o.MessageExpiry == galgo.Never && (mayDeleteNow || old.MessageExpiry != galgo.Never) {
+		o.Configs = o.Configs.with(ConfigRetentionMs, "-1")
+	}
+	if o.MaxTopicSize == galgo.Never && (mayDeleteNow || old.MaxTopicSize != galgo.Never) {
+		o.Configs = o.Configs.with(ConfigRetentionBytes, "-1")
+	}
+	return o.Configs.CheckSize()
 }
 
 // Reconfigured checks the configs, which have replaced old, and updates the options for retention to match. It keeps a limit

@@ -40,6 +40,7 @@ func (k TopicConfigs) WithoutNotes() TopicConfigs {
 func (k TopicConfigs) with(name, value string) TopicConfigs {
 	configs := maps.Collect(k.All)
 	configs[name] = value
+	delete(configs, noteInherited+name)
 	return NewTopicConfigs(configs)
 }
 
@@ -73,9 +74,12 @@ type TimestampTypes struct {
 	changes    []uint64
 }
 
+// HasAppendTime reports whether new batches show the time of the server.
+func (k TopicConfigs) HasAppendTime() bool { return k.Get(ConfigTimestampType) == "LogAppendTime" }
+
 // TimestampTypes allocates only if the type has ever changed.
 func (k TopicConfigs) TimestampTypes() TimestampTypes {
-	t := TimestampTypes{AppendTime: k.Get(ConfigTimestampType) == "LogAppendTime"}
+	t := TimestampTypes{AppendTime: k.HasAppendTime()}
 	for rest := k.Get(noteTimestampChanges); rest != ""; {
 		var text string
 		text, rest, _ = strings.Cut(rest, ",")

@@ -158,6 +158,9 @@ func (o TopicOptions) UpdateAtLevel(block codec.Options, level Level) (TopicOpti
 	if err := compaction.apply(&o, &old); err != nil {
 		return TopicOptions{}, err
 	}
+	if err := o.keepLiftedLimits(&old); err != nil {
+		return TopicOptions{}, err
+	}
 	if err := o.checkSizes(0, level >= Level5); err != nil {
 		return TopicOptions{}, err
 	}

@@ -111,11 +111,15 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
 			d = all.checkShorter(e, len(nodes))
 			switch {
-			case d.failed() || declares && slices.Equal(nodes, set.Nodes[:len(nodes)]):
-			case declares && !all.named[p.Group] && all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0):
-				d = all.addMove(e, p, nodes, &t.Partitions[i])
-			default:
+			case d.failed():
+			case !declares:
 				shorter = true
+			case slices.Equal(nodes, set.Nodes[:len(nodes)]):
+				unchanged = append(unchanged, unchangedAssignment{p, set.Future(), &t.Partitions[i]})
+			case all.named[p.Group]:
+				d = namedAgain
+			default:
+				d = all.addMove(e, p, nodes, &t.Partitions[i])
 			}
 		case all.named[p.Group]:
 			d = namedAgain
@@ -132,7 +136,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			slog.String("topic", item.Topic))
 	}
 	if shorter {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5 and manage_servers",
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5",
 			slog.String("topic", item.Topic))
 	}
 	topic.end = len(all.moves)

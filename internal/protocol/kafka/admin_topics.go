@@ -106,7 +106,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 	if err != nil {
 		return plan, newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
 	}
-	if d := r.server.checkGuarantees(own, &options); d.failed() {
+	if d := r.server.checkGuarantees(maps.Collect(configs.All), &options); d.failed() {
 		return plan, d
 	}
 	plan.name, plan.partitions = t.Topic, uint32(partitions)

@@ -31,6 +31,11 @@ func shownReplicas(set backend.ReplicaSet, leader int32, declared int) backend.R
 	if id := membership.NodeID(leader); leader >= 0 && set.Has(id) && !slices.Contains(nodes, id) {
 		nodes[declared-1] = id
 	}
+	// A hidden replica that is not in sync takes the place of a follower. A rolling restart then waits for it, and keeps the quorum.
+	behind := slices.IndexFunc(set.Nodes, func(id membership.NodeID) bool { return !set.InSync.Has(id) && !slices.Contains(nodes, id) })
+	if follower := slices.IndexFunc(nodes, func(id membership.NodeID) bool { return int32(id) != leader }); leader >= 0 && behind >= 0 && follower >= 0 && set.InSync.Has(nodes[follower]) {
+		nodes[follower] = set.Nodes[behind]
+	}
 	return backend.ReplicaSet{Nodes: nodes, InSync: set.InSync.Intersect(membership.SetOf(nodes...))}
 }
 

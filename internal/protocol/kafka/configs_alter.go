@@ -76,11 +76,14 @@ func (a *configAlteration) run(r *request) apiError {
 
 // apply edits the configs that clients have set. inherited has the lists to which an edit may append.
 func (a *configAlteration) apply(specs configSpecs, own map[string]string, inherited schema.TopicConfigs) apiError {
+	stored := maps.Clone(own)
 	if a.replaces {
 		clear(own)
 	}
 	for _, edit := range a.edits {
-		if d := specs.edit(own, inherited, &edit); d.failed() {
+		if was, ok := stored[edit.Name]; ok && edit.Op == kmsg.IncrementalAlterConfigOpSet && edit.Value != nil && *edit.Value == was {
+			own[edit.Name] = was // An earlier release may have accepted more values.
+		} else if d := specs.edit(own, inherited, &edit); d.failed() {
 			return d
 		}
 	}
@@ -129,10 +132,10 @@ func (a *configAlteration) alterTopic(r *request) apiError {
 	if d := a.apply(topicConfigs, own, o.Configs.Inherited()); d.failed() {
 		return d
 	}
-	if d := r.server.checkGuarantees(own, o); d.failed() {
+	configs := r.server.withOwn(r.conn.View(), shown, own)
+	if d := r.server.checkGuarantees(configs, o); d.failed() {
 		return d
 	}
-	configs := r.server.withOwn(r.conn.View(), shown, own)
 	for name, value := range configs {
 		if isSetElsewhere(was, name) && value == shown[name] {
 			configs[name] = setElsewhere

@@ -157,9 +157,12 @@ func alterNodeConfigs(r *request, a *configAlteration) apiError {
 	}
 	d := a.store(r, metadata.ConfigChange{ConfigSet: metadata.ConfigSet{Scope: metadata.ConfigsOfNode, Name: a.name, Values: schema.NewTopicConfigs(configs)}, From: from})
 	if a.name == "" && !d.failed() && !a.validateOnly {
-		others := slices.DeleteFunc(broker.AccessibleTopics(view, everyTopic), func(e broker.Entry) bool { return e.Topic.Options.Configs.FollowsDefaults() })
+		others := slices.DeleteFunc(broker.AccessibleTopics(view, everyTopic), func(e broker.Entry) bool {
+			_, conflict := e.Topic.Options.FollowingDefaults(from, schema.NewTopicConfigs(configs), e.Topic.Partitions)
+			return e.Topic.Options.Configs.FollowsDefaults() && conflict == nil
+		})
 		if len(others) > 0 {
-			r.conn.Warn("the defaults of brokers do not apply to topics from other protocols or from before level 5; set their configs one by one",
+			r.conn.Warn("the defaults of brokers do not apply to topics from other protocols, from before level 5, or with configs that conflict with them; set their configs one by one",
 				slog.Int("topics", len(others)), slog.String("first", others[0].FullName()))
 		}
 	}

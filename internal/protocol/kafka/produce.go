@@ -185,7 +185,7 @@ func (l *partitionLog) bounds(now int64) (b records.Bounds) {
 	if after := span("message.timestamp.after.max.ms", defaultTimeAhead(l.topic)); after < uint64(math.MaxInt64-now) {
 		b.Latest = now + int64(after)
 	}
-	b.Timed, b.Keyed = !l.style().AppendTime, configs.Compacted()
+	b.Timed, b.Keyed = !l.topic.Options.Configs.HasAppendTime(), configs.Compacted()
 	return b
 }
 
@@ -286,7 +286,7 @@ func (d *delivery) finish(ctx context.Context, r *request) {
 	case galgo.CodeOK:
 		base := d.log.Base() + reply.Base
 		d.response.BaseOffset, d.response.LogStartOffset = int64(base), int64(d.log.Stats.FirstOffset)
-		if d.log.style().AppendTime { // if the read fails, the producer keeps its own timestamp
+		if d.log.topic.Options.Configs.HasAppendTime() { // if the read fails, the producer keeps its own timestamp
 			d.log.PassThrough, d.log.Uncommitted = compression.All, true
 			r.conn.Fetcher().ReadLog(ctx, &d.log.Log, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
 				if m.First == base { // The batch of a retry may have been deleted since.

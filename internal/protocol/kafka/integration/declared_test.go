@@ -86,7 +86,7 @@ func TestDeclaredTopicReadsBack(t *testing.T) {
 	c.answers(creationOf("all", 1, 3, "min.insync.replicas=3"), "INVALID_CONFIG")
 }
 
-func TestAssignmentsAndThrottlesAreFollowed(t *testing.T) {
+func TestAssignmentsAreFollowed(t *testing.T) {
 	t.Parallel()
 	nodes := kafkatest.StartCluster(t, withSecret)
 	c := crewAt(t, nodes[1])
@@ -103,13 +103,8 @@ func TestAssignmentsAndThrottlesAreFollowed(t *testing.T) {
 	c.answers(growthOf("short", 3, []int32{0, 1}), "INVALID_REPLICA_ASSIGNMENT")
 	c.answers(assignedCreationOf("uneven", []int32{1}, []int32{1, 2}), "INVALID_REPLICA_ASSIGNMENT")
 
-	for _, step := range [][2]string{{"leader.replication.throttled.rate=77000", "77000"}, {"!leader.replication.throttled.rate", "100000000"}} {
-		c.succeeds(editOf(ofBroker, "1", step[0]))
-		c.until("the rate is "+step[1], func() bool {
-			return strings.Contains(c.Do("GET /v1/cluster/moves", "").Want(http.StatusOK).Body, `"rate_limit":`+step[1])
-		})
-	}
-
+	c.succeeds(assignedCreationOf("pair", []int32{0, 1}))
+	c.showsReplicas("pair", "[[0 1]]")
 	nodes[2].Stop()
 	c.until("a hidden replica leads", func() bool {
 		response, served := c.Dial().Ask(metadataOf("short")).(*kmsg.MetadataResponse)
@@ -119,6 +114,32 @@ func TestAssignmentsAndThrottlesAreFollowed(t *testing.T) {
 		p := response.Topics[0].Partitions[1]
 		return p.Leader != 2 && len(p.Replicas) == 1 && p.Replicas[0] == p.Leader
 	})
+	c.until("the loss of a hidden replica shows", func() bool {
+		response, served := c.Dial().Ask(metadataOf("pair")).(*kmsg.MetadataResponse)
+		return served && len(response.Topics[0].Partitions[0].Replicas) == 2 && fmt.Sprint(response.Topics[0].Partitions[0].OfflineReplicas) == "[2]"
+	})
+}
+
+func TestThrottleCountsDuringARequestedMove(t *testing.T) {
+	t.Parallel()
+	c := crewAt(t, kafkatest.StartCluster(t, withSecret, func(c *config.Config) { c.Cluster.MinReplicas, c.Cluster.TransferRate = "1", 64<<10 })[1])
+	hasRate := func(rate string) {
+		t.Helper()
+		c.until("the rate is "+rate, func() bool {
+			return strings.Contains(c.Do("GET /v1/cluster/moves", "").Want(http.StatusOK).Body, `"rate_limit":`+rate)
+		})
+	}
+	c.succeeds(assignedCreationOf("t", []int32{1}))
+	for range 8 {
+		_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}})
+		c.ok(err)
+	}
+	c.succeeds(editOf(ofBroker, "1", "leader.replication.throttled.rate=7700"))
+	hasRate("100000000")
+	c.succeeds(reassignmentOf("t", []int32{0}))
+	hasRate("7700")
+	c.succeeds(editOf(ofBroker, "1", "!leader.replication.throttled.rate"))
+	hasRate("100000000")
 }
 
 func TestOneRequestCreatesOverAThousandPartitions(t *testing.T) {
