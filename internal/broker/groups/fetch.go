@@ -221,8 +221,14 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 	count, bytes, holding, spare := f.Count, f.bytes, false, max(batch.HeaderSize, f.bytes/16)
 	for i := range f.sections {
 		s := &f.sections[i]
-		if s.Code == galgo.CodeOK && f.cursors[i].ready && (!holding || count > 0 && bytes > spare) {
-			f.readTarget(ctx, i, count, bytes, holding)
+		switch {
+		case s.Code != galgo.CodeOK || !f.cursors[i].ready:
+		case !holding:
+			f.readTarget(ctx, i, count, bytes, false)
+		case count > 0 && bytes > spare && f.room(bytes) > batch.HeaderSize:
+			if tooLarge := f.readTarget(ctx, i, count, f.room(bytes), true); tooLarge && f.room(bytes) < bytes {
+				count = 0 // The next fetch begins after the last partition with messages, and must not pass this one again.
+			}
 		}
 		if s.Messages != nil {
 			count, bytes, holding = count-s.Messages.Count, bytes-s.Messages.Bytes, true
@@ -233,10 +239,10 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 		f.sections.Release()
 		return true, galgo.CodeOK
 	}
-	if f.Commit && f.mayCommitLate(f.bytes-bytes) {
-		f.Late = f.commitLate
-	} else if holding && f.Commit {
-		f.commit(ctx)
+	if holding && f.Commit {
+		if f.Late = f.lateCommit(); f.Late == nil {
+			f.commit(ctx)
+		}
 	}
 	for i := range f.sections {
 		if m := f.sections[i].Messages; m != nil {
@@ -249,7 +255,7 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 
 // readTarget reads one partition. Behind the messages of another target, it leaves whatever does not succeed for the
 // next fetch.
-func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes int, holding bool) {
+func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes int, holding bool) (tooLarge bool) {
 	t, from, s := &f.Targets[i], &f.cursors[i], &f.sections[i]
 	if t.Bytes > 0 {
 		bytes = min(bytes, t.Bytes)
@@ -278,6 +284,7 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 	default:
 		s.Current, s.Messages, from.request = m.Current, m, r.PollRequest
 	}
+	return code == galgo.CodeInvalidSizeBytes
 }
 
 // commit stores the offsets of all sections at once. It withholds the messages of a section whose offset is certainly not

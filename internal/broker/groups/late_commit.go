@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -88,42 +89,33 @@ func (c *Consumer) lateCommit(who Caller, poll backend.PollRequest, m *fetch.Mes
 	}
 }
 
-func (f *fetching) mayCommitLate(bytes int) bool {
-	late := f.MayCommitLate && bytes >= lateCommitMin
-	for i := 0; late && i < len(f.sections); i++ {
-		late = f.sections[i].Messages == nil || !f.c.early.has(&f.cursors[i].request, f.c.cfg.Clock.Now())
+// room returns how many of the bytes that are left may follow the messages of the first partition. A large response that
+// commits has only one: if some of several refused a LateCommit, it would repeat their messages or skip the others'.
+func (f *fetching) room(left int) int {
+	if !f.Commit || !f.MayCommitLate {
+		return left
 	}
-	return late
+	return min(left, lateCommitMin-1-(f.bytes-left))
 }
 
-// commitLate is the LateCommit of a fetch. Once any offset may be stored the response must be completed, or its messages
-// would be skipped. The messages of the refused partitions then come again.
-func (f *fetching) commitLate(ctx context.Context) (refusal galgo.Code) {
-	f.c = f.c.restarted()
-	for i := range f.sections {
-		s, poll := &f.sections[i], &f.cursors[i].request
-		if s.Messages != nil && (f.c.isOvertaken(ctx, poll, s.Messages) || f.hasLost(poll)) {
+// lateCommit returns nil unless the response is large, and may commit late.
+func (f *fetching) lateCommit() LateCommit {
+	i := slices.IndexFunc(f.sections, func(s Section) bool { return s.Messages != nil })
+	m, poll := f.sections[i].Messages, &f.cursors[i].request
+	if !f.MayCommitLate || m.Bytes < lateCommitMin || f.c.early.has(poll, f.c.cfg.Clock.Now()) {
+		return nil
+	}
+	return func(ctx context.Context) galgo.Code {
+		f.c = f.c.restarted()
+		if f.c.isOvertaken(ctx, poll, m) || f.hasLost(poll) || ctx.Err() != nil || f.isOverdue() {
 			return galgo.CodeTransientNotAccepted
 		}
-	}
-	if ctx.Err() != nil || f.isOverdue() {
-		return galgo.CodeTransientNotAccepted
-	}
-	codes, stored := f.storeAll(ctx), false
-	for i := range codes {
-		switch code := refusalOf(galgo.Code(codes[i].Load())); {
-		case f.sections[i].Messages == nil:
-		case code == galgo.CodeOK:
-			stored = true
-		default:
-			refusal = code
-			f.c.early.add(&f.cursors[i].request, f.c.cfg.Clock.Now())
+		code := refusalOf(galgo.Code(f.storeAll(ctx)[i].Load()))
+		if code != galgo.CodeOK {
+			f.c.early.add(poll, f.c.cfg.Clock.Now())
 		}
+		return code
 	}
-	if stored {
-		return galgo.CodeOK
-	}
-	return refusal
 }
 
 // hasLost reports whether the member no longer owns the partition of a poll.

@@ -93,3 +93,28 @@ func TestEachTransportCommitsALargePoll(t *testing.T) {
 		}
 	})
 }
+
+func TestALargeFetchCommitsOnePartition(t *testing.T) {
+	r := newRig(t).raise()
+	producer := r.signedIn()
+	producer.makeTopic(3)
+	p := r.root012()
+	f := p.fetchRequest(0, 1, 2)
+	f.AutoCommit = true
+	for i := range f.Targets {
+		f.Targets[i].Strategy = galgo.FromNext()
+	}
+	producer.sendTo(1, largePayload)
+	for _, want := range [][]uint32{{0}, {1}, {2, 0}} {
+		producer.sendTo(0, "small")
+		producer.sendTo(2, "small")
+		var got []uint32
+		sections, _ := p.fetch(f)
+		for _, s := range sections {
+			got = append(got, s.Partition)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("the fetch has the partitions %v, want %v", got, want)
+		}
+	}
+}
