@@ -68,17 +68,17 @@ const (
 
 // lagView is the lag of a group in a partition.
 type lagView struct {
-	Stream    string `json:"stream"`
-	Topic     string `json:"topic"`
-	Group     string `json:"group"`
-	Partition uint32 `json:"partition_id"`
-	Lag       uint64 `json:"lag"`
-	NoCommit  bool   `json:"no_commit,omitempty"`
-	AtMost    bool   `json:"lag_at_most,omitempty"`
-	Unknown   bool   `json:"lag_unknown,omitempty"`
-	End       uint64 `json:"end_offset,omitempty"`                // only with NoCommit
-	Oldest    string `json:"oldest_unread,omitempty"`             // its server timestamp
-	Age       *int64 `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
+	Stream    string  `json:"stream"`
+	Topic     string  `json:"topic"`
+	Group     string  `json:"group"`
+	Partition uint32  `json:"partition_id"`
+	Lag       uint64  `json:"lag"`
+	NoCommit  bool    `json:"no_commit,omitempty"`
+	AtMost    bool    `json:"lag_at_most,omitempty"`
+	Unknown   bool    `json:"lag_unknown,omitempty"`
+	End       *uint64 `json:"end_offset,omitempty"`                // only with NoCommit, and not from an older server
+	Oldest    string  `json:"oldest_unread,omitempty"`             // its server timestamp
+	Age       *int64  `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
 }
 
 // lagTotal is the sum of the lags of a group.
@@ -88,7 +88,7 @@ type lagTotal struct {
 }
 
 func (t *lagTotal) add(v *lagView) {
-	t.messages, t.atMost, t.partial = t.messages+v.Lag, t.atMost || v.AtMost, t.partial || v.Unknown && v.End > 0
+	t.messages, t.atMost, t.partial = t.messages+v.Lag, t.atMost || v.AtMost, t.partial || v.Unknown && (v.End == nil || *v.End > 0)
 }
 
 func (t lagTotal) String() string {
@@ -187,15 +187,15 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 			topics++
 		}
 		for _, p := range t.Partitions {
-			if p.Lag == nil && !p.NoCommit {
+			if p.Lag == nil && !p.NoCommit && !t.UnusedCopy {
 				return fmt.Errorf("the node cannot read partition %d of topic %s now: try again, or at another node", p.Partition, escape.Text(t.Name))
 			}
 			v := lagView{Stream: t.Stream, Topic: t.Topic, Group: g.Name, Partition: p.Partition, NoCommit: p.NoCommit, Age: ageOf(p.Backlog)}
 			if v.Unknown = p.Lag == nil; !v.Unknown {
 				v.Lag, v.AtMost = *p.Lag, p.AtMost
 			}
-			if p.NoCommit && p.End != nil {
-				v.End = *p.End
+			if p.NoCommit {
+				v.End = p.End
 			}
 			if v.Age != nil {
 				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
@@ -213,7 +213,7 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 func lagTable(views []lagView) table {
 	t := table{{"Stream", "Topic", "Group", "Partition", "Lag", "Oldest Unread"}}
 	// Without a commit, the end is the only sign of how much there is to read.
-	if slices.ContainsFunc(views, func(v lagView) bool { return v.NoCommit }) {
+	if slices.ContainsFunc(views, func(v lagView) bool { return v.End != nil }) {
 		t[0] = append(t[0], "End Offset")
 	}
 	for _, v := range views {
@@ -221,10 +221,7 @@ func lagTable(views []lagView) table {
 		if v.Unknown {
 			lag = "unknown"
 		}
-		row := []any{v.Stream, v.Topic, v.Group, v.Partition, lag, ageCell(v.Age), "-"}
-		if v.NoCommit {
-			row[len(row)-1] = v.End
-		}
+		row := []any{v.Stream, v.Topic, v.Group, v.Partition, lag, ageCell(v.Age), optionalCell(v.End, "-")}
 		t.add(row[:len(t[0])]...)
 	}
 	return t
@@ -335,7 +332,7 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		}
 		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID}
 		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
-			v.NoCommit, v.End, v.Unknown = true, next.End, !assigned[partition.ID]
+			v.NoCommit, v.End, v.Unknown = true, new(next.End), !assigned[partition.ID]
 		}
 		if v.Unknown {
 			next.Offset = next.End
