@@ -32,7 +32,7 @@ func (a Admin) Count(ctx context.Context, stream, topic galgo.Identifier, ranges
 	for _, r := range ranges {
 		targets = append(targets, wire.MeasureTarget{Partition: r.Partition, From: galgo.FromOffset(r.From), CountTo: r.To})
 	}
-	answers, err := a.measure(ctx, stream, topic, targets...)
+	answers, err := a.measure(ctx, stream, topic, false, targets...)
 	if isUnsupported(err) {
 		return a.boundCounts(ctx, stream, topic, ranges), nil
 	}
@@ -70,21 +70,31 @@ func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identif
 	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
 }
 
+// EstimateRecordTime is LocateRecordTime without the long first search of a large partition. If it has only sampled the older
+// records, it may have passed some whose producer's clock was more than 10 s ahead.
+func (a Admin) EstimateRecordTime(ctx context.Context, stream, topic galgo.Identifier, partition uint32, t time.Time) (offset uint64, sampled bool, _ error) {
+	answers, err := a.measure(ctx, stream, topic, true, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
+	if err != nil {
+		return 0, false, err
+	}
+	return answers[0].Offset, answers[0].Sampled, nil
+}
+
 func (a Admin) findOffset(ctx context.Context, stream, topic galgo.Identifier, target wire.MeasureTarget) (uint64, error) {
-	answers, err := a.measure(ctx, stream, topic, target)
+	answers, err := a.measure(ctx, stream, topic, false, target)
 	if err != nil {
 		return 0, err
 	}
 	return answers[0].Offset, nil
 }
 
-func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {
+func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, maySample bool, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {
 	call := describe("find offsets in", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {
 		return nil, err
 	}
 	for chunk := range slices.Chunk(targets, wire.FetchTargetsMax) {
-		answers, err := query(ctx, a.c, call, wire.CommandMeasure, wire.MeasureRequest{Stream: stream, Topic: topic, Targets: chunk}, decodeJSON[[]positions.Answer])
+		answers, err := query(ctx, a.c, call, wire.CommandMeasure, wire.MeasureRequest{Stream: stream, Topic: topic, Targets: chunk, MaySample: maySample}, decodeJSON[[]positions.Answer])
 		switch {
 		case err != nil:
 			return nil, err

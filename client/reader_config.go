@@ -51,6 +51,8 @@ type ReaderConfig struct {
 	// OnOutage is called each time that a call fails for the whole retry budget. The reader keeps retrying until the
 	// context is done.
 	OnOutage func(error)
+	// OnSampled lets [AtRecordTime] search as [Admin.EstimateRecordTime] does, and is called when that has sampled.
+	OnSampled func()
 	// OnIdle is called before the reader waits for the server. A program that buffers its output can flush it here.
 	OnIdle func()
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	positions "galgo/internal/position"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -20,7 +21,13 @@ func (p Position) isTime() bool { return p.kind == atTime || p.kind == atRecordT
 func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) (offsets []uint64, err error) {
 	offsets, from := make([]uint64, len(ids)), galgo.FromTimestamp(µs)
 	for i := 0; i < len(ids) && err == nil; i++ {
-		offsets[i], err = t.client.Admin().findOffset(ctx, t.key.stream, t.key.topic, wire.MeasureTarget{Partition: ids[i], From: from})
+		var answers []positions.Answer
+		answers, err = t.client.Admin().measure(ctx, t.key.stream, t.key.topic, t.cfg.OnSampled != nil, wire.MeasureTarget{Partition: ids[i], From: from})
+		for _, a := range answers {
+			if offsets[i] = a.Offset; a.Sampled && t.cfg.OnSampled != nil {
+				t.cfg.OnSampled()
+			}
+		}
 	}
 	if !isUnsupported(err) {
 		return offsets, t.failure(err)

@@ -19,7 +19,7 @@ type Question struct {
 }
 
 // Measure answers questions about the offsets of a topic. It needs the permission to poll.
-func Measure(q *Query, stream, topic galgo.Identifier, questions []Question) ([]position.Answer, galgo.Code) {
+func Measure(q *Query, stream, topic galgo.Identifier, questions []Question, maySample bool) ([]position.Answer, galgo.Code) {
 	t, code := fetch.FindServedTopic(q.view, stream, topic)
 	switch {
 	case code != galgo.CodeOK:
@@ -27,23 +27,29 @@ func Measure(q *Query, stream, topic galgo.Identifier, questions []Question) ([]
 	case !q.view.Allows(q.by.Actor, metadata.RulePoll, t.Stream, t.ID):
 		return nil, galgo.CodeUnauthorized
 	}
+	clock := position.ExactClock
+	if maySample {
+		clock = position.ProducerClock
+	}
 	answers := make([]position.Answer, len(questions))
 	for i := 0; i < len(questions) && code == galgo.CodeOK; i++ {
 		p, ok := q.view.Partition(t, questions[i].Partition)
 		if !ok {
 			return nil, galgo.CodePartitionNotFound
 		}
-		if q.conn.waiter.Expired() {
-			return nil, galgo.CodeTransientNotAccepted
-		}
-		answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i])
+		code = galgo.CodeTransientNotAccepted
+		q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
+			if !q.conn.waiter.Expired() {
+				answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i], clock)
+			}
+		})
 	}
 	return answers, code
 }
 
-func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Question) (a position.Answer, _ galgo.Code) {
-	spot, span, code := f.Locate(ctx, p, q.From, position.ProducerClock)
-	switch a.Offset = spot.Offset; {
+func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Question, clock position.Clock) (a position.Answer, _ galgo.Code) {
+	spot, span, code := f.Locate(ctx, p, q.From, clock)
+	switch a.Offset, a.Sampled = spot.Offset, spot.Sampled; {
 	case code != galgo.CodeOK:
 		return a, code
 	case q.Skip < 0:
@@ -88,7 +94,7 @@ const keyCheckTimeout = time.Second
 
 // CheckKeys checks the placement of the keys of a topic on which the session has any permission. It searches
 // for the wanted keys only with the permission to poll, because the result tells which exist.
-func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool) (fetch.KeyCheck, galgo.Code) {
+func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool) (check fetch.KeyCheck, _ galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return fetch.KeyCheck{}, code
@@ -99,7 +105,11 @@ func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool)
 	if wanted != nil && !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
 		wanted = nil
 	}
-	ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
-	defer cancel()
-	return q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted), code
+	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
+		ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
+		defer cancel()
+		q.conn.waiter.Begin()
+		check = q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted)
+	})
+	return check, code
 }

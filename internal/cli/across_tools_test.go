@@ -261,10 +261,30 @@ func TestALargeTopicIsSearchedInFull(t *testing.T) {
 	ahead := time.Now().Add(30 * time.Minute)
 	noError(t, w.Write(t.Context(), slices.Repeat([]galgo.Record{{Partition: id, Key: key, Value: make([]byte, 1<<19), Time: ahead}}, 540)...))
 	noError(t, w.Write(t.Context(), galgo.Record{Partition: id, Key: stray}))
-	if offset, err := r.Client().Admin().LocateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), id, ahead); offset != 0 || err != nil {
+	if offset, _, err := r.Client().Admin().EstimateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), id, ahead); offset != 0 || err != nil {
 		t.Errorf("the time of the first message has offset %d, %v", offset, err)
 	}
 	r.Do("POST"+toolsTopic+"/messages", fmt.Sprintf(`{"messages":[{"key":%q,"tombstone":true}]}`, stray)).Want(200, `"offset":541`, "could not be searched")
+}
+
+func TestASampledSearchSaysSo(t *testing.T) {
+	testenv.Long(t)
+	r := newToolsRig(t, 1)
+	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t"})
+	defer w.Close(t.Context())
+	records := slices.Repeat([]galgo.Record{{Value: make([]byte, 1<<19)}}, 540)
+	records[3] = galgo.Record{Value: []byte("ahead"), Time: time.Now().Add(40 * time.Minute)}
+	noError(t, w.Write(t.Context(), records...))
+	r.commit(1)
+	at := time.Now().Add(30 * time.Minute).UTC().Format(time.RFC3339)
+	for _, line := range []string{"consume s.t --to end --from "} {
+		if got := must(t, r.environ, line+at).stderr; !strings.Contains(got, "--clock exact") {
+			t.Errorf("%s says %q", line, got)
+		}
+	}
+	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"time":"`+at+`"}`).Want(200, `"to_offset":540,`, `"time_sampled":true`)
+	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"clock":"exact","time":"`+at+`"}`).Want(200, `"to_offset":3,`)
+	r.wantValues("-n 1 --clock exact --from "+at, "ahead")
 }
 
 func TestManyRangesAreCountedExactly(t *testing.T) {

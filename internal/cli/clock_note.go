@@ -29,10 +29,19 @@ func noteClocks(ctx context.Context, e *env, topic partitionRef, partitions uint
 			new(record.Decoder).Decode(m, &r)
 			stored, asked := timeOfMicros(m.ServerTimestamp), timeOfMicros(µs)
 			if lead := r.Time.Sub(stored).Abs(); m.Timestamp != 0 && lead > clockLeadMax && (r.Time.After(stored) || r.Time.Before(asked) != stored.Before(asked)) {
-				e.say("A message's own time differs by %v from when it was stored. --clock server goes by the latter.", lead.Round(time.Second))
+				who := "--clock server goes"
+				if _, err := topic.client.Admin().Skip(ctx, topic.stream, topic.topic, id, m.Offset, 0); isTooOld(err) {
+					who = "This server runs an earlier release, so the command goes"
+				}
+				e.say("A message's own time differs by %v from when it was stored. %s by the latter.", lead.Round(time.Second), who)
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// noteSampled says that a search by time has not read all older messages.
+func noteSampled(e *env) {
+	e.say("Older messages were only sampled for that time, so some whose clock was ahead may be passed. --clock exact reads them all, which takes long the first time.")
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"galgo"
@@ -77,6 +78,9 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 	values, badSchema := f.decode.decoder(e)
 	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), err, badFilter, badFormat, badSchema); err != nil {
 		return err
+	}
+	if f.clock == position.ProducerClock {
+		cfg.OnSampled = sync.OnceFunc(func() { noteSampled(e) })
 	}
 	return e.with(ctx, func(limited context.Context, c *client.Client) error {
 		for _, name := range topics {

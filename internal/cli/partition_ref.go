@@ -125,3 +125,14 @@ func (p partitionRef) since(ctx context.Context, µs uint64, clock position.Cloc
 	}
 	return galgo.FromOffset(offset), err
 }
+
+// estimate is since, but lets the server sample with position.ProducerClock, and then sets sampled.
+func (p partitionRef) estimate(ctx context.Context, µs uint64, clock position.Clock, sampled *bool) (galgo.PollingStrategy, error) {
+	if clock == position.ProducerClock {
+		offset, is, err := p.client.Admin().EstimateRecordTime(ctx, p.stream, p.topic, p.partition, timeOfMicros(µs))
+		if *sampled = *sampled || is; !isTooOld(err) {
+			return galgo.FromOffset(offset), err
+		}
+	}
+	return p.since(ctx, µs, clock)
+}

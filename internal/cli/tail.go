@@ -85,8 +85,12 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 	m := merger{partitionRef: topic}
 	switch {
 	case f.since != "" && timeOfMicros(since).Before(time.Now()):
-		err = m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) { return p.since(ctx, since, f.clock) })
-		if err == nil && f.clock == position.ProducerClock {
+		sampled := false
+		err = m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) { return p.estimate(ctx, since, f.clock, &sampled) })
+		if sampled {
+			noteSampled(e)
+		}
+		if err == nil && f.clock != position.ServerClock {
 			noteClocks(ctx, e, topic, uint32(len(m.partitions)), since)
 		}
 	case f.since != "": // No offset has that time yet.

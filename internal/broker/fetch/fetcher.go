@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net/netip"
 	"runtime"
+	"sync"
 
 	"golang.org/x/sync/semaphore"
 
@@ -59,6 +60,7 @@ type Service struct {
 	readAheads *semaphore.Weighted // never waited for
 	times      TimeIndex
 	keys       keyChecks
+	scanners   sync.Map // user id to *scanner
 }
 
 func New(cfg Config) *Service {
@@ -76,6 +78,7 @@ type Fetcher struct {
 	ahead     readAhead
 	responses *limits.MemoryPool
 	overQuota error
+	scanned   int64 // bytes; see Paced
 }
 
 // NewFetcher returns a fetcher whose reads have the timeout of the waiter.
@@ -184,6 +187,9 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
 	span := Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
+	if m.Count > 0 {
+		f.scanned += int64(max(m.Bytes, scanCostMin))
+	}
 	if m.Count > 0 || m.plan.Tally != nil {
 		use(m)
 	}

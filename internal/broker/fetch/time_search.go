@@ -18,7 +18,7 @@ const Newest = -3
 
 // Rather than scan more than scanMax bytes of old messages, Locate takes it that no producer's clock was more than aheadMax µs
 // ahead of the server's. A look at the last hour of a large topic would otherwise read all of it. It scans anyway
-// if a sample of those messages contradicts that.
+// if a sample of those messages contradicts that, or with position.ExactClock.
 const (
 	scanMax      = 256 << 20
 	aheadMax     = 10e6
@@ -45,6 +45,7 @@ type timeSearch struct {
 	time          int64  // ms, or Newest
 	micros        uint64 // after time
 	likely        uint64 // earlier offsets are skipped if they cost more than scanMax
+	sampled       bool   // they were skipped
 	found, newest timedOffset
 	record        record.Record
 }
@@ -77,7 +78,7 @@ func (f *Fetcher) SearchTime(ctx context.Context, l *Log, span Span, ms int64) (
 // Locate is Peek with a choice of the clock, and without the time of the message.
 func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, clock position.Clock) (position.Spot, Span, galgo.Code) {
 	stored, span, code := f.Peek(ctx, p, from, false)
-	if code != galgo.CodeOK || from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock {
+	if code != galgo.CodeOK || from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock && clock != position.ExactClock {
 		return stored, span, code
 	}
 	s := f.newTimeSearch(ctx, &Log{partition: p}, int64(from.Value/1000))
@@ -89,10 +90,13 @@ func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.
 		return position.Spot{}, span, code
 	}
 	base, spot := s.log.Base(), position.Spot{Offset: span.End, End: span.End}
-	s.micros, s.likely = from.Value%1000, base+likely.Offset
+	if s.micros = from.Value % 1000; clock != position.ExactClock {
+		s.likely = base + likely.Offset
+	}
 	if code = s.scan(Span{span.Generation, base + span.First, base + span.End, span.Beyond}); s.found != notFound {
 		spot.Offset = uint64(s.found.offset) - base
 	}
+	spot.Sampled, stored.Sampled = s.sampled, s.sampled
 	if s.time >= plausibleMin && s.time < plausibleMax && (s.found.time >= plausibleMax || s.found == notFound && s.newest.time < plausibleMin) {
 		return stored, span, code
 	}
@@ -143,10 +147,12 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		// The index cannot keep what this reads, so a long search is left to the scan below, whose retries make progress.
 		if b, full, code := s.read(s.likely, span.End, scanMax); !full || s.found != notFound {
 			s.pass(b)
+			s.sampled = true
 			return code
 		}
 	}
 	for next < span.End {
+		scanned := s.fetcher.scanned
 		b, full, code := s.read(next, span.End, blockBytes)
 		if code != galgo.CodeOK || s.found != notFound {
 			return code
@@ -154,6 +160,7 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		if full {
 			b.stamp, _ = s.stampOf(b) // Without one, only a later process scans the block again.
 			index.add(log, b)
+			s.fetcher.scanned = scanned // It is read once for all users.
 		}
 		next = s.pass(b)
 	}

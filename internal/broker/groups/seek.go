@@ -18,6 +18,7 @@ type Move struct {
 	// Repeated and Skipped count messages.
 	Repeated, Skipped position.Count
 	ByServerClock     uint64 // what To would be by that clock
+	Sampled           bool   // see position.Spot
 
 	// The offsets are valid only for this consumer group, consensus group and purge generation.
 	consumerGroup     uint32
@@ -47,7 +48,7 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		}
 		stats, _ := c.cfg.Backend.Stats(p.Group)
 		repeated, skipped := c.fetcher.Count(ctx, p, &stats, target.Offset, from.Offset), c.fetcher.Count(ctx, p, &stats, from.Offset, target.Offset)
-		moves = append(moves, Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), g.ID, p.Group, span.Generation})
+		moves = append(moves, Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), target.Sampled, g.ID, p.Group, span.Generation})
 	}
 	return moves, galgo.CodeOK
 }

@@ -16,7 +16,7 @@ func measure(a *reader, body []byte) galgo.Code {
 	for i, t := range m.Targets {
 		questions[i] = broker.Question(t)
 	}
-	return a.json(broker.Measure(a.Query, m.Stream, m.Topic, questions))
+	return a.json(broker.Measure(a.Query, m.Stream, m.Topic, questions, m.MaySample))
 }
 
 func checkKeys(a *reader, body []byte) galgo.Code {

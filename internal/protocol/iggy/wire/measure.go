@@ -8,10 +8,11 @@ import (
 const measureTargetSize = 29
 
 // MeasureRequest asks for offsets and numbers of messages: [ident stream][ident topic][u32 targets] and at most
-// FetchTargetsMax targets. The response is a JSON array with "offset", "messages" and "at_most" for each.
+// FetchTargetsMax targets, then [u8 may sample]. The response is a JSON array with "offset", "sampled", "messages" and "at_most" for each.
 type MeasureRequest struct {
 	Stream, Topic galgo.Identifier
 	Targets       []MeasureTarget
+	MaySample     bool // see position.Spot
 }
 
 // MeasureTarget is [u32 partition][strategy][i64 skip][u64 count to].
@@ -28,7 +29,10 @@ func (r MeasureRequest) Append(b []byte) []byte {
 		b = codec.AppendStrategy(le.AppendUint32(b, t.Partition), t.From)
 		b = le.AppendUint64(le.AppendUint64(b, uint64(t.Skip)), t.CountTo)
 	}
-	return b
+	if r.MaySample {
+		return append(b, 1)
+	}
+	return append(b, 0)
 }
 
 func DecodeMeasureRequest(body []byte) (MeasureRequest, error) {
@@ -37,6 +41,7 @@ func DecodeMeasureRequest(body []byte) (MeasureRequest, error) {
 	for range c.Count("targets", measureTargetSize) {
 		r.Targets = append(r.Targets, MeasureTarget{c.Uint32("partition"), c.Strategy(), int64(c.Uint64("skip")), c.Uint64("count to")})
 	}
+	r.MaySample = c.Bool("may sample")
 	if len(r.Targets) > FetchTargetsMax {
 		c.Fail("targets", "more than 1000")
 	}

@@ -1,0 +1,55 @@
+package fetch
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"galgo/internal/clock"
+)
+
+// A scan sends its client next to nothing, so no network slows it down. The quota for consumers does not fit: most users have
+// none, and one search would stop the consumers of the others for minutes.
+const (
+	scanRate    = 256 << 20       // bytes per second and user
+	scanCredit  = 2 * time.Second // of that rate, which a user can save up
+	scanCostMin = 256 << 10       // of a read, which checks a whole batch however little it returns
+	scansMax    = 4               // of a user at a time
+)
+
+// scanner is a user's account of scans.
+type scanner struct {
+	running *semaphore.Weighted
+
+	mu   sync.Mutex
+	paid time.Time // when the scans so far are paid for
+}
+
+// charge returns how long the next scan has to wait.
+func (s *scanner) charge(bytes int64, now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	debt := max(s.paid.Sub(now), 0) + time.Duration(float64(bytes)/scanRate*float64(time.Second))
+	s.paid = now.Add(debt)
+	return debt - scanCredit
+}
+
+// Paced calls scans when the user may scan again or ctx has ended, and charges the user for what it reads.
+func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
+	found, _ := f.service.scanners.LoadOrStore(user, &scanner{running: semaphore.NewWeighted(scansMax)})
+	s, cfg := found.(*scanner), &f.service.cfg
+	f.waiter.Flush()
+	if s.running.Acquire(ctx, 1) == nil {
+		defer s.running.Release(1)
+	}
+	if delay := s.charge(0, cfg.Clock.Now()); delay > 0 {
+		done := cfg.Limits.Wait("scans")
+		clock.Sleep(ctx, cfg.Clock, delay)
+		done()
+	}
+	f.scanned = 0
+	scans()
+	s.charge(f.scanned, cfg.Clock.Now())
+}
