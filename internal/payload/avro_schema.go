@@ -11,8 +11,9 @@ import (
 
 // avroSchema is a schema for the library, and its types for measuring and writing values.
 type avroSchema struct {
-	parsed *avro.Schema
-	root   *avroType
+	parsed  *avro.Schema
+	root    *avroType
+	sources []source // with the defaults, which only encoding needs
 }
 
 // avroType is a type whose references are resolved, so types can form cycles.
@@ -21,13 +22,15 @@ type avroType struct {
 	name          string // the full name, or else the kind: the library's tag in a union
 	size, scale   int
 	fields        []string
+	hasDefault    []bool // of each field
+	symbols       []string
 	parts         []*avroType // of fields, of branches, or of all elements
 }
 
 // parseAvro parses the last of the sources. The earlier ones define the types that it refers to.
 func parseAvro(sources []source) (schema, error) {
 	var cache avro.SchemaCache
-	s := new(avroSchema)
+	s := &avroSchema{sources: sources}
 	for _, each := range sources {
 		var tree any
 		err := json.Unmarshal([]byte(each.text), &tree)
@@ -94,7 +97,7 @@ func hasLongName(tree any) bool {
 type avroTypes map[string]*avroType
 
 func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
-	t := &avroType{kind: n.Type, name: n.Type, size: n.Size, scale: n.Scale}
+	t := &avroType{kind: n.Type, name: n.Type, size: n.Size, scale: n.Scale, symbols: n.Symbols}
 	if n.OkLogicalType() {
 		t.logical = n.LogicalType
 	}
@@ -117,7 +120,7 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
 		t.name = fullName(n.Name, n.Namespace)
 		named[t.name] = t
 		for i := range n.Fields {
-			t.fields = append(t.fields, n.Fields[i].Name)
+			t.fields, t.hasDefault = append(t.fields, n.Fields[i].Name), append(t.hasDefault, n.Fields[i].HasDefault)
 			t.parts = append(t.parts, named.of(&n.Fields[i].Type, t.name[:max(0, strings.LastIndexByte(t.name, '.'))]))
 		}
 		return t

@@ -1,4 +1,4 @@
-// Package payload turns values in Avro, Protobuf and JSON Schema into JSON that people can read and search.
+// Package payload turns values in Avro, Protobuf and JSON Schema into JSON that people can read and search, and back.
 //
 // Schemas come from files or from a registry with Confluent's API. Neither values nor the registry's schemas are
 // trusted: the libraries build trees that can be far larger than their input, so each input is measured before a

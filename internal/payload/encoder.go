@@ -1,0 +1,96 @@
+package payload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/sr"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
+)
+
+// Encoder turns JSON into values of one schema.
+type Encoder struct {
+	header []byte // names the schema in its registry
+	encode func(to, text []byte) ([]byte, error)
+}
+
+// Append appends the value for a JSON text. Its error names the field that does not fit.
+func (e *Encoder) Append(to, text []byte) ([]byte, error) {
+	to, err := e.encode(append(to, e.header...), text)
+	if err != nil {
+		return nil, brief(err)
+	}
+	return to, nil
+}
+
+// FileEncoder makes values without a schema id. Its arguments are those of UseFile.
+func FileEncoder(path, messageType string) (*Encoder, error) {
+	s, err := loadFile(path, messageType)
+	if err != nil {
+		return nil, err
+	}
+	return newEncoder(s, 0, messageType)
+}
+
+// RegistryEncoder makes values that begin with the id of their schema. The id 0 stands for the latest version of the subject.
+func RegistryEncoder(ctx context.Context, r Registry, subject string, id int, messageType string) (*Encoder, error) {
+	c, err := newRegistryClient(r)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+	if id == 0 {
+		latest, err := c.api.SchemaByVersion(ctx, subject, -1)
+		if id = latest.ID; err != nil || id <= 0 {
+			return nil, fmt.Errorf("subject %q: %w", subject, explain(err))
+		}
+	}
+	s, _, err := c.load(ctx, id)
+	if err != nil {
+		return nil, fmt.Errorf("schema id %d: %w", id, err)
+	}
+	return newEncoder(s, id, messageType)
+}
+
+func newEncoder(s schema, id int, messageType string) (_ *Encoder, err error) {
+	var e Encoder
+	var indexes []int
+	switch s := s.(type) {
+	case *avroSchema:
+		if messageType != "" {
+			return nil, errors.New("a message type is only for Protobuf, and this schema is Avro")
+		}
+		e.encode = s.withDefaults().encode
+	case *protobufSchema:
+		if err := s.choose(messageType); err != nil {
+			return nil, err
+		}
+		if id != 0 && s.message.ParentFile().Path() != s.files[0].Path() {
+			return nil, fmt.Errorf("schema id %d only imports %s; give the id of the schema that defines it", id, messageType)
+		}
+		for d := protoreflect.Descriptor(s.message); d.Parent() != nil; d = d.Parent() {
+			indexes = slices.Insert(indexes, 0, d.Index())
+		}
+		e.encode = s.encode
+	default:
+		return nil, fmt.Errorf("schema id %d is a JSON Schema, which galgo cannot check values against; want Avro or Protobuf", id)
+	}
+	if id != 0 {
+		e.header, err = new(sr.ConfluentHeader).AppendEncode(nil, id, indexes)
+	}
+	return &e, err
+}
+
+func (s *protobufSchema) encode(to, text []byte) ([]byte, error) {
+	m := dynamicpb.NewMessage(s.message)
+	if err := (protojson.UnmarshalOptions{Resolver: s.files.AsResolver()}).Unmarshal(text, m); err != nil {
+		return nil, err
+	}
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(to, m)
+}
