@@ -223,5 +223,5 @@ func (t *transformation) write(producer metadata.Producer, proof partition.Trans
 	}
 	commit := metadata.CommitIn(t.source, int64(t.request.Next), metadata.NoEpoch, "")
 	commit.Transaction = proof.Begun
-	return transformError(t.conn.consumer.CommitInTransaction(t.ctx, t.by.Actor, t.request.Group, commit))
+	return transformError(t.conn.consumer.CommitWithoutMembers(t.ctx, t.by.Actor, t.request.Group, commit))
 }

@@ -148,7 +148,7 @@ func (n *Node) makeBroker() error {
 	}
 	n.iggy = iggy.New(iggy.Options{
 		FrameMax: uint32(n.cfg.MessageBus.MaxMessageSize), HandshakeTimeout: n.cfg.MessageBus.HandshakeGrace,
-		InflightSends: l.RequestsPerConnection, InflightBytes: int64(l.BytesPerConnection),
+		InflightSends: l.RequestsPerConnection, InflightBytes: int64(l.BytesPerConnection), TopicAdmin: kafka.NewTopicAdmin(n.broker, &n.cfg),
 		ClientUsername: map[wire.Transport]string{
 			wire.TransportTCP:       n.cfg.TCP.TLS.Clients.Username,
 			wire.TransportQUIC:      n.cfg.QUIC.Certificate.Clients.Username,

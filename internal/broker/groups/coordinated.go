@@ -68,11 +68,11 @@ func (c *Consumer) writeCoordinated(ctx context.Context, by metadata.Actor, w me
 	return a.Op, outcomes, code
 }
 
-// commitAttemptsMax bounds how often CommitInTransaction loses against other writes of the group.
+// commitAttemptsMax bounds how often CommitWithoutMembers loses against other writes of the group.
 const commitAttemptsMax = 16
 
-// CommitInTransaction adds the offset of a group without members to an open transaction. The caller has checked the permission.
-func (c *Consumer) CommitInTransaction(ctx context.Context, by metadata.Actor, name string, commit metadata.Commit) galgo.Code {
+// CommitWithoutMembers commits the offset of an empty group, or adds it to an open transaction. The caller has checked the permission.
+func (c *Consumer) CommitWithoutMembers(ctx context.Context, by metadata.Actor, name string, commit metadata.Commit) galgo.Code {
 	for range commitAttemptsMax {
 		stored := Stored(c.cfg.Backend.View(), name)
 		if stored.Members > 0 {

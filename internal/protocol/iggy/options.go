@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"galgo/internal/broker"
 	"galgo/internal/codec"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/listener"
@@ -64,6 +65,9 @@ type Options struct {
 
 	// ClientUsername is the setting client_username of each listener. Missing: the common name.
 	ClientUsername map[wire.Transport]string
+
+	// TopicAdmin serves the commands that follow Kafka's rules. nil: they are refused.
+	TopicAdmin broker.TopicAdmin
 }
 
 func (o Options) withDefaults() Options {

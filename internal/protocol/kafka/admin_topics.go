@@ -34,13 +34,7 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 	for item, repeated := range distinct(q.Topics, func(t kmsg.CreateTopicsRequestTopic) string { return t.Topic }) {
 		plan, d := topicPlan{}, namedTwice
 		if !repeated {
-			d = r.retry(func() (d apiError) {
-				plan, d = r.createTopic(&item, q.ValidateOnly)
-				return d
-			})
-		}
-		if d.code == kerr.TopicAuthorizationFailed.Code && !q.ValidateOnly { // rejected before it reached the broker's audit log
-			r.audit(galgo.CodeUnauthorized, item.Topic)
+			plan, d = declareTopic(r, &item, nativeOptions{}, q.ValidateOnly)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		t.Topic, t.ErrorCode, t.ErrorMessage = item.Topic, d.code, d.text
@@ -50,6 +44,17 @@ func createTopics(r *request, q *kmsg.CreateTopicsRequest) kmsg.Response {
 		response.Topics = append(response.Topics, t)
 	}
 	return response
+}
+
+func declareTopic(r *request, t *kmsg.CreateTopicsRequestTopic, native nativeOptions, validateOnly bool) (plan topicPlan, d apiError) {
+	d = r.retry(func() (d apiError) {
+		plan, d = r.createTopic(t, native, validateOnly)
+		return d
+	})
+	if d.code == kerr.TopicAuthorizationFailed.Code && !validateOnly { // rejected before it reached the broker's audit log
+		r.audit(galgo.CodeUnauthorized, t.Topic)
+	}
+	return plan, d
 }
 
 func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicPlan) {
@@ -67,7 +72,7 @@ func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicP
 	}
 }
 
-func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d apiError) {
+func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOptions) (plan topicPlan, d apiError) {
 	partitions, replicas, rules := int(t.NumPartitions), int(t.ReplicationFactor), r.server.broker.ReplicaRules()
 	view := r.conn.View()
 	switch assigned := len(t.ReplicaAssignment); {
@@ -92,17 +97,23 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic) (plan topicPlan, d
 		return plan, newAPIError(kerr.InvalidReplicationFactor, "replication factor %d: want -1 or %d", replicas, defaultFactor(rules))
 	}
 	own := map[string]string{}
+	if native.compact { // As an update it would leave an inherited retention in effect.
+		own[schema.ConfigCleanupPolicy] = "compact"
+	}
 	for _, c := range t.Configs {
 		if d := topicConfigs.set(own, c.Name, c.Value); d.failed() {
 			return plan, d
 		}
 	}
 	configs := schema.NewTopicConfigs(r.server.withOwn(view, maps.Collect(r.server.defaults(view).Initial().All), own))
-	options := r.server.initialOptions(configs, view.Level())
+	options, err := r.server.initialOptions(native.initial, configs, uint32(partitions), view.Level())
+	if err != nil {
+		return plan, newAPIError(kerr.InvalidConfig, "%s", detailOf(err))
+	}
 	if rules.Placed && replicas > 0 && (replicas == 1 || replicas > commonReplicationFactor || rules.Nodes >= commonReplicationFactor || plan.nodes != nil) {
 		options = options.WithReplicationFactor(replicas)
 	}
-	options, err := rules.Complete(options)
+	options, err = rules.Complete(options)
 	if err != nil {
 		return plan, newAPIError(kerr.InvalidReplicationFactor, "%s", detailOf(err))
 	}
@@ -147,12 +158,15 @@ func checkNewName(r *request, name string) (hasStream bool, _ apiError) {
 
 // createTopic creates a topic, and its stream if the stream does not exist. It checks the name first, because a program that
 // creates its topics at each start goes on only after TOPIC_ALREADY_EXISTS.
-func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, validateOnly bool) (plan topicPlan, _ apiError) {
+func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOptions, validateOnly bool) (plan topicPlan, _ apiError) {
 	hasStream, d := checkNewName(r, t.Topic)
 	if !d.failed() {
-		plan, d = r.planTopic(t)
+		plan, d = r.planTopic(t, native)
 	}
-	if !d.failed() && plan.options.Configs != "" {
+	if !d.failed() {
+		d = native.applyCleanup(&plan, t.Configs, r.conn.View().Level())
+	}
+	if !d.failed() && (plan.options.Configs != "" || len(native.initial)+len(native.cleanup) > 0) {
 		d = r.checkUpgraded()
 	}
 	if d.failed() || validateOnly {
@@ -175,7 +189,7 @@ func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, validateOnly boo
 // that earlier releases know.
 func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 	stream := galgo.NamedID(path.Stream)
-	if p.options.Configs == "" && p.options.ReplicationFactor == 0 && !p.options.Explicit(galgo.OptionKeyHash) {
+	if p.options.Configs == "" && len(p.options.AppendExplicit(nil)) == 0 {
 		return schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.partitions, Name: path.Topic}
 	}
 	return schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.partitions, Name: path.Topic, Options: p.options, Nodes: p.nodes}
@@ -184,7 +198,7 @@ func (p *topicPlan) change(path broker.Path) (schema.Operation, schema.Body) {
 // autoCreate creates a topic that a Metadata request names.
 func (r *request) autoCreate(name string) (broker.Entry, int16) {
 	r.outcome = galgo.CodeOK
-	_, d := r.createTopic(&kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}, false)
+	_, d := r.createTopic(&kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}, nativeOptions{}, false)
 	switch d.code {
 	case 0, kerr.TopicAlreadyExists.Code:
 		r.refreshed = false

@@ -211,18 +211,26 @@ func (s *Server) withOwn(view *metadata.View, all, own map[string]string) map[st
 
 // initialOptions returns the options of a new topic, including the durability and the segment size, which cannot
 // change later. Kafka's clients will place the keys, so those of the other protocols must hash them alike.
-func (s *Server) initialOptions(configs schema.TopicConfigs, level schema.Level) schema.TopicOptions {
-	var block codec.Options
-	if level >= schema.Level5 {
+// The options of block go first.
+func (s *Server) initialOptions(block codec.Options, configs schema.TopicConfigs, partitions uint32, level schema.Level) (schema.TopicOptions, error) {
+	given, err := schema.ParseTopicOptions(block, partitions)
+	if err != nil {
+		return given, err
+	}
+	entries, _ := block.Entries() // They have just been parsed.
+	if level >= schema.Level5 && !slices.ContainsFunc(entries, func(e galgo.Header) bool { return e.Key.String() == galgo.OptionKeyHash }) {
 		block = appendOption(block, galgo.OptionKeyHash, galgo.StringValue(galgo.KeyHashKafka.String()))
 	}
-	if min(configs.Scaled("flush.messages", 1), configs.Scaled("flush.ms", 1)) < math.MaxInt64 && !s.syncs(new(schema.TopicOptions)) {
+	if min(configs.Scaled("flush.messages", 1), configs.Scaled("flush.ms", 1)) < math.MaxInt64 && !s.syncs(&given) && !given.Explicit(galgo.OptionEnforceFsync) {
 		block = appendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true))
 	}
-	o, _ := schema.ParseTopicOptions(block, 0) // The values are valid.
+	o, err := schema.ParseTopicOptions(block, partitions)
+	if err != nil || given.Explicit(galgo.OptionSegmentSize) {
+		return o, err
+	}
 	size := min(max(configs.Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
 	o.SegmentSize = size - size%galgo.SegmentSizeUnit
-	return o
+	return o, nil
 }
 
 // setElsewhere is the placeholder value of retention.ms or retention.bytes when the limit was set

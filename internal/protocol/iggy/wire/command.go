@@ -145,6 +145,12 @@ const (
 	CommandGetACLReport     Command = 9094
 	CommandEnforceACLs      Command = 9095
 	CommandAlterPermissions Command = 9096
+
+	// These do what requests of Kafka's protocol do, in the form of CommandGetBackups.
+	CommandDeclareTopic  Command = 9100
+	CommandAlterConfigs  Command = 9101
+	CommandTrimPartition Command = 9102
+	CommandCommitStart   Command = 9103
 )
 
 // Plane says which component orders and serves a command.
@@ -289,6 +295,10 @@ var commandTable = []commandInfo{
 	{CommandGetACLReport, "acl.report", OperationNonReplicated, PlaneLocal},
 	{CommandEnforceACLs, "acl.enforce", OperationNonReplicated, PlaneLocal},
 	{CommandAlterPermissions, "user.alter_permissions", OperationNonReplicated, PlaneLocal},
+	{CommandDeclareTopic, "topic.declare", OperationNonReplicated, PlaneLocal},
+	{CommandAlterConfigs, "topic.alter_configs", OperationNonReplicated, PlaneLocal},
+	{CommandTrimPartition, "partition.trim", OperationNonReplicated, PlaneLocal},
+	{CommandCommitStart, "consumer_group.commit_start", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {

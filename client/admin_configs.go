@@ -1,0 +1,60 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"galgo"
+	"galgo/internal/codec"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// TopicDeclaration describes a new topic in Kafka's terms.
+type TopicDeclaration struct {
+	Name              string            // the full name, such as "shop.orders"
+	Partitions        uint32            // 0 is the server's kafka.partitions
+	ReplicationFactor int16             // 0 is the server's default
+	Configs           map[string]string // such as "retention.ms"
+	Options           []galgo.Header    // as in TopicSpec; they must not contradict Configs
+}
+
+// DeclareTopic creates a topic and its stream as Kafka's CreateTopics does, with the same checks, permissions, defaults
+// and key hash.
+func (a Admin) DeclareTopic(ctx context.Context, t TopicDeclaration) error {
+	call := describe("create topic", t.Name)
+	options, err := codec.NewOptions(t.Options)
+	if err != nil {
+		return &Error{Call: call, Err: err}
+	}
+	_, err = explained[struct{}](ctx, a.c, call, wire.CommandDeclareTopic, map[string]any{
+		"topic": t.Name, "partitions": cmp.Or(int32(min(t.Partitions, math.MaxInt32)), -1), "replication_factor": cmp.Or(t.ReplicationFactor, -1),
+		"configs": t.Configs, "options": []byte(options),
+	}, retryNever)
+	return err
+}
+
+// AlterConfigs sets Kafka's configs of the topic with a full name, and returns those that are nil to their defaults.
+// It changes all of them or none.
+func (a Admin) AlterConfigs(ctx context.Context, topic string, configs map[string]*string) error {
+	_, err := explained[struct{}](ctx, a.c, describe("change the configs of", topic), wire.CommandAlterConfigs, map[string]any{"topic": topic, "configs": configs}, retryAlways)
+	return err
+}
+
+// TrimAll makes [Admin.Trim] delete up to the end of the partition.
+const TrimAll = -1
+
+// Trim deletes the messages of a partition before an offset, read or not, as Kafka's DeleteRecords does. It needs the
+// permission to delete the topic, and returns the first offset that is left.
+func (a Admin) Trim(ctx context.Context, topic TopicRef, partition uint32, before int64) (first uint64, _ error) {
+	request := map[string]any{"topic": topic.Name, "partition": min(partition, math.MaxInt32), "before": before}
+	return explained[uint64](ctx, a.c, describe("trim", topic.Name), wire.CommandTrimPartition, request, retryNever)
+}
+
+// CommitStart commits offset 0 of a partition for a group without members, which thereby becomes a Kafka group.
+// Without a commit, Kafka's clients may start at the end.
+func (a Admin) CommitStart(ctx context.Context, topic TopicRef, group string, partition uint32) error {
+	request := map[string]any{"stream": topic.Stream, "topic": topic.Topic, "group": group, "partition": partition}
+	_, err := explained[struct{}](ctx, a.c, describe("commit the start of group", group), wire.CommandCommitStart, request, retryAlways)
+	return err
+}
