@@ -41,6 +41,16 @@ type command struct {
 	subs        []*command
 }
 
+// withFlags adds flags to those that a command has.
+func withFlags(c *command, more func(*flagSet)) *command {
+	own := c.flags
+	c.flags = func(fs *flagSet) {
+		own(fs)
+		more(fs)
+	}
+	return c
+}
+
 // argRange is how many arguments a command takes; max -1 is any number.
 type argRange struct{ min, max int }
 
@@ -50,8 +60,8 @@ func between(a, b int) argRange { return argRange{a, b} }
 
 // execute finds the command that args name and runs it.
 func execute(ctx context.Context, e *env, args []string) error {
-	leading, words := translateCommand(args)
-	args, e.words = append(slices.Clip(leading), words...), words
+	e.leading, e.words = translateCommand(args)
+	args = slices.Concat(e.leading, e.words)
 	root := build(rootCommand(), e, func(name string) bool { return slices.Contains(args, name) })
 	root.SilenceErrors, root.SilenceUsage = true, true
 	// Global flags may also come before the command's name. In that position each keeps its

@@ -45,6 +45,16 @@ func (l *commandLine) values(flag string) (all []string) {
 	return all
 }
 
+// isSpelledOut reports whether a value was given with the long name of a flag.
+func (l *commandLine) isSpelledOut(flag, value string) bool {
+	for i, word := range l.e.words {
+		if word == "--"+flag+"="+value || word == value && i > 0 && l.e.words[i-1] == "--"+flag {
+			return true
+		}
+	}
+	return false
+}
+
 // set acts as if the user had written the flag.
 func (l *commandLine) set(flag, value string) error {
 	l.given = append(l.given, givenFlag{flag, value})
@@ -55,8 +65,8 @@ func (l *commandLine) set(flag, value string) error {
 }
 
 // dataFlags name what a command works on. If only the last of two counted, it would do a part of its job and report success.
-var dataFlags = strings.Fields(`as at backup by consumer contains data file from group input-file key key-field key-file message-key message-type node
-	offset output-file partition partition-id schema-file since stream target-user timestamp to topic until user`)
+var dataFlags = strings.Fields(`as at backup by consumer contains data file from from-file group input-file key key-field key-file message-key message-type node
+	offset output-file partition partition-id schema-file schema-id since stream target-user timestamp to topic until user`)
 
 // checkRepeats handles a flag that takes one value and was given two. Other flags than dataFlags say how a command works.
 // There the last one counts, because scripts and aliases override them.

@@ -13,17 +13,24 @@ const decodeHelp = `With a schema registry or a schema file, values in Avro, Pro
 are printed and searched as JSON. A value that cannot be decoded is named on
 standard error and printed as it is, and the command fails at its end.`
 
-// decodeFlags say how consume decodes values.
-type decodeFlags struct {
-	registry, caFile, file, messageType string
-	guess                               bool
-}
+// schemaFlags say where the schema of values is.
+type schemaFlags struct{ registry, caFile, file, messageType string }
 
-func (f *decodeFlags) register(fs *flagSet) {
+func (f *schemaFlags) register(fs *flagSet) {
 	fs.StringVar(&f.registry, "schema-registry", "", "URL of a schema registry, which may have USER:PASSWORD@ (or GALGO_SCHEMA_REGISTRY)")
 	fs.StringVar(&f.caFile, "schema-registry-ca-file", "", "PEM file with the certificates to trust for the registry")
 	fs.StringVar(&f.file, "schema-file", "", "schema of the values: .avsc, .proto or a descriptor set")
 	fs.StringVar(&f.messageType, "message-type", "", "message of a Protobuf --schema-file that has several")
+}
+
+// decodeFlags say how consume decodes values.
+type decodeFlags struct {
+	schemaFlags
+	guess bool
+}
+
+func (f *decodeFlags) register(fs *flagSet) {
+	f.schemaFlags.register(fs)
 	fs.BoolVar(&f.guess, "decode", false, "decode Protobuf that has no schema, with field numbers as names")
 }
 

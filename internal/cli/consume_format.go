@@ -18,7 +18,7 @@ import (
 const formatHelp = `--format takes text with \n, \t, \xNN and these fields:
   %v value    %k key        %h headers, as a=1,b=2   %h{NAME} one header
   %t topic    %p partition  %o offset                %% a percent sign
-  %d the producer's time    %D the server's time
+  %d the producer's time    %D the server's time     %T the producer's in ms
 In a pipe the bytes are unchanged, and a tombstone has an empty value. At a
 terminal, control characters are escaped.`
 
@@ -75,8 +75,8 @@ func parseFormat(format string) (parts []formatPart, err error) {
 			var name string
 			name, format, _ = strings.Cut(rest[2:], "}")
 			parts, hasField = append(parts, formatPart{oneHeader, name}), true
-		case rest == "" || !strings.Contains("vskhtpodD", rest[:1]) || strings.HasPrefix(rest[1:], "{"): // %s is the value in kcat.
-			return nil, fmt.Errorf("%%%.12s is not a field; want %%v, %%k, %%h, %%h{NAME}, %%t, %%p, %%o, %%d or %%D", rest)
+		case rest == "" || !strings.Contains("vskhtpodDT", rest[:1]) || strings.HasPrefix(rest[1:], "{"): // %s is the value in kcat.
+			return nil, fmt.Errorf("%%%.12s is not a field; want %%v, %%k, %%h, %%h{NAME}, %%t, %%p, %%o, %%T, %%d or %%D", rest)
 		default:
 			parts, format, hasField = append(parts, formatPart{field: rest[0]}), rest[1:], true
 		}
@@ -173,6 +173,11 @@ func (p *recordPrinter) appendPart(b []byte, part formatPart, r *galgo.Record) [
 		return strconv.AppendUint(b, r.Offset, 10)
 	case 'd':
 		return appendTime(b, r.Time)
+	case 'T':
+		if r.Time.IsZero() { // as Kafka has it
+			return append(b, "-1"...)
+		}
+		return strconv.AppendInt(b, r.Time.UnixMilli(), 10)
 	case 'D':
 		return appendTime(b, r.StoredAt)
 	}

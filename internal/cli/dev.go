@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/dev"
 	"galgo/internal/config"
@@ -143,30 +142,19 @@ Try: %s topic create hello && %[6]s produce hello world && %[6]s consume hello -
 	return err
 }
 
-type devTopic struct {
-	stream string
-	client.TopicSpec
-}
-
-func parseDevTopics(words []string) (all []devTopic, _ error) {
+func parseDevTopics(words []string) (all []client.TopicDeclaration, _ error) {
 	for _, word := range words {
 		name, count, hasCount := strings.Cut(word, ":")
-		if !hasCount {
-			count = "1"
-		}
-		stream, topic, ok := topicname.Split(strings.TrimSpace(name))
 		partitions, err := parseUint32("PARTITIONS", strings.TrimSpace(count))
-		if !ok || !topicname.IsLegal(strings.TrimSpace(name)) || err != nil || partitions == 0 {
+		if name = strings.TrimSpace(name); !topicname.IsLegal(name) || hasCount && (err != nil || partitions == 0) {
 			return nil, usagef("--topic %q: want NAME or NAME:PARTITIONS, such as orders:3, with a name of a-z A-Z 0-9 . _ -", word)
 		}
-		// Keys then go to the same partition from the commands as from Kafka's Java client.
-		hash := galgo.Header{Key: galgo.StringValue(galgo.OptionKeyHash), Value: optionValue(galgo.OptionKeyHash, "kafka")}
-		all = append(all, devTopic{stream, client.TopicSpec{Name: topic, Partitions: partitions, Options: []galgo.Header{hash}}})
+		all = append(all, client.TopicDeclaration{Name: name, Partitions: partitions})
 	}
 	return all, nil
 }
 
-func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []devTopic) error {
+func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []client.TopicDeclaration) error {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -176,24 +164,20 @@ func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []de
 	}
 	defer c.Close()
 	for _, t := range topics {
-		if err := t.create(ctx, e, c); err != nil {
-			return fmt.Errorf("--topic %s: %w", topicname.Unescaped(t.stream, t.Name), err)
+		if err := createDevTopic(ctx, e, c, t); err != nil {
+			return fmt.Errorf("--topic %s: %w", t.Name, err)
 		}
 	}
 	return nil
 }
 
-func (t *devTopic) create(ctx context.Context, e *env, c *client.Client) error {
-	stream := galgo.NamedID(t.stream)
-	if _, err := c.CreateStream(ctx, t.stream); err != nil && exitOf(err) != ExitExists {
+func createDevTopic(ctx context.Context, e *env, c *client.Client, t client.TopicDeclaration) error {
+	if err := c.Admin().DeclareTopic(ctx, t); exitOf(err) != ExitExists {
 		return err
 	}
-	if _, err := c.CreateTopic(ctx, stream, t.TopicSpec); exitOf(err) != ExitExists {
-		return err
-	}
-	d, err := c.Topic(ctx, stream, galgo.NamedID(t.Name))
-	if has := uint64(len(d.Partitions)); err == nil && has != uint64(t.Partitions) {
-		e.say("The topic %s exists already, and keeps its %s.", topicname.Unescaped(t.stream, t.Name), count(has, "partition"))
+	has, err := c.FindTopic(ctx, t.Name)
+	if err == nil && t.Partitions != 0 && has.Partitions != t.Partitions {
+		e.say("The topic %s exists already, and keeps its %s.", t.Name, count(uint64(has.Partitions), "partition"))
 	}
 	return err
 }

@@ -90,6 +90,13 @@ func (r *exportReader) adviseAtStart(err error) error {
 
 func (r *exportReader) decode(line []byte) (messageline.Line, error) {
 	l, err := r.lines.Read(line)
+	if err != nil && r.plan == nil {
+		if ours, refusal := translateMessage(line); refusal != nil {
+			return l, refusal
+		} else if ours != nil {
+			l, err = r.lines.Read(ours)
+		}
+	}
 	switch {
 	case err != nil:
 		return l, r.adviseAtStart(err)

@@ -19,7 +19,11 @@ func flagError(c *cobra.Command, err error) error {
 			return usagef("--%s %q: want %s", invalid.GetFlag().Name, invalid.GetValue(), forms)
 		}
 	}
-	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok && hintForFlag(c, missing) != "" {
+	missing, isUnknown := errors.AsType[*pflag.NotExistError](err)
+	if isUnknown && strings.Contains(missing.GetSpecifiedShortnames(), "=") { // as in -Xsasl.password=secret
+		err = errors.New("unknown shorthand flag: -" + missing.GetSpecifiedName())
+	}
+	if isUnknown && hintForFlag(c, missing) != "" {
 		return withHint(usagef("%v", err), hintForFlag(c, missing))
 	}
 	return usagef("%v", err)

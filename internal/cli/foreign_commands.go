@@ -28,7 +28,7 @@ var foreignCommands = map[string]string{
 	"topic partitions":     "partition list",
 	"stream report":        "topic list",
 	"stream subjects":      "topic list",
-	"group reset-offsets":  "group seek",
+	"group reset-offsets":  "group --reset-offsets",
 	"cluster health":       "cluster status",
 	"cluster info":         "cluster status",
 }
@@ -38,14 +38,11 @@ var actionFlags = map[string]string{"--list": "list", "--create": "create", "--d
 
 // translateCommand splits a command line before the name of its command, and puts that into galgo's words.
 func translateCommand(args []string) (leading, words []string) {
-	global := pflag.NewFlagSet("", pflag.ContinueOnError)
-	global.SetOutput(io.Discard)
-	global.SetInterspersed(false)
-	addGlobalFlags(global, &env{}, &command{use: rootUse})
-	if global.Parse(args) != nil { // Cobra explains it.
+	_, words, err := parseGlobals(args)
+	if err != nil { // Cobra explains it.
 		return nil, args
 	}
-	leading, words = args[:len(args)-global.NArg()], global.Args()
+	leading = args[:len(args)-len(words)]
 	for n := min(2, len(words)); n > 0; n-- {
 		if ours, ok := foreignCommands[strings.Join(words[:n], " ")]; ok {
 			words = slices.Concat(strings.Fields(ours), words[n:])
@@ -56,6 +53,16 @@ func translateCommand(args []string) (leading, words []string) {
 		words = translateAction(words)
 	}
 	return leading, words
+}
+
+// parseGlobals reads the flags before the name of a command.
+func parseGlobals(args []string) (_ *globals, rest []string, err error) {
+	fs, e := pflag.NewFlagSet("", pflag.ContinueOnError), new(env)
+	fs.SetOutput(io.Discard)
+	fs.SetInterspersed(false)
+	addGlobalFlags(fs, e, &command{use: rootUse})
+	err = fs.Parse(args)
+	return &e.globals, fs.Args(), err
 }
 
 func translateAction(words []string) []string {

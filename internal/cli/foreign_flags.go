@@ -30,28 +30,37 @@ var (
 	// implied is a switch for what the command does anyway.
 	implied      = foreignFlag{isSwitch: true, obey: func(*commandLine, string) error { return nil }}
 	lastArgument = foreignFlag{obey: func(l *commandLine, value string) error { l.args = append(l.args, value); return nil }}
-	topicFlags   = map[string]foreignFlag{
-		"r": sameAs("replication-factor"), "c": sameAs("set"), "s": sameAs("set"), "config": sameAs("set"), "topic-config": sameAs("set"), "add-config": {obey: setConfigList},
-	}
 )
+
+// withConfigFlags adds the flags that set configs of a topic.
+func withConfigFlags(flags map[string]foreignFlag) map[string]foreignFlag {
+	for _, name := range []string{"c", "s", "config", "topic-config"} {
+		flags[name] = sameAs("set")
+	}
+	flags["add-config"] = foreignFlag{obey: setConfigList}
+	return flags
+}
 
 // foreignFlags has those of each command. A name of one letter is written with one dash.
 var foreignFlags = map[string]map[string]foreignFlag{
 	"consume": {
-		"g": sameAs("group"), "G": sameAs("group"), "f": sameAs("format"), "c": sameAs("count"), "k": sameAs("key"), "C": implied, "read-committed": implied,
-		"from-beginning": switchFor("from", "start"), "e": switchFor("to", "end"), "J": switchFor("output", outputJSON), "offset": {obey: setOffsets},
+		"g": sameAs("group"), "G": sameAs("group"), "f": {obey: setForeignFormat}, "c": sameAs("count"), "k": sameAs("key"), "C": implied, "read-committed": implied,
+		"from-beginning": switchFor("from", "start"), "e": {isSwitch: true, obey: stopAtEnd}, "J": switchFor("output", outputJSON), "offset": {obey: setOffsets},
 		"K": {obey: setFormat}, "D": {obey: setFormat}, "property": {obey: setFormat}, "formatter-property": {obey: setFormat},
+		"include": {obey: setInclude}, "whitelist": {obey: setInclude},
 	},
 	"produce": {
 		"k": sameAs("key"), "l": sameAs("file"), "P": implied, "f": {obey: setInputFormat}, "property": {obey: setKeySeparator}, "reader-property": {obey: setKeySeparator},
+		"compression-codec": sameAs("compression"), "schema-type": sameAs("message-type"),
 	},
-	"topic create":     topicFlags,
-	"topic update":     topicFlags,
+	"topic create":     withConfigFlags(map[string]foreignFlag{"r": sameAs("replication-factor")}),
+	"topic update":     withConfigFlags(map[string]foreignFlag{"d": sameAs("delete-config"), "delete": sameAs("delete-config"), "no-confirm": implied}),
+	"topic trim":       {"f": sameAs("from-file")},
 	"partition create": {"n": lastArgument, "num": lastArgument},
-	"group get":        {"group": lastArgument},
-	"group delete":     {"group": lastArgument},
+	"group get":        {"group": {obey: setGroup}},
+	"group delete":     {"group": {obey: setGroup}},
 	"group seek": {
-		"group": lastArgument, "topics": sameAs("topic"), "execute": implied, "to-earliest": switchFor("to", "start"), "to-latest": switchFor("to", "end"),
+		"group": {obey: setGroup}, "topics": sameAs("topic"), "execute": implied, "to-earliest": switchFor("to", "start"), "to-latest": switchFor("to", "end"),
 		"to-offset": sameAs("offset"), "shift-by": sameAs("by"), "to-datetime": {obey: setDatetime},
 	},
 	"token create": {"expiry": lastArgument, "expires": lastArgument, "ttl": lastArgument},
@@ -87,7 +96,7 @@ func addForeignFlags(fs *flagSet, c *command, path string) {
 }
 
 func topicPosition(c *command, path string) int {
-	if path == "topic create" {
+	if path == "topic create" || path == "topic trim" || path == "group delete" {
 		return 0
 	}
 	return c.topicIndex()
@@ -121,33 +130,71 @@ func (l *commandLine) obeyForeignFlags(path string) error {
 const topicAfterTokenFlagMax = 60
 
 // obeySharedLetters reads -t, -p and -o as other tools do, if their value cannot be a token, a password or a format.
+// The global flag keeps any other value that it was given, also before the name of the command.
 func (l *commandLine) obeySharedLetters(path string) error {
-	g := &l.e.globals
-	if (path == "consume" || path == "produce") && len(l.args) == 0 && len(l.values("token")) == 1 && len(g.token) <= topicAfterTokenFlagMax && topicname.IsLegal(g.token) {
-		l.args, g.token = []string{g.token}, ""
-	}
-	flag := map[string]string{"consume": "partition", "produce": "partition", "topic create": "partitions"}[path]
-	hasCount := path == "topic create" && (len(l.args) > 1 || l.flags.Changed(flag))
-	if numbers := l.values("password"); flag != "" && !hasCount && len(numbers) > 0 && !slices.ContainsFunc(numbers, l.mayBePassword) {
-		g.password = ""
-		for _, n := range numbers {
-			if err := l.set(flag, n); err != nil {
-				return err
-			}
-		}
-	}
-	if path != "consume" || len(l.values("output")) == 0 {
+	partitionFlag := map[string]string{"consume": "partition", "produce": "partition", "topic trim": "partition", "topic create": "partitions"}[path]
+	if partitionFlag == "" {
 		return nil
 	}
-	g.output = outputTable
-	for _, value := range l.values("output") {
-		if isOutputFormat(value) {
-			g.output = value
-		} else if setOffsets(l, value) != nil {
-			return usagef("--output %s: want table, words or json; or a place, as for --from", value)
+	g := &l.e.globals
+	before, _, _ := parseGlobals(l.e.leading) // They have been read once.
+	g.token, g.password, g.output = before.token, before.password, before.output
+	hasCount := path == "topic create" && (len(l.args) > 1 || l.flags.Changed(partitionFlag))
+	hasPassword := g.password != "" || slices.ContainsFunc(l.values("password"), func(v string) bool { return !smallNumbers.MatchString(v) })
+	for _, given := range slices.Clone(l.given) {
+		var err error
+		switch v, isLetter := given.value, !l.isSpelledOut(given.name, given.value); {
+		case given.name == "token" && isLetter && (path == "consume" || path == "produce") && len(l.args) == 0 && len(v) <= topicAfterTokenFlagMax && topicname.IsLegal(v):
+			l.args = []string{v}
+		case given.name == "token":
+			g.token = v
+		case given.name == "password" && isLetter && !hasCount && smallNumbers.MatchString(v) && (hasPassword || !l.mayBePassword(v)):
+			err = l.set(partitionFlag, v)
+		case given.name == "password":
+			g.password = v
+		case given.name != "output":
+		case !isOutputFormat(v) && isLetter && path == "topic trim":
+			err = l.set("offset", v)
+		case isOutputFormat(v) || path != "consume":
+			g.output = v
+		case setOffsets(l, v) != nil:
+			err = usagef("--output %s: want table, words or json; or a place, as for --from", v)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// setGroup refuses a second group, because the first would then be read as a topic.
+func setGroup(l *commandLine, name string) error {
+	if len(l.values("group")) > 1 {
+		return usagef("--group is given twice, and takes one group; run the command for each")
+	}
+	return lastArgument.obey(l, name)
+}
+
+// stopAtEnd is kcat's -e. An end that -o or --to gives goes first.
+func stopAtEnd(l *commandLine, _ string) error {
+	if l.flags.Changed("to") {
+		return nil
+	}
+	return l.flags.Set("to", "end")
+}
+
+// setInclude takes an expression that must match the whole name, as in Kafka.
+func setInclude(l *commandLine, expression string) error {
+	if len(l.args)+len(l.values("topic")) > 0 {
+		return usagef("--include excludes other topics; join all names in it with |")
+	}
+	l.args = []string{"^(?:" + expression + ")$"}
+	return l.set("regex", "true")
+}
+
+// setForeignFormat reads -f, where rpk's %d is what kcat calls %T.
+func setForeignFormat(l *commandLine, format string) error {
+	return l.set("format", strings.NewReplacer("%%", "%%", "%d", "%T").Replace(format))
 }
 
 var smallNumbers = regexp.MustCompile(`^\d{1,3}(,\d{1,3})*$`)
@@ -155,7 +202,7 @@ var smallNumbers = regexp.MustCompile(`^\d{1,3}(,\d{1,3})*$`)
 func (l *commandLine) mayBePassword(value string) bool {
 	const passwordMin = 3
 	hasUser := cmp.Or(l.e.globals.username, l.e.getenv("GALGO_USERNAME"), l.e.getenv("IGGY_USERNAME")) != ""
-	return !smallNumbers.MatchString(value) || hasUser && len(value) >= passwordMin
+	return hasUser && len(value) >= passwordMin
 }
 
 // setOffsets reads rpk's FROM, FROM:TO and @TIME:TIME, and kcat's s@TIME and e@TIME.
@@ -220,7 +267,7 @@ func (l *commandLine) properties(known map[string]string, otherwise string) (map
 			ok = value == "true" || value == "false"
 		}
 		if !ok {
-			return nil, usagef("--property %s is not supported; use %s", text, otherwise)
+			return nil, usagef("--property %s is not supported, or not with this value; use %s", name, otherwise) // The value may be a password.
 		}
 		known[name] = value
 	}
@@ -232,7 +279,7 @@ func setFormat(l *commandLine, _ string) error {
 	p, err := l.properties(map[string]string{
 		"print.partition": "false", "print.offset": "false", "print.key": "false", "print.value": "true", "key.separator": `\t`, "line.separator": `\n`,
 	}, "--format")
-	if err != nil {
+	if err != nil || len(l.values("f"))+len(l.values("J")) > 0 { // In kcat these go before -K.
 		return err
 	}
 	for _, separator := range l.values("K") {
@@ -271,6 +318,16 @@ func setInputFormat(l *commandLine, format string) error {
 		return l.set("key-separator", m[1])
 	}
 	return l.set("format", "lines")
+}
+
+var colonHeader = regexp.MustCompile(`^([^:=]+):([^:=]*|\w+://.*)$`)
+
+// translateHeader turns rpk's KEY:VALUE into KEY=VALUE, unless it can be a header with a kind.
+func translateHeader(text string) string {
+	if _, err := parseHeader(text); err == nil {
+		return text
+	}
+	return colonHeader.ReplaceAllString(text, "$1:string:$2")
 }
 
 var configInList = regexp.MustCompile(`(?:\[[^]]*]|[^,])+`)

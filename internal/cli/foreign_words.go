@@ -6,8 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"galgo"
 )
 
 // This file has the words that people bring from rpk, kcat, nats and Kafka's scripts. A word that means the same here
@@ -41,7 +39,6 @@ var commandHints = map[string]string{
 	"topic restore":       "galgo restore --topic",
 	"stream restore":      "galgo restore --stream",
 	"topic copy":          hintCopy,
-	"topic trim-prefix":   "galgo segment delete, or galgo topic purge",
 	"stream view":         "galgo consume TOPIC --to end",
 	"group offset-delete": "galgo offset delete",
 }
@@ -49,7 +46,7 @@ var commandHints = map[string]string{
 const (
 	hintAddress   = "Give --address HOST:PORT, with galgo's own port, by default 8090, and not that of Kafka."
 	hintTopic     = "The topic is an argument, such as shop.orders."
-	hintOptions   = "galgo topic create and update take --retention, --max-topic-size, --compact and --set KEY=VALUE; galgo options topic lists the keys."
+	hintOptions   = "galgo topic create and update take --retention, --max-topic-size, --compact and --set KEY=VALUE, also with Kafka's configs."
 	hintPlaces    = "galgo consume takes --from and --to, each with start, end, a time or an offset."
 	hintSubjects  = "A topic is what NATS calls a stream with one subject: galgo topic create STREAM.TOPIC."
 	hintCopy      = "galgo consume FROM --to end --output json | galgo topic import TO"
@@ -77,6 +74,8 @@ var flagHints = map[string]string{
 	"-f":           "galgo consume takes --format.",
 	"-k":           "galgo produce takes --key.",
 
+	"topic get -c":          "galgo topic get always shows the configs.",
+	"topic trim --to":       "Give --offset or --timestamp.",
 	"produce -Z":            "galgo produce deletes keys with --tombstone.",
 	"user password --reset": hintReset, "user password --new-password": hintReset,
 }
@@ -103,18 +102,6 @@ func explainArguments(c *cobra.Command, args []string, err error) error {
 		return withHint(err, hintTopic+" -t is --token.")
 	}
 	return err
-}
-
-// kafkaOptions says how to set what Kafka's names of topic options stand for.
-var kafkaOptions = map[string]string{
-	"cleanup.policy":        "--compact",
-	"retention.ms":          "--retention",
-	"retention.bytes":       "--max-topic-size, for all partitions together",
-	"segment.bytes":         galgo.OptionSegmentSize,
-	"segment.ms":            galgo.OptionSegmentAge,
-	"delete.retention.ms":   galgo.OptionTombstoneRetention,
-	"min.compaction.lag.ms": galgo.OptionCompactionMinLag,
-	"max.compaction.lag.ms": galgo.OptionCompactionMaxLag,
 }
 
 // aliasFlags makes each key of aliases another name of the flag that is its value.

@@ -20,7 +20,6 @@ func TestWordsOfOtherToolsLeadToOurs(t *testing.T) {
 		wantExit(t, environ, line, ExitUsage, says)
 	}
 	wantExit(t, environ, "user password svc forgotten secret-2", ExitDenied, "reset-password")
-	wantExit(t, environ, "topic create s.a --set cleanup.policy=compact", ExitError, "here it is --compact")
 	wantExit(t, environ, "token create svc", ExitOK, "It has your permissions")
 }
 
@@ -53,6 +52,15 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 		{"security user create svc secret-1", "", "*"},
 		{"user grant svc -g read_servers -s s#a:poll_messages", "", ""},
 		{"-u svc -p secret-1 consume s.a -n 1", "", "1\n"},
+		{"-u svc -p secret-1 -o json consume s.a -p 4 -o 1 -e", "", `*"offset":1`},
+		{"consume s.a -u svc -p secret-1 -p 4 -e -o :2 -K : -f %k", "", "adabob"},
+		{"group reset-offsets --group g --topic s.a --to-earliest", "", "*"},
+		{"consume s.a -g g -n 1", "", "2\n"},
+		{"produce plain x -z zstd -H a:1 -H at:https://h/?q=1 -H n:uint32:7", "", ""},
+		{"consume plain -e -f %h", "", "a=1,at=https://h/?q=1,n=7"},
+		{"consume s.* s.a -e", "", "1\n2\n3\n"},
+		{"consume -r lai -e", "", "x\n"},
+		{"consume --include pl.*|s -e", "", "x\n"},
 		{"token create ci --expiry 90d", "", "*"},
 		{"cluster info -o json", "", "*{"},
 	} {
@@ -64,6 +72,14 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 	wantExit(t, environ, "topic update s.a --partitions 4", ExitUsage, "the topic has 5")
 	wantExit(t, environ, "consume s.a --property print.keys=true", ExitUsage, "--format")
 	wantExit(t, environ, "topic purge --topic s a", ExitUsage, "beside --topic")
+	wantExit(t, environ, "consume other.* -e", ExitNotFound, "no topic matches")
+	wantExit(t, environ, "-t wrong consume -t s.a -e", ExitDenied, "")
+	wantExit(t, environ, "group --delete --group s.a --group g", ExitUsage, "given twice")
+	for _, line := range []string{"consume --token hush", "consume s.a --property basic.auth.user.info=u:hush", "consume s.a -Xsasl.password=hush"} {
+		if r := run(strings.Fields(line), environ, ""); r.status == 0 || strings.Contains(r.stderr, "hush") {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
 }
 
 func TestFlagThatNamesDataIsNotOverridden(t *testing.T) {

@@ -19,7 +19,7 @@ func groupCommand() *command {
 			{use: "create STREAM TOPIC NAME", aliases: []string{"c"}, short: "Create a consumer group", args: exactly(3), connects: true, run: groupCreate},
 			{use: "list [STREAM TOPIC]", aliases: []string{"l"}, short: "List all consumer groups with their lag, or those of a topic", args: between(0, 2), connects: true, run: groupList},
 			{use: "get [STREAM TOPIC] GROUP", aliases: []string{"g"}, short: "Show a consumer group, its members and their partitions", args: between(1, 3), connects: true, run: groupGet},
-			destructive(&command{use: "delete STREAM TOPIC GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: exactly(3)}, groupDelete),
+			groupDeleteCommand(),
 			groupSeekCommand(),
 			groupLagCommand(),
 		},

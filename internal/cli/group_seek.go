@@ -20,6 +20,7 @@ type seekFlags struct {
 	partitions, topics    []string
 	clock                 position.Clock
 	allTopics, dryRun     bool
+	newTopics             bool
 }
 
 func groupSeekCommand() *command {
@@ -33,7 +34,8 @@ Prints the old and new offsets, and how many messages are redelivered or skipped
 GROUP alone is enough for a Kafka group, and for a name that only one topic has.
 Otherwise add --topic or --all-topics, because the groups may belong to different
 applications. All topics are checked before any is changed. With --to, GROUP may also
-come before STREAM and TOPIC.
+come before STREAM and TOPIC. A group that does not exist yet is created, if its
+topics are given with --topic or as STREAM.TOPIC.
 
 The group must have no members, as they would keep their positions. The command
 joins the group briefly. A group that is reset to offset 0 has no stored offset,
@@ -52,6 +54,7 @@ like a new group, and retention does not wait for it.`,
 			fs.StringSliceVar(&f.partitions, "partition", nil, "only in this partition (repeat)")
 			fs.StringSliceVar(&f.topics, "topic", nil, "with GROUP alone: only in this topic, as STREAM.TOPIC (repeat)")
 			fs.BoolVar(&f.allTopics, "all-topics", false, "with GROUP alone: in every topic that has a group of this name")
+			fs.BoolVar(&f.newTopics, "allow-new-topics", false, "add the topics that an existing group has not read yet")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "print what would be done, and do nothing")
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return groupSeek(ctx, e, &f, args) },
@@ -179,32 +182,53 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		if !strings.Contains(args[0], ".") {
 			return usagef("2 arguments: want STREAM TOPIC GROUP, STREAM.TOPIC GROUP, or GROUP alone")
 		}
+		f.topics = args[:1]
 		if args, err = splitGroupArguments(ctx, e, args); err != nil {
 			return err
 		}
 	}
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		parts, err := e.seekParts(ctx, c, f, args)
-		if err != nil {
-			return err
-		}
-		seek := func() error { return seekAll(ctx, e, c, parts, only, target, f.dryRun) }
-		if !f.dryRun {
-			return whileAllIdle(ctx, c, parts, seek)
-		}
-		members := 0
-		for _, p := range parts {
-			d, err := c.ConsumerGroup(ctx, p.stream, p.topic, p.group)
-			if err != nil {
-				return err
+		seek := func(parts []groupPart) error {
+			do := func() error { return seekAll(ctx, e, c, parts, only, target, f.dryRun) }
+			if !f.dryRun {
+				return whileAllIdle(ctx, c, parts, do)
 			}
-			members = max(members, len(d.Members))
+			if members, err := mostMembers(ctx, c, parts); err != nil {
+				return err
+			} else if members > 0 {
+				e.say("The group has members (%d): stop them before you seek.", members)
+			}
+			e.say("Nothing is changed; this is the plan.")
+			return do()
 		}
-		if members > 0 {
-			e.say("The group has members (%d): stop them before you seek.", members)
+		parts, err := e.seekParts(ctx, c, f, args)
+		code, _ := galgo.CodeOf(err)
+		group := args[len(args)-1]
+		switch id, _ := parseID("GROUP", group); {
+		case err == nil:
+			return seek(parts)
+		case code != galgo.CodeConsumerGroupIDNotFound && code != galgo.CodeConsumerGroupNameNotFound:
+			return err
+		case len(f.topics) == 0 || len(args) > 1 && id != galgo.NamedID(group):
+			return withHint(err, "For a group that has not started yet, write galgo group seek GROUP --topic STREAM.TOPIC.")
 		}
-		return seek()
+		return seekNewGroup(ctx, e, c, f, group, only, seek)
 	})
+}
+
+// mostMembers returns the number of members in the part that has the most.
+func mostMembers(ctx context.Context, c *client.Client, parts []groupPart) (members int, _ error) {
+	for _, p := range parts {
+		if p.group == noGroup {
+			continue
+		}
+		d, err := c.ConsumerGroup(ctx, p.stream, p.topic, p.group)
+		if err != nil {
+			return 0, err
+		}
+		members = max(members, len(d.Members))
+	}
+	return members, nil
 }
 
 // groupPart is a consumer group in one topic.
@@ -252,7 +276,7 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 // planSeek computes the seek for each partition of a topic, or for those in only.
 func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only []uint32, target seekTo) ([]seekStep, error) {
 	d, err := completeTopic(ctx, p.client, p.stream, p.topic)
-	if isDenied(err) { // The owner of a group need not see its topic.
+	if isDenied(err) && group != noGroup { // The owner of a group need not see its topic.
 		var g client.GroupDetails
 		g, err = p.client.ConsumerGroup(ctx, p.stream, p.topic, group)
 		d.PartitionsCount = g.PartitionsCount
@@ -277,7 +301,12 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		if len(only) > 0 && !slices.Contains(only, p.partition) {
 			continue
 		}
-		from, _, _, err := p.next(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group})
+		var from position.Spot
+		if group == noGroup {
+			from, err = p.locate(ctx, galgo.FromFirst())
+		} else {
+			from, _, _, err = p.next(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group})
+		}
 		if err != nil {
 			return nil, err
 		}

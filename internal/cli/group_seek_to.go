@@ -93,11 +93,7 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 	}
 	// A script must not begin to move the offsets of another application on the day when that chooses the same name.
 	if len(parts) > 1 && len(topics) == 0 && !f.allTopics && !coordinated {
-		var names []string
-		for _, p := range parts {
-			names = append(names, escape.Text(p.topicName))
-		}
-		return nil, usagef("there is a group %s in %s: give STREAM TOPIC GROUP, --topic or --all-topics", escape.Text(name), strings.Join(names, " and in "))
+		return nil, errSeveralGroups(name, parts)
 	}
 	for _, topic := range topics {
 		if !slices.ContainsFunc(parts, func(p groupPart) bool { return p.topicName == topic }) {
@@ -105,10 +101,22 @@ func (e *env) partsInTopics(ctx context.Context, c *client.Client, name string, 
 		}
 	}
 	parts = slices.DeleteFunc(parts, func(p groupPart) bool { return len(topics) > 0 && !slices.Contains(topics, p.topicName) })
-	if p := parts[0]; len(parts) == 1 {
+	if len(parts) == 1 {
+		p := parts[0]
 		e.say("Group %s of topic %s of stream %s:", escape.Text(name), escape.Text(p.topic.Name), escape.Text(p.stream.Name))
 	}
 	return parts, nil
+}
+
+func errSeveralGroups(name string, parts []groupPart) error {
+	return usagef("there is a group %s in %s: give STREAM TOPIC GROUP, --topic or --all-topics", escape.Text(name), strings.Join(topicNames(parts), " and in "))
+}
+
+func topicNames(parts []groupPart) (names []string) {
+	for _, p := range parts {
+		names = append(names, escape.Text(p.topicName))
+	}
+	return names
 }
 
 // withoutUnusedCopies leaves out the restored copies in which a group is unused, unless it has no other topic. A seek

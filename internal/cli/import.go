@@ -30,6 +30,7 @@ func topicImportCommand() *command {
 		long: `Send the messages of FILE, or of stdin, to a topic: what galgo topic export writes, an
 export of the console, or what consume, message poll and tail print with --output
 json. They keep their partition, order, id, origin time, key, payload and headers.
+It also reads the JSON of rpk topic consume and of kcat -J.
 With --by-key the key chooses the partition instead, as in galgo produce.
 A FILE is checked before anything is sent.
 The topic must exist, and be empty unless --append is given.

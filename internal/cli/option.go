@@ -148,8 +148,6 @@ const ageForms = `a time of whole milliseconds with its unit, such as "7 days" o
 func whyRefused(key string, code galgo.Code) string {
 	forms, known := optionForms[key]
 	switch {
-	case kafkaOptions[key] != "":
-		return "that is Kafka's name; here it is " + kafkaOptions[key]
 	case !known:
 		return "there is no such option; galgo options topic lists them"
 	case code == galgo.CodeUnsupportedOptionKey:

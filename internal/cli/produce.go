@@ -16,6 +16,8 @@ import (
 type produceFlags struct {
 	input     produceInput
 	keys      produceKeys
+	schema    produceSchema
+	codec     string
 	headers   []string
 	partition int64
 	dryRun    bool
@@ -27,7 +29,8 @@ func produceCommand() *command {
 		use: "produce TOPIC [VALUE...]", aliases: []string{"pub", "publish"}, short: "Send messages to a topic",
 		long: `Send each VALUE as a message, or else each record of --file or of stdin. A
 record is a line, a JSON value, or a row of CSV, which is sent as a JSON object.
-Blank lines are skipped. A file is checked before anything is sent.
+Blank lines are skipped. A file is checked before anything is sent. With a schema,
+JSON is sent as Avro or Protobuf.
 
 Messages with the same key go to the same partition and keep their order. The
 others go to the partitions in turn, a batch to each. When the command succeeds,
@@ -43,6 +46,8 @@ it there. That may take a read of the topic, which --partition avoids.`,
 		flags: func(fs *flagSet) {
 			f.input.register(fs)
 			f.keys.register(fs)
+			f.schema.register(fs)
+			fs.StringVarP(&f.codec, "compression", "z", "none", "of each batch: none, gzip, snappy, lz4 or zstd")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "check the input and print its first messages, without a server")
@@ -66,8 +71,12 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	if err := cmp.Or(e.globals.refuseNumberAsPassword("--partition"), f.keys.check(), f.input.choose(values, f.keys.field != "")); err != nil {
 		return err
 	}
+	for i, text := range f.headers {
+		f.headers[i] = translateHeader(text)
+	}
 	headers, err := encodeHeaders(f.headers)
-	if err != nil {
+	compressor, badCodec := parseCompression(f.codec)
+	if err := cmp.Or(err, badCodec, f.schema.load(ctx, e, name)); err != nil {
 		return err
 	}
 	var common galgo.Record
@@ -89,7 +98,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		if f.checkKeys(limited, e, c, topic) {
 			to = newKeyDeleter(ctx, e, c, topic.Name)
 		} else {
-			to = client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0})
+			to = client.NewWriter(c, client.WriterConfig{ManualPartitions: f.partition >= 0, Compression: compressor})
 		}
 		return f.send(ctx, e, to, common, values) // without a deadline, because stdin may be slow
 	})
@@ -119,11 +128,19 @@ type recordSink interface {
 	Close(context.Context) error
 }
 
+// fill sets the key and the value of r. They are valid until the next call.
+func (f *produceFlags) fill(r *galgo.Record, text []byte) error {
+	if err := f.keys.fill(r, text); err != nil {
+		return err
+	}
+	return f.schema.encode(r)
+}
+
 // send sends the input as records that have the fields of common.
 func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, common galgo.Record, values []string) error {
 	reading, stop := context.WithCancel(ctx)
 	defer stop()
-	source, err := f.input.open(reading, e, values, func(text []byte) error { return f.keys.fill(&common, text) })
+	source, err := f.input.open(reading, e, values, func(text []byte) error { return f.fill(&common, text) })
 	if err != nil {
 		return cmp.Or(err, writer.Close(ctx))
 	}
@@ -139,7 +156,7 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 	}
 	var emptyKeys uint64
 	err = source.each(func(text []byte) error {
-		if err := f.keys.fill(&common, text); err != nil {
+		if err := f.fill(&common, text); err != nil {
 			return err
 		}
 		if f.keys.fixed == nil && common.Key != nil && len(common.Key) == 0 {

@@ -12,7 +12,7 @@ const previewMessages = 10
 
 // preview reads the whole input as send does.
 func (f *produceFlags) preview(ctx context.Context, e *env, r galgo.Record, values []string) error {
-	source, err := f.input.open(ctx, e, values, func(text []byte) error { return f.keys.fill(&r, text) })
+	source, err := f.input.open(ctx, e, values, func(text []byte) error { return f.fill(&r, text) })
 	if err != nil {
 		return err
 	}
@@ -24,7 +24,10 @@ func (f *produceFlags) preview(ctx context.Context, e *env, r galgo.Record, valu
 	first, t, total := []message{}, table{{"Key", "Value"}}, uint64(0)
 	err = source.each(func(text []byte) error {
 		total++
-		if err := f.keys.fill(&r, text); err != nil || total > previewMessages {
+		if err := f.keys.fill(&r, text); err != nil {
+			return err
+		}
+		if err := f.schema.encode(new(r)); err != nil || total > previewMessages { // The JSON is shown.
 			return err
 		}
 		m, key, value := message{}, "-", "(tombstone)"

@@ -63,6 +63,7 @@ type env struct {
 	addressPrinted sync.Once  // see printAddress
 	fullName       string     // of the topic, if an argument has given it; see splitTopicArgument
 	namedByFlag    bool       // The topic was given with --topic, so it is a full name.
+	leading        []string   // the global flags before the name of the command
 	words          []string   // the command line from the name of the command on
 	shorthandNotes []string   // see legacyShorthand
 	topics         []topicIDs // see restoreBehind

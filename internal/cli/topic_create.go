@@ -26,7 +26,7 @@ func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
-	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, any option that galgo options topic lists (repeat)")
+	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms (repeat)")
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")
 	_ = fs.MarkHidden("replication-factor") // It cannot fail, because the flag exists.
@@ -60,6 +60,9 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 		add(galgo.OptionCompaction, "true")
 	}
 	for _, assignment := range s.set {
+		if isConfig(assignment) {
+			continue
+		}
 		o, err := parseOption(assignment)
 		if err != nil {
 			return nil, err
@@ -82,6 +85,7 @@ type topicCreation struct {
 	topicSettings
 	partitions  string
 	ifNotExists bool
+	fs          *flagSet
 }
 
 func topicCreateCommand() *command {
@@ -93,11 +97,15 @@ created too. A name without a dot is in the stream kafka. A topic has one
 partition unless you give more, and the server's default retention.
 
 NAME may also be two arguments, STREAM TOPIC, of which the stream must exist.
-COMPRESSION is none or gzip, and EXPIRY is the same as --retention.`,
+COMPRESSION is none or gzip, and EXPIRY is the same as --retention.
+
+With a config of Kafka, or with -r REPLICAS, the topic gets the defaults and the
+key hash that it would get from a Kafka client.`,
 		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --retention 7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
 		args:     atLeast(1),
 		connects: true,
 		flags: func(fs *flagSet) {
+			f.fs = fs
 			f.register(fs)
 			fs.StringVar(&f.partitions, "partitions", "", "number of partitions (default 1)")
 			fs.BoolVar(&f.ifNotExists, "if-not-exists", false, "succeed, and change nothing, if the topic exists")
@@ -120,6 +128,11 @@ func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err err
 		return err
 	}
 	create := func(ctx context.Context, c *client.Client, stream galgo.Identifier) error {
+		if !fullName && f.isDeclared() { // A declaration would create a missing stream.
+			if _, err := c.Stream(ctx, stream); isMissing(err) {
+				return err
+			}
+		}
 		return f.create(ctx, e, c, stream, spec)
 	}
 	if !fullName {
@@ -178,16 +191,53 @@ func checkForNewTopic(spec client.TopicSpec) func(codec.Options) error {
 	}
 }
 
-func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
-	d, err := c.CreateTopic(ctx, stream, spec)
-	if f.ifNotExists && exitOf(err) == ExitExists {
-		e.say("The topic exists already, and is not changed.")
-		d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name))
-	} else if err == nil {
-		warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(spec.Name), spec.Options)
+// isDeclared reports whether the command line describes the topic in Kafka's terms. --replication-factor alone does not,
+// because scripts rely on the topic that it has always made.
+func (f *topicCreation) isDeclared() bool {
+	return f.fs.Changed("r") || f.factor == "-1" || slices.ContainsFunc(f.set, isConfig)
+}
+
+// store returns the details of the new topic, unless it was declared.
+func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (d client.TopicDetails, refusal error) {
+	if !f.isDeclared() {
+		d, refusal = c.CreateTopic(ctx, stream, spec)
+		refusal = explainOptions(refusal, spec.Options, checkForNewTopic(spec))
+		if code, _ := galgo.CodeOf(refusal); code != galgo.CodeInvalidReplicationFactor || f.factor == "" {
+			return d, refusal
+		}
 	}
-	if err != nil {
-		return explainOptions(err, spec.Options, checkForNewTopic(spec))
+	if stream.Kind == galgo.IdentifierNumeric {
+		s, err := c.Stream(ctx, stream)
+		if err != nil {
+			return d, err
+		}
+		stream = galgo.NamedID(s.Name)
+	}
+	err := f.declare(ctx, e, c, topicname.Join(stream.Name, spec.Name), spec)
+	if err != nil && refusal != nil && exitOf(err) == ExitError {
+		return d, refusal
+	}
+	return d, err
+}
+
+func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
+	d, err := f.store(ctx, e, c, stream, spec)
+	created := err == nil
+	switch {
+	case created:
+		warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(spec.Name), spec.Options)
+	case f.ifNotExists && exitOf(err) == ExitExists:
+		e.say("The topic exists already, and is not changed.")
+	default:
+		return err
+	}
+	if d.Name == "" {
+		if d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name)); created && isDenied(err) {
+			e.say("The topic is created. The user may not see it.")
+			return nil
+		} else if err != nil {
+			return err
+		}
 	}
 	name, err := fullNameOf(ctx, c, stream, d.Topic)
 	t := namedTopic{d.Topic, name}

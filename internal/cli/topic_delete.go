@@ -25,12 +25,7 @@ with such names, write --topic before each.`,
 		}
 		return err
 	})
-	yesFlag := c.flags
-	c.flags = func(fs *flagSet) {
-		yesFlag(fs)
-		fs.BoolVar(&ifExists, "if-exists", false, "pass over a topic that is missing")
-	}
-	return c
+	return withFlags(c, func(fs *flagSet) { fs.BoolVar(&ifExists, "if-exists", false, "pass over a topic that is missing") })
 }
 
 func topicDelete(ctx context.Context, e *env, yes, ifExists bool, args []string) (err error) {

@@ -14,6 +14,7 @@ import (
 type topicUpdate struct {
 	topicSettings
 	partitions string
+	deleted    []string
 }
 
 func topicUpdateCommand() *command {
@@ -28,6 +29,7 @@ func topicUpdateCommand() *command {
 		flags: func(fs *flagSet) {
 			f.register(fs)
 			fs.StringVar(&f.partitions, "partitions", "", "add partitions until the topic has this many")
+			fs.StringSliceVar(&f.deleted, "delete-config", nil, "return this config of Kafka to its default (repeat)")
 		},
 		run: f.run,
 	}
@@ -47,18 +49,29 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 		return err
 	}
 	updates, grows := name != "" || len(options) > 0, f.partitions != ""
-	if !updates && !grows {
+	configs, err := f.configs(f.deleted)
+	switch {
+	case err != nil:
+		return err
+	case len(configs) > 0 && len(options) > 0:
+		return usagef("Kafka's configs and galgo's options cannot change in one step: run the command for each kind")
+	case !updates && !grows && len(configs) == 0:
 		return usagef("nothing to change: give an option such as --retention, or a new NAME")
 	}
 	return e.onTopic(ctx, args, "Topic %s of stream %s is updated.", func(ctx context.Context, c *client.Client, stream, topic galgo.Identifier) error {
 		var d client.TopicDetails
-		if name == "" || grows {
+		if updates && name == "" || grows {
 			if d, err = c.Topic(ctx, stream, topic); err != nil {
 				return err
 			}
 		}
 		if grows && partitions < d.PartitionsCount {
 			return usagef("--partitions %d: the topic has %d; galgo partition delete removes partitions, with their messages", partitions, d.PartitionsCount)
+		}
+		if len(configs) > 0 {
+			if err := alterConfigs(ctx, e, c, stream, topic, configs); err != nil {
+				return err
+			}
 		}
 		if updates {
 			if err := updateTopic(ctx, e, c, stream, topic, orElse(name, d.Name), options); err != nil {

@@ -184,11 +184,11 @@ var table = map[string]row{
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
 
 	// Programs.
-	"internal/node": {internal: own(server + "node/host payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
+	"internal/node":        {internal: own(server + "node/host payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
 	"internal/node/extras": {internal: own("config node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
 	"internal/sim": {internal: own(server + "record"), external: []string{porcu, xxh3},
 		why: "it takes the place of the node; porcupine checks histories, and faults forge checksums"},
-	"internal/cli": {internal: own(server + "client bookmark freeport jsonscan messageline node/... payload permission position record search sim topicname verify when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: own(server + "client client/compress bookmark freeport jsonscan messageline node/... payload permission position record search sim topicname verify when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"internal/cli/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"galgo/client"
+	"galgo/internal/cli/escape"
+)
+
+func groupDeleteCommand() *command {
+	allTopics := false
+	return withFlags(destructive(&command{
+		use: "delete [STREAM TOPIC] GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: between(1, 3),
+		long: "Delete a consumer group and its offsets. With GROUP alone it must have no members.",
+	}, func(ctx context.Context, e *env, yes bool, args []string) (err error) {
+		switch {
+		case len(args) == 1 && e.namedByFlag:
+			return usagef("GROUP is missing beside --topic")
+		case len(args) == 1:
+			return deleteWholeGroup(ctx, e, yes, allTopics, args[0])
+		case allTopics:
+			return usagef("--all-topics needs GROUP alone")
+		}
+		if args, err = splitGroupArguments(ctx, e, args); err != nil {
+			return err
+		}
+		return groupDelete(ctx, e, yes, args)
+	}), func(fs *flagSet) {
+		fs.BoolVar(&allTopics, "all-topics", false, "with GROUP alone: in every topic that has a group of this name")
+	})
+}
+
+func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name string) error {
+	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+		parts, coordinated, err := partsNamed(limited, c, name)
+		switch {
+		case err != nil:
+			return err
+		case len(parts) == 0:
+			return fmt.Errorf("group %s has no offsets in any topic; Kafka's tools delete such a group", escape.Text(name))
+		case len(parts) > 1 && !allTopics && !coordinated:
+			return errSeveralGroups(name, parts)
+		}
+		loss := func(context.Context) (string, error) {
+			return fmt.Sprintf("consumer group %s and its stored offsets in %s", escape.Text(name), strings.Join(topicNames(parts), ", ")), nil
+		}
+		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
+			if members, err := mostMembers(ctx, c, parts); err != nil {
+				return err
+			} else if members > 0 {
+				return fmt.Errorf("nothing is deleted: group %s has %s; stop them first", escape.Text(name), count(uint64(members), "member"))
+			}
+			for _, p := range parts {
+				if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, p.group); err != nil {
+					return err
+				}
+				e.say("Consumer group %s of %s is deleted.", escape.Text(name), escape.Text(p.topicName))
+			}
+			return nil
+		})
+	})
+}

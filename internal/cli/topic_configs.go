@@ -1,0 +1,96 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/metadata/schema"
+)
+
+// isConfig tells an assignment with Kafka's name of a config from one with an option. The server knows which names exist.
+func isConfig(assignment string) bool {
+	name, _, ok := strings.Cut(assignment, "=")
+	return ok && (strings.Contains(name, ".") || strings.TrimSpace(name) == "preallocate")
+}
+
+// configs returns the configs of --set, and nil for each of deleted.
+func (s *topicSettings) configs(deleted []string) (map[string]*string, error) {
+	all := map[string]*string{}
+	for _, name := range deleted {
+		all[strings.TrimSpace(name)] = nil
+	}
+	for _, assignment := range s.set {
+		name, value, _ := strings.Cut(assignment, "=")
+		name = strings.TrimSpace(name)
+		if _, twice := all[name]; twice {
+			return nil, usagef("--set %s: the config is given twice", name)
+		}
+		if isConfig(assignment) {
+			all[name] = &value
+		}
+	}
+	return all, nil
+}
+
+func warnOfConfigsWithoutEffect(e *env, configs map[string]*string) {
+	for _, name := range slices.Sorted(maps.Keys(configs)) {
+		if configs[name] != nil && schema.ConfigEffect(name) == "" {
+			e.say("%s is stored for Kafka's clients, and has no effect here.", name)
+		}
+	}
+}
+
+// declare creates the topic with a full name as a Kafka client would.
+func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, name string, spec client.TopicSpec) error {
+	configs, err := f.configs(nil)
+	if err != nil {
+		return err
+	}
+	factor, err := strconv.ParseInt(cmp.Or(f.factor, "-1"), 10, 16)
+	switch {
+	case err != nil || factor == 0:
+		return usagef("--replication-factor %q: want a number of replicas, or -1 for the default", f.factor)
+	case spec.Partitions == 0:
+		return usagef("a topic with Kafka's configs or a replication factor needs at least 1 partition")
+	}
+	t := client.TopicDeclaration{Name: name, Partitions: spec.Partitions, ReplicationFactor: int16(factor), Configs: map[string]string{}, Options: spec.Options}
+	if f.factor != "" {
+		t.Options = slices.DeleteFunc(slices.Clone(t.Options), func(o galgo.Header) bool { return o.Key.String() == galgo.OptionReplicationFactor })
+	}
+	for name, value := range configs {
+		t.Configs[name] = *value
+	}
+	if err := c.Admin().DeclareTopic(ctx, t); err != nil {
+		return err
+	}
+	warnOfConfigsWithoutEffect(e, configs)
+	ref, _ := c.FindTopic(ctx, name) // Only the notes need it.
+	if ref.KeyHash == galgo.KeyHashKafka && f.keyHash == "" && ref.Partitions > 1 {
+		e.say("The topic places keys as Kafka's Java client does; --key-hash changes that.")
+	}
+	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {
+		e.say("Warning: the topic has %s, not %d, because there are too few nodes. The factor is accepted, as it is from Kafka's clients.", count(uint64(has.Replicas), "replica"), factor)
+	}
+	return nil
+}
+
+func alterConfigs(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, configs map[string]*string) error {
+	ref, err := c.FindTopicIn(ctx, stream, topic)
+	if err == nil {
+		err = c.Admin().AlterConfigs(ctx, ref.Name, configs)
+	}
+	if err != nil {
+		return err
+	}
+	warnOfConfigsWithoutEffect(e, configs)
+	if configs[schema.ConfigRetentionMs] != nil || configs[schema.ConfigRetentionBytes] != nil {
+		warnOfUnavailable(ctx, e, c, stream, topic)
+	}
+	return nil
+}

@@ -1,0 +1,223 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/input"
+	"galgo/internal/position"
+)
+
+type trimFlags struct {
+	offset, timestamp, file string
+	partitions              []string
+	clock                   position.Clock
+	dryRun                  bool
+}
+
+func topicTrimCommand() *command {
+	var f trimFlags
+	return withFlags(destructive(&command{
+		use: "trim [TOPIC]", aliases: []string{"trim-prefix"}, short: "Delete the messages before an offset or a time", args: between(0, 1),
+		long: `Delete the messages before an offset or a time, read or not, in all partitions or
+in those of --partition. The others keep their offsets. If a partition ends before
+the offset, nothing is deleted. It needs the permission to delete the topic.`,
+		example: "  galgo topic trim shop.orders --offset 120 --partition 1\n  galgo topic trim shop.orders --timestamp \"7 days ago\" --dry-run",
+	}, f.run), func(fs *flagSet) {
+		fs.StringVar(&f.offset, "offset", "", "first offset to keep, or end")
+		fs.StringVar(&f.timestamp, "timestamp", "", "keep from the first message of that time or later; times as for consume")
+		fs.StringVar(&f.file, "from-file", "", "file with TOPIC PARTITION OFFSET on each line, instead of TOPIC")
+		fs.StringSliceVar(&f.partitions, "partition", nil, "only these partitions, separated by commas")
+		registerClock(fs, &f.clock)
+		fs.BoolVar(&f.dryRun, "dry-run", false, "print what would be done, and do nothing")
+		aliasFlags(fs, map[string]string{"partitions": "partition", "no-confirm": "yes"})
+	})
+}
+
+// trimTarget is where partitions of a topic are to begin.
+type trimTarget struct {
+	topic      string
+	partitions []uint32 // nil for all
+	to         galgo.PollingStrategy
+}
+
+// trimStep is what a trim does in a partition.
+type trimStep struct {
+	Topic     string  `json:"topic"`
+	Partition uint32  `json:"partition_id"`
+	First     int64   `json:"first_offset"`
+	Deleted   *uint64 `json:"messages_deleted"` // nil if the user may not count them
+	AtMost    bool    `json:"at_most,omitempty"`
+
+	ref client.TopicRef
+}
+
+func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) error {
+	targets, err := f.targets(args)
+	if err := cmp.Or(err, e.globals.refuseNumberAsPassword("--partition")); err != nil {
+		return err
+	}
+	return e.with(ctx, func(limited context.Context, c *client.Client) error {
+		steps := []trimStep{}
+		for _, t := range targets {
+			more, err := t.plan(limited, e, c, f.clock)
+			if err != nil {
+				return fmt.Errorf("nothing is deleted: %w", err)
+			}
+			steps = append(steps, more...)
+		}
+		loss := func(context.Context) (string, error) { return describeTrim(steps), nil }
+		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {
+			t := table{{"Topic", "Partition", "First Offset", "Messages Deleted"}}
+			for i := range steps {
+				s := &steps[i]
+				if !f.dryRun {
+					first, err := c.Admin().Trim(ctx, s.ref, s.Partition, s.First)
+					if err != nil {
+						return fmt.Errorf("%d of %d partitions are trimmed; partition %d: %w", i, len(steps), s.Partition, err)
+					}
+					s.First = int64(first)
+				}
+				t.add(s.Topic, s.Partition, s.First, lagCell(client.Backlog{Lag: s.Deleted, AtMost: s.AtMost}))
+			}
+			if f.dryRun {
+				e.say("Nothing is deleted; this is the plan.")
+			}
+			return e.print(steps, t)
+		})
+	})
+}
+
+func describeTrim(steps []trimStep) string {
+	var b strings.Builder
+	for _, s := range steps {
+		what := "all messages"
+		if s.Deleted != nil {
+			what = qualifier(s.AtMost, false) + count(*s.Deleted, "message")
+		}
+		if fmt.Fprintf(&b, "\n  %s, partition %d: %s", s.Topic, s.Partition, what); s.First != client.TrimAll {
+			fmt.Fprintf(&b, " before offset %d", s.First)
+		}
+	}
+	return "these messages, read or not:" + b.String()
+}
+
+func (f *trimFlags) targets(args []string) ([]trimTarget, error) {
+	switch {
+	case f.file != "" && len(args)+len(f.partitions)+len(f.offset)+len(f.timestamp) == 0:
+		return readTrimTargets(f.file)
+	case f.file != "" || len(args) == 0 || (f.offset == "") == (f.timestamp == ""):
+		return nil, usagef("want TOPIC with one of --offset and --timestamp, or --from-file alone")
+	case f.partitions != nil && len(f.partitions) == 0: // An unset variable must not select all.
+		return nil, usagef("--partition is empty; leave it out for all partitions")
+	}
+	t, err := parseTrimTarget(args[0], f.partitions, f.offset, f.timestamp)
+	return []trimTarget{t}, err
+}
+
+func parseTrimTarget(topic string, partitions []string, offset, timestamp string) (trimTarget, error) {
+	t := trimTarget{topic: topic, to: galgo.FromLast()}
+	for _, text := range partitions {
+		p, err := parseUint32("--partition", strings.TrimSpace(text))
+		if err != nil {
+			return t, err
+		}
+		t.partitions = append(t.partitions, p)
+	}
+	if at, isTime := strings.CutPrefix(offset, "@"); isTime { // as in rpk
+		timestamp = inUTC(at)
+	}
+	switch n, err := strconv.ParseUint(withoutCommas(offset), 10, 63); {
+	case timestamp != "":
+		µs, err := parseWhen("--timestamp", timestamp, time.Now())
+		t.to = galgo.FromTimestamp(µs)
+		return t, err
+	case err == nil:
+		t.to = galgo.FromOffset(n)
+	case offset != "end":
+		return t, usagef("offset %q: want a number such as 120, or end; --timestamp takes a time", offset)
+	}
+	return t, nil
+}
+
+func readTrimTargets(name string) (all []trimTarget, _ error) {
+	f, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	for lines := input.NewLines(f, input.Options{Name: name, RecordMax: messageMax}); ; {
+		line, err := lines.Next()
+		switch words := strings.Fields(string(line)); {
+		case err == io.EOF:
+			return all, nil
+		case err != nil:
+			return nil, err
+		case len(words) == 3:
+			t, err := parseTrimTarget(words[0], words[1:2], words[2], "")
+			if err != nil {
+				return nil, fmt.Errorf("%s, line %d: %w", name, lines.Line(), err)
+			}
+			all = append(all, t)
+		case len(words) > 0:
+			return nil, usagef("%s, line %d: want TOPIC PARTITION OFFSET, such as shop.orders 0 120", name, lines.Line())
+		}
+	}
+}
+
+func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock position.Clock) (steps []trimStep, _ error) {
+	ref, err := useTopic(ctx, e, c, t.topic)
+	if err != nil {
+		return nil, err
+	}
+	if t.partitions != nil && slices.Max(t.partitions) >= ref.Partitions {
+		return nil, errNoPartition(ref, slices.Max(t.partitions))
+	}
+	for id := range ref.Partitions {
+		if t.partitions != nil && !slices.Contains(t.partitions, id) {
+			continue
+		}
+		s := trimStep{Topic: ref.Name, Partition: id, First: client.TrimAll, ref: ref}
+		if t.to.Kind == galgo.PollFromOffset {
+			s.First = int64(t.to.Value)
+		}
+		// A user may be allowed to delete what it may not read.
+		err := s.locate(ctx, partitionRef{c, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic), id}, t.to, clock)
+		if err != nil && (!isDenied(err) || t.to.Kind == galgo.PollFromTimestamp) {
+			return nil, err
+		}
+		steps = append(steps, s)
+	}
+	return steps, nil
+}
+
+// locate fixes the offset, so that messages which arrive during the confirmation stay.
+func (s *trimStep) locate(ctx context.Context, p partitionRef, to galgo.PollingStrategy, clock position.Clock) (err error) {
+	if to.Kind == galgo.PollFromTimestamp {
+		if to, err = p.since(ctx, to.Value, clock); err != nil {
+			return err
+		}
+	}
+	switch at, err := p.locate(ctx, to); {
+	case err != nil:
+		return err
+	case s.First > int64(at.End):
+		return fmt.Errorf("partition %d of %s ends at offset %d, before %d; choose others with --partition, or give --offset end", s.Partition, s.Topic, at.End, s.First)
+	case s.First == client.TrimAll:
+		s.First = int64(at.Offset)
+	}
+	counts, err := p.count(ctx, client.OffsetRange{Partition: p.partition, To: uint64(s.First)})
+	for _, n := range counts {
+		s.Deleted, s.AtMost = &n.Messages, n.AtMost
+	}
+	return err
+}
