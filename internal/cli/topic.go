@@ -18,7 +18,7 @@ func topicCommand() *command {
 			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
 			{use: "list [STREAM]", aliases: []string{"l"}, short: "List all topics, or those of a stream", args: between(0, 1), connects: true, run: topicList},
 			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
-			topicDeleteCommand(),
+			topicDeleteCommand(), topicTrimCommand(),
 			destructive(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
 		},
 	}

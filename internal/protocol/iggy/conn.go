@@ -138,7 +138,7 @@ func (r *request) isLogin() bool {
 // isShort reports whether the body needs no memory from the budget. Few non-replicated commands carry messages or lists.
 func (r *request) isShort() bool {
 	switch r.Command {
-	case wire.CommandTransform, wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandAlterPermissions:
+	case wire.CommandTransform, wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandAlterPermissions, wire.CommandDeclareTopic, wire.CommandAlterConfigs:
 		return false
 	}
 	return r.Operation == wire.OperationNonReplicated

@@ -119,6 +119,10 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetACLReport:       getACLReport,
 	wire.CommandEnforceACLs:        enforceACLs,
 	wire.CommandAlterPermissions:   alterPermissions,
+	wire.CommandDeclareTopic:       declareTopic,
+	wire.CommandAlterConfigs:       alterConfigs,
+	wire.CommandTrimPartition:      trimPartition,
+	wire.CommandCommitStart:        commitStart,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help
