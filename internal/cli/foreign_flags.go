@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -150,6 +149,7 @@ func (l *commandLine) obeySharedLetters(path string) error {
 			g.token = v
 		case given.name == "password" && isLetter && !hasCount && smallNumbers.MatchString(v) && (hasPassword || !l.mayBePassword(v)):
 			err = l.set(partitionFlag, v)
+		case given.name == "password" && isLetter && v == "-1" && path != "topic trim": // the default in kcat and rpk
 		case given.name == "password":
 			g.password = v
 		case given.name != "output":
@@ -201,8 +201,7 @@ var smallNumbers = regexp.MustCompile(`^\d{1,3}(,\d{1,3})*$`)
 
 func (l *commandLine) mayBePassword(value string) bool {
 	const passwordMin = 3
-	hasUser := cmp.Or(l.e.globals.username, l.e.getenv("GALGO_USERNAME"), l.e.getenv("IGGY_USERNAME")) != ""
-	return hasUser && len(value) >= passwordMin
+	return l.e.globals.username != "" && len(value) >= passwordMin
 }
 
 // setOffsets reads rpk's FROM, FROM:TO and @TIME:TIME, and kcat's s@TIME and e@TIME.

@@ -59,7 +59,8 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 		{"produce plain x -z zstd -H a:1 -H at:https://h/?q=1 -H n:uint32:7", "", ""},
 		{"consume plain -e -f %h", "", "a=1,at=https://h/?q=1,n=7"},
 		{"consume s.* s.a -e", "", "1\n2\n3\n"},
-		{"consume -r lai -e", "", "x\n"},
+		{"group seek g --topic s.a:3,4 --to end -o json", "", `*[{"partition_id":3`},
+		{"consume -r lai -p -1 -e", "", "x\n"},
 		{"consume --include pl.*|s -e", "", "x\n"},
 		{"token create ci --expiry 90d", "", "*"},
 		{"cluster info -o json", "", "*{"},
@@ -72,6 +73,7 @@ func TestWordsOfOtherToolsAreObeyed(t *testing.T) {
 	wantExit(t, environ, "topic update s.a --partitions 4", ExitUsage, "the topic has 5")
 	wantExit(t, environ, "consume s.a --property print.keys=true", ExitUsage, "--format")
 	wantExit(t, environ, "topic purge --topic s a", ExitUsage, "beside --topic")
+	wantExit(t, environ, "consume s.a -p 100", ExitNotFound, "no partition 100")
 	wantExit(t, environ, "consume other.* -e", ExitNotFound, "no topic matches")
 	wantExit(t, environ, "-t wrong consume -t s.a -e", ExitDenied, "")
 	wantExit(t, environ, "group --delete --group s.a --group g", ExitUsage, "given twice")

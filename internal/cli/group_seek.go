@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -159,10 +160,16 @@ func (s *seekStep) place() string {
 	return strings.TrimSpace(fmt.Sprint(s.Topic, " partition ", s.Partition))
 }
 
+// topicWithPartitions is how Kafka's script takes partitions, as in orders:0,1.
+var topicWithPartitions = regexp.MustCompile(`^([^:,]+):([\d,]+)$`)
+
 func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 	target, err := f.target()
 	if err != nil {
 		return err
+	}
+	if m := topicWithPartitions.FindStringSubmatch(strings.Join(f.topics, ",")); m != nil && f.partitions == nil {
+		f.topics, f.partitions = m[1:2], strings.Split(m[2], ",")
 	}
 	var only []uint32
 	for _, s := range f.partitions {

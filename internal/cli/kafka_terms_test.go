@@ -51,7 +51,7 @@ func TestConfigsMeanWhatTheyMeanToKafkaClients(t *testing.T) {
 	}
 	wantSame()
 	must(t, r.environ, "topic create n.mixed -c max.message.bytes=900 --compact --retention 1d -m 10MiB --key-hash iggy")
-	wantOutput(t, r.environ, "topic get n.mixed -o json", `"key_hash":"iggy"`, "compact,delete", "86400000000", "10485760", `"900"`)
+	wantOutput(t, r.environ, "topic get n.mixed -o json", `"key_hash":"iggy"`, "compact,delete", "24h0m0s", "10485760", `"900"`)
 }
 
 func TestTrimDeletesOnlyThePrefix(t *testing.T) {

@@ -226,7 +226,7 @@ const server = ". auth backend backup/... batch broker/... clock cluster/... cod
 // command, "x/..." stands for x and all packages below it.
 func own(names string) (dirs []string) {
 	for _, name := range strings.Fields(names) {
-		if name != "." && name != "client" {
+		if name != "." && !within(name, []string{"client"}) {
 			name = "internal/" + name
 		}
 		dirs = append(dirs, name)
