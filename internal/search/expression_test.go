@@ -132,6 +132,7 @@ func TestMalformedExpressionsAreExplained(t *testing.T) {
 		`value.a == "x" or "y"`: "no condition", `not value.a == 1`: "not (A == B)", `value.order-id == 1`: `value["order-id"]`, `time > 5`: "time in quotes",
 		`time > "soon"`: "want a time", `key matches "("`: "missing closing", `key matches value`: "in quotes", `repeat("x", 9) == key`: "no function repeat",
 		`key matches "(abc){1000}"`: "limit of 2000", `key matches "` + strings.Repeat("a", 513) + `"`: "limit of 512", strings.Repeat(" ", 4097): "at most 4096",
+		`key matches "\bada"`: "boundary of a word",
 		// Each level of a chained comparison doubles the terms.
 		strings.Repeat("1<(", 100) + "1" + strings.Repeat(")<1", 100): "limit of 1000 terms",
 	} {
@@ -151,6 +152,25 @@ func TestWorkForOneMessageIsLimited(t *testing.T) {
 	} {
 		if _, report := searchIn(t, expression(text), r); !strings.Contains(report.Reason, tooCostly) {
 			t.Errorf("%s: %+v", text, report)
+		}
+	}
+}
+
+func TestWorkOfAShorthandIsLimited(t *testing.T) {
+	r := &galgo.Record{Value: []byte(`{"a":[` + strings.Repeat("1,", 1000) + `1]}`)}
+	if _, report := searchIn(t, field("a="+strings.Repeat("7", 50_000)), r); !strings.Contains(report.Reason, tooCostly) {
+		t.Errorf("%+v", report)
+	}
+}
+
+func TestAnUnreadableFieldIsNotTakenForMissing(t *testing.T) {
+	marked, malformed := &galgo.Record{Value: []byte("\uFEFF" + `{"b":1}`)}, &galgo.Record{Value: []byte(`{"a":NaN,"b":1}`)}
+	for _, c := range []struct {
+		query           Query
+		hits, undecided int
+	}{{field("b!=1"), 0, 1}, {field("b>0"), 1, 1}, {field("b=1"), 1, 0}, {expression("value.b != 1"), 0, 1}} {
+		if hits, report := searchIn(t, c.query, marked, malformed); hits != c.hits || int(report.Undecided) != c.undecided {
+			t.Errorf("%+v: %d hits and %+v", c, hits, report)
 		}
 	}
 }

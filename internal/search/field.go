@@ -14,11 +14,17 @@ func (m *Matcher) findField(want reading) verdict {
 	if m.decoded.Value != nil {
 		document = m.decoded.Value
 	}
-	if !jsonscan.MayBeValue(bytes.TrimSpace(document)) {
+	document = trimDocument(document)
+	mustParse := want.strict && bytes.HasPrefix(document, []byte("{"))
+	if !mustParse && !jsonscan.MayBeValue(document) {
 		return no
 	}
 	m.walker.ResetBytes(document)
-	v, _ := m.walk(want.name, &want, jsonscan.DepthMax)
+	v, whole := m.walk(want.name, &want, jsonscan.DepthMax)
+	if mustParse && !whole && !m.hasName {
+		m.fail(malformedJSON)
+		return undecided
+	}
 	return v
 }
 

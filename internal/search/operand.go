@@ -100,12 +100,17 @@ func (m *Matcher) fromJSON(raw []byte) operand {
 	return operand{kindNumber, raw}
 }
 
+// trimDocument removes white space, and the byte order mark with which some writers of .NET begin their JSON.
+func trimDocument(data []byte) []byte {
+	return bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\uFEFF")))
+}
+
 // typed reads bytes as JSON if they are that, and otherwise as text. An object is checked only as far as it is read.
 func (m *Matcher) typed(o operand) operand {
 	if o.kind != kindBytes {
 		return o
 	}
-	switch text := bytes.TrimSpace(o.data); {
+	switch text := trimDocument(o.data); {
 	case bytes.HasPrefix(text, []byte("{")):
 		return operand{kindObject, text}
 	case string(text) == "null", jsonscan.MayBeValue(text) && jsonscan.IsPortable(text) && jsonscan.IsValue(&m.parser, text):

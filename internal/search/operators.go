@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"regexp/syntax"
 	"strconv"
+	"strings"
 
 	"github.com/expr-lang/expr/ast"
 
@@ -98,6 +99,9 @@ func (c *compiler) matches(n *ast.BinaryNode) term {
 	text, ok := n.Right.(*ast.StringNode)
 	if !ok {
 		return c.refuse(n, "matches takes a regular expression in quotes")
+	}
+	if strings.Contains(text.Value, "\b") {
+		return c.refuse(text, `in quotes \b is a backspace; write \\b for the boundary of a word`)
 	}
 	if c.patternBytes += len(text.Value); c.patternBytes > patternBytesMax {
 		return c.refuse(text, "the regular expressions have more than the limit of %d bytes", patternBytesMax)

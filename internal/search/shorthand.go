@@ -23,6 +23,8 @@ type reading struct {
 	name     []byte
 	accepted orders
 	value    []byte
+	numeric  bool // the value is a number
+	strict   bool // it fails on a malformed object, which PATH=VALUE just does not select
 	indexes  bool // a number in the path chooses an element of a list; otherwise it is a name, as in Protobuf without a schema
 }
 
@@ -54,7 +56,7 @@ func (f *Filter) newShorthand(of, text, form string) (*shorthand, error) {
 	}
 	accepted := cmp.Or(comparisons[operator], equal)
 	s := &shorthand{text: text, negated: accepted == unequal, name: f.watch("the " + of + " " + name)}
-	r := reading{name: []byte(name), accepted: accepted, value: []byte(value)}
+	r := reading{name: []byte(name), accepted: accepted, value: []byte(value), numeric: isNumber([]byte(value)), strict: accepted != equal}
 	if s.negated {
 		r.accepted = equal
 	}
@@ -63,7 +65,7 @@ func (f *Filter) newShorthand(of, text, form string) (*shorthand, error) {
 		s.readings = append(s.readings, r)
 	}
 	if isPair && !s.negated && (plainName != name || plainValue != value) {
-		s.readings = append(s.readings, reading{name: []byte(plainName), accepted: equal, value: []byte(plainValue)})
+		s.readings = append(s.readings, reading{name: []byte(plainName), accepted: equal, value: []byte(plainValue), numeric: isNumber([]byte(plainValue))})
 	}
 	switch {
 	case !looksLikeMore.MatchString(value):
@@ -116,7 +118,10 @@ func (s *shorthand) condition(find func(*Matcher, reading) verdict) condition {
 func (m *Matcher) meets(o operand, r reading) verdict {
 	m.hasName = true
 	wanted := operand{kindText, r.value}
-	if isNumber(r.value) {
+	if r.numeric {
+		if !m.spend(int64(len(r.value))) { // It is parsed again for each element of a list.
+			return undecided
+		}
 		wanted.kind = kindNumber
 	}
 	switch {
