@@ -75,6 +75,17 @@ func TestDevRunsACommand(t *testing.T) {
 	}
 }
 
+func TestThreeDevNodesWarnButNotOfEachOther(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	out, err := devProcess(t, "--nodes=3", "--host=0.0.0.0", "--", "true").CombinedOutput()
+	for text, want := range map[string]bool{"need no password": true, "give --host": true, "connection": false} {
+		if err != nil || strings.Contains(string(out), text) != want {
+			t.Errorf("%v; want %q to be %v of\n%s", err, text, want, out)
+		}
+	}
+}
+
 func TestDevServesKafkaWithoutALogin(t *testing.T) {
 	t.Parallel()
 	for brokers, nodes := range map[int]string{1: "--nodes=1", 3: "--nodes=3"} {

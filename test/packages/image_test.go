@@ -19,6 +19,7 @@ func TestImage(t *testing.T) {
 		c, archive := newContainer(t), built(t, arch, ".image.tar")
 		healthCheck := checkImageConfig(t, archive, arch)
 		unpackImage(c, archive)
+		c.configure(func(_, process object) { setenv(process, rootVariables...) })
 		emulator := emulate(c, arch)
 		healthCheck = slices.Concat(emulator, healthCheck)
 		galgo := c.commandLine(append(emulator, "/usr/bin/galgo")...)
@@ -42,6 +43,23 @@ func TestImage(t *testing.T) {
 		c.configure(func(_, process object) { process["args"] = healthCheck })
 		_, err := try(c.runc("run", "--bundle", c.bundle, c.id)...)
 		contains(t, fmt.Sprint(err), "exit status", "9700") // without a server
+	})
+}
+
+func TestDevInTheImageNeedsNoVariable(t *testing.T) {
+	forArches(t, func(t *testing.T, arch string) {
+		need(t, "skopeo", "umoci")
+		c := newContainer(t)
+		unpackImage(c, built(t, arch, ".image.tar"))
+		c.configure(func(spec, process object) {
+			spec["root"].(object)["readonly"] = false // as engines have it by default
+			process["args"] = []string{"/usr/bin/galgo", "dev"}
+		})
+		galgo := append(emulate(c, arch), "/usr/bin/galgo")
+		c.start(append(galgo, "health")...)
+		run(t, c.command(append(galgo, "topic", "create", "orders")...)...)
+		contains(t, run(t, c.command(append(galgo, "topic", "list")...)...), "orders")
+		c.stop()
 	})
 }
 
@@ -84,7 +102,6 @@ func unpackImage(c *container, archive string) {
 	c.configure(func(spec, process object) {
 		spec["root"].(object)["readonly"] = true
 		process["capabilities"] = object{}
-		setenv(process, rootVariables...)
 		mount(spec, "bind", volume, "/var/lib/galgo", "bind")
 	})
 }

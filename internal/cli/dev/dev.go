@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -77,6 +79,8 @@ func Run(ctx context.Context, o Options, use func(ctx context.Context, nodes []*
 	starting.Wait()
 	if err = context.Cause(ctx); err == nil {
 		err = use(ctx, nodes)
+	} else if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("stopped before the server was ready: %w", err)
 	}
 	close(used)
 	running.Wait()
@@ -109,6 +113,12 @@ func (o *Options) spec(dir string, i int, settings []string) launch.Spec {
 			ports.isPublished = isFromOutside
 		}
 		n.Version, n.Extras, n.KafkaPorts = o.Version, extras.All(), ports
+		if o.Nodes > 1 {
+			n.Log = slog.New(quietPeers{n.Log.Handler()})
+		}
+		if o.Nodes > 1 && i == 0 && net.ParseIP(o.Host).IsUnspecified() {
+			n.Log.Warn("the nodes send clients to 127.0.0.1; for other machines or containers, give --host the name by which they reach this one")
+		}
 		if o.Data == "" { // No hash outlives the run.
 			n.PasswordCost = auth.CheapParams()
 		}

@@ -58,7 +58,6 @@ func clusterSettings(host string, all []ports) []string {
 		host = "127.0.0.1"
 	}
 	set := []string{"cluster.enabled=true", "cluster.name=dev", "cluster.auth.enabled=true", "cluster.auth.shared_secret=" + rand.Text() + rand.Text()}
-	set = append(set, "system.logging.level=error") // The nodes warn of each other at every start and stop.
 	for i, p := range all {
 		for key, value := range map[string]any{
 			"name": nodeName(i), "ip": "127.0.0.1", "advertised_address": host, "replica_id": i,
