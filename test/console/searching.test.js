@@ -65,6 +65,15 @@ test('chosen fields are columns, also after a search, and a long header has the 
   assert.equal(header.width, list.width);
 });
 
+test('a field beyond the start of a long message does not look missing', async (t) => {
+  const topic = await node.topic('shop', 'long');
+  await topic.send([{ json: { first: 7, filler: 'x'.repeat(5000), last: 8 } }]);
+  const tab = await visit(t, `${topic.address}?columns=value.first,value.last,headers.none`);
+  await tab.sees(/0:0 7 open to see –/);
+  await tab.click('View');
+  await tab.sees('may have more fields', tab.dialog);
+});
+
 test('keys and values are read with the chosen decoders', async (t) => {
   const topic = await node.topic('shop', 'counts');
   await topic.send([

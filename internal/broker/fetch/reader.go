@@ -37,8 +37,10 @@ type Reading struct {
 	Partition     codec.OptionalPartition // absent: all
 	// From is where to start; PollLast is the end. Marks, sorted by partition, override From unless they are nil.
 	From  galgo.PollingStrategy
-	Clock position.Clock // of a time in From
+	Clock position.Clock // of a time in From or Until
 	Marks []Mark
+	// Until, unless it is zero, ends a forward read where a backward one from it would begin.
+	Until galgo.PollingStrategy
 	// Created is what Reader.Created returned with the marks. It detects marks from another
 	// cluster, or from before a reset, whose other numbers may match.
 	Created  uint64
@@ -76,6 +78,8 @@ type cursor struct {
 	partition  *metadata.Partition
 	first, end uint64 // as of the last poll
 	arrived    uint64 // see partition.Snapshot; from before the last poll
+
+	stop *uint64 // the offset for Reading.Until
 
 	nextTime uint64  // of the next message; 0 if it is not known
 	window   *window // during a round
@@ -164,8 +168,39 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 		}
 		r.cursors = slices.Insert(r.cursors, i, l)
 	}
+	if code := r.locateStops(ctx); code != galgo.CodeOK {
+		return code
+	}
 	r.op, r.created = view.Op(), t.CreatedAt
 	return galgo.CodeOK
+}
+
+func (r *Reader) locateStops(ctx context.Context) galgo.Code {
+	if r.reading.Until == (galgo.PollingStrategy{}) {
+		return galgo.CodeOK
+	}
+	for _, l := range r.cursors {
+		spot, _, code := r.fetcher.Locate(ctx, l.partition, justAfter(r.reading.Until), r.reading.Clock)
+		if code != galgo.CodeOK {
+			return code
+		}
+		l.stop = &spot.Offset
+	}
+	return galgo.CodeOK
+}
+
+// justAfter returns the end of a range that includes the message at an offset or a time.
+func justAfter(at galgo.PollingStrategy) galgo.PollingStrategy {
+	at.Value = min(at.Value, math.MaxUint64-1) + 1
+	return at
+}
+
+// limit returns the offset before which a forward read ends.
+func (l *cursor) limit() uint64 {
+	if l.stop != nil {
+		return min(l.end, *l.stop)
+	}
+	return l.end
 }
 
 func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *cursor) bool {
@@ -182,8 +217,8 @@ func (r *Reader) survives(view *metadata.View, t *metadata.Topic, l *cursor) boo
 }
 
 func (r *Reader) newCursor(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy) (*cursor, galgo.Code) {
-	if r.reading.Backward && from.Value < math.MaxUint64 {
-		from.Value++ // The message at the offset or time is included.
+	if r.reading.Backward {
+		from = justAfter(from)
 	}
 	f, _ := r.fetcher.backend.Stats(p.Group)
 	spot, e, code := r.fetcher.Locate(ctx, p, from, r.reading.Clock)
@@ -237,7 +272,7 @@ func (r *Reader) RemainingMessages() (n uint64) {
 // CountRemaining counts the unread messages without a read. The result is 0 only if Remaining is.
 func (r *Reader) CountRemaining(ctx context.Context) (sum position.Count) {
 	for _, l := range r.cursors {
-		from, to := l.Offset, l.end
+		from, to := l.Offset, l.limit()
 		if r.reading.Backward {
 			from, to = l.first, l.Offset
 		}
@@ -255,7 +290,7 @@ func (r *Reader) left(l *cursor) uint64 {
 	if r.reading.Backward {
 		return l.Offset - min(l.Offset, l.first)
 	}
-	return l.end - min(l.end, l.Offset)
+	return l.limit() - min(l.limit(), l.Offset)
 }
 
 // Watch calls wake, once for each partition, when messages have arrived since the last round. wake

@@ -233,9 +233,14 @@ func (r *Reader) begins(l *cursor) bool {
 	if r.reading.Backward {
 		slices.Reverse(messages)
 	}
+	if l.stop != nil {
+		l.window.messages = slices.DeleteFunc(messages, func(m galgo.Message) bool { return m.Offset >= *l.stop })
+	}
 	switch {
-	case len(messages) > 0:
+	case len(l.window.messages) > 0:
 		l.nextTime = messages[0].ServerTimestamp
+	case len(messages) > 0: // Only removed or aborted messages precede the stop.
+		l.Offset = *l.stop
 	case r.reading.Backward: // Compaction has removed all before the mark.
 		l.Offset = l.first
 	default:

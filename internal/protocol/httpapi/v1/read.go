@@ -95,6 +95,11 @@ func readMessages(r *request) (err error) {
 			r.refuse("wait", "order=newest reads into the past, where nothing arrives; wait with from=end")
 		}
 	}
+	if until, given := r.value("until"); given {
+		if reading.Until = galgo.FromTimestamp(r.time("until", until)); reading.Backward || wait > 0 {
+			r.refuse("until", "until goes with neither wait nor order=newest, whose latest time is the parameter time")
+		}
+	}
 	p.reader, err = r.openReader(reading, r.query.Get("cursor"))
 	if err != nil {
 		return err

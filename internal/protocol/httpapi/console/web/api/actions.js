@@ -94,21 +94,20 @@ const consume = (topic, { partition, filter, contains, field, header, key }, fla
   galgo('consume', [topic.full_name], { partition, ...flags, filter, grep: contains, field, header, key });
 
 function readCommand(topic, query) {
-  const { time, clock, offset, filter, contains, field, header, key, order, limit, format } = query;
+  const { time, until, clock, offset, filter, contains, field, header, key, order, limit, format } = query;
   const onlyLast = order === 'newest' && !format && !(filter || contains || field || header || key);
-  const range = order && time ? { from: 'start', to: time } : { from: time ?? offset ?? (onlyLast ? -limit : 'start'), to: 'end' };
+  const range = order && time ? { from: 'start', to: time } : { from: time ?? offset ?? (onlyLast ? -limit : 'start'), to: until ?? 'end' };
   return consume(topic, query, { ...range, clock, output: format && 'json' });
 }
 
-/** The API has no end time. A read of the newest messages begins at it, and any other gets it as a further condition. */
-function withoutUntil({ until, clock, ...query }) {
-  if (until && query.order === 'newest') query.time = until;
-  else if (until) query.filter = [query.filter, `${clock === 'server' ? 'time' : 'sent_at'} <= ${JSON.stringify(until)}`];
-  return { ...query, clock: query.time && clock };
+/** A read of the newest messages begins at the end time. */
+function withTimes({ until, clock, ...query }) {
+  if (until) query[query.order === 'newest' ? 'time' : 'until'] = until;
+  return { ...query, clock: (query.time || until) && clock };
 }
 
 export function read(topic, search) {
-  const query = withoutUntil(search);
+  const query = withTimes(search);
   return { path: [...topicPath(topic), 'messages'], query, command: readCommand(topic, query) };
 }
 

@@ -146,7 +146,7 @@ export {};
  */
 /** @typedef {{restore?: Restore, retention_paused: number, retention_paused_topics: string[]}} Restores */
 
-/** @typedef {{format: string, schema?: string, json?: string}} Decoded */
+/** @typedef {{format: string, schema?: string, json?: string, truncated?: boolean}} Decoded */
 /**
  * @typedef {object} Message
  * @property {string | null} [key]

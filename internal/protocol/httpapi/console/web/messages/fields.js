@@ -41,3 +41,13 @@ export function fieldsOf(message) {
   for (const { key, value = null } of message.headers ?? []) fields.set(`headers${step(JSON.stringify(key))}`, JSON.stringify(value));
   return fields;
 }
+
+/**
+ * Reports whether a message may have a field that fieldsOf cannot see.
+ * @param {Message} message
+ * @param {string} name
+ */
+export function mayHide({ truncated, decoded, decoded_key }, name) {
+  if (name.startsWith('key')) return Boolean(decoded_key?.truncated);
+  return name.startsWith('value') && Boolean(truncated || decoded?.truncated);
+}

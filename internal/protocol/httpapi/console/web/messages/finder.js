@@ -1,4 +1,4 @@
-// The form of a search. Its parameters have the same names in the address and in the API, which lacks only until.
+// The form of a search. Its parameters have the same names in the address and in the API.
 import { clocks, localTime, parseTime, parseWhole, timeExamples } from '../lib/format.js';
 import { html, useLayoutEffect, useState } from '../lib/view.js';
 import { attempt, Button, Input, partitionOptions, Select, useForm } from '../ui/controls.js';

@@ -7,7 +7,7 @@ import { label } from '../lib/format.js';
 import { html, useMemo } from '../lib/view.js';
 import { Button, Field, useForm } from '../ui/controls.js';
 import { closeDialog, Dialog } from '../ui/dialog.js';
-import { fieldsOf } from './fields.js';
+import { fieldsOf, mayHide } from './fields.js';
 
 const offeredMax = 100;
 const decoderOptions = [['', 'Automatic'], ...Array.from(decoders, ([id, { name }]) => [id, name])];
@@ -26,6 +26,7 @@ export function ChooseLayout({ layout, rows }) {
   /** @type {string[]} */
   const names = useMemo(() => [...new Set([...chosen, ...rows.flatMap((message) => [...fieldsOf(message).keys()])])], []);
   const offered = names.filter((name) => name.toLowerCase().includes(form.part.toLowerCase())).slice(0, offeredMax);
+  const partial = rows.some((message) => mayHide(message, 'value') || mayHide(message, 'key'));
   const box = (/** @type {string} */ name) => {
     const toggle = () => change({ columns: chosen.includes(name) ? chosen.filter((other) => other !== name) : [...chosen, name] });
     return html`<label key=${name} class="mono"><input type="checkbox" checked=${chosen.includes(name)} onChange=${toggle} />${label(name)}</label>`;
@@ -44,7 +45,8 @@ export function ChooseLayout({ layout, rows }) {
         </div>
         <h3>Columns</h3>
         ${names.length > offeredMax && html`<div><${Field} label="Find among ${names.length} fields" ...${bind('part')} /></div>`}
-        ${names.length === 0 && html`<p class="dim">The messages in the list have neither fields nor headers.</p>`}
+        ${partial && html`<p class="dim">Long messages may have more fields: the list has only their first 4 KiB.</p>`}
+        ${!partial && names.length === 0 && html`<p class="dim">The messages in the list have neither fields nor headers.</p>`}
         <div class="columns" role="group" aria-label="Columns">${offered.map(box)}</div>
         <div class="row buttons"><${Button} onClick=${closeDialog}>Cancel<//><${Button} type="submit" class="primary">Show<//></div>
       </form>

@@ -5,7 +5,7 @@ import { oneLine } from '../lib/json.js';
 import { formatName, fromBase64, keyText, recognise, toHex } from '../lib/payload.js';
 import { html, useMemo } from '../lib/view.js';
 import { followRow } from '../ui/table.js';
-import { fieldsOf } from './fields.js';
+import { fieldsOf, mayHide } from './fields.js';
 import { columnsOf } from './layout.js';
 import { coloured, headerValue, joined, marked, patternOf } from './text.js';
 
@@ -72,9 +72,11 @@ const columnTitle = (name) => label(name.replace(/^value\./, ''));
 
 function fieldCells(message, needle, columns) {
   const fields = columns.length > 0 && fieldsOf(message);
-  const absent = message.truncated || message.decoded?.truncated ? html`<span title="The list has only a part of this message">?</span>` : '–';
-  const shown = (json) => (json ? coloured(excerpt(oneLine(json), needle), needle) : absent);
-  return columns.map((name) => html`<td class="chosen mono" data-title=${columnTitle(name)}>${shown(fields.get(name))}</td>`);
+  const shown = (name) => {
+    if (fields.get(name)) return coloured(excerpt(oneLine(fields.get(name)), needle), needle);
+    return mayHide(message, name) ? html`<span class="badge" title="The list has only the start of this message">open to see</span>` : '–';
+  };
+  return columns.map((name) => html`<td class="chosen mono" data-title=${columnTitle(name)}>${shown(name)}</td>`);
 }
 
 function Row({ message, opened, needle, withHeaders, layout, bySent }) {
