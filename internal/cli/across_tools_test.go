@@ -235,6 +235,20 @@ func TestChangingALimitKeepsItsMeaning(t *testing.T) {
 	r.Do("GET"+toolsTopic, "").Want(200, `{"name":"keep.unread","value":"false"`)
 }
 
+func TestAConfigThatLeavesAHoldNamesIt(t *testing.T) {
+	r := newToolsRig(t, 1)
+	r.send(r.producer(), 0, "a b c")
+	must(t, r.environ, "consume s.t --group peek -n 1")
+	for _, step := range []struct {
+		flag string
+		held bool
+	}{{"--retention 1h", true}, {"--set retention.ms=3600000", true}, {"--set retention.ms=7200000", false}} {
+		if said := must(t, r.environ, "topic update s.t "+step.flag).stderr; strings.Contains(said, "peek") != step.held {
+			t.Errorf("%s says %q; the group holds messages: %t", step.flag, said, step.held)
+		}
+	}
+}
+
 func TestTimesInAWrongUnitGoByTheServersClock(t *testing.T) {
 	r := newToolsRig(t, 2)
 	w := client.NewWriter(r.Client(), client.WriterConfig{Topic: "s.t", ManualPartitions: true})
@@ -277,11 +291,12 @@ func TestASampledSearchSaysSo(t *testing.T) {
 	noError(t, w.Write(t.Context(), records...))
 	r.commit(1)
 	at := time.Now().Add(30 * time.Minute).UTC().Format(time.RFC3339)
-	for _, line := range []string{"consume s.t --to end --from "} {
+	for _, line := range []string{"consume s.t --to end --from ", "group seek g --dry-run --to "} {
 		if got := must(t, r.environ, line+at).stderr; !strings.Contains(got, "--clock exact") {
 			t.Errorf("%s says %q", line, got)
 		}
 	}
+	r.Do("GET"+toolsTopic+"/messages?time="+at, "").Want(200, `"time_sampled":true`)
 	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"time":"`+at+`"}`).Want(200, `"to_offset":540,`, `"time_sampled":true`)
 	r.Do("POST"+toolsTopic+"/groups/g/seek", `{"dry_run":true,"clock":"exact","time":"`+at+`"}`).Want(200, `"to_offset":3,`)
 	r.wantValues("-n 1 --clock exact --from "+at, "ahead")

@@ -36,16 +36,24 @@ func mayConcern(p client.Problem, stream, topic galgo.Identifier) bool {
 
 // warnOfKeptMessages says why a new limit of retention may free nothing.
 func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, options []galgo.Header) {
-	if !slices.ContainsFunc(options, func(o galgo.Header) bool {
-		return o.Key.String() == galgo.OptionMessageExpiry || o.Key.String() == galgo.OptionMaxTopicSize
-	}) {
+	has := func(key string) bool {
+		return slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == key })
+	}
+	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)})
+}
+
+// changedLimits says which limits of retention an update has set, as options or as Kafka's configs.
+type changedLimits struct{ age, size bool }
+
+func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, changed changedLimits) {
+	if !changed.age && !changed.size {
 		return
 	}
 	warnOfUnavailable(ctx, e, c, stream, topic)
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	// The update has succeeded, whatever happens here.
-	if r, _ := c.TopicRetention(ctx, stream, topic); !keepsUnread(r.KafkaConfigs, options) {
+	if r, _ := c.TopicRetention(ctx, stream, topic); !keepsUnread(r.KafkaConfigs, changed) {
 		return
 	}
 	list, _ := c.TopicOffsets(ctx, stream, topic)
@@ -62,8 +70,8 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	}
 }
 
-// keepsUnread reports whether consumers can hold back a limit that the options have set.
-func keepsUnread(configs []client.KafkaConfig, options []galgo.Header) bool {
+// keepsUnread reports whether consumers can hold back a changed limit.
+func keepsUnread(configs []client.KafkaConfig, changed changedLimits) bool {
 	set := map[string]string{}
 	for _, c := range configs {
 		set[c.Name] = c.Value
@@ -71,5 +79,5 @@ func keepsUnread(configs []client.KafkaConfig, options []galgo.Header) bool {
 	if asked := set[schema.ConfigKeepUnread]; asked != "" {
 		return asked == "true"
 	}
-	return set[schema.ConfigRetentionMs] == "" || slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == galgo.OptionMaxTopicSize })
+	return changed.age && set[schema.ConfigRetentionMs] == "" || changed.size && set[schema.ConfigRetentionBytes] == ""
 }

@@ -133,6 +133,9 @@ type seekStep struct {
 	Passed    uint64  `json:"messages_passed_over"`
 	AtMost    bool    `json:"at_most,omitempty"`
 	Other     *uint64 `json:"other_clock_offset,omitempty"` // by the server's clock, if that differs
+	Sampled   bool    `json:"time_sampled,omitempty"`
+
+	byServerOnly bool // an older server knows no other clock
 
 	at    partitionRef
 	group galgo.Identifier
@@ -148,7 +151,8 @@ func (s *seekStep) aimAtTime(ctx context.Context, µs uint64, clock position.Clo
 	if err != nil {
 		return err
 	}
-	to, err := s.at.since(ctx, µs, clock)
+	to, err := s.at.estimate(ctx, µs, clock, &s.Sampled)
+	s.byServerOnly = to.Kind == galgo.PollFromTimestamp && clock != position.ServerClock
 	if s.To = stored.Offset; to.Kind == galgo.PollFromOffset && min(to.Value, stored.End) != stored.Offset {
 		s.To, s.Other = to.Value, &stored.Offset
 	}
@@ -276,6 +280,12 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 	}
 	if i := slices.IndexFunc(all, func(s seekStep) bool { return s.Other != nil }); i >= 0 {
 		e.say("The messages' own times differ from when they were stored: --clock server gives offset %d in %s, instead of %d.", *all[i].Other, all[i].place(), all[i].To)
+	}
+	if slices.ContainsFunc(all, func(s seekStep) bool { return s.Sampled }) {
+		noteSampled(e)
+	}
+	if slices.ContainsFunc(all, func(s seekStep) bool { return s.byServerOnly }) {
+		e.say("This server runs an earlier release, so the time is when messages were stored, and not their own.")
 	}
 	return e.print(all, seekTable(all))
 }

@@ -89,8 +89,6 @@ func alterConfigs(ctx context.Context, e *env, c *client.Client, stream, topic g
 		return err
 	}
 	warnOfConfigsWithoutEffect(e, configs)
-	if configs[schema.ConfigRetentionMs] != nil || configs[schema.ConfigRetentionBytes] != nil {
-		warnOfUnavailable(ctx, e, c, stream, topic)
-	}
+	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: configs[schema.ConfigRetentionMs] != nil, size: configs[schema.ConfigRetentionBytes] != nil})
 	return nil
 }
