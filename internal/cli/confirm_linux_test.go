@@ -151,3 +151,22 @@ func TestTopicThatCannotBeCountedCanBeDeletedAtATerminal(t *testing.T) {
 		t.Errorf("exit %d, %q", status, shown)
 	}
 }
+
+func TestTrimSparesMessagesFromAfterAPurgeDuringItsPrompt(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t")
+	must(t, environ, "produce s.t a b")
+	status, shown := atTerminal(t, t.Context(), environ, "topic trim s.t --offset 2", func(person io.Writer) {
+		must(t, environ, "topic purge s.t")
+		must(t, environ, "produce s.t c d e")
+		say("y")(person)
+	})
+	if status != int(ExitError) || !strings.Contains(shown, "nothing is deleted") {
+		t.Errorf("exit %d, %q", status, shown)
+	}
+	atTerminal(t, t.Context(), environ, "topic trim s.t --offset 1", say("y"))
+	if left := must(t, environ, "consume s.t --to end").stdout; left != "d\ne\n" {
+		t.Errorf("left: %q", left)
+	}
+}

@@ -22,12 +22,12 @@ func TestConsumeSaysWhatItsFilterCouldNotCheck(t *testing.T) {
 	wantExit(t, environ, consume+"--filter value.n>1", ExitError, "at offset 2 of partition 0")
 	wantExit(t, environ, consume+"--field m=1", ExitOK, "has the field m")
 
-	wantExit(t, environ, consume+"--group typo --field m=1", ExitOK, "has not committed")
+	wantExit(t, environ, consume+"--group typo --filter value.m==1", ExitOK, "has not committed")
 	wantKeys("--group typo", "abcd")
 	wantExit(t, environ, consume+"--group mixed --filter value.n>1", ExitError, "stopped before")
 	wantKeys("--group mixed", "cd")
 	wantExit(t, environ, consume+"--group first --filter value.n", ExitError, "stopped before")
 	wantKeys("--group first", "abcd")
-	wantKeys("--group none --field n=9", "")
+	wantKeys("--group none --header rare=1", "")
 	wantKeys("--group none", "")
 }

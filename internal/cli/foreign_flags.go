@@ -150,6 +150,9 @@ func (l *commandLine) obeySharedLetters(path string) error {
 		case given.name == "password" && isLetter && !hasCount && smallNumbers.MatchString(v) && (hasPassword || !l.mayBePassword(v)):
 			err = l.set(partitionFlag, v)
 		case given.name == "password" && isLetter && v == "-1" && path != "topic trim": // the default in kcat and rpk
+		case given.name == "password" && isLetter && path == "topic trim" && (g.username == "" || g.password != "" || strings.Trim(v, "0123456789,- ") == ""):
+			// As an unused password, it would leave all partitions selected.
+			err = usagef("-p: want partitions such as 0,1; otherwise write --partition or --password")
 		case given.name == "password":
 			g.password = v
 		case given.name != "output":

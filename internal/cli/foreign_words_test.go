@@ -112,3 +112,20 @@ func TestSeveralTopicsAreDeleted(t *testing.T) {
 		t.Errorf("left: %+v", r)
 	}
 }
+
+func TestADoubtfulSelectionChangesNothing(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.a --partitions 2 --compact")
+	for line, says := range map[string]string{
+		"topic trim s.a -p 0-1 -o end":       "want partitions",
+		"topic delete s a b --if-exists":     "is a stream",
+		"topic delete s.* --if-exists":       "no patterns",
+		"group seek g --to end --partition=": "is empty",
+	} {
+		wantExit(t, environ, line, ExitUsage, says)
+	}
+	file := fileWithText(t, "in.json", `{"partition":0,"offset":0,"sent_at":"2026-02-01T00:00:00Z","key":"k","text":"new"}
+{"partition":1,"offset":0,"sent_at":"2026-01-01T00:00:00Z","key":"k","text":"old"}`)
+	wantExit(t, environ, "topic import s.a --by-key "+file, ExitError, "nothing is imported", "newer message in partition 0")
+}

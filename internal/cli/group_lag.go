@@ -163,7 +163,7 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 	if err != nil {
 		return err
 	}
-	return errors.Join(e.print(views, lagTable(views)), errors.Join(slow...))
+	return errors.Join(e.print(views, lagTable(views, e.humanized())), errors.Join(slow...))
 }
 
 // checkLag returns an error if the total lag of a group exceeds --over.
@@ -205,15 +205,15 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 			}
 		}
 	}
-	err := e.print(views, lagTable(views))
+	err := e.print(views, lagTable(views, e.humanized()))
 	e.say("Group %s is %s behind in %s.", g.Name, total, count(topics, "topic"))
 	return errors.Join(err, checkLag(g.Name, total, over))
 }
 
-func lagTable(views []lagView) table {
+func lagTable(views []lagView, humanized bool) table {
 	t := table{{"Stream", "Topic", "Group", "Partition", "Lag", "Oldest Unread"}}
-	// Without a commit, the end is the only sign of how much there is to read.
-	if slices.ContainsFunc(views, func(v lagView) bool { return v.End != nil }) {
+	// Without a commit, the end is the only sign of how much there is to read. Scripts rely on the columns.
+	if humanized && slices.ContainsFunc(views, func(v lagView) bool { return v.End != nil }) {
 		t[0] = append(t[0], "End Offset")
 	}
 	for _, v := range views {

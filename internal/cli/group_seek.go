@@ -36,7 +36,7 @@ GROUP alone is enough for a Kafka group, and for a name that only one topic has.
 Otherwise add --topic or --all-topics, because the groups may belong to different
 applications. All topics are checked before any is changed. With --to, GROUP may also
 come before STREAM and TOPIC. A group that does not exist yet is created, if its
-topics are given with --topic or as STREAM.TOPIC.
+topics are given with --topic.
 
 The group must have no members, as they would keep their positions. The command
 joins the group briefly. A group that is reset to offset 0 has no stored offset,
@@ -172,6 +172,9 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 	if err != nil {
 		return err
 	}
+	if f.partitions != nil && len(f.partitions) == 0 || f.topics != nil && len(f.topics) == 0 { // as from an unset variable
+		return usagef("--partition or --topic is empty; leave it out for all")
+	}
 	if m := topicWithPartitions.FindStringSubmatch(strings.Join(f.topics, ",")); m != nil && f.partitions == nil {
 		f.topics, f.partitions = m[1:2], strings.Split(m[2], ",")
 	}
@@ -193,7 +196,6 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		if !strings.Contains(args[0], ".") {
 			return usagef("2 arguments: want STREAM TOPIC GROUP, STREAM.TOPIC GROUP, or GROUP alone")
 		}
-		f.topics = args[:1]
 		if args, err = splitGroupArguments(ctx, e, args); err != nil {
 			return err
 		}
@@ -215,12 +217,12 @@ func groupSeek(ctx context.Context, e *env, f *seekFlags, args []string) error {
 		parts, err := e.seekParts(ctx, c, f, args)
 		code, _ := galgo.CodeOf(err)
 		group := args[len(args)-1]
-		switch id, _ := parseID("GROUP", group); {
+		switch {
 		case err == nil:
 			return seek(parts)
 		case code != galgo.CodeConsumerGroupIDNotFound && code != galgo.CodeConsumerGroupNameNotFound:
 			return err
-		case len(f.topics) == 0 || len(args) > 1 && id != galgo.NamedID(group):
+		case len(f.topics) == 0:
 			return withHint(err, "For a group that has not started yet, write galgo group seek GROUP --topic STREAM.TOPIC.")
 		}
 		return seekNewGroup(ctx, e, c, f, group, only, seek)

@@ -93,6 +93,7 @@ type importer struct {
 	passed     uint64 // messages that the topic had already
 	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
+	merged     mergedKeys // nil unless keys are placed anew in a compacted topic
 }
 
 // open finds where the import begins in each partition.
@@ -114,6 +115,15 @@ func (m *importer) open(ctx context.Context) error {
 		return err
 	}
 	m.keyHash = ref.KeyHash
+	if m.byKey {
+		d, err := m.topic.client.Topic(ctx, m.topic.stream, m.topic.topic)
+		if err != nil {
+			return err
+		}
+		if isCompacted(d.Topic) {
+			m.merged = mergedKeys{}
+		}
+	}
 	var begins []string
 	for i, r := range has.Partitions {
 		stored := storedMessages{partitionRef: m.topic.withPartition(r.Partition), end: r.End, shared: m.from != nil}
@@ -167,6 +177,7 @@ func (m *importer) readFile(ctx context.Context, name string) error {
 			return fmt.Errorf("nothing is imported: %w", err)
 		}
 		m.progress.total = r.messages
+		clear(m.merged)
 		if _, err := f.Seek(0, io.SeekStart); err != nil {
 			return err
 		}
@@ -228,6 +239,9 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 func (m *importer) partitionOf(message inputMessage) (*importedPartition, error) {
 	if err := checkMessageSize(message.Message); err != nil {
 		return nil, fmt.Errorf("line %d: %w", message.number, err)
+	}
+	if err := m.merged.check(message); err != nil {
+		return nil, err
 	}
 	id, n := message.Partition, uint32(len(m.partitions))
 	switch {

@@ -81,7 +81,8 @@ func TestAGroupStartsWhereItWasSoughtBefore(t *testing.T) {
 	wantExit(t, r.environ, "group seek g --topic s.t --to 1 --dry-run", ExitOK, "would be created")
 	wantExit(t, r.environ, "group seek g --topic s.t --to 1 --partition 0,9", ExitNotFound, "")
 	wantExit(t, r.environ, "group seek g --to 1", ExitNotFound, "--topic")
-	for at, line := range []string{"s.t g --to start", "g --topic s.t --to 1"} {
+	wantExit(t, r.environ, "group seek s.t g --to 1", ExitNotFound, "--topic")
+	for at, line := range []string{"g --topic s.t --to start", "g --topic s.t --to 1"} {
 		wantExit(t, r.environ, "group seek "+line, ExitOK, "It is created")
 		offsets, err := admin.FetchOffsets(t.Context(), "g")
 		if in := offsets["s.t"]; err != nil || len(in) != 2 || in[0].At != int64(at) || in[1].At != 0 {

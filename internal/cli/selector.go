@@ -22,7 +22,9 @@ type selector struct {
 	matcher search.Matcher
 	begun   time.Time
 	hasHits bool
-	named   []string // as missing
+	// hasExpressions is false for the older flags, with which jobs wait for a rare field or header, and rely on commits meanwhile.
+	hasExpressions bool
+	named          []string // as missing
 }
 
 func newSelector(e *env, filter *search.Filter) selector {
@@ -41,7 +43,9 @@ func (s *selector) selects(r *galgo.Record, decoded search.Decoded) bool {
 func (s *selector) hasFailed() bool { return s.filter.Undecided() > 0 }
 
 // mayBeMistyped reports whether nothing was found, and the filter names something that no message has had.
-func (s *selector) mayBeMistyped() bool { return !s.hasHits && len(s.filter.Report().Missing) > 0 }
+func (s *selector) mayBeMistyped() bool {
+	return s.hasExpressions && !s.hasHits && len(s.filter.Report().Missing) > 0
+}
 
 // idle is called before a wait for more messages, which may never end.
 func (s *selector) idle() {

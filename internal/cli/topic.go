@@ -33,8 +33,14 @@ func (t namedTopic) isIncomplete() bool { return isIncomplete(t.Topic) }
 func (t namedTopic) size() any          { return ifKnown(sizeCell(t.Size), t.isIncomplete()) }
 func (t namedTopic) messages() any      { return ifKnown(numberCell(t.MessagesCount), t.isIncomplete()) }
 
+func isCompacted(t client.Topic) bool {
+	return slices.ContainsFunc(t.Options, func(o galgo.Header) bool {
+		return o.Key.String() == galgo.OptionCompaction && o.Value.String() == "true"
+	})
+}
+
 func (t namedTopic) compacted() string {
-	if topicOf(t).Options[galgo.OptionCompaction] == "true" {
+	if isCompacted(t.Topic) {
 		return "yes"
 	}
 	return "no"

@@ -18,6 +18,9 @@ func topicDeleteCommand() *command {
 Two arguments of which the first has no dot are STREAM TOPIC. For two topics
 with such names, write --topic before each.`,
 	}, func(ctx context.Context, e *env, yes bool, args []string) error {
+		if ifExists && strings.ContainsAny(strings.Join(args, ""), "*,") {
+			return usagef("--if-exists takes no patterns or lists: give each topic as an argument")
+		}
 		err := topicDelete(ctx, e, yes, ifExists, args)
 		if ifExists && isMissing(err) {
 			e.say("There is no such topic, and nothing is deleted.")
@@ -61,6 +64,11 @@ func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []strin
 				found = append(found, ref)
 			case !ifExists || !isMissing(err):
 				return fmt.Errorf("nothing is deleted: %w", err)
+			default:
+				if _, err := c.Stream(limited, galgo.NamedID(name)); err == nil {
+					return usagef("%s is a stream: write each topic as STREAM.TOPIC", name)
+				}
+				e.say("There is no topic %s.", name)
 			}
 		}
 		loss := func(ctx context.Context) (string, error) {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -75,8 +76,17 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 			}
 			steps = append(steps, more...)
 		}
-		loss := func(context.Context) (string, error) { return describeTrim(steps), nil }
+		var shown []uint64 // nil without a prompt
+		loss := func(ctx context.Context) (_ string, err error) {
+			shown, err = newestTrimmed(ctx, c, steps)
+			return describeTrim(steps), err
+		}
 		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {
+			if shown != nil {
+				if now, err := newestTrimmed(ctx, c, steps); err != nil || !slices.Equal(now, shown) {
+					return cmp.Or(err, errors.New("nothing is deleted: the messages at these offsets have changed meanwhile, as by a purge; run the command again"))
+				}
+			}
 			t := table{{"Topic", "Partition", "First Offset", "Messages Deleted"}}
 			for i := range steps {
 				s := &steps[i]
@@ -95,6 +105,22 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 			return e.print(steps, t)
 		})
 	})
+}
+
+// newestTrimmed returns for each step when the message before its offset was stored, or 0. After a purge, offsets name other messages.
+func newestTrimmed(ctx context.Context, c *client.Client, steps []trimStep) ([]uint64, error) {
+	times := make([]uint64, len(steps))
+	for i, s := range steps {
+		if s.First <= 0 {
+			continue
+		}
+		at, err := partitionRef{c, galgo.NamedID(s.ref.Stream), galgo.NamedID(s.ref.Topic), s.Partition}.find(ctx, galgo.FromOffset(uint64(s.First-1)))
+		if err != nil && !isDenied(err) {
+			return nil, err
+		}
+		times[i] = at.Time
+	}
+	return times, nil
 }
 
 func describeTrim(steps []trimStep) string {
