@@ -80,6 +80,9 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 			continue
 		}
 		next := fmt.Sprintf("free %d MiB on it, outside the data directory, enlarge it, or move the directory to a larger one", spaceToStart(&n.cfg, n.space)>>20)
+		if n.failOnFullDisk {
+			return fmt.Errorf("%w; %s", err, next)
+		}
 		n.health.waitsFor("disk space: " + n.fullDisk() + "; " + next)
 		if time.Since(logged) >= spaceLogInterval {
 			logged = time.Now()

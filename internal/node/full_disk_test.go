@@ -43,6 +43,16 @@ func TestStartWaitsForRoom(t *testing.T) {
 	}
 }
 
+func TestUnattendedStartFailsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	d := memdisk.New(memdisk.Options{})
+	d.Inject(noRoom)
+	err := Run(t.Context(), Options{Config: runConfig(), Log: slog.New(slog.DiscardHandler), Disk: d, FailOnFullDisk: true})
+	if err == nil || !strings.Contains(err.Error(), "MiB on it") {
+		t.Errorf("got %v, want the space to free", err)
+	}
+}
+
 // A node whose log takes nothing stays ready and warns. Its own operations wait, and it stops without an error.
 func TestFullDiskIsAWarning(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})

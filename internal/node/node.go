@@ -49,6 +49,8 @@ type Options struct {
 	PasswordCost auth.Params
 	// VerifyRoot refuses a directory whose root user has another name or password than Config.Root, with ErrOtherRoot.
 	VerifyRoot bool
+	// FailOnFullDisk ends a start that would wait for disk space, because no operator is there to free some.
+	FailOnFullDisk bool
 	// Extras are the parts that this package does not import.
 	Extras Extras
 	// KafkaPorts, if set, says which address to advertise to Kafka's clients.
@@ -81,9 +83,10 @@ type Network interface {
 // Node is one running server.
 type Node struct {
 	// See Options.
-	passwordCost auth.Params
-	extras       Extras
-	kafkaPorts   kafka.PortMap
+	passwordCost   auth.Params
+	extras         Extras
+	kafkaPorts     kafka.PortMap
+	failOnFullDisk bool
 
 	cfg     config.Config
 	network Network // nil for the machine's network
@@ -144,7 +147,7 @@ func randomUint64() uint64 {
 // lock of the data directory, so the caller should exit the process. Only the founder of a second
 // cluster stays longer, until ctx ends at the latest.
 func Run(ctx context.Context, o Options) error {
-	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost, extras: o.Extras, kafkaPorts: o.KafkaPorts}
+	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost, extras: o.Extras, kafkaPorts: o.KafkaPorts, failOnFullDisk: o.FailOnFullDisk}
 	n.log = n.warnings.Beside(n.log, generatedMark)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal

@@ -46,7 +46,7 @@ func Start(ctx context.Context, s Spec) (*Running, error) {
 	s.Adjust(&o)
 	serving, stop := context.WithCancel(context.Background())
 	r, ready := &Running{Root: o.Config.Root, stop: stop, done: make(chan struct{})}, make(chan config.Bound, 1)
-	o.VerifyRoot, o.Ready = true, func(n *node.Node) { ready <- n.Bound() }
+	o.VerifyRoot, o.FailOnFullDisk, o.Ready = true, true, func(n *node.Node) { ready <- n.Bound() }
 	go func() {
 		defer close(r.done)
 		defer logs.Stop()
