@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"log/slog"
 
 	"galgo"
 	"galgo/internal/broker/authn"
@@ -76,6 +77,7 @@ func CommitStart(q *Query, r GroupStart) error {
 	switch {
 	case !q.view.Allows(who, metadata.RulePoll, e.Stream.ID, e.Topic.ID), !q.view.AllowsCoordinatedGroup(who, metadata.ACLRead, r.Group),
 		!q.view.AllowsCoordinatedGroupIn(who, metadata.ACLRead, e.Topic, r.Group):
+		q.conn.Audit(who, "seek", galgo.CodeUnauthorized, slog.String("topic", e.FullName()), slog.String("group", r.Group))
 		return galgo.Errorf(galgo.CodeUnauthorized, "the user must be allowed to poll the topic and to use the group; see galgo acl check")
 	case !hasGroup:
 		return errorOf(galgo.CodeConsumerGroupIDNotFound)

@@ -59,12 +59,13 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 }
 
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
-func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) ([]groups.Move, galgo.Code) {
+func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, code galgo.Code) {
 	if !MayOnGroup(q, metadata.ACLRead, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
-	return q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to, clock)
+	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() { moves, code = q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to, clock) })
+	return moves, code
 }
 
 // SeekPlan is the moves of a group in one topic.

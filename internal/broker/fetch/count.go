@@ -36,7 +36,7 @@ func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, stats *parti
 	n, read := t.Certain, 0
 	for _, r := range t.Unsure {
 		for r.From < r.To {
-			if read > countBytes || f.service.cfg.Clock.Now().Sub(f.waiter.Begun()) > countTime {
+			if read > countBytes || !f.MayCount() {
 				return bound
 			}
 			request := backend.PollRequest{Strategy: galgo.FromOffset(r.From), Count: uint32(min(r.To-r.From, t.Most)), Bytes: searchRead}
@@ -124,4 +124,9 @@ func (f *Fetcher) CountForward(ctx context.Context, p *metadata.Partition, of Sp
 		from, _, code = f.inspect(ctx, p, request, func(uint64, batch.Batch, batch.Frame) { n-- })
 	}
 	return min(from, of.End), code
+}
+
+// MayCount reports whether the request still has time to read messages for a count.
+func (f *Fetcher) MayCount() bool {
+	return f.service.cfg.Clock.Now().Sub(f.waiter.Begun()) <= countTime
 }

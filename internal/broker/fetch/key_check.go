@@ -97,6 +97,9 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
 	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.topic.Options.KeyHash}, &c.fetcher.service.keys
 	from, hasValue := checks.get(at), map[string]bool{}
+	if isCurrent := !stats.Remote && !stats.Behind && !stats.Unknown && !stats.CatchingUp && stats.Generation == p.PurgeGeneration; isCurrent && from > 0 && from >= stats.HighWatermark() {
+		return false
+	}
 	below, ended := c.read(ctx, p, from, func(key []byte, isValue bool) {
 		if c.wanted[string(key)] && (isValue || hasValue[string(key)]) {
 			hasValue[string(key)] = isValue

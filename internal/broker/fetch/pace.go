@@ -13,10 +13,11 @@ import (
 // A scan sends its client next to nothing, so no network slows it down. The quota for consumers does not fit: most users have
 // none, and one search would stop the consumers of the others for minutes.
 const (
-	scanRate    = 256 << 20       // bytes per second and user
-	scanCredit  = 2 * time.Second // of that rate, which a user can save up
-	scanCostMin = 256 << 10       // of a read, which checks a whole batch however little it returns
-	scansMax    = 4               // of a user at a time
+	scanRate     = 256 << 20       // bytes per second and user
+	scanCredit   = 2 * time.Second // of that rate, which a user can save up
+	scanCostMin  = 256 << 10       // of a read, which checks a whole batch however little it returns
+	scanDelayMax = 5 * time.Second // One very long scan must not make the next requests time out.
+	scansMax     = 4               // of a user at a time
 )
 
 // scanner is a user's account of scans.
@@ -32,6 +33,7 @@ func (s *scanner) charge(bytes int64, now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	debt := max(s.paid.Sub(now), 0) + time.Duration(float64(bytes)/scanRate*float64(time.Second))
+	debt = min(debt, scanCredit+scanDelayMax)
 	s.paid = now.Add(debt)
 	return debt - scanCredit
 }

@@ -112,7 +112,13 @@ func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, rea
 	if reading.Marks != nil {
 		reading.From, r.reading.Marks = galgo.FromFirst(), nil
 	}
-	return r, r.follow(ctx, view, reading.From)
+	follow := func() { code = r.follow(ctx, view, reading.From) }
+	if reading.Clock != position.ServerClock && (reading.From.Kind == galgo.PollFromTimestamp || reading.Until.Kind == galgo.PollFromTimestamp) {
+		f.Paced(ctx, who.User, follow)
+	} else {
+		follow()
+	}
+	return r, code
 }
 
 // resumedCursor reads nothing. Until the first round, the statistics of the partition give the
@@ -181,6 +187,9 @@ func (r *Reader) locateStops(ctx context.Context) galgo.Code {
 		return galgo.CodeOK
 	}
 	for _, l := range r.cursors {
+		if l.stop != nil && l.partition.PurgeGeneration <= l.Generation {
+			continue
+		}
 		spot, _, code := r.fetcher.Locate(ctx, l.partition, justAfter(r.reading.Until), r.reading.Clock)
 		r.sampled = r.sampled || spot.Sampled
 		if code != galgo.CodeOK {

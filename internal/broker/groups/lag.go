@@ -106,7 +106,7 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 		return Lag{Partitions: make([]PartitionLag, t.Partitions)}
 	}
 	sum := Lag{Known: true, Partitions: make([]PartitionLag, 0, t.Partitions)}
-	remote, assigned := remoteOffsets{view: view}, map[uint32]bool{}
+	remote, assigned, mayWait := remoteOffsets{view: view}, map[uint32]bool{}, true
 	for _, member := range g.Subscribers() {
 		for _, id := range member.Partitions {
 			assigned[id] = true
@@ -122,7 +122,11 @@ func (m *LagMeter) Measure(ctx context.Context, c *Consumer, view *metadata.View
 			sum.NoCommit++
 		}
 		if one.NoCommit && !assigned[p.ID] {
-			stats, _ := c.fetcher.Stats(ctx, p.Group)
+			stats, _ := c.cfg.Backend.Stats(p.Group)
+			if stats.Remote && stats.Behind && mayWait && ctx.Err() == nil { // One wait asks for all partitions of the topic.
+				stats, _ = c.fetcher.Stats(ctx, p.Group)
+				mayWait = !stats.Behind
+			}
 			sum.Partitions = append(sum.Partitions, PartitionLag{NoCommit: true, Spot: position.Spot{Offset: stats.FirstOffset, End: stats.EndOffset}})
 			if stats.Unknown || stats.EndOffset > stats.FirstOffset {
 				sum.LeftOut++
@@ -146,7 +150,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 	was, cached := m.cache[key]
 	m.mu.Unlock()
 	// An upper bound is measured again while there is time, because a lack of that may have been its cause.
-	if cached && was.applied == stats.Applied && !stats.Behind && !was.movedIn(g, p) && (!was.AtMost || ctx.Err() != nil) {
+	if cached && was.applied == stats.Applied && !stats.Behind && !was.movedIn(g, p) && (!was.AtMost || ctx.Err() != nil || !c.fetcher.MayCount()) {
 		return was.PartitionLag
 	}
 	if ctx.Err() != nil {

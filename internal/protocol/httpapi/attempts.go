@@ -65,7 +65,16 @@ type attempt struct {
 	expires time.Time
 }
 
-func (a *attempt) weight() int { return 1 + len(a.send.parts) + len(a.response)/responseWeight }
+func (a *attempt) weight() int {
+	const mapEntry = 64
+	bytes := len(a.response)
+	if a.send.keys != nil {
+		for key, partitions := range a.send.keys.Holders {
+			bytes += mapEntry + len(key) + 4*len(partitions)
+		}
+	}
+	return 1 + len(a.send.parts) + bytes/responseWeight
+}
 
 // hadEffect reports whether an unrecognised retry could apply something twice.
 func (a *attempt) hadEffect() bool {

@@ -14,7 +14,7 @@ func TestBundlesAreOfferedWhenAllNodesApplyThem(t *testing.T) {
 	for level, want := range map[schema.Level]wire.Abilities{schema.Level2: wire.AbilityBundles, 0: 0} {
 		r := newRig(t)
 		r.node.Others = []backend.Node{{Level: schema.Level2}, {Level: level}}
-		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got&wire.AbilityBundles != want {
+		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got&^wire.AbilityCompressedSends != want {
 			t.Errorf("the last node has level %d; abilities %b, %v", level, got, err)
 		}
 	}

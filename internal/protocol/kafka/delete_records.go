@@ -55,5 +55,8 @@ func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorC
 		return -1, r.code(code)
 	}
 	span, errorCode := r.span(&l)
+	if errorCode == kerr.NotLeaderForPartition.Code { // That would say that nothing is deleted.
+		return -1, kerr.RequestTimedOut.Code
+	}
 	return int64(span.First), errorCode
 }
