@@ -77,6 +77,7 @@ var others = map[string]string{
 	"schemas.registry.username":                 "galgo",
 	"schemas.registry.password":                 "registry secret",
 	"schemas.registry.ca_file":                  "registry.pem",
+	"kafka.initial_rebalance_delay":             "3s",
 	"kafka.retention":                           "7d",
 	"metadata.partitions_max":                   "1000",
 	"metadata.change_log_resource_capacity":     "8",

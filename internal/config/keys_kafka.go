@@ -18,6 +18,8 @@ type Kafka struct {
 	Retention         time.Duration // of a new topic without retention.ms; 0: for ever
 	TLS               TLS
 	AllowPlaintext    bool // beside TLS
+
+	InitialRebalanceDelay time.Duration
 }
 
 var kafkaKeys = []key{
@@ -39,6 +41,8 @@ var kafkaKeys = []key{
 		help: "default number of partitions of a topic that a Kafka client creates"},
 	{name: "kafka.retention", def: "0s", min: "0s", max: "36500d", at: func(c *Config) any { return &c.Kafka.Retention },
 		help: "retention.ms of a topic that a Kafka client creates without one, or whose retention.ms it deletes; Kafka's own default is 7d. 0s: such topics keep all messages"},
+	{name: "kafka.initial_rebalance_delay", def: "200ms", min: "0s", max: "1m", at: func(c *Config) any { return &c.Kafka.InitialRebalanceDelay },
+		help: "how long an empty group waits for further members before it assigns partitions, as Kafka's group.initial.rebalance.delay.ms"},
 	{name: "kafka.tls.enabled", def: "false", at: func(c *Config) any { return &c.Kafka.TLS.Enabled },
 		help: "serve TLS only, on the same port"},
 	{name: "kafka.tls.allow_plaintext", def: "false", at: func(c *Config) any { return &c.Kafka.AllowPlaintext },

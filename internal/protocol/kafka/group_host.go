@@ -31,6 +31,7 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 	g := &hostedGroup{host: h, server: s, conn: s.broker.NewRequestConn(0, "")}
 	env := coordinator.Env{
 		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, MayMix: g.mayMix, Refused: g.logRefusal,
+		InitialDelay: s.cfg.Kafka.InitialRebalanceDelay,
 		Timing: func() coordinator.Timing {
 			return timingOf(metadata.ConfigsIn(h.View()).Of(metadata.ConfigsOfGroup, h.Name()))
 		},

@@ -47,6 +47,9 @@ type Env struct {
 	TopicName func(*Member, TopicID) (string, bool)
 	// MayMix reports whether every node can coordinate a group with members of both protocols.
 	MayMix func() bool
+	// InitialDelay is how long the first rebalance waits for another member. Consumers that start together then need one
+	// rebalance, and not a second one that waits for a heartbeat.
+	InitialDelay time.Duration
 	// Timing may be nil for DefaultTiming.
 	Timing func() Timing
 	// Refused logs why a client cannot join the members of the other protocol.

@@ -36,8 +36,9 @@ func (r *rig) store() {
 
 func (r *rig) failOver() {
 	r.Group = Restore(Env{
-		Now:   func() time.Time { return r.now },
-		NewID: func() string { r.ids++; return fmt.Sprint(r.ids) },
+		InitialDelay: initialRebalanceDelay,
+		Now:          func() time.Time { return r.now },
+		NewID:        func() string { r.ids++; return fmt.Sprint(r.ids) },
 		Topics: func(m *Member) map[TopicID]int32 {
 			topics := map[TopicID]int32{}
 			for _, name := range m.Topics {
@@ -254,3 +255,5 @@ func TestForgettingNewIDsLeavesTheGroupIdle(t *testing.T) {
 	r.ForgetNewIDs()
 	r.is("true", r.Idle())
 }
+
+const initialRebalanceDelay = 200 * time.Millisecond

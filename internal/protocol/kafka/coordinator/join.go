@@ -16,9 +16,6 @@ import (
 const (
 	SessionMin = time.Second
 	SessionMax = 30 * time.Minute
-	// initialRebalanceDelay is how long the first rebalance waits for another member. Consumers
-	// that start together then need one rebalance, and not a second one that waits for a heartbeat.
-	initialRebalanceDelay = 200 * time.Millisecond
 	// pendingIDTimeout is how long a client has to join with its new member id.
 	pendingIDTimeout = 30 * time.Second
 	protocolsMax     = 32
@@ -69,7 +66,7 @@ func (g *Group) Join(from Client, q *kmsg.JoinGroupRequest, respond func(*kmsg.J
 	}
 	if old == nil {
 		if len(g.Members) == 0 || now.Before(g.initialDelayEnds) {
-			g.initialDelayEnds = now.Add(initialRebalanceDelay)
+			g.initialDelayEnds = now.Add(g.env.InitialDelay)
 		}
 		g.Members = append(g.Members, m)
 	} else if a := g.rejoin(old, m, q.Version); a != nil {
