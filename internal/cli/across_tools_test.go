@@ -141,7 +141,7 @@ func TestAMemberWithoutACommitIsBehind(t *testing.T) {
 	r.Do("GET /metrics", "").Want(200, "galgo_consumer_group_partitions_uncounted 1\n")
 	for _, line := range lines {
 		wantExit(t, r.environ, line, ExitOK, "at least 2 messages behind")
-		wantOutput(t, r.environ, line, "1 unknown - 4")
+		wantOutput(t, r.environ, line+" -o words", "1 unknown - 4")
 	}
 }
 
