@@ -93,7 +93,7 @@ type importer struct {
 	passed     uint64 // messages that the topic had already
 	misplaced  uint64 // messages that are not in the partition of their key
 	progress   progressLines
-	merged     mergedKeys // nil unless keys are placed anew in a compacted topic
+	merged     mergedKeys // only with --by-key, for a compacted topic
 }
 
 // open finds where the import begins in each partition.
