@@ -112,10 +112,10 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			d = all.checkShorter(e, len(nodes))
 			switch {
 			case d.failed():
-			case !declares:
-				shorter = true
-			case slices.Equal(nodes, set.Nodes[:len(nodes)]):
+			case declares && slices.Equal(nodes, set.Nodes[:len(nodes)]):
 				unchanged = append(unchanged, unchangedAssignment{p, set.Future(), &t.Partitions[i]})
+			case !declares || !all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0):
+				shorter = true // Those nodes have the partition, and a program that asks at every start would stop at a refusal.
 			case all.named[p.Group]:
 				d = namedAgain
 			default:
@@ -136,7 +136,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 			slog.String("topic", item.Topic))
 	}
 	if shorter {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5",
+		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5 and manage_servers",
 			slog.String("topic", item.Topic))
 	}
 	topic.end = len(all.moves)
