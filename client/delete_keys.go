@@ -3,8 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io"
 	"slices"
 
 	"galgo"
@@ -19,7 +17,7 @@ type KeyCheck struct {
 	Mixed     bool `json:"mixed"`    // some value is in another partition
 	Complete  bool `json:"complete"` // all messages were checked, and none is
 	More      bool `json:"more"`     // another check would get further
-	Pending   bool `json:"pending"`  // an open transaction keeps messages of Suspects from readers
+	Pending   bool `json:"pending"`  // readers may not get all messages of Suspects, as behind an open transaction
 	// Suspects are the partitions of a compacted topic that have such a value, or are not checked to their end.
 	Suspects []uint32 `json:"suspects,omitempty"`
 }
@@ -32,10 +30,15 @@ func (a Admin) CheckKeys(ctx context.Context, topic TopicRef) (KeyCheck, error) 
 	if !isUnsupported(err) {
 		return check, err
 	}
-	details, err := a.c.Topic(ctx, k.stream, k.topic)
-	return KeyCheck{Complete: topic.Partitions < 2, Compacted: slices.ContainsFunc(details.Options, func(o galgo.Header) bool {
+	compacted, err := isCompacted(ctx, a.c, k)
+	return KeyCheck{Complete: topic.Partitions < 2, Compacted: compacted}, err
+}
+
+func isCompacted(ctx context.Context, c *Client, k topicKey) (bool, error) {
+	details, err := c.Topic(ctx, k.stream, k.topic)
+	return slices.ContainsFunc(details.Options, func(o galgo.Header) bool {
 		return o.Key.String() == galgo.OptionCompaction && o.Value.String() == "true"
-	})}, err
+	}), err
 }
 
 // DeleteKeys deletes the keys of records from a compacted topic, whichever producer has chosen their partitions. It stores
@@ -56,14 +59,8 @@ func (a Admin) DeleteKeys(ctx context.Context, topic string, records ...galgo.Re
 	for i := range records {
 		wanted[string(records[i].Key)] = true
 	}
-	check, err := a.CheckKeys(ctx, ref)
-	if refused(err, galgo.CodeUnauthorized) { // An older server does not tell this user whether the topic is compacted.
-		check.Compacted = true
-	} else if err != nil {
-		return nil, err
-	}
-	strays, err := a.findStrays(ctx, ref, check, wanted)
-	if err != nil {
+	strays := strayKeys{client: a.c, name: ref.Name, topic: ref.key(), wanted: wanted}
+	if err := strays.update(ctx); err != nil {
 		return nil, err
 	}
 	w := NewWriter(a.c, WriterConfig{ManualPartitions: true})
@@ -73,77 +70,13 @@ func (a Admin) DeleteKeys(ctx context.Context, topic string, records ...galgo.Re
 		}
 	}
 	for _, r := range records {
-		home := ref.KeyHash.Partition(r.Key, max(ref.Partitions, 1))
 		r.Topic, r.Value, r.Tombstone = topic, nil, true
-		for i, id := range append([]uint32{home}, strays.of(r.Key)...) {
-			if r.Partition = id; err == nil && (i == 0 || id != home) {
+		for _, r.Partition = range strays.partitionsOf(nil, r.Key) {
+			if err == nil {
 				err = w.Send(ctx, r, done)
 			}
 		}
 	}
 	err = cmp.Or(w.Close(ctx), err)
 	return stored, err
-}
-
-// strayKeys says which partitions may have a value for a key whose hash chooses another.
-type strayKeys struct {
-	holders map[string][]uint32
-	unread  []uint32 // may have any key
-}
-
-func (s strayKeys) of(key []byte) []uint32 { return slices.Concat(s.holders[string(key)], s.unread) }
-
-// findStrays completes a check, and searches for the wanted keys, or for all if that is nil.
-func (a Admin) findStrays(ctx context.Context, topic TopicRef, check KeyCheck, wanted map[string]bool) (_ strayKeys, err error) {
-	for check.More && err == nil {
-		check, err = a.CheckKeys(ctx, topic)
-	}
-	if err != nil || check.Complete || !check.Compacted {
-		return strayKeys{}, err
-	}
-	if check.Suspects == nil { // The server is older.
-		check.Suspects = idsBelow(topic.Partitions)
-	}
-	if !check.Pending {
-		holders := map[string][]uint32{}
-		if err := a.readHolders(ctx, topic, check.Suspects, wanted, holders); !refused(err, galgo.CodeUnauthorized) {
-			return strayKeys{holders: holders}, err
-		}
-	}
-	return strayKeys{unread: check.Suspects}, nil
-}
-
-func (a Admin) readHolders(ctx context.Context, topic TopicRef, partitions []uint32, wanted map[string]bool, holders map[string][]uint32) error {
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	reader, err := NewReader(a.c, ReaderConfig{
-		Topics: []string{topic.Name}, Partitions: partitions, End: End(), ReuseRecords: true,
-		OnLost: func(*LostError) {}, // What retention has deleted needs no tombstone.
-		OnOutage: func(err error) {
-			if !errors.Is(err, ErrThrottled) {
-				stop(err)
-			}
-		},
-	})
-	if err != nil {
-		return err
-	}
-	defer reader.Close(ctx) // It has nothing to commit.
-	for {
-		r, err := reader.Next(ctx)
-		switch {
-		case err == io.EOF:
-			return nil
-		case err != nil:
-			return cmp.Or(context.Cause(ctx), err)
-		}
-		ids := holders[string(r.Key)]
-		switch i, has := slices.BinarySearch(ids, r.Partition); {
-		case r.Key == nil, wanted != nil && !wanted[string(r.Key)], topic.KeyHash.Partition(r.Key, max(topic.Partitions, 1)) == r.Partition:
-		case has && r.Tombstone:
-			holders[string(r.Key)] = slices.Delete(ids, i, i+1)
-		case !has && !r.Tombstone:
-			holders[string(r.Key)] = slices.Insert(ids, i, r.Partition)
-		}
-	}
 }

@@ -60,7 +60,7 @@ func (k *call) explainDenial(err error) error {
 		return err
 	}
 	command := k.header.EffectiveCommand()
-	if command == wire.CommandFindTopic || command == wire.CommandCheckKeys {
+	if command == wire.CommandFindTopic || command == wire.CommandCheckKeys || command == wire.CommandFindSuspects {
 		return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.LackingAny(k.path("")...))
 	}
 	for name, commands := range commandNeeds {

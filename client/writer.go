@@ -55,8 +55,9 @@ type Stored struct {
 //
 // The writer notices added partitions within 5 s. Most keys then move to another partition.
 //
-// A tombstone follows its key as in [Admin.DeleteKeys], so it may wait for a read of the partitions with misplaced keys. The
-// writer remembers those keys for 5 s, or longer if the read was slow.
+// Without ManualPartitions, a tombstone follows its key as in [Admin.DeleteKeys]: it covers every record of the key that was
+// acknowledged before the writer accepted it, or its batch fails. So a batch with tombstones waits for a check of the
+// topic, and for a read of what is new in the partitions with misplaced keys. The writer keeps those keys in memory.
 type Writer struct {
 	client      *Client
 	cfg         WriterConfig
@@ -90,7 +91,7 @@ func NewWriter(c *Client, cfg WriterConfig) *Writer {
 }
 
 // Send copies a record into a batch, and returns without waiting for the server. A record without a Time or an ID gets
-// the current time and a random id. ctx ends only the wait for a topic that is not known yet, or for space in the buffer.
+// the current time and a random id. ctx ends only the wait for a topic that is new or has changed, or for space in the buffer.
 //
 // If Send returns nil, it calls done, which may be nil, when the record is stored or has failed. These functions run one
 // at a time, in the order of each partition. They must not block or call the writer.
@@ -106,7 +107,7 @@ func (w *Writer) Send(ctx context.Context, r galgo.Record, done func(Stored, err
 // Records of different partitions may fail independently. After an error, [OutcomeOf] is [NotApplied] only if none was
 // stored. If ctx ends, the records that were accepted are still sent.
 func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
-	now, call := time.Now(), &writeCall{stored: make([]Stored, len(records)+1), pending: 1, done: make(chan struct{})}
+	now, call := time.Now(), &writeCall{stored: make([]Stored, len(records)), pending: 1, done: make(chan struct{})}
 	w.mu.Lock()
 	var err error
 	for i := 0; i < len(records) && err == nil; i++ {
@@ -124,7 +125,7 @@ func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
 			return &Error{Call: "write", Outcome: Unknown, Err: w.client.calls.withConnErr(context.Cause(ctx))}
 		}
 	}
-	for i, s := range call.stored[:len(records)] {
+	for i, s := range call.stored {
 		if s.Topic != "" {
 			records[i].Topic, records[i].Partition, records[i].Offset = s.Topic, s.Partition, s.Offset
 		}
@@ -134,7 +135,7 @@ func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
 
 // writeCall is one call of Write. The writer's mutex guards it until done is closed.
 type writeCall struct {
-	stored  []Stored // for each record, and one for all copies of tombstones
+	stored  []Stored // for each record
 	pending int      // records, and one more while they are being added
 	applied bool
 	err     error
@@ -158,19 +159,12 @@ func (c *writeCall) result() error {
 
 // add puts a record into a batch. The caller holds the mutex, which add releases while it waits.
 func (w *Writer) add(ctx context.Context, r *galgo.Record, now time.Time, to recipient) error {
-	var t *writerTopic
-	further, err := w.strayPartitions(ctx, r, now)
-	if err == nil {
-		t, err = w.admit(ctx, r, now)
-	}
+	t, err := w.admit(ctx, r, now)
 	if err == nil && to.call != nil {
 		err = to.call.err // An earlier record of the same Write has failed during a wait.
 	}
-	if err == nil && len(further) > 0 {
-		err = w.addCopies(t, *r, now, to.call, further)
-	}
 	if err == nil {
-		err = w.addTo(t, r, w.cfg.ManualPartitions, now, to)
+		err = w.addTo(t, r, now, to)
 	}
 	if _, named := err.(*Error); err == nil || named {
 		return err
@@ -178,29 +172,42 @@ func (w *Writer) add(ctx context.Context, r *galgo.Record, now time.Time, to rec
 	return &Error{Call: fmt.Sprintf("send to %q", cmp.Or(r.Topic, w.cfg.Topic)), Err: err}
 }
 
-// admit waits until the topic of a record is known and the buffer has space.
+// admit waits until the topic of a record is known, the record can keep its order, and the buffer has space.
 func (w *Writer) admit(ctx context.Context, r *galgo.Record, now time.Time) (*writerTopic, error) {
 	if w.closed {
 		return nil, ErrWriterClosed
 	}
 	t, err := w.topic(ctx, r, now)
-	for err == nil && !w.closed && w.buffered >= w.cfg.BufferBytes {
+	for err == nil && !w.closed {
+		t.hasTombstones = t.hasTombstones || w.followsKey(r)
+		if earlier := t.overtaken(); earlier != nil {
+			err = w.await(ctx, earlier, "the keys have moved to other partitions, and earlier records are not stored yet")
+			continue
+		}
+		if w.buffered < w.cfg.BufferBytes {
+			break
+		}
 		if w.freed == nil {
 			w.freed = make(chan struct{})
 		}
-		freed := w.freed
-		w.mu.Unlock()
-		select {
-		case <-freed:
-		case <-ctx.Done():
-			err = fmt.Errorf("the buffer of %d bytes (BufferBytes) is full: %w", w.cfg.BufferBytes, w.client.calls.withConnErr(context.Cause(ctx)))
-		}
-		w.mu.Lock()
+		err = w.await(ctx, w.freed, fmt.Sprintf("the buffer of %d bytes (BufferBytes) is full", w.cfg.BufferBytes))
 	}
 	if err == nil && w.closed {
 		err = ErrWriterClosed
 	}
 	return t, err
+}
+
+// await releases the mutex until done is closed.
+func (w *Writer) await(ctx context.Context, done <-chan struct{}, why string) error {
+	w.mu.Unlock()
+	defer w.mu.Lock()
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%s: %w", why, w.client.calls.withConnErr(context.Cause(ctx)))
+	}
 }
 
 // completeMessage gives the message of a record the time and the id that the record leaves out.
@@ -213,8 +220,8 @@ func completeMessage(m *galgo.Message, r *galgo.Record, now time.Time) {
 	}
 }
 
-func (w *Writer) addTo(t *writerTopic, r *galgo.Record, manual bool, now time.Time, to recipient) error {
-	p, err := t.route(r, manual)
+func (w *Writer) addTo(t *writerTopic, r *galgo.Record, now time.Time, to recipient) error {
+	p, err := t.route(r, w.cfg.ManualPartitions)
 	if err != nil {
 		return err
 	}
@@ -231,7 +238,10 @@ func (w *Writer) addTo(t *writerTopic, r *galgo.Record, manual bool, now time.Ti
 	if most := int(w.client.calls.frameMax) - t.overhead; size > most {
 		return galgo.Errorf(galgo.CodeTooBigMessagePayload, "the record has %d bytes, and WithFrameMax leaves it %d", size, most)
 	}
-	w.batchFor(p, size, m.Timestamp).add(&m, to)
+	b := w.batchFor(p, size, m.Timestamp)
+	if b.add(&m, to); w.followsKey(r) {
+		b.search = t.strays.next()
+	}
 	w.buffered += size
 	return nil
 }

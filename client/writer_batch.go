@@ -29,6 +29,7 @@ type writerBatch struct {
 	size       int // what it counts towards BufferBytes, once it is out of the queue
 	recipients []recipient
 	fromSend   bool
+	search     uint64        // the first search for misplaced keys that is new enough for its tombstones; 0 if it needs none
 	done       chan struct{} // closed when the recipients have the result
 }
 
@@ -116,11 +117,25 @@ func (p *writerPartition) take() *writerBatch {
 }
 
 // send returns the offset of the batch's first record.
-func (w *Writer) send(p *writerPartition, b *writerBatch) (uint64, error) {
-	frame := w.compress(b.Finish(), p.topic.overhead-batch.HeaderSize)
-	p.topic.appendTarget(frame[:wire.HeaderSize], p.id, b.Count())
-	a, err := w.client.calls.do(w.ctx, w.client.calls.newFramedSend(p.topic.key, p.id, frame))
-	placement, err := decodePlacement(p.topic.key, p.id, a, err)
+func (w *Writer) send(p *writerPartition, b *writerBatch) (base uint64, err error) {
+	frame, copied := b.Finish(), false
+	if b.search > 0 {
+		copied, err = w.sendCopies(p, frame[p.topic.overhead-batch.HeaderSize:], b.search)
+	}
+	if err == nil {
+		base, err = w.sendFrame(p.topic, p.id, frame, b.Count())
+	}
+	if e, ok := err.(*Error); ok && copied {
+		err = &Error{Call: e.Call, Outcome: Unknown, Err: e.Err}
+	}
+	return base, err
+}
+
+func (w *Writer) sendFrame(t *writerTopic, partition uint32, frame []byte, messages uint32) (uint64, error) {
+	frame = w.compress(frame, t.overhead-batch.HeaderSize)
+	t.appendTarget(frame[:wire.HeaderSize], partition, messages)
+	a, err := w.client.calls.do(w.ctx, w.client.calls.newFramedSend(t.key, partition, frame))
+	placement, err := decodePlacement(t.key, partition, a, err)
 	return placement.BaseOffset, err
 }
 

@@ -2,74 +2,88 @@ package client
 
 import (
 	"context"
-	"time"
+	"sync"
+	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/record"
 )
 
-// strayPause is how many times the duration of a search for misplaced keys its result is used at least.
-const strayPause = 20
-
-// writerStrays is what a Writer knows of the misplaced keys of a topic.
+// writerStrays shares the searches for the misplaced keys of a topic among the senders of a Writer.
 type writerStrays struct {
-	strayKeys
-	topic   TopicRef
-	expires time.Time
+	begun atomic.Uint64 // the number of the last search
+
+	mu    sync.Mutex // is held during a search
+	index strayKeys
+	err   error // of the last search
 }
 
-// strayPartitions returns the further partitions that need a record, which is none unless it deletes a misplaced key. The
-// caller holds the mutex, which is released while the server is asked.
-func (w *Writer) strayPartitions(ctx context.Context, r *galgo.Record, now time.Time) ([]uint32, error) {
-	if !r.Tombstone || r.Key == nil || w.cfg.ManualPartitions || w.closed {
-		return nil, nil
+// next returns the number of the first search that will see all that is acknowledged by now.
+func (s *writerStrays) next() uint64 { return s.begun.Load() + 1 }
+
+// copiesOf returns the tombstones of a batch by the partitions that need them, according to a search with at least
+// that number.
+func (s *writerStrays) copiesOf(ctx context.Context, b batch.Batch, own uint32, search uint64) (map[uint32][]batch.Frame, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.begun.Load() < search {
+		s.begun.Add(1)
+		s.err = s.index.update(ctx)
 	}
-	t, err := w.topic(ctx, r, now)
-	if err != nil || t.count < 2 {
-		return nil, err
+	if s.err != nil || !s.index.Compacted {
+		return nil, s.err
 	}
-	ref, s := t.ref, t.strays
-	if known := s.topic == ref; !known || now.After(s.expires) {
-		t.strays.expires = time.Now().Add(writerTopicTTL) // Other callers need not wait.
-		w.mu.Unlock()
-		found, err := w.findStrays(ctx, ref, known)
-		w.mu.Lock()
-		if err == nil {
-			s, t.strays = found, found
-		} else if !known {
-			return nil, err
+	var r record.Record
+	var ids []uint32
+	copies, frames := map[uint32][]batch.Frame{}, b.Frames()
+	for frames.Next() {
+		f := frames.Frame()
+		if r.Read(f.UserHeaders()); !r.Null || r.Key == nil {
+			continue
+		}
+		ids = s.index.partitionsOf(ids, r.Key)
+		for _, id := range ids {
+			if id != own {
+				copies[id] = append(copies[id], f)
+			}
 		}
 	}
-	return s.of(r.Key), nil
+	return copies, nil
 }
 
-func (w *Writer) findStrays(ctx context.Context, ref TopicRef, isRefresh bool) (s writerStrays, _ error) {
-	begun, checking := time.Now(), ctx
-	if isRefresh {
-		var cancel context.CancelFunc
-		checking, cancel = context.WithTimeout(ctx, refreshTimeout)
-		defer cancel()
-	}
-	check, err := w.client.Admin().CheckKeys(checking, ref)
-	switch {
-	case refused(err, galgo.CodeUnauthorized): // The server is older, or the send reports it.
-		err = nil
-	case err == nil && check.Suspects != nil:
-		s.strayKeys, err = w.client.Admin().findStrays(ctx, ref, check, nil)
-	}
-	s.topic, s.expires = ref, time.Now().Add(max(writerTopicTTL, strayPause*time.Since(begun)))
-	return s, err
+// followsKey reports whether a record is a tombstone that must reach every partition with its key.
+func (w *Writer) followsKey(r *galgo.Record) bool {
+	return r.Tombstone && r.Key != nil && !w.cfg.ManualPartitions
 }
 
-// addCopies adds a tombstone to further partitions. Write and Flush report their failures, but not their offsets.
-func (w *Writer) addCopies(t *writerTopic, r galgo.Record, now time.Time, call *writeCall, partitions []uint32) (err error) {
-	to := recipient{call: call}
-	if call != nil {
-		to.slot = uint32(len(call.stored) - 1)
+// sendCopies stores the tombstones of a batch in the other partitions that have their keys. It runs before the batch is
+// sent, so the batch fails with it, and later values of the keys wait.
+func (w *Writer) sendCopies(p *writerPartition, b batch.Batch, search uint64) (anyStored bool, _ error) {
+	t := p.topic
+	copies, err := t.strays.copiesOf(w.ctx, b, p.id, search)
+	for id, tombstones := range copies {
+		c := batch.NewBuilder(w.client.calls.frames.get(t.overhead)[:t.overhead-batch.HeaderSize])
+		for _, f := range tombstones {
+			c.Add(&galgo.Message{ID: f.ID(), Timestamp: b.OriginTimestamp() + uint64(f.TimestampDelta()), Payload: f.Payload(), UserHeaders: f.UserHeaders()})
+		}
+		if _, err := w.sendFrame(t, id, c.Finish(), uint32(len(tombstones))); err != nil {
+			return anyStored, err
+		}
+		anyStored = true
 	}
-	for _, r.Partition = range partitions {
-		if err == nil && r.Partition < t.count && r.Partition != t.keyHash.Partition(r.Key, t.count) {
-			err = w.addTo(t, &r, true, now, to)
+	return anyStored, err
+}
+
+// overtaken returns the end of a batch that a new record must wait for, or nil. After keys have moved, a tombstone
+// would miss a value that is still on its way to the old partition, or follow its key and delete a later one.
+func (t *writerTopic) overtaken() chan struct{} {
+	for ; t.hasTombstones && len(t.beforeMove) > 0; t.beforeMove = t.beforeMove[1:] {
+		select {
+		case <-t.beforeMove[0]:
+		default:
+			return t.beforeMove[0]
 		}
 	}
-	return err
+	return nil
 }

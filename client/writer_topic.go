@@ -26,10 +26,12 @@ type writerTopic struct {
 	count      uint32   // of partitions
 	keyHash    galgo.KeyHash
 	expires    time.Time
-	ref        TopicRef
-	strays     writerStrays
 	partitions []*writerPartition // nil for those that got no record; never shrinks
 	turn       uint32             // modulo count, the partition of records without a key
+
+	strays        writerStrays    // has its own mutex
+	hasTombstones bool            // some have followed their keys
+	beforeMove    []chan struct{} // the ends of the batches that were under way when count or keyHash last changed
 }
 
 // topic returns the topic of a record. The caller holds the mutex, which is released while the server is asked.
@@ -68,10 +70,18 @@ func (w *Writer) remember(name string, ref *TopicRef) *writerTopic {
 	if t == nil {
 		t = &writerTopic{name: ref.Name, key: ref.key(), turn: rand.Uint32N(1 << 16)}
 		t.overhead = wire.HeaderSize + len(t.appendTarget(nil, 0, 0)) + batch.HeaderSize
+		t.strays.index = strayKeys{client: w.client, name: t.name, topic: t.key}
 		w.topics[name] = t
 	}
+	if t.count != ref.Partitions || t.keyHash != ref.KeyHash {
+		t.beforeMove = nil
+		for _, p := range t.partitions {
+			if _, busy := w.busy[p]; busy {
+				t.beforeMove = append(t.beforeMove, p.lastDone)
+			}
+		}
+	}
 	t.count, t.keyHash, t.expires = ref.Partitions, ref.KeyHash, time.Now().Add(writerTopicTTL)
-	t.ref = *ref
 	t.partitions = append(t.partitions, make([]*writerPartition, max(int(t.count)-len(t.partitions), 0))...)
 	return t
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/position"
@@ -93,15 +94,23 @@ func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
 const keyCheckTimeout = time.Second
 
 // CheckKeys checks the placement of the keys of a topic on which the session has any permission. It searches
-// for the wanted keys only with the permission to poll, because the result tells which exist.
+// for the wanted keys only with the permission to poll, because the result tells which exist. Unless wanted is nil,
+// the check is for tombstones, and covers what other nodes have acknowledged.
 func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool) (check fetch.KeyCheck, _ galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return fetch.KeyCheck{}, code
 	}
 	if wanted != nil && !e.Topic.Options.Configs.Compacted() {
-		return fetch.KeyCheck{}, code
+		return fetch.KeyCheck{Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash}, code
 	}
+	var ids []uint32
+	if wanted != nil && e.Topic.Partitions > 1 {
+		for p := range q.view.Partitions(e.Topic) {
+			ids = append(ids, p.ID)
+		}
+	}
+	behind := passBarriers(q, e.Topic, ids)
 	if wanted != nil && !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
 		wanted = nil
 	}
@@ -109,7 +118,15 @@ func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool)
 		ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
 		defer cancel()
 		q.conn.waiter.Begin()
-		check = q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted)
+		check = q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted, behind)
 	})
 	return check, code
+}
+
+// FindSuspects is CheckKeys for a client that searches for the keys of its tombstones itself.
+func FindSuspects(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
+	if !await.True(q.ctx, &q.conn.waiter, q.conn.broker.backend.Fresh) { // Partitions may have been added.
+		return fetch.KeyCheck{}, galgo.CodeTransientNotAccepted
+	}
+	return CheckKeys(q.conn.QueryNode(q.ctx, q.by), stream, topic, map[string]bool{})
 }

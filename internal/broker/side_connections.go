@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
 	"galgo/internal/clock"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
 
@@ -66,32 +67,39 @@ const barrierTimeout = 2 * time.Second
 // Barrier makes the later reads of this node include what a client has sent to or read from partitions on its side
 // connections. ok is false if a partition has not responded in time. Any permission on the topic is enough.
 func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok bool, _ galgo.Code) {
-	q, b := r.q, r.q.conn.broker
-	e, code := FindTopic(q.view, q.by, stream, topic)
+	e, code := FindTopic(r.q.view, r.q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return false, code
 	}
-	var pending, passed atomic.Int64
-	done := await.NewSignal()
+	return len(passBarriers(r.q, e.Topic, partitions)) == 0, galgo.CodeOK
+}
+
+// passBarriers runs a backend.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
+func passBarriers(q *Query, t *metadata.Topic, partitions []uint32) (failed []uint32) {
+	var pending atomic.Int64
+	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), await.NewSignal()
 	pending.Store(int64(len(partitions)))
-	finish := func(reply partition.OffsetReply) {
-		if reply.Code == galgo.CodeOK {
-			passed.Add(1)
+	for i, id := range partitions {
+		finish := func(reply partition.OffsetReply) {
+			passed[i].Store(reply.Code == galgo.CodeOK)
+			if pending.Add(-1) == 0 {
+				done.Notify()
+			}
 		}
-		if pending.Add(-1) == 0 {
-			done.Notify()
-		}
-	}
-	for _, id := range partitions {
-		if p, ok := q.view.Partition(e.Topic, id); ok {
+		if p, ok := q.view.Partition(t, id); ok {
 			b.backend.Write(backend.ReadBarrier, partition.OffsetRequest{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, finish)
 		} else {
 			finish(partition.OffsetReply{})
 		}
 	}
 	if pending.Load() > 0 {
-		q.conn.link.Flush()
+		q.conn.waiter.Flush()
 		b.clock.Wait(q.ctx, done, b.clock.Now().Add(barrierTimeout))
 	}
-	return passed.Load() == int64(len(partitions)), galgo.CodeOK
+	for i, id := range partitions {
+		if !passed[i].Load() {
+			failed = append(failed, id)
+		}
+	}
+	return failed
 }

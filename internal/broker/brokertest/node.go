@@ -41,6 +41,7 @@ type Node struct {
 	OnSend     func(partition.SendRequest, func(partition.SendReply)) bool
 	OnStore    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnClaim    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
+	OnBarrier  func(partition.OffsetRequest, func(partition.OffsetReply)) bool
 	OnPoll     func(backend.PollRequest, func(backend.PollReply)) bool
 	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // wraps the callback, and may change the reply
 	OnOffset   func(func(partition.OffsetReply)) bool
@@ -409,7 +410,9 @@ func (n *Node) Write(op backend.Op, req partition.OffsetRequest, done func(parti
 	n.Post(func() {
 		switch {
 		case op == backend.ReadBarrier:
-			done(partition.OffsetReply{})
+			if n.OnBarrier == nil || !n.OnBarrier(req, done) {
+				done(partition.OffsetReply{})
+			}
 			return
 		case op == backend.StoreOffset && n.OnStore != nil && n.OnStore(req, done),
 			op == backend.Fence && n.OnClaim != nil && n.OnClaim(req, done):

@@ -3,6 +3,7 @@ package fetch
 import (
 	"context"
 	"math"
+	"slices"
 	"sync"
 
 	"galgo"
@@ -24,11 +25,14 @@ const (
 // KeyCheck says whether the keys of a topic are in the partitions that its hash chooses. They are not if a producer has
 // another hash or names partitions, or if partitions were added.
 type KeyCheck struct {
+	Partitions uint32        `json:"partitions"`
+	KeyHash    galgo.KeyHash `json:"key_hash"`
+
 	Compacted bool `json:"compacted"`
 	Mixed     bool `json:"mixed"`    // some value is in another partition
 	Complete  bool `json:"complete"` // all messages were checked, and none is
 	More      bool `json:"more"`     // another check would get further
-	Pending   bool `json:"pending"`  // an open transaction keeps messages of Suspects from readers
+	Pending   bool `json:"pending"`  // readers may not get all messages of Suspects, as behind an open transaction
 	// Suspects are the partitions of a compacted topic that may have a value of any key.
 	Suspects []uint32 `json:"suspects,omitempty"`
 	// Holders has for each key that was searched for the further partitions with a value of it, apart from that of its hash.
@@ -72,8 +76,9 @@ type keyChecker struct {
 }
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
-func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, wanted map[string]bool) KeyCheck {
-	c := keyChecker{KeyCheck{Compacted: t.Options.Configs.Compacted()}, f, t, nil, keyCheckBytes}
+// behind are the partitions of which this node may lack messages.
+func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, wanted map[string]bool, behind []uint32) KeyCheck {
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: t.Options.KeyHash, Compacted: t.Options.Configs.Compacted()}, f, t, nil, keyCheckBytes}
 	if c.Compacted && len(wanted) > 0 {
 		c.wanted, c.left, c.Holders = wanted, keySearchBytes, map[string][]uint32{}
 	}
@@ -81,6 +86,8 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 	for p := range view.Partitions(t) {
 		switch stats, _ := f.backend.Stats(p.Group); {
 		case t.Partitions < 2:
+		case slices.Contains(behind, p.ID):
+			c.Suspects, c.Pending = append(c.Suspects, p.ID), true
 		case c.Compacted:
 			advanced = c.resume(ctx, p, &stats) || advanced
 		case !c.Mixed:
@@ -107,7 +114,7 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 	})
 	checks.set(at, below)
 	if !ended {
-		c.Suspects, c.Pending = append(c.Suspects, p.ID), c.Pending || stats.Beyond.Unstable > 0
+		c.Suspects, c.Pending = append(c.Suspects, p.ID), c.Pending || c.mayHaveOpenTransaction(ctx, p, stats)
 		return below > from
 	}
 	now, _ := c.fetcher.backend.Stats(p.Group)
@@ -117,6 +124,14 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 		}
 	}
 	return false
+}
+
+func (c *keyChecker) mayHaveOpenTransaction(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
+	if !stats.Remote {
+		return stats.Beyond.Unstable > 0
+	}
+	_, span, code := c.fetcher.Peek(ctx, p, galgo.FromFirst(), false) // The statistics are an older copy.
+	return code != galgo.CodeOK || span.Beyond.Unstable > 0
 }
 
 // read visits the misplaced keys from an offset on. Unless keys are wanted it stops at the first value. It returns the offset

@@ -26,3 +26,11 @@ func checkKeys(a *reader, body []byte) galgo.Code {
 	}
 	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic, nil))
 }
+
+func findSuspects(a *reader, body []byte) galgo.Code {
+	m, err := schema.DecodeTopicRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(broker.FindSuspects(a.Query, m.Stream, m.Topic))
+}

@@ -81,6 +81,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandMovePartition:      movePartition,
 	wire.CommandFindTopic:          (*reader).findTopic,
 	wire.CommandCheckKeys:          checkKeys,
+	wire.CommandFindSuspects:       findSuspects,
 	wire.CommandMeasure:            measure,
 	wire.CommandGetOffsets:         (*reader).offsets,
 	wire.CommandGetUncommitted:     (*reader).uncommitted,

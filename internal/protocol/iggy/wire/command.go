@@ -89,9 +89,10 @@ const (
 	CommandGetTransfers    Command = 9010 // the progress of the node in catching up, as JSON
 	CommandSetTransferRate Command = 9011 // the rate limit of that; the response is that of CommandGetTransfers
 
-	CommandFindTopic Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
-	CommandCheckKeys Command = 9021 // whether the keys of a topic are where its hash puts them, likewise
-	CommandMeasure   Command = 9022 // see MeasureRequest
+	CommandFindTopic    Command = 9020 // the names, ids and partitioning of a topic, as JSON; any permission on it is enough
+	CommandCheckKeys    Command = 9021 // whether the keys of a topic are where its hash puts them, likewise
+	CommandMeasure      Command = 9022 // see MeasureRequest
+	CommandFindSuspects Command = 9023 // CommandCheckKeys for a tombstone, which must miss no acknowledged message
 
 	// These give sessions of protocol 0.11 polls that wait, and positions that name an incarnation.
 	CommandFetch   Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
@@ -249,6 +250,7 @@ var commandTable = []commandInfo{
 	{CommandFindTopic, "topic.find", OperationNonReplicated, PlaneLocal},
 	{CommandCheckKeys, "topic.check_keys", OperationNonReplicated, PlaneLocal},
 	{CommandMeasure, "topic.measure", OperationNonReplicated, PlaneLocal},
+	{CommandFindSuspects, "topic.find_suspects", OperationNonReplicated, PlaneLocal},
 	{CommandFetch, "reader.fetch", OperationNonReplicated, PlaneLocal},
 	{CommandAwait, "reader.await", OperationNonReplicated, PlaneLocal},
 	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},
