@@ -284,7 +284,7 @@ func (c *consumer) stopBefore(ctx context.Context, r *galgo.Record) error {
 		c.inGroup = false
 		return err
 	}
-	return withHint(errors.New("the group has stopped before the message on which the filter failed"), conversionHint)
+	return withHint(errors.New("the group has stopped before the message on which the filter failed; galgo group seek can pass it"), undecidedHint)
 }
 
 // commitIfDue ignores an outage, which the reader reports and outlasts. A later commit covers the same records.

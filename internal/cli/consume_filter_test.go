@@ -30,4 +30,9 @@ func TestConsumeSaysWhatItsFilterCouldNotCheck(t *testing.T) {
 	wantKeys("--group first", "abcd")
 	wantKeys("--group none --header rare=1", "")
 	wantKeys("--group none", "")
+
+	mustRun(t, environ, "", "produce", "s.a", "-K", "/", `e/{"a":NaN,"n":1}`)
+	wantExit(t, environ, consume+"--field n=1", ExitError, "offset 4 of partition 0, n=1 reads JSON that is malformed")
+	wantExit(t, environ, consume+"--field n=1 --group none", ExitError, "galgo group seek")
+	wantKeys("--group none", "e")
 }

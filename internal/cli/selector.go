@@ -13,7 +13,7 @@ import (
 // missingNoteAfter is how long a command searches before it names the paths that no message has had.
 const missingNoteAfter = time.Second
 
-const conversionHint = `In --filter, string(X) and float(X) convert a value, and type(X) == "string" tests it.`
+const undecidedHint = `--grep also searches malformed JSON. In --filter, string(X) and float(X) convert a value, and type(X) == "string" tests it.`
 
 // selector applies a filter for a command, and says what the hits alone would hide. The zero value selects all.
 type selector struct {
@@ -66,5 +66,5 @@ func (s *selector) finish() error {
 	if s.noteMissing(""); !s.hasFailed() {
 		return nil
 	}
-	return withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), conversionHint)
+	return withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), undecidedHint)
 }

@@ -168,9 +168,20 @@ func TestAnUnreadableFieldIsNotTakenForMissing(t *testing.T) {
 	for _, c := range []struct {
 		query           Query
 		hits, undecided int
-	}{{field("b!=1"), 0, 1}, {field("b>0"), 1, 1}, {field("b=1"), 1, 0}, {expression("value.b != 1"), 0, 1}} {
+	}{{field("b!=1"), 0, 1}, {field("b>0"), 1, 1}, {field("b=1"), 1, 1}, {expression("value.b != 1"), 0, 1}} {
 		if hits, report := searchIn(t, c.query, marked, malformed); hits != c.hits || int(report.Undecided) != c.undecided {
 			t.Errorf("%+v: %d hits and %+v", c, hits, report)
+		}
+	}
+}
+
+func TestMalformedJSONIsCountedWhereItCouldHideAMatch(t *testing.T) {
+	for value, want := range map[string]uint64{
+		`{"a":"cut`: 1, `{'b':1}`: 1, `[{"a":NaN,"b":1}]`: 1, `{"b":[2,NaN,1]}`: 1, `[{"b":2},{"b`: 1,
+		`{"b":2,"a":NaN}`: 0, `[INFO] b=1`: 0, `text`: 0, ``: 0,
+	} {
+		if hits, report := searchIn(t, field("b=1"), &galgo.Record{Value: []byte(value)}); hits != 0 || report.Undecided != want {
+			t.Errorf("%s: %d hits and %+v", value, hits, report)
 		}
 	}
 }

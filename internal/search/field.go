@@ -15,13 +15,14 @@ func (m *Matcher) findField(want reading) verdict {
 		document = m.decoded.Value
 	}
 	document = trimDocument(document)
-	mustParse := want.strict && bytes.HasPrefix(document, []byte("{"))
+	mustParse := bytes.HasPrefix(bytes.TrimLeft(document, "[ \t\r\n"), []byte("{")) // [INFO] begins plain text.
 	if !mustParse && !jsonscan.MayBeValue(document) {
 		return no
 	}
 	m.walker.ResetBytes(document)
+	m.inBrokenList = false
 	v, whole := m.walk(want.name, &want, jsonscan.DepthMax)
-	if mustParse && !whole && !m.hasName {
+	if mustParse && !whole && v != yes && (!m.hasName || m.inBrokenList) {
 		m.fail(malformedJSON)
 		return undecided
 	}
@@ -59,7 +60,8 @@ func (m *Matcher) walk(path []byte, want *reading, depth int) (v verdict, goOn b
 				goOn = d.Skip() == nil
 			}
 		}
-		return v, goOn && elements.Err() == nil
+		m.inBrokenList = !goOn || elements.Err() != nil
+		return v, !m.inBrokenList
 	case kind == jx.Object && depth > 0 && len(path) > 0:
 		members, err := d.ObjIter()
 		for goOn = err == nil; goOn && v != yes && members.Next(); {

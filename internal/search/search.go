@@ -129,13 +129,14 @@ type Matcher struct {
 
 // evaluation is the state of a Matcher during one message.
 type evaluation struct {
-	record     *galgo.Record
-	decoded    Decoded
-	current    operand // the element of a list that # stands for
-	hasName    bool    // see shorthand.condition
-	failure    failure
-	stepsLeft  int64
-	resultsMax int
+	record       *galgo.Record
+	decoded      Decoded
+	current      operand // the element of a list that # stands for
+	hasName      bool    // see shorthand.condition
+	inBrokenList bool    // a walk has ended in a list, whose other elements might have matched
+	failure      failure
+	stepsLeft    int64
+	resultsMax   int
 }
 
 // Held returns the capacity of the buffers in bytes.

@@ -24,7 +24,6 @@ type reading struct {
 	accepted orders
 	value    []byte
 	numeric  bool // the value is a number
-	strict   bool // it fails on a malformed object, which PATH=VALUE just does not select
 	indexes  bool // a number in the path chooses an element of a list; otherwise it is a name, as in Protobuf without a schema
 }
 
@@ -56,7 +55,7 @@ func (f *Filter) newShorthand(of, text, form string) (*shorthand, error) {
 	}
 	accepted := cmp.Or(comparisons[operator], equal)
 	s := &shorthand{text: text, negated: accepted == unequal, name: f.watch("the " + of + " " + name)}
-	r := reading{name: []byte(name), accepted: accepted, value: []byte(value), numeric: isNumber([]byte(value)), strict: accepted != equal}
+	r := reading{name: []byte(name), accepted: accepted, value: []byte(value), numeric: isNumber([]byte(value))}
 	if s.negated {
 		r.accepted = equal
 	}
