@@ -29,7 +29,7 @@ func devCommand() *command {
 	var f devFlags
 	return &command{
 		use: "dev [-- COMMAND [ARGUMENT...]]", short: "Run a server for development and tests, which Kafka's clients use without a login", args: atLeast(0),
-		long: `Run a server on 127.0.0.1 until it is interrupted, or until COMMAND has ended. Kafka's
+		long: `Run a local server until it is interrupted, or until COMMAND has ended. Kafka's
 clients need no login at localhost:9092. The data is temporary, unless --data is given.
 It reads no configuration file and no variable of a server.
 

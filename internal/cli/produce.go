@@ -32,6 +32,9 @@ record is a line, a JSON value, or a row of CSV, which is sent as a JSON object.
 Blank lines are skipped. A file is checked before anything is sent. With a schema,
 JSON is sent as Avro or Protobuf.
 
+The first row of a CSV table is its header, and is not sent. For a table without
+a header give --csv-columns.
+
 Messages with the same key go to the same partition and keep their order. The
 others go to the partitions in turn, a batch to each. When the command succeeds,
 all messages are stored. It needs only the permission to send.

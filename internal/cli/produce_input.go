@@ -54,7 +54,7 @@ func (in *produceInput) register(fs *flagSet) {
 		in.separator = b[0]
 		return nil
 	})
-	fs.IntVar(&in.headerLine, "csv-header-line", 0, "line with the names of the columns, from 1 (default: as detected)")
+	fs.IntVar(&in.headerLine, "csv-header-line", 0, "line with the names of the columns, from 1 (default: the first row, below any title)")
 	fs.StringSliceVar(&in.columns, "csv-columns", nil, "names of the columns of CSV without a header, separated by commas")
 	fs.BoolFunc("csv-quotes", "quotes enclose cells of CSV; =false makes them plain text (default true)", func(text string) error {
 		on, err := strconv.ParseBool(text)

@@ -22,6 +22,8 @@ func TestAGuessNeverDropsOrMergesARow(t *testing.T) {
 		{file: "a.csv", content: "ORD-1001,ada,12.50\nORD-1002,bob,7.00\n", fails: "no header"},
 		{file: "a.csv", content: "ada,12.50\nbob,7\n", fails: "no header"},
 		{file: "a.csv", content: "ada,ada@example.com\nbob,bob@example.com\n", fails: "no header"},
+		{file: "a.csv", content: "name,city\nbob,rome\n", want: `{"name":"bob","city":"rome"}`},
+		{file: "a.csv", content: "ada,paris\nbob,rome\n", flags: "--csv-columns n,c", want: `{"n":"ada","c":"paris"} {"n":"bob","c":"rome"}`},
 		{file: "a.csv", content: "k1\nk2\n", fails: "no header"},
 		{file: "a.csv", content: "land,2019,2020\nCH,8,9\n", want: `{"land":"CH","2019":"8","2020":"9"}`},
 		{file: "a.csv", content: "word\nname\nword\n", want: `{"word":"name"} {"word":"word"}`},
@@ -52,6 +54,9 @@ func TestAGuessNeverDropsOrMergesARow(t *testing.T) {
 		if strings.Join(got, " ") != tt.want || (r.status == 0) != (tt.fails == "") || !strings.Contains(r.stderr, tt.fails) {
 			t.Errorf("%+v: status %d, %v, %s", tt, r.status, got, r.stderr)
 		}
+	}
+	if said := mustRun(t, environ, "ada,paris\nbob,rome\n", "produce", "s.t", "--dry-run", "--format", "csv").stderr; !strings.Contains(said, "ada, paris; the first row of a table is sent only with --csv-columns") {
+		t.Errorf("the note on the header is %q", said)
 	}
 	if stored := must(t, environ, "consume s.t --to end").stdout; stored != "" {
 		t.Errorf("dry runs have stored %s", stored)

@@ -148,7 +148,7 @@ func (c *CSV) readHeader() error {
 		}
 		advice := ""
 		if c.HeaderLine == 0 {
-			advice = "; it is not sent, so give --csv-columns if it is data"
+			advice = "; the first row of a table is sent only with --csv-columns"
 		}
 		c.notef("the header is on line %d, with the columns %.300s%s", c.record, strings.Join(names, ", "), advice)
 	}
