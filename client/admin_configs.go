@@ -10,8 +10,8 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// TopicDeclaration describes a new topic in Kafka's terms.
-type TopicDeclaration struct {
+// KafkaTopicSpec describes a new topic in Kafka's terms.
+type KafkaTopicSpec struct {
 	Name              string            // the full name, such as "shop.orders"
 	Partitions        uint32            // 0 is the server's kafka.partitions
 	ReplicationFactor int16             // 0 is the server's default
@@ -19,9 +19,9 @@ type TopicDeclaration struct {
 	Options           []galgo.Header    // as in TopicSpec; they must not contradict Configs
 }
 
-// DeclareTopic creates a topic and its stream as Kafka's CreateTopics does, with the same checks, permissions, defaults
+// CreateKafkaTopic creates a topic and its stream as Kafka's CreateTopics does, with the same checks, permissions, defaults
 // and key hash.
-func (a Admin) DeclareTopic(ctx context.Context, t TopicDeclaration) error {
+func (a Admin) CreateKafkaTopic(ctx context.Context, t KafkaTopicSpec) error {
 	call := describe("create topic", t.Name)
 	options, err := codec.NewOptions(t.Options)
 	if err != nil {
@@ -51,9 +51,9 @@ func (a Admin) Trim(ctx context.Context, topic TopicRef, partition uint32, befor
 	return explained[uint64](ctx, a.c, describe("trim", topic.Name), wire.CommandTrimPartition, request, retryNever)
 }
 
-// CommitStart commits offset 0 of a partition for a group without members, which thereby becomes a Kafka group.
+// CommitOffsetZero commits offset 0 of a partition for a group without members, which thereby becomes a Kafka group.
 // Without a commit, Kafka's clients may start at the end.
-func (a Admin) CommitStart(ctx context.Context, topic TopicRef, group string, partition uint32) error {
+func (a Admin) CommitOffsetZero(ctx context.Context, topic TopicRef, group string, partition uint32) error {
 	request := map[string]any{"stream": topic.Stream, "topic": topic.Topic, "group": group, "partition": partition}
 	_, err := explained[struct{}](ctx, a.c, describe("commit the start of group", group), wire.CommandCommitStart, request, retryAlways)
 	return err

@@ -256,7 +256,7 @@ func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
 // bundlesUnsupported reports whether a bundle was refused because a node was downgraded. The
 // primary of an earlier release does not know the operation.
 func bundlesUnsupported(err error) bool {
-	return OutcomeOf(err) == NotApplied && (refused(err, galgo.CodeFeatureUnavailable) || refused(err, galgo.CodeInvalidCommand))
+	return OutcomeOf(err) == NotApplied && isUnsupported(err)
 }
 
 // decodeResults decodes the response to a bundle. It has results for a non-empty prefix of ops.

@@ -88,3 +88,8 @@ func refused(err error, code galgo.Code) bool {
 	got, ok := galgo.CodeOf(err)
 	return ok && got == code
 }
+
+// isUnsupported reports whether the server, or its feature level, is too old for a call.
+func isUnsupported(err error) bool {
+	return refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable)
+}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -37,7 +36,7 @@ func doReaderCall(ctx context.Context, c *Client, k *call) (response, error) {
 		return response{}, errNoFetches
 	}
 	a, err := c.calls.do(ctx, k)
-	if refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable) {
+	if isUnsupported(err) {
 		c.readers.unsupportedOn.Store(connection)
 		return response{}, errNoFetches
 	}

@@ -59,13 +59,13 @@ func (a Admin) boundCounts(ctx context.Context, stream, topic galgo.Identifier, 
 	return counts
 }
 
-// Skip returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
+// LocateRelative returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
 // partition. An older server responds with CodeInvalidCommand or CodeFeatureUnavailable.
-func (a Admin) Skip(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
+func (a Admin) LocateRelative(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
 	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
 }
 
-// LocateRecordTime returns the offset of [AtRecordTime] in a partition. An older server responds as to [Admin.Skip].
+// LocateRecordTime returns the offset of [AtRecordTime] in a partition. An older server responds as to [Admin.LocateRelative].
 func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, partition uint32, t time.Time) (uint64, error) {
 	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
 }
@@ -104,8 +104,4 @@ func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, mayS
 		all = append(all, answers...)
 	}
 	return all, nil
-}
-
-func isUnsupported(err error) bool {
-	return refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable)
 }

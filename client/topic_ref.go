@@ -43,7 +43,7 @@ func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier
 		return TopicRef{}, err
 	}
 	ref, err := query(ctx, c, call, wire.CommandFindTopic, schema.TopicRequest{Stream: stream, Topic: topic}, decodeJSON[TopicRef])
-	if !refused(err, galgo.CodeInvalidCommand) && !refused(err, galgo.CodeFeatureUnavailable) {
+	if !isUnsupported(err) {
 		return ref, err
 	}
 	// Iggy and earlier releases lack that command, and need the permission to read the topic.

@@ -21,7 +21,7 @@ func (w *Writer) checkCompression(ctx context.Context) error {
 		return nil
 	}
 	abilities, err := w.client.calls.abilities(ctx)
-	if err != nil && !refused(err, galgo.CodeInvalidCommand) && !refused(err, galgo.CodeFeatureUnavailable) {
+	if err != nil && !isUnsupported(err) {
 		return err
 	}
 	if abilities&wire.AbilityCompressedSends == 0 {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestTombstonesKeepTheirOrderWhenKeysMove(t *testing.T) {
-	w := NewWriter(&Client{calls: &dispatcher{frameMax: 1 << 20}}, WriterConfig{Topic: "s.t"})
+	w := NewWriter(&Client{calls: &dispatcher{frameMax: 1 << 20, pending: new(pendingCalls)}}, WriterConfig{Topic: "s.t"})
 	w.sending = writerSendersMax // Batches stay in their queues.
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -17,7 +17,6 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/launch"
-	"galgo/internal/topicname"
 )
 
 // The name and the password of the root user of every Node.
@@ -105,17 +104,9 @@ func (n *Node) HTTPURL() string { return n.at.HTTPURL }
 // CreateTopic creates a topic with a full name such as "shop.orders", and its stream if that is missing.
 func (n *Node) CreateTopic(name string, partitions uint32, options ...galgo.Header) {
 	n.t.Helper()
-	stream, topic, ok := topicname.Split(name)
-	if !ok {
-		n.t.Fatalf("galgotest: %q is not the name of a topic; want STREAM.TOPIC", name)
-	}
-	c, ctx := n.Client(), context.Background()
+	c := n.Client()
 	defer c.Close()
-	_, err := c.CreateStream(ctx, stream)
-	if code, _ := galgo.CodeOf(err); err == nil || code == galgo.CodeStreamNameAlreadyExists {
-		_, err = c.CreateTopic(ctx, galgo.NamedID(stream), client.TopicSpec{Name: topic, Partitions: partitions, Options: options})
-	}
-	if err != nil {
+	if _, err := c.Admin().CreateTopic(context.Background(), client.TopicSpec{Name: name, Partitions: partitions, Options: options}); err != nil {
 		n.t.Fatalf("galgotest: %v", err)
 	}
 }

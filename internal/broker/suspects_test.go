@@ -7,12 +7,14 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/codec"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
 func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) {
 	r := newRig(t)
+	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	options, err := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.StringValue("true")}})
 	if err != nil {
 		t.Fatal(err)

@@ -78,7 +78,7 @@ func (l *commandLine) checkRepeats() error {
 		_, isList := f.Value.(pflag.SliceValue)
 		_, isGlobal := f.Annotations[globalMark]
 		switch first[g.name] = g.value; {
-		case !repeated || earlier == g.value || isList || isGlobal || strings.Contains(f.Usage, "repeat"):
+		case !repeated || earlier == g.value || isList || isGlobal:
 		case slices.Contains(dataFlags, g.name):
 			return usagef("--%s is given twice, as %q and %q, and takes one value; run the command for each", g.name, earlier, g.value)
 		default:

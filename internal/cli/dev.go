@@ -142,19 +142,19 @@ Try: %s topic create hello && %[6]s produce hello world && %[6]s consume hello -
 	return err
 }
 
-func parseDevTopics(words []string) (all []client.TopicDeclaration, _ error) {
+func parseDevTopics(words []string) (all []client.KafkaTopicSpec, _ error) {
 	for _, word := range words {
 		name, count, hasCount := strings.Cut(word, ":")
 		partitions, err := parseUint32("PARTITIONS", strings.TrimSpace(count))
 		if name = strings.TrimSpace(name); !topicname.IsLegal(name) || hasCount && (err != nil || partitions == 0) {
 			return nil, usagef("--topic %q: want NAME or NAME:PARTITIONS, such as orders:3, with a name of a-z A-Z 0-9 . _ -", word)
 		}
-		all = append(all, client.TopicDeclaration{Name: name, Partitions: partitions})
+		all = append(all, client.KafkaTopicSpec{Name: name, Partitions: partitions})
 	}
 	return all, nil
 }
 
-func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []client.TopicDeclaration) error {
+func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []client.KafkaTopicSpec) error {
 	if len(topics) == 0 {
 		return nil
 	}
@@ -171,8 +171,8 @@ func createDevTopics(ctx context.Context, e *env, n *launch.Running, topics []cl
 	return nil
 }
 
-func createDevTopic(ctx context.Context, e *env, c *client.Client, t client.TopicDeclaration) error {
-	if err := c.Admin().DeclareTopic(ctx, t); exitOf(err) != ExitExists {
+func createDevTopic(ctx context.Context, e *env, c *client.Client, t client.KafkaTopicSpec) error {
+	if err := c.Admin().CreateKafkaTopic(ctx, t); exitOf(err) != ExitExists {
 		return err
 	}
 	has, err := c.FindTopic(ctx, t.Name)

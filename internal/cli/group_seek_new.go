@@ -68,7 +68,7 @@ func commitStart(ctx context.Context, e *env, c *client.Client, topic client.Top
 	if partition >= topic.Partitions {
 		return errNoPartition(topic, partition)
 	}
-	err := c.Admin().CommitStart(ctx, topic, group, partition)
+	err := c.Admin().CommitOffsetZero(ctx, topic, group, partition)
 	if isTooOld(err) {
 		e.say("Warning: this server cannot store offset 0 for a new group; there Kafka's clients go by auto.offset.reset.")
 		return nil

@@ -105,7 +105,7 @@ func (p partitionRef) count(ctx context.Context, ranges ...client.OffsetRange) (
 
 // skip returns the position n messages after an offset, or before it. At an older server it counts offsets.
 func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (position.Spot, error) {
-	offset, err := p.client.Admin().Skip(ctx, p.stream, p.topic, p.partition, from, n)
+	offset, err := p.client.Admin().LocateRelative(ctx, p.stream, p.topic, p.partition, from, n)
 	if isTooOld(err) {
 		offset = moved(from, n)
 	} else if err != nil {

@@ -27,6 +27,7 @@ func topicCommand() *command {
 type namedTopic struct {
 	client.Topic
 	fullName string
+	stream   galgo.Identifier // only in lists
 }
 
 func (t namedTopic) isIncomplete() bool { return isIncomplete(t.Topic) }
@@ -171,7 +172,7 @@ func topicsIn(ctx context.Context, c *client.Client, stream galgo.Identifier) ([
 		if err != nil {
 			return nil, err
 		}
-		named[i] = namedTopic{t, name}
+		named[i] = namedTopic{t, name, stream}
 	}
 	return named, nil
 }
@@ -186,7 +187,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		v := topicOf(namedTopic{d.Topic, fullName})
+		v := topicOf(namedTopic{Topic: d.Topic, fullName: fullName})
 		v.Partitions = partitionsOf(d.Partitions)
 		v.TopicRetention, err = ignoreUnsupported(c.TopicRetention(ctx, stream, name))
 		if isDenied(err) { // It names consumers, which an ACL on the topic does not show.
@@ -226,7 +227,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
-		defer noteRestoring(e, namedTopic{d.Topic, fullName})
+		defer noteRestoring(e, namedTopic{Topic: d.Topic, fullName: fullName})
 		if err := e.print(v, t); err != nil || !e.humanized() || e.globals.output == outputJSON {
 			return err
 		}

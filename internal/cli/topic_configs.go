@@ -59,14 +59,14 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 	case spec.Partitions == 0:
 		return usagef("a topic with Kafka's configs or a replication factor needs at least 1 partition")
 	}
-	t := client.TopicDeclaration{Name: name, Partitions: spec.Partitions, ReplicationFactor: int16(factor), Configs: map[string]string{}, Options: spec.Options}
+	t := client.KafkaTopicSpec{Name: name, Partitions: spec.Partitions, ReplicationFactor: int16(factor), Configs: map[string]string{}, Options: spec.Options}
 	if f.factor != "" {
 		t.Options = slices.DeleteFunc(slices.Clone(t.Options), func(o galgo.Header) bool { return o.Key.String() == galgo.OptionReplicationFactor })
 	}
 	for name, value := range configs {
 		t.Configs[name] = *value
 	}
-	if err := c.Admin().DeclareTopic(ctx, t); err != nil {
+	if err := c.Admin().CreateKafkaTopic(ctx, t); err != nil {
 		return err
 	}
 	warnOfConfigsWithoutEffect(e, configs)

@@ -240,7 +240,7 @@ func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, st
 		}
 	}
 	name, err := fullNameOf(ctx, c, stream, d.Topic)
-	t := namedTopic{d.Topic, name}
+	t := namedTopic{Topic: d.Topic, fullName: name}
 	return errors.Join(err, e.print(topicOf(t), topicTable(e.humanized(), t)))
 }
 

@@ -8,7 +8,7 @@ import (
 	"galgo/client"
 )
 
-// hiddenNotesTime limits what the notes add to a list, because each topic takes requests of its own.
+// hiddenNotesTime limits what the notes add to a list, because each topic takes a request of its own.
 const hiddenNotesTime = time.Second
 
 // noteHidden names the topics whose number of messages includes some that readers do not get.
@@ -22,11 +22,8 @@ func noteHidden(ctx context.Context, e *env, c *client.Client, topics []namedTop
 			e.say("The numbers include any messages of aborted and open transactions; galgo topic get tells them apart.")
 			return
 		}
-		ref, err := c.FindTopic(ctx, t.fullName)
-		if err != nil {
-			continue // The list is right without the note.
-		}
-		if r, err := c.TopicRetention(ctx, galgo.NumericID(ref.StreamID), galgo.NumericID(ref.TopicID)); err == nil && r.Hidden != nil {
+		// After an error the list is right without the note.
+		if r, err := c.TopicRetention(ctx, t.stream, galgo.NumericID(t.ID)); err == nil && r.Hidden != nil {
 			e.say("%s counts %s that readers do not get, because of aborted or open transactions.", t.fullName, count(r.Hidden.Aborted+r.Hidden.Pending, "message"))
 		}
 	}

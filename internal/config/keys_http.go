@@ -169,3 +169,14 @@ func (v *validation) http(h *HTTP) {
 		}
 	}
 }
+
+// URL returns that of the listener at a bound address, or "" if there is none.
+func (h *HTTP) URL(address string) string {
+	switch {
+	case address == "":
+		return ""
+	case h.TLS.Enabled:
+		return "https://" + address
+	}
+	return "http://" + address
+}

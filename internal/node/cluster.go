@@ -26,6 +26,9 @@ import (
 	"galgo/internal/vsr"
 )
 
+// PeerLostWarning is logged when the connection to another node ends.
+const PeerLostWarning = "lost the connection to a peer; reconnecting automatically"
+
 // cluster is this node's membership in a cluster: its connections to the other nodes, and the state
 // that they have reported.
 type cluster struct {
@@ -291,7 +294,7 @@ func (c *cluster) StatusChanged(replica membership.NodeID) {
 // LinkDown implements peer.Handler.
 func (c *cluster) LinkDown(replica membership.NodeID) {
 	if connected := c.links.Status(replica).Connected; c.setReported(replica, connected) && !connected && c.links.Peers().Has(replica) {
-		c.node.log.Warn("lost the connection to a peer; reconnecting automatically", "node", c.links.Name(replica))
+		c.node.log.Warn(PeerLostWarning, "node", c.links.Name(replica))
 	}
 	if s := c.services.Load(); s != nil {
 		s.LinkDown(replica)

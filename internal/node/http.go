@@ -89,19 +89,8 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 			bound := n.bound
 			bound.HTTP = l.Addr().String()
 			n.writeCurrent(bound)
-			n.log.Info("http.address became free; serving HTTP", "http", n.httpURL(bound.HTTP))
+			n.log.Info("http.address became free; serving HTTP", "http", n.cfg.HTTP.URL(bound.HTTP))
 		}
 	}
 	return n.http.server.Serve(ctx, l, n.http.secure)
-}
-
-// httpURL formats a bound address as a URL.
-func (n *Node) httpURL(address string) string {
-	switch {
-	case address == "":
-		return "off"
-	case n.cfg.HTTP.TLS.Enabled:
-		return "https://" + address
-	}
-	return "http://" + address
 }

@@ -175,7 +175,7 @@ func (n *Node) announce() {
 	n.announced.Store(true)
 	n.writeCurrent(n.bound)
 	n.log.Info("listening", "tcp", displayAddress(n.bound.TCP, n.cfg.TCP.TLS.Enabled), "quic", displayAddress(n.bound.QUIC, false),
-		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", n.httpURL(n.bound.HTTP), "kafka", n.kafkaDisplay(),
+		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", cmp.Or(n.cfg.HTTP.URL(n.bound.HTTP), "off"), "kafka", n.kafkaDisplay(),
 		"data", n.cfg.System.Path, "took", time.Since(host.ProcessStart).Round(time.Millisecond),
 		"version", n.version)
 }

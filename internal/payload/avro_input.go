@@ -39,7 +39,7 @@ func (s *avroSchema) encode(to, text []byte) ([]byte, error) {
 	if d.UseNumber(); !utf8.Valid(text) || !json.Valid(text) || jsonscan.HasHalfPair(text) || d.Decode(&tree) != nil {
 		return nil, errors.New("the value is not valid JSON, which a schema needs")
 	}
-	tree, err := new(avroInput).value(s.root, tree, "", 0)
+	tree, err := new(avroInput).value(s.root, tree, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -50,14 +50,36 @@ func (s *avroSchema) encode(to, text []byte) ([]byte, error) {
 // JSON has another form for bytes and times.
 type avroInput struct{ budget }
 
-func fieldError(path, format string, args ...any) error {
-	if path == "" {
-		return fmt.Errorf("the value "+format, args...)
-	}
-	return fmt.Errorf("field %q %s", strings.TrimPrefix(path, "."), fmt.Sprintf(format, args...))
+// misfit is a value that its type does not take. It is put into words late, because unions discard most.
+type misfit struct {
+	steps  []any // names and indexes, from the value outwards
+	reason func() string
 }
 
-func (in *avroInput) value(t *avroType, v any, path string, depth int) (_ any, err error) {
+func (m *misfit) Error() string {
+	if len(m.steps) == 0 {
+		return "the value " + m.reason()
+	}
+	var path []byte
+	for _, step := range slices.Backward(m.steps) {
+		if name, ok := step.(string); ok {
+			path = append(append(path, '.'), name...)
+		} else {
+			path = fmt.Appendf(path, "[%d]", step)
+		}
+	}
+	return fmt.Sprintf("field %q %s", bytes.TrimPrefix(path, []byte(".")), m.reason())
+}
+
+// within adds a step to the path of a misfit.
+func within(step any, err error) error {
+	if m, ok := err.(*misfit); ok {
+		m.steps = append(m.steps, step)
+	}
+	return err
+}
+
+func (in *avroInput) value(t *avroType, v any, depth int) (_ any, err error) {
 	if err := in.spend(1, depth); err != nil {
 		return nil, err
 	}
@@ -65,21 +87,25 @@ func (in *avroInput) value(t *avroType, v any, path string, depth int) (_ any, e
 	elements, isArray := v.([]any)
 	switch {
 	case t.kind == atype.Union:
-		return in.union(t, v, path, depth)
+		return in.union(t, v, depth)
 	case isObject && t.isObject():
-		return in.object(t, members, path, depth)
+		return in.object(t, members, depth)
 	case isArray && t.kind == atype.Array:
 		out := make([]any, len(elements))
-		for i := 0; i < len(out) && err == nil; i++ {
-			out[i], err = in.value(t.parts[0], elements[i], fmt.Sprintf("%s[%d]", path, i), depth+1)
+		for i := range out {
+			if out[i], err = in.value(t.parts[0], elements[i], depth+1); err != nil {
+				return nil, within(i, err)
+			}
 		}
-		return out, err
+		return out, nil
 	}
 	if out, ok := t.scalar(v); ok {
 		return out, nil
 	}
-	shown, _ := json.Marshal(v) // It came from JSON.
-	return nil, fieldError(path, "is %.40s, want %s", shown, t.wanted())
+	return nil, &misfit{reason: func() string {
+		shown, _ := json.Marshal(v) // It came from JSON.
+		return fmt.Sprintf("is %.40s, want %s", shown, t.wanted())
+	}}
 }
 
 func (t *avroType) isObject() bool {
@@ -96,27 +122,27 @@ func (t *avroType) wanted() string {
 	return cmp.Or(t.logical, t.name)
 }
 
-func (in *avroInput) object(t *avroType, members map[string]any, path string, depth int) (_ any, err error) {
+func (in *avroInput) object(t *avroType, members map[string]any, depth int) (_ any, err error) {
 	out := make(map[string]any, len(members))
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		i := slices.Index(t.fields, name)
-		if i < 0 && t.kind != atype.Map {
-			return nil, fieldError(path+"."+name, "is not in the schema, which has %s", strings.Join(t.fields, ", "))
+		i, known := t.fieldIndex[name]
+		if !known && t.kind != atype.Map {
+			return nil, &misfit{[]any{name}, func() string { return "is not in the schema, which has " + strings.Join(t.fields, ", ") }}
 		}
-		if out[name], err = in.value(t.parts[max(i, 0)], members[name], path+"."+name, depth+1); err != nil {
-			return nil, err
+		if out[name], err = in.value(t.parts[i], members[name], depth+1); err != nil {
+			return nil, within(name, err)
 		}
 	}
 	for i, name := range t.fields {
 		if _, given := members[name]; !given && !t.hasDefault[i] {
-			return nil, fieldError(path+"."+name, "is missing, and has no usable default")
+			return nil, &misfit{[]any{name}, func() string { return "is missing, and has no usable default" }}
 		}
 	}
 	return out, nil
 }
 
 // union takes the first branch that fits, or the one that Avro's own JSON names, as in {"string": "a"}.
-func (in *avroInput) union(t *avroType, v any, path string, depth int) (_ any, first error) {
+func (in *avroInput) union(t *avroType, v any, depth int) (_ any, first error) {
 	has := func(kind string) bool {
 		return slices.ContainsFunc(t.parts, func(b *avroType) bool { return b.kind == kind })
 	}
@@ -125,20 +151,21 @@ func (in *avroInput) union(t *avroType, v any, path string, depth int) (_ any, f
 	}
 	members, _ := v.(map[string]any)
 	_, isText := v.(string)
+	staysText := isText && has(atype.String)
 	for _, branch := range t.parts {
-		if branch.kind == atype.Null || isText && has(atype.String) && branch.kind != atype.String && branch.kind != atype.Enum {
+		if branch.kind == atype.Null || staysText && branch.kind != atype.String && branch.kind != atype.Enum {
 			continue
 		}
-		out, err := in.value(branch, v, path, depth)
+		out, err := in.value(branch, v, depth)
 		if inner, tagged := members[branch.name]; err != nil && tagged && len(members) == 1 {
-			out, err = in.value(branch, inner, path, depth)
+			out, err = in.value(branch, inner, depth)
 		}
 		if err == nil {
 			return map[string]any{branch.name: out}, nil
 		}
 		first = cmp.Or(first, err)
 	}
-	return nil, cmp.Or(first, fieldError(path, "must be null"))
+	return nil, cmp.Or[error](first, &misfit{reason: func() string { return "must be null" }})
 }
 
 // scalar also takes numbers and booleans in quotes, as CSV and long integers have them.

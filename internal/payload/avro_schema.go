@@ -22,6 +22,7 @@ type avroType struct {
 	name          string // the full name, or else the kind: the library's tag in a union
 	size, scale   int
 	fields        []string
+	fieldIndex    map[string]int
 	hasDefault    []bool // of each field
 	symbols       []string
 	parts         []*avroType // of fields, of branches, or of all elements
@@ -119,7 +120,9 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
 		}
 		t.name = fullName(n.Name, n.Namespace)
 		named[t.name] = t
+		t.fieldIndex = make(map[string]int, len(n.Fields))
 		for i := range n.Fields {
+			t.fieldIndex[n.Fields[i].Name] = i
 			t.fields, t.hasDefault = append(t.fields, n.Fields[i].Name), append(t.hasDefault, n.Fields[i].HasDefault)
 			t.parts = append(t.parts, named.of(&n.Fields[i].Type, t.name[:max(0, strings.LastIndexByte(t.name, '.'))]))
 		}

@@ -2,6 +2,7 @@ package payload
 
 import (
 	"cmp"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -39,5 +40,20 @@ func TestAvroTakesTheJSONThatItPrints(t *testing.T) {
 		} else if got := string(s.decode(value, false).JSON); err != nil || got != `{"amount":`+cmp.Or(c.out, c.in)+`}` {
 			t.Errorf("%+v: %s, %v", c, got, err)
 		}
+	}
+}
+
+func TestALongNameIsNotCopiedForEachElement(t *testing.T) {
+	s, err := parseAvro([]source{{"s", `{"type":"map","values":{"type":"array","items":["boolean","int"]}}`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := []byte(`{"` + strings.Repeat("n", 100_000) + `":[` + strings.Repeat("1,", 1000) + `1]}`)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err = s.(*avroSchema).encode(nil, text)
+	runtime.ReadMemStats(&after)
+	if used := after.TotalAlloc - before.TotalAlloc; err != nil || used > 100*uint64(len(text)) {
+		t.Errorf("%d bytes took %d, %v", len(text), used, err)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"galgo/internal/jsonscan"
 )
 
-func (m *Matcher) findField(want reading) verdict {
+func (m *Matcher) anyField(want reading) verdict {
 	document := m.record.Value
 	if m.decoded.Value != nil {
 		document = m.decoded.Value

@@ -146,7 +146,7 @@ func (c *compiler) in(n *ast.BinaryNode) term {
 	}
 	name, named := n.Left.(*ast.StringNode)
 	if named && identifier(n.Right) == "headers" {
-		return func(m *Matcher) operand { return exists(m.header(name.Value)) }
+		return func(m *Matcher) operand { return exists(m.lastHeader(name.Value)) }
 	}
 	left, right := c.term(n.Left), c.term(n.Right)
 	return func(m *Matcher) operand {

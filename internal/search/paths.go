@@ -94,7 +94,7 @@ func (c *compiler) step(node ast.Node) term {
 	case !byName && err != nil:
 		return c.refuse(n, "want a name in quotes or a whole number between [ and ]")
 	case identifier(n.Node) == "headers":
-		return func(m *Matcher) operand { return m.header(name) }
+		return func(m *Matcher) operand { return m.lastHeader(name) }
 	}
 	parent := c.step(n.Node)
 	return func(m *Matcher) (child operand) {
@@ -115,8 +115,8 @@ func (c *compiler) step(node ast.Node) term {
 	}
 }
 
-// header returns the last header with a name.
-func (m *Matcher) header(name string) operand {
+// lastHeader returns the one value that a name has in an expression.
+func (m *Matcher) lastHeader(name string) operand {
 	if !m.spend(int64(len(m.record.Headers))) {
 		return undecided.operand()
 	}

@@ -58,14 +58,14 @@ func New(q Query) (*Filter, error) {
 		if err != nil {
 			return nil, err
 		}
-		f.conditions = append(f.conditions, s.condition((*Matcher).findHeader))
+		f.conditions = append(f.conditions, s.condition((*Matcher).anyHeader))
 	}
 	for _, text := range q.Fields {
 		s, err := f.newShorthand("field", text, "PATH=VALUE, such as customer.id=7")
 		if err != nil {
 			return nil, err
 		}
-		f.conditions = append(f.conditions, s.condition((*Matcher).findField))
+		f.conditions = append(f.conditions, s.condition((*Matcher).anyField))
 	}
 	c := compiler{filter: f, now: q.Now}
 	for _, text := range q.Expressions {

@@ -132,7 +132,8 @@ func (m *Matcher) meets(o operand, r reading) verdict {
 	return m.compare(o, r.accepted, wanted)
 }
 
-func (m *Matcher) findHeader(want reading) (v verdict) {
+// anyHeader tests every header with a name, unlike an expression.
+func (m *Matcher) anyHeader(want reading) (v verdict) {
 	r := m.record
 	for i := range r.Headers {
 		switch h := &r.Headers[i]; {

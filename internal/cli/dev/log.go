@@ -5,10 +5,13 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+
+	"galgo/internal/cluster/peer"
+	"galgo/internal/node"
 )
 
 // peerWarnings begin what the nodes say of each other at every start and stop.
-var peerWarnings = []string{"no connection to a node", "lost the connection to a peer", "view change "}
+var peerWarnings = []string{peer.UnreachableWarning, node.PeerLostWarning, "view change "}
 
 // quietPeers logs peerWarnings only if the log also has information. Other warnings pass, such as that of a full disk.
 type quietPeers struct{ slog.Handler }

@@ -16,6 +16,9 @@ import (
 	"galgo/internal/vsr"
 )
 
+// UnreachableWarning is logged when a node cannot be dialled.
+const UnreachableWarning = "no connection to a node; retrying"
+
 const (
 	handshakeTimeout = 10 * time.Second
 	writeTimeout     = 15 * time.Second // For one batch, plus one second for each MiB.
@@ -124,7 +127,7 @@ func (o *outgoing) logFailure(err error) {
 	}
 	o.logged = kind
 	n := o.link.node()
-	o.link.links.log.Warn("no connection to a node; retrying", "node", n.Name, "address", n.Address, "lane", o.channel.String(), "err", err)
+	o.link.links.log.Warn(UnreachableWarning, "node", n.Name, "address", n.Address, "lane", o.channel.String(), "err", err)
 }
 
 // failureKind returns a key that is equal for failures with the same cause. The error text is no

@@ -56,7 +56,7 @@ func Start(ctx context.Context, s Spec) (*Running, error) {
 	case r.Bound = <-ready:
 		if err = checkBound(o.Config.Listen(), r.Bound); err == nil {
 			r.Bound.TCP, r.Bound.Kafka = config.Dialable(r.Bound.TCP), config.Dialable(r.Bound.Kafka)
-			r.HTTPURL = httpURL(config.Dialable(r.Bound.HTTP), o.Config.HTTP.TLS.Enabled)
+			r.HTTPURL = o.Config.HTTP.URL(config.Dialable(r.Bound.HTTP))
 			return r, nil
 		}
 	case <-r.done:
@@ -74,16 +74,6 @@ func checkBound(wanted, got config.Bound) error {
 		return fmt.Errorf("cannot listen for HTTP at %s: %w", wanted.HTTP, syscall.EADDRINUSE)
 	}
 	return nil
-}
-
-func httpURL(address string, secure bool) string {
-	switch {
-	case address == "":
-		return ""
-	case secure:
-		return "https://" + address
-	}
-	return "http://" + address
 }
 
 // Done is closed when the node has stopped, by Stop or by a failure.
