@@ -13,7 +13,7 @@ MAINTAINER ?= The galgo maintainers
 TEST_PACKAGES ?= optional
 # Packages are optimised with this CPU profile, or not with PGO=off. As default.pgo it would make every test compile all code twice.
 PGO ?= cmd/galgo/release.pgo
-PROFILE_ROWS ?= P2,P4,P9B,P9D,C1,M2,M5,E1,E2,E3,E4,E6,L1-5k
+PROFILE_ROWS ?= fleet,commits-100,produce,read,latency,iggy
 # Arguments of go test. Packages start in this order, so the slowest come first.
 TESTS ?= ./test ./internal/sim $(filter-out $(LEFT_OUT),$(TESTED))
 TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... || echo ./...)
@@ -103,7 +103,7 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 profile: ## renew the CPU profile with which packages are optimised
 	set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; \
 	$(RELEASE_GO) build -o $$dir/galgo ./test/profiled; \
-	PROFILE_DIR=$$dir $(RELEASE_GO) -C bench run . -alone -pairs 1 -quiet 0s -rows $(PROFILE_ROWS) -bin $$dir -dir ../bin/profile-data; \
+	PROFILE_DIR=$$dir $(RELEASE_GO) -C bench run . -pairs 2 -warm 0s -rows $(PROFILE_ROWS) -galgo $$dir/galgo -dir ../bin/profile-data; \
 	$(RELEASE_GO) tool pprof -proto -output $(PGO) $$dir/*.pprof
 
 .PHONY: test-packages
@@ -250,6 +250,19 @@ console: build console-lint ## lint the web console and test it in Chromium; nee
 .PHONY: bench
 bench: ## all benchmarks of the packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+BENCH_KAFKA ?= 4.4.0
+
+.PHONY: bench-kafka
+bench-kafka: build bin/kafka-$(BENCH_KAFKA) ## the loads of docs/benchmarks.md on galgo and on Apache Kafka; needs Maven. BENCH takes flags
+	$(GO) -C bench build -o ../bin/galgobench .
+	bin/galgobench -galgo bin/galgo -kafka bin/kafka-$(BENCH_KAFKA) -dir bin/bench-data $(BENCH)
+
+# The broker of kafka-compare, and the jar of kafka-producer-perf-test.
+bin/kafka-%:
+	CLIENT_VERSION=$* mvn --quiet --batch-mode --file test/clients/kafka/broker/pom.xml dependency:copy-dependencies dependency:copy \
+		-Dartifact=org.apache.kafka:kafka-tools:$* -DoutputDirectory='$(CURDIR)/$@.partial'
+	mv $@.partial $@
 
 # With MUTATE=-record, commit the hints that it writes: they speed up later runs.
 .PHONY: mutations

@@ -1,233 +1,137 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"math"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/bench/recordbatch"
 )
 
-func TestParseTools(t *testing.T) {
-	for name, c := range map[string]struct {
-		parse func(string) (load, error)
-		out   string
-		want  load
-	}{
-		"galgo sends": {parseGalgo, `{"results":[{"messages":2000,"messages_per_second":900.5,"p50_ms":1.5,"p99_ms":2.5}]}`,
-			load{rate: 900.5, p50: 1.5, p99: 2.5, bytes: 2000 * messageSize}},
-		"galgo operations": {parseGalgo, `{"operations":10,"operations_per_second":7,"p50_ms":1,"p99_ms":2}`, load{rate: 7, p50: 1, p99: 2}},
-		"one client": {parseNATS, "NATS JetStream fast batch publisher stats: 18,426 msgs/sec ~ 18 MiB/sec ~ min: 3,640.28us ~ avg: 53,197.66us ~ max: 282,918.70us ~ P50: 33,972.03us ~ P90: 105,073.72us ~ P99: 282,918.70us ~ P99.9: 282,918.70us\n",
-			load{rate: 18426, p50: 33.97203, p99: 282.9187}},
-		"several clients": {parseNATS, `
-  [1] 107 msgs/sec ~ 107 KiB/sec ~ P50: 3,487.90us ~ P99: 75,060.17us ~ P99.9: 233,400.56us (313 msgs)
- NATS JetStream synchronous publisher aggregated stats: 3,121 msgs/sec ~ 3.0 MiB/sec
- message rates min 97 | avg 98 | max 107 | stddev 2 msgs
- latencies per operation min 77.64us | avg 10,092.50us | P50 3,677.21us | P90 27,834.90us | P99 85,028.32us | P99.9: 232,738.08us
-`, load{rate: 3121, p50: 3.67721, p99: 85.02832}},
-		"a consumer": {parseNATS, "NATS JetStream durable consumer (callback) stats: 38,294 msgs/sec ~ 37 MiB/sec\n", load{rate: 38294}},
-		"etcd": {parseEtcd, "Summary:\n  Total:\t1.0 secs.\n  Requests/sec:\t9316.02\n\nLatency distribution:\n  50% in 0.0061 secs.\n  99% in 0.0175 secs.\n  99.9% in 0.02 secs.\n",
-			load{rate: 9316.02, p50: 6.1, p99: 17.5}},
-	} {
-		got, err := c.parse(c.out)
-		if err != nil || !near(got.rate, c.want.rate) || !near(got.p50, c.want.p50) || !near(got.p99, c.want.p99) || got.bytes != c.want.bytes {
-			t.Errorf("%s: %+v, %v; want %+v", name, got, err, c.want)
-		}
+func TestMain(m *testing.M) {
+	serveIfBare()
+	m.Run()
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
-func near(a, b float64) bool { return math.Abs(a-b) < 1e-6 }
-
-func TestToolsThatPrintNothingAreErrors(t *testing.T) {
-	for _, parse := range []func(string) (load, error){parseGalgo, parseNATS, parseEtcd, parseIggy} {
-		if l, err := parse("nothing"); err == nil {
-			t.Errorf("got %+v, want an error", l)
-		}
+func wantError(t *testing.T, err error, text string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), text) {
+		t.Errorf("got %v, want an error with %q", err, text)
 	}
 }
 
-func TestForeignShare(t *testing.T) {
-	busy, total, err := parseMachine("cpu  100 0 200 600 50 10 20 20 0 0\ncpu0 1 1 1 1\n")
-	if err != nil || !near(busy, 3.5) || !near(total, 10) {
-		t.Fatalf("busy %v of %v, %v; want 3.5 of 10", busy, total, err)
+func TestLoadsOnThreeBareNodes(t *testing.T) {
+	b := &bench{options: options{dir: t.TempDir(), pairs: 2, duration: 20 * time.Millisecond}, talk: io.Discard}
+	c := &contender{bench: b, nodes: 3, start: startBare}
+	defer c.stop()
+	chosen, err := choose("fleet-small,commits-100,read-ten,latency")
+	must(t, err)
+	for _, r := range append(chosen, row{open: backlog{records: 10_000}.open}, row{open: quiet{topics: 2, partitions: 30}.open}) {
+		must(t, b.runRow(t.Context(), r, []*contender{c}))
+		must(t, c.closeLoad(t.Context()))
 	}
-	from := clock{busy: 10, total: 100, kernel: 1, self: 2}
-	to := clock{busy: 20, total: 120, kernel: 2, self: 3}
-	if got := foreignShare(from, to, 6); !near(got, 0.1) {
-		t.Errorf("share %v, want 0.1: 10 s were busy, 6 of the servers, 1 of the kernel, 1 of this program, of 20", got)
+	if s := b.results[5].sides[0].turns[1]; s.count != 60 || s.cpu <= 0 {
+		t.Errorf("%d records in %v s of CPU, want one for each of 60 partitions", s.count, s.cpu)
 	}
-	if got := foreignShare(from, to, 9); got != 0 {
-		t.Errorf("share %v, want 0: the clocks are not that exact", got)
-	}
+
+	must(t, c.open(t.Context(), chosen[0]))
+	c.cluster.topics[0].acknowledge(1, 0)
+	_, err = c.turn(t.Context(), chosen[0], b.duration, "")
+	wantError(t, err, "were acknowledged")
+
+	producers, err := plainProducer.connect(t.Context(), c.cluster)
+	must(t, err)
+	producers[0].records = producers[0].records[1:] // The header no longer fits what is sent.
+	_, err = c.cluster.together(t.Context(), []task{producers[0].while(times(1))})
+	wantError(t, c.failure(t.Context(), err), "is corrupt")
 }
 
-func TestParseStat(t *testing.T) {
-	line := "17 (a (b) c) S 2 0 0 0 -1 2129984 0 0 0 0 150 50 0 0 20 0 1 0 5 0 0"
-	s, err := parseStat([]byte(line))
-	if err != nil || s.cpu != 2 || s.flags&kernelThread == 0 {
-		t.Errorf("%+v, %v; want 2 s and a thread of the kernel", s, err)
+func TestReaderChecksBatches(t *testing.T) {
+	records := encodeEvents(3)
+	b := recordbatch.Batch((&kmsg.RecordBatch{NumRecords: 3, Records: records}).AppendTo(nil))
+	b.Seal(records, 0, 0)
+	r, o := reader{next: map[int32]*int64{0: new(int64)}}, &outcome{}
+	if err := r.take(o, 0, append(b, b[:100]...)); err != nil || o.count != 3 {
+		t.Fatalf("%d records, %v; want the 3 of the whole batch", o.count, err)
 	}
-	for cut := range len("17 (a (b) c) S 2 0 0 0 -1 2129984 0 0") {
-		if _, err := parseStat([]byte(line[:cut])); err == nil {
-			t.Errorf("%q is taken for a whole line", line[:cut])
-		}
-	}
-	if got := parsePeak("Name:\tx\nVmHWM:\t  2048 kB\nVmRSS:\t 1 kB\n"); got != 2<<20 {
-		t.Errorf("peak %d, want 2 MiB", got)
-	}
+	wantError(t, r.take(o, 0, b), "offsets 0 to 2, want 3")
+	b.SetOffset(4)
+	wantError(t, r.take(o, 0, b), "offsets 4 to 6, want 3")
+	b.SetOffset(3)
+	b[len(b)-1]++
+	wantError(t, r.take(o, 0, b), "wrong checksum")
 }
 
-func TestVerdict(t *testing.T) {
+func TestLevel(t *testing.T) {
 	for _, c := range []struct {
-		s      spread
-		target float64
-		less   bool
-		want   string
-	}{
-		{spread{8, 6, 9}, 8, false, "reached"},
-		{spread{8, 5.9, 9}, 8, false, "median only"},
-		{spread{7.9, 7, 9}, 8, false, "not reached"},
-		{spread{0.3, 0.1, 0.4}, 0.35, true, "reached"},
-		{spread{0.3, 0.1, 0.5}, 0.35, true, "median only"},
-		{spread{0.4, 0.1, 0.5}, 0.35, true, "not reached"},
-	} {
-		if got := verdict(c.s, 0, c.target, c.less); !strings.Contains(got, c.want) || c.want == "reached" && got != c.want {
-			t.Errorf("%+v against %v: %s, want %s", c.s, c.target, got, c.want)
+		cpu       []float64
+		compiling float64
+		want      bool
+	}{{[]float64{9, 5, 5, 5, 5}, 0, true}, {[]float64{5, 5, 5}, 0, false}, {[]float64{6, 5, 5, 5}, 0, false}, {[]float64{5, 5, 5, 5}, 1, false}} {
+		var turns []sample
+		for _, cpu := range c.cpu {
+			turns = append(turns, sample{outcome: outcome{count: 1}, usage: usage{cpu: cpu, compiling: c.compiling}})
 		}
-	}
-	for less, want := range map[bool]string{false: "as it must be", true: "**below what it must be**"} {
-		if got := verdict(spread{3, 2, 4}, 2, map[bool]float64{false: 4, true: 1}[less], less); got != want {
-			t.Errorf("3, must 2, less is better %v: %s, want %s", less, got, want)
+		if level(turns) != c.want {
+			t.Errorf("wrong for %+v", c)
 		}
 	}
 }
 
-func TestSpread(t *testing.T) {
-	if s := spreadOf([]float64{3, 1, 2}); s != (spread{2, 1, 3}) {
-		t.Errorf("%+v", s)
+func TestReportDividesWithinPairs(t *testing.T) {
+	turns := func(counts ...int64) (all []sample) {
+		for _, n := range counts {
+			all = append(all, sample{outcome: outcome{count: n, took: time.Second}, usage: usage{cpu: 1, written: 7000}, peak: 100 << 20})
+		}
+		return all
 	}
-	if s := spreadOf([]float64{4, 1, 2, 3}); s != (spread{2.5, 1, 4}) {
-		t.Errorf("%+v", s)
+	var out strings.Builder
+	report(&out, []result{{row: row{name: "x", what: "a load"}, nodes: 3, sides: []side{{"galgo", true, turns(1000, 2000, 4000)}, {"Kafka", false, turns(4000, 1000, 2000)}}}})
+	want := "| a load | 3 | 2.00 k/s | 2.00 k/s | 2.00 (0.25 to 2.00) | 500, 500 | 0.50 (0.50 to 4.00) | 3.00, 3.00 | 100, 100 |\n\n- x/3, Kafka: `-warm` cut its warm-up short.\n"
+	if !strings.HasSuffix(out.String(), want) {
+		t.Errorf("got\n%swant at its end\n%s", &out, want)
 	}
 }
 
 func TestChoose(t *testing.T) {
-	all, err := choose(stages(), "")
-	if err != nil || len(all) != len(stages()) {
-		t.Fatalf("%d stages, %v", len(all), err)
+	if chosen, err := choose("commits-100,fleet,fleet-small"); err != nil || len(chosen) != 4 {
+		t.Errorf("%d rows, %v; want three fleets and 100 groups", len(chosen), err)
 	}
-	some, err := choose(stages(), "P9,F2")
-	var ids []string
-	for _, s := range some {
-		for _, r := range s.rows {
-			ids = append(ids, r.id)
-		}
-	}
-	if got := strings.Join(ids, " "); err != nil || got != "P9A P9B P9C P9D F2" {
-		t.Errorf("chose %s, %v", got, err)
-	}
-	if _, err := choose(stages(), "P1,X"); err == nil || !strings.Contains(err.Error(), "X") {
-		t.Errorf("an unknown row: %v", err)
-	}
+	_, err := choose("fleet,flee")
+	wantError(t, err, `no row "flee"`)
 }
 
-func TestRowsAreComplete(t *testing.T) {
-	seen := map[string]bool{}
-	for _, s := range stages() {
-		if s.ours == nil || s.theirs == nil {
-			t.Errorf("%s: no systems", s.name)
-		}
-		for _, r := range s.rows {
-			if seen[r.id] || r.target <= 0 || len(r.theirs) == 0 || r.ours.clients < 1 {
-				t.Errorf("%s: %+v", s.name, r)
-			}
-			seen[r.id] = true
-		}
+func TestIggyBenchCountsByItsSlowestClient(t *testing.T) {
+	const script = `#!/bin/sh
+for out; do :; done; mkdir "$out/x"
+echo '{"individual_metrics":[{"summary":{"total_messages":30,"total_time_secs":2}},{"summary":{"total_messages":30,"total_time_secs":0.5}}]}' >"$out/x/report.json"`
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "iggy-bench"), []byte(script), 0o700))
+	l, err := iggySends{clients: 2, batch: 10, perSecond: 60}.open(t.Context(), &cluster{options: &options{iggy: dir}, data: dir, addresses: []string{""}})
+	must(t, err)
+	if o, err := l.run(t.Context(), time.Second); err != nil || o.count != 60 || o.took != 2*time.Second {
+		t.Errorf("%+v, %v; want 60 messages in 2 s", o, err)
 	}
+	_, err = l.run(t.Context(), 2*time.Second)
+	wantError(t, err, "60 messages, want 120")
 }
 
-// The first pair decides which modes of the peer's tool are run again. A pair does not count when other
-// programs used too much of the machine.
-func TestResultsKeepTheBestWays(t *testing.T) {
-	r, row := &result{}, row{target: 2}
-	at := func(tool string, rate float64) sample { return sample{load: load{rate: rate}, tool: tool} }
-	jobs := ways(sends(1, 1, 1, 1, false), "a", "b", "c")
-	if got := r.kept(jobs); len(got) != 3 {
-		t.Fatalf("%d ways in the first pair, want 3", len(got))
-	}
-	r.add(row, at("", 30), []sample{at("a", 10), at("b", 9), at("c", 5)}, 0, 0.1)
-	if got := r.kept(jobs); len(got) != 2 || got[0].tool != "a" || got[1].tool != "b" {
-		t.Errorf("kept %+v, want a and b", got)
-	}
-	disturbed := at("", 30)
-	disturbed.foreign = 0.11
-	r.add(row, disturbed, []sample{at("a", 1)}, 0, 0.1)
-	if len(r.pairs) != 1 || r.dropped != 1 || r.pairs[0].theirs.tool != "a" {
-		t.Errorf("%+v", r)
-	}
-}
-
-func TestMarkdownRowsHaveEqualCells(t *testing.T) {
-	row := row{id: "P1", what: "x", beside: "NATS", target: 8}
-	unit := func(v float64) string { return figure(row, v) }
-	full := &result{}
-	full.add(row, sample{load: load{rate: 2e6, p50: 1, p99: 20, bytes: 1e9}, server: 2, peak: 1 << 20}, []sample{{load: load{rate: 1e5, bytes: 1e9}, tool: "fast"}}, 4e6, 0.1)
-	text := markdown([]line{lineOf(row, full, func(s sample) float64 { return s.rate }, unit), lineOf(row, &result{dropped: 1}, nil, unit)})
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	for _, l := range lines {
-		if got, want := strings.Count(l, "|"), strings.Count(lines[1], "|"); got != want {
-			t.Errorf("%d bars, the head has %d: %s", got, want, l)
-		}
-	}
-	if !strings.Contains(text, "20.00 (20.00 to 20.00)") || !strings.Contains(text, "0.50") {
-		t.Errorf("no ratio in\n%s", text)
-	}
-}
-
-// A gap ends when a write succeeds. Failed attempts do not end it.
-func TestLongestGap(t *testing.T) {
-	down := false
-	attempts := 0
-	w := func(context.Context) error {
-		if down {
-			if attempts++; attempts > 10 {
-				down = false
-			}
-			return errors.New("nobody leads")
-		}
-		return nil
-	}
-	l, err := longestGap(context.Background(), w, func() error { down = true; return nil })
-	if err != nil || attempts != 11 || l.rate < (10*writePause).Seconds() {
-		t.Errorf("%+v after %d attempts, %v", l, attempts, err)
-	}
-	g := gap{}
-	start := time.Now()
-	for _, at := range []time.Duration{0, 5, 6, 20, 21} {
-		g.acknowledged(start.Add(at * time.Second))
-	}
-	if g.longest != 14*time.Second {
-		t.Errorf("longest %v, want 14 s", g.longest)
-	}
-}
-
-// A client is told how many of its frames a majority has, counted in order.
-func TestBareMajority(t *testing.T) {
-	c := &bareConn{kick: make(chan struct{}, 1)}
-	n := &bareNode{}
-	for range 3 {
-		n.add()
-	}
-	for range 4 {
-		n.pending = append(n.pending, &bareFrame{from: c})
-	}
-	for _, step := range []struct {
-		at         int
-		held, want uint64
-	}{{0, 3, 0}, {1, 2, 2}, {2, 4, 3}, {0, 4, 4}} {
-		if n.advance(step.at, step.held); c.held.Load() != step.want {
-			t.Errorf("replica %d holds %d: the client is told %d, want %d", step.at, step.held, c.held.Load(), step.want)
-		}
+func TestLimitDiskRefusesWhatIsNoControlGroup(t *testing.T) {
+	parent := t.TempDir()
+	_, err := limitDisk(parent, ".", os.Getpid())
+	if left, _ := os.ReadDir(parent); err == nil || len(left) > 0 {
+		t.Errorf("got %v and %v, want an error and nothing left behind", err, left)
 	}
 }

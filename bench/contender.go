@@ -2,177 +2,151 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 )
 
-// A contender is one of the systems of a stage, which take turns. It starts on an empty directory for each turn, unless
-// it is a repeater.
+// A contender is one of the systems that take turns. Its cluster stays for all rows, because a JVM needs minutes to
+// compile its code.
 type contender struct {
 	*bench
+	name  string
+	nodes int
 	start starter
-	warm  job // run after each start, and not measured
+	jvm   bool
 
-	running system // nil between starts
-	data    string // the directory of running
+	cluster *cluster // nil until the first turn, and after an error
+	load    *load    // nil until the first turn of a row, and after its topics were deleted
+	written float64  // bytes, in the last turn
 }
 
-// A repeater is a system that can run the same jobs again and again. It is started once, warmed up with these jobs, and
-// kept for all turns, because a JVM needs minutes of a load to compile the code for it.
-type repeater interface {
-	// endRound leaves nothing behind that would slow down the next round, of this system or of another.
-	endRound() error
+// contenders returns galgo, and then those that the flags compare it with.
+func (b *bench) contenders(p protocol, nodes int) (all []*contender) {
+	add := func(wanted bool, c contender) {
+		if c.bench, c.nodes = b, nodes; wanted {
+			all = append(all, &c)
+		}
+	}
+	add(true, contender{name: "galgo", start: galgoStarter(b.galgo, p)})
+	add(p == kafkaProtocol && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add(p == iggyProtocol && b.iggy != "", contender{name: "Iggy", start: startIggy})
+	add(p == kafkaProtocol && b.bare, contender{name: "bare server", start: startBare})
+	add(b.before != "", contender{name: "galgo before", start: galgoStarter(b.before, p)})
+	return all
 }
 
 const (
-	// roundLimit is the timeout for a start, and for running all jobs of a stage once.
-	roundLimit = 10 * time.Minute
-	// A system is warm when a round takes at least the share levelShare of the CPU time of the round before.
-	levelShare = 0.9
-	// warmRoundsMax ends a run whose system never becomes warm.
-	warmRoundsMax = 12
+	usualTurn = 2 * time.Second
+	// turnTimeout is how much longer than its load a turn may take, with the start of the cluster and its topics.
+	turnTimeout = 10 * time.Minute
+	// keptBytesMax is the size of all replicas above which topics are replaced after a turn, so that the disk does not fill.
+	keptBytesMax = 2 << 30
 )
 
-// turn measures the jobs of all rows. After an error the directory stays, with the logs of the servers.
-func (c *contender) turn(ctx context.Context, rows []row, jobs func(row) []job) (samples [][]sample, err error) {
-	if c.running == nil {
-		err = c.launch(ctx)
-		if err == nil && c.repeats() && !c.alone { // Alone there is no JVM, and a profile would count the warm-up.
-			err = c.warmUp(ctx, rows, jobs)
-		}
-	}
-	if err == nil {
-		samples, err = c.round(ctx, rows, jobs)
-	}
-	if err != nil {
-		c.stop()
-		return nil, err
-	}
-	if c.repeats() {
-		return samples, nil
-	}
-	return samples, c.close()
-}
-
-func (c *contender) repeats() bool {
-	_, ok := c.running.(repeater)
-	return ok
-}
-
-func (c *contender) launch(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, roundLimit)
+// turn runs the load of a row once, and checks what the cluster has stored. profile is a file for perf, or empty.
+func (c *contender) turn(ctx context.Context, r row, d time.Duration, profile string) (s sample, err error) {
+	ctx, cancel := context.WithTimeout(ctx, d+turnTimeout)
 	defer cancel()
-	c.runs++
-	if c.data, err = filepath.Abs(filepath.Join(c.dir, fmt.Sprint("run-", c.runs))); err != nil {
-		return err
+	if err := c.open(ctx, r); err != nil {
+		return s, err
 	}
-	if err := os.MkdirAll(c.data, 0o700); err != nil {
-		return err
+	if c.load.prepare != nil {
+		if err := c.load.prepare(ctx); err != nil {
+			return s, err
+		}
 	}
-	s, err := c.start(ctx, &c.options, c.data)
-	if err != nil {
-		return err
+	if s, err = c.measure(ctx, r, d, profile); err != nil {
+		return s, err
 	}
-	c.running = s
-	if c.warm.kind != "" {
-		_, err = s.run(ctx, c.warm.scaled(c.scale))
+	c.written = s.written
+	if c.load.verify != nil {
+		if err := c.load.verify(ctx); err != nil {
+			return s, err
+		}
 	}
-	return err
+	var kept int64
+	for _, t := range c.cluster.topics {
+		if err := t.verify(ctx); err != nil {
+			return s, err
+		}
+		kept += t.bytes.Load() * int64(c.nodes)
+	}
+	if kept > keptBytesMax {
+		err = c.closeLoad(ctx)
+	}
+	return s, err
 }
 
-// warmUp repeats the jobs until the CPU time of the servers has stopped falling for each kind of job.
-func (c *contender) warmUp(ctx context.Context, rows []row, jobs func(row) []job) error {
-	var before map[kind]float64
-	level := map[kind]bool{}
-	for n := range warmRoundsMax {
-		samples, err := c.round(ctx, rows, jobs)
-		if err != nil {
-			return fmt.Errorf("warm-up: %w", err)
-		}
-		seconds := map[kind]float64{}
-		for i, r := range rows {
-			seconds[r.ours.kind] += samples[i][0].server
-		}
-		for k, took := range seconds {
-			fmt.Fprintf(c.talk, "%s, warm-up %d: %.2f s of CPU to %s\n", filepath.Base(c.data), n+1, took, k)
-			if n > 0 && took >= levelShare*before[k] {
-				level[k] = true
-			}
-		}
-		if len(level) == len(seconds) {
-			return nil
-		}
-		before = seconds
-	}
-	return fmt.Errorf("the CPU time of the servers still falls after %d rounds; a larger -scale warms them up sooner", warmRoundsMax)
-}
-
-func (c *contender) round(ctx context.Context, rows []row, jobs func(row) []job) (samples [][]sample, err error) {
-	ctx, cancel := context.WithTimeout(ctx, roundLimit)
+// open starts the cluster and connects the clients, unless that is done.
+func (c *contender) open(ctx context.Context, r row) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, turnTimeout)
 	defer cancel()
-	c.freed = time.Now()
-	done := map[job]sample{} // rows may share a job
-	for _, r := range rows {
-		var all []sample
-		for _, j := range jobs(r) {
-			one, ok := done[j]
-			if !ok {
-				if one, err = c.measure(ctx, c.running, r.id, j.scaled(c.scale)); err != nil {
-					return nil, fmt.Errorf("%s: %w", r.id, err)
-				}
-				done[j] = one
-			}
-			all = append(all, one)
-		}
-		samples = append(samples, all)
-	}
-	if r, ok := c.running.(repeater); ok {
-		err = r.endRound()
-	}
-	return samples, err
-}
-
-func (c *contender) stop() {
-	if c.running != nil {
-		c.running.stop()
-		c.running = nil
-	}
-}
-
-// close stops the system if it runs, and removes its directory.
-func (c *contender) close() error {
-	if c.running == nil {
-		return nil
-	}
-	c.stop()
-	return removeAll(c.data)
-}
-
-// A match is a stage while it runs.
-type match struct {
-	stage
-	galgo, peer *contender
-}
-
-// eachPair calls play for each pair of each stage.
-func (b *bench) eachPair(stages []stage, play func(m match, n int) error) (err error) {
-	for _, s := range stages {
-		m := match{s, &contender{bench: b, start: s.ours, warm: s.warm}, &contender{bench: b, start: s.theirs, warm: s.warmed}}
-		for n := 0; n < b.pairs && err == nil; n++ {
-			if err = play(m, n); err != nil {
-				err = fmt.Errorf("%s, pair %d: %w", s.name, n+1, err)
-			}
-		}
-		if err = errors.Join(err, m.galgo.close(), m.peer.close()); err != nil {
+	if c.cluster == nil {
+		if c.cluster, err = startCluster(ctx, &c.options, c.nodes, c.start); err != nil {
 			return err
 		}
 	}
-	return nil
+	if c.load != nil {
+		return nil
+	}
+	l, err := r.open(ctx, c.cluster)
+	if err != nil {
+		return err
+	}
+	c.load = &l
+	return c.cluster.awaitIdle(ctx, 5*time.Second)
 }
 
-func (m match) ourTurn(ctx context.Context) ([][]sample, error) {
-	return m.galgo.turn(ctx, m.rows, func(r row) []job { return []job{r.ours} })
+func (c *contender) closeLoad(ctx context.Context) error {
+	c.load = nil
+	c.cluster.closeClients()
+	return c.cluster.deleteTopics(ctx)
+}
+
+// warmUp repeats the load of a row until the contender is warm, or until -warm has passed.
+func (c *contender) warmUp(ctx context.Context, r row) (warm bool, _ error) {
+	if err := c.open(ctx, r); err != nil {
+		return false, err
+	}
+	var turns []sample
+	for start := time.Now(); !warm && time.Since(start) < c.warm; {
+		s, err := c.turn(ctx, r, min(c.duration, usualTurn), "")
+		if err != nil {
+			return false, fmt.Errorf("warm-up: %w", err)
+		}
+		turns = append(turns, s)
+		c.say(r, fmt.Sprint("warm-up ", len(turns)), s)
+		warm = level(turns) || !c.jvm && len(turns) == 2
+	}
+	return warm, nil
+}
+
+// level reports whether the CPU time for each record has stopped falling. That time also stands still for a while when
+// the compilers of a JVM are busy, so they must be nearly idle too.
+func level(turns []sample) bool {
+	if len(turns) < 4 {
+		return false
+	}
+	t := turns[len(turns)-4:]
+	return t[2].cpuEach()+t[3].cpuEach() >= 0.95*(t[0].cpuEach()+t[1].cpuEach()) && t[3].compilingShare() < 0.05
+}
+
+func (c *contender) say(r row, turn string, s sample) {
+	fmt.Fprintf(c.talk, "%s/%d, %s, %s: %s\n", r.name, c.nodes, turn, c.name, s)
+}
+
+// failure names the contender in an error, and adds what its servers have said.
+func (c *contender) failure(ctx context.Context, err error) error {
+	if c.cluster == nil || ctx.Err() != nil {
+		return fmt.Errorf("%s: %w", c.name, err)
+	}
+	return fmt.Errorf("%s: %w%s", c.name, err, c.cluster.logs())
+}
+
+func (c *contender) stop() error {
+	running := c.cluster
+	if c.cluster, c.load = nil, nil; running == nil {
+		return nil
+	}
+	return running.stop()
 }

@@ -4,83 +4,70 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// sendToRead is the p99 from when a record is due until a consumer has it, at a fixed rate.
-const sendToRead kind = "send to read"
+// paced is a producer at a fixed rate, without linger, and a consumer. Both are franz-go, because the CPUs are mostly idle.
+type paced struct{ perSecond int }
 
-const latencySeconds = 5
+type closerFunc func()
 
-// latencyRows returns the L rows, which are the points of the chart.
-func latencyRows(nodes int) (rows []row) {
-	for _, thousands := range []int{1, 5, 20, 50, 100} {
-		j := job{kind: sendToRead, clients: 1, partitions: 16, codec: "none", rate: 1000 * thousands, count: 1000 * thousands * latencySeconds}
-		r := row{
-			id: fmt.Sprintf("L%d-%dk", nodes, thousands), what: fmt.Sprintf("p99 from send to read at %d records a second, nodes: %d", j.rate, nodes),
-			beside: unsyncedKafka, target: 1, less: true, ours: j, theirs: []job{j},
-		}
-		if thousands == 5 {
-			r.must, r.target = 0.5, 0.1
-		}
-		rows = append(rows, r)
+func (f closerFunc) Close() error { f(); return nil }
+
+func (p paced) open(ctx context.Context, c *cluster) (load, error) {
+	t, err := c.createTopic(ctx, 16)
+	if err != nil {
+		return load{}, err
 	}
-	return rows
+	client, err := c.kgoClient(kgo.DefaultProduceTopic(t.name), kgo.ProducerLinger(0), kgo.ConsumeTopics(t.name))
+	if err != nil {
+		return load{}, err
+	}
+	c.clients = append(c.clients, closerFunc(sync.OnceFunc(client.Close)))
+	run := func(ctx context.Context, d time.Duration) (outcome, error) { return p.run(ctx, t, client, d) }
+	_, err = run(ctx, 100*time.Millisecond) // The client connects on first use.
+	return load{run: run}, err
 }
 
-// timeReads measures from when each record was due, so that a stall of the producer counts for all records that it delays.
-// The first fifth of the records is a warm-up.
-func (e *eventServer) timeReads(ctx context.Context, j job) (load, error) {
-	producer, err := e.producer(j)
+// run measures from the call that hands a record to the client. That call does not wait for the server, so a stall
+// counts for all the records that it delays.
+func (p paced) run(ctx context.Context, t *topic, client *kgo.Client, d time.Duration) (outcome, error) {
+	records, count, start := events(), int(float64(p.perSecond)*d.Seconds()), time.Now()
+	send := func(ctx context.Context, o *outcome) error {
+		all := kgo.AbortingFirstErrPromise(client)
+		for i := 0; i < count && ctx.Err() == nil; i++ {
+			time.Sleep(time.Duration(i)*time.Second/time.Duration(p.perSecond) - time.Since(start))
+			r := records[i%len(records)]
+			r.Value = append(binary.BigEndian.AppendUint64(nil, uint64(time.Since(start))), r.Value...)
+			o.count, o.stored = o.count+1, o.stored+int64(len(r.Key)+len(r.Value))
+			client.Produce(context.WithoutCancel(ctx), &r, all.Promise())
+		}
+		return errors.Join(client.Flush(ctx), all.Err())
+	}
+	var ages []time.Duration
+	read := func(ctx context.Context, _ *outcome) (err error) {
+		for len(ages) < count && err == nil {
+			fetches := client.PollFetches(ctx)
+			now := time.Since(start)
+			fetches.EachRecord(func(r *kgo.Record) {
+				if r.Offset >= firstOffset {
+					ages = append(ages, now-time.Duration(binary.BigEndian.Uint64(r.Value)))
+				}
+			})
+			err = fetches.Err()
+		}
+		return err
+	}
+	o, err := t.cluster.together(ctx, []task{send, read})
 	if err != nil {
-		return load{}, err
+		return o, err
 	}
-	defer producer.Close()
-	consumer, err := e.dial(kgo.ConsumeTopics(e.topic(j)))
-	if err != nil {
-		return load{}, err
-	}
-	defer consumer.Close()
-	if err := consumer.PollFetches(ctx).Err(); err != nil { // the empty records of create
-		return load{}, err
-	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	start, records := time.Now(), events()
-	go func() {
-		failed := func(_ *kgo.Record, err error) {
-			if err != nil {
-				cancel(err)
-			}
-		}
-		for i := 0; i < j.count && ctx.Err() == nil; i++ {
-			r, due := records[i%len(records)], time.Duration(i)*time.Second/time.Duration(j.rate)
-			time.Sleep(due - time.Since(start))
-			r.Value = append(binary.LittleEndian.AppendUint64(make([]byte, 0, 8+len(r.Value)), uint64(due)), r.Value...)
-			producer.Produce(ctx, &r, failed)
-		}
-	}()
-	var l load
-	ages := make([]float64, 0, j.count)
-	for len(ages) < j.count {
-		fetches := consumer.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			return load{}, errors.Join(err, context.Cause(ctx))
-		}
-		now := time.Since(start)
-		fetches.EachRecord(func(r *kgo.Record) {
-			if len(r.Value) > 0 {
-				ages, l.bytes = append(ages, (now-time.Duration(binary.LittleEndian.Uint64(r.Value))).Seconds()), l.bytes+float64(len(r.Key)+len(r.Value))
-			}
-		})
-	}
-	ages = ages[len(ages)/5:]
+	t.acknowledge(o.count, o.stored)
 	slices.Sort(ages)
-	l.rate = ages[len(ages)*99/100]
-	l.p50, l.p99 = 1000*ages[len(ages)/2], 1000*l.rate
-	return l, nil
+	o.p50, o.p99 = ages[len(ages)/2], ages[len(ages)*99/100]
+	return o, nil
 }

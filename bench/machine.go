@@ -20,9 +20,8 @@ const kernelThread = 0x00200000
 
 // processStat holds some fields of /proc/PID/stat.
 type processStat struct {
-	flags  uint64
-	cpu    float64 // CPU seconds, user and system
-	zombie bool
+	flags uint64
+	cpu   float64 // CPU seconds, user and system
 }
 
 // parseStat reads a line of /proc/PID/stat. The name in parentheses may contain spaces and parentheses.
@@ -40,7 +39,7 @@ func parseStat(line []byte) (s processStat, err error) {
 			return s, err
 		}
 	}
-	return processStat{flags, (user + system) / ticksPerSecond, f[0] == "Z"}, nil
+	return processStat{flags, (user + system) / ticksPerSecond}, nil
 }
 
 func statOf(pid int) (processStat, error) {
@@ -121,32 +120,7 @@ func foreignShare(from, to clock, known float64) float64 {
 	return max(0, foreign/total)
 }
 
-// Settings of awaitQuiet.
-const (
-	quietShare  = 0.12
-	quietWindow = 300 * time.Millisecond
-)
-
-// awaitQuiet waits until the machine is nearly idle, at most for limit.
-func awaitQuiet(ctx context.Context, limit time.Duration) error {
-	for end := time.Now().Add(limit); time.Now().Before(end); {
-		from, err := now()
-		if err != nil {
-			return err
-		}
-		if err := pause(ctx, quietWindow); err != nil {
-			return err
-		}
-		to, err := now()
-		if err != nil {
-			return err
-		}
-		if (to.busy-from.busy)/(to.total-from.total) < quietShare {
-			return nil
-		}
-	}
-	return nil
-}
+func duration(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
 
 func pause(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // process is a server that is measured.
@@ -51,10 +53,10 @@ func (p *process) awaitPort(ctx context.Context, address string) error {
 		select {
 		case <-p.done:
 			text, _ := os.ReadFile(p.log)
-			return fmt.Errorf("%s exited during startup, see %s:\n%s", p.name, p.log, tail(text))
+			return fmt.Errorf("%s exited during startup:\n%s", p.name, tail(text))
 		case <-ctx.Done():
 			return fmt.Errorf("gave up waiting for %s to accept connections at %s: %w", p.name, address, context.Cause(ctx))
-		case <-time.After(2 * time.Millisecond):
+		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }
@@ -73,11 +75,22 @@ func (p *process) kill() {
 
 // cpu is the CPU time that the process has used, in seconds.
 func (p *process) cpu() float64 {
-	s, err := statOf(p.cmd.Process.Pid)
-	if err != nil {
-		return 0 // it has ended, and its time cannot be read any more
+	// This is the clock of clock_getcpuclockid(3). The ticks in /proc are too coarse for a short turn.
+	var t unix.Timespec
+	_ = unix.ClockGettime(int32(^p.cmd.Process.Pid<<3|2), &t) // 0 if the process has ended
+	return time.Duration(t.Nano()).Seconds()
+}
+
+// compiling is the CPU time of the compiler threads of a JVM, in seconds.
+func (p *process) compiling() (seconds float64) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", p.cmd.Process.Pid))
+	for _, path := range threads {
+		line, _ := os.ReadFile(path) // empty if the thread has ended
+		if s, err := parseStat(line); err == nil && bytes.Contains(line, []byte(" CompilerThre")) {
+			seconds += s.cpu
+		}
 	}
-	return s.cpu
+	return seconds
 }
 
 // written is the number of bytes that the process has written to disk, or to the page cache for it.
@@ -112,13 +125,8 @@ func parsePeak(status string) int64 {
 	return kib << 10
 }
 
-// toolLimit bounds one run of a tool.
-const toolLimit = 2 * time.Minute
-
 // tool runs a client to its end, and returns its output and its CPU time.
 func tool(ctx context.Context, env []string, command string, args ...string) (out string, cpu float64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, toolLimit)
-	defer cancel()
 	cmd := exec.CommandContext(ctx, command, args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), env...), &stdout, &stderr

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// A topic has a replica on every node, and counts what its producers were acknowledged.
+type topic struct {
+	cluster        *cluster
+	name           string
+	partitions     int
+	leaders        []leader
+	records, bytes atomic.Int64
+}
+
+// A leader is a node with the partitions of a topic that it leads.
+type leader struct {
+	address    string
+	partitions []int32
+}
+
+// firstOffset is where the records of a load begin, after the one with which createTopic tries each partition.
+const firstOffset = 1
+
+func (c *cluster) kgoClient(options ...kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(append(options, kgo.SeedBrokers(c.addresses...), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DisableClientMetrics())...)
+}
+
+// createTopic returns when every partition has taken a record, and so has its leader and its files.
+func (c *cluster) createTopic(ctx context.Context, partitions int) (_ *topic, err error) {
+	if c.admin == nil {
+		if c.admin, err = c.kgoClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.RequestTimeoutOverhead(time.Minute)); err != nil {
+			return nil, err
+		}
+	}
+	c.created++
+	// The bare server has no metadata, and takes the number of partitions from the name.
+	t := &topic{cluster: c, name: fmt.Sprintf("load%d-%d", c.created, partitions), partitions: partitions}
+	err = retry(ctx, func() error {
+		_, err := kadm.NewClient(c.admin).CreateTopic(ctx, int32(partitions), int16(len(c.addresses)), nil, t.name)
+		if errors.Is(err, kerr.TopicAlreadyExists) { // after a timeout
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("create topic %s: %w", t.name, err)
+	}
+	c.topics = append(c.topics, t)
+	var first []*kgo.Record
+	for p := range partitions {
+		first = append(first, &kgo.Record{Topic: t.name, Partition: int32(p)})
+	}
+	if err := c.admin.ProduceSync(ctx, first...).FirstErr(); err != nil {
+		return nil, fmt.Errorf("send the first records to %s: %w", t.name, err)
+	}
+	t.acknowledge(int64(partitions), 0)
+	return t, retry(ctx, func() error { return t.findLeaders(ctx) })
+}
+
+// retry repeats a step of the setup for a minute, because a new cluster or topic refuses requests at first.
+func retry(ctx context.Context, step func() error) error {
+	for start := time.Now(); ; {
+		if err := step(); err == nil || time.Since(start) > time.Minute || pause(ctx, 100*time.Millisecond) != nil {
+			return err
+		}
+	}
+}
+
+func (t *topic) findLeaders(ctx context.Context) error {
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &t.name}}}
+	response, err := request.RequestWith(ctx, t.cluster.admin)
+	if err != nil {
+		return err
+	}
+	led, found := map[int32][]int32{}, 0
+	for _, described := range response.Topics {
+		for _, p := range described.Partitions {
+			led[p.Leader] = append(led[p.Leader], p.Partition)
+		}
+	}
+	t.leaders = nil
+	for _, b := range response.Brokers {
+		if partitions := led[b.NodeID]; len(partitions) > 0 {
+			t.leaders = append(t.leaders, leader{net.JoinHostPort(b.Host, fmt.Sprint(b.Port)), partitions})
+			found += len(partitions)
+		}
+	}
+	if found != t.partitions {
+		return fmt.Errorf("%d of the %d partitions of %s have a leader", found, t.partitions, t.name)
+	}
+	return nil
+}
+
+func (t *topic) acknowledge(records, bytes int64) {
+	t.records.Add(records)
+	t.bytes.Add(bytes)
+}
+
+// verify checks that the topic has exactly as many records as were acknowledged.
+func (t *topic) verify(ctx context.Context) error {
+	ends, err := kadm.NewClient(t.cluster.admin).ListEndOffsets(ctx, t.name)
+	if err := errors.Join(err, ends.Error()); err != nil {
+		return fmt.Errorf("list the end offsets of %s: %w", t.name, err)
+	}
+	var stored int64
+	ends.Each(func(o kadm.ListedOffset) { stored += o.Offset })
+	if want := t.records.Load(); stored != want {
+		return fmt.Errorf("topic %s has %d records, but %d were acknowledged", t.name, stored, want)
+	}
+	return nil
+}
+
+func (c *cluster) deleteTopics(ctx context.Context) error {
+	if len(c.topics) == 0 {
+		return nil
+	}
+	for _, t := range c.topics {
+		if _, err := kadm.NewClient(c.admin).DeleteTopic(ctx, t.name); err != nil {
+			return fmt.Errorf("delete topic %s: %w", t.name, err)
+		}
+		c.admin.PurgeTopicsFromClient(t.name)
+	}
+	c.topics = nil
+	// The servers remove the files a little later, which must not fall into the turn of another contender.
+	return errors.Join(pause(ctx, 500*time.Millisecond), c.awaitIdle(ctx, 5*time.Second))
+}
