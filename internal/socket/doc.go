@@ -1,5 +1,5 @@
 // Package socket makes short reads and writes on a TCP connection cheaper, in galgo's own
-// program.
+// program. It also tells whether written bytes have left.
 //
 // An ordinary system call wakes the Go runtime's sysmon thread, which then moves the other
 // goroutines to another thread. With single messages, that costs 10% of the throughput or more.

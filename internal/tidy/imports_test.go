@@ -62,7 +62,7 @@ var table = map[string]row{
 		why: "settings are plain values, which are passed to the packages that need them"},
 	"internal/atomicvalue": {why: "it is a generic container"},
 	"internal/clock":       {why: "it is an interface to time and concurrency"},
-	"internal/socket":      {why: "it makes system calls on a connection, whatever that carries"},
+	"internal/socket":      {external: []string{xsys}, why: "it makes system calls on a connection, whatever that carries"},
 
 	// Protocols translate, and reach the node only through the broker.
 	"internal/protocol/iggy": {internal: own(aboveBroker + "protocol/iggy/... protocol/listener protocol/transport"), external: []string{xxh3},
@@ -77,7 +77,7 @@ var table = map[string]row{
 		why: "it decides the membership of a Kafka group, without I/O"},
 	"internal/protocol/kafka/kafkatest": {internal: own("auth config freeport protocol/httpapi/apitest storage/disk"), external: []string{franz},
 		why: "it starts real nodes and a published client for tests"},
-	"internal/protocol/httpapi": {internal: own(aboveBroker + "protocol/issuer protocol/listener protocol/transport"), external: []string{xxh3, xsync, jose, cors},
+	"internal/protocol/httpapi": {internal: own(aboveBroker + "protocol/issuer protocol/listener protocol/transport socket"), external: []string{xxh3, xsync, jose, cors},
 		why: "it declares interfaces for what it needs from the node"},
 	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi"), external: []string{jx, "github.com/segmentio/asm"},
 		why: "messages pass a JSON decoder that does not allocate, and base64 with SIMD"},

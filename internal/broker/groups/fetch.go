@@ -49,11 +49,11 @@ type Fetch struct {
 	WaitOnly bool
 	// Cancel, which may be nil, ends the wait, and the fetch then reads and commits nothing. It must end when the
 	// context of the call does.
-	Cancel        context.Context
-	Commit        bool       // see Poll
-	MayCommitLate bool       // see Poll
-	Late          LateCommit // see Poll
-	Copied        bool       // see Poll
+	Cancel   context.Context
+	Commit   bool       // see Poll
+	Receiver Receiver   // see Poll
+	Late     LateCommit // see Poll
+	Copied   bool       // see Poll
 	// BeforeRead, which may be nil, is called before messages are read, and may wait. If it returns false, the fetch fails
 	// with CodeTransientNotAccepted. AfterEmptyRead follows it if the fetch goes on waiting.
 	BeforeRead     func() bool

@@ -17,7 +17,13 @@ import (
 // the buffers of a socket.
 const lateCommitMin = 256 << 10
 
-// LateCommit is the auto-commit of a large response. The protocol writes all but the end of the response, calls it, and
+// Receiver is the client of a protocol that can make a LateCommit.
+type Receiver interface {
+	// IsBehind reports whether the client may have left, or has not taken its earlier responses. It does not wait.
+	IsBehind() bool
+}
+
+// LateCommit is the auto-commit of a response that may not arrive. The protocol sends all but its end, calls it, and
 // writes the end only after CodeOK. So a client that does not read skips nothing, and one that has the whole response
 // finds the offset stored. Any goroutine may call it, while the Consumer is idle and the messages are not released.
 type LateCommit func(context.Context) galgo.Code
@@ -75,14 +81,21 @@ func (c *Consumer) isOvertaken(ctx context.Context, poll *backend.PollRequest, m
 	return overtaken
 }
 
-func (c *Consumer) lateCommit(who Caller, poll backend.PollRequest, m *fetch.Messages) LateCommit {
+// commitsLate is false for a small response to a client that keeps up. A second write would slow that down, and show nothing.
+func (c *Consumer) commitsLate(to Receiver, poll *backend.PollRequest, m *fetch.Messages) bool {
+	return to != nil && (m.Bytes >= lateCommitMin || to.IsBehind()) && !c.early.has(poll, c.cfg.Clock.Now())
+}
+
+// lateCommit commits unless the messages have gone to another poll or member meanwhile, or the deadline has passed, which
+// may be zero. refusal says which results of the write withhold the response.
+func (c *Consumer) lateCommit(who Caller, poll backend.PollRequest, m *fetch.Messages, deadline time.Time, refusal func(galgo.Code) galgo.Code) LateCommit {
 	return func(ctx context.Context) galgo.Code {
 		c := c.restarted()
-		if c.isOvertaken(ctx, &poll, m) || ctx.Err() != nil {
+		if c.isOvertaken(ctx, &poll, m) || c.hasLost(&poll) || ctx.Err() != nil || !deadline.IsZero() && c.cfg.Clock.Now().After(deadline) {
 			return galgo.CodeTransientNotAccepted
 		}
-		code := c.autoCommit(ctx, &who, &poll, m)
-		if code == galgo.CodeTooManyConsumerOffsets {
+		code := refusal(c.autoCommit(ctx, &who, &poll, m))
+		if code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
 			c.early.add(&poll, c.cfg.Clock.Now())
 		}
 		return code
@@ -92,46 +105,32 @@ func (c *Consumer) lateCommit(who Caller, poll backend.PollRequest, m *fetch.Mes
 // room returns how many of the bytes that are left may follow the messages of the first partition. A large response that
 // commits has only one: if some of several refused a LateCommit, it would repeat their messages or skip the others'.
 func (f *fetching) room(left int) int {
-	if !f.Commit || !f.MayCommitLate {
+	if !f.Commit || f.Receiver == nil {
 		return left
 	}
 	return min(left, lateCommitMin-1-(f.bytes-left))
 }
 
-// lateCommit returns nil unless the response is large, and may commit late.
+// lateCommit returns nil if the fetch commits first. Otherwise it leaves all partitions but the first to the next fetch.
 func (f *fetching) lateCommit() LateCommit {
 	i := slices.IndexFunc(f.sections, func(s Section) bool { return s.Messages != nil })
 	m, poll := f.sections[i].Messages, &f.cursors[i].request
-	if !f.MayCommitLate || m.Bytes < lateCommitMin || f.c.early.has(poll, f.c.cfg.Clock.Now()) {
+	if !f.c.commitsLate(f.Receiver, poll, m) {
 		return nil
 	}
-	return func(ctx context.Context) galgo.Code {
-		f.c = f.c.restarted()
-		if f.c.isOvertaken(ctx, poll, m) || f.hasLost(poll) || ctx.Err() != nil || f.isOverdue() {
-			return galgo.CodeTransientNotAccepted
-		}
-		code := refusalOf(galgo.Code(f.storeAll(ctx)[i].Load()))
-		if code != galgo.CodeOK {
-			f.c.early.add(poll, f.c.cfg.Clock.Now())
-		}
-		return code
+	f.sections[i+1:].Release()
+	var deadline time.Time
+	if f.Cancel != nil { // A client that has merely cancelled still takes the response.
+		deadline, _ = f.Cancel.Deadline()
 	}
+	return f.c.lateCommit(f.who, *poll, m, deadline, refusalOf)
 }
 
 // hasLost reports whether the member no longer owns the partition of a poll.
-func (f *fetching) hasLost(poll *backend.PollRequest) bool {
+func (c *Consumer) hasLost(poll *backend.PollRequest) bool {
 	if poll.Kind != galgo.ConsumerGroup {
 		return false
 	}
-	g, p := groupAt(f.c.cfg.Backend.View(), poll.Group, poll.Key)
+	g, p := groupAt(c.cfg.Backend.View(), poll.Group, poll.Key)
 	return g == nil || !g.Owns(poll.Member, p.ID)
-}
-
-// isOverdue reports whether the client has given up. One that has merely cancelled still takes the response.
-func (f *fetching) isOverdue() bool {
-	if f.Cancel == nil {
-		return false
-	}
-	deadline, ok := f.Cancel.Deadline()
-	return ok && f.c.cfg.Clock.Now().After(deadline)
 }

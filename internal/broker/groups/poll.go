@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"time"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -21,9 +22,9 @@ type Poll struct {
 	Bytes         int // limit on the size of the batches
 	// Commit stores the offset of the last message before the client receives it.
 	Commit bool
-	// MayCommitLate lets the call set Late instead of committing, if the response is large.
-	MayCommitLate bool
-	Late          LateCommit
+	// Receiver, unless it is nil, lets the call set Late instead of committing.
+	Receiver Receiver
+	Late     LateCommit
 	// Copied doubles the memory that is charged, for a protocol that copies the messages.
 	Copied bool
 }
@@ -60,10 +61,15 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	if m == nil || m.Count == 0 {
 		return m, code
 	}
-	if p.Commit && p.MayCommitLate && m.Bytes >= lateCommitMin && !c.early.has(&request.PollRequest, c.cfg.Clock.Now()) {
-		p.Late = c.lateCommit(who, request.PollRequest, m)
-	} else if p.Commit {
-		code = c.autoCommit(ctx, &who, &request.PollRequest, m)
+	switch {
+	case !p.Commit:
+	case ctx.Err() != nil: // Nobody is left to receive what would be committed.
+		m.Release()
+		return nil, galgo.CodeTransientNotAccepted
+	case c.commitsLate(p.Receiver, &request.PollRequest, m):
+		p.Late = c.lateCommit(who, request.PollRequest, m, time.Time{}, refusalOfPoll)
+	default:
+		code = refusalOfPoll(c.autoCommit(ctx, &who, &request.PollRequest, m))
 	}
 	if code == galgo.CodeConsumerGroupPartitionNotOwned {
 		m.Release()
@@ -154,10 +160,13 @@ func (who *Caller) fenceRequest(g *metadata.ConsumerGroup, p *metadata.Partition
 	return request
 }
 
-// autoCommit stores the offset of the last message before the client receives it. If the write fails, the messages are
-// delivered anyway, and will be delivered again. They are withheld only if another member now owns the partition.
+// autoCommit stores the offset of the last message, and waits for the result.
 func (c *Consumer) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRequest, m *fetch.Messages) galgo.Code {
-	code := c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.commitPolled(who, poll, m, done) }).Code
+	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.commitPolled(who, poll, m, done) }).Code
+}
+
+// refusalOfPoll is refusalOf for Poll. After other failures its messages are delivered anyway, and will be delivered again.
+func refusalOfPoll(code galgo.Code) galgo.Code {
 	if code == galgo.CodeConsumerGroupPartitionNotOwned || code == galgo.CodeTooManyConsumerOffsets {
 		return code
 	}

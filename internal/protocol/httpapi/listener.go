@@ -61,6 +61,9 @@ type slotConn struct {
 	leave func()
 }
 
+// NetConn is for socket.Bare.
+func (p *slotConn) NetConn() net.Conn { return p.Conn }
+
 func (p *slotConn) Close() error {
 	defer p.left.Do(p.leave)
 	return p.Conn.Close()

@@ -29,7 +29,7 @@ type Polled struct {
 // A poll with auto commit is a write: its retry gets the same messages as the first request, not
 // the following ones.
 func (r *Request) Poll(p groups.Poll) (Polled, error) {
-	p.MayCommitLate = true
+	p.Receiver = receiver{r}
 	return r.poll(p.Commit, &p.Late, func(again polledRange) groups.Section {
 		if again.count > 0 {
 			p.Strategy, p.Count, p.Commit = galgo.FromOffset(again.first), again.count, false
@@ -51,7 +51,7 @@ func (r *Request) Poll(p groups.Poll) (Polled, error) {
 
 // Fetch is like Poll, for a fetch with one target. It may wait, and its messages are nil if there are none.
 func (r *Request) Fetch(f groups.Fetch) (Polled, error) {
-	f.MayCommitLate = true
+	f.Receiver = receiver{r}
 	f.BeforeRead = r.stillSignedIn // The login may end during the wait.
 	end := time.Now().Add(f.Wait)
 	return r.poll(f.Commit, &f.Late, func(again polledRange) groups.Section {
@@ -98,6 +98,9 @@ func (r *Request) poll(commit bool, late *groups.LateCommit, try func(again poll
 
 func commitWritten(r *Request, commit groups.LateCommit) error {
 	if err := r.Flush(); err != nil || r.withheld {
+		return err
+	}
+	if err := (receiver{r}).drain(); err != nil {
 		return err
 	}
 	code := commit(r.Context())

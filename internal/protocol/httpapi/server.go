@@ -90,7 +90,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: streamsMax, WriteByteTimeout: StallTime},
 		ErrorLog:    slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return requests },
-		ConnContext: func(ctx context.Context, _ net.Conn) context.Context { return withTokenCache(ctx) },
+		ConnContext: func(ctx context.Context, conn net.Conn) context.Context { return withSocket(withTokenCache(ctx), conn) },
 	}
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	var err error

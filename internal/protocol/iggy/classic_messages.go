@@ -58,7 +58,7 @@ func (c *classicConn) flush(_ context.Context, r *classicRequest, m *classic.Flu
 func (c *classicConn) poll(ctx context.Context, r *classicRequest, m *classic.PollRequest) galgo.Code {
 	p := groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: c.pollBytes(), Commit: m.AutoCommit, MayCommitLate: true, Copied: true,
+		Bytes: c.pollBytes(), Commit: m.AutoCommit, Receiver: c.out, Copied: true,
 	}
 	if c.isAmbiguous() {
 		p.Count, p.Commit = 0, false

@@ -92,7 +92,7 @@ func (c *conn) fetch(ctx context.Context, r *request, f *groups.Fetch) {
 
 func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait wire.Wait) (groups.Sections, galgo.Code) {
 	f.Wait, f.MinCount = time.Duration(wait.For)*time.Microsecond, wait.MinCount
-	f.MayCommitLate = true
+	f.Receiver = c.out
 	if c.v012 {
 		f.Refuse = c.as012.refuseBackup
 	}

@@ -241,6 +241,9 @@ func (b *frameBatch) done() {
 	}
 }
 
+// IsBehind implements groups.Receiver.
+func (o *outbox) IsBehind() bool { return transport.IsBehind(o.conn) }
+
 // busy reports whether a write is in progress. The write deadline limits how long that can last.
 func (o *outbox) busy() bool {
 	o.mu.Lock()

@@ -2,7 +2,7 @@ package transport
 
 import "net"
 
-// Gate is called when all of a frame but its last byte is written. After an error the peer never gets that byte, and the
+// Gate is called when all of a frame but its last byte is sent. After an error the peer never gets that byte, and the
 // connection must be closed.
 type Gate func() error
 
@@ -14,17 +14,25 @@ func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
 	if framed, ok := conn.(interface{ writeGated([][]byte, Gate) error }); ok {
 		return framed.writeGated(pieces, gate)
 	}
-	if s, ok := conn.(interface{ limitUnsent() }); ok {
-		s.limitUnsent()
-	}
 	most, end := pieces[:n+1], pieces[n+1:]
 	if err := conn.WriteFrames(&most); err != nil {
 		return err
+	}
+	if s, ok := conn.(interface{ drain() error }); ok {
+		if err := s.drain(); err != nil {
+			return err
+		}
 	}
 	if err := gate(); err != nil {
 		return err
 	}
 	return conn.WriteFrames(&end)
+}
+
+// IsBehind reports whether the peer may have left, or has not taken what was written. WriteGated finds that out.
+func IsBehind(conn Conn) bool {
+	c, ok := conn.(interface{ isBehind() bool })
+	return ok && c.isBehind()
 }
 
 // before calls a gate, which may be nil, if piece i is the last of its frame.

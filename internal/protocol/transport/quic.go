@@ -197,6 +197,13 @@ func (r *quicServerConn) writeGated(pieces [][]byte, gate Gate) error {
 	return r.frame.dialect.responses.eachGated(pieces, gate, r.writeResponse)
 }
 
+// isBehind also reports a request whose stream the peer has cancelled.
+func (r *quicServerConn) isBehind() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.waiting, func(w *quicRequest) bool { return w.stream.Context().Err() != nil })
+}
+
 func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate Gate) error {
 	streamOf, final := r.take, !r.isNotice(frame[0])
 	if !final {

@@ -52,12 +52,9 @@ func (s stream) quickAck() {
 	}
 }
 
-// limitUnsent makes writes wait for the peer. The kernel would otherwise take megabytes for one that reads nothing.
-func (s stream) limitUnsent() {
-	if tcp, ok := socket.Bare(s.Conn).(syscall.Conn); ok {
-		setUnsentMax(tcp, 128<<10)
-	}
-}
+func (s stream) isBehind() bool { return socket.BacklogOf(s.Conn).IsBehind() }
+
+func (s stream) drain() error { return socket.Drain(s.Conn, func(int) {}) }
 
 // Reset closes a connection. Over TCP it does so with socket.Reset.
 func Reset(conn Conn) {

@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/socket"
 )
 
 const (
@@ -103,9 +104,23 @@ func (m *webSocketConn) writeGated(pieces [][]byte, gate Gate) error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
 	if gate != nil {
-		stream{m.Conn}.limitUnsent()
+		gate = m.drained(gate)
 	}
 	return m.frame.dialect.responses.eachGated(pieces, gate, m.writeMessage)
+}
+
+func (m *webSocketConn) isBehind() bool { return stream{m.Conn}.isBehind() }
+
+func (m *webSocketConn) drained(gate Gate) Gate {
+	return func() error {
+		if err := (stream{m.Conn}).drain(); err != nil {
+			return err
+		}
+		if socket.BacklogOf(m.Conn).Closed { // The library may have held a short message back, and a WebSocket is never half open.
+			return errPeerClosed
+		}
+		return gate()
+	}
 }
 
 func (m *webSocketConn) writeMessage(frame [][]byte, size int, gate Gate) error {

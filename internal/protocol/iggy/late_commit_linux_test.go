@@ -1,0 +1,62 @@
+package iggy
+
+import (
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"galgo/internal/backend"
+	"galgo/internal/protocol/iggy/wire"
+)
+
+// duringNextPoll calls do while the node has the next poll, and returns a channel that is closed afterwards.
+func (c *carried) duringNextPoll(do func()) <-chan struct{} {
+	done := make(chan struct{})
+	once := sync.OnceFunc(func() { do(); close(done) })
+	c.node.Between(func() {
+		c.node.OnPoll = func(backend.PollRequest, func(backend.PollReply)) bool { once(); return false }
+	})
+	return done
+}
+
+func TestASmallPollWhoseClientHasLeftCommitsNothing(t *testing.T) {
+	eachCarrier(t, func(t *testing.T, over carrier) {
+		if over.kind == wire.TransportQUIC {
+			t.Skip("a close returns before the server knows of it")
+		}
+		c := overCarrier(t, over)
+		staying, leaving := c.signedIn(), c.signedIn()
+		staying.makeTopic(1)
+		staying.sendTo(0, "a")
+		both := len(staying.mustRead(wire.CommandGetClients, nil))
+		sent := make(chan struct{})
+		left := c.duringNextPoll(func() { <-sent; leaving.conn.Close() })
+		leaving.send(leaving.commandHeader(wire.CommandPollMessages), committing)
+		close(sent)
+		<-left
+		for len(staying.mustRead(wire.CommandGetClients, nil)) == both {
+			time.Sleep(time.Millisecond)
+		}
+		if staying.unread() != 1 {
+			t.Error("the message is skipped")
+		}
+	})
+}
+
+func TestAPollOverAHalfClosedConnectionCommits(t *testing.T) {
+	c := overCarrier(t, carriers[0])
+	conn, err := net.Dial("tcp", c.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	p := c.peerOver(conn)
+	p.login("iggy", "iggy")
+	p.makeTopic(1)
+	p.sendTo(0, "a")
+	c.duringNextPoll(func() { conn.(*net.TCPConn).CloseWrite() })
+	if got, left := payloads(p.poll(committing)), c.signedIn().unread(); len(got) != 1 || left != 0 {
+		t.Errorf("the poll has %q, and leaves %d", got, left)
+	}
+}
