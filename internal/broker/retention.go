@@ -84,7 +84,8 @@ type StoredOffsets struct {
 
 // Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
-	r := TopicRetention{Holds: q.Holds(t), Hidden: hiddenIn(q, t)}
+	r := TopicRetention{Holds: q.Holds(t)}
+	q.conn.fetcher.Metered(payerOf(q), func() { r.Hidden = hiddenIn(q, t) })
 	configs := t.Options.Configs
 	for name, value := range configs.WithoutNotes().All {
 		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name, q.view.Level())})
@@ -185,7 +186,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
-				lag := q.conn.fetcher.Count(q.ctx, p, &f, c.Offset+1, f.EndOffset)
+				lag := countFrom(q, p, &f, c.Offset+1)
 				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag.Messages, lag.AtMost, c.Held, c.Abandoned})
 			}
 		}

@@ -17,8 +17,9 @@ import (
 
 // Lag measures the lag of a group that the query has found. Partitions that are not measured when ctx ends are reported
 // as unknown.
-func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) groups.Lag {
-	return m.Measure(ctx, q.conn.Consumer(), q.view, e.Group)
+func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) (lag groups.Lag) {
+	q.conn.fetcher.Metered(payerOf(q), func() { lag = m.Measure(ctx, q.conn.Consumer(), q.view, e.Group) })
+	return lag
 }
 
 // Lags measures the lag of every group that is not abandoned, in the order of their paths. It leaves out the topics that

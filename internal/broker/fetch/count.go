@@ -56,6 +56,15 @@ func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, stats *parti
 
 // tally counts without a read. It asks the shard only if the partition has offsets without messages.
 func (f *Fetcher) tally(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot, from, to uint64) partition.Tally {
+	t := f.estimate(stats, from, to)
+	if len(t.Unsure) > 0 && !stats.Remote { // Other nodes send no tally. After an error the bound stays.
+		f.scan(ctx, p, backend.PollRequest{Strategy: galgo.FromOffset(t.Unsure[0].From), Below: to}, compression.All, func(m *Messages) { t = *cmp.Or(m.plan.Tally, &t) })
+	}
+	return t
+}
+
+// estimate is tally from the statistics alone.
+func (f *Fetcher) estimate(stats *partition.Snapshot, from, to uint64) partition.Tally {
 	if from = max(from, stats.FirstOffset); from >= to {
 		return partition.Tally{}
 	}
@@ -63,11 +72,7 @@ func (f *Fetcher) tally(ctx context.Context, p *metadata.Partition, stats *parti
 	if current && !f.MayHaveAborted(stats) && stats.Messages == stats.HighWatermark()-stats.FirstOffset && stats.CleanedBelow <= from {
 		return partition.Tally{Certain: to - from}
 	}
-	t := partition.Tally{Unsure: partition.Ranges{{From: from, To: to}}, Most: retained(stats).Between(from, to)}
-	if !stats.Remote { // Other nodes send no tally. After an error the bound stays.
-		f.scan(ctx, p, backend.PollRequest{Strategy: galgo.FromOffset(from), Below: to}, compression.All, func(m *Messages) { t = *cmp.Or(m.plan.Tally, &t) })
-	}
-	return t
+	return partition.Tally{Unsure: partition.Ranges{{From: from, To: to}}, Most: retained(stats).Between(from, to)}
 }
 
 // MayHaveAborted reports whether a partition may store aborted messages. Below level 5 other nodes do not tell that,
@@ -126,7 +131,8 @@ func (f *Fetcher) CountForward(ctx context.Context, p *metadata.Partition, of Sp
 	return min(from, of.End), code
 }
 
-// MayCount reports whether the request still has time to read messages for a count.
+// MayCount reports whether the request still has time and credit to read messages for a count.
 func (f *Fetcher) MayCount() bool {
-	return f.service.cfg.Clock.Now().Sub(f.waiter.Begun()) <= countTime
+	now := f.service.cfg.Clock.Now()
+	return now.Sub(f.waiter.Begun()) <= countTime && f.hasCredit(now)
 }

@@ -78,7 +78,8 @@ type Fetcher struct {
 	ahead     readAhead
 	responses *limits.MemoryPool
 	overQuota error
-	scanned   int64 // bytes; see Paced
+	scanned   int64    // bytes; see Paced
+	payer     *scanner // during Metered
 }
 
 // NewFetcher returns a fetcher whose reads have the timeout of the waiter.

@@ -38,10 +38,37 @@ func (s *scanner) charge(bytes int64, now time.Time) time.Duration {
 	return debt - scanCredit
 }
 
+func (s *Service) scannerOf(user uint32) *scanner {
+	found, ok := s.scanners.Load(user)
+	if !ok {
+		found, _ = s.scanners.LoadOrStore(user, &scanner{running: semaphore.NewWeighted(scansMax)})
+	}
+	return found.(*scanner)
+}
+
+// Metered is Paced for counts that have an upper bound to fall back on. It never waits: while the user may not scan, they
+// read nothing.
+func (f *Fetcher) Metered(user uint32, counts func()) {
+	s, clock := f.service.scannerOf(user), f.service.cfg.Clock
+	f.scanned, f.payer = 0, s
+	counts()
+	f.payer = nil
+	s.charge(f.scanned, clock.Now())
+}
+
+// hasCredit charges what a call of Metered has read so far, so that concurrent ones share the user's credit.
+func (f *Fetcher) hasCredit(now time.Time) bool {
+	if f.payer == nil {
+		return true
+	}
+	delay := f.payer.charge(f.scanned, now)
+	f.scanned = 0
+	return delay <= 0
+}
+
 // Paced calls scans when the user may scan again or ctx has ended, and charges the user for what it reads.
 func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
-	found, _ := f.service.scanners.LoadOrStore(user, &scanner{running: semaphore.NewWeighted(scansMax)})
-	s, cfg := found.(*scanner), &f.service.cfg
+	s, cfg := f.service.scannerOf(user), &f.service.cfg
 	f.waiter.Flush()
 	if s.running.Acquire(ctx, 1) == nil {
 		defer s.running.Release(1)

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 	"galgo/internal/position"
 )
 
@@ -273,26 +274,32 @@ func (r *Reader) Remaining() (n uint64) {
 	return n
 }
 
-// RemainingMessages is Remaining for display: no partition counts for more messages than it has. It is 0 only if Remaining is.
-func (r *Reader) RemainingMessages() (n uint64) {
-	for _, l := range r.cursors {
-		if left := r.left(l); left > 0 {
-			stats, _ := r.fetcher.backend.Stats(l.Group)
-			n += max(min(left, retained(&stats).Between(0, l.end)), 1)
-		}
-	}
-	return n
+// CountRemaining counts the unread messages without a read. The result is 0 only if Remaining is.
+func (r *Reader) CountRemaining(ctx context.Context) position.Count {
+	return r.sumRemaining(func(l *cursor, stats *partition.Snapshot, from, to uint64) partition.Tally {
+		return r.fetcher.tally(ctx, l.partition, stats, from, to)
+	})
 }
 
-// CountRemaining counts the unread messages without a read. The result is 0 only if Remaining is.
-func (r *Reader) CountRemaining(ctx context.Context) (sum position.Count) {
+// EstimateRemaining is CountRemaining without requests to shards, for a caller that asks after every round.
+func (r *Reader) EstimateRemaining() position.Count {
+	return r.sumRemaining(func(_ *cursor, stats *partition.Snapshot, from, to uint64) partition.Tally {
+		return r.fetcher.estimate(stats, from, to)
+	})
+}
+
+func (r *Reader) sumRemaining(tally func(l *cursor, stats *partition.Snapshot, from, to uint64) partition.Tally) (sum position.Count) {
+	var stats partition.Snapshot
 	for _, l := range r.cursors {
 		from, to := l.Offset, l.limit()
 		if r.reading.Backward {
 			from, to = l.first, l.Offset
 		}
-		stats, _ := r.fetcher.backend.Stats(l.Group)
-		t := r.fetcher.tally(ctx, l.partition, &stats, from, to)
+		if from >= to {
+			continue
+		}
+		stats, _ = r.fetcher.backend.Stats(l.Group)
+		t := tally(l, &stats, from, to)
 		sum = sum.Plus(position.Count{Messages: t.Certain + t.Most, AtMost: t.Most > 0})
 	}
 	if sum.Messages == 0 && r.Remaining() > 0 {

@@ -78,12 +78,20 @@ func (f *Fetcher) SearchTime(ctx context.Context, l *Log, span Span, ms int64) (
 // Locate is Peek with a choice of the clock, and without the time of the message.
 func (f *Fetcher) Locate(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, clock position.Clock) (position.Spot, Span, galgo.Code) {
 	stored, span, code := f.Peek(ctx, p, from, false)
-	if code != galgo.CodeOK || from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock && clock != position.ExactClock {
+	if code != galgo.CodeOK {
 		return stored, span, code
+	}
+	return f.ByClock(ctx, p, from, clock, stored, span)
+}
+
+// ByClock is Locate for a caller that has the results of Peek.
+func (f *Fetcher) ByClock(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, clock position.Clock, stored position.Spot, span Span) (position.Spot, Span, galgo.Code) {
+	if from.Kind != galgo.PollFromTimestamp || clock != position.ProducerClock && clock != position.ExactClock {
+		return stored, span, galgo.CodeOK
 	}
 	s := f.newTimeSearch(ctx, &Log{partition: p}, int64(from.Value/1000))
 	if s.appendTime {
-		return stored, span, code
+		return stored, span, galgo.CodeOK
 	}
 	likely, span, code := f.Peek(ctx, p, galgo.FromTimestamp(from.Value-min(from.Value, aheadMax)), false)
 	if code != galgo.CodeOK {

@@ -38,11 +38,11 @@ func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadat
 		if code != galgo.CodeOK {
 			return nil, code
 		}
-		target, span, code := c.fetcher.Locate(ctx, p, to, clock)
-		stored := target
-		if code == galgo.CodeOK && to.Kind == galgo.PollFromTimestamp {
-			stored, _, code = c.fetcher.Peek(ctx, p, to, false)
+		stored, span, code := c.fetcher.Peek(ctx, p, to, false)
+		if code != galgo.CodeOK {
+			return nil, code
 		}
+		target, span, code := c.fetcher.ByClock(ctx, p, to, clock, stored, span)
 		if code != galgo.CodeOK {
 			return nil, code
 		}

@@ -1,6 +1,8 @@
 package kafka
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -26,7 +28,22 @@ type timedOffset struct{ offset, time int64 }
 
 var notFound = timedOffset{-1, -1}
 
-func listOffsets(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
+// listOffsets paces a request as a whole, because a delay for each of many partitions would use up its time.
+func listOffsets(r *request, q *kmsg.ListOffsetsRequest) (response kmsg.Response) {
+	if !slices.ContainsFunc(q.Topics, searchesByTime) {
+		return listEachOffset(r, q)
+	}
+	r.conn.Fetcher().Paced(r.ctx, r.session.Actor.User, func() { response = listEachOffset(r, q) })
+	return response
+}
+
+func searchesByTime(t kmsg.ListOffsetsRequestTopic) bool {
+	return slices.ContainsFunc(t.Partitions, func(p kmsg.ListOffsetsRequestTopicPartition) bool {
+		return p.Timestamp >= 0 || p.Timestamp == listNewest
+	})
+}
+
+func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	response := kmsg.NewPtrListOffsetsResponse()
 	for _, t := range q.Topics {
 		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}

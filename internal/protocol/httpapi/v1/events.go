@@ -152,7 +152,7 @@ func (f *messageFeed) writeID() {
 
 func (f *messageFeed) writePosition() {
 	f.writeID()
-	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.RemainingMessages())
+	f.out.Number("event: position\ndata: {\"remaining\":", f.reader.EstimateRemaining().Messages)
 	f.out.RawStr("}\n\n")
 	f.positionAt = time.Now()
 }

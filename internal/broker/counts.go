@@ -1,0 +1,23 @@
+package broker
+
+import (
+	"math"
+
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/position"
+)
+
+// payerOf returns the user who is charged for the scans of a query. Those of the node itself share an id that no user has.
+func payerOf(q *Query) uint32 {
+	if q.by == nil {
+		return math.MaxUint32
+	}
+	return q.by.Actor.User
+}
+
+// countFrom counts the messages from an offset to the end, for a listing.
+func countFrom(q *Query, p *metadata.Partition, stats *partition.Snapshot, from uint64) (n position.Count) {
+	q.conn.fetcher.Metered(payerOf(q), func() { n = q.conn.fetcher.Count(q.ctx, p, stats, from, stats.EndOffset) })
+	return n
+}
