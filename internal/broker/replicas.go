@@ -222,7 +222,8 @@ func (r Replicas) resolve(request *MoveRequest) (backend.PartitionMove, error) {
 const auditedPartitionsMax = 50
 
 // Move requests other nodes for partitions that the caller has found, and returns the result of each request. The audit
-// record has the first error.
+// record has the first error. Moves need manage_servers, unless all only reorder replicas: for those the caller checks the
+// right on the topic.
 func (r Replicas) Move(moves []backend.PartitionMove) (errs []error) {
 	var list []string
 	for _, m := range moves[:min(len(moves), auditedPartitionsMax)] {
@@ -233,7 +234,11 @@ func (r Replicas) Move(moves []backend.PartitionMove) (errs []error) {
 		list = append(list, r.nameOf(m.Group)+"="+to)
 	}
 	about := []slog.Attr{slog.String("moves", strings.Join(list, " ")), slog.Int("partitions", len(moves))}
-	err := NodesOf(r.q).change("move partition", about, func(mover backend.Resizer, ctx context.Context) error {
+	change := NodesOf(r.q).change
+	if !slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Step != metadata.ReassignUnlessPinned }) {
+		change = r.reorder
+	}
+	err := change("move partition", about, func(mover backend.Resizer, ctx context.Context) error {
 		errs = mover.Move(ctx, moves)
 		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
 			return errs[i]
@@ -244,6 +249,17 @@ func (r Replicas) Move(moves []backend.PartitionMove) (errs []error) {
 		return slices.Repeat([]error{err}, len(moves))
 	}
 	return errs
+}
+
+// reorder is ClusterNodes.change without its permission.
+func (r Replicas) reorder(action string, about []slog.Attr, change func(backend.Resizer, context.Context) error) error {
+	mover, err := NodesOf(r.q).resizer()
+	if err == nil {
+		err = change(mover, r.q.ctx)
+	}
+	code, _ := galgo.CodeOf(err)
+	r.q.conn.Audit(r.q.by.Actor, action, code, about...)
+	return err
 }
 
 // Elect asks the primaries of partitions to hand over to their preferred nodes. It does not wait for that.

@@ -20,7 +20,8 @@ const (
 	ConfigsOfGroup ConfigScope = 2
 )
 
-// ConfigSetsMax limits the groups that have configs. Nodes count too, but are never refused.
+// ConfigSetsMax limits the groups that have configs. Nodes count too, but are never refused. A user can take half of
+// what the others have left.
 const ConfigSetsMax = 10_000
 
 // The configs of a node that limit the bytes per second of moves. Its other configs are defaults, under the names that they have in a topic.
@@ -34,15 +35,19 @@ type ConfigSet struct {
 	Scope  ConfigScope
 	Name   string
 	Values schema.TopicConfigs
+	owner  uint64 // User.Born of who has created the set; 0 after a restore
 }
 
 const configSetSizeMin = 1 + 1 + 4
 
-func (c *ConfigSet) size() int   { return configSetSizeMin + len(c.Name) + len(c.Values) }
+func (c *ConfigSet) size() int   { return configSetSizeMin + len(c.Name) + len(c.Values) + 8 }
 func (c *ConfigSet) key() string { return string(rune(c.Scope)) + c.Name }
 
 // ConfigTable holds the sets that are not empty.
-type ConfigTable struct{ sets cow.Map[string, *ConfigSet] }
+type ConfigTable struct {
+	sets  cow.Map[string, *ConfigSet]
+	owned cow.Map[uint64, int] // the number of sets by owner
+}
 
 // ConfigsIn returns the configs of groups and nodes.
 func ConfigsIn(v *View) *ConfigTable { return &v.s.configs }
@@ -60,6 +65,12 @@ func (ct *ConfigTable) All() iter.Seq[*ConfigSet] { return cow.From(ct.sets, "")
 
 // Len returns the number of sets.
 func (ct *ConfigTable) Len() int { return cow.Len(ct.sets) }
+
+// Share returns how many sets a user has created, and how many it may have.
+func (ct *ConfigTable) Share(who Actor) (owned, limit int) {
+	owned, _ = cow.Get(ct.owned, who.Born)
+	return owned, max(ConfigSetsMax-(ct.Len()-owned)+1, 0) / 2
+}
 
 // TopicDefaults returns the defaults of the cluster for the configs of topics.
 func (ct *ConfigTable) TopicDefaults() schema.TopicConfigs {
@@ -86,11 +97,24 @@ func ThrottleIn(v *View) uint64 {
 	return rate
 }
 
+// put keeps the owner of a set that exists.
 func (ct *ConfigTable) put(c ConfigSet) {
-	if c.Values == "" {
+	if old, ok := cow.Get(ct.sets, c.key()); ok {
+		c.owner = old.owner
 		cow.Delete(&ct.sets, c.key())
-	} else {
+		ct.count(c.owner, -1)
+	}
+	if c.Values != "" {
 		cow.Set(&ct.sets, c.key(), &c)
+		ct.count(c.owner, 1)
+	}
+}
+
+func (ct *ConfigTable) count(owner uint64, added int) {
+	if n, _ := cow.Get(ct.owned, owner); n+added > 0 {
+		cow.Set(&ct.owned, owner, n+added)
+	} else {
+		cow.Delete(&ct.owned, owner)
 	}
 }
 
@@ -99,7 +123,7 @@ func (ct *ConfigTable) put(c ConfigSet) {
 //
 //	size  field
 //	   1  version  1
-//	   n  set      from now on, as in the snapshot; its values may be empty
+//	   n  set      from now on, as in the snapshot without the owner; its values may be empty
 //	 4+n  from     the values as seen
 type ConfigChange struct {
 	ConfigSet
@@ -125,25 +149,27 @@ func CheckConfigsLevel(level schema.Level) error {
 	return nil
 }
 
-// Check returns the *galgo.Error with which the state machine would refuse the change of a user.
-func (c *ConfigChange) Check(v *View, user uint32) error {
-	_, err := c.affectedTopics(&v.s, user)
-	return err
+// Check returns the *galgo.Error with which the state machine would refuse the change of a user, and the topics to which
+// new defaults would not apply.
+func (c *ConfigChange) Check(v *View, who Actor) (exempt []*Topic, err error) {
+	_, exempt, err = c.affectedTopics(&v.s, who)
+	return exempt, err
 }
 
-// affectedTopics checks the change, and returns the topics whose options it changes, with the new ones.
-func (c *ConfigChange) affectedTopics(s *state, user uint32) (topics []*Topic, err error) {
+// affectedTopics is Check, and also returns the topics whose options change, with the new ones.
+func (c *ConfigChange) affectedTopics(s *state, who Actor) (topics, exempt []*Topic, err error) {
 	var from, to schema.TopicConfigs
 	if c.Scope == ConfigsOfNode && c.Name == "" {
 		from, to = withoutThrottles(c.From), withoutThrottles(c.Values)
 	}
-	switch {
-	case !c.isAllowed(s, user, from != to):
-		return nil, galgo.Errorf(galgo.CodeUnauthorized, "the user needs the ACL AlterConfigs, or manage_servers and, for defaults of topics, manage_topics")
-	case c.Scope == ConfigsOfGroup && c.From == "" && c.Values != "" && s.configs.Len() >= ConfigSetsMax:
-		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "the limit of %d groups with configs is reached; delete the configs of unused groups", ConfigSetsMax)
+	switch owned, limit := s.configs.Share(who); {
+	case !c.isAllowed(s, who.User, from != to):
+		return nil, nil, galgo.Errorf(galgo.CodeUnauthorized, "the user needs the ACL AlterConfigs, or manage_servers and, for defaults of topics, manage_topics")
+	case c.Scope == ConfigsOfGroup && c.From == "" && c.Values != "" && owned >= limit:
+		return nil, nil, galgo.Errorf(galgo.CodeInvalidOptionValue,
+			"the user has reached its limit of %d groups with configs, half of what others have left of %d; delete the configs of unused groups", limit, ConfigSetsMax)
 	case from == to:
-		return nil, nil
+		return nil, nil, nil
 	}
 	cow.Each(s.catalog.topics, func(_ topicKey, old *Topic) bool {
 		t := *old
@@ -151,8 +177,8 @@ func (c *ConfigChange) affectedTopics(s *state, user uint32) (topics []*Topic, e
 			t.Options.Configs, err = t.Options.Configs.Succeeding(old.Options.Configs, s.timestamp)
 		}
 		switch {
-		case err != nil: // The topic keeps its values, or its owner could veto the defaults of all others.
-			err = nil
+		case err != nil, !old.Options.Configs.FollowsDefaults(): // The topic keeps its values, or its owner could veto the defaults of all others.
+			exempt, err = append(exempt, old), nil
 		case t.Options == old.Options:
 		case s.restore.has(old):
 			err = galgo.Errorf(CodeRestoring, "topic %q is being restored; change the defaults afterwards", t.Name)
@@ -161,7 +187,7 @@ func (c *ConfigChange) affectedTopics(s *state, user uint32) (topics []*Topic, e
 		}
 		return err == nil
 	})
-	return topics, err
+	return topics, exempt, err
 }
 
 // isAllowed asks more for a change of the defaults, because that can delete the messages of any topic.
@@ -178,10 +204,15 @@ func alterConfigs(s *state, c call, change ConfigChange) (res result) {
 	if s.configs.Of(change.Scope, change.Name) != change.From {
 		return outdated()
 	}
-	topics, err := change.affectedTopics(s, c.user)
+	u, ok := cow.Get(s.users.records, c.user)
+	if !ok {
+		return rejected(galgo.CodeUnauthorized)
+	}
+	topics, _, err := change.affectedTopics(s, u.Actor())
 	if err = cmp.Or(CheckConfigsLevel(s.level), err); err != nil {
 		return rejected(codeOf(err))
 	}
+	change.owner = u.Born
 	s.configs.put(change.ConfigSet)
 	for _, t := range topics {
 		s.catalog.putTopic(t)
@@ -197,10 +228,11 @@ func alterConfigs(s *state, c call, change ConfigChange) (res result) {
 //	   1    scope   1: a node; 2: a consumer group
 //	 1+n    name    empty for all nodes
 //	 4+n    values  lines of name=value, 1 to 8192 bytes
+//	   8    owner   born of the user who has created the set; 0 after a restore
 func appendConfigs(s *state, b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.configs.Len()))
 	for c := range s.configs.All() {
-		b = appendConfigSet(b, *c)
+		b = le.AppendUint64(appendConfigSet(b, *c), c.owner)
 	}
 	return b
 }
@@ -214,7 +246,7 @@ func appendConfigValues(b []byte, values schema.TopicConfigs) []byte {
 }
 
 func readConfigSet(r *reader) ConfigSet {
-	c := ConfigSet{ConfigScope(r.u8()), string(r.bytes(uint64(r.u8()))), readConfigValues(r)}
+	c := ConfigSet{Scope: ConfigScope(r.u8()), Name: string(r.bytes(uint64(r.u8()))), Values: readConfigValues(r)}
 	if c.Scope != ConfigsOfNode && c.Scope != ConfigsOfGroup {
 		r.fail(ErrCorrupt, "the configs of %q have the unknown scope %d", c.Name, c.Scope)
 	}
@@ -229,6 +261,7 @@ func decodeConfigs(s *state, r *reader) {
 	before := ""
 	for range r.count(StateMax, configSetSizeMin) {
 		c := readConfigSet(r)
+		c.owner = r.u64()
 		if c.key() <= before || c.Values == "" || s.level < schema.Level5 {
 			r.fail(ErrCorrupt, "the configs of %q are empty, out of order, or below level %d", c.Name, schema.Level5)
 			return

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"bytes"
+	"strconv"
 	"testing"
 
 	"galgo"
@@ -10,7 +11,7 @@ import (
 
 const goldenConfigSet = "\x02\x01g\x04\x00\x00\x00a=1\n"
 
-var sampleConfigChange = ConfigChange{ConfigSet: ConfigSet{ConfigsOfGroup, "g", "a=1\n"}}
+var sampleConfigChange = ConfigChange{ConfigSet: ConfigSet{Scope: ConfigsOfGroup, Name: "g", Values: "a=1\n"}}
 
 func FuzzConfigChange(f *testing.F) {
 	b := sampleConfigChange.Append(nil)
@@ -39,10 +40,35 @@ func TestConfigsNeedLevel5AndSurviveASnapshot(t *testing.T) {
 	size, sections := r.m.s.size(), len(r.m.s.encodeSections())
 	r.must(schema.OperationAlterConfigs, body)
 	r.wantCode(galgo.CodeTransientNotAccepted, schema.OperationAlterConfigs, body)
-	if b := r.m.s.encodeSections(); !bytes.HasSuffix(b, []byte("\x10\x01\x00\x00\x00"+goldenConfigSet)) || r.m.s.size()-size != len(b)-sections {
+	if b := r.m.s.encodeSections(); !bytes.HasSuffix(b, []byte("\x10\x01\x00\x00\x00"+goldenConfigSet+"\x01\x00\x00\x00\x00\x00\x00\x00")) || r.m.s.size()-size != len(b)-sections {
 		t.Errorf("the state has grown by %d bytes, and has the sections %q", r.m.s.size()-size, b)
 	}
 	if got := ConfigsIn(restored(t, r.m).View()).Of(ConfigsOfGroup, "g"); got != sampleConfigChange.Values {
 		t.Errorf("the group has the configs %q", got)
 	}
+}
+
+func TestOneUserCannotTakeAllConfigSets(t *testing.T) {
+	r := newRig(t)
+	r.raiseToLevel5()
+	r.login(clientID(77), r.createUser("ann", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageServers: true}}).ID)
+	change := func(group int, from, to schema.TopicConfigs) []byte {
+		return ConfigChange{ConfigSet{Scope: ConfigsOfGroup, Name: strconv.Itoa(group), Values: to}, from}.Append(nil)
+	}
+	asAnn := func(body []byte) {
+		t.Helper()
+		if _, _, err := r.as(clientID(77), schema.OperationAlterConfigs, body); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for i := range ConfigSetsMax/2 - 1 {
+		r.m.s.configs.put(ConfigSet{ConfigsOfGroup, strconv.Itoa(i), "a=1\n", r.user("iggy").Born})
+	}
+	r.must(schema.OperationAlterConfigs, change(-1, "", "a=1\n"))
+	r.m = restored(t, r.m)
+	asAnn(change(0, "a=1\n", "a=2\n"))
+	r.wantCode(galgo.CodeInvalidOptionValue, schema.OperationAlterConfigs, change(-2, "", "a=1\n"))
+	r.must(schema.OperationAlterConfigs, change(0, "a=2\n", ""))
+	r.must(schema.OperationAlterConfigs, change(-2, "", "a=1\n"))
+	asAnn(change(-3, "", "a=1\n"))
 }

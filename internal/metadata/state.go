@@ -53,7 +53,7 @@ func newState() state {
 		groups:      newGroupTable(),
 		coordinated: newCoordinatedTable(),
 		consumers:   newConsumerOwners(),
-		configs:     ConfigTable{newTable[string, *ConfigSet]()},
+		configs:     ConfigTable{newTable[string, *ConfigSet](), cow.New[uint64, int]()},
 		restore:     newRestoreTable(),
 		audit:       newAuditTable(),
 		nodes:       newNodeTable(),
@@ -72,7 +72,7 @@ func (s *state) copied() state {
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
 	c.consumers = s.consumers.copied()
-	c.configs.sets = cow.Clone(s.configs.sets)
+	c.configs = ConfigTable{cow.Clone(s.configs.sets), cow.Clone(s.configs.owned)}
 	c.transactions = s.transactions.copied()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()

@@ -113,7 +113,7 @@ func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) [
 			byStep[m.Step] = append(byStep[m.Step], i)
 		}
 	}
-	for _, step := range []metadata.ReassignStep{metadata.ReassignCancel, metadata.ReassignUnpin, metadata.ReassignPin} {
+	for _, step := range []metadata.ReassignStep{metadata.ReassignCancel, metadata.ReassignUnpin, metadata.ReassignPin, metadata.ReassignUnlessPinned} {
 		for part := range slices.Chunk(byStep[step], metadata.ReassignGroupsMax) {
 			op := metadata.ReassignOp{Step: step}
 			for _, i := range part {
@@ -122,7 +122,7 @@ func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) [
 			err := s.submit(ctx, metadata.Request{Operation: schema.OperationReassign, Body: op.Encode()})
 			for _, i := range part {
 				errs[i] = err
-				if err == nil && step == metadata.ReassignPin && !isHeadedFor(s.o.Engine.View(), moves[i]) {
+				if err == nil && len(entries[i].Nodes) > 0 && !isHeadedFor(s.o.Engine.View(), moves[i]) {
 					errs[i] = errMoving // The allocator was faster, and the entry has had no effect.
 				}
 			}
@@ -139,6 +139,8 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 		return metadata.ReassignEntry{}, errDeleted
 	case m.Step == metadata.ReassignCancel && !a.Reassigning():
 		return metadata.ReassignEntry{}, errNotMoving
+	case m.Step == metadata.ReassignUnlessPinned:
+		return reordering(a, m.Nodes)
 	case m.Step != metadata.ReassignPin:
 		return a.Entry(), nil
 	case a.Reassigning() && isHeadedFor(v, m): // a repeated request, whose entry changes nothing
@@ -156,7 +158,17 @@ func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove
 	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
 }
 
-// isHeadedFor reports whether an operator has pinned a partition to members that begin with the nodes of a move.
+// reordering returns the entry that puts some members of a partition first.
+func reordering(a metadata.Assignment, first []membership.NodeID) (metadata.ReassignEntry, error) {
+	group := vsr.GroupID(a.Group)
+	nodes := slices.Concat(first, slices.DeleteFunc(a.Recorded.PreferredFirst(group), membership.SetOf(first...).Has))
+	if a.Reassigning() || len(nodes) != a.Recorded.Len() || len(nodes)%2 == 0 || len(nodes) > schema.TopicReplicasMax { // The allocator is about to resize such a group.
+		return metadata.ReassignEntry{}, errMoving
+	}
+	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
+}
+
+// isHeadedFor reports whether a partition has or gets members that begin with the nodes of a move, and the pin that it asks for.
 func isHeadedFor(v *metadata.View, m backend.PartitionMove) bool {
 	a, _ := v.Assignment(m.Group)
 	members := a.Recorded
@@ -164,7 +176,7 @@ func isHeadedFor(v *metadata.View, m backend.PartitionMove) bool {
 		members = a.Wanted
 	}
 	nodes := members.PreferredFirst(vsr.GroupID(m.Group))
-	return v.IsPinned(m.Group) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
+	return (v.IsPinned(m.Group) || m.Step != metadata.ReassignPin) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
 }
 
 // Elect implements backend.Mover. It tells every member, because this node may not know the primary.

@@ -104,8 +104,8 @@ func (s *Service) SetBalance(ctx context.Context, c backend.BalanceChange) (back
 		if *rate > rateMax || *rate > 0 && *rate < rateMin {
 			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "the rate limit is %d bytes per second; want %d to %d, or 0 for none", *rate, rateMin, uint64(rateMax))
 		}
-		if metadata.ThrottleIn(s.o.Engine.View()) != galgo.Never {
-			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit; "+
+		if v := s.o.Engine.View(); metadata.ThrottleIn(v) != galgo.Never && hasRequestedMove(v) {
+			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit during the current moves; "+
 				"delete the broker configs %s and %s first", metadata.ConfigLeaderThrottle, metadata.ConfigFollowerThrottle)
 		}
 		o.SetsRate, o.Rate = true, cmp.Or(*rate, rateNone)

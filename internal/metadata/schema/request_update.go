@@ -171,7 +171,7 @@ func (u Update) Apply(old TopicOptions, level Level) (TopicOptions, error) {
 		if tuningIndex(key) >= 0 {
 			info.Default = galgo.StringValue("server_default") // This removes the Kafka config, which a number would set.
 		}
-		block = appendOption(block, key, info.Default)
+		block = AppendOption(block, key, info.Default)
 	}
 	o, err := old.UpdateAtLevel(block, max(level, Level3))
 	if err != nil {

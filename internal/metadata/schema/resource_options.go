@@ -165,5 +165,5 @@ func StreamOptions(encrypted bool) codec.Options {
 	if encrypted {
 		source = "server"
 	}
-	return appendOption(nil, OptionEncryptionKeySource, galgo.StringValue(source))
+	return AppendOption(nil, OptionEncryptionKeySource, galgo.StringValue(source))
 }

@@ -12,7 +12,7 @@ import (
 func textOptions(text string) (b codec.Options) {
 	for pair := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(pair, "=")
-		b = appendOption(b, key, galgo.StringValue(value))
+		b = AppendOption(b, key, galgo.StringValue(value))
 	}
 	return b
 }

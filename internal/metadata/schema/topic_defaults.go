@@ -143,10 +143,10 @@ func (o TopicOptions) Reconfigured(old TopicConfigs, partitions uint32, keepExpi
 	expiry, size := o.ConfiguredRetention(partitions)
 	var update []byte
 	if expiry != o.MessageExpiry && (endsDeletion || !keepExpiry) {
-		update = appendOption(update, galgo.OptionMessageExpiry, galgo.Uint64Value(expiry))
+		update = AppendOption(update, galgo.OptionMessageExpiry, galgo.Uint64Value(expiry))
 	}
 	if size != o.MaxTopicSize && (endsDeletion || !keepSize) {
-		update = appendOption(update, galgo.OptionMaxTopicSize, galgo.Uint64Value(size))
+		update = AppendOption(update, galgo.OptionMaxTopicSize, galgo.Uint64Value(size))
 	}
 	return o.Update(update)
 }

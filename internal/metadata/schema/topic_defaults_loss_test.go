@@ -20,7 +20,7 @@ func TestDefaultDeletesNothingThatWasMeantToStay(t *testing.T) {
 
 	lifted := fresh
 	for _, expiry := range []uint64{30e6, galgo.Never} {
-		lifted = must(lifted.UpdateAtLevel(appendOption(nil, galgo.OptionMessageExpiry, galgo.Uint64Value(expiry)), Level5))
+		lifted = must(lifted.UpdateAtLevel(AppendOption(nil, galgo.OptionMessageExpiry, galgo.Uint64Value(expiry)), Level5))
 	}
 	if got := must(lifted.FollowingDefaults("", retention("1"), 1)).MessageExpiry; got != galgo.Never {
 		t.Errorf("a topic whose limit was lifted expires after %d µs", got)

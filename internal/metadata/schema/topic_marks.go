@@ -32,7 +32,7 @@ func (t TopicInfo) HasMark(mark string) bool { return hasMark(t.DerivedOptions, 
 
 // AddMark adds a mark to the options, of which a stream has no others.
 func (s *StreamInfo) AddMark(mark string) {
-	s.Options = appendOption(s.Options, mark, galgo.BoolValue(true))
+	s.Options = AppendOption(s.Options, mark, galgo.BoolValue(true))
 }
 
 // HasMark reports whether the options have a mark.

@@ -100,7 +100,7 @@ func (t TimestampTypes) IsAppendTime(stored uint64) bool {
 
 // Succeeding returns the configs as they replace old at a time in µs.
 func (k TopicConfigs) Succeeding(old TopicConfigs, now uint64) (TopicConfigs, error) {
-	if k.TimestampTypes().AppendTime != old.TimestampTypes().AppendTime {
+	if k.HasAppendTime() != old.HasAppendTime() {
 		k = k.with(noteTimestampChanges, strings.TrimPrefix(old.Get(noteTimestampChanges)+","+strconv.FormatUint(now, 10), ","))
 	}
 	return k, k.CheckSize()

@@ -175,7 +175,7 @@ func (o TopicOptions) Update(block codec.Options) (TopicOptions, error) {
 	if err != nil {
 		return TopicOptions{}, err
 	}
-	small := o.MaxTopicSize < o.SegmentSize // UpdateAtLevel has allowed that.
+	small := o.MaxTopicSize < o.SegmentSize || o.Configs.FollowsDefaults() // Either shows Level5.
 	if err := o.update(entries); err != nil {
 		return TopicOptions{}, err
 	}
@@ -236,7 +236,7 @@ func (o *TopicOptions) checkSizes(partitions uint32, small bool) error {
 func (o *TopicOptions) AppendExplicit(b []byte) []byte {
 	for i, s := range o.sent {
 		if s.kind != 0 {
-			b = appendOption(b, optionSpecs[i].key, galgo.Value{Kind: s.kind, Data: []byte(s.data)})
+			b = AppendOption(b, optionSpecs[i].key, galgo.Value{Kind: s.kind, Data: []byte(s.data)})
 		}
 	}
 	return b
@@ -247,13 +247,14 @@ func (o *TopicOptions) AppendExplicit(b []byte) []byte {
 func (o *TopicOptions) AppendDerived(b []byte) []byte {
 	for i, s := range o.sent {
 		if s.kind == 0 && !isPartitioningOption(optionSpecs[i].key) {
-			b = appendOption(b, optionSpecs[i].key, optionSpecs[i].get(o))
+			b = AppendOption(b, optionSpecs[i].key, optionSpecs[i].get(o))
 		}
 	}
 	return b
 }
 
-func appendOption(b []byte, key string, v galgo.Value) []byte {
+// AppendOption appends an entry to a block of options.
+func AppendOption(b []byte, key string, v galgo.Value) []byte {
 	return codec.AppendField(codec.AppendField(b, galgo.StringValue(key)), v)
 }
 

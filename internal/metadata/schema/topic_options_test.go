@@ -43,7 +43,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 	o := DefaultTopicOptions()
 	for _, c := range catalogue {
 		if IsCompactionOption(c.Key) {
-			if err := CheckTopicUpdate(appendOption(nil, c.Key, c.Default)); err != nil || !c.Updatable || c.Description == "" {
+			if err := CheckTopicUpdate(AppendOption(nil, c.Key, c.Default)); err != nil || !c.Updatable || c.Description == "" {
 				t.Errorf("option %+v: %v", c, err)
 			}
 			continue

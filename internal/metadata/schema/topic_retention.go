@@ -50,7 +50,11 @@ func (o *TopicOptions) ConfiguredRetention(partitions uint32) (expiry, size uint
 	if o.Configs.DeletesNothing() {
 		return galgo.Never, galgo.Never
 	}
-	return max(o.Configs.Scaled(ConfigRetentionMs, 1000), 1), max(o.Configs.Scaled(ConfigRetentionBytes, uint64(max(partitions, 1))), o.SegmentSize)
+	least := o.SegmentSize
+	if o.Configs.FollowsDefaults() { // It is from Level5, where the size of its segments is only an upper bound.
+		least = galgo.SegmentSizeMin
+	}
+	return max(o.Configs.Scaled(ConfigRetentionMs, 1000), 1), max(o.Configs.Scaled(ConfigRetentionBytes, uint64(max(partitions, 1))), least)
 }
 
 // Resized returns the options of a topic whose partition count changes. retention.bytes applies to

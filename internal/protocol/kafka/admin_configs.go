@@ -117,7 +117,7 @@ func (s *Server) builtInDefault(t *metadata.Topic, name string) string {
 	case "message.timestamp.after.max.ms":
 		return cmp.Or(o.Configs.Get("message.timestamp.difference.max.ms"), strconv.FormatUint(defaultTimeAhead(t), 10))
 	case "min.insync.replicas": // Monitors compare it with the replicas that Metadata shows.
-		hidden := s.replicas(o) - s.shownFactor(o)
+		hidden := max(s.replicas(o)-s.shownFactor(o), 0)
 		return strconv.Itoa(max(s.replicas(o)/2+1-hidden, 1))
 	case segmentBytes:
 		if o.Configs.Get(segmentBytes) == "" {

@@ -21,10 +21,11 @@ import (
 var (
 	noSuchPartition = newAPIError(kerr.UnknownTopicOrPartition, "the topic has no such partition")
 	noReassignment  = newAPIError(kerr.NoReassignmentInProgress, "the partition is not being moved")
-	mixedFactors    = newAPIError(kerr.InvalidReplicationFactor, "all partitions of a topic have the same number of replicas, and the request gives another one more")
+	mixedFactors    = newAPIError(kerr.InvalidReplicationFactor, "the request has a longer list for another partition of the topic; give all its partitions the same number of replicas")
 	otherFactor     = newAPIError(kerr.InvalidReplicationFactor, "the request would change the replication factor")
 	fewerReplicas   = newAPIError(kerr.InvalidReplicationFactor, "a partition cannot have fewer replicas than its topic; galgo topic update --set replicas=N lowers their number")
 	namedAgain      = newAPIError(kerr.InvalidRequest, "the request names the partition more than once")
+	fixedOrder      = newAPIError(kerr.InvalidReplicaAssignment, "two founders cannot reorder the replicas of a partition; keep their order, or add a node first")
 	mayNotMove      = newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ManageServers))
 )
 
@@ -34,6 +35,7 @@ type reassignments struct {
 	nodes     cluster
 	rules     schema.ReplicaRules
 	anyFactor bool
+	mayMove   bool // the user has manage_servers
 	named     map[uint64]bool
 	moves     []backend.PartitionMove
 	results   []*kmsg.AlterPartitionAssignmentsResponseTopicPartition // of the moves
@@ -47,11 +49,14 @@ type reassignedTopic struct {
 	first, end int
 	factor     int
 	results    []kmsg.AlterPartitionAssignmentsResponseTopicPartition
+	unchanged  []unchangedAssignment
+	ignored    bool  // an assignment has succeeded without effect
 	ofFactor   []int // the indexes of the results whose lists have that length
 }
 
-// alterReassignments moves partitions from level 4 on. Programs that declare a replication factor send an assignment at
-// every start, and stop if it fails. So one that the current replicas satisfy succeeds at every level.
+// alterReassignments moves partitions from level 4 on. From level 5 an assignment reads back as it was given, or is refused.
+// Below it one that the current replicas satisfy succeeds without effect, because programs that declare a replication factor
+// send one at every start, and stop if it fails.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
@@ -61,6 +66,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 		return response
 	}
 	all := reassignments{request: r, nodes: r.cluster(), rules: r.server.broker.ReplicaRules(), anyFactor: response.AllowReplicationFactorChange, named: map[uint64]bool{}}
+	all.mayMove = r.conn.View().Allows(r.session.Actor, metadata.RuleManageServer, 0, 0)
 	for _, item := range q.Topics {
 		response.Topics = append(response.Topics, all.addTopic(&item))
 	}
@@ -84,59 +90,25 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTopic) kmsg.AlterPartitionAssignmentsResponseTopic {
 	e, refusal := all.managed(item.Topic, [16]byte{}, metadata.RuleManageTopic)
 	t := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: item.Topic, Partitions: make([]kmsg.AlterPartitionAssignmentsResponseTopicPartition, len(item.Partitions))}
-	placed, first, ignored, shorter := all.rules.Placed && !all.rules.TwoFounders, len(all.moves), false, false
-	topic, declares := reassignedTopic{Entry: e, first: first, factor: all.longestList(item), results: t.Partitions}, all.conn.View().Level() >= schema.Level5
-	var unchanged []unchangedAssignment
+	topic := reassignedTopic{Entry: e, first: len(all.moves), results: t.Partitions}
+	if !refusal.failed() {
+		topic.factor = all.longestList(e, item)
+	}
 	for i, requested := range item.Partitions {
 		p, d := partitionOf(all.conn.View(), e, requested.Partition, refusal)
-		var nodes []membership.NodeID
-		var set backend.ReplicaSet
 		if !d.failed() {
-			set = all.nodes.replicas.Of(p.Group)
-			nodes, d = all.check(requested.Replicas, new(shownReplicas(set, -1, e.Topic.Options.DeclaredFactor())), placed)
+			d = all.addPartition(&topic, p, requested.Replicas, &t.Partitions[i])
 		}
-		if len(nodes) > 0 && len(nodes) == topic.factor {
+		if topic.factor > 0 && len(requested.Replicas) == topic.factor {
 			topic.ofFactor = append(topic.ofFactor, i)
-		}
-		switch {
-		case d.failed():
-		case declares && nodes != nil && len(nodes) < topic.factor && len(nodes) != all.server.shownFactor(&e.Topic.Options):
-			d = mixedFactors
-		case placed && !all.named[p.Group] && all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) && all.conn.View().IsPinned(p.Group):
-			d = all.addMove(e, p, nodes, &t.Partitions[i]) // An earlier attempt may have begun the move, and failed to raise the topic.
-		case nodes != nil && slices.Equal(nodes, set.Future()):
-			unchanged = append(unchanged, unchangedAssignment{p, nodes, &t.Partitions[i]})
-		case !placed:
-			ignored = true
-		case nodes != nil && len(nodes) < len(set.Future()) && membership.SetOf(nodes...).Minus(membership.SetOf(set.Future()...)).Empty():
-			d = all.checkShorter(e, len(nodes))
-			switch {
-			case d.failed():
-			case declares && slices.Equal(nodes, set.Nodes[:len(nodes)]):
-				unchanged = append(unchanged, unchangedAssignment{p, set.Future(), &t.Partitions[i]})
-			case !declares || !all.conn.View().Allows(all.session.Actor, metadata.RuleManageServer, 0, 0):
-				shorter = true // Those nodes have the partition, and a program that asks at every start would stop at a refusal.
-			case all.named[p.Group]:
-				d = namedAgain
-			default:
-				d = all.addMove(e, p, nodes, &t.Partitions[i])
-			}
-		case all.named[p.Group]:
-			d = namedAgain
-		default:
-			d = all.addMove(e, p, nodes, &t.Partitions[i])
 		}
 		t.Partitions[i] = kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text}
 	}
-	if slices.ContainsFunc(all.moves[first:], func(m backend.PartitionMove) bool { return m.Step == metadata.ReassignPin }) {
-		all.pinUnchanged(e, unchanged)
+	if all.mayMove && slices.ContainsFunc(all.moves[topic.first:], func(m backend.PartitionMove) bool { return m.Step == metadata.ReassignPin }) {
+		all.pinUnchanged(e, topic.unchanged)
 	}
-	if ignored {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because every node stores every partition below level 4 and with two founders; see galgo cluster upgrade",
-			slog.String("topic", item.Topic))
-	}
-	if shorter {
-		all.conn.Warn("a reassignment by a Kafka client moves nothing, because it only leaves out replicas; to put others first takes level 5 and manage_servers",
+	if topic.ignored {
+		all.conn.Warn("a reassignment by a Kafka client has no effect: its nodes have the partition already, and to show them as asked takes level 5; see galgo cluster upgrade",
 			slog.String("topic", item.Topic))
 	}
 	topic.end = len(all.moves)
@@ -144,11 +116,62 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	return t
 }
 
+// addPartition refuses the assignment of one partition, or adds what it takes. Without ids it is a cancellation.
+func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition, ids []int32, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
+	view, set, o := all.conn.View(), all.nodes.replicas.Of(p.Group), &t.Topic.Options
+	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level() >= schema.Level5
+	nodes, d := all.nodesOf(t.Entry, p, ids)
+	shorter := len(nodes) < len(current) && membership.SetOf(nodes...).Minus(membership.SetOf(current...)).Empty()
+	switch {
+	case all.named[p.Group]:
+		return namedAgain
+	case ids == nil && placed:
+		return all.addMove(t.Entry, p, nil, result)
+	case ids == nil:
+		return noReassignment
+	case d.failed():
+		return d
+	case !all.anyFactor && len(ids) != shownCount(len(current), o.DeclaredFactor(), all.rules.Nodes):
+		return otherFactor
+	case all.anyFactor && declares && len(ids) < t.factor:
+		return mixedFactors
+	case placed && all.anyFactor && len(nodes) > all.rules.Of(o) && view.IsPinned(p.Group):
+		return all.addMove(t.Entry, p, nodes, result) // An earlier attempt may have begun the move, and failed to raise the topic.
+	case placed && shorter && !all.keepsReplicas(t.Entry, len(nodes)):
+		return fewerReplicas
+	case slices.Equal(nodes, current), declares && shorter && slices.Equal(nodes, current[:len(nodes)]):
+		t.unchanged = append(t.unchanged, unchangedAssignment{p, current, result})
+	case !declares && (shorter || !placed):
+		t.ignored = true
+	case !placed:
+		return fixedOrder
+	case shorter && !all.mayMove && !view.IsPinned(p.Group):
+		all.add(backend.PartitionMove{Group: p.Group, Step: metadata.ReassignUnlessPinned, Nodes: nodes}, result)
+	default:
+		return all.addMove(t.Entry, p, nodes, result)
+	}
+	return apiError{}
+}
+
+// nodesOf is cluster.nodesOf, and also accepts the repeated replicas that a small cluster shows.
+func (all *reassignments) nodesOf(e broker.Entry, p *metadata.Partition, ids []int32) ([]membership.NodeID, apiError) {
+	set := all.nodes.replicas.Of(p.Group)
+	current := set.Future()
+	if len(ids) > len(current) && len(ids) <= shownCount(len(current), e.Topic.Options.DeclaredFactor(), all.rules.Nodes) &&
+		slices.Equal(ids, repeated(idsIn(current, membership.Everyone), len(ids))) {
+		return current, apiError{}
+	}
+	return all.nodes.nodesOf(ids)
+}
+
 // longestList returns the length of the longest valid list of replicas.
-func (all *reassignments) longestList(item *kmsg.AlterPartitionAssignmentsRequestTopic) (n int) {
-	for _, p := range item.Partitions {
-		nodes, _ := all.nodes.nodesOf(p.Replicas)
-		n = max(n, len(nodes))
+func (all *reassignments) longestList(e broker.Entry, item *kmsg.AlterPartitionAssignmentsRequestTopic) (n int) {
+	for _, requested := range item.Partitions {
+		if p, ok := partitionIn(all.conn.View(), e.Topic, requested.Partition); ok {
+			if _, d := all.nodesOf(e, p, requested.Replicas); !d.failed() {
+				n = max(n, len(requested.Replicas))
+			}
+		}
 	}
 	return n
 }
@@ -170,13 +193,10 @@ func (all *reassignments) pinUnchanged(e broker.Entry, unchanged []unchangedAssi
 	}
 }
 
-// checkShorter accepts an assignment that only leaves out replicas if a topic with that replication factor would have as
-// many as this one. Otherwise the user wants fewer, which only the topic as a whole can have.
-func (all *reassignments) checkShorter(e broker.Entry, factor int) apiError {
-	if max(factor|1, all.rules.Default(), all.rules.Floor) >= all.rules.Of(&e.Topic.Options) {
-		return apiError{}
-	}
-	return fewerReplicas
+// keepsReplicas reports whether a topic with that replication factor would have as many replicas as this one. Otherwise
+// the user wants fewer, which only the topic as a whole can have.
+func (all *reassignments) keepsReplicas(e broker.Entry, factor int) bool {
+	return max(factor|1, all.rules.Default(), all.rules.Floor) >= all.rules.Of(&e.Topic.Options)
 }
 
 // addMove adds a move to some nodes or, without any, a cancellation.
@@ -191,25 +211,12 @@ func (all *reassignments) addMove(e broker.Entry, p *metadata.Partition, nodes [
 		}
 		move.Replicas = len(nodes) | 1
 	}
-	all.named[p.Group], all.moves, all.results = true, append(all.moves, move), append(all.results, result)
+	all.add(move, result)
 	return apiError{}
 }
 
-// check returns the nodes of an assignment, or nil for a cancellation.
-func (all *reassignments) check(ids []int32, set *backend.ReplicaSet, placed bool) (nodes []membership.NodeID, _ apiError) {
-	if ids == nil && placed {
-		return nil, apiError{}
-	}
-	nodes, d := all.nodes.nodesOf(ids)
-	switch {
-	case ids == nil:
-		return nil, noReassignment
-	case d.failed():
-		return nil, d
-	case len(nodes) != len(set.Future()) && !all.anyFactor:
-		return nil, otherFactor
-	}
-	return nodes, apiError{}
+func (all *reassignments) add(move backend.PartitionMove, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) {
+	all.named[move.Group], all.moves, all.results = true, append(all.moves, move), append(all.results, result)
 }
 
 // changeFactor follows the moves, so that a refused one changes no topic. If it fails, the allocator takes the new replicas

@@ -3,6 +3,7 @@ package kafka
 import (
 	"log/slog"
 	"maps"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -281,7 +282,13 @@ func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnl
 		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions: want one for each", len(item.Assignment), added)
 	}
 	lists := mapped(item.Assignment, func(a kmsg.CreatePartitionsRequestTopicAssignment) []int32 { return a.Replicas })
-	factor := r.server.shownFactor(&e.Topic.Options)
+	shown := r.server.shownFactor(&e.Topic.Options)
+	factor := min(shown, r.server.replicas(&e.Topic.Options))
+	for i, ids := range lists {
+		if len(ids) == shown && slices.Equal(ids, repeated(ids[:factor:factor], shown)) {
+			lists[i] = ids[:factor]
+		}
+	}
 	if len(lists) > 0 && e.Topic.Options.DeclaredFactor() == 0 { // The client may have declared fewer below level 5.
 		factor = min(factor, len(lists[0]))
 	}

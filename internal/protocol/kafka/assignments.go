@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"log/slog"
 	"slices"
 
@@ -15,11 +14,39 @@ import (
 )
 
 // A partition has an odd number of replicas, and at least the floor. Declarative tools compare the number that they read with
-// the one that they have asked for, and never come to rest if the two differ. So clients see only as many as they have declared.
+// the one that they have asked for, and never come to rest if the two differ. So clients see as many as they have declared.
 
 // shownFactor returns the replication factor that clients see.
 func (s *Server) shownFactor(o *schema.TopicOptions) int {
-	return min(cmp.Or(o.DeclaredFactor(), s.replicas(o)), s.replicas(o))
+	return shownCount(s.replicas(o), o.DeclaredFactor(), s.broker.ReplicaRules().Nodes)
+}
+
+// shownCount exceeds the stored replicas only in a cluster that is too small for the common factor, which it accepts anyway.
+// Elsewhere that would hide a missing replica.
+func shownCount(stored, declared, nodes int) int {
+	if declared == 0 || declared > stored && (declared > commonReplicationFactor || nodes >= commonReplicationFactor) {
+		return stored
+	}
+	return declared
+}
+
+// repeated extends a list to n items with its own. Clients would take an invented broker for one that is down.
+func repeated(ids []int32, n int) []int32 {
+	for i := 0; len(ids) > 0 && len(ids) < n; i++ {
+		ids = append(ids, ids[i])
+	}
+	return ids
+}
+
+// repeatReplicas makes a partition show at least n replicas.
+func repeatReplicas(p *kmsg.MetadataResponseTopicPartition, n int) {
+	stored := len(p.Replicas)
+	p.Replicas = repeated(p.Replicas, n)
+	for _, id := range p.Replicas[stored:] {
+		if slices.Contains(p.ISR, id) {
+			p.ISR = append(p.ISR, id)
+		}
+	}
 }
 
 // shownReplicas keeps the first replicas, and the leader. declared is 0 for all.
@@ -42,11 +69,11 @@ func shownReplicas(set backend.ReplicaSet, leader int32, declared int) backend.R
 // shownLeader prefers a declared replica to a primary that is not among them, so that an assignment reads back before the
 // primary has moved. That replica forwards the writes meanwhile.
 func (c *cluster) shownLeader(set *backend.ReplicaSet, primary int32, declared int) int32 {
-	leader, shown := c.leaderOf(set, primary), shownReplicas(*set, -1, declared)
-	if len(shown.Nodes) == len(set.Nodes) || leader < 0 || shown.Has(membership.NodeID(leader)) {
+	leader := c.leaderOf(set, primary)
+	if declared == 0 || declared >= len(set.Future()) || leader < 0 || slices.Contains(set.Nodes[:declared], membership.NodeID(leader)) {
 		return leader
 	}
-	for _, id := range idsIn(shown.Nodes, shown.InSync) {
+	for _, id := range idsIn(set.Nodes[:declared], set.InSync) {
 		if _, live := c.node(id); live {
 			return id
 		}

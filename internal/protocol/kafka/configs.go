@@ -173,6 +173,10 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 		case name == "min.insync.replicas" && n > majority && s.broker.ReplicaRules().Nodes == 1:
 			warn("a single node has the only replica") // Kafka too waits for no more replicas than there are.
 		case name == segmentBytes && min(n, galgo.SegmentSizeMax)-int64(o.SegmentSize) >= galgo.SegmentSizeUnit:
+			if schema.OwnConfigs(configs)[name] != "" {
+				return newAPIError(kerr.InvalidConfig, "%s=%d: the topic was created with a %s of %d bytes, which is fixed; ask for at most that, or copy the messages to a new topic",
+					name, n, galgo.OptionSegmentSize, o.SegmentSize)
+			}
 			warn("segments never exceed the size that their topic was created with")
 		case name == "min.insync.replicas" && n > majority:
 			return newAPIError(kerr.InvalidConfig, "%s=%d: a batch is acknowledged when %d of the %d replicas have it, so want at most %d", name, n, majority, s.replicas(o), majority)
@@ -219,13 +223,14 @@ func (s *Server) initialOptions(block codec.Options, configs schema.TopicConfigs
 	}
 	entries, _ := block.Entries() // They have just been parsed.
 	if level >= schema.Level5 && !slices.ContainsFunc(entries, func(e galgo.Header) bool { return e.Key.String() == galgo.OptionKeyHash }) {
-		block = appendOption(block, galgo.OptionKeyHash, galgo.StringValue(galgo.KeyHashKafka.String()))
+		block = schema.AppendOption(block, galgo.OptionKeyHash, galgo.StringValue(galgo.KeyHashKafka.String()))
 	}
 	if min(configs.Scaled("flush.messages", 1), configs.Scaled("flush.ms", 1)) < math.MaxInt64 && !s.syncs(&given) && !given.Explicit(galgo.OptionEnforceFsync) {
-		block = appendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true))
+		block = schema.AppendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true))
 	}
 	o, err := schema.ParseTopicOptions(block, partitions)
-	if err != nil || given.Explicit(galgo.OptionSegmentSize) {
+	// Segments are sealed early at segment.bytes, which can be raised again if their fixed size is the largest.
+	if err != nil || given.Explicit(galgo.OptionSegmentSize) || level >= schema.Level5 && !o.PreallocateSegments {
 		return o, err
 	}
 	size := min(max(configs.Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)
@@ -249,10 +254,6 @@ func withConfigs(o schema.TopicOptions, configs map[string]string, partitions ui
 		return o, newAPIError(kerr.InvalidConfig, "%s", detailOf(err))
 	}
 	return o, apiError{}
-}
-
-func appendOption(b codec.Options, key string, value galgo.Value) codec.Options {
-	return codec.AppendField(codec.AppendField(b, galgo.StringValue(key)), value)
 }
 
 func isSetElsewhere(configs map[string]string, name string) bool {

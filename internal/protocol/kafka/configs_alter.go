@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -153,7 +154,8 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 		}
 		return apiError{}
 	}
-	err := cmp.Or(metadata.CheckConfigsLevel(view.Level()), change.Values.CheckSize(), change.Check(view, r.session.Actor.User))
+	exempt, err := change.Check(view, r.session.Actor)
+	err = cmp.Or(metadata.CheckConfigsLevel(view.Level()), change.Values.CheckSize(), err)
 	switch code, _ := galgo.CodeOf(err); {
 	case code == galgo.CodeUnauthorized:
 		d := usersAdmin{r}.deny(detailOf(err))
@@ -166,12 +168,18 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 	case a.validateOnly:
 		return apiError{}
 	}
-	if metadata.ConfigsIn(view).Len() >= metadata.ConfigSetsMax*8/10 {
-		r.conn.Warn("the groups with configs are near their limit; delete the configs of unused groups", slog.Int("limit", metadata.ConfigSetsMax))
+	if owned, limit := metadata.ConfigsIn(view).Share(r.session.Actor); change.Scope == metadata.ConfigsOfGroup && owned >= limit*8/10 {
+		r.conn.Warn("a user's groups with configs are near their limit; delete the configs of unused groups", slog.Uint64("user", uint64(r.session.Actor.User)), slog.Int("limit", limit))
 	}
 	d := usersAdmin{r}.change(schema.OperationAlterConfigs, change)
 	if r.outcome == galgo.CodeInvalidOptionValue {
 		return newAPIError(kerr.PolicyViolation, "the configs would exceed the limit %s", metadata.LimitStateBytes)
+	}
+	if len(exempt) > 0 && !d.failed() {
+		first := broker.Entry{Topic: exempt[0]}
+		first.Stream, _ = view.Stream(galgo.NumericID(first.Topic.Stream))
+		r.conn.Warn("the defaults of brokers do not apply to topics from other protocols, from before level 5, or with configs that conflict with them; set their configs one by one",
+			slog.Int("topics", len(exempt)), slog.String("first", first.FullName()))
 	}
 	return d
 }

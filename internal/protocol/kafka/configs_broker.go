@@ -3,7 +3,6 @@ package kafka
 import (
 	"cmp"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/broker"
 	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -155,16 +153,5 @@ func alterNodeConfigs(r *request, a *configAlteration) apiError {
 	if d := cmp.Or(unusable, r.server.checkGuarantees(configs, &o)); d.failed() {
 		return d
 	}
-	d := a.store(r, metadata.ConfigChange{ConfigSet: metadata.ConfigSet{Scope: metadata.ConfigsOfNode, Name: a.name, Values: schema.NewTopicConfigs(configs)}, From: from})
-	if a.name == "" && !d.failed() && !a.validateOnly {
-		others := slices.DeleteFunc(broker.AccessibleTopics(view, everyTopic), func(e broker.Entry) bool {
-			_, conflict := e.Topic.Options.FollowingDefaults(from, schema.NewTopicConfigs(configs), e.Topic.Partitions)
-			return e.Topic.Options.Configs.FollowsDefaults() && conflict == nil
-		})
-		if len(others) > 0 {
-			r.conn.Warn("the defaults of brokers do not apply to topics from other protocols, from before level 5, or with configs that conflict with them; set their configs one by one",
-				slog.Int("topics", len(others)), slog.String("first", others[0].FullName()))
-		}
-	}
-	return d
+	return a.store(r, metadata.ConfigChange{ConfigSet: metadata.ConfigSet{Scope: metadata.ConfigsOfNode, Name: a.name, Values: schema.NewTopicConfigs(configs)}, From: from})
 }

@@ -27,9 +27,9 @@ func parseNativeOptions(block codec.Options, level schema.Level) (n nativeOption
 		if schema.IsCompactionOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
 			to = &n.cleanup
 		}
-		*to = appendOption(*to, key, e.Value)
+		*to = schema.AppendOption(*to, key, e.Value)
 		if key == galgo.OptionCompaction {
-			alone, _ := schema.ParseTopicOptions(appendOption(nil, key, e.Value), 0) // applyCleanup reports a wrong value.
+			alone, _ := schema.ParseTopicOptions(schema.AppendOption(nil, key, e.Value), 0) // applyCleanup reports a wrong value.
 			n.compact = alone.Configs.Compacted()
 		}
 	}

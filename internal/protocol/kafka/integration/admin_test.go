@@ -99,7 +99,7 @@ func TestCompactTopicKeepsAll(t *testing.T) {
 	wantConfigs(t, n, "t", "cleanup.policy=compact retention.bytes=1 retention.ms=5")
 	wantRetention(n, galgo.Never, galgo.Never)
 	alterConfig(t, n, "t", kmsg.IncrementalAlterConfigOpAppend, "cleanup.policy", "delete")
-	wantRetention(n, 5000, galgo.SegmentSizeDefault)
+	wantRetention(n, 5000, galgo.SegmentSizeMin)
 	alterConfig(t, n, "t", kmsg.IncrementalAlterConfigOpSubtract, "cleanup.policy", "delete")
 	wantRetention(n, galgo.Never, galgo.Never)
 }

@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testenv"
 )
 
 func (c *crew) answers(q kmsg.Request, want string) {
@@ -82,7 +84,7 @@ func TestDeclaredTopicReadsBack(t *testing.T) {
 	stored, err := c.own.Admin().TopicReplicas(t.Context(), kafkaStream, topicT)
 	c.ok(err)
 	c.is(len(stored.Partitions[0].Replicas), "3")
-	c.answers(reassignmentOf("t", []int32{0, 1, 2}, []int32{0, 1}), "Partition:1 INVALID_REPLICATION_FACTOR")
+	c.answers(reassignmentOf("t", []int32{0, 1, 2}, []int32{0}), "Partition:1 INVALID_REPLICATION_FACTOR")
 	c.answers(creationOf("all", 1, 3, "min.insync.replicas=3"), "INVALID_CONFIG")
 }
 
@@ -120,6 +122,67 @@ func TestAssignmentsAreFollowed(t *testing.T) {
 	})
 }
 
+func TestManagerOfATopicReordersItsReplicas(t *testing.T) {
+	t.Parallel()
+	c := crewAt(t, kafkatest.StartCluster(t, withSecret)[1])
+	c.succeeds(creationOf("t", 1, 1))
+	manager := c.as("manager", 0, true)
+	c.Do("PUT /users/manager/permissions", `{"permissions":{"global":{"manage_streams":true}}}`).Want(http.StatusNoContent)
+	first := c.replicasOf("t")[0][0]
+	other := []int32{(first + 1) % 3}
+	manager.succeeds(reassignmentOf("t", other))
+	c.showsReplicas("t", fmt.Sprint([][]int32{other}))
+
+	c.succeeds(reassignmentOf("t", []int32{first}))
+	c.showsReplicas("t", fmt.Sprint([][]int32{{first}}))
+	manager.succeeds(reassignmentOf("t", []int32{first}))
+	manager.answers(reassignmentOf("t", other), "CLUSTER_AUTHORIZATION_FAILED") // The operator has pinned it.
+}
+
+func TestOneNodeReadsBackTheDeclaredFactor(t *testing.T) {
+	t.Parallel()
+	c := crewAt(t, kafkatest.Start(t))
+	c.answers(creationOf("t", 1, 3), "ReplicationFactor:3")
+	c.succeeds(growthOf("t", 2, []int32{0, 0, 0}))
+	c.is(c.replicasOf("t"), "[[0 0 0] [0 0 0]]")
+	c.is(c.conn.Ask(metadataOf("t")).(*kmsg.MetadataResponse).Topics[0].Partitions[0].ISR, "[0 0 0]")
+	c.answers(describeOf(ofTopic, "t", "min.insync.replicas"), "=1 DEFAULT")
+	for _, list := range [][]int32{{0, 0, 0}, {0, 0}, {0}} {
+		c.succeeds(reassignmentOf("t", list, list))
+		c.is(c.replicasOf("t"), fmt.Sprint([][]int32{list, list}))
+	}
+}
+
+func TestSegmentBytesCanBeRaised(t *testing.T) {
+	t.Parallel()
+	c := crewAt(t, withTopic(kafkatest.Start(t), 1, "segment.bytes=1048576"))
+	sendMiB := func(n int) {
+		for range n {
+			_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}})
+			c.ok(err)
+		}
+	}
+	sendMiB(3)
+	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":3`)
+	c.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
+	sendMiB(4)
+	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":4`)
+
+	old := crewAt(t, withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
+	old.answers(editOf(ofTopic, "t", "segment.bytes=4194304"), "INVALID_CONFIG")
+}
+
+func TestSearchesByTimeArePaced(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	c := crewAt(t, withTopic(kafkatest.Start(t), 1))
+	c.succeeds(produceOf(0, plainBatch(1)))
+	q := &kmsg.ListOffsetsRequest{Version: 7, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: make([]kmsg.ListOffsetsRequestTopicPartition, 2500)}}}
+	c.succeeds(q)
+	c.succeeds(q)
+	c.Do("GET /metrics", "").Want(http.StatusOK, `galgo_waits_total{resource="scans"} 1`)
+}
+
 func TestThrottleCountsDuringARequestedMove(t *testing.T) {
 	t.Parallel()
 	c := crewAt(t, kafkatest.StartCluster(t, withSecret, func(c *config.Config) { c.Cluster.MinReplicas, c.Cluster.TransferRate = "1", 64<<10 })[1])
@@ -136,6 +199,8 @@ func TestThrottleCountsDuringARequestedMove(t *testing.T) {
 	}
 	c.succeeds(editOf(ofBroker, "1", "leader.replication.throttled.rate=7700"))
 	hasRate("100000000")
+	_, err := c.own.Admin().SetBalance(t.Context(), client.BalanceChange{RateLimit: new(uint64(100000000))})
+	c.ok(err)
 	c.succeeds(reassignmentOf("t", []int32{0}))
 	hasRate("7700")
 	c.succeeds(editOf(ofBroker, "1", "!leader.replication.throttled.rate"))
