@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"io"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/bench/recordbatch"
@@ -72,6 +74,16 @@ func TestReaderChecksBatches(t *testing.T) {
 	b.SetOffset(3)
 	b[len(b)-1]++
 	wantError(t, r.take(o, 0, b), "wrong checksum")
+}
+
+func TestTurnIsRepeatedOnceAndOnlyIfALeaderMoved(t *testing.T) {
+	for cause, want := range map[error]int{kerr.NotLeaderForPartition: 2, kerr.NotCoordinator: 2, kerr.CorruptMessage: 1} {
+		c, opened := &contender{bench: &bench{talk: io.Discard}, cluster: &cluster{}}, 0
+		_, err := c.turn(t.Context(), row{open: func(context.Context, *cluster) (load, error) { opened++; return load{}, cause }}, 0, "")
+		if err != cause || opened != want {
+			t.Errorf("%v after %d attempts, want %v after %d", err, opened, cause, want)
+		}
+	}
 }
 
 func TestLevel(t *testing.T) {

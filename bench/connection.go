@@ -15,7 +15,7 @@ import (
 )
 
 // A connection speaks Kafka's protocol at less cost than a client library, so that the server is the limit. It uses
-// versions without tagged fields, and never retries: any error ends the row.
+// versions without tagged fields, and never retries: any error ends the turn.
 type connection struct {
 	net.Conn
 	sent, received int32 // correlation ids

@@ -2,8 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
 
 // A contender is one of the systems that take turns. Its cluster stays for all rows, because a JVM needs minutes to
@@ -43,8 +46,23 @@ const (
 	keptBytesMax = 2 << 30
 )
 
-// turn runs the load of a row once, and checks what the cluster has stored. profile is a file for perf, or empty.
-func (c *contender) turn(ctx context.Context, r row, d time.Duration, profile string) (s sample, err error) {
+// turn starts once more with new topics if a leader has moved, because the clients do not follow it.
+func (c *contender) turn(ctx context.Context, r row, d time.Duration, profile string) (sample, error) {
+	s, err := c.attempt(ctx, r, d, profile)
+	if !errors.Is(err, kerr.NotLeaderForPartition) && !errors.Is(err, kerr.NotCoordinator) {
+		return s, err
+	}
+	fmt.Fprintf(c.talk, "%s/%d, %s: repeating the turn after: %v\n", r.name, c.nodes, c.name, err)
+	if err := c.closeLoad(ctx); err != nil {
+		return s, err
+	}
+	s, err = c.attempt(ctx, r, d, profile)
+	s.repeated = true
+	return s, err
+}
+
+// attempt runs the load of a row once, and checks what the cluster has stored. profile is a file for perf, or empty.
+func (c *contender) attempt(ctx context.Context, r row, d time.Duration, profile string) (s sample, err error) {
 	ctx, cancel := context.WithTimeout(ctx, d+turnTimeout)
 	defer cancel()
 	if err := c.open(ctx, r); err != nil {

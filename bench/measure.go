@@ -35,8 +35,9 @@ type side struct {
 type sample struct {
 	outcome
 	usage
-	peak    int64   // resident bytes of the largest node
-	foreign float64 // share of the machine that other programs used
+	peak     int64   // resident bytes of the largest node
+	foreign  float64 // share of the machine that other programs used
+	repeated bool    // a leader moved in the first attempt
 }
 
 func (s sample) rate() float64           { return float64(s.count) / s.took.Seconds() }
@@ -58,11 +59,12 @@ func (b *bench) runRows(ctx context.Context, rows []row, all []*contender) (fail
 				err = c.closeLoad(ctx)
 			}
 		}
-		verb := "took"
+		name := fmt.Sprint(r.name, "/", all[0].nodes)
 		if err != nil {
-			verb, failures = "failed after", errors.Join(failures, fmt.Errorf("%s/%d: %w", r.name, all[0].nodes, err), stopAll(all))
+			fmt.Fprintf(b.talk, "%s failed: %v\n", name, err)
+			failures = errors.Join(failures, fmt.Errorf("%s failed; its error is above", name), stopAll(all))
 		}
-		fmt.Fprintf(b.talk, "%s/%d %s %v\n", r.name, all[0].nodes, verb, time.Since(start).Round(time.Second))
+		fmt.Fprintf(b.talk, "%s took %v\n", name, time.Since(start).Round(time.Second))
 	}
 	return errors.Join(failures, stopAll(all))
 }

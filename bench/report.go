@@ -77,6 +77,9 @@ func (r result) notes() (notes []string) {
 		if !s.warm {
 			doubts = append(doubts, "`-warm` cut its warm-up short")
 		}
+		if slices.ContainsFunc(s.turns, func(s sample) bool { return s.repeated }) {
+			doubts = append(doubts, "a turn was repeated because a leader moved")
+		}
 		if share := s.median(sample.compilingShare); share > 0.05 {
 			doubts = append(doubts, fmt.Sprintf("compiling took %.0f %% of its CPU time", 100*share))
 		}

@@ -48,6 +48,9 @@ func (c *cluster) createTopic(ctx context.Context, partitions int) (_ *topic, er
 	// The bare server has no metadata, and takes the number of partitions from the name.
 	t := &topic{cluster: c, name: fmt.Sprintf("load%d-%d", c.created, partitions), partitions: partitions}
 	err = retry(ctx, func() error {
+		if err := c.checkAllJoined(ctx); err != nil {
+			return err
+		}
 		_, err := kadm.NewClient(c.admin).CreateTopic(ctx, int32(partitions), int16(len(c.addresses)), nil, t.name)
 		if errors.Is(err, kerr.TopicAlreadyExists) { // after a timeout
 			return nil
@@ -67,6 +70,16 @@ func (c *cluster) createTopic(ctx context.Context, partitions int) (_ *topic, er
 	}
 	t.acknowledge(int64(partitions), 0)
 	return t, retry(ctx, func() error { return t.findLeaders(ctx) })
+}
+
+// checkAllJoined keeps a topic from being created while a node is starting, which would then lead none of its partitions.
+func (c *cluster) checkAllJoined(ctx context.Context) error {
+	request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
+	response, err := request.RequestWith(ctx, c.admin)
+	if err == nil && len(response.Brokers) != len(c.addresses) {
+		err = fmt.Errorf("%d of %d nodes have joined the cluster", len(response.Brokers), len(c.addresses))
+	}
+	return err
 }
 
 // retry repeats a step of the setup for a minute, because a new cluster or topic refuses requests at first.
