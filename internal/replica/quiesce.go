@@ -21,6 +21,8 @@ type quiescer struct {
 
 	position      vsr.Position // at the last check
 	writtenAt     uint64       // tick at which the primary last saw a new head; 0: never
+	busyUntil     uint64       // tick before which the primary expects another op, and sends no quiesce
+	early         *vsr.Message // a quiesce message that waits for the end of the turn; see step
 	peers         []agreement  // by replica; nil if there is none
 	linksDown     uint32       // a bit for each replica with a broken connection that the core has not been told yet
 	awaitsPrimary bool         // the core has yet to be told to wait for its primary
@@ -60,8 +62,10 @@ func (q *quiescer) noteHeartbeats(c *vsr.Core, coreTick uint64) {
 
 func (q *quiescer) noteSilent(c *vsr.Core) { c.NoteSilent(q.members.Replicas(q.links.silent)) }
 
-// tick makes an idle primary send quiesce if it has had no new op for a heartbeat interval. It repeats that at the same
-// interval for the backups that have not responded.
+// tick makes an idle primary send quiesce, and repeats that at the heartbeat interval for the backups that have not responded.
+//
+// After ops that were less than an interval apart, it first waits for an interval without one. After a single op it does
+// not: the message then travels with the commit point, which saves the heartbeats and a round trip.
 func (q *quiescer) tick(c *vsr.Core) {
 	if q.links.cfg.Shards == 0 || !c.IsPrimary() {
 		return
@@ -69,9 +73,12 @@ func (q *quiescer) tick(c *vsr.Core) {
 	now := *q.links.now
 	position, idle := c.Idle()
 	if position.Head != q.position.Head {
+		if q.writtenAt > 0 && now-q.writtenAt < q.links.interval {
+			q.busyUntil = now + q.links.interval
+		}
 		q.writtenAt = now
 	}
-	if q.position = position; !idle || q.writtenAt > 0 && now-q.writtenAt < q.links.interval {
+	if q.position = position; !idle || now < q.busyUntil {
 		return
 	}
 	for to := range q.members.others() {
@@ -96,10 +103,20 @@ func (q *quiescer) declare(c *vsr.Core, kind vsr.MessageKind, to uint8, l *shard
 	q.of.Touch()
 }
 
-// step handles quiesce and quiesce_ok from the current process of another node.
+// step handles quiesce and quiesce_ok from the current process of another node. A backup that has just learned of a commit
+// is not idle before its turn has applied the op, so the message waits for that, as if the network had delayed it.
 func (q *quiescer) step(m *vsr.Message) {
 	c := q.of.Core()
 	q.review(c)
+	if m.Kind == vsr.MessageQuiesce && c.Due() && c.CommitMin() < m.Op {
+		q.early = new(*m)
+		return
+	}
+	q.agree(c, m)
+}
+
+// agree accepts a declaration if this replica is idle at the same position.
+func (q *quiescer) agree(c *vsr.Core, m *vsr.Message) {
 	position, idle := c.Idle()
 	from, member := c.MemberOf(m)
 	if q.links.cfg.Shards == 0 || !idle || !member || position != (vsr.Position{View: m.View, Head: m.Op}) {
@@ -121,14 +138,22 @@ func (q *quiescer) step(m *vsr.Message) {
 	q.of.Touch()
 }
 
-// review revokes all declarations unless the replica is still idle at the same position.
+// review revokes all declarations unless the replica is still idle at the same position. It then handles a message that has waited.
 func (q *quiescer) review(c *vsr.Core) {
-	if q.peers == nil {
-		return
+	if q.peers != nil {
+		if position, idle := c.Idle(); !idle || position != q.position {
+			if position.View == q.position.View && position.Head > q.position.Head {
+				c.NoteHeartbeatSent(int(*q.links.now - q.links.sentAt))
+			}
+			q.revokeAll(c)
+			c.Wake()
+		}
 	}
-	if position, idle := c.Idle(); !idle || position != q.position {
-		q.revokeAll(c)
-		c.Wake()
+	if m := q.early; m != nil {
+		q.early = nil
+		if m.Boot == q.links.nodes[m.From].boot {
+			q.agree(c, m)
+		}
 	}
 }
 

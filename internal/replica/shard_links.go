@@ -22,6 +22,7 @@ type shardLinks struct {
 	// beat numbers the heartbeats and the quiesce messages of this shard together, so that a receiver can tell in
 	// which order they were sent.
 	beat   uint64
+	sentAt uint64             // tick of the last heartbeats over all links
 	nodes  []peerNode         // by node id
 	all    []*shardLink       // of all nodes, oldest first
 	known  int                // no node from this id on has been heard or probed
@@ -114,6 +115,9 @@ func (s *shardLinks) link(node membership.NodeID, shard uint32) *shardLink {
 // tick ends the agreements with shards that have been silent for an election timeout, and sends heartbeats if they are
 // due.
 func (s *shardLinks) tick(due bool) {
+	if due {
+		s.sentAt = *s.now
+	}
 	if *s.now >= s.timeout {
 		s.silent = membership.Everyone
 	}

@@ -71,6 +71,17 @@ func (c *Core) NoteHeartbeat(replica uint8, ago int) {
 	}
 }
 
+// NoteHeartbeatSent records that this replica's host has sent its last heartbeats ago ticks ago. If they have stood for
+// those of this primary to all backups, its next one is due an interval after them, and not as soon as it wakes.
+func (c *Core) NoteHeartbeatSent(ago int) {
+	for i := range c.peers {
+		if uint8(i) != c.replica && !c.peers[i].quiesced {
+			return
+		}
+	}
+	c.clocks.heartbeat = min(c.clocks.heartbeat, ago)
+}
+
 // NoteSilent passes the replicas whose nodes the host has not heard for an election timeout, with a
 // bit for each. An idle primary does not stay awake for them. If one returns, it suspects the
 // primary or requests the view, which wakes the group.

@@ -13,7 +13,7 @@ const unwrittenMax = 8 << 20
 const logLimitFactor = 4
 
 // throttle holds requests back while the disk is behind, so that clients slow down to the pace of
-// the disk. It refuses the requests if the disk is failing.
+// the disk. It refuses the requests if the disk is failing. It also paces the sends that wake groups.
 type throttle struct {
 	*env
 	segments *segmentWriter
@@ -22,6 +22,7 @@ type throttle struct {
 	window   *writeWindow
 
 	blocked []*dataGroup // groups whose queued requests are held back
+	wakes   wakeQueue
 }
 
 // tooFarBehind reports whether the group's segments, or the shard's segments or checkpoints, lag
@@ -38,6 +39,10 @@ func (t *throttle) failing() bool { return t.segments.failing() || t.ckpt.failin
 
 // blocks reports whether the group's queued requests must wait before they are proposed.
 func (t *throttle) blocks(g *dataGroup) bool {
+	return t.awaitsDisk(g) || !t.wakes.admits(g, t.groups.now())
+}
+
+func (t *throttle) awaitsDisk(g *dataGroup) bool {
 	if t.window.delaysImports() && g.importsNext() {
 		return true
 	}
@@ -51,7 +56,7 @@ func (t *throttle) diskFull(g *dataGroup) bool {
 
 // watch remembers a group whose queued requests are held back, so that unblock resumes it.
 func (t *throttle) watch(g *dataGroup) {
-	if len(g.queue) > 0 && !g.inBlocked && t.blocks(g) {
+	if len(g.queue) > 0 && !g.inBlocked && t.awaitsDisk(g) {
 		g.inBlocked = true
 		t.blocked = append(t.blocked, g)
 	}
@@ -61,10 +66,11 @@ func (t *throttle) watch(g *dataGroup) {
 // event may wake them. It refuses requests that wait for failing writes, so that clients can try
 // another node.
 func (t *throttle) unblock() {
+	t.wakes.turn(t.groups)
 	kept := t.blocked[:0]
 	for _, g := range t.blocked {
 		switch {
-		case g.gone || !t.blocks(g):
+		case g.gone || !t.awaitsDisk(g):
 			g.inBlocked = false
 			t.groups.activate(g)
 			continue

@@ -27,6 +27,7 @@ type dataGroup struct {
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
 	inBacklog    bool // it is in resumer.backlog
+	wake         wakeState
 	held         bool // it is in Cutter.held
 	gone         bool // it was removed; the completions of running jobs check this
 	filesRemoved bool // after gone
@@ -68,7 +69,7 @@ type dataGroup struct {
 // hasWork reports whether the group has requests or a purge to handle once this replica becomes the
 // primary or stops being the primary, a deletion to retry, or a catch-up to end.
 func (g *dataGroup) hasWork() bool {
-	return len(g.queue) > 0 || g.spec.PurgeGeneration > g.machine.Generation() || g.postponed || g.hasCatchUpToEnd()
+	return len(g.queue) > 0 && g.wake != wakeWaiting || g.spec.PurgeGeneration > g.machine.Generation() || g.postponed || g.hasCatchUpToEnd()
 }
 
 // entryOf converts a prepare to the input of the state machine.

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"maps"
 	"testing"
 
 	"galgo/internal/membership"
@@ -270,5 +271,28 @@ func TestQuiescedGroupsCompareTheirStates(t *testing.T) {
 	c.run(idleCompare)
 	if c.run(2 * idleCompare); c.frames[vsr.MessageRequestHash] != 2*2 || c.frames[vsr.MessageCommit] > 0 {
 		t.Errorf("%v in two intervals, want two rounds and no commit message", c.frames)
+	}
+}
+
+func TestSingleOpCostsTwoRoundTrips(t *testing.T) {
+	c := newIdleCluster(t, 3)
+	c.shards[0].store(3, 10)
+	drive(c.shards[0], c.execs[0])
+	c.run(3)
+	delete(c.frames, vsr.MessageShardHeartbeat)
+	want := map[vsr.MessageKind]int{vsr.MessagePrepare: 2, vsr.MessageCommit: 2, vsr.MessagePrepareOk: 4, vsr.MessageQuiesce: 2, vsr.MessageQuiesceOk: 2}
+	if awake := c.awake(0) + c.awake(1) + c.awake(2); !maps.Equal(c.frames, want) || awake > 0 {
+		t.Errorf("%d replicas are awake after %v, want none after %v", awake, c.frames, want)
+	}
+	c.wantQuiesced()
+}
+
+func TestBusyGroupDoesNotQuiesceBetweenItsOps(t *testing.T) {
+	c := newIdleCluster(t, 3)
+	for i := range 5 {
+		c.shards[0].store(3, 10)
+		if c.run(idleHeartbeat - 2); i > 0 && c.frames[vsr.MessageQuiesce] > 0 {
+			t.Fatalf("op %d has caused %v", i+1, c.frames)
+		}
 	}
 }
