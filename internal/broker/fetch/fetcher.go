@@ -223,7 +223,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 			return reply.Code, nil
 		}
 		request.Handle = reply.Handle
-		into.plan.Decompression = decompression
+		into.plan.Decompression, into.plan.Now = decompression, f.service.cfg.Clock.Now()
 		if f.ahead.serve(into) {
 			return galgo.CodeOK, nil
 		}

@@ -98,11 +98,7 @@ func (l *Log) Resume(offset int64) int64 {
 // is called if there are messages, and needs Messages.Keep to keep them. The caller reserves the memory.
 func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrategy, count uint32, bytes int, use func(*Messages)) (Span, galgo.Code) {
 	p, base := l.partition, l.Base()
-	if from.Kind == galgo.PollFromOffset {
-		from.Value -= min(from.Value, base)
-	}
-	request := backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits}
-	span, code := f.scan(ctx, p, request, l.PassThrough, func(m *Messages) {
+	span, code := f.scan(ctx, p, l.request(from, count, bytes), l.PassThrough, func(m *Messages) {
 		if m.plan.Generation == p.PurgeGeneration {
 			m.First, m.Last, m.Earliest = m.First+base, m.Last+base, m.plan.First+base
 			use(m)
@@ -112,6 +108,13 @@ func (f *Fetcher) ReadLog(ctx context.Context, l *Log, from galgo.PollingStrateg
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
 	return Span{span.Generation, base + span.First, base + span.End, span.Beyond}, code
+}
+
+func (l *Log) request(from galgo.PollingStrategy, count uint32, bytes int) backend.PollRequest {
+	if from.Kind == galgo.PollFromOffset {
+		from.Value -= min(from.Value, l.Base())
+	}
+	return backend.PollRequest{Strategy: from, Count: count, Bytes: max(bytes, 1), Uncommitted: l.Uncommitted, EarlyCommits: l.EarlyCommits}
 }
 
 // IsPrimary reports whether this node is the primary of the partition, as far as it knows.

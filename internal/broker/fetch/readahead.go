@@ -11,17 +11,18 @@ import (
 )
 
 const (
-	// readAheadMin is the smallest response, in bytes, after which the next one is read ahead. A smaller one is read
+	// ReadAheadMin is the smallest response, in bytes, after which the next one is read ahead. A smaller one is read
 	// faster than another goroutine wakes up.
-	readAheadMin = 128 << 10
+	ReadAheadMin = 128 << 10
 	// readAheadTTL is how long messages that were read ahead keep their memory if no poll takes them.
 	readAheadTTL = time.Second
 )
 
 // readAhead reads the next messages of a consumer that reads sequentially from disk, while the last response is being sent.
 type readAhead struct {
-	expected pollKey   // the poll that would continue the last one
-	pending  *prefetch // may be nil
+	expected pollKey    // the poll that would continue the last one
+	pending  *prefetch  // may be nil
+	logs     *LogsAhead // may be nil
 }
 
 type pollKey struct {
@@ -44,7 +45,10 @@ type prefetch struct {
 var freeAheads = sync.Pool{New: func() any { return new(partition.ReadAhead) }}
 
 // DropReadAhead frees the messages that were read ahead. Call it when the connection closes or waits for memory.
-func (f *Fetcher) DropReadAhead() { f.ahead.serve(nil) }
+func (f *Fetcher) DropReadAhead() {
+	f.ahead.serve(nil)
+	f.ahead.logs.Drop()
+}
 
 // follow is called with the result of each poll. It reads ahead if the poll has continued the previous one.
 func (a *readAhead) follow(s *Service, request *backend.PollRequest, m *Messages) {
@@ -52,7 +56,7 @@ func (a *readAhead) follow(s *Service, request *backend.PollRequest, m *Messages
 	sequential := key == a.expected
 	key.first = m.Last + 1
 	a.expected = key
-	if !sequential || m.Bytes < readAheadMin || !m.plan.OnDisk() {
+	if !sequential || m.Bytes < ReadAheadMin || !m.plan.OnDisk() {
 		return
 	}
 	p := s.newPrefetch(2 * int64(m.Bytes)) // If the next messages are larger than that, their poll reads them.
@@ -72,7 +76,7 @@ func (a *readAhead) follow(s *Service, request *backend.PollRequest, m *Messages
 func (a *readAhead) serve(m *Messages) bool {
 	p := a.pending
 	if p == nil {
-		return false
+		return m != nil && a.logs.serve(m)
 	}
 	a.pending = nil
 	p.service.cfg.Clock.Wait(context.Background(), p.read, time.Time{})
@@ -82,14 +86,27 @@ func (a *readAhead) serve(m *Messages) bool {
 	return p.finish(m)
 }
 
-// newPrefetch returns nil if too many connections read ahead, or if more than half of the memory would be in use.
-func (s *Service) newPrefetch(charge int64) *prefetch {
+// beginReadAhead reserves memory, unless too many connections read ahead, or more than half of the memory would be in use.
+func (s *Service) beginReadAhead(charge int64) bool {
 	memory := s.cfg.Memory.Usage()
 	if memory.Used+charge > memory.Limit/2 || !s.readAheads.TryAcquire(1) {
-		return nil
+		return false
 	}
 	if !s.cfg.Memory.TryAcquire(charge) {
 		s.readAheads.Release(1)
+		return false
+	}
+	return true
+}
+
+func (s *Service) endReadAhead(charge int64) {
+	s.cfg.Memory.Release(charge)
+	s.readAheads.Release(1)
+}
+
+// newPrefetch returns nil if beginReadAhead refuses.
+func (s *Service) newPrefetch(charge int64) *prefetch {
+	if !s.beginReadAhead(charge) {
 		return nil
 	}
 	return &prefetch{service: s, charge: charge, read: make(chan struct{}), ahead: freeAheads.Get().(*partition.ReadAhead)}
@@ -115,7 +132,6 @@ func (p *prefetch) finish(m *Messages) (served bool) {
 	p.ahead.Reset()
 	freeAheads.Put(p.ahead)
 	p.ahead = nil
-	p.service.cfg.Memory.Release(p.charge)
-	p.service.readAheads.Release(1)
+	p.service.endReadAhead(p.charge)
 	return served
 }

@@ -25,6 +25,8 @@ const (
 	// in the frame.
 	fetchCopies   = 3
 	fetchZstdFrom = 10
+	// largeBatch is the size from which it is worth a shorter response not to read a batch in vain.
+	largeBatch = 128 << 10
 )
 
 // fetchPartition is a partition that a consumer fetches.
@@ -57,6 +59,7 @@ type fetched struct {
 	log      partitionLog
 	code     int16
 	has      offsets
+	next     int64            // the offset after its records
 	nearer   int32            // the replica that the consumer should read instead, or -1
 	from, to int              // the range of its records in the buffer
 	shared   []records.Shared // those of its records that are not in the buffer
@@ -110,6 +113,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	}
 	r.conn.Begin()
 	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, uncommitted: q.IsolationLevel != readCommitted, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
+	r.conn.Fetcher().UseLogsAhead(session.ahead.logs)
 	r.afterwards(f.release)
 	r.encoded = func(frame []byte) (net.Buffers, int) { return f.keepFrame(frame, q.IsFlexible()) }
 	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
@@ -126,6 +130,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	}
 	response.SessionID = session.end(f.parts)
 	f.noteStarved(response.SessionID != 0)
+	session.ahead.follow(f, response.SessionID != 0)
 	return response
 }
 
@@ -155,6 +160,7 @@ func (f *fetching) readOnce(all []*fetchPartition, last bool) {
 		if p.code == 0 {
 			p.nearer = f.nearer(&p.log, f.rack)
 			w.offset = p.log.Resume(w.offset)
+			p.next = w.offset
 			stats := &p.log.Stats
 			p.log.Uncommitted, p.log.EarlyCommits = f.uncommitted, true
 			p.has = offsetsOf(p.log.KnownSpan(), f.uncommitted)
@@ -277,8 +283,12 @@ func (f *fetching) readOutOfRange(p *fetched) galgo.Code {
 }
 
 func (f *fetching) readHere(p *fetched) galgo.Code {
-	limit, count, next := min(p.bytes, f.remaining), uint32(math.MaxUint32), p.offset
+	limit, count := min(p.bytes, f.remaining), uint32(math.MaxUint32)
 	if limit <= 0 && f.messages > 0 {
+		if !p.log.Stats.Behind && p.has.first <= p.offset && p.offset < p.has.end { // A later fetch reads it, and finds any error.
+			f.urgent = true
+			return galgo.CodeOK
+		}
 		count = 0
 	}
 	found := false
@@ -291,7 +301,7 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 			f.lacking = m.Bytes
 		default:
 			f.take(p, m)
-			next = int64(m.Last) + 1
+			p.next = int64(m.Last) + 1
 		}
 	})
 	p.has = offsetsOf(span, f.uncommitted)
@@ -301,7 +311,7 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	if code == galgo.CodeOK && count > 0 && !found && int64(span.End) <= p.offset && p.offset < p.has.end {
 		f.passAborted(p)
 	}
-	f.urgent = f.urgent || next < p.has.end
+	f.urgent = f.urgent || p.next < p.has.end
 	return code
 }
 
@@ -324,6 +334,7 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	f.takeBuffer()
 	style := p.log.style()
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
+	style.Memos = m.Memos
 	memory, before := max(m.Trim(), m.Bytes), len(f.encoder.Shared)
 	style.Share = memory <= (fetchCopies-1)*m.Bytes // A read buffer may be far larger than its messages.
 	longer, plain := f.encoder.Append(f.bytes, m.Chunks, style)
@@ -333,6 +344,9 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	p.from, p.to = len(f.bytes), len(longer)
 	f.bytes, f.plain = longer, f.plain+plain
 	f.messages, f.stored, f.remaining = f.messages+int(m.Count), f.stored+m.Bytes, f.remaining-m.Bytes
+	if n := len(p.shared); n > 0 && len(p.shared[n-1].Records) > max(f.remaining, largeBatch) {
+		f.remaining = 0 // Another such batch would be read, and not fit.
+	}
 }
 
 // readCode converts a broker code for a read, as request.code does. A read has no unknown outcome, and the Java

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"iter"
 	"log/slog"
 	"math"
 	"math/rand/v2"
@@ -33,6 +34,8 @@ type fetchSession struct {
 	order     []*fetchPartition
 	byName    map[partitionName]*fetchPartition
 	counted   int // this session's part of dataState.sessionPartitions
+
+	ahead fetchAhead // outlasts a session, and works without one
 }
 
 // begin applies a request to the session, and returns the partitions in the order in which to read
@@ -41,8 +44,8 @@ func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*fetchPartitio
 	byID, data := q.Version >= fetchIDsFrom, r.server.data
 	switch {
 	case q.SessionEpoch <= 0:
-		s.close(data)
-		*s = fetchSession{id: 1 + rand.Int32N(math.MaxInt32), byID: byID, byName: map[partitionName]*fetchPartition{}}
+		s.forget(data)
+		s.id, s.byID, s.byName = 1+rand.Int32N(math.MaxInt32), byID, map[partitionName]*fetchPartition{}
 	case s.id == 0 || q.SessionID != s.id:
 		return nil, kerr.FetchSessionIDNotFound
 	case q.SessionEpoch != s.epoch:
@@ -59,7 +62,7 @@ func (s *fetchSession) begin(r *request, q *kmsg.FetchRequest) ([]*fetchPartitio
 		r.server.broker.Limits().Refused(limitFetchSessions, slog.String("address", r.conn.Address))
 	}
 	if q.SessionEpoch < 0 || longName || full {
-		s.close(data)
+		s.forget(data)
 		if q.SessionEpoch > 0 {
 			return nil, kerr.FetchSessionIDNotFound
 		}
@@ -103,17 +106,32 @@ func (s *fetchSession) end(parts []fetched) int32 {
 		return 0
 	}
 	s.order = s.order[:0]
-	for _, served := range []bool{false, true} {
-		for i := range parts {
-			if p := &parts[i]; (p.to > p.from) == served {
-				s.order = append(s.order, p.fetchPartition)
-			}
-		}
+	for p := range servedLast(parts) {
+		s.order = append(s.order, p.fetchPartition)
 	}
 	return s.id
 }
 
-func (s *fetchSession) close(data *dataState) {
+// servedLast yields the partitions that have returned no records, and then the others.
+func servedLast(parts []fetched) iter.Seq[*fetched] {
+	return func(yield func(*fetched) bool) {
+		for _, served := range []bool{false, true} {
+			for i := range parts {
+				if p := &parts[i]; (p.to > p.from) == served && !yield(p) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *fetchSession) forget(data *dataState) {
 	s.count(data, 0)
-	*s = fetchSession{}
+	*s = fetchSession{ahead: s.ahead}
+}
+
+// close is for the end of the connection.
+func (s *fetchSession) close(data *dataState) {
+	s.forget(data)
+	s.ahead.logs.Drop()
 }

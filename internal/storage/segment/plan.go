@@ -1,6 +1,9 @@
 package segment
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Plan locates the messages of a poll, in files and in memory, as of the call of Store.Plan. It
 // keeps its batches in memory until it is reused or Reset.
@@ -13,6 +16,8 @@ type Plan struct {
 	Beyond Beyond
 	// Decompression is set by the reader, after Store.Plan.
 	Decompression Decompression
+	// Now is set by a reader that may rely on the recent checks of others; see sharedCheck.
+	Now time.Time
 	// Tally is nil unless the query has asked for it.
 	Tally *Tally
 
@@ -146,6 +151,7 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 		if p.hidden.Has(r.base) {
 			continue
 		}
+		r.prepareCheck()
 		p.memory = append(p.memory, *r)
 		bytes += len(r.body)
 		messages += uint64(r.count)

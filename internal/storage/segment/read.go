@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"galgo/internal/batch"
 	"galgo/internal/storage/disk"
@@ -21,6 +22,9 @@ type Reply struct {
 	Count  uint32 // messages
 	First  uint64 // offsets of the first and the last message, if Count > 0
 	Last   uint64
+	// Memos has an entry for each chunk, as far as it reaches. Unless that is nil, readers of the same verified bytes may keep
+	// a value there that they derive from them, such as the checksum of their protocol. It is 0 after a verification.
+	Memos []*atomic.Uint64
 
 	// Only the first and the last batch can be partial. A partial batch gets a new header.
 	headers *[2][batch.HeaderSize]byte // allocated separately, so that a Reply can be moved
@@ -77,7 +81,11 @@ func (p *Plan) readMemory(batches []tailBatch, r *Reply) (full bool, err error) 
 		if short != nil || !p.intact(&batches[i]) {
 			return false, p.corruptInMemory()
 		}
+		at := len(r.Chunks)
 		full, err = r.add(p, batches[i].body, &head)
+		if len(r.Chunks) > at && p.sharesCheck(&batches[i]) {
+			r.setMemo(at, &batches[i].check.memo)
+		}
 	}
 	return full, err
 }
@@ -90,6 +98,8 @@ func (p *Plan) corruptInMemory() error {
 
 func (r *Reply) reset() {
 	clear(r.Chunks)
+	clear(r.Memos)
+	r.Memos = r.Memos[:0]
 	kept, total := r.buffers[:0], 0
 	for _, b := range r.buffers {
 		total += cap(b)
@@ -254,7 +264,7 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	defer log.Close()
 	w := walker{
 		seg: s.seg, file: log, partition: uint64(p.cfg.Partition), end: s.end, next: s.seg.base,
-		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), buffer: r.window,
+		encryptor: p.cfg.encryptor(s.seg.generation), readSize: p.window(s), inPieces: true, buffer: r.window,
 	}
 	if i == 0 || p.want.offset() > s.seg.base {
 		e, found, err := p.locate(s, log)

@@ -1,6 +1,9 @@
 package segment
 
-import "slices"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // ReadAhead reads the messages that a consumer will probably poll next, while the consumer
 // processes the previous response. It is only a cache: the next poll is planned as usual, and gets
@@ -18,15 +21,25 @@ type ReadAhead struct {
 // or known corruption.
 func (a *ReadAhead) Follow(p *Plan, r *Reply, limit int) bool {
 	a.Reset()
-	next := p.hidden.Skip(r.Last + 1)
+	return r.Count > 0 && a.planFrom(p, p.hidden.Skip(r.Last+1), limit)
+}
+
+// Expect is Follow for a poll by offset that is expected to have the plan p.
+func (a *ReadAhead) Expect(p *Plan) bool {
+	a.Reset()
+	return a.planFrom(p, p.want.value, p.bytes)
+}
+
+func (a *ReadAhead) planFrom(p *Plan, next uint64, limit int) bool {
 	switch {
-	case r.Count == 0, len(p.spans) == 0, !p.plain(&p.spans[0]), len(p.spans[0].unwritten) > 0:
+	case len(p.spans) == 0, !p.plain(&p.spans[0]), len(p.spans[0].unwritten) > 0:
 		return false
 	case len(p.spans) > 1 && next >= p.spans[1].seg.base, len(p.memory) > 0 && next >= p.memory[0].base:
 		return false
 	}
 	a.plan = Plan{cfg: p.cfg, want: target{value: next}, count: p.count, bytes: min(p.bytes, limit), spans: append(a.plan.spans, p.spans[0])}
 	a.plan.limit, a.plan.hidden, a.plan.Decompression.Pool = p.limit, p.hidden, p.Decompression.Pool
+	a.plan.First, a.plan.Decompression.PassThrough = p.First, p.Decompression.PassThrough
 	a.bytes = p.bytes
 	return true
 }
@@ -49,11 +62,25 @@ func (a *ReadAhead) Serve(p *Plan, r *Reply) bool {
 	if p.want != a.plan.want || p.search.wanted > 0 || p.count != a.plan.count || p.bytes != a.bytes {
 		return false
 	}
+	if codecs := p.Decompression.PassThrough; codecs != a.plan.Decompression.PassThrough || codecs != 0 && p.First != a.plan.First {
+		return false // A batch that passes through might have deleted messages.
+	}
 	if from, to := p.want.value, a.reply.Last+1; to > p.limit || !slices.Equal(p.hidden.Within(from, to), a.plan.hidden.Within(from, to)) {
 		return false
 	}
 	*r, a.reply, a.whole = a.reply, *r, false
 	return true
+}
+
+// Reply returns the reply that Read fills, so that the caller can lend it buffers and prepare the messages.
+func (a *ReadAhead) Reply() *Reply { return &a.reply }
+
+// AddMemos gives a memo to each chunk that Read has read.
+func (a *ReadAhead) AddMemos() {
+	memos := make([]atomic.Uint64, len(a.reply.Chunks))
+	for i := range memos {
+		a.reply.setMemo(i, &memos[i])
+	}
 }
 
 // Reset discards the plan and the messages, and keeps the buffers for reuse.

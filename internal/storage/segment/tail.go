@@ -18,6 +18,7 @@ type tailBatch struct {
 	op     uint64
 	// imported is the size of the operation that has imported the batch among others, or 0. The batch then has no sum.
 	imported int
+	check    *sharedCheck // nil until the batch is polled, and for a small one
 }
 
 func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }

@@ -44,6 +44,9 @@ const partialVerifyRatio = 8
 // intact reports whether the part of a batch in memory that the plan may return is free of
 // corruption.
 func (p *Plan) intact(r *tailBatch) bool {
+	if p.sharesCheck(r) {
+		return r.intactAt(p.Now)
+	}
 	if p.count <= r.count/partialVerifyRatio && !batch.Batch(r.body).IsCompressed() && p.want == (target{value: p.want.value}) { // by offset
 		from := uint32(max(p.want.value, r.base) - r.base)
 		if batch.Batch(r.body).ValidatePart(from, from+p.count) == nil {
@@ -88,7 +91,7 @@ func (st *Store) Refresh(b Batch) {
 		i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op })
 		for body := range batch.All(b.Body) { // The first batches of an import may have left the tail.
 			if i >= 0 && i < len(live) && live[i].base == body.BaseOffset() {
-				live[i].body, live[i].sum = body, b.Sum
+				live[i].body, live[i].sum, live[i].check = body, b.Sum, nil
 				i++
 			}
 		}

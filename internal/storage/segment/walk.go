@@ -15,6 +15,10 @@ const (
 	windowMax = 4 << 20
 )
 
+// windowPiece is how much of its window a poll reads at once, unless a record is larger. The record is then verified while it
+// is in the CPU cache, and a large one that does not fit into the reply is not read.
+const windowPiece = 128 << 10
+
 // walker iterates over the records of a .log file and verifies each one: its checksums, that its
 // offset and timestamp continue the previous record, and that it ends within the readable range. It
 // verifies encrypted records without decrypting them; see decrypt.
@@ -30,7 +34,9 @@ type walker struct {
 
 	window   []byte // bytes of the .log file, starting at position at
 	at       uint64
-	readSize int                // bytes to read at once
+	unread   uint64             // bytes by which the window can grow
+	readSize int                // size of a window
+	inPieces bool               // see windowPiece
 	buffer   func(n int) []byte // allocates a window; records share its memory
 }
 
@@ -119,16 +125,22 @@ func (w *walker) checkHead(r *recordHead) error {
 
 // bytes returns the next n bytes. It reads a new window if they are not in this one.
 func (w *walker) bytes(n uint64) ([]byte, error) {
-	if w.pos >= w.at && w.pos+n <= w.at+uint64(len(w.window)) {
-		from := w.pos - w.at
-		return w.window[from : from+n : from+n], nil
+	if w.pos < w.at || w.pos+n > w.at+uint64(len(w.window))+w.unread {
+		w.unread = min(max(n, uint64(w.readSize)), w.end-w.pos)
+		w.window, w.at = w.newWindow(int(w.unread))[:0], w.pos
 	}
-	size := min(max(n, uint64(w.readSize)), w.end-w.pos)
-	w.window, w.at = w.newWindow(int(size)), w.pos
-	if got, err := w.file.ReadAt(w.window, int64(w.pos)); err != nil && got < len(w.window) {
-		return nil, w.fault(err)
+	from, have := w.pos-w.at, uint64(len(w.window))
+	if from+n > have {
+		more := w.unread
+		if w.inPieces { // The next header is for nextLength.
+			more = min(more, max(from+n+batch.HeaderSize-have, windowPiece))
+		}
+		w.window, w.unread = w.window[:have+more], w.unread-more
+		if got, err := w.file.ReadAt(w.window[have:], int64(w.at+have)); err != nil && uint64(got) < more {
+			return nil, w.fault(err)
+		}
 	}
-	return w.window[:n:n], nil
+	return w.window[from : from+n : from+n], nil
 }
 
 // newWindow allocates a window of n bytes. For an encrypted .log file it adds cipher.TagSize bytes

@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"math"
 	"math/bits"
+	"sync/atomic"
 
 	"galgo/internal/batch"
 	"galgo/internal/compression"
@@ -22,7 +23,11 @@ type Style struct {
 	// AppendTimeAt, if set, replaces AppendTime for the batch that was stored at a time in µs.
 	AppendTimeAt func(stored uint64) bool
 
+	// Memos let encoders of the same chunks share the work for their checksums. They are by chunk, and any may be nil or missing.
+	Memos []*atomic.Uint64
+
 	control bool
+	memo    *atomic.Uint64 // of one stored batch
 }
 
 // of returns the style of one stored batch.
@@ -59,11 +64,14 @@ type Encoder struct {
 
 // Append appends record batches with all messages of the chunks. plain is their size without compression.
 func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plain int) {
-	for len(chunks) > 0 {
+	for all := len(chunks); len(chunks) > 0; {
 		start, s := len(b), style.of(chunks[0])
 		if batch.Batch(chunks[0]).IsCompressed() {
 			c, _ := batch.Batch(chunks[0]).Compressed()
 			plain += headerSize + int(c.PlainSize)
+			if i := all - len(chunks); i < len(s.Memos) {
+				s.memo = s.Memos[i]
+			}
 			b, chunks = e.appendCompressed(b, chunks[0], s), chunks[1:]
 			continue
 		}
@@ -84,6 +92,22 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		e.writeHeader(b[start:], nil, s)
 	}
 	return b, plain
+}
+
+// Prepare sets the memos of the style, so that Append need not read the records that it shares.
+func (e *Encoder) Prepare(chunks [][]byte, style Style) {
+	var header [headerSize]byte
+	for i := 0; i < len(style.Memos); {
+		if stored := batch.Batch(chunks[i]); stored.IsCompressed() {
+			s := style.of(stored)
+			s.memo = style.Memos[i]
+			e.writeHeaderOf(header[:], stored, s)
+			i++
+		} else {
+			_, _, rest := batch.CutChunks(chunks[i:])
+			i = len(chunks) - len(rest)
+		}
+	}
 }
 
 // AppendControl appends a batch with one commit marker at an offset. Clients do not hand it to their program, and go on
@@ -117,20 +141,26 @@ func producedWith(f batch.Frame) compression.Codec {
 
 // appendCompressed appends a batch that is stored as records, and gives it only a new header.
 func (e *Encoder) appendCompressed(b []byte, stored batch.Batch, s Style) []byte {
+	start := len(b)
+	b = append(b, make([]byte, headerSize)...)
+	compressed := e.writeHeaderOf(b[start:], stored, s)
+	if !s.Share || len(compressed) < shareFrom {
+		return append(b, compressed...)
+	}
+	e.Shared = append(e.Shared, Shared{len(b), compressed})
+	return b
+}
+
+// writeHeaderOf writes the header for a batch that is stored as records, and returns those.
+func (e *Encoder) writeHeaderOf(b []byte, stored batch.Batch, s Style) []byte {
 	c, compressed := stored.Compressed()
 	e.base, e.count, e.baseTime, e.maxTime = s.Base+int64(stored.BaseOffset()), int64(stored.MessageCount()), c.BaseTime, c.MaxTime
 	e.last = e.base + e.count - 1
 	if s.Codec = compression.Codec(c.Codec); s.AppendTime { // Clients then give every record the maximum time.
 		e.maxTime = int64(stored.BaseTimestamp() / 1000)
 	}
-	start := len(b)
-	b = append(b, make([]byte, headerSize)...)
-	e.writeHeader(b[start:], compressed, s)
-	if !s.Share || len(compressed) < shareFrom {
-		return append(b, compressed...)
-	}
-	e.Shared = append(e.Shared, Shared{len(b), compressed})
-	return b
+	e.writeHeader(b, compressed, s)
+	return compressed
 }
 
 // appendStored appends the records of the first stored batch.
@@ -202,7 +232,21 @@ func (e *Encoder) writeHeader(b, rest []byte, s Style) {
 	be.PutUint16(b[atEpoch:], math.MaxUint16)
 	be.PutUint32(b[atSequence:], math.MaxUint32)
 	be.PutUint32(b[atCount:], uint32(e.count))
-	be.PutUint32(b[atCRC:], crc32.Update(crc32.Checksum(b[atAttributes:], castagnoli), castagnoli, rest))
+	be.PutUint32(b[atCRC:], extendChecksum(crc32.Checksum(b[atAttributes:], castagnoli), rest, s.memo))
+}
+
+// extendChecksum continues the checksum of a header over its records. The memo holds both checksums, because a change of the
+// topic's settings can give the same records another header.
+func extendChecksum(header uint32, records []byte, memo *atomic.Uint64) uint32 {
+	if memo == nil {
+		return crc32.Update(header, castagnoli, records)
+	}
+	both := memo.Load()
+	if both == 0 || uint32(both>>32) != header {
+		both = uint64(header)<<32 | uint64(crc32.Update(header, castagnoli, records))
+		memo.Store(both)
+	}
+	return uint32(both)
 }
 
 func appendBytes(b, data []byte) []byte {
