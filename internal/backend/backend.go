@@ -65,6 +65,8 @@ type Backend interface {
 	// Producers lists the sequenced producers of a partition. ok is false unless this node has a replica that can be read now.
 	Producers(group uint64, done func(producers []partition.ProducerState, ok bool))
 
+	// MetadataLeader is Leader for the metadata group. It is cheap enough for every request.
+	MetadataLeader() (node membership.NodeID, known bool)
 	// Leader reports the primary of a consensus group, as far as this node knows.
 	Leader(group uint64, done func(node membership.NodeID, known bool))
 	// Groups reports the state of this node's replica of each consensus group.

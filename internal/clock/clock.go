@@ -51,6 +51,11 @@ func (System) Go(f func()) { go f() }
 
 // Wait implements Clock.
 func (System) Wait(ctx context.Context, signal <-chan struct{}, deadline time.Time) bool {
+	// A select costs several times as much.
+	if deadline.IsZero() && ctx.Done() == nil {
+		<-signal
+		return true
+	}
 	var expired <-chan time.Time
 	if !deadline.IsZero() {
 		timer := time.NewTimer(time.Until(deadline))

@@ -96,6 +96,20 @@ const (
 // groupWriteTransactional is the version of a GroupWrite with commits of transactions.
 const groupWriteTransactional = 2
 
+const (
+	groupWriteSizeMin = 1 + 2 + 8 + 1 + 1 + 4 + 4
+	commitSizeMin     = 8 + 8 + 1 + committedOffsetSizeMin
+)
+
+// CommitsSize is about how many bytes the write takes if it has only commits.
+func (w *GroupWrite) CommitsSize() int {
+	n := groupWriteSizeMin + len(w.Name)
+	for i := range w.Commits {
+		n += commitSizeMin + len(w.Commits[i].Text)
+	}
+	return n
+}
+
 func (w *GroupWrite) version() uint8 {
 	if slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Transaction > 0 }) {
 		return groupWriteTransactional
@@ -103,9 +117,11 @@ func (w *GroupWrite) version() uint8 {
 	return internalVersion
 }
 
-func (w *GroupWrite) Encode() []byte {
+func (w *GroupWrite) Encode() []byte { return w.append(nil) }
+
+func (w *GroupWrite) append(b []byte) []byte {
 	version := w.version()
-	b := le.AppendUint64(appendName([]byte{version}, w.Name), w.After)
+	b = le.AppendUint64(appendName(append(b, version), w.Name), w.After)
 	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
 	if w.Rebalance != nil {
 		b = appendList(appendRebalance(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
@@ -129,9 +145,18 @@ func (w *GroupWrite) Encode() []byte {
 // DecodeGroupWrite reads the body of schema.OperationGroupWrite.
 func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	r := &reader{part: "write of a coordinated group", b: body}
-	if len(body) > GroupWriteMax {
-		r.fail(ErrCorrupt, "the body has %d bytes, limit %d", len(body), GroupWriteMax)
+	r.limitGroupWrite()
+	w := r.groupWrite()
+	return w, r.end()
+}
+
+func (r *reader) limitGroupWrite() {
+	if len(r.b) > GroupWriteMax {
+		r.fail(ErrCorrupt, "the body has %d bytes, limit %d", len(r.b), GroupWriteMax)
 	}
+}
+
+func (r *reader) groupWrite() GroupWrite {
 	version := r.versionUpTo(groupWriteTransactional)
 	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
 	if r.bool() {
@@ -141,7 +166,7 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() Adoption {
 		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.committedOffsets(PartitionsMax)}
 	})
-	w.Commits = readList(r, math.MaxUint32, 8+8+1+committedOffsetSizeMin, func() Commit {
+	w.Commits = readList(r, math.MaxUint32, commitSizeMin, func() Commit {
 		c := Commit{Group: r.u64(), Purges: r.u64(), Forget: r.bool(), CommittedOffset: r.committedOffset()}
 		if version == groupWriteTransactional {
 			c.Transaction = r.u64()
@@ -151,7 +176,7 @@ func DecodeGroupWrite(body []byte) (GroupWrite, error) {
 	if r.err == nil && version != w.version() {
 		r.fail(ErrVersion, "%d, but no commit has a transaction", version)
 	}
-	return w, r.end()
+	return w
 }
 
 // MemberCommit is the body of schema.OperationMemberCommit. It stores an offset for a Member of a
@@ -189,13 +214,16 @@ func DecodeMemberCommit(body []byte) (MemberCommit, error) {
 	return c, r.end()
 }
 
-// AdmitGroupOperation reports whether the body of a GroupWrite or MemberCommit decodes, so that it
+// AdmitGroupOperation reports whether the body of a GroupWrite, GroupBatch or MemberCommit decodes, so that it
 // may be proposed.
 func AdmitGroupOperation(op schema.Operation, body []byte) bool {
 	var err error
-	if op == schema.OperationGroupWrite {
+	switch op {
+	case schema.OperationGroupWrite:
 		_, err = DecodeGroupWrite(body)
-	} else {
+	case schema.OperationGroupBatch:
+		_, err = DecodeGroupBatch(body)
+	default:
 		_, err = DecodeMemberCommit(body)
 	}
 	return err == nil

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
@@ -19,7 +20,7 @@ const (
 	// quotaBytes limits the total charge of all groups.
 	quotaBytes = coordinatedStateMax
 	// A group is charged its size in a snapshot, but at least its approximate memory use. A group
-	// with members also needs a goroutine in its coordinator.
+	// with members also needs a host in its coordinator.
 	chargeMin            = 1 << 10
 	chargeMinWithMembers = 8 << 10
 	// Existing groups may grow until their user's charge is quotaGrowthFactor times the free quota.
@@ -74,7 +75,9 @@ func (q *groupQuota) copied() groupQuota {
 
 // expiryOrder sorts groups by their kind of expiry, then by their last use.
 func expiryOrder(k *CoordinatedGroup) string {
-	return string(binary.BigEndian.AppendUint64([]byte{byte(k.account.expiry)}, k.Used)) + k.Name
+	prefix := [expiryOrderPrefix]byte{byte(k.account.expiry)}
+	binary.BigEndian.PutUint64(prefix[1:], k.Used)
+	return string(prefix[:]) + k.Name
 }
 
 const expiryOrderPrefix = 1 + 8
@@ -108,6 +111,18 @@ func (q *groupQuota) remove(k *CoordinatedGroup) {
 	q.sharesSize -= k.sharesSize()
 	q.total -= k.account.charge
 	cow.Delete(&q.expiring, expiryOrder(k))
+}
+
+// replace is remove and add. Most writes change only the time of the last use.
+func (q *groupQuota) replace(old, k *CoordinatedGroup) {
+	switch a, b := &old.account, &k.account; {
+	case a.charge == 0, a.charge != b.charge, a.payer != b.payer, a.expiry != b.expiry, !slices.Equal(a.others, b.others):
+		q.remove(old)
+		q.add(k)
+	case a.expiry != expiresNever:
+		cow.Delete(&q.expiring, expiryOrder(old))
+		cow.Set(&q.expiring, expiryOrder(k), struct{}{})
+	}
 }
 
 // admits reports whether a writer may change a group from before to after. before is nil for a new group.

@@ -23,9 +23,13 @@ func (ct *coordinatedTable) copied() coordinatedTable {
 
 // put stores a new or changed group, and charges its account to the quota.
 func (ct *coordinatedTable) put(k *CoordinatedGroup) {
-	ct.remove(k.Name)
+	old, exists := cow.Get(ct.records, k.Name)
 	cow.Set(&ct.records, k.Name, k)
-	ct.quota.add(k)
+	if exists {
+		ct.quota.replace(old, k)
+	} else {
+		ct.quota.add(k)
+	}
 }
 
 func (ct *coordinatedTable) remove(name string) {

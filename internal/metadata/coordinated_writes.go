@@ -1,7 +1,7 @@
 package metadata
 
 import (
-	"maps"
+	"cmp"
 	"slices"
 
 	"galgo"
@@ -23,38 +23,56 @@ const (
 // onGroupWrite and onMemberCommit check no permissions. The broker has checked them, as it does for
 // all offset commits.
 func (m *Machine) onGroupWrite(in *Input) Output {
-	w := decoded(in, DecodeGroupWrite)
+	w := UserWrite{in.User, decoded(in, DecodeGroupWrite)}
+	res := undoUnlessFits(&m.s, w.try)
+	return Output{Body: res.body(), Changes: res.changes}
+}
+
+// try runs the write as runWithEviction does.
+func (w *UserWrite) try(s *state) (_ result, fits bool) {
 	bound := coordinatedStateMax
 	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
 		bound += coordinatedReserve
 	}
-	s := &m.s
+	by := s.users.actorOf(w.User)
 	before, _ := cow.Get(s.coordinated.records, w.Name)
 	withinQuota := func() bool {
 		after, _ := cow.Get(s.coordinated.records, w.Name)
-		return s.coordinated.quota.admits(before, after, w.writer(s.users.actorOf(in.User)).Born)
+		return s.coordinated.quota.admits(before, after, w.writer(by).Born)
 	}
-	return m.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w, s.users.actorOf(in.User)) })
+	return runWithEviction(s, bound, withinQuota, func() result { return s.writeGroup(&w.GroupWrite, by) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
 	withinQuota := func() bool { return true } // it adds at most one offset, without a metadata string
-	return m.runWithEviction(coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: m.s.commitAsMember(&c)} })
+	res := undoUnlessFits(&m.s, func(s *state) (result, bool) {
+		return runWithEviction(s, coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: s.commitAsMember(&c)} })
+	})
+	return Output{Body: res.body()}
 }
 
 // runWithEviction runs an operation, and evicts expired groups until the result fits the limits. If
-// that is impossible, it rolls the operation back.
-func (m *Machine) runWithEviction(bound int, withinQuota func() bool, run func() result) Output {
-	s, before := &m.s, m.s.copied()
+// that is impossible, the caller must roll the state back.
+func runWithEviction(s *state, bound int, withinQuota func() bool, run func() result) (_ result, fits bool) {
+	bound = max(bound, s.size())
 	res := run()
-	for cow.Len(s.coordinated.records) > s.limits().coordinatedGroups || s.size() > max(bound, before.size()) || !withinQuota() {
+	for cow.Len(s.coordinated.records) > s.limits().coordinatedGroups || s.size() > bound || !withinQuota() {
 		if !s.evictCoordinated() {
-			m.s, res = before, rejected(GroupStateFull)
-			break
+			return res, false
 		}
 	}
-	return Output{Body: res.body(), Changes: res.changes}
+	return res, true
+}
+
+func undoUnlessFits(s *state, try func(*state) (result, bool)) result {
+	before := s.copied()
+	res, fits := try(s)
+	if !fits {
+		*s = before
+		return rejected(GroupStateFull)
+	}
+	return res
 }
 
 // writer returns the user for whom the coordinator writes.
@@ -87,11 +105,13 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 		s.sweepEmptyGroups()
 	}
 	writer := w.writer(by)
-	byOperator := w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !isByOperator(s, &c, by) })
-	if !exists && !byOperator || s.isUseOfGroup(w, by) {
+	byOperator := func() bool {
+		return w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !isByOperator(s, &c, by) })
+	}
+	if !exists && !byOperator() || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
 	}
-	e := subscriptionEdit{s, w.Name, map[groupKey]*Subscription{}}
+	e := subscriptionEdit{s: s, name: w.Name}
 	if w.Rebalance != nil {
 		k.Rebalance = *w.Rebalance
 		e.setSubscribers(w.Subscribers, w.Rebalance.By)
@@ -118,21 +138,23 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 // subscriptionEdit batches the changes to the subscriptions of a coordinated group, so that each is
 // copied only once, however many offsets are committed.
 type subscriptionEdit struct {
-	s             *state
-	name          string
-	subscriptions map[groupKey]*Subscription
+	s      *state
+	name   string
+	edited []editedGroup // ascending by topic
+}
+
+type editedGroup struct {
+	group        *ConsumerGroup
+	subscription *Subscription
 }
 
 func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
-	k := e.subscriptions[g.key()]
-	if k == nil {
-		k = new(Subscription)
-		if g.Subscription != nil {
-			k = g.Subscription.copied()
-		}
-		e.subscriptions[g.key()], k.Used = k, e.s.timestamp
+	i, found := slices.BinarySearchFunc(e.edited, g.topicKey(), func(x editedGroup, t topicKey) int { return cmp.Compare(x.group.topicKey(), t) })
+	if !found {
+		k := cmp.Or(g.Subscription, new(Subscription)).copied()
+		e.edited, k.Used = slices.Insert(e.edited, i, editedGroup{g, k}), e.s.timestamp
 	}
-	return k
+	return e.edited[i].subscription
 }
 
 // groupIn finds or creates the consumer group in a partition's topic. It returns nil if the topic
@@ -214,10 +236,9 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 }
 
 func (e *subscriptionEdit) finish() {
-	for _, key := range slices.Sorted(maps.Keys(e.subscriptions)) {
-		g, _ := cow.Get(e.s.groups.records, key)
-		k := e.subscriptions[key]
-		cow.Delete(&e.s.groups.unused, key)
+	for _, x := range e.edited {
+		g, k := x.group, x.subscription
+		cow.Delete(&e.s.groups.unused, g.key())
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
 			e.s.groups.setSubscription(g, nil)
@@ -233,7 +254,7 @@ func (e *subscriptionEdit) finish() {
 // rejoin and fetch their offsets again.
 func (s *state) removeSubscribers(name string) {
 	k, _ := cow.Get(s.coordinated.records, name)
-	e := subscriptionEdit{s, name, map[groupKey]*Subscription{}}
+	e := subscriptionEdit{s: s, name: name}
 	e.setSubscribers(nil, Actor{})
 	e.finish()
 	payer := k.account.payer

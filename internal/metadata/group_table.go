@@ -181,7 +181,7 @@ func (gt *groupTable) Subscriptions(name string) (list []*ConsumerGroup) {
 }
 
 func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool) {
-	from := string(appendName(nil, name))
+	from := string(appendName(make([]byte, 0, 1+NameMax), name))
 	cow.Between(gt.subscriptions, from, from+"\x01", func(_ string, k groupKey) bool {
 		g, _ := cow.Get(gt.records, k)
 		return f(g)
@@ -198,7 +198,7 @@ func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
 	}
 	if k == nil {
 		cow.Delete(&gt.subscriptions, subscriptionKey(&g))
-	} else {
+	} else if old.Subscription == nil {
 		cow.Set(&gt.subscriptions, subscriptionKey(&g), g.key())
 	}
 }
@@ -214,17 +214,18 @@ func (gt *groupTable) isEmpty(k *CoordinatedGroup) bool {
 }
 
 func (gt *groupTable) chargeAndExpiry(k *CoordinatedGroup) (charge uint64, _ expiryKind) {
-	subscriptions, size := gt.Subscriptions(k.Name), k.size()
-	for _, g := range subscriptions {
-		size += g.size()
-	}
+	size, empty, shared := k.size(), true, false
+	gt.eachSubscription(k.Name, func(g *ConsumerGroup) bool {
+		size, empty, shared = size+g.size(), false, shared || !g.madeByCoordinator()
+		return true
+	})
 	charge = uint64(max(size, chargeMin))
 	switch {
 	case k.Members > 0:
 		return max(charge, chargeMinWithMembers), expiresNever
-	case len(subscriptions) == 0:
+	case empty:
 		return charge, expiresEmpty
-	case slices.ContainsFunc(subscriptions, func(g *ConsumerGroup) bool { return !g.madeByCoordinator() }):
+	case shared:
 		return charge, expiresNever
 	}
 	return charge, expiresWithOffsets

@@ -52,12 +52,12 @@ func (k topicKey) groups() (from, to groupKey) { return k.group(0), (k + 1).grou
 
 // topicName is the key of a topic's name, unique in its stream.
 func topicName(stream uint32, name string) string {
-	return string(binary.BigEndian.AppendUint32(nil, stream)) + name
+	return string(binary.BigEndian.AppendUint32(make([]byte, 0, 4), stream)) + name
 }
 
 // groupName is the key of a consumer group's name, unique in its topic.
 func groupName(topic topicKey, name string) string {
-	return string(binary.BigEndian.AppendUint64(nil, uint64(topic))) + name
+	return string(binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(topic))) + name
 }
 
 func keyOfToken(user uint32, name string) tokenKey {

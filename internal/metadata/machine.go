@@ -122,7 +122,7 @@ func (m *Machine) Apply(in Input) Output {
 		panic(fmt.Sprintf("metadata: bug: op %d applied after op %d", in.Op, m.s.applied))
 	}
 	switch OperationOf(in.Operation, in.Body) {
-	case schema.OperationTransaction, schema.OperationGroupWrite, schema.OperationAudit, schema.OperationClaimConsumer:
+	case schema.OperationTransaction, schema.OperationGroupWrite, schema.OperationGroupBatch, schema.OperationAudit, schema.OperationClaimConsumer:
 		if m.permissionsOp == 0 {
 			m.permissionsOp = m.s.applied
 		}
@@ -173,6 +173,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onCompleteRevocations(&in)
 	case schema.OperationGroupWrite:
 		return m.onGroupWrite(&in)
+	case schema.OperationGroupBatch:
+		return applyGroupBatch(&m.s, decoded(&in, DecodeGroupBatch))
 	case schema.OperationMemberCommit:
 		return m.onMemberCommit(&in)
 	case schema.OperationTransaction:

@@ -195,7 +195,7 @@ func (x transactor) decide(id *TransactionalID, commit bool) {
 		tt.removePending(p)
 		if g := x.groupOf(p); commit && g != nil {
 			if edits[p.group] == nil {
-				edits[p.group] = &subscriptionEdit{x.state, p.group, map[groupKey]*Subscription{}}
+				edits[p.group] = &subscriptionEdit{s: x.state, name: p.group}
 			}
 			edits[p.group].of(g).store(p.offset)
 			tt.supersede(p.partition, p.group, p.op-1)

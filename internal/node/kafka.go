@@ -64,8 +64,10 @@ func (n *Node) serveKafka(ctx context.Context) error {
 	}
 	s := kafka.New(n.broker, &n.cfg, n.issuers, n.log)
 	s.UsePortMap(n.kafkaPorts)
-	defer s.Coordinate()()
+	stop := s.Coordinate()
+	defer stop()
 	all, ctx := errgroup.WithContext(ctx)
+	context.AfterFunc(ctx, stop) // A connection may be waiting for a write of its group.
 	for _, l := range n.kafka {
 		all.Go(func() error { return listener.Serve(ctx, l, n.broker, n.cfg.MessageBus.HandshakeGrace, s.Serve) })
 	}

@@ -132,7 +132,8 @@ func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Respo
 		b.n.after(between(b.rng, millisecond, 3*b.n.w.plan.work.replyTimeout), func() { b.Backend.Metadata(req, done) })
 		return
 	}
-	if req.Operation != schema.OperationGroupWrite && req.Operation != schema.OperationMemberCommit {
+	byCoordinator := req.Operation == schema.OperationGroupWrite || req.Operation == schema.OperationGroupBatch
+	if !byCoordinator && req.Operation != schema.OperationMemberCommit {
 		b.Backend.Metadata(req, done)
 		return
 	}
@@ -147,7 +148,7 @@ func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Respo
 			done(r)
 		})
 	}
-	if req.Operation == schema.OperationGroupWrite && !w.faultsEnded && oneIn(b.rng, 6) {
+	if byCoordinator && !w.faultsEnded && oneIn(b.rng, 6) {
 		b.n.after(between(b.rng, millisecond, 3*w.plan.work.replyTimeout), send)
 		return
 	}

@@ -61,11 +61,18 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	switch schema.Operation(p.Operation) {
 	case schema.OperationGroupWrite:
 		l.bodies[uint64(p.Op)] = p.Body
-		if w, _ := metadata.DecodeGroupWrite(p.Body); code == galgo.CodeOK {
-			l.written(m, &w, before, m.transactions.takePending(&w, outcomes, before, l.now))
-			m.w.history.noteImplicitGroups(w.Name, before, after, m.w.now)
-		} else if code == metadata.GroupOutdated {
-			m.w.cover.CoordinatorsFenced++
+		w, _ := metadata.DecodeGroupWrite(p.Body)
+		l.learnWrite(m, &w, before, metadata.GroupResult{Code: code, Commits: outcomes})
+	case schema.OperationGroupBatch:
+		l.bodies[uint64(p.Op)] = p.Body
+		batch, _ := metadata.DecodeGroupBatch(p.Body)
+		results, err := batch.Results(outcomes)
+		if err != nil || before.Level() < schema.Level5 {
+			m.w.fail("kafka groups", "the batch at op %d is below level 5, or its results do not fit: level %d, %v", p.Op, before.Level(), err)
+		}
+		m.w.cover.GroupsBatched += len(batch) - 1
+		for i := range batch {
+			l.learnWrite(m, &batch[i].GroupWrite, before, results[i])
 		}
 	case schema.OperationTransaction:
 		m.transactions.learn(m, p, before, l.now)
@@ -84,6 +91,16 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 	l.at = append(l.at, l.now)
 	if has := commitsIn(after); !maps.Equal(has, l.now) {
 		m.w.fail("kafka groups", "after op %d the commits are %v, want %v", p.Op, has, l.now)
+	}
+}
+
+func (l *kafkaLedger) learnWrite(m *model, w *metadata.GroupWrite, before *metadata.View, r metadata.GroupResult) {
+	switch r.Code {
+	case galgo.CodeOK:
+		l.written(m, w, before, m.transactions.takePending(w, r.Commits, before, l.now))
+		m.w.history.noteImplicitGroups(w.Name, before, m.metadata.View(), m.w.now)
+	case metadata.GroupOutdated:
+		m.w.cover.CoordinatorsFenced++
 	}
 }
 

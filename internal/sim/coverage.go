@@ -57,7 +57,7 @@ type Coverage struct {
 	LongPauses, LiesRefused                                           int // pauses that need a quorum check; invalid messages rejected
 	Offsets, OffsetReads                                              int
 	MemberPolls, MemberCommits, MembersFenced, Claims                 int
-	KafkaCommits, CoordinatorsFenced, Adoptions                       int
+	KafkaCommits, GroupsBatched, CoordinatorsFenced, Adoptions        int
 	Forwarded, ForwardsLost                                           int // requests of routers
 	Pipelined, ReadBack, SessionsEnded                                int // by applications
 	Binds, LoginsRepeated, SharedChangesRepeated                      int // by applications with shared sessions

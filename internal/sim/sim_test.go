@@ -45,6 +45,7 @@ var aims = []aim{
 	{"^EarlyCommitsRead|^LateEndsRefused", "transactions,none", 3, nil},
 	{"^ForgedMoves", "grow,decay", 4, nil},
 	{"^AbortedRestored", "transactions,restore", 1, nil},
+	{"^GroupsBatched", "crash", 1, nil},
 	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // memberTimeout is how long the member of a coordinated group stays after its join.
@@ -99,6 +100,9 @@ func (c *client) coordinate() {
 	}
 	c.begun()
 	request(c, "coordinate", func(ctx context.Context, _ *broker.Conn) groups.Refusal {
+		if view.Level() >= schema.Level5 && c.w.seed%2 == 1 && view.Op()%3 == 0 {
+			commitInManyGroups(n, c.actor)
+		}
 		var sent sentCommits
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -117,6 +121,25 @@ func (c *client) coordinate() {
 			c.move()
 		}
 	})
+}
+
+// commitInManyGroups commits in more groups at once than get an operation each, so that some share one.
+func commitInManyGroups(n *node, by metadata.Actor) {
+	for _, name := range []string{"k2", "k3", "k4", "k5", "k6", "k7", "k8"} {
+		n.tasks.Go(func() {
+			var sent sentCommits
+			_, refusal, _ := groups.Do(context.Background(), n.coordinator, name, func(h *groups.Host[*singleMember], respond func(struct{})) {
+				for p := range h.View().AllPartitions() {
+					sent.add(h, by, p, metadata.CommitIn(p, h.Group().advance(p, 1), 0, name))
+					break
+				}
+				respond(struct{}{})
+			})
+			if refusal == 0 {
+				n.w.model.kafka.acknowledged(n.w, name, sent)
+			}
+		})
+	}
 }
 
 // changeGroup runs on the group's coordinator (groups.Host).
@@ -140,14 +163,21 @@ func (c *client) changeGroup(h *groups.Host[*singleMember], sent *sentCommits) {
 	}
 }
 
-// commit commits an offset that is at least as high as every offset that the coordinator knows of.
+// advance returns an offset that is at least as high as every offset that the coordinator knows of.
+func (m *singleMember) advance(p *metadata.Partition, by int64) int64 {
+	m.committed[p.Group] = max(m.committed[p.Group], commitsIn(m.host.View())[commitKeyIn(m.host.Name(), p)].Next) + by
+	return m.committed[p.Group]
+}
+
 func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, sent *sentCommits) {
-	known := h.Group().committed
-	known[p.Group] = max(known[p.Group], commitsIn(h.View())[commitKeyIn(h.Name(), p)].Next) + c.rng.Int64N(100)
-	commit := metadata.CommitIn(p, known[p.Group], int32(c.index), c.String())
+	commit := metadata.CommitIn(p, h.Group().advance(p, c.rng.Int64N(100)), int32(c.index), c.String())
 	commit.Forget = oneIn(c.rng, 20)
+	sent.add(h, c.actor, p, commit)
+}
+
+func (sent *sentCommits) add(h *groups.Host[*singleMember], by metadata.Actor, p *metadata.Partition, commit metadata.Commit) {
 	t, _ := h.View().TopicOf(p)
-	h.BeginCommits(c.actor, "")
+	h.BeginCommits(by, "")
 	accepted := h.Commit(t, commit, func(result metadata.CommitResult) {
 		sent.pending--
 		if result == metadata.CommitDone {

@@ -240,6 +240,8 @@ var documented = []struct {
 	{formats, "metadata.appendSubscribers", layout("metadata.appendSubscribers")},
 	{formats, "metadata.appendCommittedOffset", layout("metadata.appendCommittedOffset")},
 	{formats, "metadata.GroupWrite", layout("metadata.GroupWrite")},
+	{formats, "metadata.GroupBatch", layout("metadata.GroupBatch")},
+	{formats, "metadata.GroupResult", layout("metadata.GroupResult")},
 	{formats, "metadata.TransactionOp", layout("metadata.TransactionOp")},
 	{formats, "metadata.appendTransactions", layout("metadata.appendTransactions")},
 	{formats, "partition.TransactionEnd", layout("partition.TransactionEnd")},

@@ -31,6 +31,7 @@ import (
 // Config holds what the consumers of a node share.
 type Config struct {
 	Backend backend.Backend
+	Home    metadata.Home // of this node
 	Clock   clock.Clock
 	Fetch   *fetch.Service
 	Limits  *limits.Registry
@@ -81,9 +82,13 @@ func (s *Service) NewConsumer(w *await.Waiter, f *fetch.Fetcher, address string)
 
 // newInternalConsumer returns a consumer for work of the node itself.
 func (s *Service) newInternalConsumer() *Consumer {
-	w := new(await.NewWaiter(s.cfg.Clock, s.cfg.Timeout, s.cfg.Isolated, nil))
+	w := s.cfg.newWaiter()
 	w.Begin()
 	return new(s.NewConsumer(w, new(s.cfg.Fetch.NewFetcher(w)), ""))
+}
+
+func (c *Config) newWaiter() *await.Waiter {
+	return new(await.NewWaiter(c.Clock, c.Timeout, c.Isolated, nil))
 }
 
 // Caller identifies the sender of a poll or of an offset write.

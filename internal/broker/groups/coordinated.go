@@ -8,7 +8,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -45,27 +44,14 @@ func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name stri
 	return o, found, galgo.CodeOK
 }
 
-// writeCoordinated proposes a write of a coordinated group, and returns its op and the outcomes of its commits. If the
-// commits go to a native group whose offsets are still in the partitions, the same operation moves those offsets to the
-// metadata.
-func (c *Consumer) writeCoordinated(ctx context.Context, by metadata.Actor, w metadata.GroupWrite) (op uint64, outcomes []metadata.CommitResult, code galgo.Code) {
-	view := c.cfg.Backend.View()
-	for _, g := range groupsToMove(view, &w) {
+// adoptions reads the offsets of the groupsToMove, so that the write of the commits moves them to the metadata.
+func (c *Consumer) adoptions(ctx context.Context, view *metadata.View, by metadata.Actor, native []*metadata.ConsumerGroup) (list []metadata.Adoption) {
+	for _, g := range native {
 		if a, ok := c.readForMove(ctx, view, by, g); ok {
-			w.Adoptions = append(w.Adoptions, a)
+			list = append(list, a)
 		}
 	}
-	c.waiter.Begin()
-	request := metadata.Request{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}
-	a, ok := await.Call(ctx, c.waiter, func(done func(metadata.Response)) { c.cfg.Backend.Metadata(request, done) }, nil)
-	if !ok {
-		return 0, nil, galgo.CodeTransientNotCommitted
-	}
-	payload, code := backend.Result(a, galgo.CodeError, galgo.CodeError)
-	for _, b := range payload {
-		outcomes = append(outcomes, metadata.CommitResult(b))
-	}
-	return a.Op, outcomes, code
+	return list
 }
 
 // commitAttemptsMax bounds how often CommitWithoutMembers loses against other writes of the group.
@@ -74,17 +60,20 @@ const commitAttemptsMax = 16
 // CommitWithoutMembers commits the offset of an empty group, or adds it to an open transaction. The caller has checked the permission.
 func (c *Consumer) CommitWithoutMembers(ctx context.Context, by metadata.Actor, name string, commit metadata.Commit) galgo.Code {
 	for range commitAttemptsMax {
-		stored := Stored(c.cfg.Backend.View(), name)
+		view := c.cfg.Backend.View()
+		stored := Stored(view, name)
 		if stored.Members > 0 {
 			return metadata.GroupInUse
 		}
-		switch _, outcomes, code := c.writeCoordinated(ctx, by, metadata.GroupWrite{Name: name, After: stored.Version, Commits: []metadata.Commit{commit}}); {
-		case code == metadata.GroupOutdated:
-		case code != galgo.CodeOK, outcomes[0] == metadata.CommitDone:
-			return code
-		case outcomes[0] == metadata.CommitGroupOccupied:
+		w := metadata.GroupWrite{Name: name, After: stored.Version, Commits: []metadata.Commit{commit}}
+		w.Adoptions = c.adoptions(ctx, view, by, groupsToMove(view, &w))
+		switch _, r := c.cfg.writeGroup(ctx, c.waiter, &metadata.UserWrite{User: by.User, GroupWrite: w}); {
+		case r.Code == metadata.GroupOutdated:
+		case r.Code != galgo.CodeOK, r.Of(0) == metadata.CommitDone:
+			return r.Code
+		case r.Of(0) == metadata.CommitGroupOccupied:
 			return metadata.GroupInUse
-		case outcomes[0] == metadata.CommitTooManyGroups:
+		case r.Of(0) == metadata.CommitTooManyGroups:
 			return metadata.GroupStateFull
 		default:
 			return galgo.CodeTransientNotAccepted

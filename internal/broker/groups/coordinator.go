@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"container/list"
 	"context"
 	"net/netip"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/clock"
 	"galgo/internal/metadata"
@@ -60,8 +58,9 @@ const (
 // own.
 func (s *Service) Coordinating() (*metadata.View, bool) {
 	b := s.cfg.Backend
-	view, cluster := b.View(), b.Cluster(netip.Addr{})
-	return view, cluster.Nodes[cluster.Self].Role == backend.RoleLeader && b.Current()
+	view := b.View()
+	primary, known := b.MetadataLeader()
+	return view, known && primary == s.cfg.Home.Replica && !s.cfg.Isolated() && b.Current()
 }
 
 // UpgradeNeeded explains why coordinated groups cannot be stored yet. It returns "" if they can.
@@ -77,29 +76,23 @@ type Coordinator[M Membership] struct {
 	service *Service
 	restore func(h *Host[M], generation uint32, state []byte) M
 	tasks   await.Tasks
+	batcher *batcher
 	// expecting counts the hosts that have no members and wait for a client to join with its new member id.
 	expecting atomic.Int32
 
-	mu    sync.Mutex      // also guards the calls of all hosts
-	ctx   context.Context // nil unless the coordinator is running
-	hosts map[string]*Host[M]
-}
-
-// call is a request to a host. Its fields are guarded by the lock of the coordinator.
-type call struct {
-	run       func()
-	done      await.Signal
-	responded bool
-	abandoned bool
+	mu      sync.Mutex      // also guards the calls of all hosts
+	ctx     context.Context // nil unless the coordinator is running
+	hosts   map[string]*Host[M]
+	tickers [paces]ticker[M]
 }
 
 // NewCoordinator returns a coordinator that is not running yet. restore creates the membership of a group from its last
 // snapshot, which is empty for a new group.
 func NewCoordinator[M Membership](s *Service, restore func(h *Host[M], generation uint32, state []byte) M) *Coordinator[M] {
-	return &Coordinator[M]{service: s, restore: restore, hosts: map[string]*Host[M]{}}
+	return &Coordinator[M]{service: s, restore: restore, batcher: newBatcher(&s.cfg), hosts: map[string]*Host[M]{}}
 }
 
-// Start runs the coordinator until stop is called. stop waits for the hosts to end.
+// Start runs the coordinator until stop is called. stop ends all requests, and may be called more than once.
 func (c *Coordinator[M]) Start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c.mu.Lock()
@@ -136,99 +129,14 @@ func (c *Coordinator[M]) resume() {
 	}
 }
 
-// hostOf returns the host of a group, and starts it if necessary. It returns nil if the coordinator is stopped or full.
+// hostOf returns the host of a group, and creates it if necessary. It returns nil if the coordinator is stopped or full.
 // It is called with the lock held.
 func (c *Coordinator[M]) hostOf(name string) *Host[M] {
 	h := c.hosts[name]
 	if h == nil && c.ctx != nil && len(c.hosts) < metadata.CoordinatedGroupsMax {
-		h = &Host[M]{ctx: c.ctx, coordinator: c, name: name, wake: await.NewSignal()}
+		h = &Host[M]{ctx: c.ctx, coordinator: c, name: name}
 		c.hosts[name] = h
-		c.tasks.Go(c.service.cfg.Clock, h.run)
+		h.awaitTick(stable)
 	}
 	return h
-}
-
-// Do runs a request on the host of a group and waits for the response. The caller has checked the user's permission.
-//
-// run is called on the goroutine of the host. It, or a later request or tick, calls respond once. The response is held
-// back until everything that the group has decided so far is committed, so no member ever sees state that a failover
-// could lose. If the host ends first, Do returns its refusal, and aborted is true: the request may or may not have
-// taken effect.
-func Do[M Membership, T any](ctx context.Context, c *Coordinator[M], name string, run func(h *Host[M], respond func(T))) (_ T, _ Refusal, aborted bool) {
-	var none, response T
-	var h *Host[M]
-	request := &call{done: await.NewSignal()}
-	request.run = func() {
-		run(h, func(r T) {
-			response = r
-			h.responses = append(h.responses, request)
-		})
-	}
-	c.mu.Lock()
-	h = c.hostOf(name)
-	if h == nil {
-		c.mu.Unlock()
-		return none, Unavailable, false
-	}
-	waiting := h.submit(request)
-	c.mu.Unlock()
-
-	signalled := c.service.cfg.Clock.Wait(ctx, request.done, time.Time{})
-
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	h.waiting.Remove(waiting)
-	request.abandoned = true
-	switch {
-	case request.responded:
-		return response, 0, false
-	case signalled:
-		return none, h.refusal, true
-	}
-	return none, NotCoordinator, false
-}
-
-// submit is called with the lock of the coordinator held.
-func (h *Host[M]) submit(request *call) *list.Element {
-	h.queue = append(h.queue, request)
-	h.wake.Notify()
-	return h.waiting.PushBack(request)
-}
-
-// next returns the oldest queued request whose caller still waits, or nil.
-func (h *Host[M]) next() func() {
-	h.coordinator.mu.Lock()
-	defer h.coordinator.mu.Unlock()
-	for len(h.queue) > 0 {
-		request := h.queue[0]
-		h.queue[0], h.queue = nil, h.queue[1:]
-		if !request.abandoned {
-			return request.run
-		}
-	}
-	return nil
-}
-
-// release wakes the callers whose responses are now committed.
-func (c *Coordinator[M]) release(responses []*call) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, request := range responses {
-		request.responded = true
-		request.done.Notify()
-	}
-}
-
-// retire removes a host that has failed or has no callers, and reports whether it did.
-func (c *Coordinator[M]) retire(h *Host[M]) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if h.refusal == 0 && h.waiting.Len() > 0 {
-		return false
-	}
-	delete(c.hosts, h.name)
-	for e := h.waiting.Front(); e != nil; e = e.Next() {
-		e.Value.(*call).done.Notify()
-	}
-	return true
 }

@@ -10,18 +10,16 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/access"
-	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
 const (
-	// A group ticks at rebalanceTick while it collects joins, and otherwise at stableTick.
-	rebalanceTick = 50 * time.Millisecond
-	stableTick    = 500 * time.Millisecond
 	// A batch takes no further request once it has this many requests or commits.
 	batchRequestsMax = 1024
 	batchCommitsMax  = 1024
+	// reusedMax bounds the capacity of the lists that a host keeps between batches.
+	reusedMax = 16
 	// expectingMax is the number of hosts that may wait for their first member. They have stored nothing, so no quota
 	// bounds them. Beyond that number they give up at their next tick; a client that joins later is told that its
 	// member id is unknown, and asks for another.
@@ -41,17 +39,21 @@ type Host[M Membership] struct {
 	ctx         context.Context
 	coordinator *Coordinator[M]
 	name        string
-	wake        await.Signal
 
 	// The lock of the coordinator guards these.
 	queue   []*call   // not run yet
 	waiting list.List // of *call: all whose callers are waiting
+	busy    bool      // a task has its turn
+	ended   bool
+	due     [paces]bool // it is in the list of that ticker
 
-	consumer  *Consumer
+	// The task whose turn it is owns the rest.
+	restored  bool
+	requested bool // since the last tick
 	view      *metadata.View
 	group     M
 	version   uint64  // of the group in the metadata
-	refusal   Refusal // why the host is ending; callers read it after retire
+	refusal   Refusal // why the host is ending; callers read it once it has ended
 	expecting bool    // it is counted in Coordinator.expecting
 
 	// The current batch.
@@ -72,6 +74,9 @@ func (h *Host[M]) View() *metadata.View { return h.view }
 
 // ViewFrom is View as it decides for a client's address.
 func (h *Host[M]) ViewFrom(address string) *metadata.View {
+	if !h.view.DependsOnOrigin() {
+		return h.view
+	}
 	return h.coordinator.service.cfg.Fetch.Access().From(h.view, access.HostOf(address))
 }
 
@@ -80,39 +85,6 @@ func (h *Host[M]) Now() time.Time { return h.coordinator.service.cfg.Clock.Now()
 
 // Exists reports whether the group is stored in the metadata.
 func (h *Host[M]) Exists() bool { return h.version > 0 }
-
-func (h *Host[M]) run() {
-	h.consumer = h.coordinator.service.newInternalConsumer()
-	h.restore()
-	for tick := rebalanceTick; ; {
-		first := h.awaitRequest(h.Now().Add(tick))
-		if h.ctx.Err() != nil {
-			h.refusal = NotCoordinator
-		} else {
-			h.runBatch(first)
-		}
-		h.countExpecting()
-		if (h.refusal != 0 || h.group.Idle()) && h.coordinator.retire(h) {
-			return
-		}
-		tick = stableTick
-		if h.group.Rebalancing() {
-			tick = rebalanceTick
-		}
-	}
-}
-
-// awaitRequest returns the next request, or shedLoad at the deadline.
-func (h *Host[M]) awaitRequest(deadline time.Time) func() {
-	for {
-		if run := h.next(); run != nil {
-			return run
-		}
-		if !h.coordinator.service.cfg.Clock.Wait(h.ctx, h.wake, deadline) {
-			return h.shedLoad
-		}
-	}
-}
 
 func (h *Host[M]) members() int {
 	n, _ := h.group.Size()
@@ -139,24 +111,27 @@ func (h *Host[M]) shedLoad() {
 func (h *Host[M]) refreshView() { h.view = h.coordinator.service.cfg.Backend.View() }
 
 func (h *Host[M]) restore() {
-	h.refreshView()
 	stored := Stored(h.view, h.name)
 	h.version, h.group = stored.Version, h.coordinator.restore(h, stored.Generation, stored.CoordinatorState)
+	h.restored = true
 }
 
-func (h *Host[M]) runBatch(first func()) {
+// beginBatch reports whether this node still coordinates the group, and nobody else has written it.
+func (h *Host[M]) beginBatch() bool {
 	view, coordinating := h.coordinator.service.Coordinating()
-	if !coordinating || Stored(view, h.name).Version != h.version {
-		h.refusal = NotCoordinator
-		return
-	}
 	h.view = view
-	first()
-	// Heartbeats may have queued up behind a slow write. They run before the tick, or their members would time out.
-	if h.drainQueue() {
-		h.group.Tick()
+	switch {
+	case !coordinating, h.ctx.Err() != nil:
+		h.refusal = NotCoordinator
+	case !h.restored:
+		h.restore()
+	case Stored(view, h.name).Version == h.version:
+	case h.group.Idle() && !h.group.Changed() && len(h.responses) == 0: // It knows nothing that the metadata lacks.
+		h.restore()
+	default:
+		h.refusal = NotCoordinator
 	}
-	h.flush()
+	return h.refusal == 0
 }
 
 // drainQueue reports whether it has run all queued requests.
@@ -181,23 +156,35 @@ func (h *Host[M]) flush() {
 		w.Subscribers = h.group.Subscribers()
 	}
 	if h.refusal == 0 && (w.Rebalance != nil || len(w.Commits) > 0) {
-		outcomes, code := h.write(w)
-		for i, o := range outcomes {
-			h.reports[i](o)
+		r := h.write(w)
+		for i := range r.Commits {
+			h.reports[i](r.Of(i))
 		}
-		h.endOnError(code)
+		h.endOnError(r.Code)
 	}
 	if h.refusal == 0 {
 		h.coordinator.release(h.responses)
 	}
-	h.commits, h.reports, h.responses = nil, nil, nil
+	h.commits, h.reports, h.responses = emptied(h.commits), emptied(h.reports), emptied(h.responses)
+}
+
+// emptied keeps the memory of a short list for the next batch.
+func emptied[T any](list []T) []T {
+	if cap(list) > reusedMax {
+		return nil
+	}
+	clear(list)
+	return list[:0]
 }
 
 // commitRecreatesGroup reports whether a commit goes to a topic in which the group was deleted. The commit creates it
 // again there, and the write must then include the members.
 func (h *Host[M]) commitRecreatesGroup() bool {
+	if h.members() == 0 {
+		return false
+	}
 	for _, c := range h.commits {
-		if p, ok := h.view.PartitionOf(c.Group); ok && h.members() > 0 {
+		if p, ok := h.view.PartitionOf(c.Group); ok {
 			if g := groupNamed(h.view, p, h.name); g == nil || g.Subscription == nil {
 				return true
 			}
@@ -206,16 +193,21 @@ func (h *Host[M]) commitRecreatesGroup() bool {
 	return false
 }
 
-func (h *Host[M]) write(w metadata.GroupWrite) ([]metadata.CommitResult, galgo.Code) {
-	if !h.coordinator.service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
-		return nil, galgo.CodeFeatureUnavailable
+func (h *Host[M]) write(w metadata.GroupWrite) metadata.GroupResult {
+	service := h.coordinator.service
+	if h.view.Level() < schema.Level3 && !service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
+		return metadata.GroupResult{Code: galgo.CodeFeatureUnavailable}
 	}
 	w.Name, w.After = h.name, h.version
-	op, outcomes, code := h.consumer.writeCoordinated(h.ctx, h.by, w)
-	if code == galgo.CodeOK {
+	view := service.cfg.Backend.View()
+	if native := groupsToMove(view, &w); len(native) > 0 {
+		w.Adoptions = service.newInternalConsumer().adoptions(h.ctx, view, h.by, native)
+	}
+	op, r := h.coordinator.batcher.write(h.ctx, metadata.UserWrite{User: h.by.User, GroupWrite: w})
+	if r.Code == galgo.CodeOK {
 		h.version = op
 	}
-	return outcomes, code
+	return r
 }
 
 // endOnError ends the host after a failed write. It logs the reason, because most responses about groups carry no text.
@@ -311,11 +303,12 @@ func (h *Host[M]) Delete(by metadata.Actor, address string) Refusal {
 		w = metadata.GroupWrite{Commits: deleteOffsets(view, own)}
 	}
 	h.by = by
-	_, code := h.write(w)
+	code := h.write(w).Code
 	if code == metadata.GroupInUse {
 		return NotEmpty
 	}
 	h.endOnError(code)
+	h.refreshView()
 	h.restore()
 	return h.refusal
 }

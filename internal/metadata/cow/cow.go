@@ -20,26 +20,41 @@ type Map[K cmp.Ordered, V any] struct {
 	// Bytes is the total size of the values, for a map from NewSized.
 	Bytes int
 
-	tree   any // a *btree.Map[K, any], whose methods must not be reachable either
+	tree   any   // a *btree.Map[K, any], whose methods must not be reachable either
+	shared *bool // the tree belongs to clones too, and so is never written again
 	size   func(V) int
 	writes *[]write[K, V] // see Track
 }
 
+// degree makes nodes of up to 31 entries. The first write to a node after a clone copies all of them.
+const degree = 16
+
 // treeOf returns the B-tree. It holds the values as any, so that it is compiled once for each type of key.
 func treeOf[K cmp.Ordered, V any](m Map[K, V]) *btree.Map[K, any] { return m.tree.(*btree.Map[K, any]) }
+
+// ownTreeOf is treeOf for a write.
+func ownTreeOf[K cmp.Ordered, V any](m *Map[K, V]) *btree.Map[K, any] {
+	if *m.shared {
+		tree := *treeOf(*m) // Copy writes to its receiver.
+		m.tree, m.shared = tree.Copy(), new(false)
+	}
+	return treeOf(*m)
+}
 
 // New returns an empty map.
 func New[K cmp.Ordered, V any]() Map[K, V] { return NewSized[K, V](nil) }
 
 // NewSized returns an empty map that counts its Bytes. The size of a value must not change while it is in the map.
 func NewSized[K cmp.Ordered, V any](size func(V) int) Map[K, V] {
-	return Map[K, V]{tree: new(btree.Map[K, any]), size: size}
+	return Map[K, V]{tree: btree.NewMap[K, any](degree), shared: new(false), size: size}
 }
 
 // Clone may be called only by the goroutine that writes m: it also changes m, which from then on treats its nodes as
-// shared.
+// shared. It allocates nothing, so a copy of the metadata costs only for the tables that change.
 func Clone[K cmp.Ordered, V any](m Map[K, V]) Map[K, V] {
-	m.tree = treeOf(m).Copy()
+	if !*m.shared {
+		*m.shared = true
+	}
 	return m
 }
 
@@ -68,7 +83,7 @@ func At[K cmp.Ordered, V any](m Map[K, V], i int) (K, V, bool) {
 
 // Set adds or replaces an entry.
 func Set[K cmp.Ordered, V any](m *Map[K, V], key K, value V) {
-	stored, _ := treeOf(*m).Set(key, value)
+	stored, _ := ownTreeOf(m).Set(key, value)
 	noteWrite(m, key, stored)
 	if m.size != nil {
 		m.Bytes += m.size(value)
@@ -86,7 +101,8 @@ func Insert[K cmp.Ordered, V any](m *Map[K, V], key K, value V) bool {
 
 // Delete removes an entry, if there is one.
 func Delete[K cmp.Ordered, V any](m *Map[K, V], key K) {
-	if stored, found := treeOf(*m).Delete(key); found {
+	if Has(*m, key) { // The tree would copy the path of an absent key too.
+		stored, _ := ownTreeOf(m).Delete(key)
 		noteWrite(m, key, stored)
 	}
 }

@@ -88,6 +88,8 @@ const (
 	OperationLogin Operation = 114
 	// OperationClaimConsumer gives a single consumer an owner, or takes it away. It needs Level5.
 	OperationClaimConsumer Operation = 116
+	// OperationGroupBatch commits offsets of several coordinated groups. It needs Level5.
+	OperationGroupBatch Operation = 117
 )
 
 // The changes that only Kafka's protocol requests, within a session.
@@ -184,6 +186,7 @@ var operationNames = map[Operation]string{
 	OperationBalance:                         "balance",
 	OperationAudit:                           "audit",
 	OperationGroupWrite:                      "write Kafka group",
+	OperationGroupBatch:                      "commit in Kafka groups",
 	OperationTransaction:                     "transaction",
 	OperationLogin:                           "record login",
 	OperationClaimConsumer:                   "claim consumer",

@@ -78,6 +78,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationGroupWrite, schema.OperationMemberCommit:
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
+	case schema.OperationGroupBatch:
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), view.Level() < schema.Level5 || !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationReportSessions:
 		_, err := metadata.DecodeSessionReport(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || view.Level() < schema.Level3

@@ -1,0 +1,102 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// GroupBatchMax limits the writes of a GroupBatch.
+const GroupBatchMax = 1024
+
+// GroupBatch is the body of schema.OperationGroupBatch. Its writes run in order, and each has the effect and the result
+// that it would have alone in that op.
+//
+//	size  field
+//	   1  version  1
+//	   4  writes   count, at most 1024; each:
+//	   4    user
+//	   n    write  as GroupWrite says; it has nothing but commits
+type GroupBatch []UserWrite
+
+// UserWrite is a GroupWrite with the user for whom it commits.
+type UserWrite struct {
+	User uint32
+	GroupWrite
+}
+
+// OnlyCommits reports whether a write may be part of a GroupBatch.
+func (w *GroupWrite) OnlyCommits() bool {
+	return !w.Delete && w.Rebalance == nil && len(w.Adoptions) == 0
+}
+
+func (batch GroupBatch) Encode() []byte {
+	size := 1 + 4
+	for i := range batch {
+		size += 4 + batch[i].CommitsSize()
+	}
+	return appendList(append(make([]byte, 0, size), internalVersion), batch, func(b []byte, w UserWrite) []byte { return w.append(le.AppendUint32(b, w.User)) })
+}
+
+// DecodeGroupBatch reads the body of schema.OperationGroupBatch.
+func DecodeGroupBatch(body []byte) (GroupBatch, error) {
+	r := &reader{part: "batch of coordinated groups", b: body}
+	r.limitGroupWrite()
+	r.version(internalVersion)
+	batch := make(GroupBatch, r.count(GroupBatchMax, 4+groupWriteSizeMin))
+	for i := range batch {
+		if batch[i] = (UserWrite{r.u32(), r.groupWrite()}); !batch[i].OnlyCommits() {
+			r.fail(ErrCorrupt, "write %d has more than commits", i)
+		}
+	}
+	return batch, r.end()
+}
+
+// GroupResult is the result of a GroupWrite. The response to a GroupBatch has one for each write:
+//
+//	size  field
+//	   4  code
+//	   n  commits  if the code is 0, a byte for each commit
+type GroupResult struct {
+	Code    galgo.Code
+	Commits []byte // each a CommitResult
+}
+
+// Of returns the result of the commit with an index.
+func (r GroupResult) Of(commit int) CommitResult { return CommitResult(r.Commits[commit]) }
+
+// Results reads the payload of the response to the batch. The results share its memory.
+func (batch GroupBatch) Results(payload []byte) ([]GroupResult, error) {
+	r := &reader{part: "results of coordinated groups", b: payload}
+	results := make([]GroupResult, len(batch))
+	for i := range results {
+		if results[i].Code = galgo.Code(r.u32()); results[i].Code == galgo.CodeOK {
+			results[i].Commits = r.bytes(uint64(len(batch[i].Commits)))
+		}
+	}
+	return results, r.end()
+}
+
+// applyGroupBatch first keeps one copy of the state for all writes, because each copy makes the next write copy its paths
+// in the tables again. Only if a write must be rolled back does it start over, with a copy for each.
+func applyGroupBatch(s *state, batch GroupBatch) Output {
+	before := s.copied()
+	body, fits := batch.run(func(w *UserWrite) (result, bool) { return w.try(s) })
+	if !fits {
+		*s = before
+		body, _ = batch.run(func(w *UserWrite) (result, bool) { return undoUnlessFits(s, w.try), true })
+	}
+	return Output{Body: body}
+}
+
+// run returns the body of the response, or false as soon as a write does not fit.
+func (batch GroupBatch) run(write func(*UserWrite) (result, bool)) (body []byte, fits bool) {
+	body = schema.AppendResultOK(make([]byte, 0, 4+8*len(batch)))
+	for i := range batch {
+		res, fits := write(&batch[i])
+		if !fits {
+			return nil, false
+		}
+		body = append(le.AppendUint32(body, uint32(res.code)), res.payload...)
+	}
+	return body, true
+}
