@@ -83,3 +83,17 @@ func (c *Client) DeleteToken(ctx context.Context, name string) error {
 	}
 	return c.change(ctx, call, wire.CommandDeleteToken, schema.DeleteTokenRequest{Name: name})
 }
+
+// TokenSuccessor names the token that would take the place of another if [Client.DeleteToken] deleted that now, or
+// returns "". The other tokens that the deleted one has made end with it.
+func (a Admin) TokenSuccessor(ctx context.Context, name string) (string, error) {
+	call := describe("find the successor of token", name)
+	if err := checkName(call, name); err != nil {
+		return "", err
+	}
+	successor, err := query(ctx, a.c, call, wire.CommandFindSuccessor, schema.DeleteTokenRequest{Name: name}, decodeJSON[string])
+	if isUnsupported(err) {
+		return "", nil
+	}
+	return successor, err
+}

@@ -63,6 +63,7 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 	audited.Write(reply)
 	c.reportLimits(&reply)
 	endTokenDeletion(&reply)
+	reportSuccession(ctx, c, s, view, &change, reply.Op)
 	switch reply.Outcome {
 	case metadata.OutcomeReply:
 		if change.Operation == schema.OperationLeaveConsumerGroup {

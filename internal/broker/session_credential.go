@@ -20,7 +20,6 @@ type sessionCredential struct {
 	tokenOp   uint64          // 0 without an access token
 	token     *metadata.Token // nil if it was gone when the connection joined the session
 	expiresAt uint64          // µs, of the token or certificate; 0: never
-	login     string          // see authn.Identity
 	deletions atomic.Int32    // of the token by the session, which are in progress or have succeeded
 	swept     atomic.Bool     // the cleaner has removed the token, which the metadata remembers only for a while
 }
@@ -37,9 +36,7 @@ func newSessionCredential(view *metadata.View, user uint32, tokenOp, expiresAt u
 }
 
 func credentialOf(view *metadata.View, who *authn.Identity) *sessionCredential {
-	c := newSessionCredential(view, who.Actor.User, who.TokenOp(), cmp.Or(who.ExpiresAt, who.CertifiedUntil))
-	c.login = who.Login
-	return c
+	return newSessionCredential(view, who.Actor.User, who.TokenOp(), cmp.Or(who.ExpiresAt, who.CertifiedUntil))
 }
 
 // currentToken returns the access token as a view has it, or nil.
@@ -110,7 +107,7 @@ func (s *Session) beginTokenDeletion(ctx context.Context, conn *Conn, change *Ch
 		if req, err := schema.DecodeDeleteTokenRequest(change.Body); err == nil {
 			d := metadata.TokenDeletion{Name: req.Name}
 			if own != nil && view.Level() >= schema.Level5 {
-				d.By = s.successorOf(conn, view, own, d.Name)
+				d.By = own.Op
 			}
 			name, change.Body = d.Name, d.Append(nil) // This also drops any By that a client has appended.
 		}

@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"log/slog"
 	"time"
 
@@ -32,9 +30,6 @@ func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewTo
 		op, about = schema.OperationCreateUserToken, append(schema.UserRequest{User: t.User}.Append(nil), t.Name...)
 	}
 	origin := s.credential.origin(view)
-	if origin.Maker == metadata.MadeByToken {
-		origin.Login = s.loginSum()
-	}
 	if c.broker.options.IndependentTokens || forUser && view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) {
 		origin = metadata.TokenOrigin{Maker: metadata.MadeByAdministrator}
 	}
@@ -74,36 +69,6 @@ func (c *sessionCredential) origin(view *metadata.View) metadata.TokenOrigin {
 	default:
 		return metadata.TokenOrigin{Maker: metadata.MadeByToken, ExpiresAt: t.ExpiresAt, Parent: t.Hash}
 	}
-}
-
-// loginSum identifies the login of a session with an access token, at every node.
-func (s *Session) loginSum() uint64 {
-	sum := sha256.Sum256([]byte(cmp.Or(s.credential.login, string(s.Client[:]))))
-	return binary.LittleEndian.Uint64(sum[:])
-}
-
-// successorOf returns the op of the token that may take the place of one that the session deletes, or 0. That is its own
-// token or, if it deletes that, the newest which this login has made.
-func (s *Session) successorOf(c *Conn, view *metadata.View, own *metadata.Token, deleted string) (op uint64) {
-	u, ok := view.User(galgo.NumericID(own.User))
-	if !ok || own.Name != deleted {
-		return own.Op
-	}
-	login, foreign := s.loginSum(), 0
-	for t := range view.Tokens(u) {
-		switch {
-		case t.Origin.Maker != metadata.MadeByToken || t.Origin.Parent != own.Hash:
-		case t.Origin.Login == login:
-			op = max(op, t.Op)
-		default:
-			foreign++
-		}
-	}
-	if foreign > 0 {
-		c.Warn("an access token deletes itself, which ends the tokens that its other logins have made; to replace a token, delete it with the new one",
-			slog.Uint64("user", uint64(u.ID)), slog.String("token_name", own.Name), slog.Int("tokens", foreign))
-	}
-	return op
 }
 
 // outlives reports whether the token, or one that it can make, would expire after its origin. It is then refused rather than

@@ -186,7 +186,7 @@ func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) err
 		return err
 	}
 	for _, name := range names {
-		err := c.DeleteToken(ctx, name)
+		successor, err := deleteToken(ctx, c, name)
 		switch code, _ := galgo.CodeOf(err); {
 		case code == galgo.CodeResourceNotFound && !slices.Contains(before, name): // Otherwise it has ended with an earlier one.
 			return missing(code, "token "+escape.Text(name))
@@ -194,6 +194,9 @@ func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) err
 			return err
 		}
 		e.say("Token %s is deleted.", name)
+		if successor != "" {
+			e.say("Token %s, which it has made, takes its place. To end that too, sign in with another credential and run galgo token delete with that name.", escape.Text(successor))
+		}
 		before = slices.DeleteFunc(before, func(other string) bool { return other == name })
 	}
 	left, err := tokenNames(ctx, c)
@@ -208,6 +211,16 @@ func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) err
 		e.say("These stay: %s. After a leak, delete those that you do not know.", escape.Text(strings.Join(left, ", ")))
 	}
 	return nil
+}
+
+// deleteToken asks for the successor first, because the login may end with the token. With --user there is none.
+func deleteToken(ctx context.Context, c tokenStore, name string) (successor string, err error) {
+	if own, ok := c.(*client.Client); ok {
+		if successor, err = own.Admin().TokenSuccessor(ctx, name); err != nil {
+			return "", err
+		}
+	}
+	return successor, c.DeleteToken(ctx, name)
 }
 
 func tokenNames(ctx context.Context, c tokenStore) (names []string, _ error) {

@@ -31,7 +31,7 @@ func childBody(name, parent byte) []byte {
 }
 
 func TestTokensEndWithTheirMaker(t *testing.T) {
-	for _, c := range []struct{ deleted, by, left string }{{"a", "-", ""}, {"b", "a", "ac"}, {"a", "a", ""}, {"a", "b", "bd"}, {"a", "d", ""}, {"b", "d", "acd"}} {
+	for _, c := range []struct{ deleted, by, left string }{{"a", "-", ""}, {"b", "a", "ac"}, {"a", "a", "c"}, {"a", "b", "bd"}, {"a", "d", ""}, {"b", "b", "acd"}} {
 		r, d := loginsRig(t), TokenDeletion{Name: c.deleted}
 		if by, ok := r.m.View().TokenWithHash(TokenHash{c.by[0]}); ok {
 			d.By = by.Op
@@ -108,14 +108,14 @@ func FuzzLogins(f *testing.F) {
 	r.recordLogin(LoginOp{LoginRevoke, Actor{0, 1}, LoginID{2}, galgo.Never})
 	r.recordLogin(LoginOp{LoginPinIssuer, Actor{1, 4}, LoginID{3}, 0})
 	zeros := strings.NewReplacer(" ", "", "/8", strings.Repeat("00", 7), "/4", "000000", "/16", strings.Repeat("00", 15), "/32", strings.Repeat("00", 31))
-	origin := TokenOrigin{MadeByToken, 6, TokenHash{7}, 8}
+	origin := TokenOrigin{MadeByToken, 6, TokenHash{7}}
 	for want, b := range map[string][]byte{
-		"01 01 02/4 03/8 04/16 05/8":            LoginOp{LoginRevoke, Actor{2, 3}, LoginID{4}, 5}.Encode(),
-		"02 0161 04/8 05/32 03 06/8 07/32 08/8": NewToken{"a", 4, TokenHash{5}, origin}.Append(nil),
-		"0161 09/8":                             TokenDeletion{"a", 9}.Append(nil),
-		"03 00/4 01/8 020161 010078":            NewPassword{0, 1, galgo.NamedID("a"), "x", PasswordWithdrawn}.Append(nil),
-		"03 02 07/8 02 09/8 01/32 04/8":         Credential{CredentialToken, 7, Home{2, 9}, SecretHash{1}, 4}.Append(nil),
-		"00/4 00/4 00/4 01/4 00 03 06/8 07/32 08/8 03616e6e 0161 05/32 04/8 00/4":              appendRestoreBatch(nil, &RestoreBatch{Tokens: []RestoredToken{{"ann", "a", TokenHash{5}, 4, origin}}}),
+		"01 01 02/4 03/8 04/16 05/8":       LoginOp{LoginRevoke, Actor{2, 3}, LoginID{4}, 5}.Encode(),
+		"02 0161 04/8 05/32 03 06/8 07/32": NewToken{"a", 4, TokenHash{5}, origin}.Append(nil),
+		"0161 09/8":                        TokenDeletion{"a", 9}.Append(nil),
+		"03 00/4 01/8 020161 010078":       NewPassword{0, 1, galgo.NamedID("a"), "x", PasswordWithdrawn}.Append(nil),
+		"03 02 07/8 02 09/8 01/32 04/8":    Credential{CredentialToken, 7, Home{2, 9}, SecretHash{1}, 4}.Append(nil),
+		"00/4 00/4 00/4 01/4 00 03 06/8 07/32 03616e6e 0161 05/32 04/8 00/4":                   appendRestoreBatch(nil, &RestoreBatch{Tokens: []RestoredToken{{"ann", "a", TokenHash{5}, 4, origin}}}),
 		"01/4 01/32 02 00/8  01/4 00/4 00/8 01/4 02/16 05/8 ffffffffffffffff  01/4 03/16 04/8": appendLogins(&r.m.s, nil),
 	} {
 		if f.Add(b); hex.EncodeToString(b) != zeros.Replace(want) {

@@ -24,18 +24,16 @@ const (
 //	   1  maker       1 to 3
 //	   8  expires_at  µs; 0: never
 //	  32  parent      only for the maker 3
-//	   8  login       only for the maker 3
 type TokenOrigin struct {
 	Maker     TokenMaker
 	ExpiresAt uint64    // of that credential
 	Parent    TokenHash // an earlier token of the same user
-	Login     uint64    // tells apart the logins with Parent
 }
 
 func (o TokenOrigin) append(b []byte) []byte {
 	b = le.AppendUint64(append(b, uint8(o.Maker)), o.ExpiresAt)
 	if o.Maker == MadeByToken {
-		b = le.AppendUint64(append(b, o.Parent[:]...), o.Login)
+		b = append(b, o.Parent[:]...)
 	}
 	return b
 }
@@ -45,7 +43,6 @@ func readTokenOrigin(r *reader) TokenOrigin {
 	switch o.Maker {
 	case MadeByToken:
 		copy(o.Parent[:], r.bytes(uint64(len(o.Parent))))
-		o.Login = r.u64()
 	case MadeByAdministrator, MadeByLogin:
 	default:
 		r.fail(ErrCorrupt, "a token has the unknown maker %d", o.Maker)
@@ -83,7 +80,7 @@ func (ut *userTable) withdrawTokens(u *User, matches func(*Token) bool) map[uint
 //	   8  by    from level 5, and only if it is not 0
 type TokenDeletion struct {
 	Name string
-	// By is the op that made a token which the caller is known to have: see promoteSuccessor.
+	// By is the op that made the token with which the caller has signed in.
 	By uint64
 }
 
@@ -111,18 +108,31 @@ func (v *View) admitTokenDeletion(d TokenDeletion) ([]byte, error) {
 	return canonical(d)
 }
 
-// promoteSuccessor lets a program replace its token: it makes a new one, which takes the place of the old when it deletes
-// that. by is the op of the new one. Any other token that the old one has made may be a thief's.
-func (ut *userTable) promoteSuccessor(u *User, old *Token, by uint64) {
-	for _, t := range ut.TokensByAge(u) {
-		if t.Origin.Maker == MadeByToken && t.Origin.Parent == old.Hash && by == t.Op {
-			successor := *t
-			if successor.Origin = old.Origin; old.ExpiresAt != 0 { // The token of galgo login passes its origin on to others.
-				successor.Origin.Maker, successor.Origin.ExpiresAt = cmp.Or(old.Origin.Maker, MadeByLogin), old.ExpiresAt
-			}
-			ut.putToken(&successor)
-			return
+// SuccessorOf returns the token that takes the place of a deleted one, or nil. by is the op of the deleter's token.
+// So a program can replace its token: it makes a new one, and deletes the old one with either of the two.
+func (ut *userTable) SuccessorOf(u *User, old *Token, by uint64) *Token {
+	for _, t := range slices.Backward(ut.TokensByAge(u)) {
+		if t.Origin.Maker == MadeByToken && t.Origin.Parent == old.Hash && (by == old.Op || by == t.Op) {
+			return t
 		}
+	}
+	return nil
+}
+
+// SuccessorOrigin returns the origin of the token that takes the place of this one.
+func (t *Token) SuccessorOrigin() TokenOrigin {
+	origin := t.Origin
+	if t.ExpiresAt != 0 { // The token of galgo login passes its origin on to others.
+		origin.Maker, origin.ExpiresAt = cmp.Or(origin.Maker, MadeByLogin), t.ExpiresAt
+	}
+	return origin
+}
+
+func (ut *userTable) promoteSuccessor(u *User, old *Token, by uint64) {
+	if t := ut.SuccessorOf(u, old, by); t != nil {
+		successor := *t
+		successor.Origin = old.SuccessorOrigin()
+		ut.putToken(&successor)
 	}
 }
 

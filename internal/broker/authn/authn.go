@@ -46,9 +46,7 @@ type Identity struct {
 	ExpiresAt uint64
 	// CertifiedUntil is the same for a certificate. It ends no login, because clients keep their connections when they renew one.
 	CertifiedUntil uint64
-	// Login is Claims.ID, for a login with an access token that spans several requests.
-	Login      string
-	credential metadata.Credential
+	credential     metadata.Credential
 }
 
 // TokenOp returns the op that made the access token of the login, or 0.

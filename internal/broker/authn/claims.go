@@ -55,7 +55,6 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	token, valid := view.TokenAt(u.ID, c.TokenOp)
 	if valid {
 		who = tokenIdentity(u, token)
-		who.Login = c.ID
 	} else {
 		who.ExpiresAt, valid = c.TokenExpiresAt, c.ID != "" && a.isMarked(ctx, c.tokenExemption())
 	}

@@ -16,6 +16,14 @@ func (a *reader) userTokens(body []byte) galgo.Code {
 	return a.tokenList(a.TokensOf(m.User))
 }
 
+func findSuccessor(a *reader, body []byte) galgo.Code {
+	m, err := schema.DecodeDeleteTokenRequest(body)
+	if err != nil {
+		return galgo.CodeInvalidCommand
+	}
+	return a.json(broker.TokenSuccessor(a.Query, m.Name), galgo.CodeOK)
+}
+
 func (a *reader) grants(body []byte) galgo.Code {
 	m, err := schema.DecodeUserRequest(body)
 	if err != nil {

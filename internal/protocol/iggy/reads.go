@@ -87,6 +87,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetUncommitted:     (*reader).uncommitted,
 	wire.CommandGetMetadataChanges: (*reader).metadataChanges,
 	wire.CommandGetUserTokens:      (*reader).userTokens,
+	wire.CommandFindSuccessor:      findSuccessor,
 	wire.CommandGetGrants:          (*reader).grants,
 	wire.CommandGetPrincipal:       (*reader).principal,
 	wire.CommandListConnections:    (*reader).connections,

@@ -94,6 +94,8 @@ const (
 	CommandMeasure      Command = 9022 // see MeasureRequest
 	CommandFindSuspects Command = 9023 // CommandCheckKeys for a tombstone, which must miss no acknowledged message
 
+	CommandFindSuccessor Command = 9024 // the token that would take the place of a deleted one, as JSON
+
 	// These give sessions of protocol 0.11 polls that wait, and positions that name an incarnation.
 	CommandFetch   Command = 9025 // CommandFetchMessages without auto-commit, and without a check of what is 0
 	CommandAwait   Command = 9026 // waits like CommandFetch, and responds with no sections if it has waited in vain
@@ -251,6 +253,7 @@ var commandTable = []commandInfo{
 	{CommandCheckKeys, "topic.check_keys", OperationNonReplicated, PlaneLocal},
 	{CommandMeasure, "topic.measure", OperationNonReplicated, PlaneLocal},
 	{CommandFindSuspects, "topic.find_suspects", OperationNonReplicated, PlaneLocal},
+	{CommandFindSuccessor, "personal_access_token.find_successor", OperationNonReplicated, PlaneLocal},
 	{CommandFetch, "reader.fetch", OperationNonReplicated, PlaneLocal},
 	{CommandAwait, "reader.await", OperationNonReplicated, PlaneLocal},
 	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},
