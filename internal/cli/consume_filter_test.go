@@ -32,7 +32,8 @@ func TestConsumeSaysWhatItsFilterCouldNotCheck(t *testing.T) {
 	wantKeys("--group none", "")
 
 	mustRun(t, environ, "", "produce", "s.a", "-K", "/", `e/{"a":NaN,"n":1}`)
-	wantExit(t, environ, consume+"--field n=1", ExitError, "offset 4 of partition 0, n=1 reads JSON that is malformed")
-	wantExit(t, environ, consume+"--field n=1 --group none", ExitError, "galgo group seek")
-	wantKeys("--group none", "e")
+	wantExit(t, environ, consume+"--field n=1", ExitOK, "offset 4 of partition 0, n=1 reads JSON that is malformed", "failed on them: 1")
+	wantExit(t, environ, consume+"--field n!=1 --group none", ExitError, "galgo group seek")
+	wantExit(t, environ, consume+"--field n=1 --group none", ExitOK, "failed on them: 1")
+	wantKeys("--group none", "")
 }

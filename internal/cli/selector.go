@@ -32,15 +32,15 @@ func newSelector(e *env, filter *search.Filter) selector {
 }
 
 func (s *selector) selects(r *galgo.Record, decoded search.Decoded) bool {
-	failedBefore := s.hasFailed()
+	failedBefore, undecidedBefore := s.hasFailed(), s.filter.Undecided()
 	hit := s.matcher.Selects(s.filter, r, decoded)
-	if s.hasHits = s.hasHits || hit; s.hasFailed() && !failedBefore {
+	if s.hasHits = s.hasHits || hit; s.hasFailed() && !failedBefore || undecidedBefore == 0 && s.filter.Undecided() > 0 {
 		s.e.reportError(fmt.Errorf("filter: %s", s.filter.Report().Reason))
 	}
 	return hit
 }
 
-func (s *selector) hasFailed() bool { return s.filter.Undecided() > 0 }
+func (s *selector) hasFailed() bool { return s.filter.HasFailed() }
 
 // mayBeMistyped reports whether nothing was found, and the filter names something that no message has had.
 func (s *selector) mayBeMistyped() bool {
@@ -63,8 +63,13 @@ func (s *selector) noteMissing(until string) {
 
 // finish returns an error if the filter has failed on a message.
 func (s *selector) finish() error {
-	if s.noteMissing(""); !s.hasFailed() {
+	if s.noteMissing(""); s.filter.Undecided() == 0 {
 		return nil
 	}
-	return withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), undecidedHint)
+	err := withHint(fmt.Errorf("messages that were left out because the filter failed on them: %d", s.filter.Undecided()), undecidedHint)
+	if s.hasFailed() {
+		return err
+	}
+	s.e.reportError(err)
+	return nil
 }

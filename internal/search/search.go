@@ -46,6 +46,7 @@ type Filter struct {
 
 	sightings []*sighting
 	undecided uint64
+	failed    bool
 	reason    string
 }
 
@@ -135,6 +136,7 @@ type evaluation struct {
 	hasName      bool    // see shorthand.condition
 	inBrokenList bool    // a walk has ended in a list, whose other elements might have matched
 	failure      failure
+	tolerated    bool // see Filter.HasFailed
 	stepsLeft    int64
 	resultsMax   int
 }
@@ -159,7 +161,7 @@ func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 		v = min(v, f.conditions[i](m))
 	}
 	if v == undecided {
-		f.countUndecided(r, &m.failure)
+		f.countUndecided(r, &m.failure, m.tolerated)
 	}
 	m.evaluation = evaluation{} // An idle matcher must not keep the buffer of a read alive.
 	m.walker.ResetBytes(nil)
