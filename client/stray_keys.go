@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -34,6 +33,7 @@ type strayKeys struct {
 type suspects struct {
 	KeyCheck
 	keyPlacement
+	Ends []uint64 `json:"ends"`
 }
 
 // keyPlacement is what decides the partition of a key.
@@ -96,11 +96,27 @@ func (s *strayKeys) unavailable(why string) error {
 	return &Error{Call: describe("search the keys of", s.name), Err: galgo.Errorf(galgo.CodeTransientNotAccepted, "%s; try again", why)}
 }
 
-func (s *strayKeys) findSuspects(ctx context.Context) (found suspects, err error) {
-	request := schema.TopicRequest{Stream: s.topic.stream, Topic: s.topic.topic}
-	for found.More = true; found.More && err == nil; {
-		found, err = query(ctx, s.client, describe("search the keys of", s.name), wire.CommandFindSuspects, request, decodeJSON[suspects])
+// awaitCheck lets the server check the partitions up to the ends that they have at the first request.
+func (s *strayKeys) awaitCheck(ctx context.Context) (last suspects, _ error) {
+	for begun := time.Now(); ; {
+		request := wire.SuspectsRequest{Stream: s.topic.stream, Topic: s.topic.topic, Ends: last.Ends}
+		found, err := query(ctx, s.client, describe("search the keys of", s.name), wire.CommandFindSuspects, request, decodeJSON[suspects])
+		switch {
+		case err != nil:
+			return found, err
+		case last.More && found.keyPlacement != last.keyPlacement:
+			found = suspects{} // The partitions that were cleared may have misplaced keys now.
+		case !found.More:
+			return found, nil
+		}
+		if last = found; time.Since(begun) > s.client.calls.retryBudget {
+			return found, s.unavailable("the server has not checked all messages within the retry budget, and keeps its progress")
+		}
 	}
+}
+
+func (s *strayKeys) findSuspects(ctx context.Context) (suspects, error) {
+	found, err := s.awaitCheck(ctx)
 	if !isUnsupported(err) {
 		return found, err
 	}
@@ -109,7 +125,7 @@ func (s *strayKeys) findSuspects(ctx context.Context) (found suspects, err error
 		return found, err
 	}
 	if found.Compacted, err = isCompacted(ctx, s.client, s.topic); refused(err, galgo.CodeUnauthorized) {
-		found.Compacted, err = true, nil // An older server does not tell this user.
+		found.Compacted, err = s.wanted != nil, nil // An older server does not tell this user, and only DeleteKeys implies it.
 	}
 	if found.Compacted {
 		found.Suspects = idsBelow(ref.Partitions)

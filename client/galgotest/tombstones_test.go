@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testenv"
 )
 
 // newTable returns a compacted topic of two partitions, a writer whose requests pass through see, and the bytes that it has received.
@@ -147,4 +148,48 @@ func TestTombstonesShareASearchOfWhatIsNew(t *testing.T) {
 	}
 	s.wantHolders("large", 0)
 	s.wantHolders("99", 0)
+}
+
+func TestOnlyDeleteKeysAssumesCompactionAtAnOlderServer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, 3)
+	_, err := s.admin.CreateUser(t.Context(), client.UserSpec{Name: "sender", Password: "secret", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{SendMessages: true}}})
+	s.must(err)
+	c := s.client(client.WithPassword("sender", "secret"), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
+		return dialThrough(ctx, addr, func(h *wire.RequestHeader) {
+			if h.Command == wire.CommandFindSuspects {
+				h.Command = 9999
+			}
+		})
+	}))
+	s.everywhere(1, "a")
+	w := client.NewWriter(c, client.WriterConfig{Topic: orders})
+	s.must(w.Write(t.Context(), tombstone("a")))
+	s.must(w.Close(t.Context()))
+	s.wantHolders("a", 2)
+	_, err = c.Admin().DeleteKeys(t.Context(), orders, tombstone("a"))
+	s.must(err)
+	s.wantHolders("a", 0)
+}
+
+func TestASearchEndsWhileProducersOutrunIt(t *testing.T) {
+	testenv.Long(t)
+	var s *shop
+	produce := func(mib int) {
+		for range mib {
+			if _, err := s.admin.SendMessages(t.Context(), shopID, ordersID, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}}); err != nil {
+				t.Error(err)
+			}
+		}
+	}
+	var searches atomic.Int64
+	s, w, _ := newTable(t, func(h *wire.RequestHeader) {
+		if h.Command == wire.CommandFindSuspects && searches.Add(1) <= 5 {
+			produce(20) // One check reads 16 MiB.
+		}
+	})
+	s.must(w.Write(t.Context(), tombstone("a")))
+	if n := searches.Load(); n < 2 || n > 5 {
+		t.Errorf("the search took %d requests", n)
+	}
 }

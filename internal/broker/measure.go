@@ -2,10 +2,10 @@ package broker
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"galgo"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/position"
@@ -93,40 +93,73 @@ func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
 // keyCheckTimeout keeps a partition that cannot be read from delaying a send to the others for long.
 const keyCheckTimeout = time.Second
 
-// CheckKeys checks the placement of the keys of a topic on which the session has any permission. It searches
-// for the wanted keys only with the permission to poll, because the result tells which exist. Unless wanted is nil,
-// the check is for tombstones, and covers what other nodes have acknowledged.
-func CheckKeys(q *Query, stream, topic galgo.Identifier, wanted map[string]bool) (check fetch.KeyCheck, _ galgo.Code) {
+// CheckKeys checks the placement of the keys of a topic on which the session has any permission.
+func CheckKeys(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return fetch.KeyCheck{}, code
 	}
-	if wanted != nil && !e.Topic.Options.Configs.Compacted() {
-		return fetch.KeyCheck{Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash}, code
-	}
-	var ids []uint32
-	if wanted != nil && e.Topic.Partitions > 1 {
-		for p := range q.view.Partitions(e.Topic) {
-			ids = append(ids, p.ID)
-		}
-	}
-	behind := passBarriers(q, e.Topic, ids)
-	if wanted != nil && !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
-		wanted = nil
-	}
+	return checkKeys(q, e.Topic, fetch.KeySearch{}), code
+}
+
+func checkKeys(q *Query, t *metadata.Topic, search fetch.KeySearch) (check fetch.KeyCheck) {
 	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
 		ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
 		defer cancel()
 		q.conn.waiter.Begin()
-		check = q.conn.fetcher.CheckKeys(ctx, q.view, e.Topic, wanted, behind)
+		check = q.conn.fetcher.CheckKeys(ctx, q.view, t, search)
 	})
+	return check
+}
+
+// FindSuspects is CheckKeys for tombstones: it covers what any node has acknowledged, or fails. It searches for the wanted
+// keys only with the permission to poll, because the result tells which exist.
+func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySearch) (check fetch.KeyCheck, _ galgo.Code) {
+	fresh := q.conn.Refresh(q.ctx) // Partitions may have been added.
+	q = q.conn.QueryNode(q.ctx, q.by)
+	e, code := FindTopic(q.view, q.by, stream, topic)
+	switch {
+	case code == galgo.CodeOK && !e.Topic.Options.Configs.Compacted():
+		return fetch.KeyCheck{Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash}, code
+	case !fresh:
+		return check, galgo.CodeTransientNotAccepted
+	case code != galgo.CodeOK:
+		return check, code
+	}
+	if behind := awaitBarriers(q, e.Topic); len(behind) > 0 { // Any producer may have put any key there.
+		q.conn.Warn("tombstones are refused while a partition cannot be searched for their keys; those that name their partition need no search",
+			slog.String("topic", e.FullName()), slog.Uint64("partition", uint64(behind[0])))
+		return check, galgo.CodeTransientNotAccepted
+	}
+	continues := search.Wanted == nil
+	if !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
+		search.Wanted = nil
+	}
+	if check = checkKeys(q, e.Topic, search); check.More && continues {
+		check.Ends = search.NextEnds(q.ctx, &q.conn.fetcher, q.view, e.Topic, check.Suspects)
+	}
 	return check, code
 }
 
-// FindSuspects is CheckKeys for a client that searches for the keys of its tombstones itself.
-func FindSuspects(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
-	if !await.True(q.ctx, &q.conn.waiter, q.conn.broker.backend.Fresh) { // Partitions may have been added.
-		return fetch.KeyCheck{}, galgo.CodeTransientNotAccepted
+// barrierRetryTime gives a barrier that has timed out a second try. Further ones are left to the caller's retry budget,
+// because other requests of the connection may be waiting.
+const barrierRetryTime = barrierTimeout * 5 / 4
+
+// awaitBarriers returns the partitions whose barriers have failed in spite of retries.
+func awaitBarriers(q *Query, t *metadata.Topic) (behind []uint32) {
+	if t.Partitions < 2 { // No key can be misplaced.
+		return nil
 	}
-	return CheckKeys(q.conn.QueryNode(q.ctx, q.by), stream, topic, map[string]bool{})
+	for p := range q.view.Partitions(t) {
+		behind = append(behind, p.ID)
+	}
+	retries, cancel := context.WithTimeout(q.ctx, barrierRetryTime)
+	defer cancel()
+	q.conn.Retry(retries, func() galgo.Code {
+		if behind = passBarriers(q, t, behind); len(behind) > 0 {
+			return galgo.CodeTransientNotAccepted
+		}
+		return galgo.CodeOK
+	})
+	return behind
 }

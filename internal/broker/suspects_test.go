@@ -1,18 +1,21 @@
 package broker_test
 
 import (
-	"slices"
 	"testing"
+	"testing/synctest"
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
-func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) {
+func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) { synctest.Test(t, failBarriers) }
+
+func failBarriers(t *testing.T) {
 	r := newRig(t)
 	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	options, err := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.StringValue("true")}})
@@ -21,19 +24,30 @@ func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) {
 	}
 	r.node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	r.node.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Name: "t", Partitions: 3, Options: options})
-	barriers := 0
+	barriers, failUntil := 0, 4
 	r.node.OnBarrier = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
-		if barriers++; barriers == 2 {
+		barriers++
+		fails := barriers >= 3 && barriers <= failUntil
+		if fails {
 			done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		}
-		return barriers == 2
+		return fails
 	}
 	q := r.conn.QueryNode(t.Context(), r.signedIn(r.conn, galgo.ClientID{1}))
-	if check, code := broker.FindSuspects(q, stream, topic); !slices.Equal(check.Suspects, []uint32{1}) || !check.Pending {
-		t.Errorf("after a failed barrier: %+v, %v", check, code)
+	find := func() (fetch.KeyCheck, galgo.Code) {
+		r.conn.Begin()
+		return broker.FindSuspects(q, stream, topic, fetch.KeySearch{})
 	}
+	if check, code := find(); !check.Complete || barriers != 5 {
+		t.Errorf("after %d barriers, of which two have failed: %+v, %v", barriers, check, code)
+	}
+	failUntil = 1 << 30
+	if check, code := find(); !code.Retriable() {
+		t.Errorf("while barriers fail: %+v, %v", check, code)
+	}
+	failUntil = 0
 	r.node.Stale.Store(true)
-	if _, code := broker.FindSuspects(q, stream, topic); !code.Retriable() {
+	if _, code := find(); !code.Retriable() {
 		t.Errorf("with outdated metadata: %v", code)
 	}
 }

@@ -118,3 +118,12 @@ func TestACheckedPartitionIsNotReadAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestACheckStopsAtItsFixedEnd(t *testing.T) {
+	for end, isSuspect := range map[uint64]bool{5: false, 6: true} {
+		c := keyChecker{fetcher: new(New(Config{}).NewFetcher(nil)), topic: new(metadata.Topic), search: KeySearch{Ends: []uint64{end}}}
+		if _, ended := c.read(t.Context(), new(metadata.Partition), 5, nil); ended == isSuspect {
+			t.Errorf("at offset 5 of %d, the check has ended: %t", end, ended)
+		}
+	}
+}

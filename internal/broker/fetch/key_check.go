@@ -3,7 +3,6 @@ package fetch
 import (
 	"context"
 	"math"
-	"slices"
 	"sync"
 
 	"galgo"
@@ -37,6 +36,38 @@ type KeyCheck struct {
 	Suspects []uint32 `json:"suspects,omitempty"`
 	// Holders has for each key that was searched for the further partitions with a value of it, apart from that of its hash.
 	Holders map[string][]uint32 `json:"-"`
+	// Ends are for the KeySearch that continues this one.
+	Ends []uint64 `json:"ends,omitempty"`
+}
+
+// KeySearch is what tombstones need from a check.
+type KeySearch struct {
+	Wanted map[string]bool
+	// Ends has for each partition the offset at which to stop, or a series of checks would never catch up with producers.
+	Ends []uint64
+}
+
+const noEnd = math.MaxUint64
+
+func (s *KeySearch) endOf(partition uint32) uint64 {
+	if int(partition) < len(s.Ends) {
+		return s.Ends[partition]
+	}
+	return noEnd
+}
+
+// NextEnds returns the Ends of the next check. Those of the partitions that are cleared are 0.
+func (s *KeySearch) NextEnds(ctx context.Context, f *Fetcher, view *metadata.View, t *metadata.Topic, suspects []uint32) []uint64 {
+	ends := make([]uint64, t.Partitions)
+	for _, id := range suspects {
+		ends[id] = s.endOf(id)
+		if p, ok := view.Partition(t, id); ok && ends[id] == noEnd {
+			if _, span, code := f.Peek(ctx, p, galgo.FromFirst(), false); code == galgo.CodeOK {
+				ends[id] = span.End + span.Beyond.Total()
+			}
+		}
+	}
+	return ends
 }
 
 // keyChecks has for each placement the offset below which all keys agree with it, so that a message is read once.
@@ -71,23 +102,20 @@ type keyChecker struct {
 	KeyCheck
 	fetcher *Fetcher
 	topic   *metadata.Topic
-	wanted  map[string]bool
+	search  KeySearch
 	left    int // bytes
 }
 
 // CheckKeys continues the check of a topic until ctx ends, and searches for the wanted keys. It checks no permission.
-// behind are the partitions of which this node may lack messages.
-func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, wanted map[string]bool, behind []uint32) KeyCheck {
-	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: t.Options.KeyHash, Compacted: t.Options.Configs.Compacted()}, f, t, nil, keyCheckBytes}
-	if c.Compacted && len(wanted) > 0 {
-		c.wanted, c.left, c.Holders = wanted, keySearchBytes, map[string][]uint32{}
+func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadata.Topic, search KeySearch) KeyCheck {
+	c := keyChecker{KeyCheck{Partitions: t.Partitions, KeyHash: t.Options.KeyHash, Compacted: t.Options.Configs.Compacted()}, f, t, search, keyCheckBytes}
+	if len(search.Wanted) > 0 {
+		c.left, c.Holders = keySearchBytes, map[string][]uint32{}
 	}
 	advanced := false
 	for p := range view.Partitions(t) {
 		switch stats, _ := f.backend.Stats(p.Group); {
 		case t.Partitions < 2:
-		case slices.Contains(behind, p.ID):
-			c.Suspects, c.Pending = append(c.Suspects, p.ID), true
 		case c.Compacted:
 			advanced = c.resume(ctx, p, &stats) || advanced
 		case !c.Mixed:
@@ -108,7 +136,7 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 		return false
 	}
 	below, ended := c.read(ctx, p, from, func(key []byte, isValue bool) {
-		if c.wanted[string(key)] && (isValue || hasValue[string(key)]) {
+		if c.search.Wanted[string(key)] && (isValue || hasValue[string(key)]) {
 			hasValue[string(key)] = isValue
 		}
 	})
@@ -138,7 +166,7 @@ func (c *keyChecker) mayHaveOpenTransaction(ctx context.Context, p *metadata.Par
 // below which it has seen no such value, and whether it has reached the end.
 func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint64, misplaced func(key []byte, isValue bool)) (below uint64, ended bool) {
 	var r record.Record
-	below, mixed := from, false
+	below, end, mixed := from, c.search.endOf(p.ID), false
 	visit := func(offset uint64, _ batch.Batch, m batch.Frame) {
 		if r.Read(m.UserHeaders()); r.Key != nil && c.topic.Options.KeyHash.Partition(r.Key, c.topic.Partitions) != p.ID {
 			misplaced(r.Key, !r.Null)
@@ -149,7 +177,7 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint6
 		}
 	}
 	// The first message is often the misplaced one of the last check, which compaction may have removed since.
-	for count := uint32(1); c.left > 0 && (!mixed || c.wanted != nil) && ctx.Err() == nil; count = math.MaxUint32 {
+	for count := uint32(1); below < end && c.left > 0 && (!mixed || c.search.Wanted != nil) && ctx.Err() == nil; count = math.MaxUint32 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(from), Count: count, Bytes: searchRead, Uncommitted: true}
 		next, bytes, code := c.fetcher.inspect(ctx, p, request, visit)
 		if code != galgo.CodeOK || bytes == 0 {
@@ -157,5 +185,5 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint6
 		}
 		from, c.left = next, c.left-bytes
 	}
-	return below, false
+	return below, below >= end
 }

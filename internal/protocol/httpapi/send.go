@@ -38,6 +38,7 @@ type Stored struct {
 type sending struct {
 	partitioner broker.Partitioner // of the topic, at the first try
 	keys        *fetch.KeyCheck    // likewise; nil unless the route has asked
+	keysFailed  bool               // the check of this try has to be repeated
 	parts       []sentPart
 	client      galgo.ClientID
 	number      uint64  // of the first part
@@ -101,7 +102,9 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 	} else if code := r.Try(func() (code galgo.Code) {
 		parts, code = r.assignParts(stream, topic, split)
 		return code
-	}); code != galgo.CodeOK {
+	}); code.Retriable() && a.send.keysFailed {
+		return nil, r.refusal(code, "").Advise("not all partitions could be searched for the keys of the tombstones; try again, or give each its partition")
+	} else if code != galgo.CodeOK {
 		return nil, r.Refusal(code)
 	}
 	code := r.retryWrite(func() (code galgo.Code) {
@@ -123,12 +126,13 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 	return nil, r.sendRefusal(code, stored)
 }
 
-// CheckKeys is broker.CheckKeys for the split function of Send. A retry gets the result of the first try.
-func CheckKeys(r *Request, stream, topic galgo.Identifier, wanted map[string]bool) fetch.KeyCheck {
+// FindSuspects is broker.FindSuspects for the split function of Send. A retry gets the result of the first try that has sent.
+func FindSuspects(r *Request, stream, topic galgo.Identifier, to broker.Partitioner, wanted map[string]bool) fetch.KeyCheck {
 	s := &r.attempt.send
-	if s.keys == nil {
-		check, _ := broker.CheckKeys(r.Conn.QueryNode(r.Context(), r.Session), stream, topic, wanted) // The send reports a missing topic.
-		s.keys = &check
+	if s.parts == nil || s.keys == nil {
+		check, code := broker.FindSuspects(r.Conn.QueryNode(r.Context(), r.Session), stream, topic, fetch.KeySearch{Wanted: wanted})
+		// The check may have seen newer metadata. Then the next try does too, and reports a topic that is gone.
+		s.keys, s.keysFailed = &check, code != galgo.CodeOK || check.Partitions != to.Partitions || check.KeyHash != to.KeyHash
 	}
 	return *s.keys
 }
@@ -158,6 +162,9 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.
 		return nil, code
 	}
 	a, parts := r.attempt, split(to.Partitioner())
+	if a.send.keysFailed {
+		return nil, galgo.CodeTransientNotAccepted
+	}
 	s := sending{partitioner: to.Partitioner(), keys: a.send.keys, parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {

@@ -42,8 +42,9 @@ func TestReadsOfGalgosOwnCheckPermissionAndLength(t *testing.T) {
 	}.Append(nil)
 	for command, body := range map[wire.Command][]byte{
 		wire.CommandFindTopic: topic, wire.CommandFindTarget: topic, wire.CommandGetUserTokens: user, wire.CommandGetGrants: user,
-		wire.CommandCheckKeys: topic, wire.CommandFindSuspects: topic, wire.CommandMeasure: wire.MeasureRequest{Stream: s0, Topic: t0}.Append(nil),
-		wire.CommandFetch: fetch, wire.CommandAwait: fetch, wire.CommandLocate: locate, wire.CommandRelease: locate,
+		wire.CommandCheckKeys: topic, wire.CommandFindSuspects: wire.SuspectsRequest{Stream: s0, Topic: t0}.Append(nil),
+		wire.CommandMeasure: wire.MeasureRequest{Stream: s0, Topic: t0}.Append(nil),
+		wire.CommandFetch:   fetch, wire.CommandAwait: fetch, wire.CommandLocate: locate, wire.CommandRelease: locate,
 		wire.CommandListConnections: []byte("{}"), wire.CommandListAudit: []byte("{}"),
 	} {
 		root.mustRead(command, body)

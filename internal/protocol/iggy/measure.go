@@ -3,6 +3,7 @@ package iggy
 import (
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -24,13 +25,13 @@ func checkKeys(a *reader, body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic, nil))
+	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic))
 }
 
 func findSuspects(a *reader, body []byte) galgo.Code {
-	m, err := schema.DecodeTopicRequest(body)
+	m, err := wire.DecodeSuspectsRequest(body)
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.FindSuspects(a.Query, m.Stream, m.Topic))
+	return a.json(broker.FindSuspects(a.Query, m.Stream, m.Topic, fetch.KeySearch{Ends: m.Ends}))
 }

@@ -37,10 +37,10 @@ func (r *request) planTombstones(s *sending, to broker.Partitioner) (spread tomb
 			wanted[keys[m]] = true
 		}
 	}
-	if len(keys) == 0 || to.Partitions < 2 {
+	if len(keys) == 0 {
 		return spread
 	}
-	found := httpapi.CheckKeys(r.Request, galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), wanted)
+	found := httpapi.FindSuspects(r.Request, galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), to, wanted)
 	size, copies := 0, map[*outgoing][]uint32{}
 	for m, key := range keys {
 		copies[m] = slices.Concat(found.Holders[key], found.Suspects)

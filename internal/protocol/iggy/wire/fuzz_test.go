@@ -44,6 +44,7 @@ var requestCoders = []codectest.Coder{
 	codectest.Body("store offset", DecodeStoreOffsetRequest, codectest.Lenient),
 	codectest.Body("delete offset", DecodeDeleteOffsetRequest, codectest.Lenient),
 	codectest.Body("locate", DecodeLocateRequest, codectest.Lenient),
+	codectest.Body("find suspects", DecodeSuspectsRequest, codectest.Lenient),
 	codectest.Body("measure", DecodeMeasureRequest, codectest.Lenient),
 	codectest.Body("open side", DecodeOpenSideRequest, codectest.Lenient),
 	codectest.Body("barrier", DecodeBarrierRequest, codectest.Lenient),
