@@ -15,6 +15,9 @@ const (
 	repairMin = 32
 )
 
+// These messages of the log mark a view change.
+const ViewChangeStarted, ViewChangeCompleted = "view change started", "view change completed"
+
 // reportLimit limits the rate at which the groups of one event loop log replication events.
 type reportLimit struct{ written, omitted, ticks int }
 
@@ -68,7 +71,7 @@ func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 		r.startFrom(s)
 	}
 	if s.View != r.view && c.Status() != vsr.StatusLearner {
-		r.write("view change started", "group", id, "view", r.view, "next", s.View, "its primary", r.members.Node(c.Primary()), "why", r.cause(c))
+		r.write(ViewChangeStarted, "group", id, "view", r.view, "next", s.View, "its primary", r.members.Node(c.Primary()), "why", r.cause(c))
 		r.view, r.begun = s.View, false
 		r.events.ViewChanges++
 	}
@@ -77,7 +80,7 @@ func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 		if c.Primary() == r.members.self {
 			r.events.ElectionsWon++
 		}
-		r.write("view change completed", "group", id, "view", s.View, "primary", r.members.Node(c.Primary()), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
+		r.write(ViewChangeCompleted, "group", id, "view", s.View, "primary", r.members.Node(c.Primary()), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
 	}
 	r.reportRepair(id, c)
 }

@@ -4,21 +4,20 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"strings"
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/node"
+	"galgo/internal/replica"
 )
 
-// peerWarnings begin what the nodes say of each other at every start and stop.
-var peerWarnings = []string{peer.UnreachableWarning, node.PeerLostWarning, "view change "}
+// peerWarnings are what the nodes say of each other at every start and stop.
+var peerWarnings = []string{peer.UnreachableWarning, node.PeerLostWarning, replica.ViewChangeStarted, replica.ViewChangeCompleted}
 
 // quietPeers logs peerWarnings only if the log also has information. Other warnings pass, such as that of a full disk.
 type quietPeers struct{ slog.Handler }
 
 func (q quietPeers) Handle(ctx context.Context, r slog.Record) error {
-	begins := func(start string) bool { return strings.HasPrefix(r.Message, start) }
-	if r.Level == slog.LevelWarn && !q.Enabled(ctx, slog.LevelInfo) && slices.ContainsFunc(peerWarnings, begins) {
+	if r.Level == slog.LevelWarn && !q.Enabled(ctx, slog.LevelInfo) && slices.Contains(peerWarnings, r.Message) {
 		return nil
 	}
 	return q.Handler.Handle(ctx, r)
