@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo/internal/testenv"
@@ -111,6 +112,10 @@ func TestDevServesKafkaWithoutALogin(t *testing.T) {
 			must(k.ProduceSync(t.Context(), &kgo.Record{Topic: "new", Value: []byte("hello")}).FirstErr())
 			if got := k.PollFetches(t.Context()).Records(); len(got) != 1 || string(got[0].Value) != "hello" || len(seeds) != brokers {
 				t.Errorf("%v return %v", seeds, got)
+			}
+			created, err := kadm.NewClient(k).CreateTopic(t.Context(), 1, 3, nil, "declared")
+			if must(err); created.ReplicationFactor != 3 {
+				t.Errorf("a factor of 3 reads back as %d", created.ReplicationFactor)
 			}
 			k.Close()
 			must(cmd.Process.Signal(syscall.SIGTERM))

@@ -20,6 +20,8 @@ type Kafka struct {
 	AllowPlaintext    bool // beside TLS
 
 	InitialRebalanceDelay time.Duration
+	// RepeatReplicas lets a single node name itself as often as a topic has declared replicas. Only galgo dev sets it.
+	RepeatReplicas bool
 }
 
 var kafkaKeys = []key{

@@ -99,6 +99,8 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 			if view.Level() >= schema.Level3 {
 				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
 			}
+		} else if ok && !view.IsRestoring(t) {
+			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
 		}
 		r.GroupsExpire = ok && t.GroupsExpire
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
@@ -153,6 +155,14 @@ func topicRetention(t *metadata.Topic, hold bool) (r partition.Retention) {
 		r.RollAge = defaultSegmentAge
 	}
 	return r
+}
+
+// configuredRollBytes returns segment.bytes, or 0 if segments are no larger anyway.
+func configuredRollBytes(o *schema.TopicOptions) uint64 {
+	if size := o.Configs.Scaled(schema.ConfigSegmentBytes, 1); size < o.SegmentSize {
+		return size
+	}
+	return 0
 }
 
 // addCompaction adds the rules of a compacted topic. Only sealed segments are compacted, so they include when to seal one.

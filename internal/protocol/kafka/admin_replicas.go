@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -52,11 +53,18 @@ type reassignedTopic struct {
 	unchanged  []unchangedAssignment
 	ignored    bool  // an assignment has succeeded without effect
 	ofFactor   []int // the indexes of the results whose lists have that length
+	// tolerated are the results that succeed even without effect.
+	tolerated []*kmsg.AlterPartitionAssignmentsResponseTopicPartition
 }
 
-// alterReassignments moves partitions from level 4 on. From level 5 an assignment reads back as it was given, or is refused.
-// Below it one that the current replicas satisfy succeeds without effect, because programs that declare a replication factor
-// send one at every start, and stop if it fails.
+// isStrict reports whether the topic was created from level 5 on, by a client of Kafka or of another protocol.
+func (t *reassignedTopic) isStrict() bool {
+	return t.Topic.Options.Configs.FollowsDefaults() || t.Topic.GroupsExpire
+}
+
+// alterReassignments moves partitions from level 4 on. In a topic from level 5 on, an assignment reads back as it was given, or
+// is refused. In an older one it succeeds if its nodes have the partition, even without effect, because programs that declare a
+// replication factor send one at every start, and stop if it fails.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
@@ -83,6 +91,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	}
 	for _, topic := range all.topics {
 		all.changeFactor(topic)
+		all.tolerate(topic)
 	}
 	return response
 }
@@ -122,6 +131,10 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level() >= schema.Level5
 	nodes, d := all.nodesOf(t.Entry, p, ids)
 	shorter := len(nodes) < len(current) && membership.SetOf(nodes...).Minus(membership.SetOf(current...)).Empty()
+	satisfied := !placed || shorter && all.keepsReplicas(t.Entry, len(nodes)) || slices.Equal(nodes, current) && len(nodes) <= all.rules.Of(o)
+	if declares && !t.isStrict() && satisfied && ids != nil && !d.failed() && (all.anyFactor || len(nodes) == len(current)) {
+		t.tolerated = append(t.tolerated, result)
+	}
 	switch {
 	case all.named[p.Group]:
 		return namedAgain
@@ -131,9 +144,9 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 		return noReassignment
 	case d.failed():
 		return d
-	case !all.anyFactor && len(ids) != shownCount(len(current), o.DeclaredFactor(), all.rules.Nodes):
+	case !all.anyFactor && len(ids) != shownCount(len(current), o.DeclaredFactor(), all.nodes.repeats):
 		return otherFactor
-	case all.anyFactor && declares && len(ids) < t.factor:
+	case all.anyFactor && declares && len(ids) < t.factor && (t.isStrict() || satisfied):
 		return mixedFactors
 	case placed && all.anyFactor && len(nodes) > all.rules.Of(o) && view.IsPinned(p.Group):
 		return all.addMove(t.Entry, p, nodes, result) // An earlier attempt may have begun the move, and failed to raise the topic.
@@ -153,11 +166,26 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	return apiError{}
 }
 
-// nodesOf is cluster.nodesOf, and also accepts the repeated replicas that a small cluster shows.
+// tolerate turns the refusals of tolerated assignments into a warning.
+func (all *reassignments) tolerate(t reassignedTopic) {
+	var reason *string
+	for _, result := range t.tolerated {
+		if result.ErrorCode != 0 {
+			reason = cmp.Or(result.ErrorMessage, new(kerr.ErrorForCode(result.ErrorCode).Error()))
+			result.ErrorCode, result.ErrorMessage = 0, nil
+		}
+	}
+	if reason != nil {
+		all.conn.Warn("a reassignment by a Kafka client succeeds without effect: its nodes have the partition already, and the topic is from before level 5",
+			slog.String("topic", t.FullName()), slog.String("reason", *reason))
+	}
+}
+
+// nodesOf is cluster.nodesOf, and also accepts the repeated replicas that galgo dev shows.
 func (all *reassignments) nodesOf(e broker.Entry, p *metadata.Partition, ids []int32) ([]membership.NodeID, apiError) {
 	set := all.nodes.replicas.Of(p.Group)
 	current := set.Future()
-	if len(ids) > len(current) && len(ids) <= shownCount(len(current), e.Topic.Options.DeclaredFactor(), all.rules.Nodes) &&
+	if len(ids) > len(current) && len(ids) <= shownCount(len(current), e.Topic.Options.DeclaredFactor(), all.nodes.repeats) &&
 		slices.Equal(ids, repeated(idsIn(current, membership.Everyone), len(ids))) {
 		return current, apiError{}
 	}

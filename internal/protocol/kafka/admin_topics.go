@@ -182,6 +182,10 @@ func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOpt
 		if code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists {
 			code = r.change(plan.change(path))
 		}
+		if copies := r.server.replicas(&plan.options); code == galgo.CodeOK && copies < int(t.ReplicationFactor) && !r.server.cfg.Kafka.RepeatReplicas {
+			r.conn.Warn("a new topic has fewer copies than its Kafka client has asked for, because the cluster has too few nodes",
+				slog.String("topic", plan.name), slog.Int("copies", copies), slog.Int("replication_factor", int(t.ReplicationFactor)))
+		}
 		return r.brokerError(code, plan.name)
 	})
 }

@@ -14,17 +14,16 @@ import (
 )
 
 // A partition has an odd number of replicas, and at least the floor. Declarative tools compare the number that they read with
-// the one that they have asked for, and never come to rest if the two differ. So clients see as many as they have declared.
+// the one that they have asked for, and never come to rest if the two differ. So clients see no more than they have declared.
 
 // shownFactor returns the replication factor that clients see.
 func (s *Server) shownFactor(o *schema.TopicOptions) int {
-	return shownCount(s.replicas(o), o.DeclaredFactor(), s.broker.ReplicaRules().Nodes)
+	return shownCount(s.replicas(o), o.DeclaredFactor(), s.cfg.Kafka.RepeatReplicas)
 }
 
-// shownCount exceeds the stored replicas only in a cluster that is too small for the common factor, which it accepts anyway.
-// Elsewhere that would hide a missing replica.
-func shownCount(stored, declared, nodes int) int {
-	if declared == 0 || declared > stored && (declared > commonReplicationFactor || nodes >= commonReplicationFactor) {
+// shownCount exceeds the stored replicas only with config.Kafka.RepeatReplicas, because that hides missing copies.
+func shownCount(stored, declared int, repeats bool) int {
+	if declared == 0 || declared > stored && (declared > commonReplicationFactor || !repeats) {
 		return stored
 	}
 	return declared

@@ -115,7 +115,7 @@ func (c *cluster) describe(view *metadata.View, e broker.Entry, leaders []int32)
 		}
 		leader = c.shownLeader(&replicas, leader, declared)
 		p := c.describePartition(int32(i), leader, shownReplicas(replicas, leader, declared))
-		repeatReplicas(&p, shownCount(len(p.Replicas), declared, c.all.Len()))
+		repeatReplicas(&p, shownCount(len(p.Replicas), declared, c.repeats))
 		if restoring { // With an error of the whole topic, librdkafka would not join its group, and not read its other topics.
 			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
 		}

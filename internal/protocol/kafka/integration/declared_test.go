@@ -84,6 +84,7 @@ func TestDeclaredTopicReadsBack(t *testing.T) {
 	stored, err := c.own.Admin().TopicReplicas(t.Context(), kafkaStream, topicT)
 	c.ok(err)
 	c.is(len(stored.Partitions[0].Replicas), "3")
+	c.answers(reassignmentOf("t", []int32{0, 1, 2}, []int32{0, 1}), "Partition:1 INVALID_REPLICATION_FACTOR")
 	c.answers(reassignmentOf("t", []int32{0, 1, 2}, []int32{0}), "Partition:1 INVALID_REPLICATION_FACTOR")
 	c.answers(creationOf("all", 1, 3, "min.insync.replicas=3"), "INVALID_CONFIG")
 }
@@ -139,9 +140,18 @@ func TestManagerOfATopicReordersItsReplicas(t *testing.T) {
 	manager.answers(reassignmentOf("t", other), "CLUSTER_AUTHORIZATION_FAILED") // The operator has pinned it.
 }
 
-func TestOneNodeReadsBackTheDeclaredFactor(t *testing.T) {
+func TestOneServerShowsItsOnlyCopy(t *testing.T) {
 	t.Parallel()
-	c := crewAt(t, kafkatest.Start(t))
+	log := &lineCounter{TB: t, message: "fewer copies", detail: "replication_factor=3"}
+	c := crewAt(t, kafkatest.Start(log))
+	c.answers(creationOf("t", 1, 3), "ReplicationFactor:1")
+	c.is(c.replicasOf("t"), "[[0]]")
+	c.is(log.lines.Load(), "1")
+}
+
+func TestDevReadsBackTheDeclaredFactor(t *testing.T) {
+	t.Parallel()
+	c := crewAt(t, kafkatest.Start(t, func(c *config.Config) { c.Kafka.RepeatReplicas = true }))
 	c.answers(creationOf("t", 1, 3), "ReplicationFactor:3")
 	c.succeeds(growthOf("t", 2, []int32{0, 0, 0}))
 	c.is(c.replicasOf("t"), "[[0 0 0] [0 0 0]]")
@@ -155,7 +165,8 @@ func TestOneNodeReadsBackTheDeclaredFactor(t *testing.T) {
 
 func TestSegmentBytesCanBeRaised(t *testing.T) {
 	t.Parallel()
-	c := crewAt(t, withTopic(kafkatest.Start(t), 1, "segment.bytes=1048576"))
+	withoutRetention := func(c *config.Config) { c.DataMaintenance.Messages.Enabled = false }
+	c := crewAt(t, withTopic(kafkatest.Start(t, withoutRetention), 1, "segment.bytes=1048576"))
 	sendMiB := func(n int) {
 		for range n {
 			_, err := c.own.SendMessages(t.Context(), kafkaStream, topicT, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 1<<20)}})
@@ -168,8 +179,10 @@ func TestSegmentBytesCanBeRaised(t *testing.T) {
 	sendMiB(4)
 	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":4`)
 
-	old := crewAt(t, withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
-	old.answers(editOf(ofTopic, "t", "segment.bytes=4194304"), "INVALID_CONFIG")
+	log := &lineCounter{TB: t, message: "segments never exceed"}
+	old := crewAt(t, withTopic(kafkatest.Start(log, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
+	old.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
+	old.is(log.lines.Load(), "1")
 }
 
 func TestSearchesByTimeArePaced(t *testing.T) {
@@ -310,16 +323,17 @@ func TestSenderDoesNotLearnTheIDsOfOtherProducers(t *testing.T) {
 	c.as("sender", 0, true).answers(q, "Partitions:[ok]")
 }
 
-// refusalCounter counts the refused changes in a node's log.
-type refusalCounter struct {
+// lineCounter counts the lines of a node's log that have two texts.
+type lineCounter struct {
 	testing.TB
-	lines atomic.Int32
+	message, detail string
+	lines           atomic.Int32
 }
 
-func (l *refusalCounter) Output() io.Writer { return l }
+func (l *lineCounter) Output() io.Writer { return l }
 
-func (l *refusalCounter) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("a change by a Kafka client is refused")) && bytes.Contains(line, []byte("colour")) {
+func (l *lineCounter) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(l.message)) && bytes.Contains(line, []byte(l.detail)) {
 		l.lines.Add(1)
 	}
 	return len(line), nil
@@ -327,7 +341,7 @@ func (l *refusalCounter) Write(line []byte) (int, error) {
 
 func TestRefusedChangesAreLoggedWithTheirReason(t *testing.T) {
 	t.Parallel()
-	log, binding := &refusalCounter{TB: t}, aclOf("bob read topic t")
+	log, binding := &lineCounter{TB: t, message: "a change by a Kafka client is refused", detail: "colour"}, aclOf("bob read topic t")
 	c := crewAt(t, withTopic(kafkatest.Start(log), 1))
 	binding.Principal = "colour"
 	c.conn.Ask(creationOf("u", 1, 1, "colour=red"))
