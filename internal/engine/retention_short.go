@@ -21,6 +21,7 @@ const (
 // ShortRetention applies retention and compaction between the passes of Engine.Retain, to the topics that ask for times of
 // seconds, as those of tests do.
 type ShortRetention struct {
+	short  map[*metadata.Topic]bool // as of the last pass; a changed topic is another value
 	engine *Engine
 	skip   int // the partitions that have had their turn
 }
@@ -35,10 +36,15 @@ func NewShortRetention(e *Engine, uptime func() uint64) *ShortRetention {
 func (s *ShortRetention) Pass() time.Duration {
 	e, view := s.engine, s.engine.View()
 	var due []vsr.GroupID
-	topics, partitions := 0, 0
+	known, partitions := s.short, 0
+	s.short = make(map[*metadata.Topic]bool, len(known))
 	for stream := range view.Streams() {
 		for t := range view.Topics(stream) {
-			if topics++; !hasShortTimes(t) {
+			short, ok := known[t]
+			if !ok {
+				short = hasShortTimes(t)
+			}
+			if s.short[t] = short; !short {
 				continue
 			}
 			for p := range view.Partitions(t) {
@@ -56,7 +62,7 @@ func (s *ShortRetention) Pass() time.Duration {
 			e.dataLoops[i].Post(func() { d.RetainSome(due) })
 		}
 	}
-	return shortPause + time.Duration(topics)*shortPausePerTopic
+	return shortPause + time.Duration(len(s.short))*shortPausePerTopic
 }
 
 func hasShortTimes(t *metadata.Topic) bool {
