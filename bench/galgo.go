@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net"
 	"slices"
@@ -23,6 +24,9 @@ func galgoStarter(binary string, p protocol) starter {
 		if p == iggyProtocol {
 			kafka, iggy = iggy, kafka
 			env = append(env, "GALGO_PARTITION_DURABILITY=memory") // as Iggy's default
+		}
+		if n > 1 { // Without a secret a cluster does not begin at the newest level. It also encrypts the links.
+			env = append(env, "GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+rand.Text()+rand.Text())
 		}
 		for i := 0; i < n && n > 1; i++ {
 			node := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
