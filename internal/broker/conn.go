@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -83,17 +84,17 @@ func (b *Broker) Connect(id uint32, transport Transport, peer net.Addr, link Lin
 	if peer != nil {
 		address = peer.String()
 	}
-	c := b.newConn(id, transport, address, link)
+	c := b.newConn(id, transport, address, access.HostOf(address), link)
 	c.liveness.began = b.clock.Now()
 	b.registry.add(c)
 	return c
 }
 
-func (b *Broker) newConn(id uint32, transport Transport, address string, link Link) *Conn {
+func (b *Broker) newConn(id uint32, transport Transport, address string, host netip.Addr, link Link) *Conn {
 	c := &Conn{ID: id, Transport: transport, Address: address, broker: b, link: link}
 	c.waiter, c.liveness.clock = await.NewWaiter(b.clock, b.options.ReplyTimeout, b.options.Isolated, link), b.clock
 	c.fetcher = b.fetch.NewFetcher(&c.waiter)
-	c.fetcher.Host = access.HostOf(address)
+	c.fetcher.Host = host
 	c.consumer = b.groups.NewConsumer(&c.waiter, &c.fetcher, address)
 	return c
 }

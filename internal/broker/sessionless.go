@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"galgo"
+	"galgo/internal/broker/access"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
@@ -20,7 +21,7 @@ import (
 
 // NewRequestConn returns a Conn for one sessionless request. Lists of clients do not show it, and it needs no Disconnect.
 func (b *Broker) NewRequestConn(transport Transport, address string) *Conn {
-	c := b.newConn(0, transport, address, noLink{})
+	c := b.newConn(0, transport, address, access.HostOf(address), noLink{})
 	c.Begin()
 	return c
 }
@@ -28,8 +29,9 @@ func (b *Broker) NewRequestConn(transport Transport, address string) *Conn {
 // Fork returns a Conn for one request of a connection that serves several at a time, each with its own timeout. Traces
 // show the protocol in place of the transport.
 func (c *Conn) Fork(protocol string) *Conn {
-	r := c.broker.NewRequestConn(c.Transport, c.Address)
-	r.ID, r.Protocol, r.Certificate, r.CertifiedUntil = c.ID, protocol, c.Certificate, c.CertifiedUntil
+	r := c.broker.newConn(c.ID, c.Transport, c.Address, c.fetcher.Host, noLink{})
+	r.Begin()
+	r.Protocol, r.Certificate, r.CertifiedUntil = protocol, c.Certificate, c.CertifiedUntil
 	return r
 }
 

@@ -21,6 +21,7 @@ type quickConn struct {
 	*net.TCPConn
 	raw     syscall.RawConn
 	in, out shortCall
+	tryOut  func(fd uintptr)
 }
 
 // shortCall is recvfrom or sendto. It is kept in the connection so that no call allocates.
@@ -48,6 +49,7 @@ func Quick(conn net.Conn) net.Conn {
 	c := &quickConn{TCPConn: tcp, raw: raw}
 	c.in.number, c.in.run = syscall.SYS_RECVFROM, c.in.once
 	c.out.number, c.out.flags, c.out.run = syscall.SYS_SENDTO, syscall.MSG_NOSIGNAL, c.out.all
+	c.tryOut = func(fd uintptr) { c.out.once(fd) }
 	return c
 }
 
@@ -99,6 +101,18 @@ func (c *quickConn) Write(p []byte) (int, error) {
 	}
 	c.out.begin(p)
 	return c.end(&c.out, "write", c.raw.Write(c.out.run))
+}
+
+// TryWrite writes what a connection from Quick takes without waiting, whatever its deadline, and returns how much that was. It
+// must not run during another write.
+func TryWrite(conn net.Conn, p []byte) int {
+	c, ok := conn.(*quickConn)
+	if !ok || !isShort(p) {
+		return 0
+	}
+	c.out.begin(p)
+	n, _ := c.end(&c.out, "write", c.raw.Control(c.tryOut)) // The write of the rest fails too.
+	return n
 }
 
 func (c *shortCall) begin(p []byte) {

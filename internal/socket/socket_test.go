@@ -113,3 +113,19 @@ func TestSocketFailsAsPackageNetDoes(t *testing.T) {
 		t.Errorf("at the end of the stream: %v", err)
 	}
 }
+
+// Nobody reads, so the sockets fill up. The deadline is that of an earlier write.
+func TestTryWriteNeverWaits(t *testing.T) {
+	near, far := socketPair(t)
+	near.SetWriteDeadline(time.Unix(1, 0))
+	all, written := make([]byte, 64<<20), 0
+	rand.NewChaCha8([32]byte{}).Read(all)
+	for n := 1; n > 0; written += n {
+		n = TryWrite(near, all[written:][:50_000])
+	}
+	near.Close()
+	_, plain := near.(*net.TCPConn)
+	if got, err := io.ReadAll(far); err != nil || !bytes.Equal(got, all[:written]) || (written == 0) != plain {
+		t.Errorf("%d bytes have arrived of %d: %v", len(got), written, err)
+	}
+}

@@ -10,12 +10,12 @@ import (
 	"galgo/internal/broker"
 )
 
-// api describes one of Kafka's APIs. Exactly one of serve and start is set.
+// api describes one of Kafka's APIs. serve runs on the connection's writer. Only Produce has several requests in flight: see
+// production.
 type api struct {
 	key, oldest, newest int16
 	kind                broker.Kind
 	serve               func(*request) kmsg.Response
-	start               func(*request) (finish func() kmsg.Response)
 }
 
 // handle defines an API whose requests run exclusively: all earlier responses have been written,
@@ -31,15 +31,6 @@ func handle[Q kmsg.Request](oldest, newest int16, kind broker.Kind, serve func(*
 			logRefusals(r, response)
 			return response
 		}}
-}
-
-// pipeline defines an API with several requests in flight. start runs in arrival order and returns
-// a function that waits for the response. That function runs exactly once, in the same order, on
-// another goroutine, even if the connection has closed.
-func pipeline[Q kmsg.Request](oldest, newest int16, kind broker.Kind, start func(*request, Q) func() kmsg.Response) api {
-	var none Q
-	return api{key: none.Key(), oldest: oldest, newest: newest, kind: kind,
-		start: func(r *request) func() kmsg.Response { return start(r, r.body.(Q)) }}
 }
 
 func frontAPIs() []api {

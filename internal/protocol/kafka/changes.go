@@ -72,7 +72,7 @@ func (r *request) brokerError(code galgo.Code, name string) apiError {
 
 // change runs a change of the metadata for the client's user.
 func (r *request) change(op schema.Operation, fields schema.Body) galgo.Code {
-	response := r.conn.ChangeOnce(r.ctx, r.who, "", [16]byte{}, func(s *broker.Session, once broker.RequestID) metadata.Response {
+	response := r.conn.ChangeOnce(r.ctx, &r.who, "", [16]byte{}, func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.conn.Change(r.ctx, s, once, broker.ChangeOf(op, fields))
 	})
 	_, code := backend.Result(response, galgo.CodeTransientNotCommitted, galgo.CodeTransientNotCommitted)

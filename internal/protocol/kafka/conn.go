@@ -29,19 +29,21 @@ const (
 )
 
 // connection is a client connection with two goroutines. The reader reads requests and starts the
-// pipelined ones. The writer serves all other requests, and writes all responses in request order.
+// Produce requests. The writer serves all other requests, and writes all responses in request order.
 type connection struct {
 	server    *Server
 	socket    transport.Conn
 	conn      *broker.Conn
+	sender    *broker.Conn // the fork of conn for all Produce requests; only the reader waits with it
+	clientID  string       // of the last request, so that the next one need not allocate it
 	cancel    context.CancelFunc
 	in        *bufio.Reader
-	queue     chan *request
+	inFlight  inFlight
 	held      *semaphore.Weighted // bytes of the requests in flight
 	exclusive sync.WaitGroup      // counts the exclusive request in progress
 	login     login               // changed by exclusive requests, and by the reader between them
 
-	producers producerStates // used only by the reader
+	unchecked uncheckedBatches
 	fetches   fetchSession
 	starved   *partitionName // see fetching.noteStarved
 	gaps      dueGaps
@@ -62,11 +64,15 @@ type connection struct {
 func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { socket.Close() })
 	c := &connection{
 		server: s, socket: socket, cancel: cancel, in: bufio.NewReaderSize(socket, readBuffer),
-		queue: make(chan *request, s.cfg.Limits.RequestsPerConnection), held: semaphore.NewWeighted(int64(s.cfg.Limits.BytesPerConnection)),
+		held: semaphore.NewWeighted(int64(s.cfg.Limits.BytesPerConnection)),
 	}
+	c.inFlight.init(s.cfg.Limits.RequestsPerConnection)
+	context.AfterFunc(ctx, func() {
+		c.inFlight.abandon()
+		socket.Close()
+	})
 	c.login.overdue = time.AfterFunc(loginTime, cancel)
 	defer c.login.overdue.Stop()
 	c.conn = s.broker.Connect(id, broker.TransportTCP, socket.RemoteAddr(), c)
@@ -81,7 +87,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	var responding sync.WaitGroup
 	responding.Go(c.respondAll)
 	c.report(c.readAll(ctx))
-	close(c.queue)
+	c.inFlight.close()
 	defer time.AfterFunc(lingerTime, cancel).Stop()
 	responding.Wait()
 }
@@ -95,46 +101,56 @@ func (c *connection) readAll(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		r := &request{ctx: ctx, server: c.server, link: c}
-		if err := c.read(r); err != nil {
-			r.cleanUp()
+		r, err := c.read(ctx)
+		if err != nil {
 			return err
 		}
 		c.admit(r)
 	}
 }
 
+// connFor returns the broker's connection for a request that begins now.
+func (c *connection) connFor(r *request) *broker.Conn {
+	if r.production == nil || r.quotas.timed || c.login.session == nil { // A timed request needs a stopwatch of its own.
+		return c.conn.Fork(c.conn.Protocol)
+	}
+	if c.sender == nil {
+		c.sender = c.conn.Fork(c.conn.Protocol)
+	}
+	c.sender.Begin()
+	return c.sender
+}
+
 func (c *connection) admit(r *request) {
-	r.conn = c.conn.Fork(c.conn.Protocol)
-	serve := c.gate(r)
+	signedIn := c.login.session != nil
+	r.conn = c.connFor(r)
+	r.serve = c.gate(r)
 	if r.session != nil {
 		r.quotas.client = quota.Client{Actor: r.session.Actor, ID: r.clientID}
-		r.quotas.timed = r.quotas.meter.InUse(metadata.RequestTime) // The login may be from this request.
+		r.quotas.timed = r.quotas.timed || !signedIn && r.quotas.meter.InUse(metadata.RequestTime) // The login may be from this request.
 	}
 	if r.quotas.timed {
 		r.quotas.waits = broker.MeasureWaits(r.conn)
 	}
-	if serve == nil && r.api.start != nil {
+	if r.exclusive = r.serve != nil || r.production == nil; r.exclusive {
+		c.exclusive.Add(1)
+		r.flight.completed = true
+	} else {
 		began := r.quotas.beginWork()
-		r.finish = r.api.start(r)
+		r.production.start()
 		r.quotas.endWork(began)
 		r.recycleFrame()
-		c.queue <- r
-		return
 	}
-	if serve == nil {
-		serve = r.api.serve
+	if r.serve == nil {
+		r.serve = r.api.serve
 	}
-	r.finish = func() kmsg.Response { return serveTimed(r, serve) }
-	c.exclusive.Add(1)
-	r.afterwards(c.exclusive.Done)
-	c.queue <- r
+	c.inFlight.push(r)
 }
 
 func (c *connection) respondAll() {
-	for r := range c.queue {
-		response := c.finish(r)
-		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: r.conn.Begun(), Code: r.outcome})
+	for r, completed := c.inFlight.pop(); r != nil; r, completed = c.inFlight.pop() {
+		response, begun := c.finish(r)
+		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: begun, Code: r.outcome})
 		if refusal, ok := errors.AsType[refusedLogin](r.closeReason); ok {
 			c.reportLogin(r, refusal.Error())
 		} else if r.closeReason != nil {
@@ -157,18 +173,27 @@ func (c *connection) respondAll() {
 			// Any response may be a refusal: their codes are per partition or group, and r.outcome misses some.
 			c.conn.CloseIfIsolated()
 		}
-		r.cleanUp()
+		if r.exclusive {
+			c.exclusive.Done()
+		}
+		if r.cleanUp(); completed && r.production != nil {
+			r.production.recycle()
+		}
 	}
 }
 
 // finish returns the response. An exclusive request, such as a Fetch or JoinGroup, waits for as
 // long as its client chooses, so stall detection attributes its memory to the client meanwhile.
-func (c *connection) finish(r *request) kmsg.Response {
-	if r.api.start == nil && r.charged {
+func (c *connection) finish(r *request) (_ kmsg.Response, begun time.Time) {
+	if !r.exclusive {
+		return r.serve(r), r.production.begun
+	}
+	if r.reserved.shared > 0 {
 		c.stalls.begin(0)
 		defer c.stalls.end(0)
 	}
-	return r.finish()
+	response := serveTimed(r, r.serve)
+	return response, r.conn.Begun()
 }
 
 // report logs why the connection closes.

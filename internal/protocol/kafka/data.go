@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"strconv"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,7 +16,7 @@ import (
 
 func dataAPIs() []api {
 	return []api{
-		pipeline(0, 13, broker.KindSend, produce), // from version 0, or librdkafka before 2.11.1 does not compress
+		{key: kmsg.Produce.Int16(), oldest: 0, newest: 13, kind: broker.KindSend, serve: finishProduce}, // from version 0, or librdkafka before 2.11.1 does not compress
 		handle(0, 5, broker.KindRead, initProducerID),
 		handle(4, 18, broker.KindPoll, fetchWhileSignedIn),
 		handle(1, 10, broker.KindRead, listOffsets),
@@ -28,6 +27,7 @@ func dataAPIs() []api {
 
 // dataState is the state of the produce, fetch and offset APIs that all connections share.
 type dataState struct {
+	rules    rulesCache
 	decoders *compression.Slots[records.Decoder]
 	// windows limit the batches in flight to a partition to the depth of its prepare queue. They
 	// are indexed by consensus group. Producers then wait instead of getting an error, which would
@@ -63,8 +63,13 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, e.Topic, uint32(n.index), rule)
-	return partitionLog{l, e.Topic}, r.code(code)
+	return openLogOf(r, e.Topic, n.index, rule)
+}
+
+// openLogOf is openLog in a topic that is already found.
+func openLogOf(r *request, t *metadata.Topic, index int32, rule metadata.Rule) (partitionLog, int16) {
+	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, t, uint32(index), rule)
+	return partitionLog{l, t}, r.code(code)
 }
 
 func (l *partitionLog) setting(name string) string { return l.topic.Options.Configs.Get(name) }
@@ -77,15 +82,6 @@ func (l *partitionLog) style() records.Style {
 		s.AppendTimeAt = types.IsAppendTime
 	}
 	return s
-}
-
-// batchMax is max.message.bytes, if the topic has one.
-func (l *partitionLog) batchMax() (bytes int, set bool) {
-	if text := l.setting("max.message.bytes"); text != "" {
-		bytes, err := strconv.Atoi(text)
-		return bytes, err == nil
-	}
-	return 0, false
 }
 
 // offsetForLeaderEpoch serves clients that got a leader epoch elsewhere, for example with a

@@ -1,45 +1,54 @@
 package kafka
 
 import (
-	"context"
 	"errors"
+	"math/rand/v2"
 
+	"galgo/internal/batch"
 	"galgo/internal/compression"
+	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/records"
 )
 
-// measure validates a batch and returns its stored size, at most limit. On success the caller
-// builds the batch with the decoder and then calls done.
-func (r *request) measure(ctx context.Context, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
-	if p.Codec == compression.None && p.StoredCodec == compression.None {
-		d = new(records.Decoder)
-		size, err = d.Measure(p, limit)
-		return d, size, func() {}, err
+var errNoCapacity = errors.New("timed out waiting for memory or for the partition's queue; the batch is not stored")
+
+// convert validates a batch, and builds the one to store. It reserves charge bytes of the broker's memory budget.
+func (p *production) convert(produced *records.Produced) (_ batch.Batch, charge int64, _ error) {
+	limit := wire.PollBatchesMax(int(p.server.cfg.MessageBus.MaxMessageSize))
+	if produced.Codec == compression.None && produced.StoredCodec == compression.None {
+		return p.convertWith(new(records.Decoder), produced, limit)
 	}
 	if limit > compression.SmallMax { // Only the decompression shows whether a batch is small.
-		d, size, done, err = r.measureInSlot(ctx, p, compression.SmallMax)
-		if !errors.Is(err, records.ErrTooLarge) {
-			return d, size, done, err
+		if b, charge, err := p.convertInSlot(produced, compression.SmallMax); !errors.Is(err, records.ErrTooLarge) {
+			return b, charge, err
 		}
 	}
-	return r.measureInSlot(ctx, p, limit)
+	return p.convertInSlot(produced, limit)
 }
 
-func (r *request) measureInSlot(ctx context.Context, p records.Produced, limit int) (d *records.Decoder, size int, done func(), err error) {
-	slots := r.server.data.decoders
-	r.quotas.waits.Start()
-	d = slots.Acquire(ctx, limit)
-	r.quotas.waits.Stop()
+func (p *production) convertInSlot(produced *records.Produced, limit int) (_ batch.Batch, charge int64, _ error) {
+	slots := p.server.data.decoders
+	p.quotas.waits.Start()
+	d := slots.Acquire(p.untilDeadline(), limit)
+	p.quotas.waits.Stop()
 	if d == nil {
-		return nil, 0, nil, errNoCapacity
+		return nil, 0, errNoCapacity
 	}
-	done = func() {
-		d.Reset()
-		slots.Release(d, limit)
-	}
-	size, err = d.Measure(p, limit)
+	defer slots.Release(d, limit)
+	defer d.Reset()
+	return p.convertWith(d, produced, limit)
+}
+
+func (p *production) convertWith(d *records.Decoder, produced *records.Produced, limit int) (_ batch.Batch, charge int64, _ error) {
+	size, err := d.Measure(*produced, limit)
 	if err != nil {
-		done()
+		return nil, 0, err
 	}
-	return d, size, done, err
+	memory := p.server.broker.Memory()
+	if charge = min(int64(size), memory.Size()); !memory.TryAcquire(charge) {
+		if _, ok := p.conn.Acquire(p.untilDeadline(), charge); !ok {
+			return nil, 0, errNoCapacity
+		}
+	}
+	return d.Build(rand.Uint64(), p.begun.UnixMilli()), charge, nil
 }

@@ -5,16 +5,16 @@ import (
 	"sync"
 )
 
-// framePools recycle the frames of pipelined requests, in power-of-two sizes up to 8 MiB. Records
+// framePools recycle the frames of Produce requests, in power-of-two sizes up to 8 MiB. Records
 // are copied out of their frame at once, so the frame is still in the CPU cache for the next
 // request, and creates no garbage.
 var framePools [24]sync.Pool
 
-// newFrame returns a buffer for the request. For a pipelined request it is valid only until
-// api.start returns.
+// newFrame returns a buffer for the request. For a Produce request it is valid only until
+// production.start returns.
 func (r *request) newFrame(size int) []byte {
 	class := bits.Len(uint(size))
-	if r.api.start == nil || class >= len(framePools) {
+	if r.production == nil || class >= len(framePools) {
 		return make([]byte, size)
 	}
 	r.frame, _ = framePools[class].Get().(*[]byte)

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -32,12 +33,36 @@ type fault struct{ error }
 func faultf(format string, args ...any) error { return fault{fmt.Errorf(format, args...)} }
 
 // read reads a request whose first byte has arrived.
-func (c *connection) read(r *request) error {
-	c.socket.SetReadDeadline(time.Now().Add(frameTime))
-	size, err := c.readStart(r)
-	if err != nil {
-		return err
+func (c *connection) read(ctx context.Context) (*request, error) {
+	if !c.hasWholeFrame() {
+		c.socket.SetReadDeadline(time.Now().Add(frameTime))
+		defer c.socket.SetReadDeadline(time.Time{})
 	}
+	a, size, err := c.readStart()
+	if err != nil {
+		return nil, err
+	}
+	var r *request
+	if a.key == kmsg.Produce.Int16() {
+		r = newProduction()
+	} else {
+		r = new(request)
+	}
+	r.ctx, r.server, r.link, r.api, r.bare = ctx, c.server, c, a, c.login.step == stepBareToken
+	if err := c.readRest(r, size); err != nil {
+		r.cleanUp()
+		return nil, err
+	}
+	return r, nil
+}
+
+// hasWholeFrame reports whether the next request can be read without waiting, and so needs no deadline.
+func (c *connection) hasWholeFrame() bool {
+	b, _ := c.in.Peek(c.in.Buffered())
+	return len(b) >= startSize && int64(binary.BigEndian.Uint32(b)) <= int64(len(b)-lengthSize)
+}
+
+func (c *connection) readRest(r *request, size int) error {
 	if size > unauthenticatedFrameMax && c.login.expectsToken(r.api.key) {
 		return readLargeToken(c, r, size)
 	}
@@ -47,14 +72,11 @@ func (c *connection) read(r *request) error {
 	if most, _ := c.frameMax(r.api.key); size > most {
 		return readOversized(c, r, size)
 	}
-	held, err := c.reserveFrame(r, size)
-	if err != nil {
+	if err := c.reserveFrame(r, size); err != nil {
 		return err
 	}
-	c.socket.SetReadDeadline(time.Now().Add(frameTime))
-	defer c.socket.SetReadDeadline(time.Time{})
 	frame := r.newFrame(size)
-	if err := c.fill(frame, held); err != nil {
+	if err := c.fill(frame, r.reserved.shared); err != nil {
 		return err
 	}
 	settle, err := c.reserveDecoded(r, size)
@@ -72,8 +94,11 @@ func (c *connection) read(r *request) error {
 
 // fill reads a frame for which the request has reserved held bytes of Server.requestMemory.
 func (c *connection) fill(frame []byte, held int64) error {
-	if held > 0 && c.in.Buffered() < len(frame) {
-		return c.stalls.reading.ReadFull(c.in, frame, held)
+	if c.in.Buffered() < len(frame) {
+		c.socket.SetReadDeadline(time.Now().Add(frameTime)) // The wait for quotas and memory is not the client's.
+		if held > 0 {
+			return c.stalls.reading.ReadFull(c.in, frame, held)
+		}
 	}
 	_, err := io.ReadFull(c.in, frame)
 	return err
@@ -81,29 +106,28 @@ func (c *connection) fill(frame []byte, held int64) error {
 
 // readStart reads and checks the API key and size of a request, before any memory is reserved for
 // it.
-func (c *connection) readStart(r *request) (size int, err error) {
+func (c *connection) readStart() (a *api, size int, err error) {
 	start, err := c.in.Peek(startSize)
 	if err != nil {
-		return 0, err
+		return nil, 0, err
 	}
 	size, key := int(int32(binary.BigEndian.Uint32(start))), int16(binary.BigEndian.Uint16(start[lengthSize:]))
 	least := headerMin
-	r.bare = c.login.step == stepBareToken
-	if r.bare {
+	if c.login.step == stepBareToken {
 		key, least = kmsg.SASLAuthenticate.Int16(), 0
 	}
-	r.api = c.server.apis[key]
+	a = c.server.apis[key]
 	switch most, why := c.frameMax(key); {
-	case transport.IsHTTPOrTLS(start) || size < least || size > most && !c.login.sentRequest || r.api == nil && kmsg.RequestForKey(key) == nil:
-		return 0, fault{wrongProtocol(start)}
-	case r.api == nil:
-		return 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
+	case transport.IsHTTPOrTLS(start) || size < least || size > most && !c.login.sentRequest || a == nil && kmsg.RequestForKey(key) == nil:
+		return nil, 0, fault{wrongProtocol(start)}
+	case a == nil:
+		return nil, 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
 	case size > most && (key != kmsg.Produce.Int16() || size > oversizedMax || most == unauthenticatedFrameMax):
-		return 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
+		return nil, 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
 	}
 	c.login.sentRequest = true
 	_, err = c.in.Discard(lengthSize)
-	return size, err
+	return a, size, err
 }
 
 func (c *connection) frameMax(key int16) (_ int, why string) {
@@ -135,38 +159,44 @@ func (c *connection) isFree(size int) bool {
 	return size <= smallFrame || c.login.session == nil && size <= unauthenticatedFrameMax
 }
 
-// reserveFrame waits for memory for the bytes of a request, and returns how much of
-// Server.requestMemory it has reserved.
-func (c *connection) reserveFrame(r *request, size int) (held int64, err error) {
+// frameReservation is the memory for the bytes of a request: of connection.held, and of Server.requestMemory.
+type frameReservation struct{ own, shared int64 }
+
+// reserveFrame waits for memory for the bytes of a request.
+func (c *connection) reserveFrame(r *request, size int) error {
 	if c.isFree(size) {
-		return 0, nil
+		return nil
 	}
 	s := c.server
 	own, shared := min(int64(size), int64(s.cfg.Limits.BytesPerConnection)), min(int64(size), s.reservationMax)
 	if err := c.held.Acquire(r.ctx, own); err != nil {
-		return 0, err
+		return err
 	}
 	if err := s.requestMemory.Acquire(r.ctx, shared); err != nil {
-		return 0, err
+		return err
 	}
-	r.charged = true
 	c.stalls.requestMemory.Add(shared)
-	r.afterwards(func() {
-		c.held.Release(own)
-		c.stalls.requestMemory.Add(-shared)
-		s.requestMemory.Release(shared)
-	})
-	return shared, nil
+	r.reserved = frameReservation{own, shared}
+	return nil
+}
+
+func (f frameReservation) release(c *connection) {
+	if f.shared > 0 {
+		c.held.Release(f.own)
+		c.stalls.requestMemory.Add(-f.shared)
+		c.server.requestMemory.Release(f.shared)
+	}
 }
 
 // reserveDecoded waits for the maximum memory that the decoded request can take. It runs after the last byte has
 // arrived, so that a stalled client holds no such memory. settle releases the excess.
 func (c *connection) reserveDecoded(r *request, size int) (settle func(entries int), err error) {
 	s := c.server
-	taken := min(decodedMax(r.api.key, size)-int64(size), s.reservationMax)
-	if taken == 0 || c.isFree(size) {
+	growth := decodedMax(r.api.key, size) - int64(size)
+	if growth == 0 || c.isFree(size) {
 		return func(int) {}, nil
 	}
+	taken := min(growth, s.reservationMax)
 	if err := s.decodedMemory.Acquire(r.ctx, taken); err != nil {
 		return nil, err
 	}
@@ -187,11 +217,14 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 		return 0, nil
 	}
 	b := kbin.Reader{Src: frame}
-	r.body = kmsg.RequestForKey(b.Int16())
-	r.version, r.correlation = b.Int16(), b.Int32()
-	if id := b.NullableString(); id != nil {
-		r.clientID = *id
+	if key := b.Int16(); r.body == nil {
+		r.body = kmsg.RequestForKey(key)
 	}
+	r.version, r.correlation = b.Int16(), b.Int32()
+	if id := b.Span(max(int(b.Int16()), 0)); string(id) != r.link.clientID {
+		r.link.clientID = string(id)
+	}
+	r.clientID = r.link.clientID
 	switch {
 	case r.version > r.api.newest && r.api.key == kmsg.ApiVersions.Int16():
 		return 0, nil
@@ -200,7 +233,10 @@ func (r *request) decode(frame []byte) (entries int, err error) {
 	}
 	r.body.SetVersion(r.version)
 	if r.body.IsFlexible() {
-		kmsg.SkipTags(&b)
+		for tags := b.Uvarint(); tags > 0 && b.Ok(); tags-- { // kmsg.SkipTags would move b to the heap.
+			b.Uvarint()
+			b.Span(int(b.Uvarint()))
+		}
 	}
 	if err := b.Complete(); err != nil {
 		return 0, errCutShort
@@ -233,7 +269,10 @@ func (c *connection) write(r *request, response kmsg.Response) error {
 	if r.encoded != nil {
 		return c.writeFrame(r.encoded(frame))
 	}
-	return c.writeFrame(net.Buffers{frame}, len(frame))
+	if n := transport.TryWrite(c.socket, frame); n < len(frame) { // Only a write that waits needs a deadline, and can stall.
+		return c.writeFrame(net.Buffers{frame[n:]}, len(frame))
+	}
+	return nil
 }
 
 func recycleResponseBuffer(buffer *[]byte) {

@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -25,7 +23,6 @@ func readLargeToken(c *connection, r *request, size int) error {
 	if err := pool.Acquire(r.ctx, held); err != nil {
 		return err
 	}
-	defer c.socket.SetReadDeadline(time.Time{})
 	r.afterwards(func() { pool.Release(held) })
 	frame := make([]byte, size)
 	if err := pool.NewTransfer(c.conn.Address, c.Close).ReadFull(c.in, frame, held); err != nil {

@@ -3,15 +3,13 @@ package kafka
 import (
 	"hash/maphash"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"sync/atomic"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -35,17 +33,23 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
 }
 
-// producerStatesMax limits the entries of producerStates.
-const producerStatesMax = 4096
+// clientOf returns the client id under which the partitions know an idempotent producer.
+func clientOf(p *records.Produced) galgo.ClientID {
+	if p.Transactional {
+		return partition.NewTransactionalProducer(p.Producer).ID
+	}
+	return partition.NewSequencedProducer(uint64(p.Producer)).ID
+}
 
-// producerStates holds a connection's last batch for each producer and partition, keyed by a hash
-// of both. A partition accepts any first sequence number from an unknown producer. So if a
-// producer's first batch fails, only the connection can tell that the second would overtake it.
-type producerStates map[uint64]*lastBatch
+// uncheckedMax limits the entries of uncheckedBatches.
+const uncheckedMax = 1 << 14
 
-type lastBatch struct {
-	sequence partition.Sequence
-	checked  atomic.Bool // the partition has stored the batch or found a gap before it, so it knows the producer
+// uncheckedBatches holds a connection's last batch for each producer and partition, until the partition has stored it or found
+// a gap before it. A partition accepts any first sequence number from an unknown producer. So if a producer's first batch fails,
+// only the connection can tell that the second would overtake it.
+type uncheckedBatches struct {
+	mu   sync.Mutex
+	last map[uint64]partition.Sequence // by the hash of a producerKey
 }
 
 type producerKey struct {
@@ -53,35 +57,31 @@ type producerKey struct {
 	producer int64
 }
 
-var producerSeed = maphash.MakeSeed()
-
-// number returns the session and the sequence number under which to send a batch. The caller sets
-// checked from the partition's reply.
-func (r *request) number(n partitionName, p *records.Produced) (_ *broker.Session, _ broker.Batch, checked *atomic.Bool) {
-	if p.Producer < 0 {
-		return r.session, broker.Batch{}, new(atomic.Bool)
-	}
-	this := &lastBatch{sequence: partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
-	last := r.link.producers.swap(maphash.Comparable(producerSeed, producerKey{n, p.Producer}), this)
-	follows := last != nil && !last.checked.Load() && this.sequence.After(last.sequence)
-	as := &broker.Session{Client: partition.NewSequencedProducer(uint64(p.Producer)).ID, Actor: r.session.Actor}
-	if p.Transactional {
-		as.Client = partition.NewTransactionalProducer(p.Producer).ID
-	}
-	return as, broker.Batch{Number: uint64(this.sequence), Idempotent: true, Follows: follows}, &this.checked
+// batchTicket identifies an entry of uncheckedBatches. That of a batch without a producer is zero.
+type batchTicket struct {
+	key      uint64
+	sequence partition.Sequence
 }
 
-func (l *producerStates) swap(key uint64, this *lastBatch) *lastBatch {
-	last := (*l)[key]
-	if len(*l) >= producerStatesMax {
-		maps.DeleteFunc(*l, func(_ uint64, b *lastBatch) bool { return b.checked.Load() })
-		if len(*l) > producerStatesMax/2 {
-			clear(*l)
-		}
+var producerSeed = maphash.MakeSeed()
+
+// add notes a batch, and returns its partition.SendRequest.Follows.
+func (u *uncheckedBatches) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool) {
+	key := maphash.Comparable(producerSeed, of)
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	last, unchecked := u.last[key]
+	if u.last == nil || !unchecked && len(u.last) >= uncheckedMax {
+		u.last = map[uint64]partition.Sequence{}
 	}
-	if *l == nil {
-		*l = producerStates{}
+	u.last[key] = sequence
+	return batchTicket{key, sequence}, unchecked && sequence.After(last)
+}
+
+func (u *uncheckedBatches) remove(t batchTicket) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.last[t.key] == t.sequence {
+		delete(u.last, t.key)
 	}
-	(*l)[key] = this
-	return last
 }

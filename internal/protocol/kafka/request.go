@@ -16,8 +16,8 @@ type request struct {
 	ctx      context.Context // ends with the connection
 	server   *Server
 	link     *connection
-	conn     *broker.Conn // private to this request
-	who      *authn.Identity
+	conn     *broker.Conn // private to this request, unless it is connection.sender
+	who      authn.Identity
 	session  *broker.Session // not replicated; the same for all requests of the connection
 	clientID string
 
@@ -31,12 +31,15 @@ type request struct {
 	body             kmsg.Request // its byte slices point into the frame: see newFrame
 	frame            *[]byte      // set if the frame is from framePools
 	oversize         int          // the size of a Produce request whose records were discarded: see readOversized
-	finish           func() kmsg.Response
+	serve            func(*request) kmsg.Response
+	production       *production // nil unless it is a Produce request
+	exclusive        bool        // see handle
+	flight           flight
 	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory
 	cleanups         []func()
 	closeReason      error // if set, the connection closes after this request for this reason
-	charged          bool  // the request has reserved memory from the server's pools
-	refreshed, fresh bool  // see refresh
+	reserved         frameReservation
+	refreshed, fresh bool // see refresh
 
 	quotas requestQuotas
 }
@@ -45,6 +48,7 @@ type request struct {
 func (r *request) afterwards(f func()) { r.cleanups = append(r.cleanups, f) }
 
 func (r *request) cleanUp() {
+	r.reserved.release(r.link)
 	for _, f := range r.cleanups {
 		f()
 	}

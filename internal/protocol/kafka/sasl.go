@@ -101,7 +101,7 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	if err != nil {
 		return closing(err)
 	}
-	r.who, r.session = &who, c.login.session
+	r.who, r.session = who, c.login.session
 	return nil
 }
 

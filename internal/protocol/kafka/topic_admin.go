@@ -25,7 +25,7 @@ func NewTopicAdmin(b *broker.Broker, cfg *config.Config) broker.TopicAdmin {
 
 func (a topicAdmin) request(by broker.Delegation, key kmsg.Key) *request {
 	return &request{
-		ctx: by.Context, server: a.server, conn: by.Conn, who: by.Identity, session: &broker.Session{Actor: by.Identity.Actor},
+		ctx: by.Context, server: a.server, conn: by.Conn, who: *by.Identity, session: &broker.Session{Actor: by.Identity.Actor},
 		api: &api{key: key.Int16()}, version: math.MaxInt16,
 		quotas: requestQuotas{meter: a.server.broker.Quotas(), client: quota.Client{Actor: by.Identity.Actor}},
 	}

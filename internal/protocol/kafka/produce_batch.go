@@ -1,0 +1,253 @@
+package kafka
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/batch"
+	"galgo/internal/broker"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/compression"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/permission"
+	"galgo/internal/protocol/kafka/records"
+)
+
+// destination is a topic of a Produce request, which is looked up once for all its batches.
+type destination struct {
+	name      partitionName // of the current batch
+	rules     *sendRules    // nil if errorCode is set
+	errorCode int16
+}
+
+func (to *destination) find(r *request) {
+	e, code := r.topic(to.name.topic, to.name.id)
+	if to.errorCode = code; code == 0 {
+		to.rules = r.server.data.rules.of(r.conn.View(), e.Topic)
+	}
+}
+
+// delivery is one partition's batch in a Produce request.
+type delivery struct {
+	of       *production
+	response *kmsg.ProduceResponseTopicPartition
+	onReply  func(partition.SendReply) // takeReply, which would be allocated for each batch
+	deliveryState
+}
+
+// deliveryState is the part of a delivery that does not outlive its request.
+type deliveryState struct {
+	sent               bool // If not, the response has the error.
+	group, base, first uint64
+	charge             int64
+	ticket             batchTicket
+	timed              *fetch.Log // nil unless the topic has LogAppendTime
+
+	replied atomic.Bool // The reply may come while an expired request is finished.
+	reply   partition.SendReply
+}
+
+func (d *delivery) start(to *destination, raw []byte) {
+	r, x := &d.of.request, d.of.transaction
+	p, err := records.Parse(raw)
+	b, session := broker.Batch{ClientID: r.clientID}, r.session
+	if p.Producer >= 0 {
+		sequence := partition.NewSequence(p.Epoch, p.Sequence, p.Count)
+		session = &broker.Session{Client: clientOf(&p), Actor: r.session.Actor}
+		b.Number, b.Idempotent = uint64(sequence), true
+		d.ticket, b.Follows = r.link.unchecked.add(producerKey{to.name, p.Producer}, sequence)
+	}
+	if x != nil && x.refusal == kerr.TransactionalIDAuthorizationFailed && p.Transactional {
+		d.refuse(x.refusal, x.why)
+		return
+	}
+	if !d.open(to, &b) {
+		return
+	}
+	if err == nil && p.Transactional {
+		if code, why := x.check(&p, d.group); code != nil {
+			d.refuse(code, why)
+			return
+		}
+		b.Transaction = x.proof
+	}
+	if err == nil {
+		err = to.rules.apply(&p, len(raw), d.of.begun.UnixMilli())
+	}
+	if waits := d.of.limited; err == nil && waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
+		err = errNoCapacity
+	}
+	if err == nil {
+		b.Records, d.charge, err = d.of.convert(&p)
+	}
+	if err == nil {
+		err = d.enterWindow()
+	}
+	if err != nil {
+		d.refuseRecords(err)
+		return
+	}
+	d.sent = true
+	d.of.awaited.Add(1)
+	r.conn.Send(session, b, d.onReply)
+}
+
+// open finds the partition of a batch and checks the permission. If it returns false, the response has the error.
+func (d *delivery) open(to *destination, b *broker.Batch) bool {
+	r := &d.of.request
+	var l partitionLog
+	if d.response.ErrorCode = to.errorCode; to.errorCode == 0 {
+		l, d.response.ErrorCode = openLogOf(r, to.rules.topic, to.name.index, metadata.RuleSend)
+	}
+	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
+		if x := metadata.ACLWrite.On(metadata.ACLOnTopic, nameOfTarget(r, to.name)); r.conn.View().Denies(r.session.Actor, x) {
+			d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
+		}
+	}
+	if d.response.ErrorCode != 0 {
+		if l.topic != nil && r.conn.View().IsRestoring(l.topic) {
+			d.response.ErrorMessage = new(restoringText)
+		}
+		return false
+	}
+	if d.of.query.Acks != 0 && d.of.redirects.refuses(&l) {
+		d.response.ErrorCode, d.response.ErrorMessage = r.code(galgo.CodeTransientNotAccepted), new("the partition is on other nodes")
+		return false
+	}
+	b.To, d.group, d.base, d.first = broker.RefOf(l.Partition()), l.Group(), l.Base(), l.Stats.FirstOffset
+	if to.rules.appendTime {
+		d.timed = new(l.Log)
+	}
+	return true
+}
+
+// refuseRecords responds to a batch that was not converted, and names the record that is at fault, if one is.
+func (d *delivery) refuseRecords(err error) {
+	code := errorOfRecords(err)
+	if fault, ok := errors.AsType[*records.RecordError](err); ok {
+		d.response.ErrorRecords = []kmsg.ProduceResponseTopicPartitionErrorRecord{{RelativeOffset: fault.Index, ErrorMessage: new(fault.Error())}}
+		// Java's producer answers MESSAGE_TOO_LARGE by splitting the batch and sending it again, and counts no retry.
+		// That cannot help a single record, and holds up the partition until the producer times out.
+		if code == kerr.MessageTooLarge {
+			code = kerr.InvalidRecord
+		}
+	}
+	d.refuse(code, err.Error())
+}
+
+func errorOfRecords(err error) *kerr.Error {
+	switch {
+	case errors.Is(err, records.ErrCorrupt):
+		return kerr.CorruptMessage
+	case errors.Is(err, records.ErrTooLarge):
+		return kerr.MessageTooLarge
+	case errors.Is(err, records.ErrInvalid):
+		return kerr.InvalidRecord
+	case errors.Is(err, records.ErrTime):
+		return kerr.InvalidTimestamp
+	}
+	return kerr.RequestTimedOut
+}
+
+func (d *delivery) window() chan struct{} {
+	windows := &d.of.server.data.windows
+	return windows[d.group%uint64(len(windows))]
+}
+
+// enterWindow waits until the partition has room for the batch. If that fails, it releases the memory.
+func (d *delivery) enterWindow() error {
+	select {
+	case d.window() <- struct{}{}:
+		return nil
+	default:
+	}
+	defer d.of.server.broker.Limits().Wait("kafka_partition_queue")()
+	defer d.of.quotas.waits.Start().Stop()
+	select {
+	case d.window() <- struct{}{}:
+		return nil
+	case <-d.of.untilDeadline().Done():
+		d.of.conn.Release(d.charge)
+		return errNoCapacity
+	}
+}
+
+// takeReply runs on a goroutine of the node. It releases the memory and the window slot, rather than the connection's writer,
+// because the reader may be waiting for them with the next batch of the same request.
+func (d *delivery) takeReply(reply partition.SendReply) {
+	if reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap {
+		d.of.link.unchecked.remove(d.ticket)
+	}
+	<-d.window()
+	d.of.server.broker.Memory().Release(d.charge)
+	d.reply = reply
+	d.replied.Store(true)
+	d.of.countDown()
+}
+
+func (d *delivery) refuse(code *kerr.Error, why string) {
+	d.response.ErrorCode, d.response.ErrorMessage = code.Code, &why
+	d.of.outcome = galgo.CodeInvalidCommand
+	if code == kerr.RequestTimedOut || code == retryBatch {
+		d.of.outcome = galgo.CodeTransientNotAccepted
+	}
+}
+
+func (d *delivery) finish() {
+	if !d.sent {
+		return
+	}
+	r, reply := &d.of.request, partition.SendReply{Code: galgo.CodeTransientNotCommitted}
+	if d.replied.Load() {
+		reply = d.reply
+	}
+	switch reply.Code {
+	case galgo.CodeOK:
+		d.response.BaseOffset, d.response.LogStartOffset = int64(d.base+reply.Base), int64(d.first)
+		if d.timed != nil {
+			d.readAppendTime(d.base + reply.Base)
+		}
+	case partition.CodeGap:
+		d.refuse(kerr.OutOfOrderSequenceNumber, "the batch's sequence number does not follow the producer's previous batch")
+	case partition.CodeFenced:
+		d.refuse(kerr.InvalidProducerEpoch, "the producer is fenced by a later epoch")
+	case partition.CodeStaleProof:
+		d.refuse(retryBatch, "the transaction may have ended; retry")
+	case partition.CodeTooManyRanges:
+		r.server.broker.Limits().Refused("batches_per_transaction", slog.Uint64("group", d.group))
+		d.refuse(kerr.InvalidRecord, fmt.Sprintf("the limit batches_per_transaction is reached: %d batches of the transaction lie between those of others in this partition; commit more often, or raise linger.ms", partition.DefaultRangeLimits.Transaction))
+	default:
+		d.response.ErrorCode = r.code(reply.Code)
+		if reply.Code == galgo.CodeTransientNotAccepted {
+			d.explainFullDisk(r)
+		}
+	}
+}
+
+// storageErrorFrom is the first version of Produce whose clients know KAFKA_STORAGE_ERROR. They retry after it.
+const storageErrorFrom = 4
+
+func (d *delivery) explainFullDisk(r *request) {
+	if why := r.conn.WhyFull(d.group); why != "" && r.version >= storageErrorFrom {
+		d.response.ErrorCode, d.response.ErrorMessage = kerr.KafkaStorageError.Code, new(why+"; "+broker.FullDiskAdvice)
+	}
+}
+
+// readAppendTime puts the time of the stored batch into the response. If the read fails, the producer keeps its own timestamp.
+func (d *delivery) readAppendTime(base uint64) {
+	conn := d.of.conn.Fork(d.of.conn.Protocol) // The reader is using that of the request.
+	d.timed.PassThrough, d.timed.Uncommitted = compression.All, true
+	conn.Fetcher().ReadLog(d.of.untilDeadline(), d.timed, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
+		if m.First == base { // The batch of a retry may have been deleted since.
+			d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
+		}
+	})
+}
