@@ -178,7 +178,17 @@ func (b Batch) checksum() uint64 {
 
 // batchChecksum hashes a header and the checksums of its frames, which need not follow it in
 // memory. It does not allocate.
-func batchChecksum(header, frames []byte) uint64 { return checksumWith(Producer{}, header, frames) }
+func batchChecksum(header, frames []byte) uint64 {
+	if len(frames) < FrameHeaderSize || frames[offEncoding-HeaderSize] == 0 {
+		return checksumWith(Producer{}, header, frames)
+	}
+	// A compressed batch has a single checksum in the place of those of its frames, which needs no streaming hash.
+	var all [offBatchChecksum + 4 + 8]byte
+	n := copy(all[:], header[:offBatchChecksum])
+	n += copy(all[n:], header[offBatchCount:offBatchReserved])
+	copy(all[n:], frames)
+	return xxh3.Hash(all[:])
+}
 
 func checksumWith(p Producer, header, frames []byte) uint64 {
 	var h xxh3.Hasher

@@ -195,7 +195,7 @@ var storageKeys = []key{
 	{name: "partition.write_once", def: "true", at: func(c *Config) any { return &c.Partition.WriteOnce },
 		help: "write large batches directly to their segments, bypassing the write-ahead log; releases without this setting cannot open a directory with such writes"},
 	{name: "partition.write_once_from", def: "256 KiB", min: "64 KiB", max: "64 MiB", at: func(c *Config) any { return &c.Partition.WriteOnceFrom },
-		help: "minimum batch size for a direct write, which waits for two syncs instead of one; raise it if the disk syncs slowly"},
+		help: "minimum batch size for a direct write, which waits for two syncs instead of one; raise it if the disk syncs slowly, which also keeps smaller batches from sharing one"},
 }
 
 var maintenanceKeys = []key{

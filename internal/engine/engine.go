@@ -336,7 +336,9 @@ func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply))
 	if view.Level() < schema.Level3 {
 		req.Generation = 0 // A node of the first release forwards a message count in its place.
 	}
-	e.onData(req.Group, func(d *data.Shard) { d.Send(req, done) }, func() { done(partition.SendReply{Code: galgo.CodeTransientNotAccepted}) })
+	if i := e.shardOf(req.Group); !e.dataLoops[i].Post(e.data[i].Sending(&req, done)) {
+		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
+	}
 }
 
 // isAboveLevel reports whether a write must not be proposed yet, because of its producer's kind. A node of an earlier

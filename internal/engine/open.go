@@ -46,6 +46,22 @@ const transferWindow = 32 << 20
 // plus half of it for the writes during the checkpoint.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
+// gatherConfig returns the value for data.Config.Gather, after the metadata is recovered.
+func (e *Engine) gatherConfig(o *Options) data.GatherConfig {
+	if o.Gather != nil {
+		return *o.Gather
+	}
+	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
+	c := data.GatherConfig{Allowed: e.hasLevel5, LevelKnown: s.Head == s.CommitMin}
+	// Whoever has raised write_once_from has a disk with slow syncs.
+	if p := o.Config.Partition; p.WriteOnce && p.WriteOnceFrom <= config.Default().Partition.WriteOnceFrom {
+		c.From = segment.GatherFloor
+	}
+	return c
+}
+
+func (e *Engine) hasLevel5() bool { return e.View().Level() >= schema.Level5 }
+
 // directFrom returns the value for data.Config.DirectFrom.
 func directFrom(c config.Partition) int {
 	if !c.WriteOnce {
@@ -115,6 +131,8 @@ type Options struct {
 	ResumedMax int
 	// SyncApart: see data.Config.
 	SyncApart int
+	// Gather, unless it is nil, overrides data.Config.Gather.
+	Gather *data.GatherConfig
 	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
 	// many segments.
 	SegmentSize uint64
@@ -299,9 +317,9 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		MayMoveStaged: func() bool { return e.View().Level() >= schema.Level5 },
-		MayDowngrade:  func() bool { return e.View().Level() < schema.Level3 },
-		UnsyncedMax:   max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
+		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
+		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
 		return err

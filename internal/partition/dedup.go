@@ -24,6 +24,7 @@ type producerEntry struct {
 	anyForgotten bool
 	ring         []sent // once it is full, ring[start] is the oldest
 	start        int
+	highest      uint64 // No number in the ring is higher, so most batches need no search of it.
 	retiredAt    uint64 // µs; see retiredProducers
 
 	newer, older *producerEntry // by lastOp
@@ -91,7 +92,7 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 		return Fresh, 0
 	}
 	_, part := splitNumber(client, number)
-	for i := range p.ring {
+	for i := range p.candidates(part) {
 		if _, stored := splitNumber(client, p.ring[i].number); stored == part {
 			return Duplicate, p.ring[i].base
 		}
@@ -102,15 +103,24 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 	return Fresh, 0
 }
 
+// candidates returns the batches that may have a number, as a whole or as its part; see splitNumber.
+func (p *producerEntry) candidates(number uint64) []sent {
+	if number > p.highest {
+		return nil
+	}
+	return p.ring
+}
+
 // record adds a batch that op has stored. If its number is already in the table, the entry keeps
 // its first offset.
 func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64) {
 	p := t.touch(op, client)
-	for i := range p.ring {
-		if p.ring[i].number == number {
+	for _, s := range p.candidates(number) {
+		if s.number == number {
 			return
 		}
 	}
+	p.highest = max(p.highest, number)
 	if len(p.ring) < t.ring {
 		p.ring = append(p.ring, sent{number, base})
 		t.indexKey(p)
@@ -220,6 +230,9 @@ func (t *producers) load(states []producerState) {
 		p := &producerEntry{
 			client: s.client, lastOp: s.lastOp, floor: s.floor, anyForgotten: s.anyForgotten,
 			ring: slices.Clone(s.ring), retiredAt: s.retiredAt,
+		}
+		for _, b := range p.ring {
+			p.highest = max(p.highest, b.number)
 		}
 		t.add(p)
 		t.link(p)

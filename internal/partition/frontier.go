@@ -17,18 +17,16 @@ type Frontier struct {
 	partition   uint32
 	segmentSize uint64
 
-	next       uint64              // offset after the last stamped batch
-	time       uint64              // timestamp of the last stamped batch, in µs
-	generation uint64              // of the last purge in the replicated log
-	inFlight   map[sendID]struct{} // idempotent batches that are in the replicated log but not applied
-	stores     []uint64            // consumer offsets that are in the replicated log but not applied, in log order
-	open       openSegment         // the segment that takes the next batch
-	raised     bool                // OpRaise is applied or in the replicated log
+	next       uint64      // offset after the last stamped batch
+	time       uint64      // timestamp of the last stamped batch, in µs
+	generation uint64      // of the last purge in the replicated log
+	inFlight   []sendID    // idempotent batches that are in the replicated log but not applied, in log order; the pipeline bounds them
+	stores     []uint64    // consumer offsets that are in the replicated log but not applied, in log order
+	open       openSegment // the segment that takes the next batch
+	raised     bool        // OpRaise is applied or in the replicated log
 	imports    importPhase
 	ended      recentEnds
 	history    History
-
-	sequences map[galgo.ClientID]Sequence // the newest batch in inFlight of each sequenced producer
 }
 
 // Frontier returns the frontier, to which the primary reports the operations that it appends to the replicated log.
@@ -62,11 +60,9 @@ type sendID struct {
 // applied state is ahead of it, as on a backup or during replay, where the batches were stamped
 // elsewhere.
 func (f *Frontier) applied(e *Entry, store *segment.Store) {
-	if e.Idempotent {
-		delete(f.inFlight, sendOf(e.Client, e.Request))
-		if f.sequences[e.Client] == Sequence(e.Request) {
-			delete(f.sequences, e.Client)
-		}
+	if e.Idempotent && len(f.inFlight) > 0 {
+		id := sendOf(e.Client, e.Request)
+		f.inFlight = slices.DeleteFunc(f.inFlight, func(other sendID) bool { return other == id })
 	}
 	if e.Operation == OpStoreOffset && len(f.stores) > 0 {
 		f.stores = slices.Delete(f.stores, 0, 1)
@@ -105,10 +101,7 @@ func (f *Frontier) advance(b batch.Batch) {
 
 // NoteInFlight records that an idempotent write was appended to the replicated log.
 func (f *Frontier) NoteInFlight(client galgo.ClientID, number uint64) {
-	f.inFlight[sendOf(client, number)] = struct{}{}
-	if ProducerOf(client).Sequenced() {
-		f.noteSequence(client, Sequence(number))
-	}
+	f.inFlight = append(f.inFlight, sendOf(client, number))
 }
 
 // NoteStore records that an OpStoreOffset was appended to the replicated log.
@@ -186,21 +179,18 @@ func (f *Frontier) Inherit(e Entry) {
 func (m *Machine) ResetFrontier() {
 	f, store := &m.frontier, m.log.store
 	f.next, f.time, f.generation, f.imports = store.Next(), store.Time(), store.Generation(), m.imports
-	f.stores, f.open, f.raised, f.sequences = f.stores[:0], openSegment{}, m.raised(), nil
+	f.stores, f.open, f.raised = f.stores[:0], openSegment{}, m.raised()
 	f.ended, f.history = recentEnds{forgotten: m.Transactions.decided}, m.history.History
 	if s, ok := m.log.active(); ok {
 		f.open = openSegment{s.Base, s.Size, s.Removed > 0}
 	}
-	clear(f.inFlight)
-	if f.inFlight == nil {
-		f.inFlight = make(map[sendID]struct{})
-	}
+	f.inFlight = f.inFlight[:0]
 }
 
 // CheckIdempotent reports whether an idempotent batch is new or a retry. With the verdict
 // Duplicate, base is the offset of its first message.
 func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdict, base uint64) {
-	if _, ok := m.frontier.inFlight[sendOf(client, number)]; ok {
+	if slices.Contains(m.frontier.inFlight, sendOf(client, number)) {
 		return InFlight, 0
 	}
 	return m.producers.check(client, number)

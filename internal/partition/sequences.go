@@ -1,6 +1,10 @@
 package partition
 
-import "galgo"
+import (
+	"slices"
+
+	"galgo"
+)
 
 // A sequenced batch is an idempotent batch that must continue the previous batch of its producer,
 // by the rules of Kafka's idempotent producers. Only the primary checks this. The replicated log,
@@ -61,7 +65,7 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 	if v != Fresh {
 		return v, base
 	}
-	if last, inFlight := m.frontier.sequences[client]; inFlight {
+	if last, inFlight := m.frontier.lastInFlight(client); inFlight {
 		return s.verdictAfter(last), 0
 	}
 	if p := m.producers.find(client); p != nil {
@@ -79,9 +83,12 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 // last returns the newest batch of a producer.
 func (p *producerEntry) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
 
-func (f *Frontier) noteSequence(client galgo.ClientID, s Sequence) {
-	if f.sequences == nil {
-		f.sequences = map[galgo.ClientID]Sequence{}
+// lastInFlight returns the newest batch of a sequenced producer that is in the replicated log but not applied.
+func (f *Frontier) lastInFlight(client galgo.ClientID) (_ Sequence, ok bool) {
+	for _, id := range slices.Backward(f.inFlight) {
+		if id.client == client {
+			return Sequence(id.number), true
+		}
 	}
-	f.sequences[client] = s
+	return 0, false
 }

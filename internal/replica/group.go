@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"galgo"
 	"galgo/internal/membership"
@@ -452,8 +453,7 @@ func (g *Group[R]) waiterOf(p *vsr.Prepare) func(*vsr.Prepare, R) {
 	if w.op != p.Op || w.identity != p.Identity {
 		panic(fmt.Sprintf("replica: group %d: op %d is applied as %v, but the oldest proposal is op %d, %v; this is a bug in galgo", g.id, p.Op, p.Identity, w.op, w.identity))
 	}
-	g.waiting[0] = waiter[R]{}
-	g.waiting = g.waiting[1:]
+	g.waiting = slices.Delete(g.waiting, 0, 1) // This keeps the capacity for the next proposal.
 	return w.done
 }
 

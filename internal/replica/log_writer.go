@@ -40,6 +40,7 @@ type LogWriter struct {
 	waiting          []appendJob
 	urgentJobs       []appendJob  // written before the jobs in waiting
 	busy             bool         // a write is running
+	records          []wal.Record // of that write; the array is reused
 	busyTicks        int          // age of that write
 	pending          []pendingJob // written but not yet completed, in log order
 	syncing          bool         // a background sync is running
@@ -155,7 +156,7 @@ func (w *LogWriter) Flush() {
 	}
 	urgent := len(w.urgentJobs)
 	n, bytes, sync := w.batch()
-	recs := make([]wal.Record, 0, urgent+n)
+	recs := w.records[:0]
 	for _, job := range w.urgentJobs {
 		if !job.onlySyncs() {
 			recs = append(recs, job.rec)
@@ -168,7 +169,7 @@ func (w *LogWriter) Flush() {
 			w.unsyncedBytes += int64(len(w.waiting[i].rec.Body))
 		}
 	}
-	w.busy, w.idleTicks = true, 0
+	w.records, w.busy, w.idleTicks = recs, true, 0
 	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.asyncSyncTicks == 0 // otherwise a background sync follows
 	w.exec.Go(sched.QueueLog, func() error { return w.log.Write(recs, sync) }, func(err error) { w.writeDone(urgent, n, sync, err) })
 }
@@ -199,6 +200,7 @@ func (w *LogWriter) writeDone(urgent, n int, synced bool, err error) {
 		if n > 0 || len(w.waiting) == 0 {
 			w.failures, w.diskFull = 0, false
 		}
+		clear(w.records) // An unfinished write has kept them until now.
 		w.unfinished = batchSize{}
 		w.unmarked, w.unsynced = true, !synced
 		w.makeSpare(n)

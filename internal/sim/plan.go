@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -17,8 +18,9 @@ import (
 // of the faults, with its own rates and settings (swarm testing). With all faults at once, the
 // frequent ones would hide the rare ones.
 type plan struct {
-	replicas  int // nodes
-	founders  int // the first of them; the others join later
+	gather    *data.GatherConfig // nil unless the run forces it
+	replicas  int                // nodes
+	founders  int                // the first of them; the others join later
 	grows     bool
 	clients   int
 	steps     int // events until all faults end
@@ -124,7 +126,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -137,7 +139,7 @@ func (o *Options) takeFault(name string) bool {
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
-	rng, transacts := stream(o.Seed, partPlan), o.takeFault(transactionsName)
+	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
 		clients:  2 + rng.IntN(6),
@@ -231,6 +233,7 @@ func draw(o Options) (plan, error) {
 	p.drawSharedApps(o)
 	p.drawBackups(o)
 	p.drawTransactions(o, transacts)
+	p.drawGathering(o.Seed, gathers)
 	p.fitGrowth()
 	return p, nil
 }

@@ -154,7 +154,9 @@ func (l *log) applied(op Op) {
 	l.baseIdentity, _ = l.identity(op)
 	n := int(op - l.base)
 	clear(l.entries[:n])
-	l.entries = l.entries[n:]
+	if l.entries = l.entries[n:]; len(l.entries) == 0 {
+		l.entries = l.array[:0] // The front is still in the CPU cache.
+	}
 	l.base = op
 }
 

@@ -27,10 +27,11 @@ type directWrites struct {
 	bodies     *bodyStore
 	background *sched.Budget
 
-	writers []*directWriter // writers with direct writes that are not synced yet
-	recent  []*dataGroup    // groups that have made a direct write recently
-	backlog backlog
-	window  writeWindow
+	writers  []*directWriter // writers with direct writes that are not synced yet
+	recent   []*dataGroup    // groups that have made a direct write recently
+	backlog  backlog
+	window   writeWindow
+	gatherer gatherer
 }
 
 // tick starts the syncs that are due. diskTrouble says that the disk may be full.
@@ -44,7 +45,7 @@ func (dw *directWrites) tick(diskTrouble bool) {
 }
 
 func (dw *directWrites) ticking() bool {
-	return len(dw.writers) > 0 || len(dw.recent) > 0 || dw.window.writing > 0
+	return len(dw.writers) > 0 || len(dw.recent) > 0 || dw.window.writing > 0 || dw.gatherer.ticking()
 }
 
 // close syncs all direct writes when the node stops.
@@ -71,6 +72,7 @@ type directWriter struct {
 
 	pending  []*pendingRecord // records that wait for their own batch or for an earlier record
 	held     []heldWrite      // those of pending that wait for the writeWindow
+	gather   gathered
 	writing  int              // direct writes that run or are held
 	unsynced []*pendingRecord // written but not synced, oldest first
 	syncing  bool
@@ -113,9 +115,16 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		p.advance()
 		return
 	}
-	place, paced := p.beginDirectWrite(prepare), window.covers(p, prepare)
+	paced := window.covers(p, prepare)
 	if !paced {
 		window.unpaced += uint64(len(prepare.Body))
+	}
+	var place *segment.DirectWriteJob
+	if p.wantsOwnWrite(prepare) {
+		place = p.beginDirectWrite(prepare)
+	} else if sync && !paced && p.dw.gatherer.covers(prepare) {
+		p.dw.gatherer.add(p, prepare, done)
+		return
 	}
 	if place == nil && !paced {
 		p.Append(replica.PrepareRecord(prepare), sync, done)
@@ -168,11 +177,16 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 	return sched.Queue(slices.Index(users[:], slices.Min(users[:])))
 }
 
+// wantsOwnWrite reports whether the body of a prepare is worth a direct write and a sync by itself.
+func (p *directWriter) wantsOwnWrite(prepare *vsr.Prepare) bool {
+	return appendsBody(prepare.Operation) && p.g.machine.Store().WantsDirectWrite(len(prepare.Body)) && (!p.idle() || len(p.dw.writers) < directWritersMax)
+}
+
 // beginDirectWrite returns the job that writes a prepare's batch to its segment, or nil if the
 // batch goes through the WAL.
 func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
-	if !appendsBody(prepare.Operation) || !g.machine.Store().WantsDirectWrite(len(prepare.Body)) || g.install.active || p.idle() && len(p.dw.writers) >= directWritersMax {
+	if g.install.active {
 		return nil
 	}
 	if !g.replica.Verdict().Sound() { // a wrong state may give a wrong position in the segment
@@ -217,13 +231,8 @@ func appendsBody(operation uint8) bool {
 // reports it.
 func (p *directWriter) written(j *pendingRecord, err error) {
 	p.writing--
-	p.g.machine.Store().DirectWriteDone(j.write)
-	if p.g.gone {
-		p.g.removeFiles(p.dw.env)
-	}
+	p.endWrite(j, err)
 	if err == nil {
-		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
-		j.rec.BodyRef = &wal.BodyRef{Generation: j.write.Generation, Base: j.write.Base, Position: j.write.Pos, Synced: j.sync}
 		p.unsynced = append(p.unsynced, j)
 		if !j.sync {
 			p.dw.backlog.bytes += int64(j.write.Size)
@@ -231,6 +240,18 @@ func (p *directWriter) written(j *pendingRecord, err error) {
 	}
 	j.waits = err == nil && j.sync
 	p.advance()
+}
+
+// endWrite gives the job of a direct write back to the store. Unless it has failed, the record then refers to the segment.
+func (p *directWriter) endWrite(j *pendingRecord, err error) {
+	p.g.machine.Store().DirectWriteDone(j.write)
+	if p.g.gone {
+		p.g.removeFiles(p.dw.env)
+	}
+	if err == nil {
+		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
+		j.rec.BodyRef = &wal.BodyRef{Generation: j.write.Generation, Base: j.write.Base, Position: j.write.Pos, Synced: j.sync}
+	}
 }
 
 // advance passes the records that are ready to the WAL, and starts a sync if one is due.
@@ -269,7 +290,7 @@ func (p *directWriter) maybeSync() {
 	if p.syncing || len(p.unsynced) == 0 || !awaited && p.ticks < directSyncTicks && !p.dw.backlog.pressing() {
 		return
 	}
-	jobs := p.unsyncedJobs()
+	jobs := jobsOf(p.unsynced)
 	p.syncing, p.ticks = true, 0
 	if !p.g.sync {
 		p.dw.backlog.syncs++
@@ -283,9 +304,9 @@ func (p *directWriter) maybeSync() {
 	})
 }
 
-func (p *directWriter) unsyncedJobs() []*segment.DirectWriteJob {
-	jobs := make([]*segment.DirectWriteJob, len(p.unsynced))
-	for i, j := range p.unsynced {
+func jobsOf(records []*pendingRecord) []*segment.DirectWriteJob {
+	jobs := make([]*segment.DirectWriteJob, len(records))
+	for i, j := range records {
 		jobs[i] = j.write
 	}
 	return jobs
@@ -321,7 +342,7 @@ func syncedRecord(id vsr.GroupID, op vsr.Op) wal.Record {
 
 // close syncs the direct writes when the node stops. It blocks.
 func (p *directWriter) close() error {
-	if err := segment.SyncDirectWrites(p.unsyncedJobs()); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
+	if err := segment.SyncDirectWrites(jobsOf(p.unsynced)); err != nil || len(p.unsynced) == 0 || p.g.sync || p.g.gone {
 		return err
 	}
 	if err := p.dw.log.Write([]wal.Record{syncedRecord(p.g.spec.ID, p.unsynced[len(p.unsynced)-1].op)}, false); !wal.Full(err) {

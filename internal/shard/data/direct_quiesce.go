@@ -23,6 +23,10 @@ func (dw *directWrites) noteWrite(g *dataGroup) {
 	if g.sync {
 		g.machine.Store().KeepSpares()
 	}
+	dw.extendRun(g)
+}
+
+func (dw *directWrites) extendRun(g *dataGroup) {
 	if !g.run.listed {
 		dw.recent = append(dw.recent, g)
 	}
@@ -53,7 +57,7 @@ func (dw *directWrites) tickRuns(diskTrouble bool) {
 // WAL refers to nothing after the end of the segment.
 func (p *directWriter) settled() bool {
 	g := p.g
-	if g.install.active || p.writing > 0 {
+	if g.install.active || p.writing > 0 || len(p.gather.records) > 0 {
 		return false
 	}
 	return p.highest <= g.head.Op || !g.replica.Writing() && len(p.dw.log.DirectOpsAbove(g.spec.ID, g.head.Op)) == 0

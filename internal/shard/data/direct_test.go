@@ -83,8 +83,15 @@ type directShard struct {
 }
 
 func newDirectShard(t *testing.T, specs ...shard.GroupSpec) *directShard {
+	return newDirectShardWith(t, func(*Config) {}, specs...)
+}
+
+func newDirectShardWith(t *testing.T, change func(*Config), specs ...shard.GroupSpec) *directShard {
 	p := &directShard{t: t, disk: &meter{Disk: memdisk.New(memdisk.Options{Trace: true})}, specs: specs}
-	p.Shard, _ = newData(t, p.disk.Disk, func(c *Config) { c.Disk, c.Executor, c.DirectFrom = p.disk, &p.holding, bulk })
+	p.Shard, _ = newData(t, p.disk.Disk, func(c *Config) {
+		c.Disk, c.Executor, c.DirectFrom = p.disk, &p.holding, bulk
+		change(c)
+	})
 	for _, s := range specs {
 		p.Create(s)
 		stored(t, p.Shard, &p.now, s.ID, 10)

@@ -18,8 +18,9 @@ type groupSet struct {
 	// active lists the groups that have had input since their last turn. A turn visits only these, so idle groups cost
 	// nothing.
 	active     []*dataGroup
-	queueMax   int  // of the requests that wait in one group
-	recovering bool // the groups on disk are not in the set yet
+	taken      []*dataGroup // the last result of takeActive
+	queueMax   int          // of the requests that wait in one group
+	recovering bool         // the groups on disk are not in the set yet
 }
 
 func (gs *groupSet) add(g *dataGroup) {
@@ -42,11 +43,11 @@ func (gs *groupSet) clear() {
 
 func (gs *groupSet) ids() []vsr.GroupID { return append([]vsr.GroupID{}, gs.schedule.ids...) }
 
-// takeActive returns the active groups and starts a new list.
+// takeActive returns the active groups and starts a new list. The next call reuses the result.
 func (gs *groupSet) takeActive() []*dataGroup {
-	batch := gs.active
-	gs.active = nil
-	return batch
+	clear(gs.taken)
+	gs.taken, gs.active = gs.active, gs.taken[:0]
+	return gs.taken
 }
 
 func (gs *groupSet) activate(g *dataGroup) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -30,65 +29,6 @@ type queuedRequest struct {
 // idempotentSum marks the header of an idempotent write, so that backups and recovery treat it as
 // the primary did.
 var idempotentSum = [16]byte{1}
-
-// Send appends a batch to a partition. It calls done exactly once, on the event loop.
-func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	refuse := func(code galgo.Code) { done(partition.SendReply{Code: code}) }
-	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
-	if !ok {
-		return
-	}
-	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which a purge below level 5 resets.
-		d.groups.retryAfterPurge(g, uint64(req.Generation), func() { d.Send(req, done) }, refuse)
-		return
-	}
-	if req.Idempotent && partition.ProducerOf(req.Client).Sequenced() {
-		d.sendSequenced(g, req, done, refuse)
-		return
-	}
-	if req.Idempotent && g.respondIfDuplicate(req, done) {
-		return
-	}
-	d.groups.enqueue(g, queuedRequest{
-		admit: func(ts uint64) (vsr.Request, bool) {
-			if req.Idempotent && g.respondIfDuplicate(req, done) {
-				return vsr.Request{}, false
-			}
-			if g.machine.Frontier().Importing() || req.Idempotent && !d.surplus.admits(g, req.Client, ts) {
-				refuse(galgo.CodeTransientNotAccepted)
-				return vsr.Request{}, false
-			}
-			if req.Gate != nil && !req.Gate.Admit() {
-				refuse(galgo.CodeTransientNotAccepted)
-				return vsr.Request{}, false
-			}
-			if !d.cfg.admitsBytes(g, len(req.Batch)) {
-				refuse(galgo.CodeTransientNotAccepted)
-				return vsr.Request{}, false
-			}
-			return g.stamp(req, ts), true
-		},
-		done: func(p *vsr.Prepare, r partition.Result) {
-			done(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
-		},
-		refuse: refuse, needsRaise: sendNeedsRaise(&req), kind: sendRequest, client: req.Client, transactional: req.Transaction.Begun > 0,
-	})
-}
-
-func sendNeedsRaise(req *partition.SendRequest) bool {
-	return batch.Batch(req.Batch).IsCompressed() || req.Transaction.Begun > 0 || partition.ProducerOf(req.Client).NeedsRaise()
-}
-
-// stamp assigns offsets to a batch, and returns the op that appends it.
-func (g *dataGroup) stamp(req partition.SendRequest, ts uint64) vsr.Request {
-	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
-	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
-	r.Session = req.Transaction.Begun // Partitions have no other use for this field of the header.
-	if req.Idempotent {
-		g.markIdempotent(&r)
-	}
-	return r
-}
 
 // markIdempotent makes the partition recognise retries of a request that is about to be proposed.
 func (g *dataGroup) markIdempotent(r *vsr.Request) {
@@ -265,8 +205,7 @@ func (d *Shard) propose(g *dataGroup) {
 			continue
 		}
 		call := g.queue[0]
-		g.queue[0] = queuedRequest{}
-		g.queue = g.queue[1:]
+		g.queue = slices.Delete(g.queue, 0, 1) // This keeps the capacity for the next request.
 		req, ok := call.admit(g.replica.Core().NextTimestamp(now))
 		if !ok {
 			continue

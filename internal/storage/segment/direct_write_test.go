@@ -194,6 +194,8 @@ func TestDirectWriteWithoutItsOp(t *testing.T) {
 		want   error
 	}{
 		"placed":                       {func(r *rig) { r.writeDirect(bulk) }, nil},
+		"gathered":                     {func(r *rig) { r.writeDirect(GatherFloor); r.cfg.DirectWriteMin = 0 }, nil},
+		"as large as a gathered one":   {func(r *rig) { r.writeDirect(GatherFloor); r.cfg.DirectWriteMin, r.cfg.NeverGathered = 0, true }, ErrUnexplained},
 		"placed under another setting": {func(r *rig) { r.writeDirect(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
 		"too small to be placed":       {func(r *rig) { r.send(1, little) }, ErrUnexplained},
 		"in the index":                 {func(r *rig) { r.apply(r.writeDirect(bulk)); r.apply(r.writeDirect(bulk)) }, ErrUnexplained},

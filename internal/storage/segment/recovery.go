@@ -203,8 +203,9 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 // committed batches.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
+	gathered := !r.st.cfg.NeverGathered && (size >= GatherFloor || r.st.cfg.allowsDirectWrite(size))
 	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
-	return f.Edition == 0 && (reused || r.st.cfg.Importing || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size)) && !r.indexed[f.Name]
+	return f.Edition == 0 && (reused || r.st.cfg.Importing || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size) || gathered) && !r.indexed[f.Name]
 }
 
 func (r *recovery) corruption(kind error, file string, pos uint64, reason string) error {

@@ -76,7 +76,7 @@ func (st *Store) WriteDue(force bool) bool {
 	if st.busy() {
 		return false
 	}
-	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
+	if st.directRanges.needWrite() || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
 		return true
 	}
 	unwritten := st.tail.unwritten()
@@ -147,7 +147,9 @@ func (j *WriteJob) add(r tailBatch) {
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
-	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && r.seg.edition == 0 && j.cfg.wantsDirectWrite(max(len(r.body), r.imported))
+	busy := c.end-c.pos >= reserveFrom // A shard may soon gather its batches.
+	expectsDirect := r.seg.gathers || j.cfg.wantsDirectWrite(max(len(r.body), r.imported)) || busy && j.cfg.allowsDirectWrite(len(r.body))
+	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && r.seg.edition == 0 && expectsDirect
 }
 
 // takeEntries picks the index entries of the records in the chunk.
@@ -233,18 +235,19 @@ func (j *WriteJob) writeBatches(c *chunk) error {
 		if j.direct[from] {
 			continue
 		}
-		if err := j.writeAt(c.seg, j.bufs[from:to], start); err != nil {
+		if err := j.cfg.writeBatches(c.seg.log, c.seg.generation, j.bufs[from:to], start); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (j *WriteJob) writeAt(seg *segment, bodies [][]byte, pos int64) error {
-	if s := j.cfg.encryptor(seg.generation); s != nil {
-		return s.write(seg.log, bodies, pos)
+// writeBatches writes batches back to back, encrypted if the store is.
+func (c *Config) writeBatches(f *openFile, generation uint64, batches [][]byte, pos int64) error {
+	if s := c.encryptor(generation); s != nil {
+		return s.write(f, batches, pos)
 	}
-	return seg.log.WritevAt(bodies, pos)
+	return f.WritevAt(batches, pos)
 }
 
 // openLog opens the .log file of a segment, and creates the file if no earlier write has.
