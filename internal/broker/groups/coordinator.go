@@ -123,7 +123,9 @@ func (c *Coordinator[M]) resume() {
 	for k := range view.CoordinatedGroups() {
 		if k.Members > 0 {
 			c.mu.Lock()
-			c.hostOf(k.Name)
+			if h := c.hostOf(k.Name); h != nil && !h.busy {
+				h.awaitTick(stable)
+			}
 			c.mu.Unlock()
 		}
 	}
@@ -136,7 +138,6 @@ func (c *Coordinator[M]) hostOf(name string) *Host[M] {
 	if h == nil && c.ctx != nil && len(c.hosts) < metadata.CoordinatedGroupsMax {
 		h = &Host[M]{ctx: c.ctx, coordinator: c, name: name}
 		c.hosts[name] = h
-		h.awaitTick(stable)
 	}
 	return h
 }

@@ -125,12 +125,13 @@ func (h *Host[M]) tick() {
 	h.endTurn(quiet)
 }
 
-// endTurn ends a host that has failed, or is quiet and idle. Any other gets its next turn from a new task or from a ticker.
+// endTurn ends a host that has failed, or is quiet and idle. That of a group which is not stored need not be quiet, because no
+// quota limits those. Any other gets its next turn from a new task or from a ticker.
 func (h *Host[M]) endTurn(quiet bool) {
 	c := h.coordinator
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.ctx != h.ctx || h.refusal == 0 && quiet && h.group.Idle() && len(h.queue)+h.waiting.Len() == 0 {
+	if c.ctx != h.ctx || h.refusal == 0 && (quiet || !h.Exists()) && h.group.Idle() && len(h.queue)+h.waiting.Len() == 0 {
 		h.refusal = NotCoordinator
 	}
 	h.countExpecting()
@@ -170,6 +171,9 @@ type ticker[M Membership] struct {
 	running bool
 }
 
+// smallGroupMax is the number of members up to which the ticker itself runs the timeouts of a group.
+const smallGroupMax = 16
+
 // runTicker runs until no host is due. When ctx has ended it ticks at once, which ends the hosts.
 func (c *Coordinator[M]) runTicker(ctx context.Context, p pace) {
 	for t := &c.tickers[p]; ; {
@@ -186,8 +190,10 @@ func (c *Coordinator[M]) runTicker(ctx context.Context, p pace) {
 			h.due[p] = false
 			free := h.beginTurn()
 			c.mu.Unlock()
-			if free {
+			if free && h.restored && h.members() <= smallGroupMax {
 				h.tick()
+			} else if free { // A restore or an assignment would delay the ticks of all others.
+				c.tasks.Go(c.service.cfg.Clock, h.tick)
 			}
 		}
 	}
