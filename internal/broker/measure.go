@@ -126,7 +126,7 @@ func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySear
 	case code != galgo.CodeOK:
 		return check, code
 	}
-	if behind := awaitBarriers(q, e.Topic); len(behind) > 0 { // Any producer may have put any key there.
+	if behind := awaitBarriers(q, e.Topic, search.Ends); len(behind) > 0 { // Any producer may have put any key there.
 		q.conn.Warn("tombstones are refused while a partition cannot be searched for their keys; those that name their partition need no search",
 			slog.String("topic", e.FullName()), slog.Uint64("partition", uint64(behind[0])))
 		return check, galgo.CodeTransientNotAccepted
@@ -146,12 +146,14 @@ func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySear
 const barrierRetryTime = barrierTimeout * 5 / 4
 
 // awaitBarriers returns the partitions whose barriers have failed in spite of retries.
-func awaitBarriers(q *Query, t *metadata.Topic) (behind []uint32) {
+func awaitBarriers(q *Query, t *metadata.Topic, ends []uint64) (behind []uint32) {
 	if t.Partitions < 2 { // No key can be misplaced.
 		return nil
 	}
 	for p := range q.view.Partitions(t) {
-		behind = append(behind, p.ID)
+		if cleared := int(p.ID) < len(ends) && ends[p.ID] == 0; !cleared {
+			behind = append(behind, p.ID)
+		}
 	}
 	retries, cancel := context.WithTimeout(q.ctx, barrierRetryTime)
 	defer cancel()

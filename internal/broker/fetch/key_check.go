@@ -128,7 +128,7 @@ func (f *Fetcher) CheckKeys(ctx context.Context, view *metadata.View, t *metadat
 }
 
 // resume checks a compacted partition from where the last check has stopped, and reports whether it has stopped
-// at a later offset that is not the end.
+// at a later offset that is not the end. A fixed end counts too, or a search would end with the partition that uses up its bytes.
 func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
 	at, checks := placement{p.Group, p.PurgeGeneration, c.topic.Partitions, c.topic.Options.KeyHash}, &c.fetcher.service.keys
 	from, hasValue := checks.get(at), map[string]bool{}
@@ -151,7 +151,7 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 			c.Holders[key] = append(c.Holders[key], p.ID)
 		}
 	}
-	return false
+	return below > from && c.search.Ends != nil
 }
 
 func (c *keyChecker) mayHaveOpenTransaction(ctx context.Context, p *metadata.Partition, stats *partition.Snapshot) bool {
