@@ -53,13 +53,18 @@ func (q *wakeQueue) turn(groups *groupSet) {
 		return
 	}
 	q.checkedAt = now
+	expired := 0
 	q.waking = slices.DeleteFunc(q.waking, func(w resumedGroup) bool {
-		if g := w.g; g.head.Op > w.op || now >= w.until || len(g.queue) == 0 && g.replica.Stopped() {
+		switch g := w.g; {
+		case g.head.Op > w.op || len(g.queue) == 0 && g.replica.Stopped():
 			g.wake = wakeUnlisted
+		case now >= w.until:
+			g.wake, expired = wakeUnlisted, expired+1
 		}
 		return w.g.wake == wakeUnlisted
 	})
-	for len(q.waiting) > 0 && len(q.waking) < wakingMax {
+	// Each place that expires makes two, so that a healthy group does not wait for seconds behind thousands without a quorum.
+	for limit := max(wakingMax, len(q.waking)+2*expired); len(q.waiting) > 0 && len(q.waking) < limit; {
 		g := q.waiting[0]
 		q.waiting[0], q.waiting = nil, q.waiting[1:]
 		if !g.gone {

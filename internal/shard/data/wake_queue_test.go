@@ -11,7 +11,7 @@ import (
 func TestSendsWakeGroupsInTurn(t *testing.T) {
 	const led = 2*wakingMax + 10
 	c := newIdleCluster(t, 3*led)
-	c.lost = func(m *vsr.Message) bool { return m.Kind == vsr.MessagePrepare && m.Group <= 3*wakingMax }
+	c.lost = func(m *vsr.Message) bool { return m.Kind == vsr.MessagePrepare && m.Group < 3*led }
 	var last *galgo.Code
 	for i := range vsr.GroupID(led) {
 		last = c.shards[0].store(3*(i+1), 10)
