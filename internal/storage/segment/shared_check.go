@@ -38,10 +38,11 @@ func (p *Plan) sharesCheck(r *tailBatch) bool {
 }
 
 // intactAt verifies the batch unless it has passed at about that time. Concurrent readers may have read the clock in any order.
-// Each verifies the header, because it acts on that.
+// Each verifies the header, because it acts on that. Without a memo the reader computes a checksum, which must not be of
+// bytes that it has not verified.
 func (r *tailBatch) intactAt(now time.Time) bool {
 	header := xxh3.Hash(r.body[:batch.CompressedHeaderSize])
-	if now.Sub(time.UnixMicro(r.check.passedAt.Load())).Abs() < sharedCheckTime && header == r.check.header.Load() {
+	if r.check.memo.Load() != 0 && now.Sub(time.UnixMicro(r.check.passedAt.Load())).Abs() < sharedCheckTime && header == r.check.header.Load() {
 		return true
 	}
 	if r.changed() {

@@ -35,6 +35,7 @@ func TestReadersShareOnlyARecentCheck(t *testing.T) {
 		"corrupt later":      {sharedCheckTime, compression.All, inRecords, 0},
 		"the clock was set":  {-time.Hour, compression.All, inRecords, 0},
 		"a corrupt header":   {0, compression.All, inHeader, 0},
+		"no memo":            {0, compression.All, inRecords, 0},
 		"the reader decodes": {0, 0, inRecords, 0},
 	} {
 		r, reply := withRecords(t, 1, sharedCheckMin), new(Reply)
@@ -45,7 +46,9 @@ func TestReadersShareOnlyARecentCheck(t *testing.T) {
 			return p.Read(reply)
 		}
 		r.must(read(0, compression.All))
-		reply.Memos[0].Store(7)
+		if name != "no memo" {
+			reply.Memos[0].Store(7)
+		}
 		if tc.flipped > 0 {
 			r.st.CorruptBatch(0, tc.flipped)
 		}
