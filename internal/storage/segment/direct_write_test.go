@@ -194,8 +194,6 @@ func TestDirectWriteWithoutItsOp(t *testing.T) {
 		want   error
 	}{
 		"placed":                       {func(r *rig) { r.writeDirect(bulk) }, nil},
-		"gathered":                     {func(r *rig) { r.writeDirect(GatherFloor); r.cfg.DirectWriteMin = 0 }, nil},
-		"as large as a gathered one":   {func(r *rig) { r.writeDirect(GatherFloor); r.cfg.DirectWriteMin, r.cfg.NeverGathered = 0, true }, ErrUnexplained},
 		"placed under another setting": {func(r *rig) { r.writeDirect(DirectWriteFloor); r.cfg.DirectWriteMin = 0 }, nil},
 		"too small to be placed":       {func(r *rig) { r.send(1, little) }, ErrUnexplained},
 		"in the index":                 {func(r *rig) { r.apply(r.writeDirect(bulk)); r.apply(r.writeDirect(bulk)) }, ErrUnexplained},
@@ -225,6 +223,20 @@ func TestFailedSyncIsSharedWithDirectWrites(t *testing.T) {
 		syncs := []func() error{r.save, func() error { return SyncDirectWrites([]*DirectWriteJob{j}) }}
 		if a, b := syncs[first](), syncs[1-first](); !errors.Is(a, ErrSync) || !errors.Is(b, ErrSync) {
 			t.Errorf("%v, and then %v; want %v twice", a, b, ErrSync)
+		}
+	}
+}
+
+// The segment is large, because a full file would count as reused.
+func TestGatheredWriteWithoutItsOp(t *testing.T) {
+	for never, want := range map[bool]error{false: nil, true: ErrUnexplained} {
+		r, d := directWriteRig(t)
+		r.must(r.save())
+		r.writeDirect(GatherFloor)
+		r.cfg.DirectWriteMin, r.cfg.SegmentSize, r.cfg.NeverGathered = 0, SizeMax, never
+		r.log = r.log[:r.freed]
+		if err := r.reopen(d.Kill()); !errors.Is(err, want) {
+			t.Errorf("NeverGathered %v: %v, want %v", never, err, want)
 		}
 	}
 }
