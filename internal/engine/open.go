@@ -47,20 +47,18 @@ const transferWindow = 32 << 20
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
 // gatherConfig returns the value for data.Config.Gather, after the metadata is recovered.
-func (e *Engine) gatherConfig(o *Options) data.GatherConfig {
+func (o *Options) gatherConfig(e *Engine) data.GatherConfig {
 	if o.Gather != nil {
 		return *o.Gather
 	}
 	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
-	c := data.GatherConfig{Allowed: e.hasLevel5, LevelKnown: s.Head == s.CommitMin}
+	c := data.GatherConfig{Allowed: func() bool { return e.View().Level() >= schema.Level5 }, LevelKnown: s.Head == s.CommitMin}
 	// Whoever has raised write_once_from has a disk with slow syncs.
 	if p := o.Config.Partition; p.WriteOnce && p.WriteOnceFrom <= config.Default().Partition.WriteOnceFrom {
 		c.From = segment.GatherFloor
 	}
 	return c
 }
-
-func (e *Engine) hasLevel5() bool { return e.View().Level() >= schema.Level5 }
 
 // directFrom returns the value for data.Config.DirectFrom.
 func directFrom(c config.Partition) int {
@@ -317,7 +315,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
+		MayMoveStaged: func() bool { return e.View().Level() >= schema.Level5 }, Gather: o.gatherConfig(e),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

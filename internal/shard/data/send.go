@@ -24,24 +24,20 @@ type send struct {
 
 var sends sync.Pool
 
-func (d *Shard) newSend(req *partition.SendRequest, done func(partition.SendReply)) *send {
+// Sending returns a function that does what Send does, and must run once at most. Any goroutine may call Sending.
+func (d *Shard) Sending(req *partition.SendRequest, done func(partition.SendReply)) func() {
 	s, _ := sends.Get().(*send)
 	if s == nil {
 		s = new(send)
 		s.run, s.queued = s.enqueue, queuedRequest{admit: s.admit, done: s.applied, refuse: s.refuse, kind: sendRequest}
 	}
 	s.d, s.req, s.done = d, *req, done
-	return s
+	return s.run
 }
 
 // Send appends a batch to a partition. It calls done exactly once, on the event loop.
 func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	d.newSend(&req, done).run()
-}
-
-// Sending returns a function that does what Send does, and must run once at most. Any goroutine may call Sending.
-func (d *Shard) Sending(req *partition.SendRequest, done func(partition.SendReply)) func() {
-	return d.newSend(req, done).run
+	d.Sending(&req, done)()
 }
 
 // reply ends the send, which must not be used afterwards.
