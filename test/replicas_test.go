@@ -260,6 +260,12 @@ func (c *zoned) movesByHand() {
 	limited := kadm.NewClient(c.kafkaClient(c.kafka[0], "topics"))
 	c.want("a move without manage_servers", c.reassign(limited, []int32{without}), "CLUSTER_AUTHORIZATION_FAILED")
 	c.want("an assignment that is met", c.reassign(limited, p.Replicas[1:2]), "<nil>")
+	until(c.t, "it has put its node first", func() bool {
+		moves, err := c.kadmin.ListPartitionReassignments(ctx, kadm.TopicsSet{"s.t": {0: {}}})
+		return err == nil && moves["s.t"][0].Replicas == nil && !slices.ContainsFunc([]int32{0, 1, 2, 3, 4}, func(node int32) bool {
+			return c.metadata(node).Topics[0].Partitions[0].Replicas[0] != p.Replicas[1]
+		})
+	})
 	c.want("two replicas in a zone", c.reassign(c.kadmin, []int32{0, 3, 2}), `zone "a"`)
 	c.want("a cancellation without a move", c.reassign(c.kadmin, nil), "NO_REASSIGNMENT_IN_PROGRESS")
 
