@@ -332,6 +332,11 @@ func (c *zoned) routesOwnClient() {
 		check(c.t, err)
 		return groups.Groups[0].CommitMin
 	}
+	until(c.t, "the metadata rests", func() bool { // Audit records and the ends of sessions follow their requests.
+		was := metadataOp()
+		time.Sleep(time.Second)
+		return metadataOp() == was
+	})
 	before, sent := metadataOp(), uint64(0)
 	send := func() {
 		sent++
