@@ -32,7 +32,7 @@ type dataState struct {
 	// windows limit the batches in flight to a partition to the depth of its prepare queue. They
 	// are indexed by consensus group. Producers then wait instead of getting an error, which would
 	// cost them a backoff or, with acks=0, their records.
-	windows           [1024]chan struct{}
+	windows           [windowCount]chan struct{}
 	sessionPartitions atomic.Int64 // partitions in fetch sessions
 }
 

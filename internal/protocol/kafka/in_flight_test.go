@@ -64,9 +64,9 @@ func TestBatchFollowsOnlyAnUncheckedOne(t *testing.T) {
 	var u uncheckedBatches
 	add := func(producer int64, first int32, want bool) batchTicket {
 		t.Helper()
-		ticket, follows := u.add(producerKey{producer: producer}, partition.NewSequence(0, first, 1))
-		if follows != want {
-			t.Errorf("batch %d of producer %d follows another: %v", first, producer, follows)
+		ticket, follows, err := u.add(producerKey{producer: producer}, partition.NewSequence(0, first, 1))
+		if follows != want || err != nil {
+			t.Errorf("batch %d of producer %d follows another: %v, %v", first, producer, follows, err)
 		}
 		return ticket
 	}
@@ -77,4 +77,18 @@ func TestBatchFollowsOnlyAnUncheckedOne(t *testing.T) {
 	u.remove(first)
 	u.remove(add(1, 2, true))
 	add(1, 3, false)
+}
+
+func TestNoBatchOvertakesOneThatWasNotNoted(t *testing.T) {
+	var u uncheckedBatches
+	var last batchTicket
+	for producer := range int64(uncheckedMax) {
+		last, _, _ = u.add(producerKey{producer: producer}, partition.NewSequence(0, 0, 1))
+	}
+	for first := range int32(2) {
+		if _, _, err := u.add(producerKey{producer: uncheckedMax}, partition.NewSequence(0, first, 1)); err == nil {
+			t.Errorf("batch %d is accepted", first)
+		}
+		u.remove(last)
+	}
 }

@@ -32,6 +32,7 @@ type production struct {
 
 	begun       time.Time
 	redirects   redirector
+	backlog     backlog
 	transaction *producedTransaction // may be nil
 	limited     context.Context      // see untilDeadline
 }
@@ -112,6 +113,7 @@ func (p *production) start() {
 			}
 		}
 	}
+	p.backlog.drain(timeout)
 	p.countDown()
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -57,12 +58,16 @@ type deliveryState struct {
 func (d *delivery) start(to *destination, raw []byte) {
 	r, x := &d.of.request, d.of.transaction
 	p, err := records.Parse(raw)
-	b, session := broker.Batch{ClientID: r.clientID}, r.session
+	b := broker.Batch{ClientID: r.clientID}
 	if p.Producer >= 0 {
 		sequence := partition.NewSequence(p.Epoch, p.Sequence, p.Count)
-		session = &broker.Session{Client: clientOf(&p), Actor: r.session.Actor}
 		b.Number, b.Idempotent = uint64(sequence), true
-		d.ticket, b.Follows = r.link.unchecked.add(producerKey{to.name, p.Producer}, sequence)
+		var full error
+		if d.ticket, b.Follows, full = r.link.unchecked.add(producerKey{to.name, p.Producer}, sequence); full != nil {
+			d.refuse(kerr.RequestTimedOut, full.Error())
+			r.hangUp(full)
+			return
+		}
 	}
 	if x != nil && x.refusal == kerr.TransactionalIDAuthorizationFailed && p.Transactional {
 		d.refuse(x.refusal, x.why)
@@ -81,22 +86,47 @@ func (d *delivery) start(to *destination, raw []byte) {
 	if err == nil {
 		err = to.rules.apply(&p, len(raw), d.of.begun.UnixMilli())
 	}
-	if waits := d.of.limited; err == nil && waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
-		err = errNoCapacity
-	}
-	if err == nil {
-		b.Records, d.charge, err = d.of.convert(&p)
-	}
-	if err == nil {
-		err = d.enterWindow()
-	}
 	if err != nil {
 		d.refuseRecords(err)
 		return
 	}
+	d.of.backlog.offer(&checkedBatch{d, b, p}, 0)
+}
+
+// checkedBatch is a batch that its partition may take, before its records are converted.
+type checkedBatch struct {
+	*delivery
+	batch    broker.Batch
+	produced records.Produced
+}
+
+// submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as patience.
+func (c *checkedBatch) submit(patience time.Duration) bool {
+	d, b := c.delivery, c.batch
+	if waits := d.of.limited; waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
+		d.refuseRecords(errNoCapacity)
+		return true
+	}
+	if window := d.window(); patience == 0 && len(window) == cap(window) { // This only saves the conversion.
+		return false
+	}
+	var err error
+	if b.Records, d.charge, err = d.of.convert(&c.produced); err != nil {
+		d.refuseRecords(err)
+		return true
+	}
+	if !d.enterWindow(patience) {
+		d.of.conn.Release(d.charge)
+		return false
+	}
+	session := d.of.session
+	if b.Idempotent {
+		session = &broker.Session{Client: clientOf(&c.produced), Actor: session.Actor}
+	}
 	d.sent = true
 	d.of.awaited.Add(1)
-	r.conn.Send(session, b, d.onReply)
+	d.of.conn.Send(session, b, d.onReply)
+	return true
 }
 
 // open finds the partition of a batch and checks the permission. If it returns false, the response has the error.
@@ -155,29 +185,6 @@ func errorOfRecords(err error) *kerr.Error {
 		return kerr.InvalidTimestamp
 	}
 	return kerr.RequestTimedOut
-}
-
-func (d *delivery) window() chan struct{} {
-	windows := &d.of.server.data.windows
-	return windows[d.group%uint64(len(windows))]
-}
-
-// enterWindow waits until the partition has room for the batch. If that fails, it releases the memory.
-func (d *delivery) enterWindow() error {
-	select {
-	case d.window() <- struct{}{}:
-		return nil
-	default:
-	}
-	defer d.of.server.broker.Limits().Wait("kafka_partition_queue")()
-	defer d.of.quotas.waits.Start().Stop()
-	select {
-	case d.window() <- struct{}{}:
-		return nil
-	case <-d.of.untilDeadline().Done():
-		d.of.conn.Release(d.charge)
-		return errNoCapacity
-	}
 }
 
 // takeReply runs on a goroutine of the node. It releases the memory and the window slot, rather than the connection's writer,

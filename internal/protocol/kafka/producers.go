@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"fmt"
 	"hash/maphash"
 	"log/slog"
 	"math/rand/v2"
@@ -44,12 +45,16 @@ func clientOf(p *records.Produced) galgo.ClientID {
 // uncheckedMax limits the entries of uncheckedBatches.
 const uncheckedMax = 1 << 14
 
+// errTooManyUnchecked ends a connection. Its producers then send their batches again in order, which makes it safe to forget them.
+var errTooManyUnchecked = fmt.Errorf("the batches of %d pairs of producer and partition are in flight or have failed, which is the limit of a connection; send them again", uncheckedMax)
+
 // uncheckedBatches holds a connection's last batch for each producer and partition, until the partition has stored it or found
 // a gap before it. A partition accepts any first sequence number from an unknown producer. So if a producer's first batch fails,
 // only the connection can tell that the second would overtake it.
 type uncheckedBatches struct {
 	mu   sync.Mutex
 	last map[uint64]partition.Sequence // by the hash of a producerKey
+	full bool                          // It stays set, because later batches could overtake the one that found no room.
 }
 
 type producerKey struct {
@@ -66,19 +71,26 @@ type batchTicket struct {
 var producerSeed = maphash.MakeSeed()
 
 // add notes a batch, and returns its partition.SendRequest.Follows.
-func (u *uncheckedBatches) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool) {
+func (u *uncheckedBatches) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool, _ error) {
 	key := maphash.Comparable(producerSeed, of)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	last, unchecked := u.last[key]
-	if u.last == nil || !unchecked && len(u.last) >= uncheckedMax {
+	if u.full || !unchecked && len(u.last) >= uncheckedMax {
+		u.full = true
+		return batchTicket{}, false, errTooManyUnchecked
+	}
+	if u.last == nil {
 		u.last = map[uint64]partition.Sequence{}
 	}
 	u.last[key] = sequence
-	return batchTicket{key, sequence}, unchecked && sequence.After(last)
+	return batchTicket{key, sequence}, unchecked && sequence.After(last), nil
 }
 
 func (u *uncheckedBatches) remove(t batchTicket) {
+	if t == (batchTicket{}) {
+		return
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.last[t.key] == t.sequence {

@@ -174,12 +174,15 @@ func TestReadersGetOnlyCommittedMessages(t *testing.T) {
 }
 
 // heldSyncs delays the syncs of the partitions' log while it is locked.
-type heldSyncs struct{ sync.RWMutex }
+type heldSyncs struct {
+	sync.RWMutex
+	shard string // empty for all
+}
 
 func (*heldSyncs) SyncBegins() {}
 
 func (h *heldSyncs) SyncEnded(name string, _ bool, _ time.Duration) {
-	if strings.HasPrefix(name, "shards/") {
+	if strings.HasPrefix(name, "shards/"+h.shard) {
 		h.RLock()
 		defer h.RUnlock()
 	}
