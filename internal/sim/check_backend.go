@@ -27,11 +27,19 @@ type checkedBackend struct {
 // expectedPollCodes are the refusals that a valid poll can get, because nodes lag and partitions change their owners.
 var expectedPollCodes = []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeConsumerGroupPartitionNotOwned}
 
+// heldBackMax keeps a delay, which a slow node multiplies, from outlasting the time that the cluster has to converge.
+const heldBackMax = 60 * second
+
+// holdBack runs a write after a random delay.
+func (b *checkedBackend) holdBack(most int64, write func()) {
+	b.n.after(min(between(b.rng, millisecond, most), heldBackMax/b.n.slow), write)
+}
+
 // Send implements backend.Backend.
 func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	b.open++
 	if w := b.n.w; req.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
-		b.n.after(between(b.rng, millisecond, 4*second), func() { b.send(req, done) })
+		b.holdBack(4*second, func() { b.send(req, done) })
 		return
 	}
 	b.send(req, done)
@@ -82,7 +90,7 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
 	b.open++
 	if w := b.n.w; partition.ProducerOf(req.Client).Shared() && !w.loadEnded && oneIn(b.rng, 8) {
-		b.n.after(between(b.rng, millisecond, 2*w.plan.work.replyTimeout), func() { b.write(op, req, done) })
+		b.holdBack(2*w.plan.work.replyTimeout, func() { b.write(op, req, done) })
 		return
 	}
 	b.write(op, req, done)
@@ -129,7 +137,7 @@ func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head
 // goroutine had stalled. A successor may then write first, and the late write must be fenced.
 func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Response)) {
 	if req.Operation == schema.OperationTransaction && !b.n.w.faultsEnded && oneIn(b.rng, 16) {
-		b.n.after(between(b.rng, millisecond, 3*b.n.w.plan.work.replyTimeout), func() { b.Backend.Metadata(req, done) })
+		b.holdBack(3*b.n.w.plan.work.replyTimeout, func() { b.Backend.Metadata(req, done) })
 		return
 	}
 	byCoordinator := req.Operation == schema.OperationGroupWrite || req.Operation == schema.OperationGroupBatch
@@ -149,7 +157,7 @@ func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Respo
 		})
 	}
 	if byCoordinator && !w.faultsEnded && oneIn(b.rng, 6) {
-		b.n.after(between(b.rng, millisecond, 3*w.plan.work.replyTimeout), send)
+		b.holdBack(3*w.plan.work.replyTimeout, send)
 		return
 	}
 	send()

@@ -95,6 +95,9 @@ func (m *model) endImport(g *groupModel, op vsr.Op, end *partition.ImportEnd) {
 				continue
 			}
 			want := importSource{m.w.backups.check.decided(c.earlier, group), m.w.backups.check.decided(c.from, group), v.Restore().Until}
+			if e := want.earlier; e != nil && want.from != nil && e.Partial && len(e.Segments) == 0 {
+				want.earlier = nil // A backup that could read nothing of a partition counts as one that lacks it.
+			}
 			err := want.compare(&g.imports, end)
 			if err == nil {
 				g.takeOver(op, end, want)
@@ -139,7 +142,7 @@ func (c *backupCheck) decided(b *checkedBackup, group uint64) *decidedPartition 
 	}
 	described, _ := b.view.PartitionOf(group)
 	if described.PurgeGeneration > p.Generation {
-		return &decidedPartition{Partition: archive.Partition{Generation: described.PurgeGeneration}, described: described}
+		return &decidedPartition{Partition: archive.Partition{Generation: described.PurgeGeneration, Partial: p.Partial}, described: described}
 	}
 	d := &decidedPartition{*p, described, c.batches(p), b.sends[group]}
 	d.Offsets = slices.DeleteFunc(slices.Clone(d.Offsets), func(o archive.StoredOffset) bool {
