@@ -62,7 +62,7 @@ TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = 
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) $(GO)
 
 # The race detector runs on all packages but these. They are single-threaded, or start whole clusters and would be too slow.
-NO_RACE := sim engine vsr metadata partition verify batch codec config tidy wire classic records coordinator \
+NO_RACE := sim engine vsr metadata partition$$ verify batch codec config tidy wire classic records coordinator \
 	wal segment snapshot superblock layout cipher
 # The tests of these run on one goroutine too, or nearly. RACE_FLAGS=-short leaves them out.
 NO_RACE += $(if $(filter -short,$(RACE_FLAGS)),allocator compaction shard/data overlay)

@@ -16,8 +16,8 @@ declare -A inputs=(
 	[chart]='dist/helm dist/kubernetes dist/image docs/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
 		internal/config internal/node'
 	[upgrade]='test/upgrade_* test/growth_test.go test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
-		dist/helm client/*.go internal/batch internal/cluster
-		internal/codec internal/engine internal/membership internal/metadata internal/node internal/partition internal/replica
+		dist/helm client/*.go internal/message/batch internal/cluster
+		internal/message/codec internal/engine internal/metadata internal/node internal/partition internal/replica
 		internal/shard internal/storage internal/vsr'
 	[kafka-clients]='test/clients internal/protocol/kafka'
 	[iggy-clients]='test/clients internal/protocol/iggy internal/protocol/transport internal/protocol/httpapi/iggyapi'

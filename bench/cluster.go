@@ -12,7 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // A cluster is the running nodes of one contender, with the topics and the clients of the current load.

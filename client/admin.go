@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/iggy/wire"
 )
 

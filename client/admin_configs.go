@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

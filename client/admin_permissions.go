@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/permission"
+	"galgo/internal/api/permission"
 	"galgo/internal/protocol/iggy/wire"
 )
 

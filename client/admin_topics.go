@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // CreateTopic is [Client.CreateTopic] for a spec whose Name is a full name, such as "shop.orders"; see

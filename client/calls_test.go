@@ -9,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"iter"
 
 	"galgo"
-	"galgo/internal/bookmark"
+	"galgo/internal/api/bookmark"
 )
 
 // ErrPartitionChanged ends a [Consumer] whose position is no longer valid in the partition, as

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/permission"
+	"galgo/internal/api/permission"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/bookmark"
+	"galgo/internal/api/bookmark"
 	"galgo/internal/protocol/iggy/wire"
 )
 

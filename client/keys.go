@@ -2,7 +2,7 @@ package client
 
 import (
 	"galgo"
-	"galgo/internal/record"
+	"galgo/internal/message/record"
 )
 
 // KeyedMessage returns a message that stores a key. A compacted topic keeps the last message of each

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo"
-	positions "galgo/internal/position"
+	positions "galgo/internal/api/position"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

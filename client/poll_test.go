@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Defaults and bounds of a Producer.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/record"
+	"galgo/internal/message/record"
 )
 
 // maintainInterval is how often a Reader looks for changes of its partitions.

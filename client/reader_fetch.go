@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/bookmark"
+	"galgo/internal/api/bookmark"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/bookmark"
+	"galgo/internal/api/bookmark"
 	"galgo/internal/protocol/iggy/wire"
 )
 

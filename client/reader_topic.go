@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/bookmark"
-	"galgo/internal/codec"
+	"galgo/internal/api/bookmark"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/topicname"
 )
 
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/record"
 )
 
 // TransformConfig configures [Client.Transform].

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/record"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 )
 
 const bufferBytesDefault = 32 << 20

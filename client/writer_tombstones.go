@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/record"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 )
 
 // writerStrays shares the searches for the misplaced keys of a topic among the senders of a Writer.

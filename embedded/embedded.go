@@ -12,7 +12,7 @@ import (
 	"slices"
 
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestAuditRecordsSurviveACrashOfAllNodesAndTheLossOfOne(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // A single node cannot repair a batch. The other partitions are still backed up, and no restore hides what is missing.

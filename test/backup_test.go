@@ -23,7 +23,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/storage/objstore/storetest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // testStore is the place of a test's backups.

@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // balanced is a cluster with a client at each node, which counts its primaries.

@@ -14,7 +14,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Goroutines of one client create and delete while nodes fail. A change that ran twice would be refused.

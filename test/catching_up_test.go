@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // While a node catches up, the others say so, it gives no wrong statistics, and readers go elsewhere.

@@ -16,7 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
 )
 

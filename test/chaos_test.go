@@ -21,7 +21,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli"
 	"galgo/internal/storage/disk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Environment variables of TestChaos.

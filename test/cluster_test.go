@@ -17,7 +17,7 @@ import (
 	"galgo/client"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // fixedMembers keeps a new cluster at the level of one that has never had galgo cluster upgrade.

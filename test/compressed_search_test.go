@@ -16,7 +16,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/compress"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestCompressedSendsAreReadAndFilteredOnThreeNodes(t *testing.T) {

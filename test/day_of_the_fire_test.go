@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Every line of docs/day-of-the-fire.md runs as it stands.

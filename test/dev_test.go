@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // devProcess returns galgo dev on free ports, among the settings of a real server. The test fails if it leaves a temporary file.

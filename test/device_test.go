@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/cli"
 	"galgo/internal/config"
 	"galgo/internal/node"

@@ -18,7 +18,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // smallCluster has each node on a filesystem of its own, with the default settings of the logs.

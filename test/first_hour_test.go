@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/markdown"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/markdown"
+	"galgo/internal/testutil/testenv"
 )
 
 // Every line of docs/first-hour.md runs, with an empty home directory and a network of its own.

@@ -14,7 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // crampedServer is a server whose data directory is on a small filesystem.

@@ -13,9 +13,9 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/memnet"
+	"galgo/internal/testutil/testenv"
 )
 
 // gaps measures the longest time between two acknowledgements of each producer.

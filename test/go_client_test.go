@@ -15,7 +15,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // numbering sends the numbers from 0 with a Writer, and checks that the members of a group get those of each key in order.

@@ -16,7 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // With these settings a new node gets replicas after a second, however full the disk of this machine is.

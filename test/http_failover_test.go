@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // httpFleet is a cluster as a client behind a load balancer sees it.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/iggy/wire"
 )
 

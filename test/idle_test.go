@@ -14,7 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // partitionsPerTopic is the most partitions that one request creates.

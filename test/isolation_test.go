@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // linkCut is a way to cut links of a cluster of three. Its links are pairs of sender and receiver, counted from the

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 var updateManifests = flag.Bool("update-manifests", false, "write dist/kubernetes/galgo.yaml from the chart")

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // podSecrets has line ends, as Secrets have that were made from files.

@@ -14,7 +14,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // An operator asks for a move just after the cluster has begun another one of the same partition.

@@ -20,9 +20,9 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/memnet"
+	"galgo/internal/testutil/testenv"
 )
 
 // The size of the cluster of TestManyNodesInVirtualTime.

@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Bounds of a server's memory, in bytes: without partitions, and for each partition with a message.

@@ -21,7 +21,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // memoryGroupHome returns the directory in which a control group for memory can be made, and what to

@@ -21,7 +21,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // All bad neighbours of neighbours_bad_test.go run at once, and well-behaved clients of each protocol get on with their work.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo/internal/storage/layout"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // An earlier release keeps no reserve, and fills its disk to the last byte. Nothing but a topic can be deleted from it.

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/markdown"
+	"galgo/internal/testutil/markdown"
 )
 
 // page is the sh blocks of a Markdown file, in order.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Only the binary of these tests has cheap hashes.

@@ -37,8 +37,8 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli"
-	"galgo/internal/freeport"
-	"galgo/internal/testenv"
+	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/testenv"
 )
 
 // binary is galgo with cheap password hashes, except in benchmarks.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestCommandsOfAThrottledUser(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"net"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )

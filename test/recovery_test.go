@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // awaitRecovery restarts the survivors, and returns when the command can plan with them.

@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // The same segment is corrupted on each node, at a different message. Polls and the scrub repair it, and

@@ -22,9 +22,9 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // zoned is a cluster of five nodes in three zones, whose topic s.t has each partition on three of them.

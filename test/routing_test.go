@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // A node whose links are slower than the producer hands over its primaries. Once the links are fast again, it

@@ -22,7 +22,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 const queuePartitions = 4

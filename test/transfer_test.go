@@ -24,7 +24,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // busyCluster is three nodes with a topic, and a producer of single messages that never pauses for long.

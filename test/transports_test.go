@@ -20,7 +20,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/transport"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // pemFiles writes a new certificate and its key, and replaces the last ones.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"galgo/internal/freeport"
-	"galgo/internal/testenv"
+	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/testenv"
 )
 
 // A golden is an archive in testdata with the data directories of a cluster, and from level 3 on with its backups. The

@@ -18,7 +18,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // earlierRelease is the binary of an earlier release, which `make upgrade` builds; "" if there is none.

@@ -17,7 +17,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // TestDataOfEarlierReleases opens data directories that released versions of galgo have written. The

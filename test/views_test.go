@@ -13,7 +13,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // promise is the views in a superblock: what the node has promised to the others.

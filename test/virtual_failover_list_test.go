@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -18,12 +18,12 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
-	"galgo/internal/memnet"
 	"galgo/internal/node"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/memnet"
+	"galgo/internal/testutil/testenv"
 )
 
 // The tests of this file run whole nodes and their clients in virtual time, on a network and disks in

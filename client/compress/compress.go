@@ -2,7 +2,7 @@
 // only programs that compress depend on the libraries.
 package compress
 
-import "galgo/internal/compression"
+import "galgo/internal/message/compression"
 
 // Codec is a compression format. Its zero value compresses nothing.
 type Codec uint8

@@ -3,7 +3,7 @@ package galgotest_test
 import (
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) {

@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // visit runs a member that reads nothing, and returns its lag.

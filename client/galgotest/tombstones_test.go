@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // newTable returns a compacted topic of two partitions, a writer whose requests pass through see, and the bytes that it has received.

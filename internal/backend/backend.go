@@ -4,11 +4,11 @@ import (
 	"net/netip"
 
 	"galgo"
-	"galgo/internal/compression"
-	"galgo/internal/membership"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // Backend is what the broker needs from the node. Any goroutine may call its methods, and none

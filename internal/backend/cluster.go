@@ -3,9 +3,9 @@ package backend
 import (
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 type NodeRole uint8

@@ -2,8 +2,8 @@ package backend
 
 import (
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // Remote is how the engine reads the partitions that no replica on its node may serve. remote.Reader implements it. Any

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ReplicaSet says which nodes have a consensus group.

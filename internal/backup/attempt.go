@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
-	"galgo/internal/clock"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/sys/clock"
 )
 
 // newAttempt returns one whose base has the groups 1 and 2, each with a message in the pack of its number.

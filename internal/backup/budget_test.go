@@ -7,9 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
-	"galgo/internal/clock"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 func TestAnUploadWaitsForTheBudgetOfItsNode(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // deletionsMax limits the concurrent deletions.

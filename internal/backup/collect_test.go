@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
 )
 
 // newSeries returns a series in memory that has the owners with these numbers.

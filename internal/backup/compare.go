@@ -8,11 +8,11 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/batch"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // Limits of the comparison of an upload with the other replicas.

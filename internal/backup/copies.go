@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // Fingerprint tells a data directory from a copy of its files. The store keeps it as a place. Each field is a hash.

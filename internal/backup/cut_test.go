@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 )
 

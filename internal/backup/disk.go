@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/space"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/sys/clock"
 )
 
 // Replicas gives access to the replicas of this node. No method blocks, and calls take effect in order. A done function

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

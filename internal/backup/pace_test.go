@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // throttledDisk is fast, but stalls for 100 ms whenever it has used up its allowance, as the disks of virtual machines do.

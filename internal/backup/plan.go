@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"time"
 
-	"galgo/internal/batch"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

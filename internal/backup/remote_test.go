@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/space"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // markedNode has a state for every group, whatever its marks are.

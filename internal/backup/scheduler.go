@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 const (

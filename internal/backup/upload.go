@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
-	"galgo/internal/clock"
+	"galgo/internal/message/batch"
+	"galgo/internal/sys/clock"
 )
 
 // defaultPackSize is the size in bytes at which a pack is full.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // A start on a snapshot of a disk looks like a restart, and only the original knows better. So a cluster watches its series, and

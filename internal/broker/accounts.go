@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 )
 
 // Account is a user with what the caller may do to it.

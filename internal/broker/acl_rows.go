@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
 )
 
 // ACLRow is a binding in words. All of galgo's own protocols carry it as JSON.

@@ -5,12 +5,12 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
-	"galgo/internal/problem"
-	"galgo/internal/topicname"
+	"galgo/internal/observe/problem"
 )
 
 // ACLs reads and changes ACLs for a session. Its errors are of the type *galgo.Error.

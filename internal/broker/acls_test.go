@@ -11,12 +11,12 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
-	"galgo/internal/codec"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/observe/problem"
 	"galgo/internal/partition"
-	"galgo/internal/problem"
+	"galgo/internal/vsr/membership"
 )
 
 // withReader returns a user of an upgraded cluster who has only an ACL to read the topic.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 // AuditRequest selects the audit records that match all of its fields that are set. Names are those at the time of a record,

@@ -19,12 +19,12 @@ import (
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/clock"
-	"galgo/internal/compression"
-	"galgo/internal/membership"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // Broker serves the clients of one node, whichever protocol they speak. It is safe for concurrent use.

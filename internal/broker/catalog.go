@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/topicname"
+	"galgo/internal/vsr/membership"
 )
 
 // Path names a stream, a topic or a consumer group. A stream's path has no topic or group, and a topic's path has no

@@ -14,8 +14,8 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // Transport is how a client is connected.

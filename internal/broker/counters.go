@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Kind classifies requests across protocols.

@@ -3,9 +3,9 @@ package broker
 import (
 	"math"
 
+	"galgo/internal/api/position"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // payerOf returns the user who is charged for the scans of a query. Those of the node itself share an id that no user has.

@@ -8,9 +8,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )

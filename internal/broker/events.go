@@ -8,8 +8,8 @@ import (
 	"galgo"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // watchSessions expires the sessions of silent group members until ctx ends, so that other members

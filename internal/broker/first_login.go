@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/backend"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"

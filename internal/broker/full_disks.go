@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"strings"
 
-	"galgo/internal/membership"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
+	"galgo/internal/vsr/membership"
 )
 
 // limitDiskSpace names the watermark of the disks in the log and in the metrics.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // The end of a request counts as activity.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
-	"galgo/internal/position"
 )
 
 // Question asks for an offset of a partition, and for the number of messages from there up to CountTo.

@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 func TestListsOfAllNodesTakeTurns(t *testing.T) {

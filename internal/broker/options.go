@@ -13,11 +13,11 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // Defaults of Options.

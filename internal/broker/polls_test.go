@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
+	"galgo/internal/message/batch"
 )
 
 func payloads(t *testing.T, m *fetch.Messages) (texts []string) {

@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // ProblemFinder examines the cluster within a few seconds. What it cannot find out is a problem too.

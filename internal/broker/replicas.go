@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
+	"galgo/internal/vsr/membership"
 )
 
 // ReplicaRules returns the rules for the replicas of topics, as far as this node knows them. The primary of the metadata

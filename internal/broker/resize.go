@@ -10,7 +10,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // ClusterNodes serves the requests of one session about the nodes of the cluster. Its errors are of type *galgo.Error.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 )
 
 // pausedTopicsListed limits RestoreStatus.PausedTopics.

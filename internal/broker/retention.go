@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
-	"galgo/internal/compression"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"

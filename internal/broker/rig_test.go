@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )

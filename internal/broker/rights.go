@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // Rights changes permissions and ACLs for galgo's own commands and routes. Each change runs in a session of its own.

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"

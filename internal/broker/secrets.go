@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/position"
 )
 
 // Lag measures the lag of a group that the query has found. Partitions that are not measured when ctx ends are reported

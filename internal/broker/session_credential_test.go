@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/brokertest"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // logClock shows the time of a node's log.

@@ -8,10 +8,10 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

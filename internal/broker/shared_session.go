@@ -10,10 +10,10 @@ import (
 	"galgo"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 // Sessions serves the sessions of a connection that may also be on other connections: shared ones, whose life package

@@ -11,9 +11,9 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 // A client that routes has a side connection to each node whose partitions it uses. Such a connection checks the

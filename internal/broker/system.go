@@ -9,9 +9,9 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // Stats returns the statistics of this node, with the sizes of all partitions whose nodes respond, and reports whether

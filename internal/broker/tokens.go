@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )

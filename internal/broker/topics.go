@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // Kafka's clients must look up a topic and the leaders of its partitions before they can produce or

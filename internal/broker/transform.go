@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker/authn"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
-	"galgo/internal/position"
 )
 
 // The metadata has one consumer group for each topic. People think of those with the same name as one group, as Kafka does.

@@ -14,7 +14,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // toolsRig is a node with the topic s.t of a Kafka client, for comparing what commands, /v1 and Kafka's protocol say.

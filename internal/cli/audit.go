@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/topicname"
-	"galgo/internal/when"
+	"galgo/internal/api/topicname"
+	"galgo/internal/api/when"
 )
 
 type auditFlags struct {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

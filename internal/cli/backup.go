@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 func backupCommand() *command {

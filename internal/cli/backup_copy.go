@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 type copiedBackup struct {

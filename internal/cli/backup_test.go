@@ -15,8 +15,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
 	"galgo/internal/config"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node"

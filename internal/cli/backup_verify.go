@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 type backupVerdict struct {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/when"
+	"galgo/internal/api/when"
 )
 
 // dualCell is a table cell with two forms. A terminal gets the human-readable form. A pipe gets the

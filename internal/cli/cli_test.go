@@ -14,9 +14,9 @@ import (
 
 	"galgo"
 	"galgo/client/clienttest"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/record"
+	"galgo/internal/message/record"
 )
 
 const (

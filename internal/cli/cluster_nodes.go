@@ -11,7 +11,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 func nodeCommand() *command {

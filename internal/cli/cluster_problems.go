@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // problemList is the server's list of problems, with those that only the command can see.

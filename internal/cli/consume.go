@@ -12,8 +12,8 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/position"
-	"galgo/internal/search"
+	"galgo/internal/api/position"
+	"galgo/internal/message/search"
 )
 
 // consumeCommitInterval is how often a member of a group commits what it has printed.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/payload"
+	"galgo/internal/message/payload"
 )
 
 const decodeHelp = `With a schema registry or a schema file, values in Avro, Protobuf and JSON Schema

@@ -10,7 +10,7 @@ import (
 
 func TestConsumeDecodesWithFiles(t *testing.T) {
 	t.Parallel()
-	const data, consume = "../payload/testdata/", "consume s.%s --to end "
+	const data, consume = "../message/payload/testdata/", "consume s.%s --to end "
 	environ := startNode(t)
 	for _, format := range []string{"avro", "proto"} {
 		must(t, environ, "topic create s."+format)

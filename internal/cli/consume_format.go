@@ -11,8 +11,8 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/escape"
-	"galgo/internal/messageline"
-	"galgo/internal/payload"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
 )
 
 const formatHelp = `--format takes text with \n, \t, \xNN and these fields:

@@ -8,7 +8,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // warnOfUnavailable says at once why a deletion of messages may wait. The deletion goes ahead, because it frees the other

@@ -11,11 +11,11 @@ import (
 	"syscall"
 
 	"galgo/client"
+	"galgo/internal/api/topicname"
 	"galgo/internal/cli/dev"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/launch"
-	"galgo/internal/topicname"
 )
 
 // devFlags holds the flags of galgo dev.

@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // A server's error is a code without a reason, and a port that speaks another protocol just closes

@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/clienttest"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"

@@ -14,9 +14,9 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/input"
-	"galgo/internal/when"
 )
 
 const exportPollCount = 1000

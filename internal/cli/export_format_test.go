@@ -11,8 +11,8 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/input"
-	"galgo/internal/messageline"
-	"galgo/internal/testenv"
+	"galgo/internal/message/messageline"
+	"galgo/internal/testutil/testenv"
 )
 
 func readExport(text string) (all []fingerprint, err error) {

@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"galgo/internal/cli/input"
-	"galgo/internal/messageline"
+	"galgo/internal/message/messageline"
 )
 
 var errTruncated = errors.New("is truncated")

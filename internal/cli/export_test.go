@@ -12,8 +12,8 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/galgotest"
-	"galgo/internal/codec"
-	"galgo/internal/testenv"
+	"galgo/internal/message/codec"
+	"galgo/internal/testutil/testenv"
 )
 
 // copying is a server with the topics s/from and s/to of two partitions each.

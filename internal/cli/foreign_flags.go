@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/topicname"
-	"galgo/internal/when"
+	"galgo/internal/api/topicname"
+	"galgo/internal/api/when"
 )
 
 // foreignFlag is a flag of rpk, kcat or Kafka's scripts that a command obeys. Its help does not list it.

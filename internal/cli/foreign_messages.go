@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"galgo/internal/jsonscan"
+	"galgo/internal/message/jsonscan"
 )
 
 // foreignMessage has the members that rpk topic consume and kcat -J print.

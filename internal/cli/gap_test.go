@@ -15,7 +15,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/protocol/httpapi/apitest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 )
 
 // defaultAddress is where commands look for a server. Transports other than TCP have other ports.

@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 )
 
 func userPermissionsCommand() *command {

@@ -9,9 +9,9 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
 )
 
 // plainName matches the names that neither a shell nor --stream-permissions reads as anything else.

@@ -10,10 +10,10 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/position"
+	"galgo/internal/api/topicname"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
-	"galgo/internal/position"
-	"galgo/internal/topicname"
-	"galgo/internal/when"
 )
 
 func groupLagCommand() *command {

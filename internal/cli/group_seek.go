@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/position"
+	"galgo/internal/api/position"
 )
 
 type seekFlags struct {

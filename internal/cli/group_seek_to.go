@@ -10,9 +10,9 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/topicname"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
-	"galgo/internal/topicname"
-	"galgo/internal/when"
 )
 
 // secondsOf2001 is the smallest number that is ambiguous between an offset and a Unix time.

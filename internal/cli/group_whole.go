@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/position"
+	"galgo/internal/api/position"
 )
 
 func wholeGroupList(ctx context.Context, e *env) error {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/freeport"
 	"galgo/internal/node"
+	"galgo/internal/sys/freeport"
 )
 
 func TestHealthFindsTheNode(t *testing.T) {

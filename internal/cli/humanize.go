@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/when"
+	"galgo/internal/api/when"
 )
 
 // This file formats quantities for people. Commands accept each of these forms as input. Ids and

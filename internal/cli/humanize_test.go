@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/when"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/when"
 )
 
 func TestHumanReadableValuesRoundTrip(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"galgo/internal/node"
 	"galgo/internal/storage/disk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestImportResumesAnywhere(t *testing.T) {

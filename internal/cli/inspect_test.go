@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node"

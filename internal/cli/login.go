@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 )
 
 const sessionTTL = 15 * time.Minute

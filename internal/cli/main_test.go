@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) {

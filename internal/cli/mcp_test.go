@@ -16,9 +16,9 @@ import (
 
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/node"
 	"galgo/internal/protocol/httpapi/apitest"
+	"galgo/internal/sys/freeport"
 )
 
 // assist runs galgo mcp until the test ends. It returns what calls a tool, and checks that the answer or error has a text.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/bookmark"
+	"galgo/internal/api/bookmark"
 )
 
 // merger reads all partitions of a topic, and merges the available messages in timestamp order.

@@ -5,8 +5,8 @@ import (
 	"io"
 
 	"galgo"
-	"galgo/internal/messageline"
-	"galgo/internal/record"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/record"
 )
 
 // messageEncoder gives messages the JSON form in which poll, tail and export print them. The older form is their

@@ -7,7 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // messageMax is the size of the largest message that a server takes: a frame, less the room for the headers of a request.

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/freeport"
 )
 
 // The wait is bounded, and runs in virtual time. Other errors are left for the node's startup to

@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/escape"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
-	"galgo/internal/when"
 )
 
 func partitionCommand() *command {

@@ -5,7 +5,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/position"
+	"galgo/internal/api/position"
 )
 
 // partitionRef is a partition, and the client through which a command reads it.

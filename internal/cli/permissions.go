@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 )
 
 // permissionWords splits a list such as "m_str,poll_messages". Spaces also separate permissions, as in printed output.

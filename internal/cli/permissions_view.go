@@ -7,9 +7,9 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 	"galgo/internal/cli/escape"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
 )
 
 // targetNames has the names of the streams and topics on which a user has permissions. Those that the caller may not see

@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/messageline"
+	"galgo/internal/message/messageline"
 )
 
 type pollFlags struct {

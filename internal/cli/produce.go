@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/record"
+	"galgo/internal/message/record"
 )
 
 type produceFlags struct {

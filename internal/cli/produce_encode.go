@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/compress"
-	"galgo/internal/payload"
+	"galgo/internal/message/payload"
 )
 
 // produceSchema encodes the JSON values of produce by a schema.

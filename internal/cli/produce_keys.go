@@ -9,7 +9,7 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
-	"galgo/internal/jsonscan"
+	"galgo/internal/message/jsonscan"
 )
 
 // produceKeys makes the key and the value of a message from a record of the input.

@@ -13,10 +13,10 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/topicname"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/config"
-	"galgo/internal/topicname"
-	"galgo/internal/when"
 )
 
 // restoreFlags are shared with the subcommands, because the flags of a command may precede its subcommand.

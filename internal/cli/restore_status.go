@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo/client"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // pausedTopicsNamed limits the topics that a line about paused retention names.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"galgo/internal/search"
+	"galgo/internal/message/search"
 )
 
 const filterHelp = `--filter takes a condition on value, key, headers, partition, offset, time,

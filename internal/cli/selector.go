@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/search"
+	"galgo/internal/message/search"
 )
 
 // missingNoteAfter is how long a command searches before it names the paths that no message has had.

@@ -13,8 +13,8 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/input"
-	"galgo/internal/messageline"
-	"galgo/internal/record"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/record"
 )
 
 // Limits of a batch.

@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/node"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // payloads returns those of partition 0 of s/to.

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"galgo/client"
-	"galgo/internal/problem"
-	"galgo/internal/when"
+	"galgo/internal/api/when"
+	"galgo/internal/observe/problem"
 )
 
 func statsCommand() *command {

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node/extras"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 func storeCommand() *command {

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // clockOffsetMax is well below the 15 minutes from which S3 rejects signatures.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // recentBackup is the age below which a backup suggests that its series is in use. It covers a daily schedule.

@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/when"
+	"galgo/internal/api/when"
 )
 
 func streamCommand() *command {

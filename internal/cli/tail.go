@@ -9,10 +9,10 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/position"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
-	"galgo/internal/position"
-	"galgo/internal/search"
-	"galgo/internal/when"
+	"galgo/internal/message/search"
 )
 
 const (

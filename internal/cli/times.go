@@ -3,8 +3,8 @@ package cli
 import (
 	"time"
 
-	"galgo/internal/position"
-	"galgo/internal/when"
+	"galgo/internal/api/position"
+	"galgo/internal/api/when"
 )
 
 // parseWhen calls when.Parse, and turns its error into a usage error.

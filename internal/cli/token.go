@@ -9,10 +9,10 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/api/when"
+	"galgo/internal/broker/auth"
 	"galgo/internal/cli/escape"
 	"galgo/internal/config"
-	"galgo/internal/when"
 )
 
 // tokenCommands holds the flags of the commands for access tokens.

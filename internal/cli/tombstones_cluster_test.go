@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestATombstoneCoversWhatOtherNodesHaveAcknowledged(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/when"
+	"galgo/internal/api/when"
 )
 
 func topicCommand() *command {

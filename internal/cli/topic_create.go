@@ -9,9 +9,9 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/codec"
+	"galgo/internal/api/topicname"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 // topicSettings has the flags with the options of a topic.

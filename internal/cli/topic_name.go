@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // A command whose usage has the words STREAM TOPIC also takes the full name of a topic in their place. That name is

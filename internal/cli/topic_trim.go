@@ -14,8 +14,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/position"
 	"galgo/internal/cli/input"
-	"galgo/internal/position"
 )
 
 type trimFlags struct {

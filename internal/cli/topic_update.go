@@ -7,8 +7,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 type topicUpdate struct {

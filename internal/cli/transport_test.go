@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/freeport"
 	"galgo/internal/node"
+	"galgo/internal/sys/freeport"
 )
 
 // Most clients read no more than 10 MB of an answer over QUIC.

@@ -6,8 +6,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
-	"galgo/internal/when"
 )
 
 func userCommand() *command {

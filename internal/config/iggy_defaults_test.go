@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // iggyDefaults returns each key of Apache Iggy's server 0.10 with its default, as lines of TOML.

@@ -11,14 +11,14 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // cluster runs the engines of several nodes on one goroutine.

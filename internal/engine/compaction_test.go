@@ -9,11 +9,11 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/record"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -16,6 +15,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // firstStream is the stream "s" in the memory of a node; nil if the node has none yet.

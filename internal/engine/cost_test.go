@@ -12,7 +12,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // withTopic is a node with stream s and topic t of one partition.

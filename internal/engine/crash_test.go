@@ -7,7 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 type diskMaker func() *memdisk.Disk

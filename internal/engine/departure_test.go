@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // absence is how long the tests let a node be silent before it counts as gone, in ticks: 1.2 times

@@ -9,15 +9,15 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // A topic with durability memory may lose acknowledged messages in a power loss, but only from the

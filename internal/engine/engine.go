@@ -7,7 +7,6 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -19,6 +18,7 @@ import (
 	"galgo/internal/shard/meta"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Loop is the event loop that owns a shard. Posted functions run on it in order, and disk jobs run

@@ -16,7 +16,7 @@ import (
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // refusals are the errors by which a start or a poll may say that something is damaged or missing.

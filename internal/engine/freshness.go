@@ -3,9 +3,9 @@ package engine
 import (
 	"sync/atomic"
 
-	"galgo/internal/membership"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Leader reports the primary of a group, as far as this node knows.

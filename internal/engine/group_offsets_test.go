@@ -5,10 +5,10 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // The offsets of a consumer group outlive its members and a restart, and end with the group.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // A primary whose disk hangs can neither apply nor drop the ops in its log. Their clients must not wait for the disk,

@@ -6,12 +6,12 @@ import (
 	"sync/atomic"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Locator knows which nodes have a group, and whether this one serves it. Both may change at any time, so it also

@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // silentRemote is a backend.Remote whose members have not responded yet.

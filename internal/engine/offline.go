@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
@@ -12,6 +11,7 @@ import (
 	"galgo/internal/shard/meta"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/vsr/membership"
 )
 
 // Inventory is what the data directory of a stopped node offers to a recovery from a lost majority.

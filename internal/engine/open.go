@@ -11,7 +11,6 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -29,6 +28,7 @@ import (
 	"galgo/internal/storage/space"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Tick is the approximate interval between timer ticks of an event loop.

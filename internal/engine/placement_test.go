@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr/membership"
 )
 
 // worldChooseNodes lets the nodes that a test opens go to level 4.

@@ -10,13 +10,13 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 var (

@@ -8,11 +8,11 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 func (c *cluster) storeOffset(group uint64, key uint32, offset uint64) {

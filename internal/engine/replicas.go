@@ -4,14 +4,14 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"galgo/internal/atomicvalue"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard/data"
 	"galgo/internal/storage/space"
+	"galgo/internal/sys/atomicvalue"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Replicas are all replicas of a node, as its failure detector and its balancer see them. Any goroutine may

@@ -7,8 +7,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"

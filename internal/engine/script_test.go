@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
 	"galgo/internal/config"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )

@@ -16,7 +16,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // everyCall has the tests of sealed nodes inject a fault at each disk call instead of one in

@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
@@ -17,6 +16,7 @@ import (
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/storage/wal"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func withShards(n int) config.Config {

@@ -1,10 +1,10 @@
 package engine
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/shard/data"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // TendDisk calls space.Manager.Tend, and has the shards shrink their logs if the disk is full. It needs Options.Space.

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Statuses returns the status of each consensus group of one shard. loop is its index in Drivers.

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // StepDown implements backend.Backend.

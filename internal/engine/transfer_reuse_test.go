@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 )

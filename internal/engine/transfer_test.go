@@ -8,15 +8,15 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/codec"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard/data"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // behind is a cluster of three in which node 2 is down. The others have released the part of their

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // ACL is a binding of Kafka, without its principal. Unlike a permission it refers to names, so it may precede its topic.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
 

@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func streamIDs(v *View) (ids []uint32) {

@@ -13,7 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // checkGroup checks what holds for every group after every op: as long as there are members, each

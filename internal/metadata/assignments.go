@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // memberOnDisk returns the member of a list that is on the current disk of a node.

@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ReassignGroupsMax limits the groups of a ReassignOp.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 func (r *rig) assignment(group uint64) Assignment {

@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 // authorizer decides what a user may do. Root may do everything. For others, the first of these decides:

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
-	"galgo/internal/topicname"
 )
 
 // AccessRules are the rules of which every permission or ACL on a topic passes one, except an ACL to create it.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
 

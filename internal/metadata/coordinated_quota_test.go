@@ -11,7 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 var pollsAll = galgo.GlobalPermissions{PollMessages: true}

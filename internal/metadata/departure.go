@@ -5,8 +5,8 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // Home identifies the process that holds a session's connection, by node id and boot number,

@@ -2,7 +2,7 @@ package metadata
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )

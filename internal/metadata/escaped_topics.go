@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
-	"galgo/internal/topicname"
 )
 
 // HasEscapedTopics reports whether a stream has a topic whose full name is escaped, and so lacks the stream's plain prefix.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // Operations returns those that requests need on a kind of resource.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 )
 
 // ExplainPermission says whether a user may do what a permission allows, by permissions or by ACLs. path has the names of

@@ -1,7 +1,7 @@
 package metadata
 
 import (
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 func hexOfDisk(n int) string { disk := testDisk(n); return hex.EncodeToString(disk[:]) }

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // membershipModel tracks the disk of each member, where the state machine compares member ids.

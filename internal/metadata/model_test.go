@@ -8,10 +8,10 @@ import (
 	"pgregory.net/rapid"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/vsr/membership"
 )
 
 // pair gives two machines and the oracle the same inputs. The second machine is restarted from a

@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
 

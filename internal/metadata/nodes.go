@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // Limits of the table of nodes.

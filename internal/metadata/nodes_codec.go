@@ -6,9 +6,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // NodeStep is what a NodeOp does. Each comment lists the fields that the step uses besides Disk, which identifies the

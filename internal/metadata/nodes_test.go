@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 func testDisk(n int) DiskID { return DiskID{byte(n), byte(n >> 8), 15: 1} }

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // The oracle's consumer groups: plain lists, searched from front to back.

@@ -2,8 +2,8 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // NeedsWholePermissions reports whether an admitted request grants or revokes at a level whose log can only replace all

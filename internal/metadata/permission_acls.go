@@ -2,7 +2,7 @@ package metadata
 
 import (
 	"galgo"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
 )
 
 // topicACLs and clusterACLs have the ACL that comes closest to each rule.

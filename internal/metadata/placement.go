@@ -2,9 +2,9 @@ package metadata
 
 import (
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // NewPartitions describes the partitions that an operation adds to one topic.

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // creations has, for every operation that creates partitions, a function that returns it with two.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The counters jump by these steps in a recovery (F7). That of groups is smaller, because Partition.Incarnation has 40 bits for them.

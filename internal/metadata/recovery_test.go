@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // recover applies a recovery in which the metadata goes on at node 0, and checks that the result is a valid snapshot.

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // ReplicaRules returns the rules for the replicas of topics. founders is the number of nodes below schema.Level4, where

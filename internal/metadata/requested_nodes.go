@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // RequestedNodes has the nodes that a client wants for each new partition, or is empty. It needs schema.Level5.

@@ -1,8 +1,8 @@
 package metadata
 
 import (
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 // OffsetsTopic is the name under which Kafka clients read the coordinated groups.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/topicname"
 )
 
 func TestNoTopicGetsThePathOfTheOffsetsTopic(t *testing.T) {

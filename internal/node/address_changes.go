@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // addressChanges remembers when this process has last seen the addresses of each node change in the metadata.

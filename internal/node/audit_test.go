@@ -18,7 +18,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/observe/logging"

@@ -13,12 +13,12 @@ import (
 
 	"galgo/internal/backup"
 	"galgo/internal/backup/restore"
-	"galgo/internal/clock"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // seriesWatchInterval is backup.Options.WatchInterval. Each look costs one request to the store.

@@ -13,9 +13,9 @@ import (
 
 	"galgo/client"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore/dirstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
 )
 
 // startIndexCodec makes zstd create its channels, which the whole process shares, and which must not belong to virtual time.

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/observe/metrics"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/protocol/transport"
 )
 

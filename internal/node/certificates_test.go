@@ -17,9 +17,9 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
-	"galgo/internal/membership"
-	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/memnet"
+	"galgo/internal/vsr/membership"
 )
 
 // issue replaces a file by a new key with a certificate for *.nodes.test and names, which is its own authority.

@@ -10,7 +10,6 @@ import (
 
 	"galgo/internal/backup"
 	"galgo/internal/broker"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
@@ -18,12 +17,13 @@ import (
 	"galgo/internal/cluster/services"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // PeerLostWarning is logged when the connection to another node ends.

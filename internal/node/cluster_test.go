@@ -11,15 +11,15 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/freeport"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/sys/freeport"
 )
 
 // members returns the configurations of the nodes of a cluster on this machine.

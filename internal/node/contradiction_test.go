@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 )
 

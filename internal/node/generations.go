@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
+	"galgo/internal/api/topicname"
 	"galgo/internal/replica"
-	"galgo/internal/topicname"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // readiness decides whether the replicas of a running node let it be ready.

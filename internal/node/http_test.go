@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // serveUntilTheEnd runs a node until the test ends. It returns the HTTP settings of the current configuration, as programs

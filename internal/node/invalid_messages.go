@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/membership"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // invalidLogInterval limits how often invalid messages from one peer are logged.

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrJoinUnfinished means that a data directory has begun to join a cluster, and was started without the means to go on.

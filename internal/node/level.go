@@ -10,9 +10,9 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrLevelAboveMax means that cluster.level_max is below the feature level that the cluster has

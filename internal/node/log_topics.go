@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
 	"galgo/internal/observe/logging"
-	"galgo/internal/topicname"
 	"galgo/internal/vsr"
 )
 

@@ -7,8 +7,8 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // membership describes the cluster to a client with this address. It may be called before the listeners are open.

@@ -8,12 +8,12 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
+	"galgo/internal/vsr/membership"
 )
 
 // watchProcess adds the metrics that a node has before its recovery.

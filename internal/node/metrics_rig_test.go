@@ -16,10 +16,10 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
-	"galgo/internal/memnet"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/memnet"
 )
 
 // watched runs the nodes n0, n1, ... in virtual time, and scrapes them.

@@ -16,7 +16,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestMetricsOfClients(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"

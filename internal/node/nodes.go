@@ -16,9 +16,9 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // networkListener begins the listener of a stored address that has the host for the clients of one network, whose prefix follows.

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
 	"galgo/internal/engine"

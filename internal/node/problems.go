@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
-	"galgo/internal/membership"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -7,13 +7,13 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/backup"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // memoryLowPercent is the available memory below which a node reports a problem.

@@ -16,14 +16,14 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/limits"
 	"galgo/internal/config"
-	"galgo/internal/membership"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // until waits in virtual time.

@@ -13,10 +13,10 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrNothingToRecover means that a node was told to await a recovery, but has never been part of a cluster.

@@ -8,10 +8,10 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // backupSearchTimeout keeps a store that hangs from holding up a recovery.

@@ -9,12 +9,12 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/backup"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/sys/clock"
 )
 
 func (d *disaster) backUp(c *client.Client) {

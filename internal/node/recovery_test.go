@@ -23,12 +23,12 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // disaster is a cluster whose nodes are stopped, started and lost one by one. It has the topic s.t.

@@ -5,10 +5,10 @@ import (
 	"math"
 	"time"
 
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // departureInterval is how often a node looks at the sessions of removed nodes, while there are any.

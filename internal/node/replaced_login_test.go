@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // The primary refuses only what a login has overtaken after this check.

@@ -6,7 +6,7 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // requestReport implements broker.Options.RequestReport. A single node has no other node to call it for.

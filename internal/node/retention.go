@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
+	"galgo/internal/sys/clock"
 )
 
 // surveyTimeout is how long a survey waits for the response of another node.

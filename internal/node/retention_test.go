@@ -8,8 +8,8 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // oddPeer answers as the test says for replica 1, and with the time for the others.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // resetRootPassword obeys system.reset_root_password.

@@ -15,12 +15,12 @@ import (
 
 	"galgo"
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/sys/freeport"
 )
 
 // runConfig is the configuration of a whole node on any free port.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/config"
-	"galgo/internal/payload"
-	"galgo/internal/topicname"
+	"galgo/internal/message/payload"
 )
 
 // registryTimeout is how long a read waits for the schema registry, while it holds memory of the node's budget.

@@ -8,7 +8,7 @@ import (
 )
 
 func TestBadSchemaFilesAreRefusedByName(t *testing.T) {
-	const order = "s.t=../payload/testdata/order.avsc"
+	const order = "s.t=../message/payload/testdata/order.avsc"
 	for want, settings := range map[string]config.Schemas{
 		`schemas.files: "s.t=none.avsc"`: {Files: []string{"s.t=none.avsc"}},
 		"has a schema file already":      {Files: []string{order, order}},

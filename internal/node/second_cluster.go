@@ -8,7 +8,7 @@ import (
 
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 	"galgo/internal/storage/disk"
 )
 

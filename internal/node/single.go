@@ -8,12 +8,12 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/vsr/membership"
 )
 
 // storeSingle gives a new single node the newest level, so that it can grow without an upgrade. It also records that a

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"galgo/internal/cluster/resize"
-	"galgo/internal/membership"
 	"galgo/internal/storage/space"
+	"galgo/internal/vsr/membership"
 )
 
 // watchEarlierDisks tells the failure detector which nodes of an earlier release are full. A full replica drops messages

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo/internal/cluster/resize"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 func TestOnlyEarlierReleasesAreAskedForTheirDisksAgain(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/memnet"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/memnet"
 )
 
 // By default a node ends within the 30 s that Kubernetes gives, whenever its disk begins to hang. The

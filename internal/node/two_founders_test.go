@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo/internal/auth"
-	"galgo/internal/freeport"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/freeport"
 )
 
 func TestTwoFoundersRefuseAnotherOrderOnlyInNewTopics(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/memnet"
+	"galgo/internal/testutil/memnet"
 )
 
 func TestShardsWhoseLogsMayFillTheDiskGetAWarning(t *testing.T) {

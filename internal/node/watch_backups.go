@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

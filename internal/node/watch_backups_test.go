@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/clock"
-	"galgo/internal/memnet"
+	"galgo/internal/sys/clock"
+	"galgo/internal/testutil/memnet"
 )
 
 func TestPausedRetentionIsLoggedWhileTheDiskFills(t *testing.T) {

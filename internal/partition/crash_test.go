@@ -10,7 +10,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // script runs everything that a partition can go through: sends that fill segments,

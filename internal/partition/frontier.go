@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
 )
 

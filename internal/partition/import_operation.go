@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 var goldenImportEnd = ImportEnd{First: 1, Next: 6, Time: 3, Offsets: []StoreOffset{{Kind: galgo.ConsumerGroup, Key: 4, Offset: 5}}}

@@ -3,7 +3,7 @@ package partition
 import (
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
 )
 

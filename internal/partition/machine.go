@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
+	"galgo/internal/vsr/membership"
 )
 
 // Machine is the replicated state of one partition. The package comment says who calls which methods, and when.

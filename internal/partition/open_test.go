@@ -8,7 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // Open refuses a checkpoint that does not fit the settings, before it changes any file.

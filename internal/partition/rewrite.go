@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
 )
 

@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/storage/cipher/ciphertest"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // rewriteRig has three sealed segments of equal size with the offsets 0 to 11, and an active one. Each batch has two messages.

@@ -3,8 +3,8 @@ package partition
 import (
 	"sync/atomic"
 
-	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
+	"galgo/internal/vsr/membership"
 )
 
 // Stats holds the statistics of a partition. Any goroutine may read them. Each value is exact as of

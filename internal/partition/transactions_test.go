@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/compression"
+	"galgo/internal/message/compression"
 )
 
 func transactionRig(t *testing.T) *rig {

@@ -2,7 +2,7 @@ package replica
 
 import (
 	"fmt"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"

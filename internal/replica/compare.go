@@ -4,10 +4,10 @@ import (
 	"math"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // HashVersion identifies the way in which a state is hashed. Replicas ignore hashes of other

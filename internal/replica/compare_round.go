@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // stateHash is the hash of a group's state at one op. Zero means no hash.

@@ -1,10 +1,10 @@
 package replica
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // frozenTimeouts is the number of timeouts for which an outvoted replica applies no ops while it

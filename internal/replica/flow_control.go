@@ -3,8 +3,8 @@ package replica
 import (
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

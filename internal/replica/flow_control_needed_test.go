@@ -3,8 +3,8 @@ package replica
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // coreOwner is an owner that has only a core.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // flowRig is a primary whose producer sends up to freeOps in each tick, one after the other.

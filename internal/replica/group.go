@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // StateMachine is what a group replicates. R is the result of applying one op. All methods run on the event loop.

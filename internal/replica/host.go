@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Network sends frames to other nodes. It may lose, delay, duplicate and reorder them. Send is

@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
+	"galgo/internal/vsr/membership"
 )
 
 // Inert is the event loop, clock and network of groups that are recovered but never started. It runs no job and sends no

@@ -3,8 +3,8 @@ package replica
 import (
 	"iter"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ownMembers is the membership of the epoch that this node's replica is in.

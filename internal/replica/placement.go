@@ -3,8 +3,8 @@ package replica
 import (
 	"math/bits"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Placement says to which nodes primaries may move back. It is not changed once it is shared.

@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/protocol.md.

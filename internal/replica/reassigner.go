@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // reassigner carries out the part of a reassignment that falls to a group's primary: it proposes the reconfiguration, and

@@ -3,9 +3,9 @@ package replica
 import (
 	"fmt"
 
-	"galgo/internal/membership"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Copy describes a replica of a stopped node, for a recovery from a lost majority.

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // shardLinks exchanges heartbeats between one data shard and the shards of other nodes with which it shares groups.

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Transfer sends the checkpoints of one group to peers and receives theirs. The VSR core requests

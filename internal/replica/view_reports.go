@@ -1,8 +1,8 @@
 package replica
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

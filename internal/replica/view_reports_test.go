@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Each view that ends or begins is reported once, with the reason. Above a bound per time,

@@ -3,11 +3,11 @@ package shard
 import (
 	"errors"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrDiskUnknown means that a disk was removed long ago, or has replaced that of a founder while the level was being raised.

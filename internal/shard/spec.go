@@ -1,11 +1,11 @@
 package shard
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // GroupSpec describes a partition group as the metadata defines it.

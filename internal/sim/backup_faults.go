@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // backupFaults aims faults at the steps of a backup, which random ones would hit too rarely.

@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"galgo/internal/backup"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // faultBackup makes one backup after another, to a store with faults.

@@ -10,8 +10,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"

@@ -3,9 +3,9 @@ package sim
 import (
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // contacts checks that replicas serve reads only while they are in contact with their view, and that

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/backup"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"

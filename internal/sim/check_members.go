@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // learnReconfiguration checks that a group changes its members once for each reassignment, and only as that says.

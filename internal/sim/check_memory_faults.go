@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // groupInProcess identifies the replica of a group in one process of one node.

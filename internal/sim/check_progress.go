@@ -3,8 +3,8 @@ package sim
 import (
 	"fmt"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // progressTimeout is how long a progress check may take while the load goes on.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // reads checks a read that a node serves from the state of a group at op. Reads on one node must be

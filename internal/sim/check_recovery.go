@@ -5,13 +5,13 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
 	"galgo/internal/cluster/recovery"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // check starts the survivors after a power loss, and holds them to the report of the recovery.

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"path"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // checks verifies invariants by comparing what each node reports and sends with its earlier

@@ -11,10 +11,10 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // startCluster connects the engine of a node to the others.

@@ -11,13 +11,13 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // beginDecay periodically corrupts a checkpointed segment on one, some or all nodes, running or

@@ -3,8 +3,8 @@ package sim
 import (
 	"math/rand/v2"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // echoes records responses and replays them when their receiver sends its next request, as if the

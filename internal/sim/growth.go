@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/shard"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // growName in Options.Faults makes nodes join and leave, and groups move among them. Like spreadName, it is no fault.

@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // moveStage is a moment of a reassignment.

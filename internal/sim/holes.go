@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // atlas records, for each op, the nodes on which its body was ever corrupted: bit i for node i.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // partInvalid is the random stream for invalid messages.

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The random streams for the members of groups.

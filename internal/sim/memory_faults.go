@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Faults in the memory of running nodes.

@@ -7,12 +7,12 @@ import (
 	"sort"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // model is the state that every replica must have. It learns each op from the first replica that

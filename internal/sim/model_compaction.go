@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"

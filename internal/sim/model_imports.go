@@ -7,7 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"

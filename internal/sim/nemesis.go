@@ -6,9 +6,9 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr/membership"
 )
 
 // nemesis injects the faults of a run, one at a time.

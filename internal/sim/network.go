@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"math/rand/v2"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // networkPlan describes the delays and faults of the network. A rate of n means one frame in n; 0

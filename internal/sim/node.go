@@ -9,7 +9,6 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
@@ -19,6 +18,7 @@ import (
 	"galgo/internal/storage/space"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // nodePlan describes the speed and the clocks of nodes.

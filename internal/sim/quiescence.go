@@ -3,8 +3,8 @@ package sim
 import (
 	"math/rand/v2"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // partQuiescence is the random stream for quiescenceFaults.

@@ -3,7 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // part identifies a part of the simulation with its own random stream, so that an extra draw in one

@@ -3,7 +3,7 @@ package sim
 import (
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestRecoveryFromALostMajority(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/resize"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/superblock"
+	"galgo/internal/vsr/membership"
 )
 
 // resizeOptions has periods that are as short as the other timeouts of a run.

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // faultRevoke drops the frames of a group to a backup that has just quiesced. The backup can then learn only from the

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // rpc implements router.Peers for one process. As with peer.Links, the requests on one channel of a

@@ -3,8 +3,8 @@ package sim
 import (
 	"io"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Options configure a run.

@@ -4,10 +4,10 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // A scenario is a sequence of faults (steps) aimed at one group. It produces states that need

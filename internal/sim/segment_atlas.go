@@ -12,13 +12,13 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // segmentAtlas records which stored batches are corrupt on which node, so that faults always leave

@@ -8,16 +8,16 @@ import (
 	"strings"
 	"time"
 
-	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/backup"
 	"galgo/internal/backup/restore"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // serving has the parts of a process above its engine.

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) {

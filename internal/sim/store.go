@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
 )
 
 // lateMax is how long after its failure a write to the store may take effect, in µs.

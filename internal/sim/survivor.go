@@ -5,11 +5,11 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // survivor is a node after a lost majority. It runs only an engine, without faults and without the checks of a node, because

@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr/membership"
 )
 
 // tap wraps the disk for one process. It adds each mutating call to the trace hash. The process may

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // scheduler is a clock.Clock in virtual time. It runs code that is written for goroutines, such as

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // describe formats a consensus message as one line.

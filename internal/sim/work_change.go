@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/codec"
 	"galgo/internal/engine"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"galgo/internal/config"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/record"
 )
 
 // compactionPlan makes all topics of a run compacted. Times are in ms.

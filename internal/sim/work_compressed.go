@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )

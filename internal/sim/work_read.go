@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
 	"galgo/internal/engine"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"

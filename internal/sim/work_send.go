@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/engine"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"

@@ -6,9 +6,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // sharedConnections is how many connections an application with a shared session has at a time.

@@ -2,10 +2,10 @@ package sim
 
 import (
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"

@@ -10,9 +10,9 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 )
 

@@ -5,8 +5,8 @@ import (
 	"runtime/debug"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Durations in µs of virtual time.

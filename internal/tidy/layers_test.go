@@ -13,16 +13,17 @@ var layers = [][]string{
 	{"internal/cli"},
 	{"internal/node", "internal/sim"},
 	{"internal/protocol"},
-	{"internal/broker", "internal/auth"},
+	{"internal/broker"},
 	{"internal/backup"},
 	{"internal/cluster"},
 	{"internal/engine"},
 	{"internal/backend"},
 	{"internal/shard"},
-	{"internal/replica", "internal/compaction"},
+	{"internal/replica"},
 	{"internal/metadata", "internal/partition"},
-	{"internal/storage", "internal/membership"},
-	{"internal/vsr", "internal/batch", "internal/codec", "internal/compression"},
+	{"internal/storage"},
+	{"internal/vsr", "internal/message/batch", "internal/message/codec", "internal/message/compression"},
+	{"internal/sys"},
 }
 
 // layerOf returns -1 for a package that belongs to no layer.

@@ -13,7 +13,7 @@ import (
 
 // pure packages decide: equal inputs give equal outputs and equal state, on
 // every replica and in every simulation.
-var pure = []string{".", "internal/codec", "internal/batch", "internal/protocol/iggy/wire", "internal/protocol/iggy/classic", "internal/vsr", "internal/membership", "internal/metadata", "internal/cluster/formation"}
+var pure = []string{".", "internal/message/codec", "internal/message/batch", "internal/protocol/iggy/wire", "internal/protocol/iggy/classic", "internal/vsr", "internal/vsr/membership", "internal/metadata", "internal/cluster/formation"}
 
 // seamed packages do their work through the disk seam, on their caller's
 // goroutine.

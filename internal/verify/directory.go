@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
@@ -26,6 +25,7 @@ import (
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // filesKept is the number of idle segment files that stay open for each directory.

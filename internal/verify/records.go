@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/segment"
 )

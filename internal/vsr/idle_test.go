@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // An idle group has work at each heartbeat, and at hardly any other tick.

@@ -17,7 +17,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // cluster is one galgo server or several.

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo/internal/freeport"
-	"galgo/internal/markdown"
+	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/markdown"
 )
 
 const movingPage = "docs/moving-from-kafka.md"

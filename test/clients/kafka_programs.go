@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // programScenario runs programs of Apache Kafka against a new cluster.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // runStartBenchmark measures what a test suite pays for a new server, in turns with galgo dev and with Kafka. Kafka has the

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // worker is a distributed worker of Kafka Connect. Its connector "source" sends the lines of a file to the topic "lines",

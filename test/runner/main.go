@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func main() {

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // testID names a test, or without Test a package.

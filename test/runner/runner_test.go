@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 const sampleTests = `package sample

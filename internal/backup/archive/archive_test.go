@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/clock"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
 )
 
 const testSeries SeriesID = 0xabc

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // Copy copies the objects of a backup that another store lacks, and returns the bytes of the packs among them. It verifies

@@ -3,8 +3,8 @@ package archive
 import (
 	"context"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // DeleteSeries removes a series, and needs no key. The manifests go first, so that no listed backup lacks an object, and

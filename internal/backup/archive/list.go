@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // manifestReaders is the number of concurrent requests of List. Manifests are small, so only the latency counts.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // readers is the number of concurrent requests of Verify and Copy.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // BlockSize is the size in bytes up to which batches share a block.

@@ -8,9 +8,9 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // choice is a backup, or the two around a point in time. See metadata.RestoreSource.

@@ -9,10 +9,10 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/sys/clock"
 )
 
 func TestChoiceOfBackups(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // budget is a weighted semaphore that waits through a clock. It serves waiters in order, and takes a request above its

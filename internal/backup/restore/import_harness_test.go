@@ -15,13 +15,11 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
 	"galgo/internal/broker/groups"
-	"galgo/internal/clock"
-	"galgo/internal/compression"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -30,7 +28,9 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/space"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The encoder of blocks makes its channel at the first use, which must not be within one test's bubble of package synctest.

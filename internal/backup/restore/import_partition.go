@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 )
 

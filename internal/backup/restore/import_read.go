@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // readsMax bounds the extents that one partition reads ahead. A quiet partition has a small one for each backup.

@@ -11,9 +11,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // Limits of the imports on one node.

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/config"
 	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
@@ -18,7 +17,8 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/objstore/storetest"
-	"galgo/internal/testenv"
+	"galgo/internal/sys/clock"
+	"galgo/internal/testutil/testenv"
 )
 
 // mixedHistory has about 10 MiB in every form that a partition can have.

@@ -10,9 +10,9 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // catalog is the metadata of a cluster. The time of an op is its number.

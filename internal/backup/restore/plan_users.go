@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // addUsers adds the users of the backup. For a point in time they are those of the later backup, with its names and

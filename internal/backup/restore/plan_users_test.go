@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 var aliceID = galgo.NamedID("alice")

@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // searchersMax bounds the indexes that a search has in memory at a time.

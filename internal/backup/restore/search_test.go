@@ -10,9 +10,9 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // distantStore takes its time for each object.

@@ -13,11 +13,11 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // Metadata is the metadata group. An op is forwarded to its primary.

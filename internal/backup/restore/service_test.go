@@ -10,12 +10,12 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
 )
 
 // plainSeries returns a series without a key, whose backup 1 is that of an empty cluster at 5 µs.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 )
 

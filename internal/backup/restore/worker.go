@@ -10,8 +10,8 @@ import (
 
 	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 // worker follows the record of the restore, and does what its phase asks of this node.

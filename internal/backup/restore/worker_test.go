@@ -3,9 +3,9 @@ package restore
 import (
 	"testing"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // The methods of Metadata let a service propose its ops to a catalog.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // refusalsMax is how many refusals of one user are recorded each minute. Without a bound, a user with no permissions at

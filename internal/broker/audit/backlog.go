@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

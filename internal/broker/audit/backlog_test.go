@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 func TestBacklogRunsEveryJobInOrder(t *testing.T) {

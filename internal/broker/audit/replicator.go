@@ -9,9 +9,9 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const (

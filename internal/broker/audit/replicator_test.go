@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const commitTime = time.Millisecond

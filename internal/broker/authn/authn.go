@@ -10,13 +10,13 @@ import (
 	"log/slog"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/backend"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // Passwords hashes and checks passwords; *auth.Hasher implements it. A wrong password must cost the same in each method. The

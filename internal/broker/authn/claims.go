@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 // Claims represent the login of a sessionless client. The protocol signs them, and the client presents them with each

@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // The first failures cause no delay, since people mistype. After that, attempts are spaced by a gap

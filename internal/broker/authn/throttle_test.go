@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 func TestSourcesAreNotSlowed(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 const (

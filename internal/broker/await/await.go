@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // RetryTimeout is how long after the start of a request Retry gives up.

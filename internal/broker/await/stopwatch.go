@@ -3,7 +3,7 @@ package await
 import (
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // Stopwatch adds up the waits of one request, which may be nested. A nil Stopwatch measures nothing.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // Signal wakes one waiting task. Notifications that arrive while it is not waiting are merged into one.

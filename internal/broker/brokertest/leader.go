@@ -1,6 +1,6 @@
 package brokertest
 
-import "galgo/internal/membership"
+import "galgo/internal/vsr/membership"
 
 // MetadataLeader implements backend.Backend.
 func (n *Node) MetadataLeader() (membership.NodeID, bool) { return 0, true }

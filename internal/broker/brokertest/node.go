@@ -10,15 +10,15 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
+	"galgo/internal/vsr/membership"
 )
 
 var rootHash = auth.Hash([]byte("iggy"), [auth.SaltLen]byte{1}, auth.CheapParams())

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // Compaction, aborted transactions and lost messages leave offsets without a message, so a distance of offsets is only an

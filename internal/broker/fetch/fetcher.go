@@ -18,17 +18,17 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
 	"galgo/internal/broker/access"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
-	"galgo/internal/clock"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/position"
+	"galgo/internal/sys/clock"
 )
 
 const (

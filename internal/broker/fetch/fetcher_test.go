@@ -12,10 +12,10 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
+	"galgo/internal/sys/clock"
 )
 
 // Corruption must not look like the end of the partition.

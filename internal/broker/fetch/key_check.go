@@ -7,10 +7,10 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/record"
 )
 
 const (

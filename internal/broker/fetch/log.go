@@ -8,11 +8,11 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
-	"galgo/internal/compression"
-	"galgo/internal/membership"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // Log is a partition as seen by a client that tracks its own offsets, as Kafka's clients do. Such a client would not

@@ -9,8 +9,8 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 // ExpectedRead is a call of ReadLog, without a limit on the count, that the next request will probably make.

@@ -3,8 +3,8 @@ package fetch
 import (
 	"sync"
 
-	"galgo/internal/batch"
 	"galgo/internal/broker/limits"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 )
 

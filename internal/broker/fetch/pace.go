@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // A scan sends its client next to nothing, so no network slows it down. The quota for consumers does not fit: most users have

@@ -8,7 +8,7 @@ import (
 
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 func TestScansDelayOnlyTheirUser(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 const (

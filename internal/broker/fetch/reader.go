@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker/await"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // ReaderPartitionsMax is the most partitions that a Reader merges.

@@ -7,8 +7,8 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
 	"galgo/internal/broker/await"
+	"galgo/internal/message/batch"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/await"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // Route says which node is the primary of a partition. Any node serves the partition, but the primary does it sooner.

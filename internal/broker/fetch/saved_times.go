@@ -10,8 +10,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 // The node keeps the TimeIndex in a file, so that a start does not cost another scan. The file has the magic "galgotm1",

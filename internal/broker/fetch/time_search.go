@@ -5,12 +5,12 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/api/position"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/position"
-	"galgo/internal/record"
 )
 
 // Newest is the time with which SearchTime finds the first record that has the maximum timestamp.

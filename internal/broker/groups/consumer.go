@@ -23,9 +23,9 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 // Config holds what the consumers of a node share.

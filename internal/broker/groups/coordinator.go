@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // resumeInterval is how often the coordinator looks for stored groups that have members and no host.

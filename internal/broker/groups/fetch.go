@@ -8,9 +8,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
-	"galgo/internal/position"
 )
 
 // PartitionLag is the position of a consumer group in a partition.

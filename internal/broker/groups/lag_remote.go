@@ -5,11 +5,11 @@ import (
 	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // remoteOffsets has the offsets of a consumer group in the partitions that are on other nodes. They are read together when

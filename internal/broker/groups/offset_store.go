@@ -4,11 +4,11 @@ import (
 	"sync"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // offsetStore sends each read and write of an offset to the store that has it: the log of the partition, or the

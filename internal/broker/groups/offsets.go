@@ -10,7 +10,7 @@ import (
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"

@@ -7,7 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )

@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/api/position"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/position"
 )
 
 // Move is the effect of a seek on one partition: the group continues at To instead of From.

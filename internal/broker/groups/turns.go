@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // A host has no task of its own. Whoever finds it free takes a turn: a caller of Do runs its own request, and a ticker the

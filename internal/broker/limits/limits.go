@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const (

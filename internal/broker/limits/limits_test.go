@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 func TestLimitWarnsBeforeItIsReached(t *testing.T) {

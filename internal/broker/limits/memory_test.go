@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 const poolSize = 320 << 20

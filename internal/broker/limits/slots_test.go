@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 const testSlots = 64

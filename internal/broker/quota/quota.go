@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -12,9 +12,9 @@ import (
 
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // setQuota gives a principal a quota.

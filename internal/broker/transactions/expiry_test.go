@@ -8,7 +8,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 type cluster struct {

@@ -7,9 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"galgo/internal/broker/await"
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const (

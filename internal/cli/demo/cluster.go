@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // node is a server process of the demo. It can be killed and restarted.

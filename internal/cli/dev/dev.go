@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"sync"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"

@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/sys/freeport"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"galgo/internal/freeport"
 	"galgo/internal/node/launch"
+	"galgo/internal/sys/freeport"
 )
 
 // ports are those of one node.

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"path"
 
+	"galgo/internal/api/when"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/superblock"
-	"galgo/internal/when"
 )
 
 // CheckpointReport describes one checkpoint file.

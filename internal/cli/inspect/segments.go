@@ -4,9 +4,9 @@ import (
 	"context"
 	"path"
 
+	"galgo/internal/api/when"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"
-	"galgo/internal/when"
 )
 
 // SegmentReport describes one segment and its index.

@@ -4,10 +4,10 @@ import (
 	"encoding/hex"
 	"fmt"
 
+	"galgo/internal/api/when"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/superblock"
-	"galgo/internal/when"
 )
 
 // SuperblockReport describes the identity file and the superblock of the metadata.

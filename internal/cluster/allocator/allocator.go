@@ -20,9 +20,9 @@ package allocator
 import (
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // NodeReport is what the primary knows about a node.

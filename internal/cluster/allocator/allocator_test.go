@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
+	"galgo/internal/vsr/membership"
 )
 
 func always(replicas int) func(*metadata.Topic, int) int {

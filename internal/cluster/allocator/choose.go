@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ChooseNodes is a metadata.ChooseNodes. It takes different zones first, then the nodes with the fewest replicas of the

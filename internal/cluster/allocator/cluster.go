@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // load is an amount of bytes and of replicas.

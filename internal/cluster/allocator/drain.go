@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // namedTopicsMax limits the topics that an error names.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // Manual checks the moves that an operator asks for. It refuses those that the allocator would undo, or that break its

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 func TestManualMovesKeepTheGuards(t *testing.T) {

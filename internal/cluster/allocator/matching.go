@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // matching chooses the primaries of the new partitions of one topic among their members. Taking the member with the fewest

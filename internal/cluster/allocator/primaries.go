@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The preferred primary of a group follows from its id and the order of its members. So the allocator spreads the

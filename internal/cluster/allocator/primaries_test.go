@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // primaries returns how many of some partitions prefer each node, or of all if none is given.

@@ -15,8 +15,8 @@ import (
 
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/replica"
+	"galgo/internal/vsr/membership"
 )
 
 // Periods are the times that the balancer waits.

@@ -6,8 +6,8 @@ import (
 
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/replica"
+	"galgo/internal/vsr/membership"
 )
 
 const interval = 250 * time.Millisecond

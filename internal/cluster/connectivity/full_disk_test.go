@@ -3,7 +3,7 @@ package connectivity
 import (
 	"testing"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 func TestNodeIsDegradedWhileItIsFull(t *testing.T) {

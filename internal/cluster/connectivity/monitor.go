@@ -19,11 +19,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/atomicvalue"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/sys/atomicvalue"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // cluster runs the rounds of several monitors by hand.

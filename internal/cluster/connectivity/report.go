@@ -3,7 +3,7 @@ package connectivity
 import (
 	"encoding/binary"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // report is the response to a probe: what a node says about itself. The sets have a bit for each node.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // volume is a disk, with what only the simulation knows about it. A snapshot is a copy of the value.

@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"time"
 
-	"galgo/internal/membership"
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"sync"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // Errors of Links.Call.

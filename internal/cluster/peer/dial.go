@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 	"galgo/internal/vsr"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // altering changes the hello on its way.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 func frameOf(to membership.NodeID) membership.Frame {

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // leading is a node that leads a group. Each request is a send: it becomes a prepare, and is

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"galgo/internal/cluster/formation"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // SetGeneration tells the peers a generation that is durable on this node's disk. From then on they refuse a copy of the

@@ -13,7 +13,7 @@ import (
 	"net"
 
 	"galgo/internal/cluster/formation"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // bindingLabel is the TLS exporter label of the channel binding. The proofs cover the binding, so a

@@ -8,7 +8,7 @@ import (
 	"net"
 
 	"galgo/internal/cluster/formation"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // The supported versions of the protocol between nodes. Two nodes use the highest version that both

@@ -8,7 +8,7 @@ import (
 	"io"
 	"syscall"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // admitTimeout is how long Options.Admit may take. The rest of the handshake needs some time too.

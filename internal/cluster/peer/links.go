@@ -11,10 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"galgo/internal/atomicvalue"
 	"galgo/internal/cluster/formation"
-	"galgo/internal/membership"
+	"galgo/internal/sys/atomicvalue"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Node is a member of the cluster.

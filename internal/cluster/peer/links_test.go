@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/freeport"
-	"galgo/internal/membership"
+	"galgo/internal/sys/freeport"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // recorder is a handler that records its calls. It answers a request with the subject and the

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // DiskID identifies a data directory. It is zero for one that is not formatted.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 var clusterID = [16]byte{7}

@@ -3,7 +3,7 @@ package peer
 import (
 	"testing"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 func TestAnotherClusterMustMeanThisNode(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"sync"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // Limits on the connections that have not finished the handshake.

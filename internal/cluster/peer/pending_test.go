@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // fakeAddr is an address in a network that exists in the test only.

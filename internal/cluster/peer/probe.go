@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // SubjectProbe is the subject of the empty request that Probe sends. The handler must respond at once.

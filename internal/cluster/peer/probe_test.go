@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // keeping responds only to probes.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // stopping is the state of StopCluster.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // acceptAsVersion1 is the handshake of the release that knows only version 1.

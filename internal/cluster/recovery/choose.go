@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const epochJump = replica.ForcedEpochJump

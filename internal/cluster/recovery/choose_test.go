@@ -3,10 +3,10 @@ package recovery
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 var five, three = membership.All(5), membership.All(3)

@@ -9,14 +9,14 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/codec"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 var le = binary.LittleEndian

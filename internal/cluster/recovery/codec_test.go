@@ -5,12 +5,12 @@ import (
 	"reflect"
 	"testing"
 
-	"galgo/internal/codec/codectest"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 var (

@@ -6,13 +6,13 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/membership"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
-	"galgo/internal/topicname"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Report says what a recovery does, or would do.

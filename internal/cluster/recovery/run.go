@@ -12,9 +12,9 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrQuorum means that a recovery would gain nothing.

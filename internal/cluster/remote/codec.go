@@ -7,9 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/compression"
-	"galgo/internal/membership"
+	"galgo/internal/message/compression"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // Subject is the subject of the requests between nodes that a Server serves. A request is a sequence of reads, and its

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

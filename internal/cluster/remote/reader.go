@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // rig is a node without replicas. All partitions are on node 1, and the test responds for that node.

@@ -12,10 +12,10 @@ package remote
 
 import (
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // Local is what the package needs from the engine of this node. See engine.Locator.

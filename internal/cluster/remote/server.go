@@ -9,9 +9,9 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/clock"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // The limits of a server are for each other node, so that no node can use up what the others need.

@@ -6,9 +6,9 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/cluster/allocator"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // groupsListed limits backend.MoveList.Moves and backend.StopCheck.Groups.

@@ -3,9 +3,9 @@ package resize
 import (
 	"context"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // DiskUsage is what a node reports about its disk. It is zero if the node has not responded.

@@ -12,13 +12,13 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // SubjectList is that of the request for one of the lists, whose body is listOfNodes or listOfMoves. The response is JSON.

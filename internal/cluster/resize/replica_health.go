@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
+	"galgo/internal/vsr/membership"
 )
 
 func TestOnlyLastingOutagesAreReported(t *testing.T) {

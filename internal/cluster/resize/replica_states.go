@@ -7,10 +7,10 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // replicaStates is the state of all replicas, as the nodes have reported it.

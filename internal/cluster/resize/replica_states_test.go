@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo/internal/cluster/allocator"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 type reports = map[membership.NodeID]groupReport

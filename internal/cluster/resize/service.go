@@ -17,13 +17,13 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

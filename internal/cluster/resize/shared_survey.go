@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // A pause after each run leaves the nodes time for other work. It is short, because a node waits for the list of the primary.

@@ -4,8 +4,8 @@ import (
 	"iter"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // silences measures for how long each node has not responded to this one. Every node does, so that a new primary of the

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo/internal/cluster/allocator"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 func TestNewPrimaryKnowsHowLongANodeHasBeenDown(t *testing.T) {

@@ -8,14 +8,14 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Subject is that of the empty request for a node's report. Earlier releases respond with no bytes.

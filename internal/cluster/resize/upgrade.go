@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // Upgrade raises the cluster to target, which must be schema.Level4 or more. A raise cannot be undone, so it does not

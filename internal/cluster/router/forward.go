@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 type fakeConnectivity struct{ isolated, silent atomic.Bool }

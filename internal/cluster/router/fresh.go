@@ -5,9 +5,9 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // freshness is the last op that the metadata primary has applied.

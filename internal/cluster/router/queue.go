@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // queueKey identifies a queue by the client and the consensus group that it writes to.

@@ -12,10 +12,10 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
+	"galgo/internal/vsr/membership"
 )
 
 // heldPeers keep each question until the test answers it.

@@ -3,7 +3,7 @@ package router
 import (
 	"sync"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // refusedMax limits how many refused queues are remembered for each other node.

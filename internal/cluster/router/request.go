@@ -6,8 +6,8 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // request is a request from a client of this node. This node executes it, or forwards it to the

@@ -8,9 +8,9 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // subjectApplied is a request to respond once a given metadata op is applied. A node of an earlier

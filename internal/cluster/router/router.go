@@ -31,12 +31,12 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 const (

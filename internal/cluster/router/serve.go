@@ -5,10 +5,10 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	"galgo/internal/vsr/membership"
 )
 
 // HandleCall executes or refuses a request that a peer has forwarded, and never forwards it again. An

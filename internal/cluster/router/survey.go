@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 
 	"galgo/internal/cluster/peer"
-	"galgo/internal/membership"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // SubjectSurvey is the subject of the request that a node sends to the others before a retention

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 // handOverInterval is how often a node looks for revoked partitions that its connected group

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/clock"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
 	"galgo/internal/cluster/peer"
@@ -16,8 +15,9 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // Peers are the links to the other nodes. See peer.Links.

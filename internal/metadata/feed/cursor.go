@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 )
 

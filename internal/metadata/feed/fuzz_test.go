@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata"
 )
 

@@ -9,11 +9,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // mirror is a watcher's copy of the metadata, built only from encoded fields. Its keys are paths, so that a deletion

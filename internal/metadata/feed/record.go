@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 )
 

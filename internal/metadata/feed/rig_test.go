@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )

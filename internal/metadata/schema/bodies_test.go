@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 )
 
 var (

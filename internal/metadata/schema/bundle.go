@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // BundleMax is how many changes a bundle may have.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 )
 
 // golden is a value as the metadata log, the client table or a snapshot holds it.

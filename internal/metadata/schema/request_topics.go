@@ -2,7 +2,7 @@ package schema
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // StreamRequest names a stream: get, delete and purge stream, list topics.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // UpdateResourceRequest sets some options of a stream, topic or user, resets others to their defaults, and keeps the

@@ -2,7 +2,7 @@ package schema
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // UserRequest names a user: get user and delete user. [ident user]

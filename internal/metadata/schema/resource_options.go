@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // The keys under which an UpdateResourceRequest changes the fields that a create request has beside its options.

@@ -1,6 +1,6 @@
 package schema
 
-import "galgo/internal/codec"
+import "galgo/internal/message/codec"
 
 // GroupInfo is a consumer group in lists: [u32 id][u32 partitions][u32 members]
 // [name].

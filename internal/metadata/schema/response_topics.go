@@ -2,7 +2,7 @@ package schema
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // StreamInfo is a stream in lists and of stream.create: [u32 id][u64 created at]

@@ -2,7 +2,7 @@ package schema
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // UserInfo is a user in lists: [u32 id][u64 created at][u8 status][name]

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // Compaction has two spellings. A topic stores only Kafka's configs, and the options of the other

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // A topic's durability has two spellings. Iggy clients up to the first stable release use

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // Whatever spelling a client asks by, the topic keeps one state, and is told in both.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // Marks are not options that anybody can set. Iggy's description of a topic has no other place for a flag, and its

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // TopicOptions holds the effective options of a topic, whether a client set them or the server

@@ -2,7 +2,7 @@ package schema
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // topicOptionsStateVersion is the format below.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // TestGoldenOptions pins a block that several SDKs pin too, and the one that the

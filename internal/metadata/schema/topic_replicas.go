@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // The numbers of replicas of a topic that asks for none, and of the largest group, if the cluster has the nodes.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"sync"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/host"

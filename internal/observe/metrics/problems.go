@@ -3,7 +3,7 @@ package metrics
 import (
 	"strconv"
 
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // WatchProblems adds the number of problems of each kind.

@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 const shipped = "../../../dist/monitoring/"

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"

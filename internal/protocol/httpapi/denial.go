@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 )
 
 // whyDenied names the ACL that denies a request, or else the permission that it needs. Ids in the path are not resolved, so

@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/auth"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 )
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.

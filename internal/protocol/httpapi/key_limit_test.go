@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/config"
+	"galgo/internal/sys/clock"
 )
 
 func TestNoKeyIsForgottenEarlyWithoutAWarning(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"net"
 	"time"
 
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 )
 
 type socketKey struct{}

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/permission"
 )
 
 // Request is what a route gets. It belongs to the goroutine of the route, until the route returns.

@@ -13,16 +13,16 @@ import (
 	"testing/synctest"
 
 	"galgo"
-	"galgo/internal/auth"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/issuer"
+	"galgo/internal/vsr/membership"
 )
 
 const testBudget = 8 << 20

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/quota"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/transport"
 )
 

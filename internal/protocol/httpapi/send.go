@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"

@@ -4,9 +4,9 @@ import (
 	"cmp"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/permission"
 )
 
 // listBodyMax has room for the most ACLs of a request, and for the most permissions of a user.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
 )

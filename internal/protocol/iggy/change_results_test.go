@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"

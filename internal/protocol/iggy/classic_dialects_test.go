@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 )

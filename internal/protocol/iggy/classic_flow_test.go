@@ -10,7 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"

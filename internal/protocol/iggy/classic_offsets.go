@@ -6,7 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/classic"

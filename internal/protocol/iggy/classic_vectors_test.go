@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/feed"
 )
 

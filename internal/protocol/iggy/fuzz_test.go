@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // 100,000 password guesses with the longest names and passwords, from many sources at once: few

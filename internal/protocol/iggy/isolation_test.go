@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"

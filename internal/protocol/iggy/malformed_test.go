@@ -15,10 +15,10 @@ import (
 	"testing/synctest"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 var le = binary.LittleEndian

@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"

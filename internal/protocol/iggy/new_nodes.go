@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo/internal/broker"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/vsr/membership"
 )
 
 // The Rust SDK of protocol 0.12 reads the list of nodes when it signs in. If a route names a node that has joined since, it

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/broker"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/listener"
 )

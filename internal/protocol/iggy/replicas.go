@@ -6,10 +6,10 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/vsr/membership"
 )
 
 // alwaysListed is the lowest node id that a list for Iggy's clients lacks if the cluster is too large for it. That leaves

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/vsr/membership"
 )
 
 func TestNodesForClients(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // eachCarrier runs a test over every transport.

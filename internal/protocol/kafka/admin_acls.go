@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // aclFiltersMax limits the filters of a request, each of which may be compared with every binding.

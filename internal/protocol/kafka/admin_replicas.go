@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
+	"galgo/internal/vsr/membership"
 )
 
 var (

@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/api/permission"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 )
 
 // scramMechanisms has the mechanisms by their numbers in admin requests.

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/topicname"
 )
 
 // needs has the operations that Kafka asks of an API on the resources that a request names. Zero means none.

@@ -10,12 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/permission"
+	"galgo/internal/api/topicname"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
-	"galgo/internal/topicname"
 )
 
 // apiError is the error code and message for one item of an admin request. The zero value means

@@ -7,7 +7,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/config"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // node is a node with the address at which this client can reach it. Its id is the replica id.

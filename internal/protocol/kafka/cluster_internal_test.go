@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 func TestLeaderIsANodeThatClientsCanUse(t *testing.T) {

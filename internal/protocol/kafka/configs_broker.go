@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/membership"
+	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/kafka/coordinator"
+	"galgo/internal/vsr/membership"
 )
 
 // brokerNames maps topic configs to the broker configs that hold their defaults.

@@ -7,8 +7,8 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/compression"
 	"galgo/internal/config"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"math/rand/v2"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/records"
 )

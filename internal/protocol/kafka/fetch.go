@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/compression"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/records"
 )

@@ -9,8 +9,8 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
+	"galgo/internal/vsr/membership"
 )
 
 // leaderEpoch is -1, which means no epoch. Epochs let clients detect a truncation, and committed messages are never

@@ -1,9 +1,9 @@
 package kafka
 
 import (
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/topicname"
 )
 
 // pathOf accepts only the one spelling that Kafka's clients are told.

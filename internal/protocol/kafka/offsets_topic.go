@@ -12,11 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"
-	"galgo/internal/topicname"
 )
 
 // The topic __consumer_offsets is not stored. A reader gets the differences between views of the metadata, in passes: the

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/records"
-	"galgo/internal/topicname"
 )
 
 // The versions of Kafka's records in __consumer_offsets. The values have the last versions without tagged fields, which

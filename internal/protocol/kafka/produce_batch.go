@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/kafka/records"
 )
 
@@ -100,14 +100,14 @@ type checkedBatch struct {
 	produced records.Produced
 }
 
-// submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as patience.
-func (c *checkedBatch) submit(patience time.Duration) bool {
+// submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as maxWait.
+func (c *checkedBatch) submit(maxWait time.Duration) bool {
 	d, b := c.delivery, c.batch
 	if waits := d.of.limited; waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
 		d.refuseRecords(errNoCapacity)
 		return true
 	}
-	if window := d.window(); patience == 0 && len(window) == cap(window) { // This only saves the conversion.
+	if window := d.window(); maxWait == 0 && len(window) == cap(window) { // This only saves the conversion.
 		return false
 	}
 	var err error
@@ -115,7 +115,7 @@ func (c *checkedBatch) submit(patience time.Duration) bool {
 		d.refuseRecords(err)
 		return true
 	}
-	if !d.enterWindow(patience) {
+	if !d.enterWindow(maxWait) {
 		d.of.conn.Release(d.charge)
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/compression"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"

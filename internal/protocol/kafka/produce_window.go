@@ -8,14 +8,14 @@ const windowCount = 1024
 func (d *delivery) windowIndex() uint64   { return d.group % windowCount }
 func (d *delivery) window() chan struct{} { return d.of.server.data.windows[d.windowIndex()] }
 
-// enterWindow waits until the partition has room for the batch, at most for patience and until the request's deadline.
-func (d *delivery) enterWindow(patience time.Duration) bool {
+// enterWindow waits until the partition has room for the batch, at most for maxWait and until the request's deadline.
+func (d *delivery) enterWindow(maxWait time.Duration) bool {
 	select {
 	case d.window() <- struct{}{}:
 		return true
 	default:
 	}
-	if patience == 0 {
+	if maxWait == 0 {
 		return false
 	}
 	defer d.of.server.broker.Limits().Wait("kafka_partition_queue")()
@@ -23,7 +23,7 @@ func (d *delivery) enterWindow(patience time.Duration) bool {
 	select {
 	case d.window() <- struct{}{}:
 		return true
-	case <-time.After(patience):
+	case <-time.After(maxWait):
 	case <-d.of.untilDeadline().Done():
 	}
 	return false
@@ -37,8 +37,8 @@ type backlog struct {
 }
 
 // offer submits a batch, or keeps a copy for the next round.
-func (b *backlog) offer(c *checkedBatch, patience time.Duration) {
-	if !b.full[c.windowIndex()] && c.submit(patience) {
+func (b *backlog) offer(c *checkedBatch, maxWait time.Duration) {
+	if !b.full[c.windowIndex()] && c.submit(maxWait) {
 		return
 	}
 	if b.full == nil {
@@ -47,19 +47,19 @@ func (b *backlog) offer(c *checkedBatch, patience time.Duration) {
 	b.batches, b.full[c.windowIndex()] = append(b.batches, *c), true
 }
 
-// patienceMin is the wait for a window in the first round. It doubles, because a batch that stops waiting loses its place.
-const patienceMin = 20 * time.Millisecond
+// firstWait is the wait for a window in the first round. It doubles, because a batch that stops waiting loses its place.
+const firstWait = 20 * time.Millisecond
 
 // drain returns when all batches are submitted or refused, which is by the end of the request's timeout.
 func (b *backlog) drain(timeout time.Duration) {
-	for patience := patienceMin; len(b.batches) > 0; patience *= 2 {
+	for maxWait := firstWait; len(b.batches) > 0; maxWait *= 2 {
 		if len(b.full) == 1 {
-			patience = timeout
+			maxWait = timeout
 		}
 		round := b.batches
 		*b = backlog{}
 		for i := range round {
-			b.offer(&round[i], patience)
+			b.offer(&round[i], maxWait)
 		}
 	}
 }

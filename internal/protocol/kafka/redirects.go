@@ -3,7 +3,7 @@ package kafka
 import (
 	"time"
 
-	"galgo/internal/membership"
+	"galgo/internal/vsr/membership"
 )
 
 // A node can serve any partition by asking those that have it. But a Kafka client that gets no error reads the metadata only

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/config"
 	"galgo/internal/protocol/issuer"

@@ -5,9 +5,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/topicname"
 )
 
 // topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It checks that the user has

@@ -17,8 +17,8 @@ import (
 
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
-	"galgo/internal/clock"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/clock"
 )
 
 // DefaultHandshakeTimeout applies when Serve is given a timeout of 0.

@@ -9,7 +9,7 @@ import (
 	"github.com/coder/websocket"
 
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 )
 
 // DialTCP connects over TCP, under TLS if config is not nil.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/quic-go/quic-go"
 
-	"galgo/internal/freeport"
+	"galgo/internal/sys/freeport"
 )
 
 // listenForTest is a QUIC listener and what its clients trust.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 )
 
 // stream carries frames back to back over a stream of bytes, such as TCP.

@@ -1,6 +1,6 @@
 package transport
 
-import "galgo/internal/socket"
+import "galgo/internal/sys/socket"
 
 // TryWrite writes as much of a frame as the connection takes without waiting, and returns how much that was. The caller
 // writes the rest in the usual way, which also reports any error. Only plain TCP takes anything.

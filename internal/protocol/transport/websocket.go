@@ -11,7 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/socket"
+	"galgo/internal/sys/socket"
 )
 
 const (

@@ -4,12 +4,12 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // busyRate is half of what a busyBudget has spent, and so its rate after a slow write.

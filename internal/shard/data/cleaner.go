@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"galgo"
-	"galgo/internal/compaction"
 	"galgo/internal/partition"
+	"galgo/internal/partition/compaction"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/layout"

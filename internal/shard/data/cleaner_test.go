@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
+	keyed "galgo/internal/message/record"
 	"galgo/internal/partition"
-	keyed "galgo/internal/record"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"

@@ -6,9 +6,9 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/compaction"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
+	"galgo/internal/partition/compaction"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/segment"

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/compaction"
-	"galgo/internal/membership"
+	"galgo/internal/partition/compaction"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // compare verifies some segments against the other replicas, and then calls next. from is the position in the last of

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func smallBulk(c *Config) { c.DirectFrom = 1000 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"

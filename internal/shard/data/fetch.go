@@ -4,13 +4,13 @@ import (
 	"errors"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // firstChunk is the size of the first request of a fetch. It covers the table of most checkpoints.

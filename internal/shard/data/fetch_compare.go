@@ -3,9 +3,9 @@ package data
 import (
 	"fmt"
 
-	"galgo/internal/membership"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // requestSums compares a run with the copies of the other replicas, except those on the nodes in except.

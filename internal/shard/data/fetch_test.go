@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // fetchRig is replica 0 of three, which fetches the checkpoint of sourceOfOne from replica 1.

@@ -5,13 +5,13 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Limits on the groups of a shard that fetch at the same time. Small groups have further places, so

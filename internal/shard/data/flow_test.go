@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // slowedCluster returns a cluster and the primary of its group, which slows its producers for node 0.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // trio is three replicas of a shard, on links that lose messages and are cut for a while.

@@ -4,10 +4,10 @@ import (
 	"reflect"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The first primary of a group cannot persist its view state, because the disk is full for a long

@@ -6,8 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
@@ -17,6 +16,7 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 type stillClock struct{}

@@ -5,13 +5,13 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/shard"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Create makes the shard have the replica of a spec. If it has that replica, it only passes on the assignment, because a

@@ -3,11 +3,11 @@ package data
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // On a node of a cluster, a group of one commits by itself, and still syncs.

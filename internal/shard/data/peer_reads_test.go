@@ -3,9 +3,9 @@ package data
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // clusterWithOps returns a cluster whose replica 1 has applied three ops, and a request of replica 0 for them.

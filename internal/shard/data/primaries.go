@@ -3,9 +3,9 @@ package data
 import (
 	"errors"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // ErrNoGroup means that this node has no replica of the group.

@@ -4,12 +4,12 @@ import (
 	"maps"
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The timing of an idleCluster, in ticks. A tick takes 1 µs.

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // The number of bytes that the scrub and a full scan verify at a time.

@@ -2,10 +2,10 @@ package data
 
 import (
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Revalidating reports whether the event loop was paused and the statistics of its partitions do

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Limits of the repairer. It ignores corruption beyond these limits, which the scrub or the next

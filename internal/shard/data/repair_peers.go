@@ -3,11 +3,11 @@ package data
 import (
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Timeouts of a range request, in ticks, that apply in special cases instead of rangeTimeout.

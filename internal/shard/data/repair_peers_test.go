@@ -3,8 +3,8 @@ package data
 import (
 	"testing"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // A replica that is down or runs an older release costs one full timeout. Once it is back, it gets

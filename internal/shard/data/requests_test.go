@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/vsr/membership"
 )
 
 // While the log is full, new requests are refused immediately, and accepted ones complete once

@@ -3,9 +3,9 @@ package data
 import (
 	"slices"
 
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // resumedMax is the number of resumed groups that have not quiesced again, from which a resumer wakes no more.

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )

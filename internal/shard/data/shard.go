@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 
-	"galgo/internal/membership"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -12,6 +11,7 @@ import (
 	"galgo/internal/storage/space"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // env holds the services that all parts of a shard use. Its fields do not change after newShard.

@@ -6,13 +6,13 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/membership"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 const smallDisk = 4 << 20

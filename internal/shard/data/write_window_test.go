@@ -4,12 +4,12 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 )
 

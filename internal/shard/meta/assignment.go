@@ -1,10 +1,10 @@
 package meta
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // assignmentWatch tells the replica of the metadata what its own state says about its members.

@@ -3,9 +3,9 @@ package meta
 import (
 	"math"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
 )
 
 // departureTicks is the interval at which the primary looks for sessions of nodes that have

@@ -3,8 +3,8 @@ package meta
 import (
 	"time"
 
-	"galgo/internal/membership"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Revalidating reports whether the event loop was paused, so that the metadata may lack ops that

@@ -3,7 +3,6 @@ package meta
 import (
 	"sync/atomic"
 
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
@@ -16,6 +15,7 @@ import (
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 // Config configures the metadata shard. Its callbacks run on the shard's event loop, or within

@@ -1,9 +1,9 @@
 package meta
 
 import (
-	"galgo/internal/membership"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
+	"galgo/internal/vsr/membership"
 )
 
 // Stats returns the current statistics of the shard, except for the status of its group.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"galgo/internal/clock"
+	"galgo/internal/sys/clock"
 )
 
 // The pause between attempts doubles from pauseMin to pauseMax. Up to half of it is left out at random.

@@ -8,10 +8,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/sys/clock"
 )
 
 func retrying(f memstore.Faults) (*memstore.Store, objstore.Store) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk/memdisk"
 )
 

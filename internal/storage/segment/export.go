@@ -6,7 +6,7 @@ import (
 	"io"
 	"sync/atomic"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 

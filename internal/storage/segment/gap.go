@@ -3,7 +3,7 @@ package segment
 import (
 	"math"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // GapBlocks returns the number of blocks that cover a gap of some offsets.

@@ -3,7 +3,7 @@ package segment
 import (
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Importer fills a store with batches that another store has held, for a restore, or with a gap. Unlike Append, it takes many batches

@@ -7,7 +7,7 @@ import (
 	"io"
 	"path"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
 )

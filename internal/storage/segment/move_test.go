@@ -9,7 +9,7 @@ import (
 
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // newReplicaWithLongRest returns a replica that lacks three steps of its only segment.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 // Decompression says how a read treats compressed batches. The zero value decompresses all of them.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 func (r *rig) read(q Query, d Decompression) (*Reply, error) {

@@ -3,7 +3,7 @@ package segment
 import (
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // backSearch is the part of a Query with Last that needs I/O: to find the wanted-th message below an offset among

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Received is the result of a plan that another node has read. Its batches are not verified yet.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
 )
 
 func TestRecordsAreReadAheadOnlyForTheSameFetch(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk/memdisk"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 

@@ -3,7 +3,7 @@ package segment
 import (
 	"fmt"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // recordHead holds the fields of a batch header that the store needs.

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 

@@ -3,7 +3,7 @@ package segment
 import (
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Rewriter builds the replacement of some consecutive sealed segments, its inputs, and swaps it in once it covers all

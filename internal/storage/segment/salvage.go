@@ -7,7 +7,7 @@ import (
 	"sort"
 	"sync"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // scanBlock is the granularity of read errors on a device, in bytes.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 const (

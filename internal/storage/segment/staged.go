@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 

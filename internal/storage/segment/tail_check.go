@@ -7,7 +7,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // A batch may stay in memory for days, long enough for a bit to flip. Readers and write jobs

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk/memdisk"
 )
 

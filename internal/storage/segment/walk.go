@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/cipher"
 )
 

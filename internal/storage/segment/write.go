@@ -8,7 +8,7 @@ import (
 	"sort"
 	"sync/atomic"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 

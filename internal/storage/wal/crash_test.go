@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // workload makes every kind of disk call of a log: files end, and are made,

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 )
 

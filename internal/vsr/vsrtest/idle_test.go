@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // A group that skips idle ticks does the same at the same ticks as one that is kept awake, and its replicas

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 )
 

@@ -33,7 +33,7 @@ export async function eventually(check) {
   }
 }
 
-/** Takes a block of ports by the rule of internal/freeport, and returns the first. */
+/** Takes a block of ports by the rule of internal/sys/freeport, and returns the first. */
 const takePorts = () =>
   eventually(async () => {
     const guard = 10240 + 64 * Math.floor(Math.random() * 352);

@@ -14,12 +14,12 @@ import (
 	"testing"
 
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/freeport"
 )
 
 // Node is a running node, as one user sees it.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/protocol/httpapi/apitest"
+	"galgo/internal/sys/freeport"
 )
 
 // The node is configured as in a container: it binds all interfaces, and has the well-known password.

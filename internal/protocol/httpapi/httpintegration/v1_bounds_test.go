@@ -16,13 +16,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
-	"galgo/internal/memnet"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/logging"
 	"galgo/internal/partition"
@@ -30,6 +29,7 @@ import (
 	"galgo/internal/protocol/httpapi/iggyapi"
 	"galgo/internal/protocol/httpapi/v1"
 	"galgo/internal/protocol/issuer"
+	"galgo/internal/testutil/memnet"
 )
 
 const budget = 16 << 20

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/auth"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/protocol/httpapi/v1"
 )

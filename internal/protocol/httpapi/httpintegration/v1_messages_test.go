@@ -11,7 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 func TestPayloadsAreStoredAsTheyAreSent(t *testing.T) {

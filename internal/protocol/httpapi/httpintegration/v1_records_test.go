@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/record"
+	"galgo/internal/message/record"
 )
 
 func TestLongEmptyAndNullHeadersAreSentShownAndFound(t *testing.T) {

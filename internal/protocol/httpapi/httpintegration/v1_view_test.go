@@ -45,7 +45,7 @@ func TestReadsDecodeWithTheRegistry(t *testing.T) {
 
 func TestReadsDecodeWithAFile(t *testing.T) {
 	n := start(t, func(c *config.Config) {
-		c.Schemas.Files = []string{"s.t=../../../payload/testdata/shop/order.proto#Refund"}
+		c.Schemas.Files = []string{"s.t=../../../message/payload/testdata/shop/order.proto#Refund"}
 	})
 	n.Do("POST "+topic+"/payloads", "\x08\x07", "Content-Type: application/octet-stream").Want(200)
 	n.Do("GET /v1/topics/s.t/messages?decode=true", "").Want(200, `"decoded":{"format":"protobuf","schema":"shop.Refund","json":{"order_id":7}}`)

@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/protocol/httpapi"
 )

@@ -16,9 +16,9 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
+	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/httpapi"
 )

@@ -1,6 +1,6 @@
 package iggyapi
 
-import "galgo/internal/permission"
+import "galgo/internal/api/permission"
 
 // needs lists the routes by the permission that their refusals name.
 var needs = map[permission.Name][]string{

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
 )

@@ -2,7 +2,7 @@ package iggyapi
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/httpapi"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/segmentio/asm/base64"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/httpapi"
 )
 

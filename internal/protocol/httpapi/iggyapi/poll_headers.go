@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/httpapi"
 )
 

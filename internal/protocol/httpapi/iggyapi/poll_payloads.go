@@ -3,7 +3,7 @@ package iggyapi
 import (
 	"github.com/segmentio/asm/base64"
 
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // aheadMax is how many payload bytes are encoded in one call. It is a multiple of 3 that fits into

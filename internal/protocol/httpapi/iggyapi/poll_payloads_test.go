@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // Payloads are encoded ahead and members are shared: no message may get anything of another, also over polls.

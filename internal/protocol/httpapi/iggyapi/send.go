@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/httpapi"
 )
 

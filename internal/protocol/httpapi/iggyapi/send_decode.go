@@ -16,7 +16,7 @@ import (
 	"github.com/segmentio/asm/base64"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 	"galgo/internal/protocol/httpapi"
 )
 

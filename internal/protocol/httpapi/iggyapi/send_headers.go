@@ -4,7 +4,7 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // readHeaders reads user headers in any of the three forms that headerForms describes.

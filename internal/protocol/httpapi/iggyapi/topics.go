@@ -5,7 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
 )

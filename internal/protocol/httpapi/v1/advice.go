@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"galgo/internal/observe/logging"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 // advice says what to do about the log messages that start with one of its prefixes.

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/topicname"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"galgo"
-	"galgo/internal/jsonscan"
-	"galgo/internal/messageline"
+	"galgo/internal/message/jsonscan"
+	"galgo/internal/message/messageline"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
 )

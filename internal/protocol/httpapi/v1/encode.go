@@ -9,10 +9,10 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/messageline"
-	"galgo/internal/payload"
-	"galgo/internal/record"
-	"galgo/internal/search"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
+	"galgo/internal/message/record"
+	"galgo/internal/message/search"
 )
 
 const (

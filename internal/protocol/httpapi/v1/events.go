@@ -11,9 +11,9 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/payload"
+	"galgo/internal/message/payload"
+	"galgo/internal/message/search"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/search"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"galgo/internal/search"
+	"galgo/internal/message/search"
 )
 
 // filter returns the filter of a read; nil selects all messages.

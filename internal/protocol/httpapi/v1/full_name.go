@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/topicname"
 )
 
 // fullNamePath stands for topicPath in every route, with the full name of the topic, such as shop.orders.

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/httpapi"
 )
 

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/position"
 	"galgo/internal/protocol/httpapi"
 )
 

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/observe/logging"
-	"galgo/internal/problem"
-	"galgo/internal/topicname"
+	"galgo/internal/observe/problem"
 )
 
 const (

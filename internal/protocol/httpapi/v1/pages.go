@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"slices"
 
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
-	"galgo/internal/topicname"
 )
 
 const (

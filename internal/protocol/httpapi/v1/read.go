@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/payload"
+	"galgo/internal/message/payload"
 	"galgo/internal/protocol/httpapi"
 )
 

@@ -14,11 +14,11 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/api/when"
 	"galgo/internal/broker"
-	"galgo/internal/jsonscan"
+	"galgo/internal/message/jsonscan"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/when"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
+	"galgo/internal/message/payload"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/logging"
-	"galgo/internal/payload"
 	"galgo/internal/protocol/httpapi"
 )
 

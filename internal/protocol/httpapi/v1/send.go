@@ -14,12 +14,12 @@ import (
 	"github.com/go-faster/jx"
 
 	"galgo"
-	"galgo/internal/batch"
 	"galgo/internal/broker"
-	"galgo/internal/codec"
-	"galgo/internal/messageline"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/record"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/record"
 )
 
 // messageCost is about what a message takes in memory besides its bytes: an outgoing, a galgo.Message and the header of its frame.

@@ -8,9 +8,9 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
-	"galgo/internal/membership"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/vsr/membership"
 )
 
 func getMe(r *request) error {

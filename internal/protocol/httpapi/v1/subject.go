@@ -2,7 +2,7 @@ package v1
 
 import (
 	"galgo/internal/broker"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 type subject = problem.Subject

@@ -8,8 +8,8 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/message/record"
 	"galgo/internal/protocol/httpapi"
-	"galgo/internal/record"
 )
 
 // spreadMax limits the memory for the copies of a request's tombstones, in bytes.

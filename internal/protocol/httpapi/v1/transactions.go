@@ -8,7 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/problem"
+	"galgo/internal/observe/problem"
 )
 
 const (

@@ -5,10 +5,10 @@ import (
 	"net/http"
 
 	"galgo"
+	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/permission"
 	"galgo/internal/protocol/httpapi"
 )
 

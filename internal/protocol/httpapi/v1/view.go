@@ -3,10 +3,10 @@ package v1
 import (
 	"math"
 
-	"galgo/internal/messageline"
-	"galgo/internal/payload"
-	"galgo/internal/search"
-	"galgo/internal/topicname"
+	"galgo/internal/api/topicname"
+	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
+	"galgo/internal/message/search"
 )
 
 // view says which messages a read shows, and how.

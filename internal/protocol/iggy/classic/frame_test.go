@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/protocol/iggy/wire"
 )
 

@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 )
 
 // decoders are those of all requests but sends, which have targets of their own.

@@ -2,7 +2,7 @@ package classic
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // reader reads the fields of a request in the layout of a generation, and turns its ids into

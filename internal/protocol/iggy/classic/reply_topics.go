@@ -2,7 +2,7 @@ package classic
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // StreamInfo is a stream in lists: [u32 id][u64 created at][u32 topics][u64 size][u64 messages]

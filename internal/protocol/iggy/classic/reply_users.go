@@ -2,7 +2,7 @@ package classic
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 )
 

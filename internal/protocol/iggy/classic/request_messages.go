@@ -2,7 +2,7 @@ package classic
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // ConsumerTarget is the prefix of polls and offset requests: [consumer][ident stream][ident

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 )
 
 // PayloadMax limits a message's payload, in bytes.

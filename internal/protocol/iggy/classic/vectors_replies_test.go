@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/protocol/iggy/wire"
 )
 

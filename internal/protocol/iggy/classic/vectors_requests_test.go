@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/protocol/iggy/wire"
 )
 

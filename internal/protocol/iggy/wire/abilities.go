@@ -1,6 +1,6 @@
 package wire
 
-import "galgo/internal/codec"
+import "galgo/internal/message/codec"
 
 // Abilities is the response to CommandGetAbilities: a u64 with one bit for each extension of Iggy's
 // protocol that the node supports. A client ignores unknown bits and trailing bytes.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 )
 
 // The bounds of the polls that wait. Times are in µs.

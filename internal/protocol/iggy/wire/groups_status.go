@@ -3,7 +3,7 @@ package wire
 import (
 	"strconv"
 
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // GroupFlags describe a replica's role and condition in a consensus group.

@@ -6,7 +6,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // HeaderSize is the length in bytes of every header.

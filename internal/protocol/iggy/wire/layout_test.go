@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata/schema"
 )
 

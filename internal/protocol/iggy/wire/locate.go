@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 const (

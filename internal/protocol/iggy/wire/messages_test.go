@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 )
 
 // sampleBatch is a batch of two messages, as a producer makes it.

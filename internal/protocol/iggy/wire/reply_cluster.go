@@ -3,7 +3,7 @@ package wire
 import (
 	"strconv"
 
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // NodeRole is a node's role in its cluster.

@@ -2,8 +2,8 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 )
 
 // SendConfirmation says where a batch was stored: [u32 stream][u32 topic][u32 partition][u64 base

@@ -2,7 +2,7 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // The reply bodies below exclude the result section, which schema.AppendResultOK adds and

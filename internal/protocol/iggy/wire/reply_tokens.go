@@ -1,6 +1,6 @@
 package wire
 
-import "galgo/internal/codec"
+import "galgo/internal/message/codec"
 
 // TokenInfo is a personal access token in the list of its owner: [name]
 // [u64 expires at].

@@ -2,8 +2,8 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
 )
 
 // SendMessagesRequest appends one batch to one partition.

@@ -2,7 +2,7 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // appendTarget writes what polls and offset requests start with.

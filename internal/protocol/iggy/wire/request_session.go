@@ -3,7 +3,7 @@ package wire
 import (
 	"strings"
 
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // ClientVersion starts every login.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // SnapshotCompression is the method of a snapshot's ZIP entries.

@@ -2,7 +2,7 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // PartitionContext says to which partition and owner a position refers, in protocol 0.12: [u64 incarnation][u64 owner

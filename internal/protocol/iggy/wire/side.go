@@ -2,7 +2,7 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // OpenSideRequest is the body of CommandOpenSide: [16 client id][u64 session], and then the body of a login. The response

@@ -2,7 +2,7 @@ package wire
 
 import (
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // SuspectsRequest is the body of CommandFindSuspects: [ident stream][ident topic][u32 count][u64 end]...

@@ -1,6 +1,6 @@
 package wire
 
-import "galgo/internal/codec"
+import "galgo/internal/message/codec"
 
 // TransferRate is the request of cluster.transfer_rate: [u64 bytes per second]. 0 means no limit.
 type TransferRate uint64

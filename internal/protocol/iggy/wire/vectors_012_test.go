@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
+	"galgo/internal/message/batch"
 )
 
 // recorded012 returns the frames that the Rust SDK 0.11.1-edge.9 has written, by name.

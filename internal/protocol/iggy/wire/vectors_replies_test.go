@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/batch"
-	"galgo/internal/codec"
-	"galgo/internal/codec/codectest"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/codec"
+	"galgo/internal/message/codec/codectest"
 	"galgo/internal/metadata/schema"
 )
 

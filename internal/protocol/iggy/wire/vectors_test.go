@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/codec"
+	"galgo/internal/message/codec"
 )
 
 // vector is a line of testdata: a frame with its decoded fields. The requests were captured from

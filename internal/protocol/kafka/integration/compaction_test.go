@@ -17,9 +17,9 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
-	"galgo/internal/codec"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
+	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/kafkatest"

@@ -16,7 +16,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 const eventCount, eventSize = 200, 500

@@ -18,7 +18,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func (c *crew) answers(q kmsg.Request, want string) {

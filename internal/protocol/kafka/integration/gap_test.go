@@ -12,7 +12,7 @@ import (
 	"galgo/client"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func withStore(url string) func(*config.Config) {

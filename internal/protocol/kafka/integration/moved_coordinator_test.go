@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/testenv"
 )
 
 // startAtNewPorts runs a cluster of one node from a directory.

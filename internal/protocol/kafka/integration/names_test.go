@@ -19,7 +19,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/protocol/kafka/kafkatest"

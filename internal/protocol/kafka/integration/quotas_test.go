@@ -18,7 +18,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func setQuota(t *testing.T, n *kafkatest.Node, entity string, name *string, op kadm.AlterClientQuotaOp) error {

@@ -21,7 +21,7 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // transactor sends the requests of one transactional producer to partition 1 of the crew's topic, which begins empty.

@@ -19,13 +19,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/sys/freeport"
 )
 
 // securedCluster has three nodes that accept every kind of credential.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 // credentialsOf creates a user with every kind of credential. "a>b" is the credential b that a has made.

@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/auth"
+	"galgo/internal/broker/auth"
 	"galgo/internal/config"
-	"galgo/internal/freeport"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/freeport"
 )
 
 // Node is a running node. Clients without SASL act as root.

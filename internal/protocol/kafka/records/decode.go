@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
-	"galgo/internal/record"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 )
 
 // The range of timestamps, in ms, that a stored message can hold. An origin time of 0 means that the producer set none.

@@ -7,9 +7,9 @@ import (
 	"math/bits"
 	"sync/atomic"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
-	"galgo/internal/record"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 )
 
 // Style holds the topic settings that affect how messages are encoded as records.

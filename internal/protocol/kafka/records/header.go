@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"galgo/internal/compression"
-	"galgo/internal/record"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 )
 
 // Each error of this package wraps one of these.

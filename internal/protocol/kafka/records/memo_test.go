@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"galgo/internal/compression"
+	"galgo/internal/message/compression"
 )
 
 func TestMemosHoldChecksumsForOneHeader(t *testing.T) {

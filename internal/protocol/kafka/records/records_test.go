@@ -13,9 +13,9 @@ import (
 	"github.com/klauspost/compress/snappy/xerial"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/batch"
-	"galgo/internal/compression"
-	"galgo/internal/record"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
 )
 
 const testLimit = 1 << 20

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // Faults says how a store misbehaves. The zero value is a sound store. Each float64 is a probability per request.

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/clock"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/storetest"
+	"galgo/internal/sys/clock"
 )
 
 func newStore(f Faults) *Store {

@@ -19,7 +19,7 @@ import (
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/s3store"
 	"galgo/internal/storage/objstore/storetest"
-	"galgo/internal/testenv"
+	"galgo/internal/testutil/testenv"
 )
 
 func open(t *testing.T, o s3store.Options) *s3store.Store {

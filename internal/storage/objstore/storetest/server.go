@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/freeport"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/s3store"
+	"galgo/internal/sys/freeport"
 )
 
 // The bucket and the credentials of every Server.

@@ -1,0 +1,197 @@
+// Package payload turns values in Avro, Protobuf and JSON Schema into JSON that people can read and search, and back.
+//
+// Schemas come from files or from a registry with Confluent's API. Neither values nor the registry's schemas are
+// trusted: the libraries build trees that can be far larger than their input, so each input is measured before a
+// library gets it.
+package payload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"galgo/internal/message/jsonscan"
+)
+
+// Limits of one value.
+const (
+	valueMax  = 4 << 20 // bytes
+	outputMax = 8 << 20 // bytes of JSON
+	itemsMax  = 100_000 // fields and elements, at all depths
+	depthMax  = jsonscan.DepthMax - 2
+	// decodingMax is how many values are decoded at a time, which bounds the memory of all readers together.
+	decodingMax = 4
+)
+
+var (
+	errLongValue  = fmt.Errorf("the value is longer than the limit of %d MiB for decoding", valueMax>>20)
+	errLongOutput = fmt.Errorf("the JSON would be longer than the limit of %d MiB", outputMax>>20)
+	errManyItems  = fmt.Errorf("the value has more than the limit of %d fields and elements", itemsMax)
+	errDeep       = fmt.Errorf("the value is nested deeper than the limit of %d levels", depthMax)
+	errMalformed  = errors.New("the value is truncated, or was written with another schema")
+)
+
+// Format is the name of an encoding.
+type Format string
+
+// The formats.
+const (
+	Avro       Format = "avro"
+	Protobuf   Format = "protobuf"
+	JSONSchema Format = "json-schema"
+	Unknown    Format = "unknown" // the value has the id of a schema that is not available
+)
+
+// Decoded is the result for one value. It is the zero value if there is nothing to decode, as with text.
+type Decoded struct {
+	Format Format
+	Schema string // the name of the type; empty without a schema
+	JSON   []byte // on one line; nil after an error
+	Err    error
+}
+
+// schema is a parsed schema. It does not change, so all readers share it.
+type schema interface {
+	// decode takes a value without its schema id. framed says that it had one.
+	decode(value []byte, framed bool) Decoded
+}
+
+// Schemas decodes values. It is safe for concurrent use. The zero value is not usable.
+type Schemas struct {
+	// RequireSchema leaves values alone that have neither a schema id nor a schema file.
+	RequireSchema bool
+
+	registry *registry // nil if there is none
+	files    map[string]schema
+	decoding chan struct{}
+}
+
+// New returns Schemas that know no schema yet, and so decode only Protobuf, by field numbers.
+func New() *Schemas {
+	return &Schemas{files: map[string]schema{}, decoding: make(chan struct{}, decodingMax)}
+}
+
+// Registry says how to reach a schema registry.
+type Registry struct {
+	URL                string // may hold a user and a password
+	Username, Password string
+	CAFile             string // empty: the system's certificates
+	// Timeout is how long after the start of a lookup readers wait for it. Zero is until it ends.
+	Timeout time.Duration
+}
+
+// UseRegistry sets the registry, without connecting to it. It must be called before Decode.
+func (s *Schemas) UseRegistry(r Registry) (err error) {
+	s.registry, err = newRegistry(r)
+	return err
+}
+
+// AllTopics stands for every topic that has no schema file of its own.
+const AllTopics = ""
+
+// UseFile binds a schema file to the full name of a topic. messageType chooses among the messages of a Protobuf file.
+// It must be called before Decode.
+func (s *Schemas) UseFile(topic, path, messageType string) error {
+	if s.files[topic] != nil {
+		return fmt.Errorf("topic %q has a schema file already", topic)
+	}
+	loaded, err := loadFile(path, messageType)
+	if err == nil {
+		s.files[topic] = loaded
+	}
+	return err
+}
+
+// Decode decodes a value of a topic. It may wait for the registry. The result shares no memory with the value.
+func (s *Schemas) Decode(ctx context.Context, topic string, value []byte) Decoded {
+	id, body, err := new(sr.ConfluentHeader).DecodeID(value)
+	framed := err == nil && id > 0 // Many binary numbers begin with five zeros, and no registry gives out the id 0.
+	file := cmp.Or(s.files[topic], s.files[AllTopics])
+	if file != nil {
+		// Avro without an id can begin with a zero too, so the whole value is tried first.
+		if d := s.run(ctx, file, value, false); d.Err == nil || !framed {
+			return d
+		}
+	}
+	switch {
+	case framed && s.registry != nil:
+		found, err := s.registry.schema(ctx, topic, id)
+		if err != nil {
+			return Decoded{Format: Unknown, Err: fmt.Errorf("schema id %d: %w", id, err)}
+		}
+		return s.run(ctx, found, body, true)
+	case framed && file != nil:
+		return s.run(ctx, file, body, true)
+	case framed:
+		if d := s.run(ctx, numbered{}, body, true); d.JSON != nil {
+			return d
+		}
+		return Decoded{Format: Unknown, Err: fmt.Errorf("the value seems to begin with schema id %d, but neither a schema registry nor a schema file is set", id)}
+	case s.RequireSchema || jsonscan.IsText(value) || !isMessage(value):
+		return Decoded{}
+	}
+	return s.run(ctx, numbered{}, value, false)
+}
+
+// DecodeKey decodes a key that begins with the id of a schema in the registry. Binary numbers can look like that too,
+// so a key that fails is left alone, and only an outage of the registry or the end of ctx is an error.
+func (s *Schemas) DecodeKey(ctx context.Context, topic string, key []byte) Decoded {
+	id, body, err := new(sr.ConfluentHeader).DecodeID(key)
+	if err != nil || id <= 0 || s.registry == nil {
+		return Decoded{}
+	}
+	// The failures of keys are counted apart, so that they do not stop the lookups for the topic's values.
+	found, err := s.registry.schema(ctx, topic+" keys", id)
+	if err == nil {
+		if d := s.run(ctx, found, body, true); d.Err == nil {
+			return d
+		}
+	}
+	if err = cmp.Or(ctx.Err(), err); IsOutage(err) || ctx.Err() != nil {
+		return Decoded{Format: Unknown, Err: fmt.Errorf("schema id %d of the key: %w", id, err)}
+	}
+	return Decoded{}
+}
+
+// Record is the result for the key and the value of a record.
+type Record struct{ Key, Value Decoded }
+
+func (s *Schemas) run(ctx context.Context, with schema, value []byte, framed bool) (d Decoded) {
+	if len(value) > valueMax {
+		return Decoded{Format: Unknown, Err: errLongValue}
+	}
+	select {
+	case s.decoding <- struct{}{}:
+	case <-ctx.Done():
+		return Decoded{Format: Unknown, Err: ctx.Err()}
+	}
+	defer func() { <-s.decoding }()
+	return with.decode(value, framed)
+}
+
+// budget counts the fields and elements of a value, before a library allocates them.
+type budget struct{ items int }
+
+func (b *budget) spend(items, depth int) error {
+	switch b.items += items; {
+	case b.items > itemsMax:
+		return errManyItems
+	case depth > depthMax:
+		return errDeep
+	}
+	return nil
+}
+
+// brief shortens the error of a library, which can quote much of its input.
+func brief(err error) error {
+	const most = 300
+	if text := err.Error(); len(text) > most {
+		return errors.New(strings.ToValidUTF8(text[:most], "") + "...")
+	}
+	return err
+}

@@ -1,0 +1,165 @@
+package compaction
+
+import (
+	"errors"
+	"slices"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
+	"galgo/internal/partition"
+	"galgo/internal/storage/disk"
+	"galgo/internal/storage/segment"
+)
+
+// Config holds the resources of a pass.
+type Config struct {
+	Memory int            // bytes for the hashes of keys
+	Salt   [saltSize]byte // of the hashes; unguessable
+	Disk   disk.Disk
+	Spill  string // name of the temporary file for the hashes that exceed Memory; if empty, they cause ErrNeedsSpill
+	// CheckSpace returns an error unless the disk has room for this many more bytes.
+	CheckSpace func(bytes uint64) error
+}
+
+// ErrNeedsSpill means that a pass has more keys than its memory takes, and no temporary file.
+var ErrNeedsSpill = errors.New("the keys do not fit into memory")
+
+// Marker finds the obsolete messages of a pass.
+//
+// It reads the dirty segments first, and keeps the newest message of each key in a table. The clean segments have each
+// key once at most, so their messages only have to be looked up. If the table overflows, all keys go to a spill instead,
+// and are compared part by part at the end.
+type Marker struct {
+	cfg      Config
+	work     partition.Cleaning
+	inputs   []input
+	obsolete bitmap
+
+	reader reader
+	hasher hasher
+	record record.Record
+	table  keyTable
+	spill  *spill // nil unless the table has overflowed
+
+	// Tombstones reports whether the dirty segments have a tombstone, and Keyless counts their messages without a key.
+	Tombstones bool
+	Keyless    uint64
+}
+
+// NewMarker returns the marker of a pass. It does no I/O.
+func NewMarker(work partition.Cleaning, cfg Config) *Marker {
+	m := &Marker{cfg: cfg, work: work, reader: reader{generation: work.Generation}, hasher: hasher{cfg.Salt[:]}, table: newKeyTable(cfg.Memory)}
+	number := uint32(0)
+	for _, s := range work.Segments {
+		m.inputs = append(m.inputs, input{s, number, number + uint32(s.Messages())})
+		number += uint32(s.Messages())
+	}
+	m.obsolete = newBitmap(number)
+	order := slices.Concat(m.inputs[work.Clean:], m.inputs[:work.Clean])
+	m.reader.start(slices.DeleteFunc(order, func(in input) bool { return work.OnlyAborted && len(work.Aborted.Within(in.Base, in.Last+1)) == 0 }))
+	return m
+}
+
+// Next returns the position from which Read reads, or false if all segments are read. It passes over the segments below
+// the offset low, which retention has dropped.
+func (m *Marker) Next(low uint64) (segment.Position, bool) {
+	for len(m.reader.left) > 0 && m.reader.left[0].Last < low {
+		m.reader.start(m.reader.left[1:])
+	}
+	return m.reader.at, len(m.reader.left) > 0
+}
+
+// Read reads some messages from the segment that Next has returned.
+func (m *Marker) Read(from Source) error {
+	dirty := m.work.Clean < len(m.inputs) && m.reader.at.Base >= m.inputs[m.work.Clean].Base
+	return m.reader.step(from, func(stored batch.Batch, number uint32) error {
+		aborted := !stored.IsBlock() && m.work.Aborted.Has(stored.BaseOffset())
+		for i := uint32(0); aborted && i < stored.Messages(); i++ {
+			m.obsolete.add(number + i)
+		}
+		if aborted || m.work.OnlyAborted { // An aborted message must not replace the committed one of its key.
+			return nil
+		}
+		return m.reader.eachBatch(stored, number, func(b batch.Batch, number uint32) (err error) {
+			for it := b.Frames(); it.Next() && err == nil; number++ {
+				err = m.add(it.Frame(), b.BaseOffset()+uint64(it.Frame().OffsetDelta()), number, dirty)
+			}
+			return err
+		})
+	})
+}
+
+func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) error {
+	if offset < m.work.DeletedBelow && offset != m.work.Newest {
+		m.obsolete.add(number)
+		return nil
+	}
+	if m.record.Read(f.UserHeaders()); m.record.Key == nil {
+		if dirty {
+			m.Keyless++
+		}
+		return nil
+	}
+	if m.record.Null && len(f.Payload()) == 0 {
+		m.Tombstones = m.Tombstones || dirty
+		if offset < m.work.TombstonesBelow && offset != m.work.Newest {
+			m.obsolete.add(number)
+		}
+	}
+	h := m.hasher.sum(m.record.Key)
+	if !dirty && m.spill == nil {
+		if m.table.find(h).next != 0 {
+			m.obsolete.add(number)
+		}
+		return nil
+	}
+	if m.table.put(entry{h.slot, h.part, number + 1}, m.obsolete); !m.table.full() {
+		return nil
+	}
+	return m.spillTable()
+}
+
+func (m *Marker) spillTable() (err error) {
+	if m.cfg.Spill == "" {
+		return ErrNeedsSpill
+	}
+	messages := m.inputs[len(m.inputs)-1].end
+	if m.spill == nil {
+		if err := m.cfg.CheckSpace(uint64(messages) * entrySize); err != nil {
+			return err
+		}
+		if m.spill, err = newSpill(m.cfg.Disk, m.cfg.Spill, messages, &m.table); err != nil {
+			m.spill = nil
+			return err
+		}
+	}
+	if err := m.cfg.CheckSpace(uint64(m.table.used) * entrySize); err != nil {
+		return err
+	}
+	return m.spill.take(&m.table)
+}
+
+// Merge follows the last Read. It compares one part of the spilled keys, and reports whether the marks are complete.
+func (m *Marker) Merge() (complete bool, err error) {
+	if m.spill == nil || len(m.spill.parts) == 0 {
+		return true, m.Close()
+	}
+	if m.table.used > 0 {
+		return false, m.spillTable()
+	}
+	return false, m.spill.mergeNext(&m.table, m.obsolete)
+}
+
+// Close frees the table and the buffers, and removes the spill. The marks stay.
+func (m *Marker) Close() error {
+	s := m.spill
+	m.reader.expander = compression.Expander{}
+	if m.table, m.spill = (keyTable{}), nil; s == nil {
+		return nil
+	}
+	return errors.Join(s.file.Close(), RemoveSpill(m.cfg.Disk, m.cfg.Spill))
+}
+
+// Bytes returns the stored bytes that were read.
+func (m *Marker) Bytes() uint64 { return m.reader.bytes }

@@ -1,0 +1,161 @@
+package compaction
+
+import (
+	"math"
+	"slices"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/partition"
+	"galgo/internal/storage/segment"
+)
+
+const (
+	// blockSizeMax is the uncompressed size at which a block ends. A poll decompresses a whole block.
+	blockSizeMax = 256 << 10
+	// A batch of at least aloneBytes starts a new block, whatever it keeps, so that no block exceeds segment.RecordMax.
+	aloneBytes = 8 << 20
+	// A segment is small if it has less than 1/smallFraction of the segment size.
+	smallFraction = 8
+)
+
+// Run rewrites some consecutive segments as one.
+type Run struct {
+	marker *Marker
+	inputs []input
+	reader reader
+
+	block     compression.BlockBuilder
+	blockSize int
+	// The block covers the offsets from..end-1, and time is the timestamp of their last batch.
+	from, end, time uint64
+	partition       uint64
+
+	records []batch.Batch // of the current step
+	left    uint64        // estimate of the bytes that are still to be written
+}
+
+// NextRun returns the first run at or after an offset, or nil if there is none. The marks must be complete.
+//
+// A run has segments that lose messages, and small ones. Without joins, a partition would collect a segment for each
+// time that its active segment was sealed.
+func (m *Marker) NextRun(from uint64) *Run {
+	first, _ := slices.BinarySearchFunc(m.inputs, from, func(in input, from uint64) int {
+		if in.Base < from {
+			return -1
+		}
+		return 1
+	})
+	for left := m.inputs[first:]; len(left) > 0; left = left[1:] {
+		n, size := m.joinable(left)
+		if n > 1 || m.obsoleteIn(&left[0]) > 0 {
+			r := &Run{marker: m, inputs: left[:n], reader: reader{generation: m.work.Generation}, from: left[0].Base, end: left[0].Base, left: size}
+			r.blockSize = int(min(m.work.SegmentSize/smallFraction, blockSizeMax))
+			r.reader.start(r.inputs)
+			return r
+		}
+	}
+	return nil
+}
+
+func (m *Marker) obsoleteIn(in *input) uint32 { return m.obsolete.count(in.first, in.end) }
+
+// joinable returns how many of the first segments to rewrite together, and an estimate of the result's size.
+func (m *Marker) joinable(segments []input) (n int, size uint64) {
+	for ; n < min(len(segments), partition.RewriteInputsMax); n++ {
+		in := &segments[n]
+		lost, all := uint64(m.obsoleteIn(in)), uint64(in.end-in.first)
+		kept := in.Size - uint64(float64(in.Size)*float64(lost)/float64(max(all, 1)))
+		if lost == 0 && in.Size >= m.work.SegmentSize/smallFraction {
+			break
+		}
+		if period := m.work.JoinPeriod; n > 0 && (size+kept > m.work.SegmentSize || period > 0 && in.Time/period != segments[0].Time/period) {
+			break
+		}
+		size += kept
+	}
+	return n, size
+}
+
+// Begin returns the operation that starts the run.
+func (r *Run) Begin() partition.Rewrite {
+	begin := partition.Rewrite{Generation: r.reader.generation, Base: r.inputs[0].Base}
+	for _, in := range r.inputs {
+		begin.Inputs = append(begin.Inputs, segment.Input{Last: in.Last, Edition: in.Edition})
+	}
+	return begin
+}
+
+// End returns the offset after the run.
+func (r *Run) End() uint64 { return r.inputs[len(r.inputs)-1].Last + 1 }
+
+// Removed returns the number of messages that the run removes.
+func (r *Run) Removed() uint64 {
+	return uint64(r.marker.obsolete.count(r.inputs[0].first, r.inputs[len(r.inputs)-1].end))
+}
+
+// Bytes returns the stored bytes that were read.
+func (r *Run) Bytes() uint64 { return r.reader.bytes }
+
+// Next returns the position from which Read reads, or false after the last record.
+func (r *Run) Next() (segment.Position, bool) { return r.reader.at, len(r.reader.left) > 0 }
+
+// Read reads some messages from the segment that Next has returned. It returns the records of the new segment that
+// they complete, which may be none.
+func (r *Run) Read(from Source) ([]batch.Batch, error) {
+	r.records = nil
+	err := r.marker.cfg.CheckSpace(r.left)
+	if err == nil {
+		err = r.reader.step(from, r.add)
+	}
+	if err == nil && len(r.reader.left) == 0 {
+		err = r.endBlock()
+	}
+	return r.records, err
+}
+
+// add takes the next record. A large one that loses nothing is copied, so that a compressed batch stays as its producer
+// has sent it. No record is divided between blocks, because the timestamps of records must differ.
+func (r *Run) add(b batch.Batch, number uint32) error {
+	obsolete, size := r.marker.obsolete, len(b)
+	if b.IsCompressed() {
+		c, _ := b.Compressed()
+		size = int(c.PlainSize)
+	}
+	kept := b.Messages() - obsolete.count(number, number+b.Messages())
+	copies, end := kept == b.Messages() && size >= r.blockSize/4, b.BaseOffset()+uint64(b.MessageCount())
+	added := size * int(kept) / int(max(b.Messages(), 1))
+	full := r.block.Size() > 0 && kept > 0 && (r.block.Size()+added > r.blockSize || b.PolledSize() >= aloneBytes)
+	if copies || full || end-r.from > math.MaxUint32 {
+		if err := r.endBlock(); err != nil {
+			return err
+		}
+	}
+	r.end, r.time, r.partition = end, b.BaseTimestamp(), b.PartitionID()
+	switch {
+	case copies:
+		r.emit(b)
+	case kept > 0:
+		return r.reader.eachBatch(b, number, func(b batch.Batch, number uint32) error {
+			r.block.Add(b, func(i uint32) bool { return !obsolete.has(number + i) })
+			return nil
+		})
+	}
+	return nil
+}
+
+// endBlock emits the block, unless it covers no offset.
+func (r *Run) endBlock() error {
+	if r.end == r.from {
+		return nil
+	}
+	b, err := r.block.Finish(r.partition, r.from, uint32(r.end-r.from), r.time)
+	if err == nil {
+		r.emit(b)
+	}
+	return err
+}
+
+func (r *Run) emit(b batch.Batch) {
+	r.records, r.from, r.left = append(r.records, b), r.end, r.left-min(r.left, uint64(len(b)))
+}
