@@ -336,7 +336,7 @@ func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply))
 	if view.Level() < schema.Level3 {
 		req.Generation = 0 // A node of the first release forwards a message count in its place.
 	}
-	if i := e.shardOf(req.Group); !e.dataLoops[i].Post(e.data[i].Sending(&req, done)) {
+	if i := e.shardOf(req.Group); !e.dataLoops[i].Post(e.data[i].PrepareSend(&req, done)) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 	}
 }

@@ -47,12 +47,12 @@ const transferWindow = 32 << 20
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
 // gatherConfig returns the value for data.Config.Gather, after the metadata is recovered.
-func (o *Options) gatherConfig(e *Engine) data.GatherConfig {
+func (e *Engine) gatherConfig(o *Options) data.GatherConfig {
 	if o.Gather != nil {
 		return *o.Gather
 	}
 	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
-	c := data.GatherConfig{Allowed: func() bool { return e.View().Level() >= schema.Level5 }, LevelKnown: s.Head == s.CommitMin}
+	c := data.GatherConfig{Allowed: e.hasLevel5, LevelKnown: s.Head == s.CommitMin}
 	// Whoever has raised write_once_from has a disk with slow syncs.
 	if p := o.Config.Partition; p.WriteOnce && p.WriteOnceFrom <= config.Default().Partition.WriteOnceFrom {
 		c.From = segment.GatherFloor
@@ -298,6 +298,8 @@ func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 	return uint64(max(int(backend.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
 
+func (e *Engine) hasLevel5() bool { return e.View().Level() >= schema.Level5 }
+
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {
 	c, l := o.Config, o.Loop()
 	var sh *data.Shard
@@ -315,7 +317,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		MayMoveStaged: func() bool { return e.View().Level() >= schema.Level5 }, Gather: o.gatherConfig(e),
+		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -389,7 +391,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // histories returns data.Config.Histories.
 func (o *Options) histories(e *Engine) *data.Histories {
-	h := &data.Histories{Enabled: func() bool { return e.View().Level() >= schema.Level5 }, Cache: o.cache.ID, Gap: partition.GapSize}
+	h := &data.Histories{Enabled: e.hasLevel5, Cache: o.cache.ID, Gap: partition.GapSize}
 	if gap := o.Gap; gap > 0 {
 		h.Gap = func(_, _ uint64) uint64 { return gap }
 	}

@@ -187,3 +187,7 @@ func encrypted(t testing.TB) {
 func peersOf(node membership.NodeID, nodes int) func() membership.NodeSet {
 	return func() membership.NodeSet { return membership.All(nodes).Set().Without(node) }
 }
+
+func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	d.PrepareSend(&req, done)()
+}

@@ -24,8 +24,9 @@ type send struct {
 
 var sends sync.Pool
 
-// Sending returns a function that does what Send does, and must run once at most. Any goroutine may call Sending.
-func (d *Shard) Sending(req *partition.SendRequest, done func(partition.SendReply)) func() {
+// PrepareSend returns a function that appends a batch to a partition, and calls done exactly once. It must run on the event
+// loop, once at most. Any goroutine may call PrepareSend.
+func (d *Shard) PrepareSend(req *partition.SendRequest, done func(partition.SendReply)) func() {
 	s, _ := sends.Get().(*send)
 	if s == nil {
 		s = new(send)
@@ -33,11 +34,6 @@ func (d *Shard) Sending(req *partition.SendRequest, done func(partition.SendRepl
 	}
 	s.d, s.req, s.done = d, *req, done
 	return s.run
-}
-
-// Send appends a batch to a partition. It calls done exactly once, on the event loop.
-func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	d.Sending(&req, done)()
 }
 
 // reply ends the send, which must not be used afterwards.
