@@ -156,7 +156,7 @@ func TestRetentionMeetsAPurge(t *testing.T) {
 		data := g.engine.data[0]
 		data.Purge(vsr.GroupID(group), 1, func() {})
 		for range 3 { // a sealed segment and an open one, after the purge
-			data.Send(partition.SendRequest{Group: group, Batch: batchOf(big("n", 600<<10))}, func(partition.SendReply) {})
+			data.PrepareSend(&partition.SendRequest{Group: group, Batch: batchOf(big("n", 600<<10))}, func(partition.SendReply) {})()
 		}
 		data.Retain(rule)
 	})
