@@ -22,6 +22,8 @@ type strayKeys struct {
 	name   string
 	topic  topicKey
 	wanted map[string]bool // nil means all keys
+	// unsearched is called in place of a search if the server does not say whether the topic is compacted. Nil assumes that it is.
+	unsearched func()
 
 	suspects
 	holders    map[string][]uint32
@@ -125,7 +127,10 @@ func (s *strayKeys) findSuspects(ctx context.Context) (suspects, error) {
 		return found, err
 	}
 	if found.Compacted, err = isCompacted(ctx, s.client, s.topic); refused(err, galgo.CodeUnauthorized) {
-		found.Compacted, err = s.wanted != nil, nil // An older server does not tell this user, and only DeleteKeys implies it.
+		found.Compacted, err = s.unsearched == nil, nil // An older server does not tell this user.
+		if !found.Compacted {
+			s.unsearched()
+		}
 	}
 	if found.Compacted {
 		found.Suspects = idsBelow(ref.Partitions)

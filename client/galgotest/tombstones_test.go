@@ -163,9 +163,15 @@ func TestOnlyDeleteKeysAssumesCompactionAtAnOlderServer(t *testing.T) {
 		})
 	}))
 	s.everywhere(1, "a")
-	w := client.NewWriter(c, client.WriterConfig{Topic: orders})
-	s.must(w.Write(t.Context(), tombstone("a")))
+	var warned []string
+	w := client.NewWriter(c, client.WriterConfig{Topic: orders, OnUnsearched: func(topic string) { warned = append(warned, topic) }})
+	for range 2 {
+		s.must(w.Write(t.Context(), tombstone("a")))
+	}
 	s.must(w.Close(t.Context()))
+	if !slices.Equal(warned, []string{orders}) {
+		t.Errorf("the writer has warned of %q", warned)
+	}
 	s.wantHolders("a", 2)
 	_, err = c.Admin().DeleteKeys(t.Context(), orders, tombstone("a"))
 	s.must(err)
