@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testutil/testenv"
 )
 
 // memberless is a group that only commits.
@@ -183,6 +184,54 @@ func TestBatchedCommitsEndWithATimeoutOrAStop(t *testing.T) {
 		r.stop()
 		if wantRefused(results...); time.Since(start) > 0 {
 			t.Errorf("the stop has taken %v", time.Since(start))
+		}
+	})
+}
+
+func ask[M groups.Membership](t *testing.T, c *groups.Coordinator[M], group string) {
+	t.Helper()
+	if _, refusal, _ := groups.Do(t.Context(), c, group, func(_ *groups.Host[M], respond func(bool)) { respond(true) }); refusal != 0 {
+		t.Fatalf("group %s gets the refusal %d", group, refusal)
+	}
+}
+
+func TestUnknownGroupsDoNotFillTheCoordinator(t *testing.T) {
+	testenv.Long(t)
+	synctest.Test(t, func(t *testing.T) {
+		r := newCoordinatorRig(t)
+		for i := range metadata.CoordinatedGroupsMax + 1 {
+			ask(t, r.coordinator, fmt.Sprint(i))
+		}
+	})
+}
+
+// crowded is a large group.
+type crowded struct {
+	memberless
+	tick func()
+}
+
+func (g crowded) Tick()                     { g.tick() }
+func (crowded) Idle() bool                  { return false }
+func (crowded) Size() (int, metadata.Actor) { return 1000, metadata.Actor{} }
+
+func TestALargeGroupDoesNotDelayTheTicksOfOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun, ticking, release := time.Now(), make(chan struct{}, 2), make(chan struct{})
+		c := groups.NewCoordinator(newRig(t).broker.Groups(), func(*groups.Host[crowded], uint32, []byte) crowded {
+			return crowded{tick: func() {
+				if time.Since(begun) > 0 { // Earlier ticks belong to the requests.
+					ticking <- struct{}{}
+					<-release
+				}
+			}}
+		})
+		defer c.Start()()
+		defer close(release)
+		ask(t, c, "a")
+		ask(t, c, "b")
+		if time.Sleep(time.Second); len(ticking) != 2 {
+			t.Errorf("%d of 2 groups have begun their tick", len(ticking))
 		}
 	})
 }

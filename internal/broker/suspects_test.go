@@ -1,6 +1,8 @@
 package broker_test
 
 import (
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -13,9 +15,8 @@ import (
 	"galgo/internal/partition"
 )
 
-func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) { synctest.Test(t, failBarriers) }
-
-func failBarriers(t *testing.T) {
+// newCompactedRig has a compacted topic of three partitions.
+func newCompactedRig(t *testing.T) *rig {
 	r := newRig(t)
 	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	options, err := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.StringValue("true")}})
@@ -24,6 +25,13 @@ func failBarriers(t *testing.T) {
 	}
 	r.node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	r.node.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Name: "t", Partitions: 3, Options: options})
+	return r
+}
+
+func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) { synctest.Test(t, failBarriers) }
+
+func failBarriers(t *testing.T) {
+	r := newCompactedRig(t)
 	barriers, failUntil := 0, 4
 	r.node.OnBarrier = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
 		barriers++
@@ -49,5 +57,22 @@ func failBarriers(t *testing.T) {
 	r.node.Stale.Store(true)
 	if _, code := find(); !code.Retriable() {
 		t.Errorf("with outdated metadata: %v", code)
+	}
+}
+
+func TestASearchGoesOnAfterAPartitionHasUsedUpItsBytes(t *testing.T) {
+	r, barriers := newCompactedRig(t), 0
+	s := r.signedIn(r.conn, galgo.ClientID{1})
+	r.send(s, galgo.ToPartition(0), 0, strings.Repeat("x", 16<<20)) // One check reads 16 MiB.
+	r.send(s, galgo.ToPartition(1), 0, "a")
+	r.node.OnBarrier = func(partition.OffsetRequest, func(partition.OffsetReply)) bool { barriers++; return false }
+	q := r.conn.QueryNode(t.Context(), s)
+	check, code := broker.FindSuspects(q, stream, topic, fetch.KeySearch{Ends: []uint64{1, 1, 0}})
+	if !check.More || !slices.Equal(check.Ends, []uint64{0, 1, 0}) {
+		t.Fatalf("after the first partition: %+v, %v", check, code)
+	}
+	barriers = 0
+	if check, code = broker.FindSuspects(q, stream, topic, fetch.KeySearch{Ends: check.Ends}); !check.Complete || barriers != 1 {
+		t.Errorf("after %d barriers for the one partition that is left: %+v, %v", barriers, check, code)
 	}
 }

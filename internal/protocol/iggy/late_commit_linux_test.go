@@ -1,6 +1,8 @@
 package iggy
 
 import (
+	"context"
+	"crypto/tls"
 	"net"
 	"sync"
 	"testing"
@@ -8,6 +10,7 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // duringNextPoll calls do while the node has the next poll, and returns a channel that is closed afterwards.
@@ -20,10 +23,33 @@ func (c *carried) duringNextPoll(do func()) <-chan struct{} {
 	return done
 }
 
+// tappedListener hands out the server's end of each connection.
+type tappedListener struct {
+	transport.Listener
+	opened chan<- transport.Conn
+}
+
+func (l tappedListener) Accept() (transport.Incoming, error) {
+	in, err := l.Listener.Accept()
+	return tappedIncoming{in, l.opened}, err
+}
+
+type tappedIncoming struct {
+	transport.Incoming
+	opened chan<- transport.Conn
+}
+
+func (in tappedIncoming) Open(ctx context.Context) (transport.Conn, error) {
+	conn, err := in.Incoming.Open(ctx)
+	in.opened <- conn
+	return conn, err
+}
+
 func TestASmallPollWhoseClientHasLeftCommitsNothing(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, over carrier) {
-		if over.kind == wire.TransportQUIC {
-			t.Skip("a close returns before the server knows of it")
+		listen, opened := over.listen, make(chan transport.Conn, 2)
+		over.listen = func(t testing.TB, secure *tls.Config) transport.Listener {
+			return tappedListener{listen(t, secure), opened}
 		}
 		c := overCarrier(t, over)
 		staying, leaving := c.signedIn(), c.signedIn()
@@ -31,7 +57,15 @@ func TestASmallPollWhoseClientHasLeftCommitsNothing(t *testing.T) {
 		staying.sendTo(0, "a")
 		both := len(staying.mustRead(wire.CommandGetClients, nil))
 		sent := make(chan struct{})
-		left := c.duringNextPoll(func() { <-sent; leaving.conn.Close() })
+		_, served := <-opened, <-opened
+		left := c.duringNextPoll(func() {
+			<-sent
+			leaving.conn.Close()
+			// Over QUIC a close returns before the server knows of it.
+			for begun := time.Now(); over.kind == wire.TransportQUIC && !transport.IsBehind(served) && time.Since(begun) < 10*time.Second; {
+				time.Sleep(time.Millisecond)
+			}
+		})
 		leaving.send(leaving.commandHeader(wire.CommandPollMessages), committing)
 		close(sent)
 		<-left
