@@ -102,7 +102,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		} else if ok && !view.IsRestoring(t) {
 			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
 		}
-		r.GroupsExpire = ok && t.GroupsExpire
+		r.GroupsExpire = ok && t.CreatedAtLevel5
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers

@@ -194,7 +194,7 @@ func (r *reader) topic(stream, topicsMax uint32, level schema.Level) *Topic {
 	t.CreatedAt = r.u64()
 	if level >= schema.Level5 {
 		flags := r.u8()
-		t.GroupsExpire, t.LostEpochs = flags&topicGroupsExpire != 0, flags&topicLostEpochs != 0
+		t.CreatedAtLevel5, t.LostEpochs = flags&topicCreatedAtLevel5 != 0, flags&topicLostEpochs != 0
 		if flags != t.flags() {
 			r.fail(ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
 		}

@@ -267,13 +267,13 @@ func (r *Reply) append(b []byte) []byte {
 }
 
 const (
-	topicGroupsExpire = 1 << iota
+	topicCreatedAtLevel5 = 1 << iota
 	topicLostEpochs
 )
 
 func (t *Topic) flags() (flags uint8) {
-	if t.GroupsExpire {
-		flags |= topicGroupsExpire
+	if t.CreatedAtLevel5 {
+		flags |= topicCreatedAtLevel5
 	}
 	if t.LostEpochs {
 		flags |= topicLostEpochs

@@ -130,7 +130,7 @@ func (s *Server) builtInDefault(t *metadata.Topic, name string) string {
 
 // plannedTopic stands for a topic that would be created now.
 func plannedTopic(view *metadata.View, o schema.TopicOptions, partitions uint32) *metadata.Topic {
-	return &metadata.Topic{Options: o, Partitions: partitions, GroupsExpire: view.Level() >= schema.Level5}
+	return &metadata.Topic{Options: o, Partitions: partitions, CreatedAtLevel5: view.Level() >= schema.Level5}
 }
 
 func topicDocumentation(name string) string {

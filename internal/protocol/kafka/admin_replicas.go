@@ -59,7 +59,7 @@ type reassignedTopic struct {
 
 // isStrict reports whether the topic was created from level 5 on, by a client of Kafka or of another protocol.
 func (t *reassignedTopic) isStrict() bool {
-	return t.Topic.Options.Configs.FollowsDefaults() || t.Topic.GroupsExpire
+	return t.Topic.Options.Configs.FollowsDefaults() || t.Topic.CreatedAtLevel5
 }
 
 // alterReassignments moves partitions from level 4 on. In a topic from level 5 on, an assignment reads back as it was given, or
@@ -166,11 +166,22 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	return apiError{}
 }
 
-// tolerate turns the refusals of tolerated assignments into a warning.
+// isTolerable reports whether a code is a definite refusal by a rule that came with level 5. After any other error the
+// assignment may still take effect, or would at a retry, so the client must learn of it.
+func isTolerable(code int16) bool {
+	switch code {
+	case kerr.InvalidReplicationFactor.Code, kerr.InvalidReplicaAssignment.Code, kerr.InvalidConfig.Code,
+		kerr.ReassignmentInProgress.Code, kerr.ClusterAuthorizationFailed.Code, kerr.TopicAuthorizationFailed.Code:
+		return true
+	}
+	return false
+}
+
+// tolerate turns the definite refusals of tolerated assignments into a warning.
 func (all *reassignments) tolerate(t reassignedTopic) {
 	var reason *string
 	for _, result := range t.tolerated {
-		if result.ErrorCode != 0 {
+		if isTolerable(result.ErrorCode) {
 			reason = cmp.Or(result.ErrorMessage, new(kerr.ErrorForCode(result.ErrorCode).Error()))
 			result.ErrorCode, result.ErrorMessage = 0, nil
 		}

@@ -71,7 +71,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 // defaultTimeAhead returns the default of message.timestamp.after.max.ms. Topics from before level 5 have no limit, because
 // their producers may rely on that.
 func defaultTimeAhead(t *metadata.Topic) uint64 {
-	if createdAtLevel5 := t.GroupsExpire; createdAtLevel5 {
+	if t.CreatedAtLevel5 {
 		return uint64(time.Hour.Milliseconds())
 	}
 	return math.MaxInt64
