@@ -14,6 +14,7 @@ import (
 
 	"galgo"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/clock"
 )
 
 // Delays between attempts to connect. The first attempt has none.
@@ -115,7 +116,7 @@ func (c *connector) run(ctx context.Context, l *serverConn) {
 			r.at = e.other
 		}
 		if time.Since(start) > reconnectDelayMax {
-			r.delay = 0
+			r.delay.Reset()
 		}
 		if l, err = c.reconnect(ctx, &r); err != nil {
 			c.pending.fail(err)
@@ -227,17 +228,17 @@ func (c *connector) checkLiveness(l *serverConn) error {
 // the delay, so the client does not flood a server that accepts and then closes connections.
 type redial struct {
 	at    int           // index of the next address, modulo their number
-	delay time.Duration // before the next attempt
+	delay clock.Backoff // before the next attempt
 }
 
 // reconnect tries the addresses in turn until it has a connection. It gives up with ErrClosed when
 // ctx is done, or with the error of a server that permanently refuses the client.
 func (c *connector) reconnect(ctx context.Context, r *redial) (*serverConn, error) {
 	for {
-		if sleep(ctx, jitter(r.delay)) != nil {
+		if sleep(ctx, jitter(r.delay.Last())) != nil {
 			return nil, ErrClosed
 		}
-		r.delay = min(max(2*r.delay, reconnectDelayMin), reconnectDelayMax)
+		r.delay.Next(reconnectDelayMin, reconnectDelayMax)
 		l, err := c.connect(ctx, c.opts.addresses[r.at%len(c.opts.addresses)])
 		if err == nil {
 			return l, nil

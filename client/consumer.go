@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/api/bookmark"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/clock"
 )
 
 // Defaults of a Consumer.
@@ -103,7 +104,8 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 			return nil, err
 		}
 	}
-	for delay := pollDelayMin; ; delay = min(2*delay, k.spec.PollInterval) {
+	var backoff clock.Backoff
+	for {
 		if err := retryOutages(ctx, k.spec.OnOutage, k.poll); err != nil {
 			return nil, err
 		}
@@ -112,7 +114,7 @@ func (k *Consumer) Next(ctx context.Context) (*Batch, error) {
 			k.advance()
 			return &k.batch, nil
 		}
-		if err := k.waiter.pause(ctx, k.awaited(), min(delay, k.spec.PollInterval)); err != nil {
+		if err := k.waiter.pause(ctx, k.awaited(), backoff.Next(pollDelayMin, k.spec.PollInterval)); err != nil {
 			return nil, err
 		}
 	}

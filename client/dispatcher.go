@@ -9,6 +9,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/clock"
 )
 
 // Bounds of the backoff before a retry that the server has requested.
@@ -151,7 +152,7 @@ func (d *dispatcher) releaseCall(k *call) {
 func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 	budget := time.NewTimer(d.retryBudget)
 	defer budget.Stop()
-	delay := retryDelayMin
+	var backoff clock.Backoff
 	var refusedSince time.Time
 	for {
 		a, err := d.await(ctx, k, budget.C)
@@ -183,10 +184,9 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 		if a.err == nil || a.final || !d.shouldRetry(k, a) {
 			return d.result(k, a)
 		}
-		if err := d.backOff(ctx, jitter(delay), budget.C); err != nil {
+		if err := d.backOff(ctx, jitter(backoff.Next(retryDelayMin, retryDelayMax)), budget.C); err != nil {
 			return d.result(k, response{err: d.pending.throttle.explain(fmt.Errorf("%w: %w", err, a.err))})
 		}
-		delay = min(2*delay, retryDelayMax)
 		if err := d.pending.submit(k); err != nil {
 			return d.result(k, response{err: fmt.Errorf("%w: %w", err, a.err)})
 		}

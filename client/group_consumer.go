@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/api/bookmark"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -89,7 +90,8 @@ func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 			return nil, err
 		}
 	}
-	for delay := pollDelayMin; ; delay = min(2*delay, k.spec.PollInterval) {
+	var backoff clock.Backoff
+	for {
 		found := false
 		err := retryOutages(ctx, k.spec.OnOutage, func(ctx context.Context) error {
 			err := k.refresh(ctx)
@@ -105,7 +107,7 @@ func (k *GroupConsumer) Next(ctx context.Context) (*Batch, error) {
 			k.waiter.misled = false
 			return &k.batch, nil
 		}
-		if err := k.waiter.pause(ctx, k.awaited(), min(delay, k.spec.PollInterval)); err != nil {
+		if err := k.waiter.pause(ctx, k.awaited(), backoff.Next(pollDelayMin, k.spec.PollInterval)); err != nil {
 			return nil, err
 		}
 	}

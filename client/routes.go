@@ -11,6 +11,7 @@ import (
 
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/clock"
 )
 
 // The pause before the routes of a topic are read again doubles from the first value to the second, for as long as they
@@ -46,7 +47,7 @@ type routes struct {
 type topicRoutes struct {
 	primaries []string // addresses by partition; empty for the main connection
 	due       time.Time
-	pause     time.Duration
+	pause     clock.Backoff
 	reading   bool
 }
 
@@ -125,7 +126,8 @@ func (r *routes) observe(k *call, a *response) {
 		if len(r.topics) >= topicsCachedMax {
 			clear(r.topics)
 		}
-		t = &topicRoutes{due: now.Add(routesPauseMin), pause: routesPauseMin}
+		t = new(topicRoutes)
+		t.due = now.Add(t.pause.Next(routesPauseMin, routesPauseMax))
 		r.topics[topic] = t
 	}
 	if !t.reading && now.After(t.due) {
@@ -175,9 +177,8 @@ func (r *routes) read(topic topicKey, t *topicRoutes) {
 	primaries := nodes.primaries(r.main.opts.transport)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	t.pause = min(2*t.pause, routesPauseMax)
 	if !slices.Equal(primaries, t.primaries) {
-		t.pause = routesPauseMin
+		t.pause.Reset()
 	}
-	t.primaries, t.due, t.reading = primaries, time.Now().Add(t.pause), false
+	t.primaries, t.due, t.reading = primaries, time.Now().Add(t.pause.Next(routesPauseMin, routesPauseMax)), false
 }

@@ -112,11 +112,7 @@ func (c *comparer) request(ctx context.Context, to membership.NodeID, blocks []s
 	for i, b := range blocks {
 		ranges[i] = b.blockRange
 	}
-	var cancel func()
-	sums, _ := clock.Await(ctx, c.clock, c.clock.Now().Add(replicaTimeout), func(done func([]byte)) {
-		cancel = c.cluster.Call(to, peer.Control, Subject, ranges.encode(), nil, func(b []byte, _ error) { done(slices.Clone(b)) })
-	})
-	cancel()
+	sums, _ := c.cluster.Call.Ask(ctx, c.clock, c.clock.Now().Add(replicaTimeout), to, peer.SubjectBackup, ranges.encode())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(sums) != sumSize*len(blocks) {

@@ -82,7 +82,7 @@ type Cluster struct {
 	Self     membership.NodeID
 	Replicas int
 	// Call sends a request to another node; see peer.Links.
-	Call func(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func(response []byte, err error)) (cancel func())
+	Call peer.Caller
 	// Responsive reports whether a node responds. Producers would otherwise wait for a silent one during every hold.
 	Responsive func(replica membership.NodeID) bool
 	Locator    Locator // nil if every node has every partition
@@ -208,7 +208,7 @@ func (c cutter) requestAll(ctx context.Context, req holdRequest, marks [][]repli
 				if marks != nil && len(marks[to]) > 0 {
 					request = markRequest{req.token, marks[to]}.encode()
 				}
-				cancels = append(cancels, c.cluster.Call(to, peer.Control, Subject, request, nil, func(b []byte, _ error) {
+				cancels = append(cancels, c.cluster.Call(to, peer.Control, peer.SubjectBackup, request, nil, func(b []byte, _ error) {
 					r, _ := decodeHoldResponse(b)
 					respond(r)
 				}))

@@ -32,9 +32,6 @@ type Replicas interface {
 	Contest(group uint64, from partition.Position, until uint64)
 }
 
-// Subject is the subject of the requests between nodes that a Holder serves.
-const Subject uint8 = 35
-
 // holdMax limits how long a node holds back its proposals, whatever it is asked.
 const holdMax = 2 * time.Second
 
@@ -67,7 +64,7 @@ func (h *Holder) isMarked(token uint64) bool {
 	return h.marked == token
 }
 
-// HandleCall serves a request with Subject. The response to a malformed one is empty.
+// HandleCall serves a request with peer.SubjectBackup. The response to a malformed one is empty.
 func (h *Holder) HandleCall(body []byte, respond func([]byte)) {
 	if req, err := decodeHoldRequest(body); err == nil {
 		h.serve(req, func(r holdResponse) { respond(r.encode()) })

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/cluster/peer"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
@@ -44,7 +45,7 @@ func TestGoldenMessages(t *testing.T) {
 	sums := sumRequest{{1, partition.Position{Generation: 2, Base: 3, Edition: 4, Pos: 5, Offset: 6}, 7}}
 	block := hex.EncodeToString(sums.encode()[1:])
 	for want, got := range map[string][]byte{
-		"23":                             {Subject},
+		"23":                             {peer.SubjectBackup},
 		"01" + "07" + zeros + "fa000000": holdRequest{7, 250 * time.Millisecond}.encode(),
 		"01" + "01000000" + "01" + zeros + "02000000" + "01000000" + "03" + zeros + "04" + zeros + "00" + zeros + "03" + "05" + zeros + "06000000" + "01000000": response.encode(),
 		"02" + "01" + zeros + "02" + zeros + "03" + zeros + "04" + zeros + "05" + zeros + "06" + zeros + "07" + zeros:                                           sums.encode(),

@@ -37,17 +37,13 @@ func (c Cluster) isRemote(group uint64) bool { return c.Locator != nil && c.Loca
 
 // call sends a request to another node, and returns its response, or nil if there is none.
 func (c cutter) call(ctx context.Context, to membership.NodeID, request []byte) []byte {
-	var cancel func()
-	response, _ := clock.Await(ctx, c.clock, c.deadline(), func(done func([]byte)) {
-		cancel = c.cluster.Call(to, peer.Control, Subject, request, nil, func(b []byte, _ error) { done(b) })
-	})
-	cancel()
+	response, _ := c.cluster.Call.Ask(ctx, c.clock, c.deadline(), to, peer.SubjectBackup, request)
 	return response
 }
 
 // notify sends a request whose response does not matter.
 func (c cutter) notify(to membership.NodeID, request []byte) {
-	c.cluster.Call(to, peer.Control, Subject, request, nil, func([]byte, error) {})
+	c.cluster.Call(to, peer.Control, peer.SubjectBackup, request, nil, func([]byte, error) {})
 }
 
 // chooseSources gives each partition that this node lacks to a member that responds.

@@ -13,7 +13,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/authn"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
@@ -48,7 +47,7 @@ type Broker struct {
 	registry    *registry
 	roundRobin  *roundRobin
 	detacher    *detacher
-	sharedLogin await.Signal // wakes the sessionReporter
+	sharedLogin clock.Signal // wakes the sessionReporter
 	warnings    warningLog
 	counters    Counters
 	rates       rateSamples
@@ -72,9 +71,9 @@ func New(o Options, node backend.Backend) *Broker {
 		limits:      limits.New(o.Logger, o.Clock),
 		registry:    newRegistry(),
 		roundRobin:  newRoundRobin(),
-		sharedLogin: await.NewSignal(),
+		sharedLogin: clock.NewSignal(),
 		gathers:     newTurns(gathersMax),
-		detacher:    &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: await.NewSignal()},
+		detacher:    &detacher{propose: node.Metadata, clock: o.Clock, log: o.Logger, wake: clock.NewSignal()},
 		warnings:    warningLog{log: o.Logger, clock: o.Clock},
 	}
 	b.audit = audit.New(audit.Config{Logger: o.Logger, Clock: o.Clock, View: node.View, Propose: node.Metadata, Node: sync.OnceValue(func() string { return nodeName(node) }), Warn: b.Warn})
@@ -186,7 +185,7 @@ type maintenance struct {
 	mu      sync.Mutex
 	servers int
 	stop    context.CancelFunc
-	running await.Tasks
+	running clock.Tasks
 }
 
 // Serve starts the maintenance of sessions. Each protocol server calls it, and calls done when it

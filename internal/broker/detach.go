@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
@@ -25,7 +24,7 @@ type detacher struct {
 	propose func(metadata.Request, func(metadata.Response))
 	clock   clock.Clock
 	log     *slog.Logger
-	wake    await.Signal
+	wake    clock.Signal
 
 	mu       sync.Mutex
 	queue    []detachRequest

@@ -9,7 +9,6 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -77,7 +76,7 @@ func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) (
 // passBarriers runs a backend.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
 func passBarriers(q *Query, t *metadata.Topic, partitions []uint32) (failed []uint32) {
 	var pending atomic.Int64
-	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), await.NewSignal()
+	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), clock.NewSignal()
 	pending.Store(int64(len(partitions)))
 	for i, id := range partitions {
 		finish := func(reply partition.OffsetReply) {

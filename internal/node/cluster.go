@@ -268,11 +268,11 @@ func (c *cluster) Deliver(m membership.Frame, done func()) {
 // HandleCall implements peer.Handler.
 func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []byte, answer func([]byte)) {
 	switch s, holder := c.services.Load(), c.holder.Load(); {
-	case subject == router.SubjectReport:
+	case subject == peer.SubjectReport:
 		c.serveReport(question, answer)
-	case subject == router.SubjectSurvey:
+	case subject == peer.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
-	case subject == backup.Subject && holder != nil:
+	case subject == peer.SubjectBackup && holder != nil:
 		holder.HandleCall(question, answer)
 	case s != nil:
 		s.HandleCall(from, subject, question, answer)

@@ -10,7 +10,6 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/cluster/router"
 	"galgo/internal/observe/problem"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
@@ -21,7 +20,7 @@ const (
 	reportTimeout = 2 * time.Second
 	// problemsTimeout limits the whole list. A scrape waits 3 s for it.
 	problemsTimeout = 2700 * time.Millisecond
-	// problemsRequest asks for a problem.Report, under router.SubjectReport. Earlier releases respond with an empty object,
+	// problemsRequest asks for a problem.Report, under peer.SubjectReport. Earlier releases respond with an empty object,
 	// or with no bytes.
 	problemsRequest = `{"problems":true}`
 )
@@ -94,17 +93,11 @@ func (f *problemFinder) allReports() reports {
 
 // reportOf returns nil unless another node responds in time.
 func (f *problemFinder) reportOf(id membership.NodeID) *problem.Report {
-	var cancel func()
-	r, _ := clock.Await(f.work, clock.System{}, time.Now().Add(reportTimeout), func(done func(*problem.Report)) {
-		cancel = f.node.cluster.links.Call(id, peer.Control, router.SubjectReport, nil, []byte(problemsRequest), func(b []byte, err error) {
-			r := new(problem.Report)
-			if err != nil || len(b) > 0 && json.Unmarshal(b, &r) != nil {
-				r = nil
-			}
-			done(r)
-		})
-	})
-	cancel()
+	b, ok := peer.Caller(f.node.cluster.links.Call).Ask(f.work, clock.System{}, time.Now().Add(reportTimeout), id, peer.SubjectReport, []byte(problemsRequest))
+	r := new(problem.Report)
+	if !ok || len(b) > 0 && json.Unmarshal(b, &r) != nil {
+		return nil
+	}
 	return r
 }
 

@@ -5,13 +5,12 @@ import (
 	"encoding/json"
 
 	"galgo/internal/cluster/peer"
-	"galgo/internal/cluster/router"
 	"galgo/internal/vsr/membership"
 )
 
 // requestReport implements broker.Options.RequestReport. A single node has no other node to call it for.
 func (c *cluster) requestReport(replica membership.NodeID, request []byte, done func([]byte)) {
-	c.links.Call(replica, peer.Control, router.SubjectReport, nil, request, func(response []byte, _ error) { done(bytes.Clone(response)) })
+	c.links.Call(replica, peer.Control, peer.SubjectReport, nil, request, func(response []byte, _ error) { done(bytes.Clone(response)) })
 }
 
 // serveReport responds to another node's requestReport or problemsRequest.

@@ -9,6 +9,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/message/codec"
 	"galgo/internal/storage/segment"
 )
 
@@ -233,7 +234,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	if segments > SegmentsMax || consumers > ConsumersMax || producers > ProducersMax || ownerEpochs > ownerEpochsMax {
 		return nil, fmt.Errorf("%w: %d segments, %d consumers, %d producers, %d owner epochs exceed the limits", ErrCheckpoint, segments, consumers, producers, ownerEpochs)
 	}
-	d := decoder{rest: b[checkpointHeader : len(b)-checkpointTrailer]}
+	d := decoder{codec.NewReader("checkpoint", b[checkpointHeader:len(b)-checkpointTrailer])}
 	c.Segments = d.segments(segments)
 	c.consumers = d.consumers(consumers)
 	c.producers = d.producers(producers)
@@ -246,7 +247,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	case checkpointCompacted:
 		d.raised(c)
 		d.compacted(c)
-		d.bad = d.bad || !c.compacted()
+		d.FailIf("compaction", !c.compacted())
 	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged:
 		d.raised(c)
 		d.compacted(c)
@@ -259,9 +260,9 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		if le.Uint32(b[4:]) == checkpointCharged {
 			d.payers(c)
 		}
-		d.bad = d.bad || c.version() != le.Uint32(b[4:])
+		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
-	if d.bad || len(d.rest) > 0 {
+	if d.End() != nil {
 		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
 	}
 	if err := c.Validate(); err != nil {
@@ -292,33 +293,18 @@ func checkFrame(b []byte) error {
 	return nil
 }
 
-// decoder consumes fixed-size fields from a slice. It sets bad if bytes are missing, or if reserved
-// bytes are not zero.
-type decoder struct {
-	rest []byte
-	bad  bool
-}
+// decoder reads the sections of a checkpoint.
+type decoder struct{ codec.Reader }
 
-// fits reports whether rest holds n items of the given size. Call it before allocating anything of
-// length n.
+// fits reports whether n items of the given size are left. Call it before allocating anything of length n.
 func (d *decoder) fits(n uint32, size int) bool {
-	if uint64(n)*uint64(size) > uint64(len(d.rest)) {
-		d.bad = true
-	}
-	return !d.bad
-}
-
-func (d *decoder) take(n int) []byte {
-	b := d.rest[:n]
-	d.rest = d.rest[n:]
-	return b
+	d.FailIf("count", uint64(n)*uint64(size) > uint64(d.Left()))
+	return d.Err() == nil
 }
 
 // flag decodes a boolean byte that is followed by three zero bytes.
 func (d *decoder) flag(b []byte) bool {
-	if b[0] > 1 || b[1] != 0 || b[2] != 0 || b[3] != 0 {
-		d.bad = true
-	}
+	d.FailIf("flag", b[0] > 1 || b[1] != 0 || b[2] != 0 || b[3] != 0)
 	return b[0] == 1
 }
 
@@ -329,7 +315,7 @@ func (d *decoder) segments(n uint32) []segment.Info {
 	le := binary.LittleEndian
 	out := make([]segment.Info, n)
 	for i := range out {
-		b := d.take(segmentStateSize)
+		b := d.Fixed("segment", segmentStateSize)
 		out[i] = segment.Info{
 			Base: le.Uint64(b), Size: le.Uint64(b[8:]), Last: le.Uint64(b[16:]), Time: le.Uint64(b[24:]),
 			Indexed: le.Uint64(b[32:]), Entries: le.Uint32(b[40:]), Sealed: d.flag(b[44:]),
@@ -345,11 +331,9 @@ func (d *decoder) consumers(n uint32) []storedOffset {
 	le := binary.LittleEndian
 	out := make([]storedOffset, n)
 	for i := range out {
-		b := d.take(consumerStateSize)
+		b := d.Fixed("consumer", consumerStateSize)
 		out[i] = storedOffset{kind: galgo.ConsumerKind(b[0]), key: le.Uint32(b[4:]), offset: le.Uint64(b[8:])}
-		if checkKind(out[i].kind) != nil || b[1] != 0 || b[2] != 0 || b[3] != 0 {
-			d.bad = true
-		}
+		d.FailIf("consumer kind", checkKind(out[i].kind) != nil || b[1] != 0 || b[2] != 0 || b[3] != 0)
 	}
 	return out
 }
@@ -360,8 +344,7 @@ func (d *decoder) ownerEpochs(n uint32) []ownerEpoch {
 	}
 	out := make([]ownerEpoch, n)
 	for i := range out {
-		b := d.take(ownerEpochStateSize)
-		out[i] = ownerEpoch{binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint64(b[4:])}
+		out[i] = ownerEpoch{d.Uint32("group"), d.Uint64("owner epoch")}
 	}
 	return out
 }
@@ -380,20 +363,16 @@ func (d *decoder) producers(n uint32) []producerState {
 
 func (d *decoder) producer() producerState {
 	le := binary.LittleEndian
-	if !d.fits(1, producerStateSize) {
-		return producerState{}
-	}
-	b := d.take(producerStateSize)
+	b := d.Fixed("producer", producerStateSize)
 	p := producerState{client: galgo.ClientID(b[:16]), lastOp: le.Uint64(b[16:]), floor: le.Uint64(b[24:]), anyForgotten: d.flag(b[36:])}
 	n := le.Uint32(b[32:])
-	if n == 0 || n > ProducerRingMax || !d.fits(n, sentSize) {
-		d.bad = true
+	d.FailIf("sends", n == 0 || n > ProducerRingMax)
+	if !d.fits(n, sentSize) {
 		return p
 	}
 	p.ring = make([]sent, n)
 	for i := range p.ring {
-		s := d.take(sentSize)
-		p.ring[i] = sent{le.Uint64(s), le.Uint64(s[8:])}
+		p.ring[i] = sent{d.Uint64("number"), d.Uint64("base")}
 	}
 	return p
 }
@@ -483,7 +462,7 @@ func (c *Checkpoint) version() uint32 {
 }
 
 func (d *decoder) deleted() uint64 {
-	n := d.uint64()
-	d.bad = d.bad || n == 0
+	n := d.Uint64("deleted")
+	d.FailIf("deleted", n == 0)
 	return n
 }

@@ -45,17 +45,17 @@ func (c *Checkpoint) appendCompacted(b []byte) []byte {
 // compacted decodes the section that appendCompacted has written.
 func (d *decoder) compacted(c *Checkpoint) {
 	for i := range c.Segments {
-		c.Segments[i].Edition, c.Segments[i].Removed = d.uint64(), d.uint64()
+		c.Segments[i].Edition, c.Segments[i].Removed = d.Uint64("edition"), d.Uint64("removed")
 	}
 	for _, s := range d.segments(1) {
 		c.Replacement = s
 	}
-	c.Replacement.Edition, c.Replacement.Removed, c.ReplacedLast = d.uint64(), d.uint64(), d.uint64()
-	c.cleaned = cleanerState{below: d.uint64(), tombstonesBelow: d.uint64(), time: d.uint64()}
-	marks := d.uint64()
-	d.bad = d.bad || marks > marksMax
-	for i := uint64(0); i < marks && !d.bad; i++ {
-		c.cleaned.marks = append(c.cleaned.marks, tombstoneMark{below: d.uint64(), time: d.uint64()})
+	c.Replacement.Edition, c.Replacement.Removed, c.ReplacedLast = d.Uint64("edition"), d.Uint64("removed"), d.Uint64("replaced")
+	c.cleaned = cleanerState{below: d.Uint64("cleaned"), tombstonesBelow: d.Uint64("tombstones"), time: d.Uint64("time")}
+	marks := d.Uint64("marks")
+	d.FailIf("marks", marks > marksMax)
+	for i := uint64(0); i < marks && d.Err() == nil; i++ {
+		c.cleaned.marks = append(c.cleaned.marks, tombstoneMark{below: d.Uint64("mark"), time: d.Uint64("time")})
 	}
 }
 

@@ -149,8 +149,8 @@ func (d *decoder) history() historyState {
 	if !d.fits(1, historyStateSize) {
 		return historyState{}
 	}
-	h, err := DecodeHistory(d.take(historySize))
-	kept := d.take(1)[0]
-	d.bad = err != nil || kept > 1
+	h, err := DecodeHistory(d.Fixed("history", historySize))
+	kept := d.Uint8("kept")
+	d.FailIf("history", err != nil || kept > 1)
 	return historyState{h, kept == 1}
 }

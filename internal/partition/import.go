@@ -132,7 +132,7 @@ func (c *Checkpoint) validateImported() error {
 }
 
 func (d *decoder) importPhase() importPhase {
-	n := d.uint64()
-	d.bad = d.bad || n > uint64(imported)
+	n := d.Uint64("import phase")
+	d.FailIf("import phase", n > uint64(imported))
 	return importPhase(n)
 }

@@ -78,6 +78,6 @@ func (c *Checkpoint) appendPayers(b []byte) []byte {
 
 func (d *decoder) payers(c *Checkpoint) {
 	for i := range c.consumers {
-		c.consumers[i].payer = d.uint64()
+		c.consumers[i].payer = d.Uint64("payer")
 	}
 }

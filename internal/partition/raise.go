@@ -105,32 +105,22 @@ func (c *Checkpoint) appendRaised(b []byte) []byte {
 
 // raised decodes the sections that appendRaised has written.
 func (d *decoder) raised(c *Checkpoint) {
-	c.deleted, c.retired = d.uint64(), new(retiredState)
+	c.deleted, c.retired = d.Uint64("deleted"), new(retiredState)
 	for i := range c.consumers {
-		c.consumers[i].stored = d.uint64()
+		c.consumers[i].stored = d.Uint64("stored")
 	}
 	for i, most := range [...]uint32{2 * RetiredMax, retiredSessionlessMax} {
-		if !d.fits(1, 4) {
-			return
-		}
-		n := binary.LittleEndian.Uint32(d.take(4))
-		if n > most || !d.fits(n, producerStateSize) {
-			d.bad = true
+		n := d.Uint32("retired producers")
+		d.FailIf("retired producers", n > most)
+		if !d.fits(n, producerStateSize) {
 			return
 		}
 		for range n {
 			p := d.producer()
-			p.retiredAt = d.uint64()
+			p.retiredAt = d.Uint64("retired at")
 			c.retired[i] = append(c.retired[i], p)
 		}
 	}
-}
-
-func (d *decoder) uint64() uint64 {
-	if !d.fits(1, 8) {
-		return 0
-	}
-	return binary.LittleEndian.Uint64(d.take(8))
 }
 
 // validateRetired checks the tables of retired producers. seen holds the ids in the main table.

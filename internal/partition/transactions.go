@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"galgo/internal/message/codec"
 	"galgo/internal/storage/segment"
 )
 
@@ -284,24 +285,25 @@ func (s *TransactionState) Append(b []byte) []byte {
 
 // CutTransactionState decodes what Append has written for a partition that ends at an offset, and returns the bytes after it.
 func CutTransactionState(b []byte, end uint64) (_ TransactionState, rest []byte, ok bool) {
-	d := decoder{rest: b}
+	d := decoder{codec.NewReader("transactions", b)}
 	s := d.transactions(end)
-	return s, d.rest, !d.bad
+	return s, d.Unread(), d.Err() == nil
 }
 
 func (d *decoder) transactions(end uint64) TransactionState {
-	s, seen := TransactionState{Decided: d.uint64(), Aborted: d.ranges(end)}, map[uint64]bool{0: true}
-	for n := d.uint64(); n > 0 && !d.bad; n-- {
-		o := OpenTransaction{d.uint64(), d.ranges(end)}
-		d.bad = d.bad || seen[o.Begun] || len(o.Offsets) == 0 || len(s.Open) > 0 && o.Offsets[0].From <= s.Open[len(s.Open)-1].Offsets[0].From
+	s, seen := TransactionState{Decided: d.Uint64("decided"), Aborted: d.ranges(end)}, map[uint64]bool{0: true}
+	for n := d.Uint64("open"); n > 0 && d.Err() == nil; n-- {
+		o := OpenTransaction{d.Uint64("begun"), d.ranges(end)}
+		d.FailIf("open transaction", seen[o.Begun] || len(o.Offsets) == 0 || len(s.Open) > 0 && o.Offsets[0].From <= s.Open[len(s.Open)-1].Offsets[0].From)
 		s.Open, seen[o.Begun] = append(s.Open, o), true
 	}
 	return s
 }
 
 func (d *decoder) ranges(end uint64) Ranges {
-	rs, rest, err := segment.CutRanges(d.rest, end)
-	d.rest, d.bad = rest, d.bad || err != nil
+	rs, rest, err := segment.CutRanges(d.Unread(), end)
+	d.FailIf("ranges", err != nil)
+	d.Bytes("ranges", uint64(d.Left()-len(rest)))
 	return rs
 }
 

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 
 	"galgo/internal/backend"
-	"galgo/internal/backup"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/peer"
@@ -97,7 +96,7 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 	switch {
 	case subject == peer.SubjectProbe && n.isReleased():
 		n.cluster.Router.HandleCall(from, subject, request, respond)
-	case subject == backup.Subject:
+	case subject == peer.SubjectBackup:
 		n.w.backups.faults.deliver(n, request, respond)
 	default:
 		n.cluster.HandleCall(from, subject, request, respond)

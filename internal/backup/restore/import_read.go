@@ -74,7 +74,8 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 
 // readExtent reads an extent once the disk has room for all that is being read, and retries what is not permanent.
 func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byte, err error) {
-	for retry := (backoff{}); ; {
+	var retry clock.Backoff
+	for {
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
 			err = e.source.Series.ConfirmAbsence(ctx, func() (err error) {
 				blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)

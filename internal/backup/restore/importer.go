@@ -107,14 +107,15 @@ func (im *Importer) isImported(t *Task) bool {
 
 // importWhileLeading returns nil when the task is imported, or when another node must go on.
 func (r importRun) importWhileLeading(ctx context.Context, t *Task) error {
-	var retry backoff
+	var retry clock.Backoff
 	for reached := uint64(0); ; {
 		s, _ := r.Local.Stats(t.Group)
 		if s.Imported || !r.Local.Leads(t.Group) {
 			return nil
 		}
 		if s.EndOffset > reached {
-			reached, retry = s.EndOffset, backoff{}
+			reached = s.EndOffset
+			retry.Reset()
 		}
 		switch err := r.importFrom(ctx, t, s.EndOffset); {
 		case err == nil:
@@ -144,9 +145,6 @@ func withAdvice(err error) error {
 	return err
 }
 
-// backoff is the last pause between the attempts of something.
-type backoff struct{ pause time.Duration }
-
 const (
 	pauseMin = 20 * time.Millisecond
 	pauseMax = 10 * time.Second
@@ -155,11 +153,12 @@ const (
 )
 
 // pause waits before the next attempt. It returns false if ctx has ended.
-func (im *Importer) pause(ctx context.Context, b *backoff, cause error) bool {
-	if b.pause = min(max(2*b.pause, pauseMin), pauseMax); b.pause >= pauseReported {
+func (im *Importer) pause(ctx context.Context, b *clock.Backoff, cause error) bool {
+	pause := b.Next(pauseMin, pauseMax)
+	if pause >= pauseReported {
 		im.delay.Store(&cause)
 	}
-	return clock.Sleep(ctx, im.Clock, b.pause)
+	return clock.Sleep(ctx, im.Clock, pause)
 }
 
 // Delay returns why this node's imports wait, such as a store that is away or a full disk, or nil if they do not.

@@ -113,11 +113,13 @@ func (w *worker) work(ctx context.Context, view *metadata.View) {
 // readPlan waits until the node can read the backup, unless that turns out to be corrupt or gone.
 func (w *worker) readPlan(ctx context.Context, source *metadata.RestoreSource) error {
 	defer w.unreadable.Store(nil)
-	for pause := pauseMin; w.plan == nil; pause = min(2*pause, pauseMax) {
+	var backoff clock.Backoff
+	for w.plan == nil {
 		permanent, err := w.tryPlan(ctx, source)
 		if err == nil || permanent {
 			return err
 		}
+		pause := backoff.Next(pauseMin, pauseMax)
 		if pause >= pauseReported {
 			w.unreadable.Store(&err)
 		}

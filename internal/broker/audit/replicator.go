@@ -8,7 +8,6 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
@@ -29,7 +28,7 @@ const (
 // replicator stores the records that no change carries in the metadata, with one op at a time.
 type replicator struct {
 	cfg            Config
-	queued, wanted await.Signal // there are records; somebody waits for them
+	queued, wanted clock.Signal // there are records; somebody waits for them
 
 	mu      sync.Mutex
 	queue   []metadata.AuditRecord
@@ -40,7 +39,7 @@ type replicator struct {
 }
 
 func newReplicator(cfg Config) *replicator {
-	return &replicator{cfg: cfg, queued: await.NewSignal(), wanted: await.NewSignal(), bytes: map[metadata.AuditOwner]int{}, changed: make(chan struct{})}
+	return &replicator{cfg: cfg, queued: clock.NewSignal(), wanted: clock.NewSignal(), bytes: map[metadata.AuditOwner]int{}, changed: make(chan struct{})}
 }
 
 // add queues a record. It returns false if too many of its owner wait.

@@ -65,13 +65,15 @@ func (w *Waiter) Flush() {
 // result is CodeTransientNotCommitted, whatever the later attempts returned.
 func (w *Waiter) Retry(ctx context.Context, run func() galgo.Code) galgo.Code {
 	unknown := false
-	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+	var backoff clock.Backoff
+	for {
 		code := run()
 		if !code.Retriable() {
 			return code
 		}
 		unknown = unknown || code == galgo.CodeTransientNotCommitted
-		if w.clock.Now().Sub(w.begun)+backoff < RetryTimeout && !w.isolated() && w.sleep(ctx, backoff) {
+		pause := backoff.Next(backoffMin, backoffMax)
+		if w.clock.Now().Sub(w.begun)+pause < RetryTimeout && !w.isolated() && w.sleep(ctx, pause) {
 			continue
 		}
 		if unknown {

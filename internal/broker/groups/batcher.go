@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 // own: the first writer of a batch proposes it. It is safe for concurrent use.
 type batcher struct {
 	cfg   *Config
-	slots await.Signal // has a value for each operation that may be proposed now
+	slots clock.Signal // has a value for each operation that may be proposed now
 
 	mu   sync.Mutex
 	open *writeBatch // takes further writes; may be nil
@@ -41,7 +42,7 @@ type writeBatch struct {
 }
 
 func newBatcher(cfg *Config) *batcher {
-	b := &batcher{cfg: cfg, slots: make(await.Signal, proposalsMax)}
+	b := &batcher{cfg: cfg, slots: make(clock.Signal, proposalsMax)}
 	for range proposalsMax {
 		b.slots.Notify()
 	}

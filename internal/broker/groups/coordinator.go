@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
@@ -75,7 +74,7 @@ func (s *Service) UpgradeNeeded() string {
 type Coordinator[M Membership] struct {
 	service *Service
 	restore func(h *Host[M], generation uint32, state []byte) M
-	tasks   await.Tasks
+	tasks   clock.Tasks
 	batcher *batcher
 	// expecting counts the hosts that have no members and wait for a client to join with its new member id.
 	expecting atomic.Int32

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -23,15 +23,15 @@ const (
 // wait reads once the statistics of the partitions show enough messages. Until then it reads nothing and holds no memory
 // for messages.
 func (f *fetching) wait(ctx context.Context) galgo.Code {
-	clock, woken, waiting := f.c.cfg.Clock, await.NewSignal(), f.Cancel
-	deadline := clock.Now().Add(min(f.Wait, f.c.cfg.Polls.WaitMax))
+	clk, woken, waiting := f.c.cfg.Clock, clock.NewSignal(), f.Cancel
+	deadline := clk.Now().Add(min(f.Wait, f.c.cfg.Polls.WaitMax))
 	if waiting == nil {
 		waiting = ctx
 	}
 	defer f.stopWatches()
 	f.locate(ctx)
 	for counted := false; ; counted = true {
-		last := !clock.Now().Before(deadline)
+		last := !clk.Now().Before(deadline)
 		if enough := f.measure(ctx); enough || last {
 			if f.WaitOnly {
 				for i := range f.sections {
@@ -53,12 +53,12 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 			}
 			defer end()
 		}
-		next := clock.Now().Add(f.watch(woken))
+		next := clk.Now().Add(f.watch(woken))
 		if deadline.Before(next) {
 			next = deadline
 		}
 		f.c.waiter.Flush()
-		clock.Wait(waiting, woken, next)
+		clk.Wait(waiting, woken, next)
 		f.c.waiter.Begin()
 		if waiting.Err() != nil {
 			return galgo.CodeOK
@@ -138,7 +138,7 @@ type watch struct {
 
 // watch makes the messages that arrive after measure wake the fetch, but no sooner than they can be enough: one of the
 // targets must then have received its share of what is lacking. It returns how long the fetch may sleep.
-func (f *fetching) watch(woken await.Signal) time.Duration {
+func (f *fetching) watch(woken clock.Signal) time.Duration {
 	sleep, share := recheckInterval+time.Duration(len(f.cursors)/targetsPerPoll)*recheckInterval/4, max(f.lacking/uint64(len(f.cursors)), 1)
 	for i := range f.cursors {
 		from, share := &f.cursors[i], share

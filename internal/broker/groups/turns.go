@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/broker/await"
 	"galgo/internal/sys/clock"
 )
 
@@ -25,7 +24,7 @@ var tickIntervals = [paces]time.Duration{stable: 500 * time.Millisecond, rebalan
 // call is a request to a host. Its fields are guarded by the lock of the coordinator.
 type call struct {
 	run       func()
-	done      await.Signal // nil unless the caller waits
+	done      clock.Signal // nil unless the caller waits
 	responded bool
 	abandoned bool
 }
@@ -77,7 +76,7 @@ func (h *Host[M]) await(ctx context.Context, request *call) (responded, ended bo
 	c := h.coordinator
 	c.mu.Lock()
 	if !request.responded && !h.ended {
-		request.done = await.NewSignal()
+		request.done = clock.NewSignal()
 		waiting := h.waiting.PushBack(request)
 		c.mu.Unlock()
 		c.service.cfg.Clock.Wait(ctx, request.done, time.Time{})

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"galgo/internal/sys/clock"
 	"galgo/internal/sys/socket"
 	"galgo/internal/vsr"
 )
@@ -76,7 +77,7 @@ func (o *outgoing) run(ctx context.Context) {
 }
 
 func (o *outgoing) keepConnected(ctx context.Context) {
-	pause := backoffMin
+	var backoff clock.Backoff
 	for o.awaitShouldConnect(ctx) {
 		conn, process, err := o.connect(ctx)
 		o.refused.Store(errors.Is(err, syscall.ECONNREFUSED))
@@ -84,16 +85,16 @@ func (o *outgoing) keepConnected(ctx context.Context) {
 			began := time.Now()
 			err = o.serve(ctx, conn, process)
 			if time.Since(began) > backoffMax {
-				pause, o.logged = backoffMin, ""
+				backoff.Reset()
+				o.logged = ""
 			}
 		}
 		if ctx.Err() == nil && o.shouldConnect() {
 			o.logFailure(err)
 		}
-		if !o.wait(ctx, pause) {
+		if !o.wait(ctx, backoff.Next(backoffMin, backoffMax)) {
 			return
 		}
-		pause = min(2*pause, backoffMax)
 	}
 }
 

@@ -1,6 +1,9 @@
 package peer
 
-import "galgo/internal/cluster/formation"
+import (
+	"galgo/internal/cluster/formation"
+	"galgo/internal/message/codec"
+)
 
 // DialerState is the body of the introduction of a member that dials. Earlier releases send none, and ignore it.
 //
@@ -27,6 +30,6 @@ func (l *Links) introduceTo(dialed Node) introduction {
 
 // dialerState has zeros for the fields that the body lacks, from which no refusal follows.
 func (in *introduction) dialerState() DialerState {
-	r := fields{rest: []byte(in.body)}
-	return DialerState{r.u8() == 1, r.node(), r.starts()}
+	r := codec.NewReader("dialer state", []byte(in.body))
+	return DialerState{r.Uint8("flag") == 1, readNode(&r), readStarts(&r)}
 }

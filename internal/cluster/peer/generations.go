@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"galgo/internal/cluster/formation"
+	"galgo/internal/message/codec"
 	"galgo/internal/vsr/membership"
 )
 
@@ -30,8 +31,8 @@ func (k *link) sendGeneration() {
 }
 
 func (k *link) generationReceived(record []byte) {
-	r := fields{rest: record}
-	disk, boot, generation := r.id(), r.u64(), r.u64()
+	r := codec.NewReader("generation", record)
+	disk, boot, generation := readID(&r), r.Uint64("boot"), r.Uint64("generation")
 	if boot > bootMax {
 		return
 	}
@@ -118,16 +119,16 @@ func (g *Generations) Append(b []byte) []byte {
 
 // DecodeGenerations is the reverse of Generations.Append.
 func DecodeGenerations(b []byte) (g Generations, ok bool) {
-	r := fields{rest: b}
-	g.Starts = r.starts()
-	for before := -1; len(r.rest) > 0; {
-		id, seen := int(r.u8()), formation.LastSeen{Boot: r.u64(), Disk: r.id(), Generation: r.u64()}
+	r := codec.NewReader("generations", b)
+	g.Starts = readStarts(&r)
+	for before := -1; r.Left() > 0; {
+		id, seen := int(r.Uint8("node")), formation.LastSeen{Boot: r.Uint64("boot"), Disk: readID(&r), Generation: r.Uint64("generation")}
 		if id <= before || id >= len(g.Peers) || seen.Boot == 0 {
 			return g, false
 		}
 		g.Peers[id], before = seen, id
 	}
-	return g, !r.short
+	return g, r.Err() == nil
 }
 
 func appendStarts(b []byte, starts formation.Starts) []byte {
@@ -139,14 +140,14 @@ func appendStarts(b []byte, starts formation.Starts) []byte {
 	return b
 }
 
-func (r *fields) starts() (starts formation.Starts) {
-	count := int(binary.LittleEndian.Uint16(r.take(2)))
-	if count > min(formation.StartsMax, len(r.rest)/16) {
-		r.rest, r.short = nil, true
+func readStarts(r *codec.Reader) (starts formation.Starts) {
+	count := int(r.Uint16("starts"))
+	if count > min(formation.StartsMax, r.Left()/16) {
+		r.Fail("starts", "too many")
 		return nil
 	}
 	for range count {
-		starts = append(starts, formation.Start{Found: r.u64(), Boot: r.u64()})
+		starts = append(starts, formation.Start{Found: r.Uint64("found"), Boot: r.Uint64("boot")})
 	}
 	return starts
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+
+	"galgo/internal/message/codec"
 )
 
 // introductionMax limits the size field of an introduction. An Admission with all nodes fits, if the name and the address
@@ -60,33 +62,18 @@ func decodeIntroduction(b []byte) (introduction, error) {
 	if len(b) == 0 {
 		return introduction{}, nil
 	}
-	r := fields{rest: b}
-	size := int(binary.LittleEndian.Uint16(r.take(2)))
-	in := introduction{r.id(), r.id(), r.u64(), r.node(), ""}
-	if r.short || size != len(b)-2 || size > introductionMax {
+	r := codec.NewReader("introduction", b)
+	size := int(r.Uint16("size"))
+	in := introduction{readID(&r), readID(&r), r.Uint64("admitted"), readNode(&r), ""}
+	if r.Err() != nil || size != len(b)-2 || size > introductionMax {
 		return introduction{}, fmt.Errorf("%w: its introduction of %d bytes is malformed", ErrHandshake, len(b))
 	}
-	in.body = string(r.rest)
+	in.body = string(r.Rest())
 	return in, nil
 }
 
-// fields reads consecutive fields. Beyond the end it returns zeros, and sets short.
-type fields struct {
-	rest  []byte
-	short bool
-}
+func readID(r *codec.Reader) [16]byte { return [16]byte(r.Fixed("id", 16)) }
 
-func (r *fields) take(n int) (b []byte) {
-	if n > len(r.rest) {
-		r.rest, r.short = nil, true
-		return make([]byte, n)
-	}
-	b, r.rest = r.rest[:n], r.rest[n:]
-	return b
+func readNode(r *codec.Reader) Node {
+	return Node{string(r.Bytes8("name")), string(r.Bytes8("address"))}
 }
-
-func (r *fields) u8() uint8    { return r.take(1)[0] }
-func (r *fields) u64() uint64  { return binary.LittleEndian.Uint64(r.take(8)) }
-func (r *fields) id() [16]byte { return [16]byte(r.take(16)) }
-func (r *fields) text() string { return string(r.take(int(r.u8()))) }
-func (r *fields) node() Node   { return Node{r.text(), r.text()} }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"syscall"
 
+	"galgo/internal/message/codec"
 	"galgo/internal/vsr/membership"
 )
 
@@ -44,16 +45,16 @@ func (a *Admission) Append(b []byte) []byte {
 
 // DecodeAdmission reads what Append has written.
 func DecodeAdmission(b []byte) (Admission, error) {
-	r := fields{rest: b}
-	a := Admission{r.u64(), Table{ClusterID: r.id(), Applied: r.u64()}}
-	for i := range int(r.u8()) {
-		m := Member{ID: membership.NodeID(r.u8()), Disk: r.id(), Admitted: r.u64(), Node: r.node()}
+	r := codec.NewReader("admission", b)
+	a := Admission{r.Uint64("op"), Table{ClusterID: readID(&r), Applied: r.Uint64("applied")}}
+	for i := range int(r.Uint8("members")) {
+		m := Member{ID: membership.NodeID(r.Uint8("node")), Disk: readID(&r), Admitted: r.Uint64("admitted"), Node: readNode(&r)}
 		if m.ID >= membership.NodesMax || i > 0 && m.ID <= a.Members[i-1].ID {
 			return Admission{}, fmt.Errorf("%w: its admission has the node id %d at position %d", ErrHandshake, m.ID, i)
 		}
 		a.Members = append(a.Members, m)
 	}
-	if r.short || len(r.rest) > 0 {
+	if r.End() != nil {
 		return Admission{}, fmt.Errorf("%w: its admission of %d bytes is malformed", ErrHandshake, len(b))
 	}
 	return a, nil

@@ -8,9 +8,6 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// SubjectProbe is the subject of the empty request that Probe sends. The handler must respond at once.
-const SubjectProbe uint8 = 33
-
 // ErrStopped is the ErrNotSent of a probe whose peer has refused the last connection: its machine is
 // reachable, and its process does not run.
 var ErrStopped = fmt.Errorf("%w: the node refuses connections", ErrNotSent)

@@ -12,9 +12,8 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// Subject is the subject of the requests between nodes that a Server serves. A request is a sequence of reads, and its
+// A request with peer.SubjectReads is a sequence of reads, and its
 // response has a result for each, in the same order. An empty response refuses them all.
-const Subject uint8 = 36
 
 var (
 	le           = binary.LittleEndian

@@ -171,7 +171,7 @@ func (c *pendingCall) start(request []byte) {
 	if len(request) > controlBytesMax {
 		channel = peer.Bulk
 	}
-	cancel := c.reader.o.Peers.Call(c.to, channel, Subject, nil, request, func(response []byte, _ error) {
+	cancel := c.reader.o.Peers.Call(c.to, channel, peer.SubjectReads, nil, request, func(response []byte, _ error) {
 		if c.end() {
 			c.done(response)
 		}

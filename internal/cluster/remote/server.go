@@ -47,7 +47,7 @@ type queuedPoll struct {
 	respond func([]byte)
 }
 
-// HandleCall serves a request with Subject.
+// HandleCall serves a request with peer.SubjectReads.
 func (s *Server) HandleCall(from membership.NodeID, body []byte, respond func([]byte)) {
 	reads, err := decodeRequest(body)
 	switch {

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"galgo/internal/cluster/peer"
-	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
 
@@ -17,11 +16,8 @@ type DiskUsage struct {
 
 // DiskUsageOf asks another node.
 func (s *Service) DiskUsageOf(ctx context.Context, id membership.NodeID) DiskUsage {
-	var cancel func()
-	r, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(surveyTimeout), func(done func(*report)) {
-		cancel = s.o.Call(id, peer.Control, Subject, nil, nil, func(b []byte, _ error) { done(decodeReport(b, id)) })
-	})
-	cancel()
+	b, _ := s.o.Call.Ask(ctx, s.o.Clock, s.o.Clock.Now().Add(surveyTimeout), id, peer.SubjectUsage, nil)
+	r := decodeReport(b, id)
 	if r == nil {
 		return DiskUsage{}
 	}

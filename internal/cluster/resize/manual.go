@@ -18,10 +18,6 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// SubjectElect is that of a request whose body has a u64 for each of up to electionsMax partitions. The receiver hands
-// those that it leads to their preferred nodes. The response is empty.
-const SubjectElect uint8 = 40
-
 const electionsMax = 1000
 
 var (
@@ -194,13 +190,13 @@ func (s *Service) Elect(groups []uint64) {
 			if n.ID == s.o.Self.ID {
 				s.HandleElect(body)
 			} else if s.responds(n.ID) {
-				s.o.Clock.AfterFunc(opTimeout, s.o.Call(n.ID, peer.Control, SubjectElect, nil, body, func([]byte, error) {}))
+				s.o.Clock.AfterFunc(opTimeout, s.o.Call(n.ID, peer.Control, peer.SubjectElect, nil, body, func([]byte, error) {}))
 			}
 		}
 	}
 }
 
-// HandleElect serves SubjectElect, and ignores a malformed body. It does not block.
+// HandleElect serves peer.SubjectElect, and ignores a malformed body. It does not block.
 func (s *Service) HandleElect(body []byte) {
 	if len(body)%8 != 0 || len(body) > 8*electionsMax {
 		return

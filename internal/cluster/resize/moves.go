@@ -1,7 +1,6 @@
 package resize
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -16,17 +15,13 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
-// SubjectList is that of the request for one of the lists, whose body is listOfNodes or listOfMoves. The response is JSON.
-const SubjectList uint8 = 38
-
 const listOfNodes, listOfMoves = "nodes", "moves"
 
-// HandleList responds to SubjectList. It does not block.
+// HandleList responds to peer.SubjectList. It does not block.
 func (s *Service) HandleList(question []byte, respond func([]byte)) {
 	which := string(question)
 	s.o.Clock.Go(func() {
@@ -48,11 +43,7 @@ func fromPrimary[T any](ctx context.Context, s *Service, which string, own *shar
 	if !known || leader == s.o.Self.ID || s.o.Engine.View().Level() < schema.Level4 {
 		return own.get(ctx)
 	}
-	var cancel func()
-	b, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(2*surveyTimeout+time.Second), func(done func([]byte)) {
-		cancel = s.o.Call(leader, peer.Control, SubjectList, nil, []byte(which), func(b []byte, _ error) { done(bytes.Clone(b)) })
-	})
-	cancel()
+	b, _ := s.o.Call.Ask(ctx, s.o.Clock, s.o.Clock.Now().Add(2*surveyTimeout+time.Second), leader, peer.SubjectList, []byte(which))
 	var list T
 	if json.Unmarshal(b, &list) != nil {
 		return own.get(ctx)

@@ -45,7 +45,7 @@ type Options struct {
 	// Metadata passes an op to the primary, and responds once this node has applied it. See router.Router.
 	Metadata func(metadata.Request, func(metadata.Response))
 	// Call sends a request to another node. See peer.Links.
-	Call func(to membership.NodeID, channel peer.Channel, subject uint8, head, body []byte, done func([]byte, error)) (cancel func())
+	Call peer.Caller
 	// Responsive reports whether the failure detector hears a node.
 	Responsive func(membership.NodeID) bool
 	// Name returns the configured name of a node, for as long as the metadata has none.

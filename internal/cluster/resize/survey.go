@@ -18,9 +18,6 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// Subject is that of the empty request for a node's report. Earlier releases respond with no bytes.
-const Subject uint8 = 37
-
 const (
 	surveyTimeout = 2 * time.Second
 	// historyMax is the longest gap between two surveys across which a node counts as having stayed up or down.
@@ -29,7 +26,7 @@ const (
 	reportedBytesMin = 64 << 10
 )
 
-// report is the response to Subject, as JSON.
+// report is the response to peer.SubjectUsage, as JSON.
 type report struct {
 	Node metadata.NodeInfo `json:"node"`
 	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
@@ -72,7 +69,7 @@ func groupReportOf(st *replica.Status) groupReport {
 	}
 }
 
-// HandleCall responds to Subject. It does not block.
+// HandleCall responds to peer.SubjectUsage. It does not block.
 func (s *Service) HandleCall(respond func([]byte)) {
 	s.report(func(r *report) {
 		b, _ := json.Marshal(r) // A report has no value that JSON lacks.
@@ -157,7 +154,7 @@ func (s *Service) collect(ctx context.Context) (reports [membership.NodesMax]*re
 			case !s.responds(id):
 				take(nil)
 			default:
-				cancels = append(cancels, s.o.Call(id, peer.Control, Subject, nil, nil, func(b []byte, _ error) { take(decodeReport(b, id)) }))
+				cancels = append(cancels, s.o.Call(id, peer.Control, peer.SubjectUsage, nil, nil, func(b []byte, _ error) { take(decodeReport(b, id)) }))
 			}
 		}
 	})

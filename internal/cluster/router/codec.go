@@ -6,38 +6,22 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
-// A subject identifies the type of a request between nodes. All integers are little-endian, and the
-// encodings are part of the version of the peer protocol (internal/cluster/peer).
-const (
-	subjectMetadata uint8 = 1 + iota
-	subjectSend
-	subjectStoreOffset
-	subjectDeleteOffset
-	subjectFresh
-	subjectFence
-	subjectSurvey
-)
-
-// Nodes that speak version 1 of the peer protocol do not know these subjects.
-const (
-	subjectDeleteRecords uint8 = 16 + iota
-	subjectReadBarrier
-	subjectEndTransaction // needs feature level 3
-)
+// All integers are little-endian, and the encodings are part of the version of the peer protocol (internal/cluster/peer).
 
 // writeSubjects has the subject under which each operation of backend.Write is forwarded.
 var writeSubjects = [...]uint8{
-	backend.StoreOffset:    subjectStoreOffset,
-	backend.DeleteOffset:   subjectDeleteOffset,
-	backend.Fence:          subjectFence,
-	backend.DeleteRecords:  subjectDeleteRecords,
-	backend.ReadBarrier:    subjectReadBarrier,
-	backend.EndTransaction: subjectEndTransaction,
+	backend.StoreOffset:    peer.SubjectStoreOffset,
+	backend.DeleteOffset:   peer.SubjectDeleteOffset,
+	backend.Fence:          peer.SubjectFence,
+	backend.DeleteRecords:  peer.SubjectDeleteRecords,
+	backend.ReadBarrier:    peer.SubjectReadBarrier,
+	backend.EndTransaction: peer.SubjectEndTransaction,
 }
 
 // errMalformed means that a request or response from another node has an impossible length or

@@ -20,7 +20,7 @@ type freshness struct {
 // waits until this node has applied that op too.
 func (r *Router) Fresh(done func(ok bool)) {
 	fwd := &request[freshness]{
-		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: subjectFresh, idempotent: true,
+		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: peer.SubjectFresh, idempotent: true,
 		encode:  func(uint64) (head, body []byte) { return nil, nil },
 		execute: func(_ partition.Gate, done func(freshness)) { r.localFreshness(done) },
 		decode:  decodeFreshness,

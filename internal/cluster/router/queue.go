@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
 
@@ -74,8 +75,8 @@ type queue struct {
 
 	refusedBy      membership.NodeID // This node gets no request before notBefore.
 	notBefore      time.Time
-	refusalBackoff time.Duration // The last backoff after a refusal.
-	lookupBackoff  time.Duration // The last backoff between lookups of the primary.
+	refusalBackoff clock.Backoff // after a refusal
+	lookupBackoff  clock.Backoff // between lookups of the primary
 }
 
 // queueShards is the number of locks that the queues share.
@@ -173,7 +174,8 @@ func (q *queue) record(v queuedRequest, o outcome) {
 	defer q.mu.Unlock()
 	q.inFlight--
 	if o == outcomeDone {
-		q.window, q.lookupBackoff = min(2*q.window, inFlightMax), 0
+		q.window = min(2*q.window, inFlightMax)
+		q.lookupBackoff.Reset()
 		return
 	}
 	if q.reason == outcomeDone {
@@ -220,10 +222,10 @@ func (q *queue) nextAttempt() func() {
 		q.window = 1
 	}
 	if q.refusedBy != q.to {
-		q.refusedBy, q.refusalBackoff = q.to, 0
+		q.refusedBy = q.to
+		q.refusalBackoff.Reset()
 	}
-	q.refusalBackoff = min(max(2*q.refusalBackoff, least), most)
-	q.notBefore = now.Add(q.jittered(q.refusalBackoff))
+	q.notBefore = now.Add(q.jittered(q.refusalBackoff.Next(least, most)))
 	return func() { q.pauseThen(func() { q.findLeader(false) }) }
 }
 
@@ -235,8 +237,7 @@ func (q *queue) jittered(d time.Duration) time.Duration {
 // pauseThen runs next after a backoff. The queue stays paused until then, so no other goroutine
 // sends from it.
 func (q *queue) pauseThen(next func()) {
-	q.lookupBackoff = min(max(2*q.lookupBackoff, pauseMin), pauseMax)
-	q.router.clock.AfterFunc(q.jittered(q.lookupBackoff), next)
+	q.router.clock.AfterFunc(q.jittered(q.lookupBackoff.Next(pauseMin, pauseMax)), next)
 }
 
 // findLeader looks up the primary of the group.

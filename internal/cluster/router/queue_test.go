@@ -35,7 +35,7 @@ func (p *heldPeers) Call(to membership.NodeID, channel peer.Channel, subject uin
 	h := held{to: to, channel: channel, answer: done}
 	_, attempt, rest, _ := cutAttempt(slices.Concat(head, body))
 	h.attempt = attempt
-	if subject == subjectSend {
+	if subject == peer.SubjectSend {
 		req, _, _ := decodeSend(rest)
 		h.request = req.Request
 	} else {
@@ -170,9 +170,9 @@ func TestRefusalsSayWhy(t *testing.T) {
 		b := newRouter(n, 1, nil)
 		var got []outcome
 		answer := func(a []byte) { got = append(got, refusalOf(a)) }
-		b.HandleCall(0, subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
-		b.HandleCall(0, subjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &partition.OffsetRequest{Group: 5}), answer)
-		b.HandleCall(0, subjectMetadata, appendMetadata(nil, &metadata.Request{}), answer)
+		b.HandleCall(0, peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
+		b.HandleCall(0, peer.SubjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &partition.OffsetRequest{Group: 5}), answer)
+		b.HandleCall(0, peer.SubjectMetadata, appendMetadata(nil, &metadata.Request{}), answer)
 		if !slices.Equal(got, []outcome{want, want, want}) {
 			t.Errorf("the leader is %d: refused with %v, want %d", leader, got, want)
 		}

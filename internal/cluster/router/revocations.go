@@ -13,10 +13,6 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// subjectApplied is a request to respond once a given metadata op is applied. A node of an earlier
-// release responds at once, as to any unknown subject.
-const subjectApplied uint8 = 32
-
 // revocationWait limits how long a connected but unresponsive node can delay a response.
 const revocationWait = time.Second
 
@@ -52,7 +48,7 @@ func (r *Router) awaitRevocation(req *metadata.Request, done func(metadata.Respo
 		timeout := r.clock.AfterFunc(revocationWait, respond)
 		var responses atomic.Int32
 		for replica := range membership.NodeID(membership.NodesMax) { // A request to this node, or to one that does not exist, fails at once.
-			r.peers.Call(replica, peer.Control, subjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
+			r.peers.Call(replica, peer.Control, peer.SubjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
 				if responses.Add(1) == membership.NodesMax {
 					timeout.Stop()
 					respond()
@@ -62,7 +58,7 @@ func (r *Router) awaitRevocation(req *metadata.Request, done func(metadata.Respo
 	}
 }
 
-// serveApplied serves a request with subjectApplied.
+// serveApplied serves a request with peer.SubjectApplied.
 func (r *Router) serveApplied(body []byte, respond func([]byte)) {
 	if len(body) != 8 {
 		respond(nil)

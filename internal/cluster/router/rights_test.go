@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -81,16 +82,16 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 				}
 			}
 		}
-		r.HandleCall(0, subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &send, c.seen), send.Batch...), judged(subjectSend, func(b []byte) (galgo.Code, error) {
+		r.HandleCall(0, peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &send, c.seen), send.Batch...), judged(peer.SubjectSend, func(b []byte) (galgo.Code, error) {
 			v, err := decodeSendReply(b)
 			return v.Code, err
 		}))
 		offset.Seen = c.seen
-		r.HandleCall(0, subjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &offset), judged(subjectStoreOffset, func(b []byte) (galgo.Code, error) {
+		r.HandleCall(0, peer.SubjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &offset), judged(peer.SubjectStoreOffset, func(b []byte) (galgo.Code, error) {
 			v, err := decodeOffsetReply(b)
 			return v.Code, err
 		}))
-		for _, subject := range []uint8{subjectSend, subjectStoreOffset} {
+		for _, subject := range []uint8{peer.SubjectSend, peer.SubjectStoreOffset} {
 			if v, ok := got[subject]; !ok || v != c.want {
 				t.Errorf("%s: subject %d: judged %d, %v, want %d", c.name, subject, v, ok, c.want)
 			}

@@ -122,7 +122,7 @@ func (r *Router) Stop() { r.stopped.Store(true) }
 // Metadata implements backend.Backend.
 func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 	fwd := &request[metadata.Response]{
-		router: r, channel: channelOf(req.Size()), subject: subjectMetadata,
+		router: r, channel: channelOf(req.Size()), subject: peer.SubjectMetadata,
 		encode: func(uint64) (head, body []byte) {
 			sent := req.WithAudit()
 			return appendMetadata(nil, &sent), sent.Body
@@ -185,7 +185,7 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 	seen := r.View().PermissionsOp() // Under a load of transactions, the primary would hardly ever have the very last op.
 	var fwd *request[partition.SendReply]
 	fwd = &request[partition.SendReply]{
-		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subjectSend, idempotent: req.Idempotent,
+		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: peer.SubjectSend, idempotent: req.Idempotent,
 		encode: func(attempt uint64) (head, body []byte) {
 			return appendSend(appendAttempt(nil, r.process, attempt), &req, seen), req.Batch
 		},

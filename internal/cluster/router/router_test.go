@@ -315,8 +315,8 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 		subject  uint8
 		question []byte
 	}{
-		{0, nil}, {99, make([]byte, 100)}, {subjectMetadata, make([]byte, metadataSize-1)}, {subjectSend, make([]byte, attemptSize-1)}, {subjectSend, make([]byte, attemptSize+sendSize)},
-		{subjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{}, 0), damaged...)}, {subjectStoreOffset, make([]byte, attemptSize+offsetSize+1)}, {subjectFresh, []byte{1}},
+		{0, nil}, {99, make([]byte, 100)}, {peer.SubjectMetadata, make([]byte, metadataSize-1)}, {peer.SubjectSend, make([]byte, attemptSize-1)}, {peer.SubjectSend, make([]byte, attemptSize+sendSize)},
+		{peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{}, 0), damaged...)}, {peer.SubjectStoreOffset, make([]byte, attemptSize+offsetSize+1)}, {peer.SubjectFresh, []byte{1}},
 	} {
 		answers := 0
 		r.HandleCall(0, q.subject, q.question, func(b []byte) {
@@ -335,22 +335,22 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 }
 
 func FuzzQuestions(f *testing.F) {
-	f.Add(subjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
-	f.Add(subjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Idempotent: true}, 9), oneMessage()...))
-	f.Add(subjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, OwnerEpoch: 6, Born: 4, Seen: 9}))
+	f.Add(peer.SubjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
+	f.Add(peer.SubjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Idempotent: true}, 9), oneMessage()...))
+	f.Add(peer.SubjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, OwnerEpoch: 6, Born: 4, Seen: 9}))
 	f.Fuzz(func(t *testing.T, subject uint8, b []byte) {
 		var again []byte
 		switch subject {
-		case subjectMetadata:
+		case peer.SubjectMetadata:
 			if r, err := decodeMetadata(b); err == nil {
 				r = r.WithAudit()
 				again = append(appendMetadata(nil, &r), r.Body...)
 			}
-		case subjectSend:
+		case peer.SubjectSend:
 			if r, seen, err := decodeSend(b); err == nil {
 				again = append(appendSend(nil, &r, seen), r.Batch...)
 			}
-		case subjectStoreOffset:
+		case peer.SubjectStoreOffset:
 			if r, err := decodeOffset(b); err == nil {
 				again = appendOffset(nil, &r)
 				again[21] |= b[21] & flagNoAck

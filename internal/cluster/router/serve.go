@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backend"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -15,7 +16,7 @@ import (
 // empty response means that the request was not executed.
 func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, respond func([]byte)) {
 	switch subject {
-	case subjectMetadata:
+	case peer.SubjectMetadata:
 		if req, err := decodeMetadata(body); err == nil {
 			r.Local.Metadata(req, func(v metadata.Response) {
 				if refusedMetadata(&v) {
@@ -27,10 +28,10 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 			})
 			return
 		}
-	case subjectApplied:
+	case peer.SubjectApplied:
 		r.serveApplied(body, respond)
 		return
-	case subjectFresh:
+	case peer.SubjectFresh:
 		if len(body) == 0 {
 			r.localFreshness(func(v freshness) {
 				r.AnnounceCommit()
@@ -39,7 +40,7 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 			return
 		}
 	default:
-		if subject != subjectSend && !slices.Contains(writeSubjects[:], subject) {
+		if subject != peer.SubjectSend && !slices.Contains(writeSubjects[:], subject) {
 			break
 		}
 		if process, attempt, rest, err := cutAttempt(body); err == nil && from < membership.NodesMax {
@@ -83,7 +84,7 @@ func validateForwarded(b batch.Batch) error {
 
 // executeRemote executes a write that another node has forwarded, or refuses it.
 func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respond func([]byte)) {
-	if subject == subjectSend {
+	if subject == peer.SubjectSend {
 		req, seen, err := decodeSend(body)
 		if err != nil || validateForwarded(req.Batch) != nil {
 			respond(nil)

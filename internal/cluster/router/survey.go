@@ -9,12 +9,7 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// SubjectSurvey is the subject of the request that a node sends to the others before a retention
-// pass, and before it raises the cluster's feature level. The request is empty. Releases of
-// schema.Level1 do not know the subject, and respond with no bytes.
-const SubjectSurvey = subjectSurvey
-
-// SurveyResponse is the response to SubjectSurvey. Later releases may append more.
+// SurveyResponse is the response to peer.SubjectSurvey. Later releases may append more.
 //
 //	off  size  field
 //	  0     8  clock  wall clock, µs
@@ -33,7 +28,7 @@ func (s SurveyResponse) Append(b []byte) []byte {
 // the node is unreachable, runs a schema.Level1 release, or has not responded when ctx ends.
 func Survey(ctx context.Context, links Peers, replica membership.NodeID) (_ SurveyResponse, ok bool) {
 	onResponse := make(chan []byte, 1)
-	cancel := links.Call(replica, peer.Control, subjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
+	cancel := links.Call(replica, peer.Control, peer.SubjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
 	select {
 	case response := <-onResponse:
 		return decodeSurvey(response)

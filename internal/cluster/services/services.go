@@ -112,14 +112,14 @@ func (s *Services) HandleCall(from membership.NodeID, subject uint8, request []b
 	switch subject {
 	case peer.SubjectProbe:
 		respond(s.Monitor.HandleProbe(from))
-	case resize.Subject:
+	case peer.SubjectUsage:
 		s.Resize.HandleCall(respond)
-	case resize.SubjectList:
+	case peer.SubjectList:
 		s.Resize.HandleList(request, respond)
-	case resize.SubjectElect:
+	case peer.SubjectElect:
 		s.Resize.HandleElect(request)
 		respond(nil)
-	case remote.Subject:
+	case peer.SubjectReads:
 		s.Remote.HandleCall(from, request, respond)
 	default:
 		s.Router.HandleCall(from, subject, request, respond)

@@ -71,13 +71,9 @@ func WithNeeds(needs map[permission.Name][]string, routes []Route) []Route {
 // Handle adds routes. Call it before Serve. It panics if two routes have the same pattern.
 func (s *Server) Handle(routes ...Route) {
 	for _, route := range routes {
-		s.patterns = append(s.patterns, route.Pattern)
 		s.mux.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { s.serve(&route, w, r) })
 	}
 }
-
-// Patterns returns the patterns of all routes.
-func (s *Server) Patterns() []string { return slices.Clone(s.patterns) }
 
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {

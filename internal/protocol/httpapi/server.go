@@ -42,7 +42,6 @@ type Server struct {
 	Log    *slog.Logger
 
 	mux       http.ServeMux
-	patterns  []string
 	tokens    *tokens
 	issuers   *issuer.Set
 	attempts  *attempts

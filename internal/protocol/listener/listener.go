@@ -88,23 +88,23 @@ func Admit(b *broker.Broker, address string, handshakeTimeout time.Duration, dis
 
 // accept passes new connections to serve until ctx ends or l fails permanently.
 func accept(ctx context.Context, l transport.Listener, b *broker.Broker, serve func(transport.Incoming)) error {
-	pause := acceptRetryMin
+	var backoff clock.Backoff
 	for {
 		peer, err := l.Accept()
 		switch {
 		case err == nil:
-			pause = acceptRetryMin
+			backoff.Reset()
 			serve(peer)
 		case ctx.Err() != nil:
 			return nil
 		case !temporary(err):
 			return fmt.Errorf("accept on %s: %w", l.Addr(), err)
 		default:
+			pause := backoff.Next(acceptRetryMin, acceptRetryMax)
 			b.Warn("cannot accept a client connection; the node retries after a pause", slog.String("error", err.Error()), slog.Duration("pause", pause))
 			if !clock.Sleep(ctx, clock.System{}, pause) {
 				return nil
 			}
-			pause = min(2*pause, acceptRetryMax)
 		}
 	}
 }

@@ -37,11 +37,13 @@ type retrying struct {
 func (r *retrying) retry(ctx context.Context, request func() error) error {
 	start := r.clock.Now()
 	var paused time.Duration // It bounds the retries even if the clock is set back.
-	for attempt, pause := 1, pauseMin; ; attempt, pause = attempt+1, min(2*pause, pauseMax) {
+	var backoff clock.Backoff
+	for attempt := 1; ; attempt++ {
 		err := request()
 		if !IsTemporary(err) {
 			return err
 		}
+		pause := backoff.Next(pauseMin, pauseMax)
 		wait := pause - time.Duration(r.random()%uint64(pause/2))
 		if max(paused, r.clock.Now().Sub(start))+wait > RetryTime {
 			return fmt.Errorf("%w (after %d attempts)", err, attempt)

@@ -113,10 +113,6 @@ func tooLong(size int64) Slot {
 	return corrupt("%d bytes, a record has at most %d", size, recordMax)
 }
 
-// DecodeSlots returns the outcome for the given bytes of superblock.a and superblock.b; empty means
-// that the file is missing. It is for tools; a node uses Open.
-func DecodeSlots(a, b []byte) Outcome { return combine(DecodeSlot(a), DecodeSlot(b)) }
-
 // combine merges the two slots into one outcome. The newest valid record wins, but only if neither
 // slot is corrupt or has an unknown version, because such a slot may have held a newer record.
 func combine(a, b Slot) Outcome {

@@ -159,3 +159,7 @@ func FuzzDecodeSlots(f *testing.F) {
 		}
 	})
 }
+
+// DecodeSlots returns the outcome for the given bytes of superblock.a and superblock.b; empty means
+// that the file is missing.
+func DecodeSlots(a, b []byte) Outcome { return combine(DecodeSlot(a), DecodeSlot(b)) }

@@ -96,24 +96,6 @@ func (l *Log) lowest() uint64 {
 	return low
 }
 
-// PinnedBy returns the groups, sorted, whose ops keep the oldest file from being freed. The list is
-// empty if that file is the current file or can be freed.
-func (l *Log) PinnedBy() []vsr.GroupID {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	var ids []vsr.GroupID
-	if len(l.files) < 2 {
-		return nil
-	}
-	for id, g := range l.groups {
-		if len(g.entries) > 0 && g.entries[0].at.file == l.files[0].sequence {
-			ids = append(ids, id)
-		}
-	}
-	slices.Sort(ids)
-	return ids
-}
-
 // carried lists the records that a group still needs from the files that will be freed.
 type carried struct {
 	group vsr.GroupID

@@ -11,7 +11,7 @@ type Group struct {
 	clock  Clock
 	cancel context.CancelCauseFunc
 	limit  int
-	ended  chan struct{}
+	ended  Signal
 
 	mu      sync.Mutex
 	running int
@@ -21,7 +21,7 @@ type Group struct {
 // NewGroup returns a group of at most limit concurrent tasks, and a context that ends with the first error or with Wait.
 func NewGroup(ctx context.Context, c Clock, limit int) (*Group, context.Context) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	return &Group{clock: c, cancel: cancel, limit: limit, ended: make(chan struct{}, 1)}, ctx
+	return &Group{clock: c, cancel: cancel, limit: limit, ended: NewSignal()}, ctx
 }
 
 // Go waits until fewer than limit tasks run, and starts f. After an error it does nothing.
@@ -41,10 +41,7 @@ func (g *Group) Go(f func() error) {
 			g.err = err
 			g.cancel(err)
 		}
-		select {
-		case g.ended <- struct{}{}:
-		default:
-		}
+		g.ended.Notify()
 	})
 }
 

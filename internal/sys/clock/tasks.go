@@ -1,11 +1,9 @@
-package await
+package clock
 
 import (
 	"context"
 	"sync"
 	"time"
-
-	"galgo/internal/sys/clock"
 )
 
 // Signal wakes one waiting task. Notifications that arrive while it is not waiting are merged into one.
@@ -22,7 +20,8 @@ func (s Signal) Notify() {
 	}
 }
 
-// Tasks is a sync.WaitGroup that starts and waits through a clock. The zero value is ready to use.
+// Tasks is a sync.WaitGroup that starts and waits through a clock. Unlike a Group it has no limit and no errors, and any task
+// may add to it. The zero value is ready to use.
 type Tasks struct {
 	mu      sync.Mutex
 	running int
@@ -30,7 +29,7 @@ type Tasks struct {
 }
 
 // Go runs f concurrently.
-func (t *Tasks) Go(c clock.Clock, f func()) {
+func (t *Tasks) Go(c Clock, f func()) {
 	t.mu.Lock()
 	if t.running == 0 {
 		t.idle = make(chan struct{})
@@ -49,7 +48,7 @@ func (t *Tasks) Go(c clock.Clock, f func()) {
 }
 
 // Wait returns when no task is running.
-func (t *Tasks) Wait(c clock.Clock) {
+func (t *Tasks) Wait(c Clock) {
 	t.mu.Lock()
 	idle := t.idle
 	t.mu.Unlock()
