@@ -13,7 +13,7 @@ declare -A inputs=(
 	[bench]='bench client/*.go'
 	[openapi]='test/openapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
 	[console]='test/console internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
-	[chart]='dist/helm dist/kubernetes dist/image docs/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
+	[chart]='dist/helm dist/kubernetes dist/image docs/operate/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
 		internal/config internal/node'
 	[upgrade]='test/upgrade_* test/growth_test.go test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
 		dist/helm client/*.go internal/message/batch internal/cluster
@@ -22,7 +22,7 @@ declare -A inputs=(
 	[kafka-clients]='test/clients internal/protocol/kafka'
 	[iggy-clients]='test/clients internal/protocol/iggy internal/protocol/transport internal/protocol/httpapi/iggyapi'
 	[packages]='test/packages tools/pack cmd dist/galgo.* dist/cluster dist/image dist/package internal/cli/manual internal/config
-		client/example* README.md docs/install.md docs/go-client.md'
+		client/example* README.md docs/start/install.md docs/guides/go-client.md'
 	[mutations]='internal test/*.go'
 )
 common_inputs='.ci Makefile go.mod go.sum'
@@ -94,7 +94,7 @@ check_iggy_clients() {
 	elif [[ $(npm view apache-iggy version 2>&1) != *E404* ]]; then
 		make clients CLIENTS=all-iggy
 	else
-		notes+=("Skipped: Iggy's client for Node, which the registry of npm does not offer here. docs/clients.md lists it as not tried.")
+		notes+=("Skipped: Iggy's client for Node, which the registry of npm does not offer here. docs/guides/iggy.md lists it as not tried.")
 		make clients CLIENTS=all-iggy,-node
 	fi
 }

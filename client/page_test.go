@@ -8,7 +8,7 @@ import (
 )
 
 func TestThePageShowsTheExamples(t *testing.T) {
-	page, err := os.ReadFile("../docs/go-client.md")
+	page, err := os.ReadFile("../docs/guides/go-client.md")
 	noError(t, err)
 	source, err := os.ReadFile("example_worker_test.go")
 	noError(t, err)

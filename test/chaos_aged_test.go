@@ -37,7 +37,7 @@ type agedChaos struct {
 	// afterStep has what the uses do and check when the cluster is healthy again.
 	afterStep []func()
 	// brokersVanish is set by a step that removes a node, or leaves none that serves. Only then may librdkafka's transactional
-	// producer hang, as docs/transactions.md says.
+	// producer hang, as docs/guides/transactions.md says.
 	brokersVanish atomic.Bool
 	hangs         atomic.Int64
 }

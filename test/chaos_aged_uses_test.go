@@ -127,7 +127,7 @@ func (c *agedChaos) runRdkafka(role string, l *ledger, r *ledgerReader, args ...
 }
 
 // runIggy gives the SDK, which takes only one address, a host name. Only a member of a group gets that of all nodes, as
-// docs/clients.md advises. The others depend on the list of nodes that the server keeps up to date.
+// docs/guides/iggy.md advises. The others depend on the list of nodes that the server keeps up to date.
 func (c *agedChaos) runIggy(role string, l *ledger, r *ledgerReader) {
 	name := nameOfOneNode
 	if role == "member" {

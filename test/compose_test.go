@@ -27,7 +27,7 @@ const composeSecret = "a secret of the tests, which is long enough"
 // one, and a published port is forwarded from 127.0.0.1.
 func TestComposeFilesServeKafkaClientsOfTwoNetworks(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/compose.md")
+	page, err := os.ReadFile("../docs/start/compose.md")
 	files := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	if len(files) != 2 {
 		t.Fatalf("%d files: %v", len(files), err)

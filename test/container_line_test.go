@@ -21,7 +21,7 @@ import (
 // of its own, each port becomes a free one, and only published ports are forwarded from 127.0.0.1.
 func TestContainerLinesServeConsoleKafkaAndIggy(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"../README.md", "../docs/install.md"} {
+	for _, page := range []string{"../README.md", "../docs/start/install.md"} {
 		published, variables := dockerRun(t, page)
 		output, status := run(t, []string{"GALGO_HOME=" + t.TempDir()}, "--tcp-server-address", published["8090"],
 			"--username", "admin", "--password", composeSecret, "stream", "create", "shop")

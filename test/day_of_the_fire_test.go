@@ -9,12 +9,12 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// Every line of docs/day-of-the-fire.md runs as it stands.
+// Every line of docs/operate/day-of-the-fire.md runs as it stands.
 func TestDayOfTheFire(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash")
-	printed, err := readPage(t, "docs/day-of-the-fire.md").run(t, shellWithGalgo(t))
+	printed, err := readPage(t, "docs/operate/day-of-the-fire.md").run(t, shellWithGalgo(t))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,12 +14,12 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// Every line of docs/first-hour.md runs, with an empty home directory and a network of its own.
+// Every line of docs/start/first-hour.md runs, with an empty home directory and a network of its own.
 func TestFirstHour(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
-	p := readPage(t, "docs/first-hour.md")
+	p := readPage(t, "docs/start/first-hour.md")
 	sh := pageShell{dir: "..", network: &networkOrSkip(t, 0).clients, env: []string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE", "GOFLAGS", "GOTOOLCHAIN"} { // the build has no network, and reuses what TestMain compiled
 		value, err := exec.Command("go", "env", name).Output()
@@ -61,7 +61,7 @@ func TestFirstHourDoesNotHangBesideTheServerOfTheREADME(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
-	p := slices.DeleteFunc(readPage(t, "docs/first-hour.md"), func(b markdown.Block) bool {
+	p := slices.DeleteFunc(readPage(t, "docs/start/first-hour.md"), func(b markdown.Block) bool {
 		return b.Heading != "Make certificates" && b.Heading != "Start three nodes"
 	})
 	p[0].Text = "galgo server & until galgo ping; do sleep 0.1; done; " + p[0].Text

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Every example of docs/http.md runs, and none is refused.
+// Every example of docs/guides/http.md runs, and none is refused.
 func TestExamplesOfHTTP(t *testing.T) {
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash", "curl", "jq")
@@ -16,7 +16,7 @@ func TestExamplesOfHTTP(t *testing.T) {
 	s := newServer(t, "GALGO_HTTP_ENABLED=true", "GALGO_HTTP_ADDRESS="+address)
 	s.start()
 	s.dial() // signs in when all listeners are open
-	p := readPage(t, "docs/http.md")
+	p := readPage(t, "docs/guides/http.md")
 	for i := range p {
 		p[i].Text = strings.NewReplacer("localhost:3000", address, "127.0.0.1:3000", address, "curl ", "curl -sS --fail-with-body ").Replace(p[i].Text)
 	}

@@ -20,7 +20,7 @@ const (
 	fixedSizeChart = "testdata/chart-752f789.tgz"
 	releasedChart  = "testdata/chart-6c9edd1.tgz"
 	plainManifests = "../dist/kubernetes/galgo.yaml"
-	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/kubernetes.md.\n" +
+	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/operate/kubernetes.md.\n" +
 		"# Written by: go test ./test -run 'TestChart$' -update-manifests\n"
 
 	securedValues = " --set tls.clientsSecretName=tls,tls.nodesSecretName=tls,encryption.secretName=disk,websocket.enabled=true,quic.enabled=true,kafka.enabled=true"

@@ -11,7 +11,7 @@ import (
 )
 
 func main() {
-	// quic-go warns of small UDP buffers on standard error, and not in the log. docs/operations.md
+	// quic-go warns of small UDP buffers on standard error, and not in the log. docs/operate/run-a-node.md
 	// says how to set them.
 	os.Setenv("QUIC_GO_DISABLE_RECEIVE_BUFFER_WARNING", "true")
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -1,4 +1,4 @@
-# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/kubernetes.md.
+# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/operate/kubernetes.md.
 # Written by: go test ./test -run 'TestChart$' -update-manifests
 ---
 # Source: galgo/templates/poddisruptionbudget.yaml

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. They work under any job name. docs/monitoring.md explains the metrics.
+# Alert rules for Prometheus. They work under any job name. docs/reference/metrics.md explains the metrics.
 groups:
   - name: galgo
     rules:
@@ -134,7 +134,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Compaction keeps failing, and a partition grows'
-          description: 'The log record "cannot compact a partition now" has the reason, and docs/compaction.md says what to do.'
+          description: 'The log record "cannot compact a partition now" has the reason, and docs/guides/compaction.md says what to do.'
       - alert: GalgoDamageNotMended
         expr: sum without (shard) (galgo_damage_waiting) > 0
         for: 5m
@@ -178,7 +178,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The limit {{ $labels.limit }} is at least 80 % used'
-          description: 'docs/limits.md says what is refused at the limit, and how to free or raise it.'
+          description: 'docs/reference/limits.md says what is refused at the limit, and how to free or raise it.'
       - alert: GalgoConsumersBehind
         expr: galgo_consumer_group_max_lag_seconds > 900
         for: 10m

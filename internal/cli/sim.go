@@ -34,7 +34,7 @@ func simCommand() *command {
 		use: "sim", short: "Simulate clusters in virtual time, with fault injection", args: exactly(0), plain: true,
 		long: `Run whole clusters in one goroutine and virtual time, with crashes, faulty disks and
 networks, and clients that check every response. The seed determines the whole run.
-A range of seeds runs in worker processes. docs/simulator.md says what is checked.
+A range of seeds runs in worker processes. docs/internals/simulator.md says what is checked.
 
 Faults: all, none, or any of ` + strings.Join(sim.FaultNames(), ", ") + `.`,
 		example: `  galgo sim --seed 7 --trace

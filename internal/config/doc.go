@@ -3,7 +3,7 @@
 //
 // All keys are in one table: each row (type key) has the name, default, bounds, description and
 // [Config] field of a key. The file format, the variable names, the output of `galgo config`, the
-// sample file and docs/configuration.md are derived from the table. To add a setting, add a field
+// sample file and docs/reference/configuration.md are derived from the table. To add a setting, add a field
 // to [Config] and a row to the table, then run
 //
 //	go test ./internal/config -update

@@ -134,13 +134,13 @@ var sectionTitles = map[string]string{
 // TestDocsListEverySetting checks the published page against the fields of Config, and not against
 // the generator, whose own omissions TestDocs cannot see.
 func TestDocsListEverySetting(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	wantRow := func(name string) {
 		if !strings.Contains(string(page), "\n| `"+name+"` |") {
-			t.Errorf("docs/configuration.md has no row for %s", name)
+			t.Errorf("docs/reference/configuration.md has no row for %s", name)
 		}
 	}
 	var c Config
@@ -164,7 +164,7 @@ func TestDocsListEverySetting(t *testing.T) {
 	var walk func(path string, v reflect.Value)
 	walk = func(path string, v reflect.Value) {
 		if v.Kind() != reflect.Struct && !documented[v.Addr().Interface()] {
-			t.Errorf("%s has no key, so docs/configuration.md lacks it", path)
+			t.Errorf("%s has no key, so docs/reference/configuration.md lacks it", path)
 		}
 		if v.Kind() != reflect.Struct || documented[v.Addr().Interface()] {
 			return
@@ -178,7 +178,7 @@ func TestDocsListEverySetting(t *testing.T) {
 	walk("Config", reflect.ValueOf(&c).Elem())
 }
 
-// markdown returns the text of docs/configuration.md.
+// markdown returns the text of docs/reference/configuration.md.
 func markdown() string {
 	var b strings.Builder
 	b.WriteString(markdownHead)
@@ -249,7 +249,7 @@ ports = { tcp = 8090, quic = 8080, http = 3000, websocket = 8092, tcp_replica = 
 In variables, an index selects the table: ^GALGO_CLUSTER_NODES_0_PORTS_TCP^,
 ^GALGO_CLUSTER_NODES_1_ADVERTISED_ADDRESSES_0_CLIENT_CIDR^. All nodes must be configured with the same names and replica ids.
 Addresses may differ, as they do while a node moves. Client ports are bound at the host of ^tcp.address^, and
-^ports.tcp_replica^ at ^ip^. [Operations](operations.md#a-cluster) shows how to start a cluster.
+^ports.tcp_replica^ at ^ip^. [Operations](../operate/create-a-cluster.md) shows how to start a cluster.
 
 ^ip^ may be a host name. The other nodes resolve it each time they dial, and retry while it does not exist. The node
 itself then binds ^ports.tcp_replica^ on all interfaces, unless the name is ^localhost^. Without ^replica_id^, a process takes the
@@ -274,7 +274,7 @@ func markdownRoster() string {
 const markdownIssuers = `
 ## Trusted issuers
 
-A file has one ^[[http.jwt.trusted_issuers]]^ table for each [identity provider](http.md#signing-in), up to 16. In variables, an index selects
+A file has one ^[[http.jwt.trusted_issuers]]^ table for each [identity provider](../guides/http.md#signing-in), up to 16. In variables, an index selects
 the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 
 | Key | Meaning |
@@ -290,12 +290,12 @@ the table: ^GALGO_HTTP_JWT_TRUSTED_ISSUERS_0_ISSUER^.
 | ^username_claim^ | instead, the claim that has the name of the user, such as ^sub^ or ^client_id^ |
 | ^username_prefix^ | is put before the value of that claim, such as ^partner/^, so that the issuer has users of its own |
 | ^allowed_users^ | the values that the claim may have, without the prefix; a final ^*^ matches any rest. Empty allows all |
-| ^user_id^ | instead of a name, the user by id, which is [bound to its first user](security.md#trusted-issuers) |
+| ^user_id^ | instead of a name, the user by id, which is [bound to its first user](access.md#trusted-issuers) |
 `
 
 func markdownAliases() string {
 	var b strings.Builder
-	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nA configuration file of these releases works as it is: ^galgo server --config config.toml^. galgo also opens [Kafka's port](kafka.md#addresses),\nunless ^kafka.enabled^ is false, and cannot read a data directory that Iggy wrote.\n\n" +
+	b.WriteString("\n## Names of Apache Iggy 0.9 and 0.10\n\nA configuration file of these releases works as it is: ^galgo server --config config.toml^. galgo also opens [Kafka's port](../guides/kafka.md#addresses),\nunless ^kafka.enabled^ is false, and cannot read a data directory that Iggy wrote.\n\n" +
 		"These names work in files, variables (^IGGY_PATH^) and flags. Different values under the two names of a key are an error.\n" +
 		"A source of higher precedence may override the other name; for the data directory and encryption, only its default.\n\n| Name | Key |\n| --- | --- |\n")
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {

@@ -41,7 +41,7 @@ func TestDefaultIsValid(t *testing.T) {
 	}
 }
 
-func TestDocs(t *testing.T)   { golden(t, "../../docs/configuration.md", markdown()) }
+func TestDocs(t *testing.T)   { golden(t, "../../docs/reference/configuration.md", markdown()) }
 func TestSample(t *testing.T) { golden(t, "testdata/sample.toml", Sample()) }
 func TestCurrentIsAsBefore(t *testing.T) {
 	golden(t, "testdata/current_config.toml", CurrentTOML(clusterOf(1), Bound{TCP: "127.0.0.1:41234"}))

@@ -249,7 +249,7 @@ func (m *Machine) onReassign(in *Input) Output {
 	return out
 }
 
-// reassigner applies the steps of reassignments, as "Membership changes" in docs/protocol.md specifies them.
+// reassigner applies the steps of reassignments, as "Membership changes" in docs/internals/membership.md specifies them.
 type reassigner struct{ *state }
 
 func (s reassigner) find(group uint64) (Assignment, bool) {

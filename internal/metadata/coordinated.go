@@ -37,7 +37,7 @@ const (
 
 // CoordinatedGroup is a consumer group whose membership is managed by a group coordinator outside
 // the log, as in Kafka's protocol. It may span topics: in each of them, the ConsumerGroup of the
-// same name has a Subscription. See docs/decisions/0032-kafka-groups.md.
+// same name has a Subscription. See docs/internals/decisions/0032-kafka-groups.md.
 type CoordinatedGroup struct {
 	Name string
 	// Version is the op of the group's last GroupWrite, or of the purge or deletion that removed

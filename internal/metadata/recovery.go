@@ -44,7 +44,7 @@ func (nt *nodeTable) HasLostNodes() bool {
 }
 
 // Recovery is the change of the metadata after a lost majority. It is no operation: one process applies it, and all
-// survivors get the result as a snapshot. See "Recovery from a lost majority" in docs/protocol.md.
+// survivors get the result as a snapshot. See "Recovery from a lost majority" in docs/internals/recovery.md.
 type Recovery struct {
 	Attempt   uint32 // from 1
 	Timestamp uint64

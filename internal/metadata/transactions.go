@@ -9,7 +9,7 @@ import (
 )
 
 // transactor applies schema.OperationTransaction. It checks no permissions: the broker has checked them on the version of
-// the id that the op names. See "Transactions" in docs/protocol.md.
+// the id that the op names. See "Transactions" in docs/internals/partitions.md.
 type transactor struct{ *state }
 
 func (m *Machine) onTransaction(in *Input) Output {

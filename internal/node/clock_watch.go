@@ -15,7 +15,7 @@ const (
 )
 
 // clockWatch compares the wall clock with the monotonic clock and with the clocks of other nodes,
-// for the jobs that delete by time. docs/decisions/0024 has the reasons.
+// for the jobs that delete by time. docs/internals/decisions/0024 has the reasons.
 //
 // It represents a clock by its origin: its reading minus the uptime, in µs. The origin changes
 // only when the clock jumps.

@@ -53,7 +53,7 @@ func (r *rootUser) warnIfReplaced(view *metadata.View, log *slog.Logger) {
 const generatedMark = "root user made: name"
 
 // rootCredentials chooses the first password: see the decision on root credentials in
-// docs/decisions.
+// docs/internals/decisions.
 func rootCredentials(cfg *config.Config, log *slog.Logger) (name, password string, generated bool) {
 	root := cfg.Root
 	switch {

@@ -13,7 +13,7 @@ import (
 //
 // So the log records the Lineage in which the partition takes sends. Before a send, the primary compares that with the present
 // one. If messages may have been lost in between, it proposes OpHistory, and the send then leaves a gap. A gap is always followed
-// by its batch, so a partition that takes no send keeps its end. See docs/decisions/0047-gaps.md.
+// by its batch, so a partition that takes no send keeps its end. See docs/internals/decisions/0047-gaps.md.
 
 // Lineage identifies the events that can have taken messages from a partition.
 type Lineage struct {

@@ -12,7 +12,7 @@ import (
 
 // The metadata decides transactions, and identifies each by the op of its own log that began it. A partition records
 // which offsets each open transaction has, and which were aborted. The batches themselves are stored like all others, and
-// the end of a transaction takes no offset. See "Transactions" in docs/protocol.md.
+// the end of a transaction takes no offset. See "Transactions" in docs/internals/partitions.md.
 
 type (
 	// Range is some consecutive offsets.

@@ -12,7 +12,7 @@ import (
 
 // HashVersion identifies the way in which a state is hashed. Replicas ignore hashes of other
 // versions. A release in which the same ops lead to a different hash must raise it; see "Comparing
-// states" in docs/protocol.md.
+// states" in docs/internals/repair.md.
 const HashVersion = 1
 
 const (

@@ -35,7 +35,7 @@ const (
 )
 
 // FlowControl lets the primary of a partition slow its producers while a replica that the group needs loses ground. Commits
-// wait only for a quorum, so nothing else would ever let such a replica catch up. See "Flow control" in docs/protocol.md.
+// wait only for a quorum, so nothing else would ever let such a replica catch up. See "Flow control" in docs/internals/transfer.md.
 //
 // It reads the progress of a replica from the messages that the replica sends anyway, so it works with every release.
 type FlowControl struct {

@@ -62,7 +62,7 @@ func (g *Group[R]) reportHoles() {
 		g.holes = nil
 	default:
 		f := corruption.Finding{Kind: corruption.InLog, Group: g.id, File: h.files[first], Detail: fmt.Sprintf(
-			"op %d is corrupt; this replica waits until another node supplies it: start all nodes, and see docs/operations.md if that does not help", first)}
+			"op %d is corrupt; this replica waits until another node supplies it: start all nodes, and see docs/operate/corruption.md if that does not help", first)}
 		if !f.Same(h.reported) {
 			g.host.findings.Forget(h.reported.Same)
 		}

@@ -5,7 +5,7 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/protocol.md.
+// quiescer replaces the heartbeats of an idle group by those of its shard; see "Quiescence" in docs/internals/failover.md.
 //
 // The primary sends quiesce to a backup that has its whole log, and the backup responds with quiesce_ok. Each of the two
 // messages is a declaration: "until I revoke this, every heartbeat of my shard means that I am still idle at this position".

@@ -6,7 +6,7 @@ import (
 )
 
 // reassigner carries out the part of a reassignment that falls to a group's primary: it proposes the reconfiguration, and
-// decides when the new epoch may be recorded. See "Membership changes" in docs/protocol.md.
+// decides when the new epoch may be recorded. See "Membership changes" in docs/internals/membership.md.
 type reassigner struct {
 	host       *Host
 	of         owner

@@ -79,7 +79,7 @@ func Survey[R any](g *Group[R], applied vsr.Header) (Copy, error) {
 // ForcedEpochJump is how far a forced epoch is at least above the highest known one (F7).
 const ForcedEpochJump = 1 << 16
 
-// ForcedEpoch is a reconfiguration that no quorum has committed. See "Recovery from a lost majority" in docs/protocol.md.
+// ForcedEpoch is a reconfiguration that no quorum has committed. See "Recovery from a lost majority" in docs/internals/recovery.md.
 type ForcedEpoch struct {
 	Group     vsr.GroupID
 	Op        vsr.Op

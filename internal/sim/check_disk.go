@@ -68,7 +68,7 @@ func stateRecord(d *memdisk.Disk, dir string, group vsr.GroupID) (state vsr.Stat
 }
 
 // decodeState reads the state of a group from its WAL record: view, log_view, vsr.State.Doubt and epoch,
-// little-endian (docs/formats.md).
+// little-endian (docs/internals/formats.md).
 func decodeState(b []byte) (vsr.State, error) {
 	if len(b) < 16 {
 		return vsr.State{}, fmt.Errorf("a state record in the WAL is too short: %d bytes", len(b))

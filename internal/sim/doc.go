@@ -1,6 +1,6 @@
 // Package sim is a deterministic simulator. It runs whole clusters of galgo in virtual time,
 // injects faults, and checks invariants after each event. The same seed gives the same run, and the
-// same trace hash, on every machine. [Run] is the entry point, and docs/simulator.md explains how
+// same trace hash, on every machine. [Run] is the entry point, and docs/internals/simulator.md explains how
 // to use it.
 //
 // # What runs

@@ -103,7 +103,7 @@ func (s *store) endFaults() {
 	s.SetFaults(s.faults)
 }
 
-// objectName has the layout of docs/formats.md.
+// objectName has the layout of docs/internals/formats.md.
 func objectName(series uint64, kind archive.Kind, o archive.Object) string {
 	if kind == archive.Manifests {
 		return fmt.Sprintf("%016x/%s/%010d", series, kind, o.Number)

@@ -174,7 +174,7 @@ func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
 // documented are tables of docs that must agree with the code. Each stands in
 // its file between <!-- table NAME --> and <!-- end -->. To add one: put the
 // markers round the table and a row here, with a function that makes the table
-// from the code (tables_test.go has some). docs/configuration.md is held by
+// from the code (tables_test.go has some). docs/reference/configuration.md is held by
 // internal/config instead, which makes all of it.
 var documented = []struct {
 	file, name string
@@ -307,8 +307,8 @@ var documented = []struct {
 }
 
 const (
-	formats  = "docs/formats.md"
-	protocol = "docs/protocol.md"
+	formats  = "docs/internals/formats.md"
+	protocol = "docs/internals/consensus.md"
 )
 
 func TestDocumentedTables(t *testing.T) {

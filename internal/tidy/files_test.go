@@ -16,7 +16,7 @@ func TestRequiredFiles(t *testing.T) {
 		"Makefile":          "the targets that people and CI call",
 		".ci/run":           "what must pass before a change lands",
 		"tools/go.mod":      "the developers' tools, at fixed versions",
-		"docs/formats.md":   "the bytes of every file galgo writes",
+		"docs/internals/formats.md":   "the bytes of every file galgo writes",
 		"cmd/galgo/main.go": "the one binary",
 	} {
 		if info, err := os.Stat(filepath.Join(root, name)); err != nil || info.Size() == 0 {

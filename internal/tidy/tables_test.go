@@ -264,7 +264,7 @@ var inside = map[string]string{
 // TestRefusalsAreExplained: whoever searches the docs for what a node said finds
 // what it means and what to do.
 func TestRefusalsAreExplained(t *testing.T) {
-	const file = "docs/refusals.md"
+	const file = "docs/reference/errors.md"
 	text, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,6 @@
 // Package vsr implements Viewstamped Replication for one group on one replica, as a pure state
 // machine. It does no I/O, reads no clock, starts no goroutine and iterates over no map, so its state
-// is a function of its inputs. docs/protocol.md explains the protocol, numbers its rules and maps
+// is a function of its inputs. docs/internals/consensus.md explains the protocol, numbers its rules and maps
 // its terms to those of Raft.
 //
 // # Terms

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// epochs is what a replica knows about the members of its group. "Membership changes" in docs/protocol.md has the rules
+// epochs is what a replica knows about the members of its group. "Membership changes" in docs/internals/membership.md has the rules
 // G1 to G12.
 type epochs struct {
 	current *Membership

@@ -14,7 +14,7 @@ import "slices"
 //
 // log.held stays below the first hole, so the replica neither acknowledges nor applies from there
 // on, and installs no view. It keeps and serves the ops above the hole, which may be the last
-// intact copies. Holes are found only at startup. See "Holes in a log" in docs/protocol.md.
+// intact copies. Holes are found only at startup. See "Holes in a log" in docs/internals/repair.md.
 type holes struct {
 	ops      []hole  // ascending
 	source   uint8   // the node that got the last request

@@ -39,7 +39,7 @@ type mergedLog struct {
 // its commit, so all canonical votes that reach the op would agree. And had the op committed in a
 // view later than theirs, some voter would have acknowledged it and would have a higher log_view.
 // So the merge may keep either prepare, and the ops that do not chain to it were not committed
-// either (docs/decisions/0009).
+// either (docs/internals/decisions/0009).
 func merge(q Quorums, votes []Message) (mergedLog, outcome) {
 	if len(votes) < q.ViewChange {
 		return mergedLog{}, mergeAwaitingQuorum

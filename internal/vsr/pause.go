@@ -30,7 +30,7 @@ const quorumCheckRetry = 8
 // replicas that have not are too few to have started a later view. Reads then wait until the
 // primary's commit point is applied. The replica keeps acknowledging, voting and responding to
 // checks, so a majority that was paused together resumes after one round trip, without an election.
-// See "Pauses" in docs/protocol.md.
+// See "Pauses" in docs/internals/failover.md.
 type quorumCheck struct {
 	pause      uint64 // number of the latest pause
 	open       bool

@@ -3,7 +3,7 @@ package vsr
 // An idle group need not send heartbeats of its own. Its host may agree with the host of another
 // replica that one heartbeat between the two stands for those of many groups. The group is then
 // quiesced towards that replica. The hosts make and revoke these agreements; see "Quiescence" in
-// docs/protocol.md. The core only learns when the replica was last heard, and all its timeouts keep
+// docs/internals/failover.md. The core only learns when the replica was last heard, and all its timeouts keep
 // their meaning.
 
 // quiescedTicks is the idle period of a group that needs no ticks until it gets input.

@@ -47,7 +47,7 @@ func (p *published) protocol() string {
 
 func (p *published) speaks012() bool { return p.folder() == "rust-0.11.1-edge.9" }
 
-// canBeSampled excludes Rust, whose client compiles for minutes, and Node, which docs/clients.md lists as not tried.
+// canBeSampled excludes Rust, whose client compiles for minutes, and Node, which docs/guides/iggy.md lists as not tried.
 func (p *published) canBeSampled() bool { return p.language != "Rust" && p.language != "Node" }
 
 // lacksToolchain reports whether the program that installs the client is missing from this machine.

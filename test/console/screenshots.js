@@ -1,4 +1,4 @@
-// node screenshots.js DIRECTORY: pictures of every page, light and dark, wide and narrow. Without one: only docs/console.png.
+// node screenshots.js DIRECTORY: pictures of every page, light and dark, wide and narrow. Without one: only docs/guides/console.png.
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -54,7 +54,7 @@ async function forReadme() {
   await tab.page.locator('[data-row]').nth(3).click();
   await tab.settled();
   await tab.page.mouse.move(0, 0);
-  await tab.page.screenshot({ path: fileURLToPath(new URL('../../docs/console.png', import.meta.url)) });
+  await tab.page.screenshot({ path: fileURLToPath(new URL('../../docs/guides/console.png', import.meta.url)) });
 }
 
 await (directory ? everyPage() : forReadme());

@@ -40,7 +40,7 @@ func publish(t *testing.T, tree string) (git []string) {
 
 func TestClientFromAFork(t *testing.T) {
 	need(t, "git")
-	rename, get := documented(t, "docs/go-client.md", "tools/module-path"), documented(t, "docs/go-client.md", "go get")
+	rename, get := documented(t, "docs/guides/go-client.md", "tools/module-path"), documented(t, "docs/guides/go-client.md", "go get")
 	fork := t.TempDir()
 	run(t, "sh", "-ec", `cd "$1"; tar -c --exclude=./.git --exclude=./bin --exclude=node_modules . | tar -x -C "$2"; cd "$2"; `+rename+rename, "sh", inRepository(t, "."), fork)
 	run(t, "go", "-C", fork, "list", "-test", "-deps", "./...")
@@ -58,7 +58,7 @@ func TestClientFromAFork(t *testing.T) {
 
 func TestClientFromAnotherModule(t *testing.T) {
 	need(t, "git")
-	lines := documented(t, "docs/go-client.md", "REPOSITORY=") + documented(t, "docs/go-client.md", "go mod edit")
+	lines := documented(t, "docs/guides/go-client.md", "REPOSITORY=") + documented(t, "docs/guides/go-client.md", "go mod edit")
 	examples := read(t, inRepository(t, "client/example_test.go"))
 	git := publish(t, inRepository(t, "."))
 	write(t, "example_test.go", examples)

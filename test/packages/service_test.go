@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	installPage = "docs/install.md"
+	installPage = "docs/start/install.md"
 
 	mainPID       = "systemctl show --value -p MainPID galgo"
 	serverProgram = "cut -d '' -f 1 /proc/$(" + mainPID + ")/cmdline"

@@ -1,6 +1,6 @@
 // Package topicname maps a stream and a topic to the full name of the topic, such as "shop.orders", and back. Kafka's
 // clients know only that name. It depends only on the topic, never on which other topics exist; see
-// docs/decisions/0030-kafka-names-and-logins.md.
+// docs/internals/decisions/0030-kafka-names-and-logins.md.
 package topicname
 
 import (

@@ -31,7 +31,7 @@ const Connections = "connections"
 
 // Limit is the usage of a shared resource that has a maximum.
 type Limit struct {
-	// Name is a constant in snake case. It is a label of metrics, and docs/limits.md lists it.
+	// Name is a constant in snake case. It is a label of metrics, and docs/reference/limits.md lists it.
 	Name string
 	// Used is the highest usage if the limit applies to each of many things, such as streams.
 	Used, Max uint64

@@ -1,5 +1,5 @@
 // Package transactions turns the requests of transactional producers into ops of the metadata, which decides them, and takes
-// each decision to the partitions. Any node serves any request. "Transactions" in docs/protocol.md has the rules and their
+// each decision to the partitions. Any node serves any request. "Transactions" in docs/internals/partitions.md has the rules and their
 // reasons.
 //
 // Every result that a client acts on is that of a committed op, also for a retry and for a refusal. A node whose metadata

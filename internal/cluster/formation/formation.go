@@ -1,6 +1,6 @@
 // Package formation has the rules by which a node founds a cluster, joins one, or replaces a lost disk, and by which
 // nodes recognize an empty, reverted or cloned disk. They are pure functions: package node reads the disk and carries
-// out the steps, and package peer carries the reports. docs/decisions/0018 explains why they are safe.
+// out the steps, and package peer carries the reports. docs/internals/decisions/0018 explains why they are safe.
 package formation
 
 // Phase is a node's progress in joining its cluster. The numbers are sent to peers.

@@ -1,6 +1,6 @@
 // Package record stores in user headers the parts of a Kafka record that a galgo message lacks: a key, a null value, a
-// timestamp far from the others in its batch, and empty or long headers. docs/decisions/0031-kafka-records.md gives the
-// reasons, and docs/formats.md the encoding.
+// timestamp far from the others in its batch, and empty or long headers. docs/internals/decisions/0031-kafka-records.md gives the
+// reasons, and docs/internals/formats.md the encoding.
 package record
 
 import (

@@ -25,7 +25,7 @@ type Query struct {
 	Keys        []string  // the whole key
 	Fields      []string  // PATH=VALUE or another comparison, in a value that is JSON
 	Headers     []string  // NAME=VALUE or another comparison
-	Expressions []string  // in the syntax of Expr; see docs/filters.md
+	Expressions []string  // in the syntax of Expr; see docs/guides/filters.md
 	Now         time.Time // for the times in expressions, which also take its zone
 }
 

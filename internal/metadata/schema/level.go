@@ -13,12 +13,12 @@ const (
 	Level1 Level = 1
 	// Level2 adds the operations of Kafka's protocol, early seals of segments, and bundles.
 	Level2 Level = 2
-	// Level3 is the first level whose number is stored in the metadata. docs/upgrades.md lists what
+	// Level3 is the first level whose number is stored in the metadata. docs/reference/older-clusters.md lists what
 	// it changes.
 	Level3 Level = 3
 	// Level4 stores the nodes, and the members of each consensus group.
 	Level4 Level = 4
-	// Level5 keeps a partition that has lost its last messages from giving out their offsets again. docs/upgrades.md
+	// Level5 keeps a partition that has lost its last messages from giving out their offsets again. docs/reference/older-clusters.md
 	// lists what else it changes.
 	Level5 Level = 5
 

@@ -83,7 +83,7 @@ func encodeSorted(entries []galgo.Header) (b codec.Options) {
 }
 
 // Syncs reports whether messages of a topic are acknowledged only after a sync, given the default of the node: see the
-// decision on the durability of a topic in docs/decisions.
+// decision on the durability of a topic in docs/internals/decisions.
 func (o *TopicOptions) Syncs(byDefault bool) bool {
 	return o.Durability() == DurabilityFsync || o.Durability() == DurabilityDefault && byDefault
 }

@@ -3,5 +3,5 @@
 //
 // A component that does not respond in time is omitted from the scrape, so metrics stay available
 // while a disk or a shard hangs. The names, types and labels of metrics never change.
-// docs/monitoring.md lists them.
+// docs/reference/metrics.md lists them.
 package metrics

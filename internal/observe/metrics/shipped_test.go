@@ -29,14 +29,14 @@ func read(t *testing.T, file string) string {
 }
 
 func TestDocsListEveryFamily(t *testing.T) {
-	docs := read(t, "../../../docs/monitoring.md")
+	docs := read(t, "../../../docs/reference/metrics.md")
 	for _, f := range families {
 		if row := fmt.Sprintf("| `%s` | %s | %s | %s |", f.name, f.kind, strings.Join(f.labels, ", "), f.help); !strings.Contains(docs, row) {
-			t.Errorf("docs/monitoring.md lacks the row\n%s", row)
+			t.Errorf("docs/reference/metrics.md lacks the row\n%s", row)
 		}
 	}
 	if rows := strings.Count(docs, "\n| `galgo_"); rows != len(families) {
-		t.Errorf("docs/monitoring.md has %d metrics and the server %d; one that was released has to stay", rows, len(families))
+		t.Errorf("docs/reference/metrics.md has %d metrics and the server %d; one that was released has to stay", rows, len(families))
 	}
 }
 

@@ -66,7 +66,7 @@ var (
 	CertificateExpires = advisory("certificate_expires", renew)
 	IssuerKeys         = advisory("issuer_keys_unavailable", "check the issuer, the network and http.jwt.trusted_issuers; a node that restarts meanwhile refuses its tokens")
 	MemoryLow          = advisory("memory_low", "lower system.memory_budget, give the container more, or move other programs away")
-	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/limits.md, which says how to free or raise it")
+	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/reference/limits.md, which says how to free or raise it")
 	NoFailover         = advisory("no_failover", "add a third node")
 	NodeWaits          = advisory("node_waiting", "galgo node list and galgo cluster moves show the progress")
 	NodeOutdated       = advisory("node_outdated", "upgrade it; until then, watch its own overview and its log")

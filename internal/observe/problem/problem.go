@@ -2,7 +2,7 @@
 // /v1, the console, the metric galgo_problems and the alerts on it.
 //
 // Each node examines itself, and sends a [Report] to the node that is asked. That one adds the problems of the whole
-// [Cluster]. A new problem needs a [Kind], a call of [List.Add], and its code in docs/monitoring.md.
+// [Cluster]. A new problem needs a [Kind], a call of [List.Add], and its code in docs/reference/problems.md.
 package problem
 
 import (

@@ -44,10 +44,10 @@ func TestProblemsOfBackups(t *testing.T) {
 }
 
 func TestDocsListEveryCode(t *testing.T) {
-	docs, err := os.ReadFile("../../../docs/monitoring.md")
+	docs, err := os.ReadFile("../../../docs/reference/problems.md")
 	for _, k := range Kinds {
 		if !strings.Contains(string(docs), "`"+k.Code+"`") {
-			t.Errorf("docs/monitoring.md lacks the code %s (%v)", k.Code, err)
+			t.Errorf("docs/reference/problems.md lacks the code %s (%v)", k.Code, err)
 		}
 	}
 }

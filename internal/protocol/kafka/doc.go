@@ -6,6 +6,6 @@
 // kafka.anonymous_user, and have no session in the replicated state.
 //
 // A Kafka topic name maps to a stream and a topic by the name alone (see
-// docs/decisions/0030-kafka-names-and-logins.md). Every node forwards writes, so a client may use any node. The memory
+// docs/internals/decisions/0030-kafka-names-and-logins.md). Every node forwards writes, so a client may use any node. The memory
 // of requests, both encoded and decoded, is bounded for the node and for each connection.
 package kafka

@@ -22,7 +22,7 @@ import (
 // The topic __consumer_offsets is not stored. A reader gets the differences between views of the metadata, in passes: the
 // first from no view at all, and each further one from the view of the one before. The last record of a pass has the offset
 // before offsetsEnd of its view. So offsets grow on every node alike, and a reader that has reached an end offset knows
-// the groups as of that op. See docs/decisions/0032-kafka-groups.md.
+// the groups as of that op. See docs/internals/decisions/0032-kafka-groups.md.
 
 const (
 	// offsetsPerOp leaves room for the records of a pass below its end. A longer pass runs over that end, by less than

@@ -20,7 +20,7 @@ type PauseLimits struct {
 
 // PauseDetector detects that an event loop was paused, for example by SIGSTOP or a suspended
 // machine. The other replicas may have elected a new primary meanwhile. See "Pauses" in
-// docs/protocol.md.
+// docs/internals/failover.md.
 type PauseDetector struct {
 	limits PauseLimits
 	count  uint64 // pauses since startup

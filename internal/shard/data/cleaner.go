@@ -13,7 +13,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// cleaner schedules the compaction of the partitions whose primary is this node; see "Compaction" in docs/protocol.md.
+// cleaner schedules the compaction of the partitions whose primary is this node; see "Compaction" in docs/internals/partitions.md.
 //
 // A pass first counts as short. If it exceeds the time or the memory of a short pass, it starts again as a long one. Sizes
 // would not tell the two apart, because the work depends on the uncompressed bytes.

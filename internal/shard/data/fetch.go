@@ -21,7 +21,7 @@ const firstChunk = 4 << 10
 const comparingMax = 2
 
 // fetch stages what a group lacks of one offered checkpoint; see "Checkpoint transfer" in
-// docs/protocol.md. It first gets the table, which lists the segments. The missing bytes of those then
+// docs/internals/transfer.md. It first gets the table, which lists the segments. The missing bytes of those then
 // pass through four stages, in order and concurrently: they are requested in chunks, verified,
 // compared with the other replicas, and written. So nothing corrupt reaches the disk.
 type fetch struct {

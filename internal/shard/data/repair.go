@@ -30,7 +30,7 @@ const (
 )
 
 // repairer repairs corrupt ranges of segments with batches from other replicas; see "Segment
-// repair" in docs/protocol.md. It works on one range at a time, in rounds. A round requests copies
+// repair" in docs/internals/repair.md. It works on one range at a time, in rounds. A round requests copies
 // from the peers, votes on them, and gives the resulting patches to the partition, which serves
 // them from memory until they are written.
 type repairer struct {

@@ -1,5 +1,5 @@
 // Package layout defines the names of the files and directories in a data directory.
-// docs/formats.md describes their contents.
+// docs/internals/formats.md describes their contents.
 package layout
 
 import "fmt"

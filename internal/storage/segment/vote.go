@@ -52,7 +52,7 @@ type tally struct {
 }
 
 // Vote compares the local file with the copies, batch by batch, and decides which version is
-// correct. See "Segment repair" in docs/protocol.md.
+// correct. See "Segment repair" in docs/internals/repair.md.
 func (x *Scanner) Vote(h VoteInput) (VoteResult, error) {
 	c := tally{VoteInput: h, VoteResult: VoteResult{Next: h.From}}
 	for _, o := range h.Copies {

@@ -88,7 +88,7 @@ def retry(call, *args):
 
 
 def send_offsets(producer, offsets, group):
-    """Raises TimeoutError if the call ignores its timeout; see docs/transactions.md."""
+    """Raises TimeoutError if the call ignores its timeout; see docs/guides/transactions.md."""
     thread = futures.ThreadPoolExecutor(1)
     call = thread.submit(producer.send_offsets_to_transaction, offsets, group, 10)
     thread.shutdown(wait=False)

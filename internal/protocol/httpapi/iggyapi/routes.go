@@ -1,5 +1,5 @@
 // Package iggyapi implements the HTTP API of Apache Iggy, as its published clients use it.
-// docs/http-iggy.md describes it.
+// docs/reference/http-iggy.md describes it.
 //
 // Responses contain the fields of all client generations, because each ignores those it does not
 // know. Only the user headers of polled messages depend on the client.

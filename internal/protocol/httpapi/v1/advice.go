@@ -22,7 +22,7 @@ var advices = []advice{
 		[]string{"cannot read messages for a poll", "cannot read an op that a peer"}},
 	{"galgo cluster status shows whether everything is repaired; check the node's disk and memory", false,
 		[]string{"corruption found", "corruption repaired", "cannot write the repair of a corrupt file", "another replica has different messages"}},
-	{"docs/compaction.md says what to do for each reason; the partition keeps serving, but grows", false, []string{"cannot compact a partition"}},
+	{"docs/guides/compaction.md says what to do for each reason; the partition keeps serving, but grows", false, []string{"cannot compact a partition"}},
 	{"send them again; a topic with the durability fsync loses nothing", true, []string{"the last messages of a topic with durability=memory"}},
 	{"if the node does not recover, check its process and the network to it", false,
 		[]string{"lost the connection to a peer", "no connection to a node", "connection of a peer ended"}},

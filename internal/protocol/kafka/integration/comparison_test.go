@@ -20,7 +20,7 @@ import (
 const (
 	kafkaAnswersFile = "testdata/answers_kafka.txt"
 	galgoAnswersFile = "testdata/answers_galgo.txt" // only those that differ
-	differencesPage  = "../../../../docs/kafka-differences.md"
+	differencesPage  = "../../../../docs/reference/kafka-differences.md"
 )
 
 // galgo answers each call as Apache Kafka does, or the manual says why not. Kafka's answers are recorded.

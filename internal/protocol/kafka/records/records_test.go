@@ -202,7 +202,7 @@ func TestFaultOfOneRecordNamesIt(t *testing.T) {
 	}
 }
 
-// The bound is that of docs/kafka-records.md. By it, the default limit has space for every record that Kafka takes by default.
+// The bound is that of docs/reference/kafka-records.md. By it, the default limit has space for every record that Kafka takes by default.
 func TestStoredSizeIsMeasuredExactlyAndIsWithinItsDocumentedBound(t *testing.T) {
 	const kafkaMax, limit = 1 << 20, 64<<20 - 1<<10
 	long := kmsg.Header{Key: string(make([]byte, 256)), Value: make([]byte, 256)}

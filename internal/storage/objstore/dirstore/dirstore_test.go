@@ -95,7 +95,7 @@ func TestAReadOnlyDirectoryNamesADropInThatSurvivesAMissingMount(t *testing.T) {
 			t.Errorf("%s: got %v, want a refusal with %s", root, err, want)
 		}
 	}
-	if docs, err := os.ReadFile("../../../../docs/backups.md"); !strings.Contains(string(docs), line) {
-		t.Errorf("docs/backups.md lacks %s: %v", line, err)
+	if docs, err := os.ReadFile("../../../../docs/operate/back-up.md"); !strings.Contains(string(docs), line) {
+		t.Errorf("docs/operate/back-up.md lacks %s: %v", line, err)
 	}
 }
