@@ -254,7 +254,7 @@ bench: ## all benchmarks of the packages
 BENCH_KAFKA ?= 4.4.0
 
 .PHONY: bench-kafka
-bench-kafka: build bin/kafka-$(BENCH_KAFKA) ## the loads of docs/benchmarks.md on galgo and on Apache Kafka; needs Maven. BENCH takes flags
+bench-kafka: build bin/kafka-$(BENCH_KAFKA) ## the loads of bench/README.md on galgo and on Apache Kafka; needs Maven. BENCH takes flags
 	$(GO) -C bench build -o ../bin/galgobench .
 	bin/galgobench -galgo bin/galgo -kafka bin/kafka-$(BENCH_KAFKA) -dir bin/bench-data $(BENCH)
 

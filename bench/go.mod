@@ -1,5 +1,5 @@
 // The measurements beside peers, in a module of their own so that no peer is a
-// dependency of galgo. docs/benchmarks.md says how they are run.
+// dependency of galgo. bench/README.md says how they are run.
 module galgo/bench
 
 go 1.26.0

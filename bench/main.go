@@ -1,5 +1,5 @@
 // Command bench compares galgo with Apache Kafka, Apache Iggy, a bare server or another build of galgo on one machine.
-// The contenders take turns under the same load, and the result is a Markdown table. docs/benchmarks.md has the method.
+// The contenders take turns under the same load, and the result is a Markdown table. bench/README.md has the method.
 //
 // Start with rows.go, which lists the loads, and measure.go, which runs them.
 package main
@@ -55,7 +55,7 @@ func (o *options) register(fs *flag.FlagSet) {
 func (o *options) check() error {
 	switch {
 	case o.galgo == "" || o.dir == "":
-		return errors.New("-galgo and -dir must be given; see docs/benchmarks.md")
+		return errors.New("-galgo and -dir must be given; see bench/README.md")
 	case o.pairs < 1 || o.duration < 10*time.Millisecond:
 		return fmt.Errorf("-pairs %d and -duration %v: want at least 1 and 10ms", o.pairs, o.duration)
 	case !slices.Contains([]string{"1", "3", "1,3"}, o.nodes):

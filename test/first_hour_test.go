@@ -83,15 +83,14 @@ func shellWithGalgo(t *testing.T) pageShell {
 	return pageShell{dir: dir, network: &networkOrSkip(t, 0).clients, env: []string{"HOME=" + dir, "PATH=" + filepath.Dir(binary) + ":" + os.Getenv("PATH")}}
 }
 
-// The commands under "Run" in the README work, one after the other.
+// The commands of the README work, one after the other.
 func TestREADMERuns(t *testing.T) {
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash")
-	p := slices.DeleteFunc(readPage(t, "README.md"), func(b markdown.Block) bool { return b.Heading != "Run" })
-	// The demo has tests of its own. The shell has no second terminal, no Ctrl-C, and nobody who types a password.
-	script := strings.NewReplacer(
-		"make build", `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv`, "bin/galgo dev ", "bin/galgo dev --data data & until galgo ping; do sleep 0.1; done ",
-		"bin/galgo demo", "true", "galgo consume ", "galgo consume --to end ", "user create app ", "user create app secret-1 ")
+	p := readPage(t, "README.md").without("Install")
+	// The demo has tests of its own, and the shell has no second terminal.
+	script := strings.NewReplacer("make ", "true ", "galgo demo", "true",
+		"bin/galgo dev ", "bin/galgo dev --data data & until galgo ping; do sleep 0.1; done ")
 	for i := range p {
 		p[i].Text = script.Replace(p[i].Text)
 	}
@@ -99,9 +98,9 @@ func TestREADMERuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{`{"id": 1, "customer": "ada"}`, `"json":{"id":"2","customer":"ada"}`, `bob {"id":"3","customer":"bob"}`} {
-		if !strings.Contains(printed["Run"], text) {
-			t.Errorf("no %s in\n%s", text, printed["Run"])
+	for _, text := range []string{`{"id": 1, "customer": "ada"}`, `"key":"ada"`} {
+		if !strings.Contains(printed["Try it"], text) {
+			t.Errorf("no %s in\n%s", text, printed["Try it"])
 		}
 	}
 }

@@ -29,7 +29,7 @@ import (
 var manyNodes, manyPartitions = fromEnv("GALGO_VIRTUAL_NODES", 7), fromEnv("GALGO_VIRTUAL_PARTITIONS", 200)
 
 // One node grows to many, whose partitions survive the loss of one, and one more gets its share. With -v the test
-// prints the figures of docs/operate/sizing.md.
+// prints its figures; docs/operate/sizing.md has the command.
 func TestManyNodesInVirtualTime(t *testing.T) {
 	testenv.Long(t)
 	synctest.Test(t, func(t *testing.T) {

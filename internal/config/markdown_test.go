@@ -249,7 +249,7 @@ ports = { tcp = 8090, quic = 8080, http = 3000, websocket = 8092, tcp_replica = 
 In variables, an index selects the table: ^GALGO_CLUSTER_NODES_0_PORTS_TCP^,
 ^GALGO_CLUSTER_NODES_1_ADVERTISED_ADDRESSES_0_CLIENT_CIDR^. All nodes must be configured with the same names and replica ids.
 Addresses may differ, as they do while a node moves. Client ports are bound at the host of ^tcp.address^, and
-^ports.tcp_replica^ at ^ip^. [Operations](../operate/create-a-cluster.md) shows how to start a cluster.
+^ports.tcp_replica^ at ^ip^. [Create a cluster](../operate/create-a-cluster.md#from-one-file) shows how to start one.
 
 ^ip^ may be a host name. The other nodes resolve it each time they dial, and retry while it does not exist. The node
 itself then binds ^ports.tcp_replica^ on all interfaces, unless the name is ^localhost^. Without ^replica_id^, a process takes the

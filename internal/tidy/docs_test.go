@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -134,41 +135,67 @@ func headings(text string) map[string]bool {
 	return found
 }
 
-// benchmarkRow matches a row of results: its id, then load, galgo, peer and ratio, which may be bold.
-var benchmarkRow = regexp.MustCompile(`(?m)^\| ([A-Z]\d[\w-]*) \|[^|]+\| ([^|]+) \| ([^|]+) \| \**([\d.]+)[^|]*\|`)
-
 // TestREADMEHasTheFiguresOfTheBenchmarks keeps the README from quoting an earlier measurement.
 func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
-	rowsOf := func(file string) (text string, rows [][]string) {
-		b, err := os.ReadFile(filepath.Join(root, file))
+	read := func(file string) string {
+		text, err := os.ReadFile(filepath.Join(root, file))
 		if err != nil {
 			t.Fatal(err)
 		}
-		return string(b), benchmarkRow.FindAllStringSubmatch(string(b), -1)
+		return string(text)
 	}
-	figures := func(row []string) string {
-		peer := row[3]
-		if at := strings.LastIndex(peer, ", "); at >= 0 { // after the name of the peer
-			peer = peer[at+2:]
-		}
-		return fmt.Sprintf("galgo %s, peer %s, ratio %s", row[2], peer, row[4])
+	_, speed, ok := strings.Cut(read("README.md"), "\n## Speed\n")
+	if !ok {
+		t.Fatal("README.md has no section Speed")
 	}
-	measured := map[string]string{}
-	_, rows := rowsOf("docs/benchmarks.md")
-	for _, row := range rows {
-		if measured[row[1]] == "" { // the profiles repeat the ids
-			measured[row[1]] = figures(row)
-		}
+	speed, _, _ = strings.Cut(speed, "\n## ")
+	for _, row := range misquoted(speed, read("docs/performance.md")) {
+		t.Errorf("README.md: no row of docs/performance.md has %q", row)
 	}
-	readme, rows := rowsOf("README.md")
-	if n := len(regexp.MustCompile(`(?m)^\| [A-Z]\d`).FindAllString(readme, -1)); n == 0 || n != len(rows) {
-		t.Fatalf("README.md has %d rows of results, of which %d have the columns row, load, galgo, peer and ratio", n, len(rows))
-	}
-	for _, row := range rows {
-		if got, want := figures(row), measured[row[1]]; got != want {
-			t.Errorf("README.md: row %s has %q, but docs/benchmarks.md has %q", row[1], got, want)
+}
+
+func TestMisquoted(t *testing.T) {
+	const page = "| Load | Peer | Ratio |\n| --- | --- | --- |\n| send | 3 | 1.5 (1.4 to 1.6) |\n| read | 4 | 2 |\n"
+	for row, want := range map[string]int{"| send | 1.5 |": 0, "| send | 2 |": 1, "| send | 3 |": 1, "| poll | 2 |": 1} {
+		if got := misquoted("| Load | Ratio |\n| --- | --- |\n"+row, page); len(got) != want {
+			t.Errorf("%s: got %q, want %d rows", row, got, want)
 		}
 	}
+}
+
+// misquoted returns the rows of quote that page lacks. A quote may leave out columns, and the spread in brackets.
+func misquoted(quote, page string) []map[string]string {
+	measured := tableRows(page)
+	return slices.DeleteFunc(tableRows(quote), func(quoted map[string]string) bool {
+		return slices.ContainsFunc(measured, func(row map[string]string) bool {
+			for column, cell := range quoted {
+				if row[column] != cell && !strings.HasPrefix(row[column], cell+" (") {
+					return false
+				}
+			}
+			return true
+		})
+	})
+}
+
+// tableRows returns the rows of all tables of a text, with each cell under the name of its column.
+func tableRows(text string) (rows []map[string]string) {
+	var columns []string
+	for line := range strings.Lines(text) {
+		switch cells := strings.Split(strings.Trim(line, "|\n"), "|"); {
+		case !strings.HasPrefix(line, "|"):
+			columns = nil
+		case columns == nil:
+			columns = cells
+		case strings.Trim(line, "|-: \n") != "":
+			row := map[string]string{}
+			for i := range min(len(cells), len(columns)) {
+				row[strings.TrimSpace(columns[i])] = strings.TrimSpace(cells[i])
+			}
+			rows = append(rows, row)
+		}
+	}
+	return rows
 }
 
 // documented are tables of docs that must agree with the code. Each stands in
@@ -304,6 +331,7 @@ var documented = []struct {
 	{formats, "remote.appendResult", layout("remote.appendResult")},
 	{protocol, "messages", values(protocol, "messages", "vsr.Message")},
 	{protocol, "quorums", quorums},
+	{"docs/reference/topic-options.md", "options", topicOptions},
 }
 
 const (

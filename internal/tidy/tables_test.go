@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"galgo"
 	"galgo/internal/vsr"
 )
 
@@ -213,6 +214,25 @@ func quorums(*tree) (string, error) {
 	for n := 1; n <= 7; n++ {
 		q := vsr.QuorumsOf(n)
 		b += fmt.Sprintf("\n| %d | %d | %d | %d |", n, q.Replication, q.ViewChange, q.Nack)
+	}
+	return b, nil
+}
+
+// topicOptions makes the table of the topic options. It leaves out their levels, because the manual describes a new cluster.
+func topicOptions(*tree) (string, error) {
+	levels := regexp.MustCompile(`; needs level \d+| from level \d+ on`)
+	b := "| Option | Default | Can change | Meaning |\n| --- | --- | --- | --- |"
+	for _, o := range galgo.TopicOptionCatalogue() {
+		value, updatable := "`"+o.Default.String()+"`", "no"
+		if n, err := o.Default.Uint64(); err == nil && n == galgo.Never {
+			value = "`unlimited`"
+		} else if o.Default.Data == nil || o.Key == galgo.OptionEnforceFsync { // Only an explicit false turns syncs off.
+			value = "not set"
+		}
+		if o.Updatable {
+			updatable = "yes"
+		}
+		b += fmt.Sprintf("\n| `%s` | %s | %s | %s |", o.Key, value, updatable, levels.ReplaceAllString(o.Description, ""))
 	}
 	return b, nil
 }
