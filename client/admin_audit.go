@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/api/adminapi"
 )
 
 // AuditFilter selects the audit records that match all of its fields that are set. Names are those at the time of a record.
@@ -27,27 +27,15 @@ type AuditLog struct {
 	AuditCoverage
 }
 
-// AuditCoverage says which audit records a cluster still has.
-type AuditCoverage struct {
-	// Replicated is false below feature level 5, where a node loses its records when it stops.
-	Replicated bool `json:"replicated"`
-	// CompleteSince is the time from which no record is missing, except in Gaps. It is zero if the server is too old to say.
-	CompleteSince time.Time  `json:"complete_since"`
-	Gaps          []AuditGap `json:"gaps"`
-}
-
-// AuditGap says that a user has made more records of a kind than are kept, so that some before a time are missing.
-type AuditGap struct {
-	User   string    `json:"user"`
-	Kind   string    `json:"kind"` // changes, seeks or refusals
-	Before time.Time `json:"before"`
-}
-
 // Audit returns the newest audit records that match a filter: up to limit, or all if that is 0. It needs the permission
 // manage_servers. If the server is too old for the filter, the error has CodeFeatureUnavailable.
 func (a Admin) Audit(ctx context.Context, filter AuditFilter, limit int) (AuditLog, error) {
 	const call = "list audit records"
-	all, err := a.pages(ctx, call, wire.CommandListAudit, pageRequest{AuditFilter: filter, Limit: max(limit, 0)})
+	r := adminapi.AuditRequest{
+		User: filter.User, Stream: filter.Stream, Topic: filter.Topic, Group: filter.Group, TargetUser: filter.TargetUser, Since: filter.Since, Until: filter.Until,
+		PageRequest: adminapi.PageRequest{Contains: filter.Contains, Limit: max(limit, 0)},
+	}
+	all, err := pages(ctx, a.c, call, adminapi.ListAudit, &r, &r.PageRequest)
 	if err == nil && all.CompleteSince.IsZero() && filter != (AuditFilter{Contains: filter.Contains}) {
 		return AuditLog{}, &Error{Call: call, Outcome: NotApplied, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "the server cannot filter by user, resource or time; upgrade it, or filter by text")}
 	}

@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/codec"
-	"galgo/internal/protocol/iggy/wire"
 )
 
 // KafkaTopicSpec describes a new topic in Kafka's terms.
@@ -27,18 +27,16 @@ func (a Admin) CreateKafkaTopic(ctx context.Context, t KafkaTopicSpec) error {
 	if err != nil {
 		return &Error{Call: call, Err: err}
 	}
-	_, err = explained[struct{}](ctx, a.c, call, wire.CommandDeclareTopic, map[string]any{
-		"topic": t.Name, "partitions": cmp.Or(int32(min(t.Partitions, math.MaxInt32)), -1), "replication_factor": cmp.Or(t.ReplicationFactor, -1),
-		"configs": t.Configs, "options": []byte(options),
-	}, retryNever)
-	return err
+	return tell(ctx, a.c, call, adminapi.DeclareTopic, adminapi.TopicDeclaration{
+		Topic: t.Name, Partitions: cmp.Or(int32(min(t.Partitions, math.MaxInt32)), -1), Factor: cmp.Or(t.ReplicationFactor, -1),
+		Configs: t.Configs, Options: []byte(options),
+	})
 }
 
 // AlterConfigs sets Kafka's configs of the topic with a full name, and returns those that are nil to their defaults.
 // It changes all of them or none.
 func (a Admin) AlterConfigs(ctx context.Context, topic string, configs map[string]*string) error {
-	_, err := explained[struct{}](ctx, a.c, describe("change the configs of", topic), wire.CommandAlterConfigs, map[string]any{"topic": topic, "configs": configs}, retryAlways)
-	return err
+	return tell(ctx, a.c, describe("change the configs of", topic), adminapi.AlterConfigs, adminapi.ConfigsAlteration{Topic: topic, Configs: configs})
 }
 
 // TrimAll makes [Admin.Trim] delete up to the end of the partition.
@@ -47,14 +45,13 @@ const TrimAll = -1
 // Trim deletes the messages of a partition before an offset, read or not, as Kafka's DeleteRecords does. It needs the
 // permission to delete the topic, and returns the first offset that is left.
 func (a Admin) Trim(ctx context.Context, topic TopicRef, partition uint32, before int64) (first uint64, _ error) {
-	request := map[string]any{"topic": topic.Name, "partition": min(partition, math.MaxInt32), "before": before}
-	return explained[uint64](ctx, a.c, describe("trim", topic.Name), wire.CommandTrimPartition, request, retryNever)
+	request := adminapi.Trim{Topic: topic.Name, Partition: int32(min(partition, math.MaxInt32)), Before: before}
+	return ask[uint64](ctx, a.c, describe("trim", topic.Name), adminapi.TrimPartition, request)
 }
 
 // CommitOffsetZero commits offset 0 of a partition for a group without members, which thereby becomes a Kafka group.
 // Without a commit, Kafka's clients may start at the end.
 func (a Admin) CommitOffsetZero(ctx context.Context, topic TopicRef, group string, partition uint32) error {
-	request := map[string]any{"stream": topic.Stream, "topic": topic.Topic, "group": group, "partition": partition}
-	_, err := explained[struct{}](ctx, a.c, describe("commit the start of group", group), wire.CommandCommitStart, request, retryAlways)
-	return err
+	request := adminapi.GroupStart{Stream: topic.Stream, Topic: topic.Topic, Group: group, Partition: partition}
+	return tell(ctx, a.c, describe("commit the start of group", group), adminapi.CommitStart, request)
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
-	"galgo/internal/protocol/iggy/wire"
 )
 
 // GrantPermissions adds permissions on the server or on existing streams and topics to those of a user.
@@ -27,8 +27,8 @@ func (a Admin) alterPermissions(ctx context.Context, call string, user galgo.Ide
 	if err := checkTarget(call, user); err != nil {
 		return err
 	}
-	request := map[string]any{"user": user.Name, "user_id": user.ID, "key": rand.Text(), "grant": permission.Grants(c.Grant), "revoke": permission.Grants(c.Revoke)}
-	_, err := explained[struct{}](ctx, a.c, call, wire.CommandAlterPermissions, request, retryAlways)
+	request := adminapi.GrantsChange{User: user.Name, UserID: user.ID, Key: rand.Text(), Grant: permission.Grants(c.Grant), Revoke: permission.Grants(c.Revoke)}
+	err := tell(ctx, a.c, call, adminapi.AlterPermissions, request)
 	if !refused(err, galgo.CodeInvalidCommand) {
 		return err
 	}

@@ -13,22 +13,19 @@ import (
 // A server refuses a request with a code and no text. The client knows which permission each command needs, and takes the
 // stream and the topic from the request, so the error tells nothing that the caller did not know.
 
+// commandNeeds leaves out the admin calls, whose rows name their permissions.
 var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
 		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
-		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers, wire.CommandListConnections, wire.CommandGetBackups, wire.CommandGetRestore,
-		wire.CommandListNodes, wire.CommandListMoves, wire.CommandCheckStop, wire.CommandListProblems,
+		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers,
 	},
 	permission.ManageServers: {
-		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandListAudit, wire.CommandRequestBackup, wire.CommandPinBackup, wire.CommandInitStore,
-		wire.CommandStartRestore, wire.CommandCancelRestore, wire.CommandResumeRetention, wire.CommandUpgradeCluster, wire.CommandRemoveNode, wire.CommandKeepNode,
-		wire.CommandSetBalance,
+		wire.CommandStepDown, wire.CommandSetTransferRate,
 	},
-	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal, wire.CommandListACLs, wire.CommandCheckAccess},
+	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal},
 	permission.ManageUsers: {
 		wire.CommandCreateUser, wire.CommandDeleteUser, wire.CommandUpdateUser, wire.CommandUpdatePermissions, wire.CommandChangePassword,
 		wire.CommandResetPassword, wire.CommandGetUserTokens, wire.CommandCreateUserToken, wire.CommandDeleteUserToken, wire.CommandFindTarget,
-		wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandEnforceACLs, wire.CommandAlterPermissions,
 	},
 	permission.ReadStreams:   {wire.CommandGetStreams},
 	permission.ManageStreams: {wire.CommandCreateStream},
@@ -63,12 +60,19 @@ func (k *call) explainDenial(err error) error {
 	if command == wire.CommandFindTopic || command == wire.CommandCheckKeys || command == wire.CommandFindSuspects {
 		return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.LackingAny(k.path("")...))
 	}
+	if row := command.AdminCall(); row != nil && row.Needs != "" {
+		return k.lacking(row.Needs)
+	}
 	for name, commands := range commandNeeds {
 		if slices.Contains(commands, command) {
-			return galgo.Errorf(galgo.CodeUnauthorized, "an ACL denies this, or %s", permission.Lacking(name, k.path(name)...))
+			return k.lacking(name)
 		}
 	}
 	return err
+}
+
+func (k *call) lacking(name permission.Name) error {
+	return galgo.Errorf(galgo.CodeUnauthorized, "an ACL denies this, or %s", permission.Lacking(name, k.path(name)...))
 }
 
 // path decodes the stream and the topic of a request that needs a permission, as far as it has them.

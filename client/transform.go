@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/record"
-	"galgo/internal/protocol/iggy/wire"
 )
 
 // TransformConfig configures [Client.Transform].
@@ -66,7 +66,7 @@ type transformer struct {
 	failed error // of f or of its output, which must not be taken for an outage
 
 	topics    map[string]TopicRef
-	positions map[uint32]transformResult
+	positions map[uint32]adminapi.TransformResult
 	refreshed time.Time
 
 	input   Batch
@@ -75,34 +75,17 @@ type transformer struct {
 	headers []byte
 }
 
-type transformPartition struct {
-	Stream    string `json:"stream"`
-	Topic     string `json:"topic"`
-	Partition uint32 `json:"partition"`
-}
-
-type transformResult struct {
-	Incarnation uint64 `json:"incarnation"`
-	Offset      uint64 `json:"offset"`
-	First       uint64 `json:"first"`
-}
-
 type transformBatch struct {
-	transformPartition
-	Records []byte `json:"records"`
-
+	to      adminapi.TransformPartition
 	builder batch.Builder
 }
 
 type transformRequest struct {
-	Group string `json:"group"`
-	transformPartition
-	From    transformResult   `json:"from"`
-	Next    uint64            `json:"next"`
-	Batches []*transformBatch `json:"batches"`
+	adminapi.TransformRequest
 
-	open  map[transformPartition]*transformBatch
-	bytes int
+	batches []*transformBatch
+	open    map[adminapi.TransformPartition]*transformBatch
+	bytes   int
 }
 
 func (t *transformer) topic(ctx context.Context, name string) (TopicRef, error) {
@@ -120,7 +103,7 @@ func (t *transformer) topic(ctx context.Context, name string) (TopicRef, error) 
 // round runs one transaction for each partition that has new records, and reports whether any had.
 func (t *transformer) round(ctx context.Context) (progress bool, _ error) {
 	if time.Since(t.refreshed) > transformRefresh {
-		t.topics, t.positions, t.refreshed = map[string]TopicRef{}, map[uint32]transformResult{}, time.Now()
+		t.topics, t.positions, t.refreshed = map[string]TopicRef{}, map[uint32]adminapi.TransformResult{}, time.Now()
 	}
 	source, err := t.topic(ctx, t.cfg.Topic)
 	if err != nil {
@@ -144,7 +127,8 @@ func (t *transformer) round(ctx context.Context) (progress bool, _ error) {
 
 // step transforms the next records of a partition. What f has returned before it failed is committed.
 func (t *transformer) step(ctx context.Context, source *TopicRef, id uint32) error {
-	r := transformRequest{Group: t.cfg.Group, transformPartition: transformPartition{source.Stream, source.Topic, id}}
+	var r transformRequest
+	r.Group, r.Stream, r.Topic, r.Partition = t.cfg.Group, source.Stream, source.Topic, id
 	if _, known := t.positions[id]; !known {
 		if err := t.send(ctx, &r); err != nil {
 			return err
@@ -215,7 +199,7 @@ func (t *transformer) add(ctx context.Context, r *transformRequest, records []ga
 		if topic.Partitions == 0 {
 			return galgo.Errorf(galgo.CodeNoPartitions, "the topic %s has no partitions: create some", topic.Name)
 		}
-		to := transformPartition{topic.Stream, topic.Topic, r.Partition % topic.Partitions}
+		to := adminapi.TransformPartition{Stream: topic.Stream, Topic: topic.Topic, Partition: r.Partition % topic.Partitions}
 		if out.Key != nil {
 			to.Partition = topic.KeyHash.Partition(out.Key, topic.Partitions)
 		}
@@ -229,14 +213,14 @@ func (t *transformer) add(ctx context.Context, r *transformRequest, records []ga
 	return nil
 }
 
-func (r *transformRequest) add(to transformPartition, m *galgo.Message) {
+func (r *transformRequest) add(to adminapi.TransformPartition, m *galgo.Message) {
 	b := r.open[to]
 	if b == nil || !b.builder.Accepts(m.Timestamp) {
 		if r.open == nil {
-			r.open = map[transformPartition]*transformBatch{}
+			r.open = map[adminapi.TransformPartition]*transformBatch{}
 		}
-		b = &transformBatch{transformPartition: to, builder: batch.NewBuilder(nil)}
-		r.open[to], r.Batches, r.bytes = b, append(r.Batches, b), r.bytes+batch.HeaderSize
+		b = &transformBatch{to: to, builder: batch.NewBuilder(nil)}
+		r.open[to], r.batches, r.bytes = b, append(r.batches, b), r.bytes+batch.HeaderSize
 	}
 	b.builder.Add(m)
 	r.bytes += batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
@@ -244,10 +228,11 @@ func (r *transformRequest) add(to transformPartition, m *galgo.Message) {
 
 // send may be repeated, because a request has its effect only at the position that it names.
 func (t *transformer) send(ctx context.Context, r *transformRequest) error {
-	for _, b := range r.Batches {
-		b.Records = b.builder.Finish()
+	request := r.TransformRequest
+	for _, b := range r.batches {
+		request.Batches = append(request.Batches, adminapi.TransformBatch{TransformPartition: b.to, Records: b.builder.Finish()})
 	}
-	position, err := explained[transformResult](ctx, t.client, "transform", wire.CommandTransform, r, retryAlways)
+	position, err := ask[adminapi.TransformResult](ctx, t.client, "transform", adminapi.Transform, request)
 	if err == nil {
 		t.positions[r.Partition] = position
 	}

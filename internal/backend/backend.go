@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
@@ -72,7 +73,7 @@ type Backend interface {
 	// Groups reports the state of this node's replica of each consensus group.
 	Groups(done func(node membership.NodeID, groups []GroupStatus))
 	// Corruption reports the corruption that this node has found and repaired.
-	Corruption(done func(Corruption))
+	Corruption(done func(adminapi.NodeDamage))
 	// Transfers reports the progress of the checkpoint transfers to this node.
 	Transfers() TransferStatus
 	// SetTransferRate limits them to bytes per second until the next start. 0 means no limit.

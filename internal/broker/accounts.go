@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 )
@@ -48,43 +49,43 @@ func (q *Query) Account(id galgo.Identifier) (Account, galgo.Code) {
 		return Account{}, code
 	}
 	u, _ := q.view.User(id)
-	if !q.reserve(rightsSize(q.view, u)) {
+	if !q.Reserve(rightsSize(q.view, u)) {
 		return Account{}, galgo.CodeTransientNotAccepted
 	}
-	return accountOf(q, u), galgo.CodeOK
+	return q.accountOf(u), galgo.CodeOK
 }
 
 // Accounts returns a page of the users that the session may see, by name. The page ends early if their permissions are long.
-func (q *Query) Accounts(r PageRequest) (page []Account, next Cursor, _ galgo.Code) {
+func (q *Query) Accounts(r adminapi.PageRequest) (page []Account, next adminapi.Cursor, _ galgo.Code) {
 	all := q.allows(metadata.RuleReadUsers, 0, 0)
 	var users []*metadata.User
-	matches := r.matcher()
+	matches := r.Matcher()
 	for u := range q.view.Users() {
 		if (all || u.Actor() == q.by.Actor) && matches(u.Name) {
 			users = append(users, u)
 		}
 	}
-	users, next = pageOf(users, func(u *metadata.User) Cursor { return Cursor(u.Name) }, r)
+	users, next = adminapi.PageOf(users, func(u *metadata.User) adminapi.Cursor { return adminapi.Cursor(u.Name) }, r)
 	size := 0
 	for i, u := range users {
 		if size > accountsSizeMax {
-			users, next = users[:i], Cursor(users[i-1].Name)
+			users, next = users[:i], adminapi.Cursor(users[i-1].Name)
 			break
 		}
 		size += userSize + rightsSize(q.view, u)
 	}
-	if !q.reserve(size) {
+	if !q.Reserve(size) {
 		return nil, "", galgo.CodeTransientNotAccepted
 	}
 	for _, u := range users {
-		page = append(page, accountOf(q, u))
+		page = append(page, q.accountOf(u))
 	}
 	return page, next, galgo.CodeOK
 }
 
 // GrantTarget returns the ids of a stream, or of a topic unless that is nil, to a caller who manages users. Such a caller
 // needs no permission on them, because it could grant itself one.
-func GrantTarget(q *Query, stream galgo.Identifier, topic *galgo.Identifier) (permission.Target, galgo.Code) {
+func (q *Query) GrantTarget(stream galgo.Identifier, topic *galgo.Identifier) (permission.Target, galgo.Code) {
 	if !q.allows(metadata.RuleManageUsers, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
@@ -105,7 +106,7 @@ func GrantTarget(q *Query, stream galgo.Identifier, topic *galgo.Identifier) (pe
 // accountsSizeMax is the estimated size in bytes at which a page of accounts ends.
 const accountsSizeMax = 8 << 20
 
-func accountOf(q *Query, u *metadata.User) Account {
+func (q *Query) accountOf(u *metadata.User) Account {
 	id := galgo.NumericID(u.ID)
 	_, holder := q.view.TokenHolder(q.by.Actor, id)
 	a := Account{
@@ -123,23 +124,23 @@ func accountOf(q *Query, u *metadata.User) Account {
 		if len(g.Names) == 0 {
 			continue
 		}
-		named := namedGrant(q, g, seesAll)
+		named := q.namedGrant(g, seesAll)
 		if a.MayManageTokens && !a.MayCreateToken {
-			named.CallerLacks = lackedByCaller(q, g)
+			named.CallerLacks = q.lackedByCaller(g)
 		}
 		a.Grants = append(a.Grants, named)
 	}
 	return a
 }
 
-func lackedByCaller(q *Query, g permission.Grant) []string {
+func (q *Query) lackedByCaller(g permission.Grant) []string {
 	return slices.DeleteFunc(slices.Clone(g.Names), func(name string) bool {
 		var one galgo.Permissions
 		return permission.Set(&one, g.Target, []string{name}, true) == nil && q.view.Covers(q.by.Actor, &one)
 	})
 }
 
-func namedGrant(q *Query, g permission.Grant, seesAll bool) NamedGrant {
+func (q *Query) namedGrant(g permission.Grant, seesAll bool) NamedGrant {
 	named := NamedGrant{Rights: g.Names}
 	if len(g.Target) == 0 {
 		return named

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/broker/authn"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
@@ -42,7 +44,7 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 	for i := range 500 {
 		other.NewRequestConn(broker.TransportTCP, "[::ffff:192.0.2.1]:9").View().AllowsCoordinatedGroup(app.Actor, metadata.ACLRead, fmt.Sprint(i))
 	}
-	acls := broker.ACLsOf(conn.QueryNode(t.Context(), conn.Sessionless(&root, "")))
+	acls := conn.QueryNode(t.Context(), conn.Sessionless(&root, ""))
 	var problems problem.List
 	other.CheckACLs(&problems, "other")
 	all, _, err := acls.Tolerated()
@@ -53,7 +55,7 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 	if all, _, err = acls.Tolerated(); len(all) > 0 || err != nil {
 		t.Errorf("with the ACL: %+v, %v", all, err)
 	}
-	if _, _, err = broker.ACLsOf(conn.QueryNode(t.Context(), conn.Sessionless(&app, ""))).Tolerated(); err == nil {
+	if _, _, err = conn.QueryNode(t.Context(), conn.Sessionless(&app, "")).Tolerated(); err == nil {
 		t.Error("a user without read_users gets the report")
 	}
 }
@@ -108,7 +110,7 @@ func TestListsHeedHostsAndDenialsOfGroups(t *testing.T) {
 	c, _ := r.connect()
 	r.signedIn(c, galgo.ClientID{1})
 	q := r.broker.NewRequestConn(broker.TransportHTTP, "192.0.2.1:9").QueryNode(t.Context(), &broker.Session{Actor: who})
-	if page, code := q.Connections(broker.ConnectionsRequest{}); !slices.ContainsFunc(page.Clients, func(c broker.Connection) bool { return c.User != "" }) {
+	if page, code := q.Connections(adminapi.ConnectionsRequest{}); !slices.ContainsFunc(page.Clients, func(c adminapi.Connection) bool { return c.User != "" }) {
 		t.Errorf("%+v, %v, want the name of root", page, code)
 	}
 	if _, code := q.UncommittedPartitions(stream, topic, group); code != galgo.CodeUnauthorized {
@@ -158,9 +160,9 @@ func TestAGrantAtAPrimaryOfAnEarlierRelease(t *testing.T) {
 			return unknown
 		}
 		c, _ := r.connect()
-		change := broker.PermissionsChange{User: galgo.NamedID("app"), Key: "key"}
+		change := admin.PermissionsChange{User: galgo.NamedID("app"), Key: "key"}
 		change.Grant = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadUsers: true}}
-		err := broker.RightsOf(c.QueryNode(t.Context(), r.signedIn(c, galgo.ClientID{1})), nil).AlterPermissions(change)
+		err := admin.Caller{Query: c.QueryNode(t.Context(), r.signedIn(c, galgo.ClientID{1}))}.AlterPermissions(change)
 		if u, _ := r.node.View().User(change.User); err != nil || u.Permissions == nil || !u.Permissions.Global.ReadUsers {
 			t.Errorf("the user has %+v: %v", u.Permissions, err)
 		}

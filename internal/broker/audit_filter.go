@@ -3,29 +3,16 @@ package broker
 import (
 	"slices"
 	"strings"
-	"time"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
-// AuditRequest selects the audit records that match all of its fields that are set. Names are those at the time of a record,
-// and a renaming matches both.
-type AuditRequest struct {
-	PageRequest
-	User       string    `json:"user,omitempty"` // who has acted
-	Stream     string    `json:"stream,omitempty"`
-	Topic      string    `json:"topic,omitempty"` // in Stream
-	Group      string    `json:"group,omitempty"`
-	TargetUser string    `json:"target_user,omitempty"`
-	Since      time.Time `json:"since,omitzero"`
-	Until      time.Time `json:"until,omitzero"` // exclusive
-}
-
-// selects ignores the PageRequest.
-func (f *AuditRequest) selects(r *AuditRecord) bool {
+// passes ignores the PageRequest.
+func (r *reportedRecord) passes(f *adminapi.AuditRequest) bool {
 	return (f.User == "" || f.User == r.User) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || r.Time.Before(f.Until)) &&
 		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(metadata.ACLOnGroup, func(a metadata.ACL) bool { return a.Matches(f.Group) })) &&
@@ -33,7 +20,7 @@ func (f *AuditRequest) selects(r *AuditRecord) bool {
 		(f.Stream == "" && f.Topic == "" || r.concernsTopic(f.Stream, f.Topic))
 }
 
-func (r *AuditRecord) concernsUser(name string) bool {
+func (r *reportedRecord) concernsUser(name string) bool {
 	if target, ok := r.Details["target_user"]; ok {
 		return name == target || name == r.Details["new_name"]
 	}
@@ -41,7 +28,7 @@ func (r *AuditRecord) concernsUser(name string) bool {
 }
 
 // concernsTopic takes an empty name for any.
-func (r *AuditRecord) concernsTopic(stream, topic string) bool {
+func (r *reportedRecord) concernsTopic(stream, topic string) bool {
 	is := func(s, t string) bool { return (stream == "" || stream == s) && (topic == "" || topic == t) }
 	isFull := func(name string) bool {
 		s, t, ok := topicname.Split(name)
@@ -74,6 +61,6 @@ func (r *AuditRecord) concernsTopic(stream, topic string) bool {
 }
 
 // hasACLOn reports whether the record adds or removes a wanted ACL.
-func (r *AuditRecord) hasACLOn(resource metadata.ACLResource, wanted func(metadata.ACL) bool) bool {
+func (r *reportedRecord) hasACLOn(resource metadata.ACLResource, wanted func(metadata.ACL) bool) bool {
 	return slices.ContainsFunc(audit.ACLPatterns(r.Details), func(a metadata.ACL) bool { return a.Resource == resource && wanted(a) })
 }

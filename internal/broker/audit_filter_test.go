@@ -4,14 +4,15 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 )
 
 func TestAuditFilter(t *testing.T) {
 	type details = map[string]string
-	at, orders := time.Unix(100, 0), AuditRequest{Stream: "shop", Topic: "orders"}
+	at, orders := time.Unix(100, 0), adminapi.AuditRequest{Stream: "shop", Topic: "orders"}
 	for _, c := range []struct {
-		filter  AuditRequest
+		filter  adminapi.AuditRequest
 		action  string
 		details details
 		want    bool
@@ -24,24 +25,25 @@ func TestAuditFilter(t *testing.T) {
 		{orders, "update permissions", details{"revoked": "read_users shop/orders:send_messages"}, true},
 		{orders, "update permissions", details{"granted": "shop/orders2:send_messages"}, false},
 		{orders, "update permissions", details{"granted": `"my shop"/orders:send_messages "a shop:b":read_stream`}, false},
-		{AuditRequest{Stream: "my shop"}, "update permissions", details{"granted": `read_users "my shop"/orders:send_messages`}, true},
+		{adminapi.AuditRequest{Stream: "my shop"}, "update permissions", details{"granted": `read_users "my shop"/orders:send_messages`}, true},
 		{orders, "alter", details{"acls_added": metadata.ACL{Resource: metadata.ACLOnTopic, Prefixed: true, Name: "shop.", Host: "::1"}.String()}, true},
-		{AuditRequest{Group: `a on group "b"`}, "alter", details{"acls_added": metadata.ACLRead.On(metadata.ACLOnGroup, `a on group "b"`).ACL().String()}, true},
+		{adminapi.AuditRequest{Group: `a on group "b"`}, "alter", details{"acls_added": metadata.ACLRead.On(metadata.ACLOnGroup, `a on group "b"`).ACL().String()}, true},
 		{orders, "delete stream", details{"stream": "shop"}, true},
 		{orders, "create stream", details{"stream": "shop"}, false},
 		{orders, "DeleteRecords", details{"topic": "shop.orders"}, true},
 		{orders, "OffsetCommit", details{"offsets": "a/0=1 shop.orders/0=1"}, true},
 		{orders, "OffsetCommit", details{"offsets": "shop.orders2/0=1"}, false},
-		{AuditRequest{Stream: "shop"}, "update user", details{"target_user": "bob", "new_name": "shop"}, false},
-		{AuditRequest{TargetUser: "ann"}, "create token", details{"token_name": "ci"}, true},
-		{AuditRequest{TargetUser: "ann"}, "create token", details{"target_user": "bob", "token_name": "ci"}, false},
-		{AuditRequest{Group: "g"}, "seek", details{"group": "h"}, false},
-		{AuditRequest{User: "an"}, "seek", nil, false},
-		{AuditRequest{User: "ann", Since: at}, "seek", nil, true},
-		{AuditRequest{Since: at.Add(1)}, "seek", nil, false},
-		{AuditRequest{Until: at}, "seek", nil, false},
+		{adminapi.AuditRequest{Stream: "shop"}, "update user", details{"target_user": "bob", "new_name": "shop"}, false},
+		{adminapi.AuditRequest{TargetUser: "ann"}, "create token", details{"token_name": "ci"}, true},
+		{adminapi.AuditRequest{TargetUser: "ann"}, "create token", details{"target_user": "bob", "token_name": "ci"}, false},
+		{adminapi.AuditRequest{Group: "g"}, "seek", details{"group": "h"}, false},
+		{adminapi.AuditRequest{User: "an"}, "seek", nil, false},
+		{adminapi.AuditRequest{User: "ann", Since: at}, "seek", nil, true},
+		{adminapi.AuditRequest{Since: at.Add(1)}, "seek", nil, false},
+		{adminapi.AuditRequest{Until: at}, "seek", nil, false},
 	} {
-		if got := c.filter.selects(&AuditRecord{Time: Time{at}, User: "ann", Action: c.action, Details: c.details}); got != c.want {
+		record := reportedRecord{AuditRecord: adminapi.AuditRecord{Time: adminapi.Time{Time: at}, User: "ann", Action: c.action, Details: c.details}}
+		if got := record.passes(&c.filter); got != c.want {
 			t.Errorf("%+v selects %s %v: %t, want %t", c.filter, c.action, c.details, got, c.want)
 		}
 	}

@@ -50,7 +50,7 @@ const (
 	LevelGroup
 )
 
-func lookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
+func LookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
 	var ok bool
 	if p.Stream != "" {
 		if e.Stream, ok = view.Stream(galgo.NamedID(p.Stream)); !ok {
@@ -74,11 +74,11 @@ func lookUp(view *metadata.View, p Path) (e Entry, _ galgo.Code) {
 
 // Find looks up a path, and checks that the session may see it.
 func (q *Query) Find(p Path) (Entry, galgo.Code) {
-	e, code := lookUp(q.view, p)
+	e, code := LookUp(q.view, p)
 	switch {
-	case (code == galgo.CodeOK || e.Topic != nil) && !q.sees(e): // Which groups exist is visible only with the topic.
+	case (code == galgo.CodeOK || e.Topic != nil) && !q.Sees(e): // Which groups exist is visible only with the topic.
 		return Entry{}, galgo.CodeUnauthorized
-	case code == galgo.CodeOK && e.Topic != nil && !q.reserve(int(e.Topic.Partitions)*groupSize):
+	case code == galgo.CodeOK && e.Topic != nil && !q.Reserve(int(e.Topic.Partitions)*groupSize):
 		return Entry{}, galgo.CodeTransientNotAccepted
 	}
 	return e, code
@@ -95,23 +95,24 @@ func (q *Query) May(rule metadata.Rule, e Entry) bool {
 	return q.allows(rule, 0, 0)
 }
 
-func (q *Query) sees(e Entry) bool {
+// Sees reports whether the session may know of an entry.
+func (q *Query) Sees(e Entry) bool {
 	switch {
 	case e.Topic == nil:
 		return q.May(metadata.RuleGetStream, e)
 	case e.Group != nil:
 		return q.view.MayDescribeGroup(q.by.Actor, e.Group)
 	}
-	return seesTopic(q, e.Topic)
+	return q.seesTopic(e.Topic)
 }
 
 // MayOnGroup reports whether the session may take an operation on the group of an entry.
-func MayOnGroup(q *Query, op metadata.ACLOperation, e Entry) bool {
+func (q *Query) MayOnGroup(op metadata.ACLOperation, e Entry) bool {
 	return q.view.AllowsGroup(q.by.Actor, op, e.Topic, e.Group.Name)
 }
 
 // seesTopic needs two of Kafka's operations, because galgo shows the options of a topic together with its partitions.
-func seesTopic(q *Query, t *metadata.Topic) bool {
+func (q *Query) seesTopic(t *metadata.Topic) bool {
 	return q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID) && q.view.MayDescribeTopic(q.by.Actor, t)
 }
 
@@ -126,10 +127,10 @@ type Listing struct {
 
 // List yields the entries that the session may see, in the order of their paths. It is lazy.
 func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
-	if _, code := lookUp(q.view, l.In); code != galgo.CodeOK {
+	if _, code := LookUp(q.view, l.In); code != galgo.CodeOK {
 		return nil, code
 	}
-	if !q.reserve(l.Page * topicSize) {
+	if !q.Reserve(l.Page * topicSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	text := strings.ToLower(l.Contains)
@@ -140,7 +141,7 @@ func (q *Query) List(l Listing) (iter.Seq[Entry], galgo.Code) {
 	}
 	return func(yield func(Entry) bool) {
 		l.walk(q.view, func(e Entry) bool {
-			return e.Path() == l.After || !q.sees(e) || !matches(e) || yield(e)
+			return e.Path() == l.After || !q.Sees(e) || !matches(e) || yield(e)
 		})
 	}, galgo.CodeOK
 }
@@ -200,7 +201,7 @@ func (q *Query) Size(e Entry) (bytes, messages uint64, catchingUp bool) {
 
 // PartitionStats yields the statistics of each partition of a topic, by id.
 func (q *Query) PartitionStats(e Entry) iter.Seq[partition.Snapshot] {
-	return each(q.view.Partitions(e.Topic), q.partitionStats)
+	return each(q.view.Partitions(e.Topic), q.StatsOf)
 }
 
 // LocateMember returns the node (by replica id) that a group member is connected to, and the member's address if it is
@@ -227,7 +228,7 @@ func (b *Broker) Activity() uint64 { return b.activity(b.backend.View().AllParti
 func (q *Query) Activity(in Path) (sum uint64) {
 	l := Listing{Of: LevelTopic, In: in}
 	l.walk(q.view, func(e Entry) bool {
-		if q.sees(e) {
+		if q.Sees(e) {
 			sum += q.conn.broker.activity(q.view.Partitions(e.Topic)) + groups.Activity(q.view, e.Topic)
 		}
 		return true
@@ -252,5 +253,5 @@ func (q *Query) FindPartition(group uint64) (e Entry, id uint32, ok bool) {
 	}
 	e.Stream, _ = q.view.Stream(galgo.NumericID(p.Stream))
 	e.Topic, _ = fetch.FindTopic(q.view, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic))
-	return e, p.ID, q.sees(e)
+	return e, p.ID, q.Sees(e)
 }

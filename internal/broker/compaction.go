@@ -47,7 +47,7 @@ func (q *Query) Compaction(t *metadata.Topic) *TopicCompaction {
 		c.Disabled = "it is paused by a restore, until galgo restore resume-retention"
 	}
 	for p := range q.view.Partitions(t) {
-		f := q.partitionStats(p)
+		f := q.StatsOf(p)
 		c.unknown = c.unknown || f.Unknown
 		one := CompactionProgress{Uncompacted: uncompacted(&f)}
 		if f.CleanedAt > 0 {

@@ -9,7 +9,7 @@ import (
 )
 
 // payerOf returns the user who is charged for the scans of a query. Those of the node itself share an id that no user has.
-func payerOf(q *Query) uint32 {
+func (q *Query) payerOf() uint32 {
 	if q.by == nil {
 		return math.MaxUint32
 	}
@@ -17,7 +17,7 @@ func payerOf(q *Query) uint32 {
 }
 
 // countFrom counts the messages from an offset to the end, for a listing.
-func countFrom(q *Query, p *metadata.Partition, stats *partition.Snapshot, from uint64) (n position.Count) {
-	q.conn.fetcher.Metered(payerOf(q), func() { n = q.conn.fetcher.Count(q.ctx, p, stats, from, stats.EndOffset) })
+func (q *Query) countFrom(p *metadata.Partition, stats *partition.Snapshot, from uint64) (n position.Count) {
+	q.conn.fetcher.Metered(q.payerOf(), func() { n = q.conn.fetcher.Count(q.ctx, p, stats, from, stats.EndOffset) })
 	return n
 }

@@ -79,7 +79,7 @@ func (q *Query) Snapshot(sections []Section, compress bool) ([]byte, galgo.Code)
 		return nil, galgo.CodeSnapshotFileCompletionFailed
 	}
 	defer b.snapshot.Unlock()
-	if !q.reserve(snapshotMax) {
+	if !q.Reserve(snapshotMax) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	method := zip.Store

@@ -34,7 +34,7 @@ func (q *Query) User(id galgo.Identifier) (schema.UserDetails, galgo.Code) {
 		return schema.UserDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.UserDetails{}, galgo.CodeResourceNotFound
-	case !q.reserve(userSize + u.PermissionsSize()):
+	case !q.Reserve(userSize + u.PermissionsSize()):
 		return schema.UserDetails{}, galgo.CodeTransientNotAccepted
 	}
 	return q.view.UserDetails(u), galgo.CodeOK
@@ -45,7 +45,7 @@ func (q *Query) Users() (iter.Seq[schema.UserInfo], galgo.Code) {
 	if !q.allows(metadata.RuleReadUsers, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	if !q.reserve(int(q.view.Counts().Users) * userSize) {
+	if !q.Reserve(int(q.view.Counts().Users) * userSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	return each(q.view.Users(), q.view.UserInfo), galgo.CodeOK
@@ -68,7 +68,7 @@ func (q *Query) TokensOf(user galgo.Identifier) (iter.Seq[Token], galgo.Code) {
 	switch {
 	case code != galgo.CodeOK:
 		return nil, code
-	case !q.reserve(int(u.Tokens) * tokenSize):
+	case !q.Reserve(int(u.Tokens) * tokenSize):
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	return each(q.view.Tokens(u), func(t *metadata.Token) Token { return Token{t.Name, t.ExpiresAt} }), galgo.CodeOK
@@ -80,13 +80,13 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 	switch {
 	case !ok:
 		return schema.StreamDetails{}, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetStream, s.ID, 0) && !seesStreamByACL(q, s):
+	case !q.allows(metadata.RuleGetStream, s.ID, 0) && !q.seesStreamByACL(s):
 		return schema.StreamDetails{}, galgo.CodeUnauthorized
-	case q.strict && q.incompleteStream(s), !q.reserve(int(s.Topics)*topicSize + streamSize):
+	case q.strict && q.incompleteStream(s), !q.Reserve(int(s.Topics)*topicSize + streamSize):
 		return schema.StreamDetails{}, galgo.CodeTransientNotAccepted
 	}
 	details := schema.StreamDetails{StreamInfo: metadata.StreamInfo(s)}
-	topics := describedTopics(q, s)
+	topics := q.describedTopics(s)
 	details.TopicsCount = uint32(len(topics))
 	for _, t := range topics {
 		info := q.topicInfo(t)
@@ -106,7 +106,7 @@ func (q *Query) Streams() (iter.Seq[schema.StreamInfo], galgo.Code) {
 	if !q.allows(metadata.RuleGetStreams, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
-	if q.strict && q.incomplete(q.view.AllPartitions()) || !q.strict && catchesUp(q) || !q.reserve(int(q.view.Counts().Streams)*streamSize) {
+	if q.strict && q.incomplete(q.view.AllPartitions()) || !q.strict && q.catchesUp() || !q.Reserve(int(q.view.Counts().Streams)*streamSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	return each(q.view.Streams(), q.streamInfo), galgo.CodeOK
@@ -123,7 +123,7 @@ func (q *Query) streamInfo(s *metadata.Stream) schema.StreamInfo {
 
 func (q *Query) sumOfTopic(t *metadata.Topic) (size, messages uint64, catchingUp bool) {
 	for p := range q.view.Partitions(t) {
-		f := q.partitionStats(p)
+		f := q.StatsOf(p)
 		size += f.SizeBytes
 		messages += f.Messages
 		catchingUp = catchingUp || f.CatchingUp
@@ -137,14 +137,14 @@ func (q *Query) Topic(stream, topic galgo.Identifier) (schema.TopicDetails, galg
 	switch {
 	case code != galgo.CodeOK:
 		return schema.TopicDetails{}, code
-	case !seesTopic(q, t):
+	case !q.seesTopic(t):
 		return schema.TopicDetails{}, galgo.CodeUnauthorized
-	case q.strict && q.incomplete(q.view.Partitions(t)), !q.reserve(int(t.Partitions)*partitionSize + topicSize):
+	case q.strict && q.incomplete(q.view.Partitions(t)), !q.Reserve(int(t.Partitions)*partitionSize + topicSize):
 		return schema.TopicDetails{}, galgo.CodeTransientNotAccepted
 	}
 	details := schema.TopicDetails{TopicInfo: q.topicInfo(t), Partitions: make([]schema.PartitionInfo, 0, t.Partitions)}
 	for p := range q.view.Partitions(t) {
-		f := q.partitionStats(p)
+		f := q.StatsOf(p)
 		details.Partitions = append(details.Partitions, schema.PartitionInfo{
 			ID: p.ID, CreatedAt: p.CreatedAt, SegmentsCount: uint32(f.Segments),
 			CurrentOffset: f.CurrentOffset, Size: f.SizeBytes, MessagesCount: f.Messages, Incarnation: p.Incarnation(),
@@ -174,20 +174,20 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 	switch {
 	case !ok:
 		return 0, nil, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetTopics, s.ID, 0) && !seesStreamByACL(q, s):
+	case !q.allows(metadata.RuleGetTopics, s.ID, 0) && !q.seesStreamByACL(s):
 		return 0, nil, galgo.CodeUnauthorized
-	case q.strict && q.incompleteStream(s), !q.reserve(int(s.Topics) * topicSize):
+	case q.strict && q.incompleteStream(s), !q.Reserve(int(s.Topics) * topicSize):
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
-	topics := describedTopics(q, s)
+	topics := q.describedTopics(s)
 	return len(topics), each(slices.Values(topics), q.topicInfo), galgo.CodeOK
 }
 
 // seesStreamByACL lets a user look up the stream of a topic that an ACL shows it, as Iggy's SDKs do. No ACL names a stream.
-func seesStreamByACL(q *Query, s *metadata.Stream) bool {
+func (q *Query) seesStreamByACL(s *metadata.Stream) bool {
 	for t := range q.view.Topics(s) {
 		e := Entry{Stream: s, Topic: t}
-		if seesTopic(q, t) && q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName())) {
+		if q.seesTopic(t) && q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName())) {
 			return true
 		}
 	}
@@ -195,8 +195,8 @@ func seesStreamByACL(q *Query, s *metadata.Stream) bool {
 }
 
 // describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.
-func describedTopics(q *Query, s *metadata.Stream) []*metadata.Topic {
-	return slices.DeleteFunc(slices.Collect(q.view.Topics(s)), func(t *metadata.Topic) bool { return !seesTopic(q, t) })
+func (q *Query) describedTopics(s *metadata.Stream) []*metadata.Topic {
+	return slices.DeleteFunc(slices.Collect(q.view.Topics(s)), func(t *metadata.Topic) bool { return !q.seesTopic(t) })
 }
 
 func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
@@ -224,7 +224,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 		return schema.ConsumerGroupDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound
-	case !q.reserve(groupSize + g.MemberCount()*memberSize + int(t.Partitions)*4):
+	case !q.Reserve(groupSize + g.MemberCount()*memberSize + int(t.Partitions)*4):
 		return schema.ConsumerGroupDetails{}, galgo.CodeTransientNotAccepted
 	}
 	return q.view.GroupDetails(t, g), galgo.CodeOK
@@ -236,7 +236,7 @@ func (q *Query) Groups(stream, topic galgo.Identifier) (iter.Seq[schema.GroupInf
 	if code != galgo.CodeOK {
 		return nil, code
 	}
-	if !q.reserve(int(min(t.NextConsumerGroup, 1<<20)) * groupSize) {
+	if !q.Reserve(int(min(t.NextConsumerGroup, 1<<20)) * groupSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	seen := slices.DeleteFunc(slices.Collect(q.view.ConsumerGroups(t)), func(g *metadata.ConsumerGroup) bool { return !q.view.MayDescribeGroup(q.by.Actor, g) })
@@ -272,7 +272,7 @@ func (q *Query) Assignment(member galgo.ClientID, stream, topic, group galgo.Ide
 		return schema.GroupAssignment{}, none
 	}
 	// No test covers this reservation, because it does not show in any response.
-	if !q.reserve(assignmentSize + len(m.Partitions)*4) {
+	if !q.Reserve(assignmentSize + len(m.Partitions)*4) {
 		return schema.GroupAssignment{}, galgo.CodeTransientNotAccepted
 	}
 	if q.by.isShared() && member == q.by.Client && len(m.Revoked) > 0 {

@@ -16,7 +16,7 @@ func (q *Query) MetadataChanges(query feed.Query) (feed.Page, galgo.Code) {
 	}
 	b := q.conn.broker
 	page := b.backend.Feed().Read(query, int(min(feedPageMax, b.options.ResponseMax/2)))
-	if !q.reserve(page.Size) {
+	if !q.Reserve(page.Size) {
 		return feed.Page{}, galgo.CodeTransientNotAccepted
 	}
 	page.Defaults = feed.Defaults{Replicas: q.conn.broker.ReplicaRules().Default(), StreamOptions: q.conn.broker.StreamOptions()}

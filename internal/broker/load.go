@@ -46,7 +46,7 @@ func (q *Query) Loads(m backend.Membership) ([]*Load, galgo.Code) {
 		return nil, galgo.CodeUnauthorized
 	}
 	loads := make([]*Load, len(m.Nodes))
-	for i, response := range requestReports(q, &reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
+	for i, response := range q.requestReports(&reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
 		var one report
 		if len(response) > 0 && json.Unmarshal(<-response, &one) == nil {
 			loads[i] = one.Load

@@ -20,7 +20,7 @@ type Question struct {
 }
 
 // Measure answers questions about the offsets of a topic. It needs the permission to poll.
-func Measure(q *Query, stream, topic galgo.Identifier, questions []Question, maySample bool) ([]position.Answer, galgo.Code) {
+func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, maySample bool) ([]position.Answer, galgo.Code) {
 	t, code := fetch.FindServedTopic(q.view, stream, topic)
 	switch {
 	case code != galgo.CodeOK:
@@ -72,10 +72,10 @@ type Hidden struct {
 }
 
 // hiddenIn returns nil if readers get all messages.
-func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
+func (q *Query) hiddenIn(t *metadata.Topic) *Hidden {
 	var h Hidden
 	for p := range q.view.Partitions(t) {
-		stats := q.partitionStats(p)
+		stats := q.StatsOf(p)
 		pending := min(stats.Beyond.Unstable, stats.Messages)
 		readable := stats.Messages - pending
 		if q.conn.fetcher.MayHaveAborted(&stats) {
@@ -94,15 +94,15 @@ func hiddenIn(q *Query, t *metadata.Topic) *Hidden {
 const keyCheckTimeout = time.Second
 
 // CheckKeys checks the placement of the keys of a topic on which the session has any permission.
-func CheckKeys(q *Query, stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
+func (q *Query) CheckKeys(stream, topic galgo.Identifier) (fetch.KeyCheck, galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return fetch.KeyCheck{}, code
 	}
-	return checkKeys(q, e.Topic, fetch.KeySearch{}), code
+	return q.checkKeys(e.Topic, fetch.KeySearch{}), code
 }
 
-func checkKeys(q *Query, t *metadata.Topic, search fetch.KeySearch) (check fetch.KeyCheck) {
+func (q *Query) checkKeys(t *metadata.Topic, search fetch.KeySearch) (check fetch.KeyCheck) {
 	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
 		ctx, cancel := context.WithTimeout(q.ctx, keyCheckTimeout)
 		defer cancel()
@@ -114,7 +114,7 @@ func checkKeys(q *Query, t *metadata.Topic, search fetch.KeySearch) (check fetch
 
 // FindSuspects is CheckKeys for tombstones: it covers what any node has acknowledged, or fails. It searches for the wanted
 // keys only with the permission to poll, because the result tells which exist.
-func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySearch) (check fetch.KeyCheck, _ galgo.Code) {
+func (q *Query) FindSuspects(stream, topic galgo.Identifier, search fetch.KeySearch) (check fetch.KeyCheck, _ galgo.Code) {
 	fresh := q.conn.Refresh(q.ctx) // Partitions may have been added.
 	q = q.conn.QueryNode(q.ctx, q.by)
 	e, code := FindTopic(q.view, q.by, stream, topic)
@@ -126,7 +126,7 @@ func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySear
 	case code != galgo.CodeOK:
 		return check, code
 	}
-	if behind := awaitBarriers(q, e.Topic, search.Ends); len(behind) > 0 { // Any producer may have put any key there.
+	if behind := q.awaitBarriers(e.Topic, search.Ends); len(behind) > 0 { // Any producer may have put any key there.
 		q.conn.Warn("tombstones are refused while a partition cannot be searched for their keys; those that name their partition need no search",
 			slog.String("topic", e.FullName()), slog.Uint64("partition", uint64(behind[0])))
 		return check, galgo.CodeTransientNotAccepted
@@ -135,7 +135,7 @@ func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySear
 	if !q.view.Allows(q.by.Actor, metadata.RulePoll, e.Topic.Stream, e.Topic.ID) {
 		search.Wanted = nil
 	}
-	if check = checkKeys(q, e.Topic, search); check.More && continues {
+	if check = q.checkKeys(e.Topic, search); check.More && continues {
 		check.Ends = search.NextEnds(q.ctx, &q.conn.fetcher, q.view, e.Topic, check.Suspects)
 	}
 	return check, code
@@ -146,7 +146,7 @@ func FindSuspects(q *Query, stream, topic galgo.Identifier, search fetch.KeySear
 const barrierRetryTime = barrierTimeout * 5 / 4
 
 // awaitBarriers returns the partitions whose barriers have failed in spite of retries.
-func awaitBarriers(q *Query, t *metadata.Topic, ends []uint64) (behind []uint32) {
+func (q *Query) awaitBarriers(t *metadata.Topic, ends []uint64) (behind []uint32) {
 	if t.Partitions < 2 { // No key can be misplaced.
 		return nil
 	}
@@ -158,7 +158,7 @@ func awaitBarriers(q *Query, t *metadata.Topic, ends []uint64) (behind []uint32)
 	retries, cancel := context.WithTimeout(q.ctx, barrierRetryTime)
 	defer cancel()
 	q.conn.Retry(retries, func() galgo.Code {
-		if behind = passBarriers(q, t, behind); len(behind) > 0 {
+		if behind = q.passBarriers(t, behind); len(behind) > 0 {
 			return galgo.CodeTransientNotAccepted
 		}
 		return galgo.CodeOK

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
@@ -33,13 +34,13 @@ func newTurns(n int) chan struct{} {
 
 // reportRequest is the request for a report, as JSON. The requesting node has checked the user's permission.
 type reportRequest struct {
-	By          metadata.Actor      `json:"by"`
-	Address     string              `json:"address,omitempty"` // of the user's client
-	Connections *ConnectionsRequest `json:"connections,omitempty"`
-	Audit       *AuditRequest       `json:"audit,omitempty"`
-	Load        bool                `json:"load,omitempty"`
-	Tolerated   bool                `json:"tolerated,omitempty"`
-	Backups     bool                `json:"backups,omitempty"`
+	By          metadata.Actor               `json:"by"`
+	Address     string                       `json:"address,omitempty"` // of the user's client
+	Connections *adminapi.ConnectionsRequest `json:"connections,omitempty"`
+	Audit       *adminapi.AuditRequest       `json:"audit,omitempty"`
+	Load        bool                         `json:"load,omitempty"`
+	Tolerated   bool                         `json:"tolerated,omitempty"`
+	Backups     bool                         `json:"backups,omitempty"`
 }
 
 // report is the response, as JSON. A list has one row more than the page, if there are more.
@@ -52,13 +53,6 @@ type report struct {
 	Tolerated     []access.Tolerated   `json:"tolerated,omitempty"`
 	HasTolerated  bool                 `json:"has_tolerated,omitempty"` // an earlier release ignores that request
 	Backups       *BackupSettings      `json:"backups,omitempty"`
-}
-
-// ReportingNode says whether a list includes the rows of a node.
-type ReportingNode struct {
-	Name     string `json:"name"`
-	Answered bool   `json:"answered"`
-	Disabled bool   `json:"disabled,omitempty"` // the node keeps no audit records
 }
 
 // Report serves what another node has sent through Options.RequestReport. It returns nil for a malformed request.
@@ -99,7 +93,7 @@ func (b *Broker) report(r *reportRequest) (out report) {
 
 // gather returns the merged reports of this node and, with others, of the other nodes that respond in time. It needs no
 // quorum. It returns CodeTransientNotAccepted if it has waited too long for other lists.
-func (q *Query) gather(r reportRequest, others bool) (all report, nodes []ReportingNode, _ galgo.Code) {
+func (q *Query) gather(r reportRequest, others bool) (all report, nodes []adminapi.ReportingNode, _ galgo.Code) {
 	r.By, r.Address = q.by.Actor, q.conn.Address
 	cluster := q.conn.Cluster()
 	responses := make([]chan []byte, len(cluster.Nodes))
@@ -109,7 +103,7 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 			return all, nil, galgo.CodeTransientNotAccepted
 		}
 		defer func() { b.gathers <- struct{}{} }()
-		responses = requestReports(q, &r, cluster, reportTimeout)
+		responses = q.requestReports(&r, cluster, reportTimeout)
 	}
 	for i, n := range cluster.Nodes {
 		var one report
@@ -125,14 +119,14 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []Report
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		all.AuditSince = max(all.AuditSince, one.AuditSince)
 		all.Tolerated = append(all.Tolerated, one.Tolerated...)
-		nodes = append(nodes, ReportingNode{n.Name, answered, one.AuditDisabled})
+		nodes = append(nodes, adminapi.ReportingNode{Name: n.Name, Answered: answered, Disabled: one.AuditDisabled})
 	}
 	return all, nodes, galgo.CodeOK
 }
 
 // requestReports sends a request to the other nodes that are reachable, and waits for them. The channel of a node then holds
 // its response, if it has sent one.
-func requestReports(q *Query, r *reportRequest, cluster backend.Membership, timeout time.Duration) []chan []byte {
+func (q *Query) requestReports(r *reportRequest, cluster backend.Membership, timeout time.Duration) []chan []byte {
 	send := q.conn.broker.options.RequestReport
 	request, _ := json.Marshal(r) // Its types always encode.
 	responses, pending := make([]chan []byte, len(cluster.Nodes)), []chan struct{}{}

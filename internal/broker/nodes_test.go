@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/vsr/membership"
@@ -30,7 +31,7 @@ func TestListsOfAllNodesTakeTurns(t *testing.T) {
 					c, _ := r.connect()
 					q := c.QueryNode(ctx, c.Sessionless(&who, ""))
 					defer q.Done()
-					if page, code := q.AuditRecords(broker.AuditRequest{PageRequest: broker.PageRequest{Limit: 1}}); code == galgo.CodeOK && page.Nodes[1].Answered {
+					if page, code := q.AuditRecords(adminapi.AuditRequest{PageRequest: adminapi.PageRequest{Limit: 1}}); code == galgo.CodeOK && page.Nodes[1].Answered {
 						served.Add(1)
 					}
 				})
@@ -65,7 +66,7 @@ func TestALongSearchTextIsPreparedOncePerList(t *testing.T) {
 	q := r.conn.QueryNode(t.Context(), r.conn.Sessionless(&who, ""))
 	allocations := func(text string) float64 {
 		return testing.AllocsPerRun(5, func() {
-			q.Connections(broker.ConnectionsRequest{PageRequest: broker.PageRequest{Contains: text, Limit: 1}})
+			q.Connections(adminapi.ConnectionsRequest{PageRequest: adminapi.PageRequest{Contains: text, Limit: 1}})
 		})
 	}
 	if more := allocations(strings.Repeat("X", 30_000)) - allocations("x"); more > clients/2 {

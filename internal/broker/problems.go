@@ -2,12 +2,10 @@ package broker
 
 import (
 	"context"
-	"fmt"
-	"slices"
 	"strings"
 
 	"galgo"
-	"galgo/internal/metadata"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/observe/problem"
 )
 
@@ -22,60 +20,15 @@ type ProblemFinder interface {
 // SetProblemFinder must be called before clients are served.
 func (b *Broker) SetProblemFinder(f ProblemFinder) { b.problems = f }
 
+// ProblemFinder may return nil. It checks no permission.
+func (q *Query) ProblemFinder() ProblemFinder { return q.conn.broker.problems }
+
 // heldTopicsMax limits a node's problems about retention.
 const heldTopicsMax = 10
 
-// Problems lists what is wrong with the cluster, or with a single node. It needs no quorum.
-func (n ClusterNodes) Problems() (problem.List, galgo.Code) {
-	q, finder, shown := n.q, n.q.conn.broker.problems, problem.List{}
-	switch {
-	case !q.allows(metadata.RuleServerInfo, 0, 0):
-		return nil, galgo.CodeUnauthorized
-	case finder == nil:
-		shown.Add(problem.Unknown, "", "this node does not examine the cluster")
-		return shown, galgo.CodeOK
-	}
-	q.conn.link.Flush()
-	for _, p := range finder.All(q.ctx) {
-		if n.nameExamples(&p) {
-			shown = append(shown, p)
-		}
-	}
-	return shown, galgo.CodeOK
-}
-
-// nameExamples replaces the examples of a problem with the names that the session may see. It reports whether the session
-// may see the problem at all.
-func (n ClusterNodes) nameExamples(p *problem.Problem) bool {
-	examples, private := p.Examples, p.Private
-	p.Examples, p.Private = nil, false
-	var names []string
-	for _, group := range examples {
-		if e, id, ok := n.q.FindPartition(group); ok && len(names) < problem.NamedMax && (!private || n.q.May(metadata.RuleGetTopic, e)) {
-			p.Topics, names = append(p.Topics, e.TopicName()), append(names, fmt.Sprintf("partition %d of %q", id, e.FullName()))
-		}
-	}
-	if len(names) > 0 && !private {
-		p.Reason += ", such as " + strings.Join(names, ", ")
-	}
-	return len(names) > 0 || !private
-}
-
 // TopicName names the topic of an entry in a problem.
-func (e Entry) TopicName() problem.Topic {
-	return problem.Topic{Stream: e.Stream.Name, Name: e.Topic.Name, FullName: e.FullName()}
-}
-
-// problemsOfStop returns the problems that would get worse if a node stopped.
-func (n ClusterNodes) problemsOfStop(name string) problem.List {
-	finder := n.q.conn.broker.problems
-	if finder == nil {
-		return nil
-	}
-	return slices.DeleteFunc(finder.OfNodes(n.q.ctx), func(p problem.Problem) bool {
-		own := p.Node == name && (problem.CertificateRejected.Matches(p) || problem.StrandedClients.Matches(p))
-		return !own && !problem.PeerCertificate.Matches(p)
-	})
+func (e Entry) TopicName() adminapi.ProblemTopic {
+	return adminapi.ProblemTopic{Stream: e.Stream.Name, Name: e.Topic.Name, FullName: e.FullName()}
 }
 
 // CheckLimits reports the limits of this node that are nearly reached.

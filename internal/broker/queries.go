@@ -49,7 +49,29 @@ func (c *Conn) QueryNode(ctx context.Context, s *Session) *Query {
 // ends first.
 func (c *Conn) Reserve(ctx context.Context, s *Session, n int) (q *Query, ok bool) {
 	q = c.QueryNode(ctx, s)
-	return q, q.reserve(n)
+	return q, q.Reserve(n)
+}
+
+func (q *Query) Context() context.Context { return q.ctx }
+func (q *Query) Conn() *Conn              { return q.conn }
+func (q *Query) Session() *Session        { return q.by }
+
+// View returns the metadata that the query reads. It checks no permission.
+func (q *Query) View() *metadata.View { return q.view }
+
+// Options returns those of the broker, which must not be changed.
+func (q *Query) Options() *Options { return &q.conn.broker.options }
+
+// Flush sends the connection's earlier responses. Call it before a wait.
+func (q *Query) Flush() { q.conn.link.Flush() }
+
+// Refresh gives the query a view with all acknowledged changes.
+func (q *Query) Refresh() error {
+	if !q.conn.Refresh(q.ctx) {
+		return ErrorOf(galgo.CodeTransientNotAccepted)
+	}
+	q.view = q.conn.View()
+	return nil
 }
 
 // MetadataOp returns the last op of the metadata that the query reads.
@@ -58,9 +80,9 @@ func (q *Query) MetadataOp() uint64 { return q.view.Op() }
 // Done releases the memory of the response. Call it after the response is written.
 func (q *Query) Done() { q.conn.broker.budget.Release(q.charge) }
 
-// reserve takes about n more bytes of the memory budget. It returns false if ctx ends first. It
+// Reserve takes about n more bytes of the memory budget. It returns false if ctx ends first. It
 // releases what it holds before it waits, or two queries could deadlock.
-func (q *Query) reserve(n int) (ok bool) {
+func (q *Query) Reserve(n int) (ok bool) {
 	if n < longResponse {
 		return true
 	}
@@ -74,9 +96,9 @@ func (q *Query) allows(rule metadata.Rule, stream, topic uint32) bool {
 	return q.view.Allows(q.by.Actor, rule, stream, topic)
 }
 
-// partitionStats returns statistics that include every write that this node has acknowledged. A
+// StatsOf returns statistics that include every write that this node has acknowledged. A
 // partition that the node does not have yet is reported as empty, and one on other nodes that do not respond as catching up.
-func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
+func (q *Query) StatsOf(p *metadata.Partition) partition.Snapshot {
 	f, ok := q.conn.broker.backend.Stats(p.Group)
 	if f.Behind && !f.CatchingUp && q.awaitVisible(p.Group) {
 		f, ok = q.conn.broker.backend.Stats(p.Group)
@@ -94,7 +116,7 @@ func (q *Query) partitionStats(p *metadata.Partition) partition.Snapshot {
 func (q *Query) RequireComplete() { q.strict = true }
 
 // catchesUp reports whether this node is catching up in any of its replicas.
-func catchesUp(q *Query) bool {
+func (q *Query) catchesUp() bool {
 	for p := range q.view.AllPartitions() {
 		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp && !f.Remote {
 			return true
@@ -106,7 +128,7 @@ func catchesUp(q *Query) bool {
 // incomplete reports whether this node is catching up in any of the partitions, or gets no response about one.
 func (q *Query) incomplete(partitions iter.Seq[*metadata.Partition]) bool {
 	for p := range partitions {
-		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp || f.Remote && q.partitionStats(p).CatchingUp {
+		if f, _ := q.conn.broker.backend.Stats(p.Group); f.CatchingUp || f.Remote && q.StatsOf(p).CatchingUp {
 			return true
 		}
 	}
@@ -130,4 +152,12 @@ func (q *Query) awaitVisible(group uint64) bool {
 		q.late = !await.True(q.ctx, &q.conn.waiter, func(done func(bool)) { q.conn.broker.backend.AwaitStats(group, done) })
 	}
 	return !q.late
+}
+
+// ErrorOf returns a refusal without a text, or nil for CodeOK.
+func ErrorOf(code galgo.Code) error {
+	if code == galgo.CodeOK {
+		return nil
+	}
+	return &galgo.Error{Code: code}
 }

@@ -48,14 +48,14 @@ const rateInterest = 5 * time.Minute
 
 // totalsOf waits for no shard, so that it is cheap enough to be called for every topic. It does wait for the partitions on
 // other nodes, because their copies may be as old as the last sample.
-func totalsOf(q *Query, t *metadata.Topic) (sum topicTotals) {
+func (q *Query) totalsOf(t *metadata.Topic) (sum topicTotals) {
 	for p := range q.view.Partitions(t) {
 		if q.ownOnly && !q.conn.broker.serves(q.view, p) {
 			return topicTotals{incomplete: true}
 		}
 		f, ok := q.conn.broker.backend.Stats(p.Group)
 		if f.Remote {
-			f = q.partitionStats(p)
+			f = q.StatsOf(p)
 		}
 		sum.offsets += f.HighWatermark()
 		sum.arrived += f.Arrived
@@ -73,7 +73,7 @@ func (b *Broker) SampleRates() {
 	sample := &rateSample{b.clock.Now(), make(map[topicIdentity]topicTotals, view.Counts().Topics)}
 	all := Listing{Of: LevelTopic}
 	all.walk(view, func(e Entry) bool {
-		sample.topics[identityOf(e.Topic)] = totalsOf(q, e.Topic)
+		sample.topics[identityOf(e.Topic)] = q.totalsOf(e.Topic)
 		return true
 	})
 	previous := b.rates.newer.Swap(sample)
@@ -95,7 +95,7 @@ func (q *Query) Rate(t *metadata.Topic) (_ Rate, ok bool) {
 	if sample == nil {
 		return Rate{}, false
 	}
-	is := totalsOf(q, t)
+	is := q.totalsOf(t)
 	return rateBetween(sample.topics[identityOf(t)], is, q.ratesAt.Sub(sample.time)) // A newer topic began at zero.
 }
 

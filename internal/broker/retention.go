@@ -85,7 +85,7 @@ type StoredOffsets struct {
 // Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	r := TopicRetention{Holds: q.Holds(t)}
-	q.conn.fetcher.Metered(payerOf(q), func() { r.Hidden = hiddenIn(q, t) })
+	q.conn.fetcher.Metered(q.payerOf(), func() { r.Hidden = q.hiddenIn(t) })
 	configs := t.Options.Configs
 	for name, value := range configs.WithoutNotes().All {
 		r.Configs = append(r.Configs, TopicConfig{name, value, configs.HasEffect(name, q.view.Level())})
@@ -106,7 +106,7 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 		return TopicRetention{}, code
 	}
 	r := q.Retention(t)
-	if r.Compaction = q.Compaction(t); r.Compaction != nil && (r.Compaction.unknown || !q.reserve(int(t.Partitions)*partitionCompactionSize)) {
+	if r.Compaction = q.Compaction(t); r.Compaction != nil && (r.Compaction.unknown || !q.Reserve(int(t.Partitions)*partitionCompactionSize)) {
 		return TopicRetention{}, galgo.CodeTransientNotAccepted
 	}
 	return r, galgo.CodeOK
@@ -123,7 +123,7 @@ func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 		}
 		f, _ := backend.Stats(p.Group)
 		if f.Remote {
-			f = q.partitionStats(p)
+			f = q.StatsOf(p)
 		}
 		if f.Held == 0 || q.ctx.Err() != nil {
 			continue
@@ -179,19 +179,19 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 		if !ok {
 			return list, galgo.CodeTransientNotAccepted
 		}
-		f := q.partitionStats(p)
+		f := q.StatsOf(p)
 		for _, c := range consumers {
 			switch name, ok := q.nameOf(t, &c); {
 			case !ok:
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
-				lag := countFrom(q, p, &f, c.Offset+1)
+				lag := q.countFrom(p, &f, c.Offset+1)
 				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag.Messages, lag.AtMost, c.Held, c.Abandoned})
 			}
 		}
 	}
-	if !q.reserve(len(list.Offsets) * storedOffsetSize) {
+	if !q.Reserve(len(list.Offsets) * storedOffsetSize) {
 		return list, galgo.CodeTransientNotAccepted
 	}
 	return list, galgo.CodeOK
@@ -251,7 +251,7 @@ func offsetsOfUser(f *partition.Snapshot) limits.Limit {
 
 // Restored reports whether a topic that a query has found is being restored, or has been and waits for its retention
 // to be resumed.
-func Restored(q *Query, t *metadata.Topic) (restoring, paused bool) {
+func (q *Query) Restored(t *metadata.Topic) (restoring, paused bool) {
 	restoring = q.view.IsRestoring(t)
 	return restoring, !restoring && q.view.IsRetentionPaused(t)
 }

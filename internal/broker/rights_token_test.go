@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
@@ -29,9 +30,9 @@ func TestWhichSessionsChangeRightsWithoutTheirToken(t *testing.T) {
 			} else {
 				r.node.AsRoot(t, schema.OperationDeleteToken, deletion)
 			}
-			change := broker.PermissionsChange{User: galgo.NamedID("app")}
+			change := admin.PermissionsChange{User: galgo.NamedID("app")}
 			change.Grant = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadUsers: true}}
-			code, _ := galgo.CodeOf(broker.RightsOf(c.QueryNode(ctx, in.Session), nil).AlterPermissions(change))
+			code, _ := galgo.CodeOf(admin.Caller{Query: c.QueryNode(ctx, in.Session)}.AlterPermissions(change))
 			if _, exists := r.node.View().TokenWithHash(auth.HashToken("raw")); exists || code != want {
 				t.Errorf("after a deletion by %s, a grant gives %v, want %v; the token exists: %t", deleter, code, want, exists)
 			}

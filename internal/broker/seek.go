@@ -18,7 +18,7 @@ import (
 // Lag measures the lag of a group that the query has found. Partitions that are not measured when ctx ends are reported
 // as unknown.
 func (q *Query) Lag(ctx context.Context, m *groups.LagMeter, e Entry) (lag groups.Lag) {
-	q.conn.fetcher.Metered(payerOf(q), func() { lag = m.Measure(ctx, q.conn.Consumer(), q.view, e.Group) })
+	q.conn.fetcher.Metered(q.payerOf(), func() { lag = m.Measure(ctx, q.conn.Consumer(), q.view, e.Group) })
 	return lag
 }
 
@@ -61,7 +61,7 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, code galgo.Code) {
-	if !MayOnGroup(q, metadata.ACLRead, e) {
+	if !q.MayOnGroup(metadata.ACLRead, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}

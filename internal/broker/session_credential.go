@@ -129,3 +129,18 @@ func (s *Session) beginTokenDeletion(ctx context.Context, conn *Conn, change *Ch
 		}
 	}
 }
+
+// Login returns the identity of the session, or nil if its login has ended.
+func (q *Query) Login() *authn.Identity {
+	s, b := q.by, q.conn.broker
+	u, exists := q.view.User(galgo.NumericID(s.Actor.User))
+	entry, live := q.view.Client(s.Client)
+	if !exists || u.Actor() != s.Actor || !live || entry.Epoch != s.Epoch || entry.Detached || s.credential == nil || s.hasLostToken(q.view, b) {
+		return nil
+	}
+	token := s.credential.currentToken(q.view)
+	if token != nil && authn.HasExpired(token.ExpiresAt, b.clock) { // The session has outlasted it, but no new one can begin with it.
+		token = nil
+	}
+	return new(authn.OfSession(u, token))
+}

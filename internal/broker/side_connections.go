@@ -65,16 +65,16 @@ const barrierTimeout = 2 * time.Second
 
 // Barrier makes the later reads of this node include what a client has sent to or read from partitions on its side
 // connections. ok is false if a partition has not responded in time. Any permission on the topic is enough.
-func (r Replicas) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok bool, _ galgo.Code) {
-	e, code := FindTopic(r.q.view, r.q.by, stream, topic)
+func (q *Query) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok bool, _ galgo.Code) {
+	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
 		return false, code
 	}
-	return len(passBarriers(r.q, e.Topic, partitions)) == 0, galgo.CodeOK
+	return len(q.passBarriers(e.Topic, partitions)) == 0, galgo.CodeOK
 }
 
 // passBarriers runs a backend.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
-func passBarriers(q *Query, t *metadata.Topic, partitions []uint32) (failed []uint32) {
+func (q *Query) passBarriers(t *metadata.Topic, partitions []uint32) (failed []uint32) {
 	var pending atomic.Int64
 	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), clock.NewSignal()
 	pending.Store(int64(len(partitions)))

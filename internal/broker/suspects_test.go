@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 
 	"galgo"
-	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
@@ -44,7 +43,7 @@ func failBarriers(t *testing.T) {
 	q := r.conn.QueryNode(t.Context(), r.signedIn(r.conn, galgo.ClientID{1}))
 	find := func() (fetch.KeyCheck, galgo.Code) {
 		r.conn.Begin()
-		return broker.FindSuspects(q, stream, topic, fetch.KeySearch{})
+		return q.FindSuspects(stream, topic, fetch.KeySearch{})
 	}
 	if check, code := find(); !check.Complete || barriers != 5 {
 		t.Errorf("after %d barriers, of which two have failed: %+v, %v", barriers, check, code)
@@ -67,12 +66,12 @@ func TestASearchGoesOnAfterAPartitionHasUsedUpItsBytes(t *testing.T) {
 	r.send(s, galgo.ToPartition(1), 0, "a")
 	r.node.OnBarrier = func(partition.OffsetRequest, func(partition.OffsetReply)) bool { barriers++; return false }
 	q := r.conn.QueryNode(t.Context(), s)
-	check, code := broker.FindSuspects(q, stream, topic, fetch.KeySearch{Ends: []uint64{1, 1, 0}})
+	check, code := q.FindSuspects(stream, topic, fetch.KeySearch{Ends: []uint64{1, 1, 0}})
 	if !check.More || !slices.Equal(check.Ends, []uint64{0, 1, 0}) {
 		t.Fatalf("after the first partition: %+v, %v", check, code)
 	}
 	barriers = 0
-	if check, code = broker.FindSuspects(q, stream, topic, fetch.KeySearch{Ends: check.Ends}); !check.Complete || barriers != 1 {
+	if check, code = q.FindSuspects(stream, topic, fetch.KeySearch{Ends: check.Ends}); !check.Complete || barriers != 1 {
 		t.Errorf("after %d barriers for the one partition that is left: %+v, %v", barriers, check, code)
 	}
 }

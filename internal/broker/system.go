@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/groups"
@@ -29,7 +30,7 @@ func (q *Query) Stats() (_ backend.Stats, complete bool, _ galgo.Code) {
 	s.ClientsCount = q.conn.broker.registry.count()
 	complete = true
 	for p := range q.view.AllPartitions() {
-		f := q.partitionStats(p)
+		f := q.StatsOf(p)
 		if f.Unknown {
 			complete = false
 			continue
@@ -79,7 +80,7 @@ func (q *Query) Clients() ([]Client, galgo.Code) {
 		return nil, galgo.CodeUnauthorized
 	}
 	conns := q.conn.broker.registry.active()
-	if !q.reserve(len(conns) * clientSize) {
+	if !q.Reserve(len(conns) * clientSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
 	all := make([]Client, 0, len(conns))
@@ -136,35 +137,27 @@ func (q *Query) StepDown(which backend.StepDown) (_ []backend.SteppedDown, code 
 // View returns the metadata of this node. It checks no permission.
 func (c *Conn) View() *metadata.View { return c.fetcher.View() }
 
-// LevelStatus is the cluster's feature level as one node sees it. All protocols report it as JSON.
-type LevelStatus struct {
-	Level     schema.Level `json:"level"`
-	Known     schema.Level `json:"highest_known"`
-	Allowed   schema.Level `json:"highest_allowed"`
-	ClusterID string       `json:"cluster_id,omitempty"`
-}
-
 // LevelStatus returns the cluster's feature level. It works even if this node reaches no other node.
-func (q *Query) LevelStatus() (LevelStatus, galgo.Code) {
+func (q *Query) LevelStatus() (adminapi.ClusterLevel, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
-		return LevelStatus{}, galgo.CodeUnauthorized
+		return adminapi.ClusterLevel{}, galgo.CodeUnauthorized
 	}
 	cluster := q.conn.Cluster()
 	level := cluster.Levels.Current() // A command can raise it above what the cluster reaches by itself.
-	return LevelStatus{
-		Level: level, Known: max(level, schema.LevelMax), Allowed: max(level, cluster.Nodes[cluster.Self].Level), ClusterID: q.view.ClusterID().String(),
+	return adminapi.ClusterLevel{
+		Level: int(level), Known: int(max(level, schema.LevelMax)), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 
 // Corruption returns the corruption that this node has found and repaired. It works even if this node reaches no other
 // node.
-func (q *Query) Corruption() (backend.Corruption, galgo.Code) {
+func (q *Query) Corruption() (adminapi.NodeDamage, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
-		return backend.Corruption{}, galgo.CodeUnauthorized
+		return adminapi.NodeDamage{}, galgo.CodeUnauthorized
 	}
-	damage, ok := await.Local(q.ctx, &q.conn.waiter, func(done func(backend.Corruption)) { q.conn.broker.backend.Corruption(done) })
+	damage, ok := await.Local(q.ctx, &q.conn.waiter, func(done func(adminapi.NodeDamage)) { q.conn.broker.backend.Corruption(done) })
 	if !ok {
-		return backend.Corruption{}, galgo.CodeTransientNotAccepted
+		return adminapi.NodeDamage{}, galgo.CodeTransientNotAccepted
 	}
 	return damage, galgo.CodeOK
 }

@@ -25,7 +25,7 @@ func replaceableToken(view *metadata.View, s *Session, name string) (*metadata.U
 }
 
 // TokenSuccessor names the token that would take the place of one that the session deletes, or returns "".
-func TokenSuccessor(q *Query, name string) string {
+func (q *Query) TokenSuccessor(name string) string {
 	if u, old := replaceableToken(q.view, q.by, name); old != nil {
 		if t := q.view.SuccessorOf(u, old, q.by.credential.tokenOp); t != nil {
 			return t.Name

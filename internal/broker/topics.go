@@ -135,7 +135,7 @@ func (c *Conn) lookUpLeaders(groups []backend.GroupStatus, done func([]backend.G
 // clients that retry forever out of the metadata log.
 func (c *Conn) CanCreate(s *Session, p Path) (hasStream bool, _ galgo.Code) {
 	view := c.View()
-	e, _ := lookUp(view, p)
+	e, _ := LookUp(view, p)
 	hasStream = e.Stream != nil
 	switch {
 	case !view.MayCreateTopic(s.Actor, p.Stream, p.Topic):

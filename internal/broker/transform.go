@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/quota"
@@ -15,41 +16,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
-
-// TransformRequest stores batches and moves the offset of a group in one partition, as one transaction. It has that effect
-// only if the group is still at From, so a retry or a second instance of the program stores nothing twice.
-type TransformRequest struct {
-	Group string `json:"group"`
-	TransformPartition
-	From    TransformPosition `json:"from"`
-	Next    uint64            `json:"next"` // 0 only asks for the position
-	Batches []TransformBatch  `json:"batches"`
-}
-
-// TransformPartition names a partition.
-type TransformPartition struct {
-	Stream    string `json:"stream"`
-	Topic     string `json:"topic"`
-	Partition uint32 `json:"partition"`
-}
-
-// TransformBatch is a batch as a producer sends it, and its destination.
-type TransformBatch struct {
-	TransformPartition
-	Records []byte `json:"records"`
-}
-
-// TransformPosition is the offset that a group reads next in an incarnation of a partition.
-type TransformPosition struct {
-	Incarnation uint64 `json:"incarnation"`
-	Offset      uint64 `json:"offset"`
-}
-
-// TransformResult has the position of the group after a TransformRequest, whether or not that has had its effect.
-type TransformResult struct {
-	TransformPosition
-	First uint64 `json:"first"` // from this offset on, no committed message was deleted
-}
 
 // transformTimeout is how long readers wait if a node fails in the middle of a TransformRequest and its client is gone.
 // transformTakeover is how long a request waits for such a transaction before it aborts it.
@@ -65,24 +31,24 @@ const transformQueued = 8
 // transformation is one TransformRequest that is being served.
 type transformation struct {
 	*Query
-	request *TransformRequest
+	request *adminapi.TransformRequest
 	source  *metadata.Partition
 }
 
 // Transform serves a request. Its error is a *galgo.Error. After a retriable one the client asks for the position again.
-func (x Transactions) Transform(r *TransformRequest) (TransformResult, error) {
-	t := transformation{Query: x.q, request: r}
+func (q *Query) Transform(r adminapi.TransformRequest) (adminapi.TransformResult, error) {
+	t := transformation{Query: q, request: &r}
 	if err := t.findSource(); err != nil {
-		return TransformResult{}, err
+		return adminapi.TransformResult{}, err
 	}
 	if r.Next > 0 {
 		if err := t.commit(); err != nil {
-			return TransformResult{}, err
+			return adminapi.TransformResult{}, err
 		}
 	}
 	position, err := t.position()
-	stats := t.partitionStats(t.source)
-	return TransformResult{position, stats.IntactFrom(stats.FirstOffset)}, err
+	stats := t.StatsOf(t.source)
+	return adminapi.TransformResult{TransformPosition: position, First: stats.IntactFrom(stats.FirstOffset)}, err
 }
 
 func (t *transformation) findSource() error {
@@ -110,14 +76,14 @@ func (t *transformation) findSource() error {
 }
 
 // position reads the newest metadata of this node.
-func (t *transformation) position() (TransformPosition, error) {
+func (t *transformation) position() (adminapi.TransformPosition, error) {
 	view := t.conn.View()
 	p, ok := view.PartitionOf(t.source.Group)
 	if !ok {
-		return TransformPosition{}, &galgo.Error{Code: galgo.CodeTransientNotAccepted}
+		return adminapi.TransformPosition{}, &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
 	o, _, code := t.conn.consumer.Committed(t.ctx, view, t.request.Group, p)
-	return TransformPosition{p.Incarnation(), uint64(max(o.Next, 0))}, transformError(code)
+	return adminapi.TransformPosition{Incarnation: p.Incarnation(), Offset: uint64(max(o.Next, 0))}, transformError(code)
 }
 
 func transformError(code galgo.Code) error {
@@ -183,7 +149,7 @@ func (t *transformation) commit() error {
 	if !b.backend.Current() { // The position must be at least as new as the init.
 		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
-	if at, err := t.position(); err != nil || at != t.request.From || at.Incarnation != t.source.Incarnation() {
+	if at, err := t.position(); err != nil || at != t.request.From.TransformPosition || at.Incarnation != t.source.Incarnation() {
 		return err
 	}
 	proof, refusal := call.Add(producer, partitions)

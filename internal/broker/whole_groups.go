@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/position"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
@@ -19,65 +20,6 @@ import (
 
 // lagTimeout limits how long a request measures lag. An unreadable partition must not block the list that would show it.
 const lagTimeout = 5 * time.Second
-
-// WholeGroup is a consumer group with all its topics. All protocols report it as JSON.
-type WholeGroup struct {
-	Name        string `json:"name"`
-	Protocol    string `json:"protocol"`
-	State       string `json:"state"`
-	MemberCount int    `json:"member_count"`
-	LagReport
-	NoCommit  int           `json:"partitions_without_commit,omitempty"`
-	Abandoned bool          `json:"abandoned,omitempty"`
-	Topics    []GroupTopic  `json:"topics"`
-	Members   []GroupMember `json:"members,omitzero"` // not in lists
-}
-
-// LagReport is how far a group is behind. It is zero if that is unknown.
-type LagReport struct {
-	Messages *uint64 `json:"lag,omitempty"`
-	AtMost   bool    `json:"lag_at_most,omitempty"`
-	Partial  bool    `json:"lag_partial,omitempty"` // see groups.Lag.LeftOut
-	Seconds  *int64  `json:"lag_seconds,omitempty"`
-	Oldest   Time    `json:"oldest_unread,omitzero"`
-}
-
-// GroupTopic is a whole group in one topic.
-type GroupTopic struct {
-	Name     string `json:"name"`
-	Stream   string `json:"stream"`
-	StreamID uint32 `json:"stream_id"`
-	Topic    string `json:"topic"`
-	TopicID  uint32 `json:"topic_id"`
-	GroupID  uint32 `json:"id"`
-	LagReport
-	// With either of these, the topic does not count towards the lag of the whole group.
-	Restoring  bool             `json:"restoring,omitempty"`
-	UnusedCopy bool             `json:"unused_copy,omitempty"`
-	Partitions []GroupPartition `json:"partitions,omitzero"` // not in lists
-}
-
-// GroupPartition is a group in one partition.
-type GroupPartition struct {
-	Partition int     `json:"partition"`
-	Stored    *uint64 `json:"stored_offset,omitempty"`
-	Next      *uint64 `json:"next_offset,omitempty"`
-	End       *uint64 `json:"end_offset,omitempty"`
-	LagReport
-	NoCommit bool `json:"no_commit,omitempty"`
-}
-
-// GroupsRequest selects whole groups.
-type GroupsRequest struct {
-	PageRequest
-	ByLag bool `json:"by_lag,omitempty"` // the highest first; otherwise by name
-}
-
-// GroupPage is a part of the list of whole groups.
-type GroupPage struct {
-	Groups []WholeGroup `json:"groups"`
-	Next   Cursor       `json:"cursor,omitempty"`
-}
 
 // GroupParts returns the consumer groups with a name that the session may use, by the full names of their topics. The code
 // does not tell whether there are others.
@@ -104,77 +46,72 @@ func (q *Query) partsByName(wanted func(*metadata.ConsumerGroup) bool) map[strin
 }
 
 // WholeGroups lists the whole groups whose names, or those of their topics, match the request.
-func (q *Query) WholeGroups(m *groups.LagMeter, r GroupsRequest) (GroupPage, galgo.Code) {
+func (q *Query) WholeGroups(m *groups.LagMeter, r adminapi.GroupsRequest) (adminapi.GroupPage, galgo.Code) {
 	all := q.partsByName(func(*metadata.ConsumerGroup) bool { return true })
-	matches := r.matcher()
+	matches := r.Matcher()
 	maps.DeleteFunc(all, func(name string, parts []Entry) bool {
 		return !matches(name) && !slices.ContainsFunc(parts, func(e Entry) bool { return matches(e.FullName()) })
 	})
-	names, page := slices.Collect(maps.Keys(all)), GroupPage{Groups: []WholeGroup{}}
+	names, page := slices.Collect(maps.Keys(all)), adminapi.GroupPage{Groups: []adminapi.WholeGroup{}}
 	if !r.ByLag { // Only this order lets it measure one page alone.
-		names, page.Next = pageOf(names, func(name string) Cursor { return Cursor(name) }, r.PageRequest)
+		names, page.Next = adminapi.PageOf(names, func(name string) adminapi.Cursor { return adminapi.Cursor(name) }, r.PageRequest)
 	}
 	size := 0
 	for _, name := range names {
 		size += len(all[name]) * topicSize
 	}
-	if !q.reserve(size) {
-		return GroupPage{}, galgo.CodeTransientNotAccepted
+	if !q.Reserve(size) {
+		return adminapi.GroupPage{}, galgo.CodeTransientNotAccepted
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, lagTimeout)
 	defer cancel()
 	for _, name := range names {
-		page.Groups = append(page.Groups, groupDescriber{q, m}.describe(ctx, all[name], false))
+		page.Groups = append(page.Groups, q.describeGroup(ctx, m, all[name], false))
 	}
 	if r.ByLag {
-		page.Groups, page.Next = pageOf(page.Groups, WholeGroup.lagKey, r.PageRequest)
+		page.Groups, page.Next = adminapi.PageOf(page.Groups, lagKey, r.PageRequest)
 	}
 	return page, galgo.CodeOK
 }
 
-func (g WholeGroup) lagKey() Cursor {
-	return Cursor(fmt.Sprintf("%016x%s", ^*cmp.Or(g.Messages, new(uint64)), g.Name))
+func lagKey(g adminapi.WholeGroup) adminapi.Cursor {
+	return adminapi.Cursor(fmt.Sprintf("%016x%s", ^*cmp.Or(g.Lag, new(uint64)), g.Name))
 }
 
 // WholeGroup describes a whole group with its members and partitions.
-func (q *Query) WholeGroup(m *groups.LagMeter, name string) (WholeGroup, galgo.Code) {
+func (q *Query) WholeGroup(m *groups.LagMeter, name string) (adminapi.WholeGroup, galgo.Code) {
 	parts, code := q.GroupParts(name)
 	if code != galgo.CodeOK {
-		return WholeGroup{}, code
+		return adminapi.WholeGroup{}, code
 	}
 	size := 0
 	for _, e := range parts {
 		size += topicSize + (int(e.Topic.Partitions)+e.Group.MemberCount())*groupSize
 	}
-	if !q.reserve(size) {
-		return WholeGroup{}, galgo.CodeTransientNotAccepted
+	if !q.Reserve(size) {
+		return adminapi.WholeGroup{}, galgo.CodeTransientNotAccepted
 	}
 	ctx, cancel := context.WithTimeout(q.ctx, lagTimeout)
 	defer cancel()
-	g := groupDescriber{q, m}.describe(ctx, parts, true)
-	g.Members = membersOf(parts)
-	groupDescriber{q, m}.locateMembers(name, g.Members)
+	g := q.describeGroup(ctx, m, parts, true)
+	members, identities := membersOf(parts)
+	q.locateMembers(name, members, identities)
+	g.Members = members
 	return g, galgo.CodeOK
 }
 
-// groupDescriber describes whole groups for one query.
-type groupDescriber struct {
-	*Query
-	meter *groups.LagMeter
-}
-
-func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartitions bool) WholeGroup {
-	g := WholeGroup{Name: parts[0].Group.Name, Protocol: protocolOf(parts), State: q.stateOf(parts), MemberCount: MemberCount(parts), Abandoned: true}
+func (q *Query) describeGroup(ctx context.Context, m *groups.LagMeter, parts []Entry, withPartitions bool) adminapi.WholeGroup {
+	g := adminapi.WholeGroup{Name: parts[0].Group.Name, Protocol: protocolOf(parts), State: q.stateOf(parts), MemberCount: MemberCount(parts), Abandoned: true}
 	var sum groups.Lag
 	measured, unreadable := false, false
 	for _, e := range parts {
-		l := q.Lag(ctx, q.meter, e)
-		t := GroupTopic{
+		l := q.Lag(ctx, m, e)
+		t := adminapi.WholeGroupTopic{
 			Name: e.FullName(), Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, GroupID: e.Group.ID,
-			LagReport: ReportLag(q.Query, &l), Restoring: q.view.IsRestoring(e.Topic), UnusedCopy: q.view.IsUnusedCopy(e.Group),
+			Backlog: q.ReportLag(&l), Restoring: q.view.IsRestoring(e.Topic), UnusedCopy: q.view.IsUnusedCopy(e.Group),
 		}
 		if withPartitions {
-			t.Partitions = ReportPartitions(q.Query, &l)
+			t.Partitions = q.ReportPartitions(&l)
 		}
 		g.Topics, g.Abandoned = append(g.Topics, t), g.Abandoned && q.IsAbandoned(e)
 		if t.Restoring || t.UnusedCopy {
@@ -188,15 +125,15 @@ func (q groupDescriber) describe(ctx context.Context, parts []Entry, withPartiti
 		}
 	}
 	sum.Known = measured && !unreadable
-	g.LagReport = ReportLag(q.Query, &sum)
+	g.Backlog = q.ReportLag(&sum)
 	return g
 }
 
 // ReportPartitions describes the partitions of a lag.
-func ReportPartitions(q *Query, lag *groups.Lag) []GroupPartition {
-	all := []GroupPartition{}
+func (q *Query) ReportPartitions(lag *groups.Lag) []adminapi.WholeGroupPartition {
+	all := []adminapi.WholeGroupPartition{}
 	for id, l := range lag.Partitions {
-		p := GroupPartition{Partition: id, LagReport: ReportLag(q, &groups.Lag{Known: l.Known, Count: l.Count, Oldest: l.Time}), NoCommit: l.NoCommit}
+		p := adminapi.WholeGroupPartition{Partition: uint32(id), Backlog: q.ReportLag(&groups.Lag{Known: l.Known, Count: l.Count, Oldest: l.Time}), NoCommit: l.NoCommit}
 		if l.HasStored {
 			p.Stored = &l.Stored
 		}
@@ -212,13 +149,13 @@ func ReportPartitions(q *Query, lag *groups.Lag) []GroupPartition {
 }
 
 // ReportLag describes the sum of a lag.
-func ReportLag(q *Query, l *groups.Lag) LagReport {
+func (q *Query) ReportLag(l *groups.Lag) adminapi.Backlog {
 	if !l.Known {
-		return LagReport{}
+		return adminapi.Backlog{}
 	}
-	r := LagReport{Messages: new(l.Messages), AtMost: l.AtMost, Partial: l.LeftOut > 0, Seconds: new(int64)}
+	r := adminapi.Backlog{Lag: new(l.Messages), AtMost: l.AtMost, Partial: l.LeftOut > 0, Seconds: new(int64)}
 	if l.Messages > 0 {
-		*r.Seconds, r.Oldest = position.Age(l.Oldest, q.conn.broker.clock.Now()), Time{time.UnixMicro(int64(l.Oldest))}
+		*r.Seconds, r.OldestUnread = position.Age(l.Oldest, q.conn.broker.clock.Now()), adminapi.TimeOf(l.Oldest)
 	}
 	return r
 }
@@ -238,7 +175,7 @@ func protocolOf(parts []Entry) (protocol string) {
 	return protocol
 }
 
-func (q groupDescriber) stateOf(parts []Entry) string {
+func (q *Query) stateOf(parts []Entry) string {
 	state, isRebalancing := "empty", q.conn.broker.options.IsRebalancing
 	for _, e := range parts {
 		g := e.Group

@@ -11,6 +11,7 @@ import (
 	"galgo/client"
 	"galgo/client/clienttest"
 	"galgo/client/galgotest"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi/apitest"
@@ -188,7 +189,7 @@ func TestRevokeAtAnEarlierRelease(t *testing.T) {
 	before, overwritten := with(galgo.GlobalPermissions{PollMessages: true}), with(galgo.GlobalPermissions{PollMessages: true, SendMessages: true})
 	s.Script(wire.CommandGetUser, before, before, before, overwritten, overwritten, with(galgo.GlobalPermissions{SendMessages: true}))
 	s.Script(wire.CommandUpdatePermissions, clienttest.OK(nil))
-	s.Script(wire.CommandAlterPermissions, clienttest.Deny(galgo.CodeInvalidCommand))
+	s.Script(wire.Command(adminapi.AlterPermissions.Command), clienttest.Deny(galgo.CodeInvalidCommand))
 	s.Script(wire.CommandGetPrincipal, clienttest.OK([]byte(`{"acls":["Read on topic t"]}`)))
 	wantExit(t, environ, "user revoke ann poll_messages", ExitOK, "Read on topic t")
 	if n := len(s.Requests(wire.CommandUpdatePermissions)); n != 2 {
@@ -209,7 +210,7 @@ func TestARevocationDoesNotTrustItsRead(t *testing.T) {
 	t.Parallel()
 	s, environ := start(t)
 	s.Script(wire.CommandGetUser, clienttest.OK(schema.UserDetails{UserInfo: schema.UserInfo{ID: 1, Status: galgo.UserActive, Username: "ann"}}.Append(nil)))
-	s.Script(wire.CommandAlterPermissions, clienttest.Deny(galgo.CodeUnauthorized))
+	s.Script(wire.Command(adminapi.AlterPermissions.Command), clienttest.Deny(galgo.CodeUnauthorized))
 	wantExit(t, environ, "user revoke ann poll_messages", ExitDenied)
 }
 

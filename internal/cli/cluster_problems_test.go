@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/clienttest"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -45,7 +46,7 @@ func TestStatusFollowsTheProblems(t *testing.T) {
 		nodes := []wire.ClusterNode{{Name: "n", Address: addr.Addr().String(), TCP: addr.Port()}}
 		s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "one", Nodes: nodes}.Append(nil)))
 		s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{}.Append(nil)))
-		s.Script(wire.CommandListProblems, c.problems)
+		s.Script(wire.Command(adminapi.ListProblems.Command), c.problems)
 		s.Script(wire.CommandGetGroups, c.groups)
 		for _, command := range []wire.Command{wire.CommandGetLevel, wire.CommandGetDamage, wire.CommandGetTransfers} {
 			s.Script(command, earlier)
@@ -72,7 +73,7 @@ func TestPurgeWarnsOnlyOfItsOwnPartitions(t *testing.T) {
 		s, environ := start(t)
 		nodes := []wire.ClusterNode{{Name: "a", Address: "127.0.0.1"}, {Name: "b", Address: "127.0.0.1"}}
 		s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "two", Nodes: nodes}.Append(nil)))
-		s.Script(wire.CommandListProblems, listed(`{"severity":"error","code":"partitions_unavailable","reason":"r","next":"n","topics":[`+c.topics+`]}`))
+		s.Script(wire.Command(adminapi.ListProblems.Command), listed(`{"severity":"error","code":"partitions_unavailable","reason":"r","next":"n","topics":[`+c.topics+`]}`))
 		s.Script(wire.CommandPurgeTopic, clienttest.OK(nil))
 		s.Script(wire.CommandPurgeStream, clienttest.OK(nil))
 		if r := run(strings.Fields(c.command), environ, ""); r.status != 0 || strings.Contains(r.stderr, "quorum") != c.warns {

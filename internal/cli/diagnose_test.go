@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/clienttest"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
@@ -54,15 +55,15 @@ func TestStallIsExplained(t *testing.T) {
 	away := wire.NodeStatus(client.NodeUnreachable)
 	for says, script := range map[string]func(*clienttest.Server){
 		"- The disk is full. Enlarge it.": func(s *clienttest.Server) {
-			s.Script(wire.CommandListProblems, listed(`{"unhealthy":true,"reason":"the disk is full","next":"enlarge it"}`))
+			s.Script(wire.Command(adminapi.ListProblems.Command), listed(`{"unhealthy":true,"reason":"the disk is full","next":"enlarge it"}`))
 		},
-		"reports no problem": func(s *clienttest.Server) { s.Script(wire.CommandListProblems, listed("")) },
+		"reports no problem": func(s *clienttest.Server) { s.Script(wire.Command(adminapi.ListProblems.Command), listed("")) },
 		"does not reach b and c": func(s *clienttest.Server) {
 			nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b", Status: away}, {Name: "c", Address: "c", Status: away}}
 			s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "three", Nodes: nodes}.Append(nil)))
 		},
 		"this user cannot read the reason": func(s *clienttest.Server) {
-			s.Script(wire.CommandListProblems, clienttest.Deny(galgo.CodeUnauthorized))
+			s.Script(wire.Command(adminapi.ListProblems.Command), clienttest.Deny(galgo.CodeUnauthorized))
 		},
 		"did not commit the login in time. Its disk may be full": func(s *clienttest.Server) {
 			s.Script(wire.CommandLoginRegister, clienttest.Deny(galgo.CodeTransientNotAccepted))

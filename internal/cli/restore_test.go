@@ -15,6 +15,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/clienttest"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/protocol/iggy/wire"
@@ -201,9 +202,9 @@ func TestRestoreIsAwaitedAcrossAnOutage(t *testing.T) {
 		body, _ := json.Marshal(map[string]any{"result": v})
 		return clienttest.OK(body)
 	}
-	s.Script(wire.CommandStartRestore, result(client.Restore{Number: 2, Phase: client.RestoreCreating}))
+	s.Script(wire.Command(adminapi.StartRestore.Command), result(client.Restore{Number: 2, Phase: client.RestoreCreating}))
 	logins := map[uint64]bool{}
-	s.Handle(wire.CommandGetRestore, func(r *clienttest.Request) clienttest.Answer {
+	s.Handle(wire.Command(adminapi.GetRestore.Command), func(r *clienttest.Request) clienttest.Answer {
 		if logins[r.Session] = true; len(logins) == 1 { // until the command has given up its connection
 			return clienttest.Deny(galgo.CodeTransientNotAccepted)
 		}

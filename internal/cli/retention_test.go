@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/client/clienttest"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -69,7 +70,7 @@ func TestDeletionsWarnOfPartitionsWithoutAQuorum(t *testing.T) {
 	s, environ := start(t)
 	nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b"}}
 	s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "two", Nodes: nodes}.Append(nil)))
-	s.Script(wire.CommandListProblems, listed(`{"severity":"error","code":"partitions_unavailable","reason":"unavailable: 1","next":"start b"}`))
+	s.Script(wire.Command(adminapi.ListProblems.Command), listed(`{"severity":"error","code":"partitions_unavailable","reason":"unavailable: 1","next":"start b"}`))
 	for _, line := range []string{"stream purge orders", "topic purge orders events", "segment delete orders events 0 1", "topic update orders events --retention 1h"} {
 		if r := must(t, environ, line); !strings.Contains(r.stderr, "Unavailable: 1. Start b.") {
 			t.Errorf("galgo %s: %s", line, r.stderr)

@@ -13,6 +13,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
@@ -357,12 +358,12 @@ func TestScrubWritesOtherFilesAnew(t *testing.T) {
 						s.disks[0].Put(name, b)
 					}
 				}
-				var got backend.Corruption
+				var got adminapi.NodeDamage
 				rounds := 0
 				s.scrubUntil("all is mended", 10*time.Second, func() bool {
-					s.nodes[0].engine.Corruption(func(d backend.Corruption) { got = d })
+					s.nodes[0].engine.Corruption(func(d adminapi.NodeDamage) { got = d })
 					rounds++
-					return rounds > 20 && got.RepairedTotal > 0 && len(got.Waiting) == 0
+					return rounds > 20 && got.Mended > 0 && len(got.Waiting) == 0
 				})
 				s.nodes[0], s.disks[0] = nil, s.disks[0].PowerLoss(nil)
 				s.start(0, false)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/partition"
 	"galgo/internal/replica/corruption"
@@ -44,7 +45,7 @@ func (e *Engine) NoteRepaired(f corruption.Finding) {
 }
 
 // Corruption implements backend.Backend.
-func (e *Engine) Corruption(done func(backend.Corruption)) {
+func (e *Engine) Corruption(done func(adminapi.NodeDamage)) {
 	stats := make([]shard.Stats, 1+len(e.data))
 	finish := countdown(len(stats), func() { done(corruptionOf(stats)) })
 	e.onEachLoop(func(i int) {
@@ -53,13 +54,13 @@ func (e *Engine) Corruption(done func(backend.Corruption)) {
 	}, finish)
 }
 
-func corruptionOf(stats []shard.Stats) backend.Corruption {
-	d, scrubbed := backend.Corruption{RecentlyRepaired: []backend.Finding{}, Waiting: []backend.Finding{}}, uint64(math.MaxInt64)
+func corruptionOf(stats []shard.Stats) adminapi.NodeDamage {
+	d, scrubbed := adminapi.NodeDamage{Lately: []adminapi.Finding{}, Waiting: []adminapi.Finding{}}, uint64(math.MaxInt64)
 	for i := range stats {
 		f := &stats[i].Findings
-		d.RecentlyRepaired, d.Waiting = appendFindings(d.RecentlyRepaired, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
+		d.Lately, d.Waiting = appendFindings(d.Lately, f.Recent), appendFindings(d.Waiting, f.Unrepaired)
 		for _, n := range f.Repaired {
-			d.RepairedTotal += n
+			d.Mended += n
 		}
 		if s := stats[i].Scrub; s.Begun {
 			scrubbed = min(scrubbed, s.Ended)
@@ -71,9 +72,9 @@ func corruptionOf(stats []shard.Stats) backend.Corruption {
 	return d
 }
 
-func appendFindings(to []backend.Finding, all []corruption.Finding) []backend.Finding {
+func appendFindings(to []adminapi.Finding, all []corruption.Finding) []adminapi.Finding {
 	for _, f := range all {
-		to = append(to, backend.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
+		to = append(to, adminapi.Finding{Kind: string(f.Kind), Group: uint64(f.Group), File: f.File, Detail: f.Detail})
 	}
 	return to
 }

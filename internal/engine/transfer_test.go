@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -460,7 +460,7 @@ func testMissingSegment(t *testing.T, file string) {
 	c.lost = func(m vsr.Message) bool { return uint64(m.Group) == g && (m.From == 2 || m.To == 2) }
 	c.start(2, false)
 	c.idle(200)
-	c.nodes[2].engine.Corruption(func(found backend.Corruption) {
+	c.nodes[2].engine.Corruption(func(found adminapi.NodeDamage) {
 		if len(found.Waiting) > 0 {
 			t.Errorf("the node reports %+v", found)
 		}

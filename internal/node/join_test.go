@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
@@ -139,8 +140,8 @@ func TestJoinedNode(t *testing.T) {
 	replacing.Replace = true
 	_, err = begin(t, replacing, empty()).ends(t)
 	wantRefusal(t, err, "still runs")
-	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n1", Dead: true}), "responds")
-	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n9"}), "has no node")
+	wantRefusal(t, s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n1", Dead: true}), "responds")
+	wantRefusal(t, s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n9"}), "has no node")
 
 	// It needs neither the flag nor the file again, and may move.
 	joined.stop()
@@ -168,9 +169,9 @@ func TestKeepUndoesARemoval(t *testing.T) {
 	c := strangers(t, 2)
 	founder := upgraded(t, c[0])
 	s := founder.services.Load().Resize
-	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}), "no node would remain")
+	wantRefusal(t, s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n0"}), "no node would remain")
 	begin(t, c[1], empty()).serves(t)
-	if err := s.Remove(t.Context(), backend.NodeRemoval{Name: "n0"}); err != nil || s.Nodes(t.Context()).Nodes[0].State != "draining" {
+	if err := s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n0"}); err != nil || s.Nodes(t.Context()).Nodes[0].State != "draining" {
 		t.Fatalf("%v, %+v", err, s.Nodes(t.Context()))
 	}
 	if err := s.Keep(t.Context(), "n0"); err != nil || s.Nodes(t.Context()).Nodes[0].State != "active" {
@@ -211,7 +212,7 @@ func TestOnlyReplicaIsNotReplaced(t *testing.T) {
 
 	// The node returns and is removed, which is no failure that a supervisor should answer with a restart.
 	d.start(1)
-	eventuallyNil(t, func() error { return s.Remove(t.Context(), backend.NodeRemoval{Name: "n1"}) })
+	eventuallyNil(t, func() error { return s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n1"}) })
 	if _, err := d.nodes[1].ends(t); !errors.Is(err, peer.ErrRemoved) || errors.Is(err, ErrFailed) {
 		t.Errorf("the removed node ends with %v", err)
 	}
@@ -264,7 +265,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 		t.Errorf("the allocator wants %+v", moves)
 	}
 	wantRefusal(t, s.Move(t.Context(), []backend.PartitionMove{{Group: 1, Step: metadata.ReassignPin, Nodes: []membership.NodeID{0}}})[0], "add a node first")
-	wantRefusal(t, s.Remove(t.Context(), backend.NodeRemoval{Name: "n1"}), "--fewer-replicas")
+	wantRefusal(t, s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n1"}), "--fewer-replicas")
 
 	d.start(2)
 	eventuallyNil(t, func() error { return have(3) })
@@ -320,7 +321,7 @@ func TestNewMemberDiesAsItEnters(t *testing.T) {
 
 	n := d.nodes[0].node
 	eventuallyNil(t, func() error {
-		return n.cluster.services.Load().Resize.Remove(t.Context(), backend.NodeRemoval{Name: "n2", Dead: true, FewerReplicas: true})
+		return n.cluster.services.Load().Resize.Remove(t.Context(), adminapi.NodeRemoval{Name: "n2", Dead: true, FewerReplicas: true})
 	})
 	eventuallyNil(t, func() error {
 		if _, stays := n.engine.View().NodeNamed("n2"); stays {

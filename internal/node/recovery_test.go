@@ -16,7 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/recovery"
@@ -391,7 +391,7 @@ func TestLostNodeCannotExpelASurvivor(t *testing.T) {
 	c.Close()
 	d.kill(0)
 	eventuallyNil(t, func() error {
-		return s.Remove(t.Context(), backend.NodeRemoval{Name: "n0", Dead: true, FewerReplicas: true})
+		return s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n0", Dead: true, FewerReplicas: true})
 	})
 	eventuallyNil(t, func() error {
 		if _, stays := d.nodes[1].node.engine.View().Node(0); stays {

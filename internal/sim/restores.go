@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/metadata"
@@ -118,10 +118,10 @@ func (r *restores) begin(pin bool) {
 	})
 }
 
-func (r *restores) drawRequest(pin bool) (req backend.RestoreRequest, ok bool) {
+func (r *restores) drawRequest(pin bool) (req adminapi.RestoreRequest, ok bool) {
 	b := r.w.backups
 	if r.whole != nil {
-		return backend.RestoreRequest{Backup: r.whole.String()}, true
+		return adminapi.RestoreRequest{Backup: r.whole.String()}, true
 	}
 	ids := b.check.keptIDs()
 	if len(ids) == 0 {

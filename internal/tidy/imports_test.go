@@ -55,6 +55,7 @@ var table = map[string]row{
 		why:      "it decodes values, for commands and for HTTP, and hides the libraries of Avro, Protobuf and the schema registry"},
 	"internal/message/search": {internal: own(". message/jsonscan api/when"), external: []string{jx, "github.com/expr-lang/expr"}, why: "it selects records, for commands and for HTTP"},
 	"internal/api/permission": {internal: own(". api/topicname"), why: "it names permissions, for servers and clients"},
+	"internal/api/adminapi":   {internal: own(". api/permission"), why: "it defines the admin calls, for servers and clients"},
 	"internal/api/when":       {why: "it parses times, for commands and for HTTP"},
 	"internal/api/position":   {internal: own("."), why: "it is the arithmetic of lag and seek, for commands and for the broker"},
 	"internal/api/bookmark":   {internal: own("."), why: "it is a rule about messages and offsets, for consumers and for tail"},
@@ -67,7 +68,7 @@ var table = map[string]row{
 	// Protocols translate, and reach the node only through the broker.
 	"internal/protocol/iggy": {internal: own(aboveBroker + "protocol/iggy/... protocol/listener protocol/transport"), external: []string{xxh3},
 		why: "sessions run over any transport"},
-	"internal/protocol/iggy/wire": {internal: own(". message/batch message/codec metadata/schema"), external: []string{xxh3},
+	"internal/protocol/iggy/wire": {internal: own(". api/adminapi message/batch message/codec metadata/schema"), external: []string{xxh3},
 		why: "a codec knows bytes and values, not connections"},
 	"internal/protocol/iggy/classic": {internal: own(". message/batch message/codec metadata/schema protocol/iggy/wire"), external: []string{xxh3},
 		why: "a codec knows bytes and values; wire has what both versions share"},
@@ -95,17 +96,17 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
-	"internal/broker/brokertest": {internal: own(". broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
+	"internal/broker/brokertest": {internal: own(". api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
 	"internal/broker/auth": {internal: own("."), external: []string{xcrypt},
 		why: "it hashes and checks passwords, without sessions or sockets"},
-	"internal/backend": {internal: own(". message/compression vsr/membership metadata/... partition vsr"),
+	"internal/backend": {internal: own(". api/adminapi message/compression vsr/membership metadata/... partition vsr"),
 		why: "it is the contract between broker and engine, so it knows neither"},
 
 	// Backups.
-	"internal/backup": {internal: own(". backend backup/archive message/batch sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
+	"internal/backup": {internal: own(". api/adminapi backend backup/archive message/batch sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
 	"internal/backup/archive": {internal: own(". message/batch sys/clock partition storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
@@ -121,7 +122,7 @@ var table = map[string]row{
 		why: "it turns the history of the nodes into a placement of primaries"},
 	"internal/cluster/allocator": {internal: own("vsr/membership metadata/... vsr"),
 		why: "it turns the metadata and the nodes' reports into operations, and knows neither engine nor links"},
-	"internal/cluster/resize": {internal: own(". backend sys/clock cluster/allocator cluster/peer engine vsr/membership metadata/... observe/problem replica vsr"),
+	"internal/cluster/resize": {internal: own(". api/adminapi backend sys/clock cluster/allocator cluster/peer engine vsr/membership metadata/... observe/problem replica vsr"),
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize message/codec engine vsr/membership metadata/... replica shard storage/... api/topicname vsr"), external: []string{xxh3},
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
@@ -129,7 +130,7 @@ var table = map[string]row{
 	"internal/cluster/formation": {why: "it decides from plain values, so that seeds reach every rule"},
 	"internal/cluster/peer": {internal: own("sys/atomicvalue sys/clock message/codec cluster/formation vsr/membership sys/socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
-	"internal/engine": {internal: own(". sys/atomicvalue vsr vsr/membership storage/... replica/... backend message/batch config metadata/... partition shard/..."),
+	"internal/engine": {internal: own(". api/adminapi sys/atomicvalue vsr vsr/membership storage/... replica/... backend message/batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
 	"internal/shard": {internal: own(". vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/..."), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
@@ -175,10 +176,10 @@ var table = map[string]row{
 	"internal/storage/layout":             {why: "it names files and directories"},
 
 	// Observation.
-	"internal/observe/problem": {internal: own("backend vsr/membership metadata/... storage/space vsr"),
+	"internal/observe/problem": {internal: own("api/adminapi backend vsr/membership metadata/... storage/space vsr"),
 		why: "it turns what the nodes report into problems, and asks nobody itself"},
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
-	"internal/observe/metrics": {internal: own(". backend broker/... metadata observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+	"internal/observe/metrics": {internal: own(". api/adminapi backend broker/... metadata observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
 	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
@@ -194,7 +195,7 @@ var table = map[string]row{
 		why: "it reads text, and knows neither messages nor commands"},
 	"cmd/galgo":       {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
 	"client/compress": {internal: own("message/compression"), why: "it keeps the codecs out of programs that do not compress"},
-	"client": {internal: own(". sys/clock api/bookmark message/batch message/codec metadata/schema api/permission api/position protocol/iggy/wire protocol/transport message/record api/topicname"),
+	"client": {internal: own(". api/adminapi sys/clock api/bookmark message/batch message/codec metadata/schema api/permission api/position protocol/iggy/wire protocol/transport message/record api/topicname"),
 		why: "a client must not link the server"},
 	"embedded": {internal: own("broker/auth client config node/..."), why: "it runs a node in a user's program"},
 	"client/galgotest": {internal: own(". broker/auth client node node/launch config api/topicname storage/disk/..."),
@@ -216,10 +217,10 @@ var table = map[string]row{
 }
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission protocol/iggy/wire message/record api/topicname "
+const aboveBroker = ". api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission protocol/iggy/wire message/record api/topicname "
 
 // server is everything that a node is made of.
-const server = ". broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
+const server = ". api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
 	"protocol/... replica/... shard/... storage/... api/topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go

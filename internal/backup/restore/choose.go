@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
@@ -60,7 +60,7 @@ func (l shortlist) othersHint() string {
 }
 
 // choose finds the backups for a request. records are those of this cluster.
-func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, records metadata.Backups) (shortlist, error) {
+func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *adminapi.RestoreRequest, records metadata.Backups) (shortlist, error) {
 	// A store with thousands of manifests takes longer to list than a request may last. The list explains any error.
 	if id, err := archive.ParseID(r.Backup); err == nil && id.Series != 0 && r.At.IsZero() {
 		if m, err := archive.ReadManifest(ctx, store, id); err == nil {
@@ -70,7 +70,7 @@ func choose(ctx context.Context, c clock.Clock, store objstore.Store, r *backend
 	return chooseFromList(ctx, c, store, r, records)
 }
 
-func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *backend.RestoreRequest, records metadata.Backups) (l shortlist, _ error) {
+func chooseFromList(ctx context.Context, c clock.Clock, store objstore.Store, r *adminapi.RestoreRequest, records metadata.Backups) (l shortlist, _ error) {
 	all, unreadable, err := archive.List(ctx, c, store)
 	switch {
 	case err != nil:
@@ -171,7 +171,7 @@ func withoutAbandoned(ctx context.Context, store objstore.Store, series []archiv
 }
 
 // candidates returns the backups from whose series a request may be served, in the order of all.
-func candidates(all []archive.Manifest, r *backend.RestoreRequest) ([]archive.Manifest, error) {
+func candidates(all []archive.Manifest, r *adminapi.RestoreRequest) ([]archive.Manifest, error) {
 	if r.Backup != "" {
 		id, err := archive.ParseID(r.Backup)
 		if err != nil {

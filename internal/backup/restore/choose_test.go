@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore/memstore"
@@ -30,7 +30,7 @@ func TestChoiceOfBackups(t *testing.T) {
 		}
 	}
 	at := func(hour int64) time.Time { return time.Unix(hour*3600, 0) }
-	want := func(r backend.RestoreRequest, own archive.SeriesID, want string) {
+	want := func(r adminapi.RestoreRequest, own archive.SeriesID, want string) {
 		t.Helper()
 		list, err := choose(t.Context(), clock.System{}, store, &r, metadata.Backups{Series: uint64(own), Kept: []metadata.Backup{{Index: metadata.BackupObject{Number: 99}}}})
 		got := ""
@@ -42,23 +42,23 @@ func TestChoiceOfBackups(t *testing.T) {
 			t.Errorf("%+v: got %s, %v; want %s", r, got, err, want)
 		}
 	}
-	want(backend.RestoreRequest{}, 0, "has no backups")
+	want(adminapi.RestoreRequest{}, 0, "has no backups")
 	add(1, 10, 20, 30)
-	want(backend.RestoreRequest{}, 0, "[1: 0..3 at 30]")
-	want(backend.RestoreRequest{Stream: "s"}, 0, "[1: 0..3 at 30][1: 0..2 at 20][1: 0..1 at 10]")
-	want(backend.RestoreRequest{Stream: "s", Backup: " 2"}, 0, "[1: 0..2 at 20]")
-	want(backend.RestoreRequest{Backup: "4"}, 0, "no readable backup 4")
-	want(backend.RestoreRequest{Backup: "newest"}, 0, "is not the id of a backup")
-	want(backend.RestoreRequest{At: at(5)}, 0, "[1: 0..1 at 5]")
-	want(backend.RestoreRequest{At: at(20)}, 0, "[1: 0..2 at 20]")
-	want(backend.RestoreRequest{At: at(25)}, 0, "[1: 2..3 at 25]")
-	want(backend.RestoreRequest{At: at(35)}, 0, "5h0m0s earlier. With --backup 0000000000000001-3 and")
-	want(backend.RestoreRequest{At: at(35)}, 1, "run galgo backup create")
-	want(backend.RestoreRequest{At: at(30)}, 0, "[1: 0..3 at 30]")
+	want(adminapi.RestoreRequest{}, 0, "[1: 0..3 at 30]")
+	want(adminapi.RestoreRequest{Stream: "s"}, 0, "[1: 0..3 at 30][1: 0..2 at 20][1: 0..1 at 10]")
+	want(adminapi.RestoreRequest{Stream: "s", Backup: " 2"}, 0, "[1: 0..2 at 20]")
+	want(adminapi.RestoreRequest{Backup: "4"}, 0, "no readable backup 4")
+	want(adminapi.RestoreRequest{Backup: "newest"}, 0, "is not the id of a backup")
+	want(adminapi.RestoreRequest{At: at(5)}, 0, "[1: 0..1 at 5]")
+	want(adminapi.RestoreRequest{At: at(20)}, 0, "[1: 0..2 at 20]")
+	want(adminapi.RestoreRequest{At: at(25)}, 0, "[1: 2..3 at 25]")
+	want(adminapi.RestoreRequest{At: at(35)}, 0, "5h0m0s earlier. With --backup 0000000000000001-3 and")
+	want(adminapi.RestoreRequest{At: at(35)}, 1, "run galgo backup create")
+	want(adminapi.RestoreRequest{At: at(30)}, 0, "[1: 0..3 at 30]")
 	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
 		unmounted.Store = store
 		unmounted.Begin()
-		list, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{At: at(25)}, metadata.Backups{})
+		list, err := choose(t.Context(), clock.System{}, unmounted, &adminapi.RestoreRequest{At: at(25)}, metadata.Backups{})
 		if err != nil {
 			if !strings.Contains(err.Error(), "mounted") {
 				t.Error(err)
@@ -72,31 +72,31 @@ func TestChoiceOfBackups(t *testing.T) {
 	storetest.WithEachUnmount(t, 8, func(t *testing.T, unmounted *storetest.Unmounted) {
 		unmounted.Store = store
 		unmounted.Begin()
-		_, err := choose(t.Context(), clock.System{}, unmounted, &backend.RestoreRequest{}, metadata.Backups{})
+		_, err := choose(t.Context(), clock.System{}, unmounted, &adminapi.RestoreRequest{}, metadata.Backups{})
 		if text := fmt.Sprint(err); !strings.Contains(text, "mounted") && !strings.Contains(text, "several clusters") {
 			t.Errorf("got %v, want a refusal", err)
 		}
 	})
-	want(backend.RestoreRequest{}, 2, "several clusters")
-	want(backend.RestoreRequest{Backup: "1"}, 0, "several clusters")
-	want(backend.RestoreRequest{Backup: "2"}, 2, "[1: 0..2 at 20]")
-	want(backend.RestoreRequest{Stream: "s"}, 2, "[2: 0..1 at 40]")
-	want(backend.RestoreRequest{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
-	want(backend.RestoreRequest{Backup: "0000000000000001-1", At: at(25)}, 2, "[1: 2..3 at 25]")
-	want(backend.RestoreRequest{Stream: "s", At: at(35)}, 2, "other series, which --backup selects: 0000000000000002-1")
+	want(adminapi.RestoreRequest{}, 2, "several clusters")
+	want(adminapi.RestoreRequest{Backup: "1"}, 0, "several clusters")
+	want(adminapi.RestoreRequest{Backup: "2"}, 2, "[1: 0..2 at 20]")
+	want(adminapi.RestoreRequest{Stream: "s"}, 2, "[2: 0..1 at 40]")
+	want(adminapi.RestoreRequest{Stream: "s", At: at(25)}, 2, "[1: 2..3 at 25]")
+	want(adminapi.RestoreRequest{Backup: "0000000000000001-1", At: at(25)}, 2, "[1: 2..3 at 25]")
+	want(adminapi.RestoreRequest{Stream: "s", At: at(35)}, 2, "other series, which --backup selects: 0000000000000002-1")
 
 	for _, index := range []string{"0000000002", "0000000003"} {
 		if err := store.Delete(t.Context(), "0000000000000001/indexes/"+index+"-0000000000000000"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want(backend.RestoreRequest{Stream: "s", At: at(25)}, 1, "[1: 1..3 at 25]")
+	want(adminapi.RestoreRequest{Stream: "s", At: at(25)}, 1, "[1: 1..3 at 25]")
 
 	if err := store.Put(t.Context(), "0000000000000002/manifests/0000000002", []byte("cut short")); err != nil {
 		t.Fatal(err)
 	}
-	want(backend.RestoreRequest{Stream: "s"}, 2, "manifests/0000000002")
-	want(backend.RestoreRequest{Backup: "3"}, 2, "[1: 0..3 at 30]")
-	want(backend.RestoreRequest{Backup: "0000000000000001-1"}, 2, "[1: 0..1 at 10]")
-	want(backend.RestoreRequest{Backup: "0000000000000001-4"}, 2, "no readable backup")
+	want(adminapi.RestoreRequest{Stream: "s"}, 2, "manifests/0000000002")
+	want(adminapi.RestoreRequest{Backup: "3"}, 2, "[1: 0..3 at 30]")
+	want(adminapi.RestoreRequest{Backup: "0000000000000001-1"}, 2, "[1: 0..1 at 10]")
+	want(adminapi.RestoreRequest{Backup: "0000000000000001-4"}, 2, "no readable backup")
 }

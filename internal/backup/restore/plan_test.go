@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -393,7 +393,7 @@ func TestRightsDoNotPassToAnotherTopic(t *testing.T) {
 func TestAPartGetsItsNewNamesAndNoUsers(t *testing.T) {
 	c := seeded(t, 2)
 	line := timeline{from: c.backup()}
-	for _, req := range []backend.RestoreRequest{{Stream: "shop", AsStream: "copy"}, {Stream: "shop", Topic: "a", AsTopic: "a2"}, {Stream: "shop", Topic: "a", AsStream: "other"}} {
+	for _, req := range []adminapi.RestoreRequest{{Stream: "shop", AsStream: "copy"}, {Stream: "shop", Topic: "a", AsTopic: "a2"}, {Stream: "shop", Topic: "a", AsStream: "other"}} {
 		source, _ := selection(&req)
 		p := mustPlan(t, line, source)
 		c.restore(source, p, true)
@@ -410,9 +410,9 @@ func TestAPartGetsItsNewNamesAndNoUsers(t *testing.T) {
 
 func TestTheGroupsOfACopyStayUnusedInALaterRestore(t *testing.T) {
 	c := seeded(t, 1)
-	source, _ := selection(&backend.RestoreRequest{Stream: "shop", Topic: "a", AsTopic: "copy"})
+	source, _ := selection(&adminapi.RestoreRequest{Stream: "shop", Topic: "a", AsTopic: "copy"})
 	c.restore(source, mustPlan(t, timeline{from: c.backup()}, source), true)
-	for _, req := range []backend.RestoreRequest{{}, {Stream: "shop"}} {
+	for _, req := range []adminapi.RestoreRequest{{}, {Stream: "shop"}} {
 		source, _ := selection(&req)
 		target := newCatalog(t, "admin")
 		target.restore(source, mustPlan(t, timeline{from: c.backup()}, source), true)

@@ -7,12 +7,12 @@ import (
 	"unicode/utf8"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 )
 
 // selection returns the source without the store and the backups.
-func selection(r *backend.RestoreRequest) (s metadata.RestoreSource, _ error) {
+func selection(r *adminapi.RestoreRequest) (s metadata.RestoreSource, _ error) {
 	switch {
 	case r.Topic != "" && r.Stream == "":
 		return s, invalidf("the topic %q needs the name of its stream", r.Topic)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/objstore"
@@ -55,7 +55,7 @@ func TestASearchOfAllBackupsFitsIntoARequest(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			source.Stream = "shop"
-			_, _, err = s.planRequest(ctx, &backend.RestoreRequest{Stream: "shop"}, &source)
+			_, _, err = s.planRequest(ctx, &adminapi.RestoreRequest{Stream: "shop"}, &source)
 			return source, err
 		}
 		if source, err := search(25 * time.Second); err != nil || source.Backup != 3 {

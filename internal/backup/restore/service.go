@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
@@ -87,7 +88,7 @@ func (s *Service) Progress() (p Progress) {
 
 // Start checks a request, and returns once the cluster has recorded the restore. If it cannot read the backup, also for
 // want of time, the error has CodeCannotReadFile.
-func (s *Service) Start(ctx context.Context, req backend.RestoreRequest) (started backend.StartedRestore, _ error) {
+func (s *Service) Start(ctx context.Context, req adminapi.RestoreRequest) (started backend.StartedRestore, _ error) {
 	if !s.starting.CompareAndSwap(false, true) { // The indexes of a large cluster take much memory.
 		return started, galgo.Errorf(metadata.CodeRestoring, "another restore is being started; galgo restore status shows it")
 	}
@@ -110,7 +111,7 @@ func (s *Service) Start(ctx context.Context, req backend.RestoreRequest) (starte
 }
 
 // prepare returns the op that begins a restore, if all of it can be expected to succeed.
-func (s *Service) prepare(ctx context.Context, req *backend.RestoreRequest) (begin metadata.RestoreOp, warnings []string, err error) {
+func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (begin metadata.RestoreOp, warnings []string, err error) {
 	source, err := selection(req)
 	if err != nil {
 		return begin, nil, err
@@ -160,7 +161,7 @@ func (s *Service) checkSpace(bytes uint64) error {
 }
 
 // planRequest chooses the backups for a request, enters them into source, and checks that the store has their packs.
-func (s *Service) planRequest(ctx context.Context, req *backend.RestoreRequest, source *metadata.RestoreSource) (_ *plan, warnings []string, _ error) {
+func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest, source *metadata.RestoreSource) (_ *plan, warnings []string, _ error) {
 	store, err := s.reach(ctx, req.URL)
 	if err != nil {
 		return nil, nil, err
@@ -228,7 +229,7 @@ func (s *Service) Cancel(ctx context.Context) error {
 // ResumeRetention lets retention and compaction run on a restored topic, on those of a stream if topic is empty, or on all
 // if both are.
 func (s *Service) ResumeRetention(ctx context.Context, stream, topic string) error {
-	source, err := selection(&backend.RestoreRequest{Stream: stream, Topic: topic})
+	source, err := selection(&adminapi.RestoreRequest{Stream: stream, Topic: topic})
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/storage/cipher"
@@ -41,10 +41,10 @@ func TestANodeWithAKeyRestoresPlaintextOnlyOnRequest(t *testing.T) {
 		Metadata: newCatalog(t, "admin"), Clock: clock.System{},
 	})
 	var source metadata.RestoreSource
-	if _, _, err := s.planRequest(t.Context(), &backend.RestoreRequest{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {
+	if _, _, err := s.planRequest(t.Context(), &adminapi.RestoreRequest{}, &source); err == nil || !strings.Contains(err.Error(), "--allow-unencrypted") {
 		t.Errorf("got %v, want a refusal that names the flag", err)
 	}
-	if _, _, err := s.planRequest(t.Context(), &backend.RestoreRequest{AllowUnencrypted: true}, &source); err != nil {
+	if _, _, err := s.planRequest(t.Context(), &adminapi.RestoreRequest{AllowUnencrypted: true}, &source); err != nil {
 		t.Error(err)
 	}
 	source.Encrypted = true
@@ -89,7 +89,7 @@ func TestARestoreThatDoesNotFitOnTheDiskIsRefused(t *testing.T) {
 		_, err := NewService(Options{
 			URL: "memory", OpenStore: func(string) (objstore.Store, error) { return h.store, nil }, Metadata: target, Local: smallDisk{free: free},
 			Clock: clock.System{}, Random: rand.Uint64, Log: slog.New(slog.DiscardHandler),
-		}).Start(t.Context(), backend.RestoreRequest{Backup: m.ID.String()})
+		}).Start(t.Context(), adminapi.RestoreRequest{Backup: m.ID.String()})
 		refused := errors.Is(err, disk.ErrNoSpace) && strings.Contains(err.Error(), "has 1.5 MB") && strings.Contains(err.Error(), "make room")
 		if r := target.m.View().Restore(); refused != (free < enough) || r.Running() == refused {
 			t.Errorf("with %d of %d bytes: got %v, and the phase %v", free, enough, err, r.Phase)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
@@ -596,8 +597,10 @@ func (n *Node) Advance(µs uint64) {
 }
 
 // Corruption implements backend.Backend.
-func (n *Node) Corruption(done func(backend.Corruption)) {
-	n.Post(func() { done(backend.Corruption{RecentlyRepaired: []backend.Finding{}, Waiting: []backend.Finding{}}) })
+func (n *Node) Corruption(done func(adminapi.NodeDamage)) {
+	n.Post(func() {
+		done(adminapi.NodeDamage{Lately: []adminapi.Finding{}, Waiting: []adminapi.Finding{}})
+	})
 }
 
 // RaiseToLevel5 raises the feature level. Create topics before, because this node does not place partitions.

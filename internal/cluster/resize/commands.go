@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr/membership"
 )
 
-// groupsListed limits backend.MoveList.Moves and backend.StopCheck.Groups.
+// groupsListed limits adminapi.MoveList.Moves and adminapi.StopCheck.Groups.
 const groupsListed = 1000
 
 // codeRefused is the code of a request that the state of the cluster does not allow now.
@@ -33,7 +33,7 @@ func errNoNode(name string) error {
 }
 
 // Remove makes a node drain. The allocator removes it once it has no replica.
-func (s *Service) Remove(ctx context.Context, r backend.NodeRemoval) error {
+func (s *Service) Remove(ctx context.Context, r adminapi.NodeRemoval) error {
 	for {
 		staying := s.o.Engine.View().Staying()
 		err := s.remove(ctx, r)
@@ -44,7 +44,7 @@ func (s *Service) Remove(ctx context.Context, r backend.NodeRemoval) error {
 	}
 }
 
-func (s *Service) remove(ctx context.Context, r backend.NodeRemoval) error {
+func (s *Service) remove(ctx context.Context, r adminapi.NodeRemoval) error {
 	v, in, _ := s.survey(ctx)
 	n, err := named(v, r.Name)
 	switch {
@@ -84,28 +84,28 @@ func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata
 }
 
 // Nodes describes the nodes. Below schema.Level4 those are the founders.
-func (s *Service) Nodes(ctx context.Context) backend.NodeList {
+func (s *Service) Nodes(ctx context.Context) adminapi.NodeList {
 	return fromPrimary(ctx, s, listOfNodes, &s.nodeLists)
 }
 
-func (s *Service) surveyNodes(ctx context.Context) backend.NodeList {
+func (s *Service) surveyNodes(ctx context.Context) adminapi.NodeList {
 	v, in, reports := s.survey(ctx)
 	waits := map[membership.NodeID]allocator.Wait{}
 	for _, w := range allocator.Decide(v, in).WaitingNodes {
 		waits[w.Node] = w.For
 	}
-	list := backend.NodeList{Level: v.Level()}
+	list := adminapi.NodeList{Level: int(v.Level())}
 	all, voters := s.o.Engine.Replicas().Nodes()
 	for id := range all.Nodes() {
-		l := backend.ListedNode{
+		l := adminapi.ListedNode{
 			ID: int(id), Name: s.o.Name(id), State: metadata.NodeActive.String(), Voter: voters.Has(id), Replicas: int(v.Counts().Partitions), WaitsFor: string(waits[id]),
 		}
 		if r := reports[id]; r != nil {
-			l.Up, l.Zone, l.Address, l.Used, l.Capacity = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity
+			l.Up, l.Zone, l.PeerAddress, l.DiskUsedBytes, l.DiskBytes = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity
 			l.ReplicaBytes, l.Primaries = r.ReplicaBytes, r.Primaries
 		}
 		if n, ok := v.Node(id); ok {
-			l.Name, l.Zone, l.Address, l.State, l.Replicas = n.Name, n.Zone, PeerAddress(&n.NodeInfo), n.State.String(), v.ReplicasOn(id).Recorded
+			l.Name, l.Zone, l.PeerAddress, l.State, l.Replicas = n.Name, n.Zone, PeerAddress(&n.NodeInfo), n.State.String(), v.ReplicasOn(id).Recorded
 			if a, _ := v.Assignment(0); a.Recorded.Set().Has(id) {
 				l.Replicas--
 			}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
@@ -59,9 +59,9 @@ const (
 	rateMax     = 1 << 40
 )
 
-func balanceOf(v *metadata.View) backend.Balance {
+func balanceOf(v *metadata.View) adminapi.Balance {
 	stored := v.Balance()
-	b := backend.Balance{Paused: stored.Paused}
+	b := adminapi.Balance{Paused: stored.Paused}
 	if v.Level() >= schema.Level4 && stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
@@ -83,9 +83,9 @@ func hasRequestedMove(v *metadata.View) bool {
 }
 
 // SetBalance pauses, resumes or throttles the moves. Every node applies the rate within Options.Interval.
-func (s *Service) SetBalance(ctx context.Context, c backend.BalanceChange) (backend.Balance, error) {
+func (s *Service) SetBalance(ctx context.Context, c adminapi.BalanceChange) (adminapi.Balance, error) {
 	if s.o.Engine.View().Level() < schema.Level4 {
-		return backend.Balance{}, errBelowLevel
+		return adminapi.Balance{}, errBelowLevel
 	}
 	var o metadata.BalanceOp
 	if c.Paused != nil {
@@ -93,10 +93,10 @@ func (s *Service) SetBalance(ctx context.Context, c backend.BalanceChange) (back
 	}
 	if rate := c.RateLimit; rate != nil {
 		if *rate > rateMax || *rate > 0 && *rate < rateMin {
-			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "the rate limit is %d bytes per second; want %d to %d, or 0 for none", *rate, rateMin, uint64(rateMax))
+			return adminapi.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "the rate limit is %d bytes per second; want %d to %d, or 0 for none", *rate, rateMin, uint64(rateMax))
 		}
 		if v := s.o.Engine.View(); metadata.ThrottleIn(v) != galgo.Never && hasRequestedMove(v) {
-			return backend.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit during the current moves; "+
+			return adminapi.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit during the current moves; "+
 				"delete the broker configs %s and %s first", metadata.ConfigLeaderThrottle, metadata.ConfigFollowerThrottle)
 		}
 		o.SetsRate, o.Rate = true, cmp.Or(*rate, rateNone)
@@ -168,28 +168,28 @@ func (c *replicaStates) obstacle(a metadata.Assignment, report allocator.GroupRe
 }
 
 // Moves lists the reassignments, and the groups that wait for one.
-func (s *Service) Moves(ctx context.Context) backend.MoveList {
+func (s *Service) Moves(ctx context.Context) adminapi.MoveList {
 	list := fromPrimary(ctx, s, listOfMoves, &s.moveLists)
 	list.Moves = slices.Clone(list.Moves) // The caller adds the names that its session may see.
 	return list
 }
 
 // LastMoves returns the list of the allocator's last round, or nil unless this node runs the allocator.
-func (s *Service) LastMoves() *backend.MoveList { return s.lastMoves.Load() }
+func (s *Service) LastMoves() *adminapi.MoveList { return s.lastMoves.Load() }
 
-func (s *Service) surveyMoves(ctx context.Context) backend.MoveList {
+func (s *Service) surveyMoves(ctx context.Context) adminapi.MoveList {
 	v, in, reports := s.survey(ctx)
 	d := allocator.Decide(v, in)
 	return s.listMoves(s.replicaStatesOf(v, &reports), &in, &d)
 }
 
-func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.Decision) backend.MoveList {
-	list := backend.MoveList{Balance: balanceOf(c.view)}
+func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.Decision) adminapi.MoveList {
+	list := adminapi.MoveList{Balance: balanceOf(c.view)}
 	waits := map[uint64]allocator.WaitingGroup{}
 	for _, w := range d.WaitingGroups {
 		waits[w.Group] = w
 	}
-	var stalled, others []backend.Move
+	var stalled, others []adminapi.Move
 	for a := range c.view.Reassignments() {
 		m := c.running(a, in, waits[a.Group])
 		list.BytesLeft += m.BytesLeft
@@ -199,7 +199,7 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 			others = append(others, m)
 		}
 	}
-	list.Moves, list.Stalled = append(append([]backend.Move{}, stalled...), others...), len(stalled)
+	list.Moves, list.Stalled = append(append([]adminapi.Move{}, stalled...), others...), len(stalled)
 	list.Total, list.Moves = len(list.Moves), list.Moves[:min(len(list.Moves), groupsListed)]
 	add := func(group uint64, to membership.List, state string, cause allocator.Cause, waitsFor string) {
 		a, _ := c.view.Assignment(group)
@@ -209,7 +209,7 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 		list.Total++
 		if list.Total <= groupsListed {
 			size := in.Group(group).Bytes
-			list.Moves = append(list.Moves, backend.Move{
+			list.Moves = append(list.Moves, adminapi.Move{
 				Group: group, From: c.memberNames(a.Recorded, group), To: c.memberNames(to, group), State: state, Cause: cause.String(), WaitsFor: waitsFor,
 				Bytes: size, BytesLeft: size * uint64(to.Set().Minus(a.Recorded.Set()).Len()),
 			})
@@ -220,10 +220,10 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 		next = "galgo cluster balance resume"
 	}
 	for _, r := range d.Requests {
-		add(r.Group, membership.NewList(r.Nodes...), backend.MovePlanned, r.Cause, next)
+		add(r.Group, membership.NewList(r.Nodes...), adminapi.MovePlanned, r.Cause, next)
 	}
 	for _, w := range d.WaitingGroups {
-		add(w.Group, membership.List{}, backend.MoveWaiting, w.Cause, string(w.For))
+		add(w.Group, membership.List{}, adminapi.MoveWaiting, w.Cause, string(w.For))
 	}
 	for a := range s.assignments(c.view) {
 		if a.Group != uint64(vsr.MetadataGroup) && c.isUnderReplicated(a) {
@@ -234,16 +234,16 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 }
 
 // running describes a reassignment. wait is what the allocator says about it.
-func (c *replicaStates) running(a metadata.Assignment, in *allocator.Input, wait allocator.WaitingGroup) backend.Move {
+func (c *replicaStates) running(a metadata.Assignment, in *allocator.Input, wait allocator.WaitingGroup) adminapi.Move {
 	report := in.Group(a.Group)
 	idle := in.Now.Sub(report.Progress)
-	m := backend.Move{
-		Group: a.Group, From: c.memberNames(a.Recorded, a.Group), To: c.memberNames(a.Wanted, a.Group), State: backend.MoveRunning, Bytes: report.Bytes,
+	m := adminapi.Move{
+		Group: a.Group, From: c.memberNames(a.Recorded, a.Group), To: c.memberNames(a.Wanted, a.Group), State: adminapi.MoveRunning, Bytes: report.Bytes,
 		Stalled: idle >= in.Limits.Stall, IdleSeconds: uint64(idle.Seconds()), Cause: wait.Cause.String(), WaitsFor: c.obstacle(a, report),
 	}
 	m.BytesLeft, _ = c.bytesLeft(a, report.Bytes)
 	if a.Cancelled {
-		m.State = backend.MoveCancelled
+		m.State = adminapi.MoveCancelled
 	}
 	if wait.For == allocator.WaitQuorum || wait.For == allocator.WaitMember {
 		m.WaitsFor = string(wait.For)

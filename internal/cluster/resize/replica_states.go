@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
@@ -135,35 +135,35 @@ func (c *replicaStates) isUnderReplicated(a metadata.Assignment) bool {
 }
 
 // riskWithout returns false if a group does not depend on a node.
-func (c *replicaStates) riskWithout(a metadata.Assignment, node membership.NodeID) (backend.GroupAtRisk, bool) {
+func (c *replicaStates) riskWithout(a metadata.Assignment, node membership.NodeID) (adminapi.GroupAtRisk, bool) {
 	if !a.Nodes().Has(node) {
-		return backend.GroupAtRisk{}, false
+		return adminapi.GroupAtRisk{}, false
 	}
 	for _, members := range c.memberLists(a) {
 		q := vsr.QuorumsOf(members.Len())
 		quorum, remaining := max(q.Replication, q.ViewChange), c.caughtUp(a, members).Without(node)
 		// A former member may be the only one from which the new members can learn of their epoch.
 		if remaining.Len() < quorum && (members.Set().Has(node) || c.hasEntered(a)) {
-			return backend.GroupAtRisk{Group: a.Group, Members: c.names(members.Set()), Remaining: c.names(remaining), Quorum: quorum}, true
+			return adminapi.GroupAtRisk{Group: a.Group, Members: c.names(members.Set()), Remaining: c.names(remaining), Quorum: quorum}, true
 		}
 	}
-	return backend.GroupAtRisk{}, false
+	return adminapi.GroupAtRisk{}, false
 }
 
 // CheckStop lists the groups that would have no quorum of members that are up and caught up if a node stopped.
-func (s *Service) CheckStop(ctx context.Context, name string) (backend.StopCheck, error) {
+func (s *Service) CheckStop(ctx context.Context, name string) (adminapi.StopCheck, error) {
 	reports := s.reports.get(ctx)
 	c := s.replicaStatesOf(s.o.Engine.View(), &reports)
 	all, _ := s.o.Engine.Replicas().Nodes()
 	ids := slices.Collect(all.Nodes())
 	at := slices.IndexFunc(ids, func(id membership.NodeID) bool { return c.name(id) == name })
 	if at < 0 {
-		return backend.StopCheck{}, errNoNode(name)
+		return adminapi.StopCheck{}, errNoNode(name)
 	}
 	if !s.o.Engine.Current() {
-		return backend.StopCheck{}, galgo.Errorf(galgo.CodeTransientNotAccepted, "this node has no contact with the primary of the metadata; stop no node now")
+		return adminapi.StopCheck{}, galgo.Errorf(galgo.CodeTransientNotAccepted, "this node has no contact with the primary of the metadata; stop no node now")
 	}
-	check := backend.StopCheck{Groups: []backend.GroupAtRisk{}, Silent: []string{}}
+	check := adminapi.StopCheck{Groups: []adminapi.GroupAtRisk{}, Silent: []string{}}
 	for _, id := range ids {
 		if reports[id] == nil && id != ids[at] {
 			check.Silent = append(check.Silent, c.name(id))

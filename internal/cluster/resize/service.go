@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
@@ -71,11 +71,11 @@ type Service struct {
 	progress map[uint64]progress                        // of the reassignments
 	silences silences
 
-	lastMoves atomic.Pointer[backend.MoveList]
+	lastMoves atomic.Pointer[adminapi.MoveList]
 
 	// The surveys for clients.
-	nodeLists sharedSurvey[backend.NodeList]
-	moveLists sharedSurvey[backend.MoveList]
+	nodeLists sharedSurvey[adminapi.NodeList]
+	moveLists sharedSurvey[adminapi.MoveList]
 	reports   sharedSurvey[[membership.NodesMax]*report]
 }
 

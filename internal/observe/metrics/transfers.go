@@ -1,6 +1,9 @@
 package metrics
 
-import "galgo/internal/backend"
+import (
+	"galgo/internal/api/adminapi"
+	"galgo/internal/backend"
+)
 
 // WatchTransfers adds the progress of the checkpoint transfers to this node.
 func (m *Metrics) WatchTransfers(read func() backend.TransferStatus) {
@@ -17,7 +20,7 @@ func (m *Metrics) WatchTransfers(read func() backend.TransferStatus) {
 }
 
 // WatchMoves adds the totals of the moves of replicas in the cluster, unless read returns nil.
-func (m *Metrics) WatchMoves(read func() *backend.MoveList) {
+func (m *Metrics) WatchMoves(read func() *adminapi.MoveList) {
 	m.watch(&source{name: "moves", optional: true, read: func(s *samples) {
 		if l := read(); l != nil {
 			s.add(underReplicated, float64(l.UnderReplicated))

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 )
 
@@ -44,17 +45,10 @@ const (
 
 // Subject names what a problem or a log entry is about, so that a page can link to it.
 type Subject struct {
-	Node      string  `json:"node,omitempty"`
-	Topics    []Topic `json:"topics,omitempty"`
-	Partition *uint32 `json:"partition,omitempty"`
-	Group     string  `json:"group,omitempty"` // a consumer group
-}
-
-// Topic names a topic.
-type Topic struct {
-	Stream   string `json:"stream"`
-	Name     string `json:"name"`
-	FullName string `json:"full_name"`
+	Node      string                  `json:"node,omitempty"`
+	Topics    []adminapi.ProblemTopic `json:"topics,omitempty"`
+	Partition *uint32                 `json:"partition,omitempty"`
+	Group     string                  `json:"group,omitempty"` // a consumer group
 }
 
 // List is a list of problems.

@@ -130,7 +130,7 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 func FindSuspects(r *Request, stream, topic galgo.Identifier, to broker.Partitioner, wanted map[string]bool) fetch.KeyCheck {
 	s := &r.attempt.send
 	if s.parts == nil || s.keys == nil {
-		check, code := broker.FindSuspects(r.Conn.QueryNode(r.Context(), r.Session), stream, topic, fetch.KeySearch{Wanted: wanted})
+		check, code := r.Conn.QueryNode(r.Context(), r.Session).FindSuspects(stream, topic, fetch.KeySearch{Wanted: wanted})
 		// The check may have seen newer metadata. Then the next try does too, and reports a topic that is gone.
 		s.keys, s.keysFailed = &check, code != galgo.CodeOK || check.Partitions != to.Partitions || check.KeyHash != to.KeyHash
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
@@ -18,8 +19,8 @@ func TestListsOfGroupsDoNotMeasureIdlePartitionsAgain(t *testing.T) {
 	var reads atomic.Int32
 	r.node.OnOffset = func(func(partition.OffsetReply)) bool { reads.Add(1); return false }
 	for range 3 {
-		p.mustRead(wire.CommandListWholeGroups, []byte("{}"))
-		p.mustRead(wire.CommandGetWholeGroup, []byte(`"g"`))
+		p.mustRead(wire.Command(adminapi.ListWholeGroups.Command), []byte("{}"))
+		p.mustRead(wire.Command(adminapi.GetWholeGroup.Command), []byte(`"g"`))
 	}
 	if reads.Load() != 3 {
 		t.Errorf("%d reads of offsets, want one for each of the 3 partitions", reads.Load())
@@ -45,7 +46,7 @@ func TestReadsOfGalgosOwnCheckPermissionAndLength(t *testing.T) {
 		wire.CommandCheckKeys: topic, wire.CommandFindSuspects: wire.SuspectsRequest{Stream: s0, Topic: t0}.Append(nil),
 		wire.CommandMeasure: wire.MeasureRequest{Stream: s0, Topic: t0}.Append(nil),
 		wire.CommandFetch:   fetch, wire.CommandAwait: fetch, wire.CommandLocate: locate, wire.CommandRelease: locate,
-		wire.CommandListConnections: []byte("{}"), wire.CommandListAudit: []byte("{}"),
+		wire.Command(adminapi.ListConnections.Command): []byte("{}"), wire.Command(adminapi.ListAudit.Command): []byte("{}"),
 	} {
 		root.mustRead(command, body)
 		if _, code := guest.read(command, body); code != galgo.CodeUnauthorized {
@@ -58,10 +59,10 @@ func TestReadsOfGalgosOwnCheckPermissionAndLength(t *testing.T) {
 			t.Errorf("%v with a long body: %v", command, code)
 		}
 	}
-	if body := guest.mustRead(wire.CommandListWholeGroups, []byte("{}")); string(body) != `{"groups":[]}` {
+	if body := guest.mustRead(wire.Command(adminapi.ListWholeGroups.Command), []byte("{}")); string(body) != `{"groups":[]}` {
 		t.Errorf("a user without permissions sees the groups %s", body)
 	}
-	if _, code := guest.read(wire.CommandGetWholeGroup, []byte(`"g"`)); code != galgo.CodeConsumerGroupNameNotFound {
+	if _, code := guest.read(wire.Command(adminapi.GetWholeGroup.Command), []byte(`"g"`)); code != galgo.CodeConsumerGroupNameNotFound {
 		t.Errorf("a group without permissions: %v", code)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -16,13 +17,13 @@ import (
 func TestNoErrorIsExplainedAsSuccess(t *testing.T) {
 	for _, c := range []struct {
 		err    error
-		want   explained
+		want   adminapi.Envelope[any]
 		status galgo.Code
 	}{
-		{nil, explained{Result: 1}, galgo.CodeOK},
-		{errors.New("why"), explained{Code: galgo.CodeError, Reason: "why"}, galgo.CodeOK},
-		{galgo.Errorf(galgo.CodeUnauthorized, "why"), explained{Code: galgo.CodeUnauthorized, Reason: "why"}, galgo.CodeOK},
-		{&galgo.Error{Code: galgo.CodeUnauthorized}, explained{}, galgo.CodeUnauthorized},
+		{nil, adminapi.Envelope[any]{Result: 1}, galgo.CodeOK},
+		{errors.New("why"), adminapi.Envelope[any]{Code: galgo.CodeError, Reason: "why"}, galgo.CodeOK},
+		{galgo.Errorf(galgo.CodeUnauthorized, "why"), adminapi.Envelope[any]{Code: galgo.CodeUnauthorized, Reason: "why"}, galgo.CodeOK},
+		{&galgo.Error{Code: galgo.CodeUnauthorized}, adminapi.Envelope[any]{}, galgo.CodeUnauthorized},
 	} {
 		if got, status := explain(1, c.err); got != c.want || status != c.status {
 			t.Errorf("%v: got %+v with the status %v", c.err, got, status)

@@ -61,7 +61,7 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 }
 
 func (c *classicConn) updateTopic(ctx context.Context, r *classicRequest, m *classic.UpdateTopicRequest) galgo.Code {
-	if broker.ReplicasOf(c.QueryNode(ctx, r.session)).CheckFactor(m.Stream, m.Topic, int(m.ReplicationFactor)) != nil {
+	if c.QueryNode(ctx, r.session).CheckFactor(m.Stream, m.Topic, int(m.ReplicationFactor)) != nil {
 		return galgo.CodeInvalidReplicationFactor
 	}
 	_, code := c.change(ctx, r, broker.ChangeOf(schema.OperationUpdateTopic, topicUpdateChange(m)))

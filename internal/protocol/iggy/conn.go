@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -114,7 +115,7 @@ func (c *conn) readRequest(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.Command == wire.CommandTransform {
+	if r.Command == wire.Command(adminapi.Transform.Command) {
 		announceThrottle(c, r, metadata.Produce)
 	}
 	if !c.reserve(ctx, r, size) {
@@ -137,11 +138,11 @@ func (r *request) isLogin() bool {
 
 // isShort reports whether the body needs no memory from the budget. Few non-replicated commands carry messages or lists.
 func (r *request) isShort() bool {
-	switch r.Command {
-	case wire.CommandTransform, wire.CommandAddACLs, wire.CommandRemoveACLs, wire.CommandAlterPermissions, wire.CommandDeclareTopic, wire.CommandAlterConfigs:
+	if r.Operation != wire.OperationNonReplicated {
 		return false
 	}
-	return r.Operation == wire.OperationNonReplicated
+	call := r.Command.AdminCall()
+	return call == nil || call.Body == adminapi.BodyShort
 }
 
 // id identifies a change or a logout to the client table. In protocol 0.12 the number alone does, and only the operation

@@ -17,7 +17,7 @@ func measure(a *reader, body []byte) galgo.Code {
 	for i, t := range m.Targets {
 		questions[i] = broker.Question(t)
 	}
-	return a.json(broker.Measure(a.Query, m.Stream, m.Topic, questions, m.MaySample))
+	return a.json(a.Measure(m.Stream, m.Topic, questions, m.MaySample))
 }
 
 func checkKeys(a *reader, body []byte) galgo.Code {
@@ -25,7 +25,7 @@ func checkKeys(a *reader, body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.CheckKeys(a.Query, m.Stream, m.Topic))
+	return a.json(a.CheckKeys(m.Stream, m.Topic))
 }
 
 func findSuspects(a *reader, body []byte) galgo.Code {
@@ -33,5 +33,5 @@ func findSuspects(a *reader, body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.FindSuspects(a.Query, m.Stream, m.Topic, fetch.KeySearch{Ends: m.Ends}))
+	return a.json(a.FindSuspects(m.Stream, m.Topic, fetch.KeySearch{Ends: m.Ends}))
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/listener"
@@ -67,7 +67,7 @@ type Options struct {
 	ClientUsername map[wire.Transport]string
 
 	// TopicAdmin serves the commands that follow Kafka's rules. nil: they are refused.
-	TopicAdmin broker.TopicAdmin
+	TopicAdmin admin.TopicAdmin
 }
 
 func (o Options) withDefaults() Options {

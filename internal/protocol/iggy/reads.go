@@ -54,8 +54,8 @@ func (c *conn) serveLocal(ctx context.Context, r *request) {
 	}
 }
 
-// reads lists the commands that a single broker query serves. Any other command gets the status of
-// refusal.
+// reads lists the commands that a single broker query serves, apart from the admin calls. Any other
+// command gets the status of refusal.
 var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetStats:           (*reader).stats,
 	wire.CommandGetSnapshot:        (*reader).snapshot,
@@ -78,7 +78,6 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandGetAllNodes:        (*reader).allNodes,
 	wire.CommandGetReplicas:        (*reader).replicas,
 	wire.CommandBarrier:            (*reader).barrier,
-	wire.CommandMovePartition:      movePartition,
 	wire.CommandFindTopic:          (*reader).findTopic,
 	wire.CommandCheckKeys:          checkKeys,
 	wire.CommandFindSuspects:       findSuspects,
@@ -90,41 +89,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 	wire.CommandFindSuccessor:      findSuccessor,
 	wire.CommandGetGrants:          (*reader).grants,
 	wire.CommandGetPrincipal:       (*reader).principal,
-	wire.CommandListConnections:    (*reader).connections,
-	wire.CommandListAudit:          (*reader).auditRecords,
-	wire.CommandListWholeGroups:    (*reader).wholeGroups,
-	wire.CommandGetWholeGroup:      (*reader).wholeGroup,
 	wire.CommandFindTarget:         (*reader).grantTarget,
-	wire.CommandGetBackups:         getBackups,
-	wire.CommandRequestBackup:      requestBackup,
-	wire.CommandPinBackup:          pinBackup,
-	wire.CommandInitStore:          initStore,
-	wire.CommandGetRestore:         getRestore,
-	wire.CommandStartRestore:       startRestore,
-	wire.CommandCancelRestore:      cancelRestore,
-	wire.CommandResumeRetention:    resumeRetention,
-	wire.CommandListNodes:          listNodes,
-	wire.CommandListMoves:          listMoves,
-	wire.CommandUpgradeCluster:     upgradeCluster,
-	wire.CommandRemoveNode:         removeNode,
-	wire.CommandKeepNode:           keepNode,
-	wire.CommandCheckStop:          checkStop,
-	wire.CommandListProblems:       listProblems,
-	wire.CommandSetBalance:         setBalance,
-	wire.CommandListTransactions:   listTransactions,
-	wire.CommandAbortTransaction:   abortTransaction,
-	wire.CommandTransform:          transform,
-	wire.CommandListACLs:           listACLs,
-	wire.CommandAddACLs:            addACLs,
-	wire.CommandRemoveACLs:         removeACLs,
-	wire.CommandCheckAccess:        checkAccess,
-	wire.CommandGetACLReport:       getACLReport,
-	wire.CommandEnforceACLs:        enforceACLs,
-	wire.CommandAlterPermissions:   alterPermissions,
-	wire.CommandDeclareTopic:       declareTopic,
-	wire.CommandAlterConfigs:       alterConfigs,
-	wire.CommandTrimPartition:      trimPartition,
-	wire.CommandCommitStart:        commitStart,
 }
 
 // staleReads lists the reads that do not need up-to-date metadata: they describe this node, or help
@@ -132,7 +97,7 @@ var reads = map[wire.Command]func(*reader, []byte) galgo.Code{
 var staleReads = map[wire.Command]bool{
 	wire.CommandGetStats: true, wire.CommandGetClusterMetadata: true, wire.CommandDescribeOptions: true,
 	wire.CommandGetMe: true, wire.CommandGetClient: true, wire.CommandGetClients: true,
-	wire.CommandGetAllNodes: true, wire.CommandListConnections: true, wire.CommandListAudit: true, wire.CommandListProblems: true,
+	wire.CommandGetAllNodes: true,
 }
 
 // refusal returns the status for an unsupported command.
@@ -159,13 +124,16 @@ type reader struct {
 }
 
 func (c *conn) serveRead(ctx context.Context, r *request) {
-	read, ok := reads[r.Command]
-	if !ok {
+	read, stale := reads[r.Command], staleReads[r.Command]
+	if call := r.Command.AdminCall(); call != nil {
+		read, stale = (*reader).adminCall, call.NoQuorum
+	}
+	if read == nil {
 		c.refuse(r, refusal(r.Command))
 		return
 	}
 	q, code := r.worker.QueryNode(ctx, r.session), galgo.CodeOK
-	if !staleReads[r.Command] {
+	if !stale {
 		q, code = r.worker.Query(ctx, r.session)
 	}
 	if code != galgo.CodeOK {

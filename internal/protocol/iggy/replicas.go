@@ -77,11 +77,7 @@ func (a *reader) replicas(body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	return a.json(broker.ReplicasOf(a.Query).Find(m.Stream, m.Topic))
-}
-
-func movePartition(a *reader, body []byte) galgo.Code {
-	return serveExplained(a, body, func(r broker.MoveRequest) (any, error) { return nil, broker.ReplicasOf(a.Query).MoveNamed(r) })
+	return a.json(a.FindReplicas(m.Stream, m.Topic))
 }
 
 func findPartition(view *metadata.View, stream, topic galgo.Identifier, id uint32) (*metadata.Partition, bool) {

@@ -53,7 +53,7 @@ func (a *reader) barrier(body []byte) galgo.Code {
 	if err != nil {
 		return galgo.CodeInvalidCommand
 	}
-	ok, code := broker.ReplicasOf(a.Query).Barrier(m.Stream, m.Topic, m.Partitions)
+	ok, code := a.Barrier(m.Stream, m.Topic, m.Partitions)
 	if !ok && code == galgo.CodeOK {
 		a.body = []byte{wire.BarrierFailed}
 	}

@@ -56,7 +56,7 @@ func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	}
 	query := r.conn.QueryNode(r.ctx, lookupSession(r))
 	defer query.Done()
-	total, free := broker.ReplicasOf(query).Disk()
+	total, free := query.Disk()
 	dir := kmsg.DescribeLogDirsResponseDir{Dir: r.server.cfg.System.Path, TotalBytes: int64(total), UsableBytes: int64(free)}
 	wanted := wantedPartitions(q)
 	for _, e := range topics {
@@ -84,7 +84,7 @@ func wantedPartitions(q *kmsg.DescribeLogDirsRequest) func(topic string, partiti
 
 func sizesOf(query *broker.Query, e broker.Entry, wanted func(string, int32) bool) kmsg.DescribeLogDirsResponseDirTopic {
 	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: e.FullName()}
-	for id, size := range broker.ReplicasOf(query).OwnSizes(e) {
+	for id, size := range query.OwnSizes(e) {
 		if wanted(t.Topic, int32(id)) {
 			t.Partitions = append(t.Partitions, kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(id), Size: int64(size)})
 		}

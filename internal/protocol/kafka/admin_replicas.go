@@ -14,6 +14,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr/membership"
@@ -81,7 +82,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	if len(all.moves) > 0 {
 		query := r.conn.QueryNode(r.ctx, r.session)
 		defer query.Done()
-		for i, err := range broker.ReplicasOf(query).Move(all.moves) {
+		for i, err := range (admin.Caller{Query: query}).Move(all.moves) {
 			if err == nil {
 				noteUse(r, metadata.ACLAlter.OnCluster())
 			}
@@ -499,7 +500,7 @@ func (r *request) elect(due []election, topics []broker.Entry) {
 	}
 	query := r.conn.QueryNode(r.ctx, r.session)
 	defer query.Done()
-	if d := r.moveError(broker.ReplicasOf(query).Elect(mapped(due, func(e election) uint64 { return e.group }))); d.failed() {
+	if d := r.moveError((admin.Caller{Query: query}).Elect(mapped(due, func(e election) uint64 { return e.group }))); d.failed() {
 		for _, e := range due {
 			e.end(d)
 		}

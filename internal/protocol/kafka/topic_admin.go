@@ -10,7 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/broker/quota"
 	"galgo/internal/config"
 )
@@ -19,11 +21,11 @@ import (
 type topicAdmin struct{ server *Server }
 
 // NewTopicAdmin works without a listener for Kafka's clients.
-func NewTopicAdmin(b *broker.Broker, cfg *config.Config) broker.TopicAdmin {
+func NewTopicAdmin(b *broker.Broker, cfg *config.Config) admin.TopicAdmin {
 	return topicAdmin{&Server{broker: b, cfg: cfg}}
 }
 
-func (a topicAdmin) request(by broker.Delegation, key kmsg.Key) *request {
+func (a topicAdmin) request(by admin.Delegation, key kmsg.Key) *request {
 	return &request{
 		ctx: by.Context, server: a.server, conn: by.Conn, who: *by.Identity, session: &broker.Session{Actor: by.Identity.Actor},
 		api: &api{key: key.Int16()}, version: math.MaxInt16,
@@ -31,7 +33,7 @@ func (a topicAdmin) request(by broker.Delegation, key kmsg.Key) *request {
 	}
 }
 
-func (a topicAdmin) Declare(by broker.Delegation, t broker.TopicDeclaration) error {
+func (a topicAdmin) Declare(by admin.Delegation, t adminapi.TopicDeclaration) error {
 	r := a.request(by, kmsg.CreateTopics)
 	native, err := parseNativeOptions(t.Options, r.conn.View().Level())
 	if err != nil {
@@ -45,7 +47,7 @@ func (a topicAdmin) Declare(by broker.Delegation, t broker.TopicDeclaration) err
 	return d.native()
 }
 
-func (a topicAdmin) AlterConfigs(by broker.Delegation, c broker.ConfigsAlteration) error {
+func (a topicAdmin) AlterConfigs(by admin.Delegation, c adminapi.ConfigsAlteration) error {
 	alteration := configAlteration{configResource: configResource{kmsg.ConfigResourceTypeTopic, c.Topic}}
 	for _, name := range slices.Sorted(maps.Keys(c.Configs)) {
 		if _, known := topicConfigs[name]; !known { // The deletion of a mistyped name would succeed.
@@ -61,7 +63,7 @@ func (a topicAdmin) AlterConfigs(by broker.Delegation, c broker.ConfigsAlteratio
 	return r.retry(func() apiError { return alteration.run(r) }).native()
 }
 
-func (a topicAdmin) Trim(by broker.Delegation, t broker.Trim) (first uint64, _ error) {
+func (a topicAdmin) Trim(by admin.Delegation, t adminapi.Trim) (first uint64, _ error) {
 	r := a.request(by, kmsg.DeleteRecords)
 	d := r.retry(func() apiError {
 		before, base := t.Before, int64(0) // Kafka's offsets go on after a purge, and the caller's restart.

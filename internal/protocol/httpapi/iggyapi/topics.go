@@ -136,7 +136,7 @@ func topicUpdate(p *params) schema.Body {
 	}
 	t.Options = in.options(p, map[string]galgo.Value{})
 	p.fail(schema.CheckTopicUpdate(t.Options))
-	p.fail(broker.ReplicasOf(p.r.Conn.QueryNode(p.r.Context(), p.r.Session)).CheckFactor(t.Stream, t.Topic, int(in.ReplicationFactor)))
+	p.fail(p.r.Conn.QueryNode(p.r.Context(), p.r.Session).CheckFactor(t.Stream, t.Topic, int(in.ReplicationFactor)))
 	return t
 }
 

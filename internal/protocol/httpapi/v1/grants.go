@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
@@ -74,7 +75,7 @@ func alterGrants(r *request) (err error) {
 	if all := slices.Concat(in.Grant, in.Revoke); len(all) == 0 || slices.ContainsFunc(all, func(g sentGrant) bool { return len(g.Rights) == 0 }) {
 		r.refuse("", "want grant, revoke or both, and rights in each of their entries")
 	}
-	c := broker.PermissionsChange{Key: r.Header.Get("Idempotency-Key")}
+	c := admin.PermissionsChange{Key: r.Header.Get("Idempotency-Key")}
 	if c.User, err = r.user(); err != nil {
 		return err
 	}
@@ -84,8 +85,8 @@ func alterGrants(r *request) (err error) {
 	if c.Revoke, _, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Revoke); err != nil {
 		return err
 	}
-	return r.administer(http.StatusNoContent, "GET /v1/users lists the users with their permissions", func(q *broker.Query) (any, error) {
-		return nil, broker.RightsOf(q, &r.Who).AlterPermissions(c)
+	return r.administer(r.Query, http.StatusNoContent, "GET /v1/users lists the users with their permissions", func(caller admin.Caller) (any, error) {
+		return nil, caller.AlterPermissions(c)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/position"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
@@ -31,12 +32,12 @@ type group struct {
 	ID          uint32 `json:"id"`
 	Name        string `json:"name"`
 	MemberCount int    `json:"member_count"`
-	broker.LagReport
-	NoCommit   int                     `json:"partitions_without_commit,omitempty"`
-	Abandoned  bool                    `json:"abandoned,omitempty"`
-	Members    []member                `json:"members,omitzero"`
-	Partitions []broker.GroupPartition `json:"partitions,omitzero"`
-	Can        rights                  `json:"can"`
+	adminapi.Backlog
+	NoCommit   int                            `json:"partitions_without_commit,omitempty"`
+	Abandoned  bool                           `json:"abandoned,omitempty"`
+	Members    []member                       `json:"members,omitzero"`
+	Partitions []adminapi.WholeGroupPartition `json:"partitions,omitzero"`
+	Can        rights                         `json:"can"`
 }
 
 type member struct {
@@ -50,9 +51,9 @@ type member struct {
 func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 	return group{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
-		MemberCount: e.Group.MemberCount(), LagReport: broker.ReportLag(q, &l),
+		MemberCount: e.Group.MemberCount(), Backlog: q.ReportLag(&l),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
-		Can: rights{"seek": broker.MayOnGroup(q, metadata.ACLRead, e), "delete": broker.MayOnGroup(q, metadata.ACLDelete, e)},
+		Can: rights{"seek": q.MayOnGroup(metadata.ACLRead, e), "delete": q.MayOnGroup(metadata.ACLDelete, e)},
 	}
 }
 
@@ -86,7 +87,7 @@ func getGroup(r *request) error {
 	defer cancel()
 	l, nodes := q.Lag(ctx, r.lags, e), r.Conn.Cluster().Nodes
 	g := groupRow(q, e, l)
-	g.Members, g.Partitions = []member{}, broker.ReportPartitions(q, &l)
+	g.Members, g.Partitions = []member{}, q.ReportPartitions(&l)
 	for _, m := range e.Group.Members {
 		out := member{ID: m.ID, Partitions: append([]uint32{}, m.Partitions...)}
 		slices.Sort(out.Partitions)

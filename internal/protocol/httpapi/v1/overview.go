@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
@@ -58,7 +59,7 @@ type logEntry struct {
 // getOverview depends on no other node, because it is needed most when none responds. To the problems of the cluster it
 // adds the errors in this node's log, and what delays the consumers that the caller may see.
 func getOverview(r *request) error {
-	problems, code := broker.NodesOf(r.Conn.QueryNode(r.Context(), r.Session)).Problems()
+	problems, code := r.caller(r.Conn.QueryNode(r.Context(), r.Session)).Problems()
 	if code != galgo.CodeOK {
 		return r.Refusal(code)
 	}
@@ -124,7 +125,7 @@ func (o *overview) checkGroup(g *group) {
 	if g.MemberCount == 0 {
 		next = "it has no members: start them, or delete the group if nobody needs it"
 	}
-	about := subject{Topics: []problem.Topic{{Stream: g.Stream, Name: g.Topic, FullName: topicname.Join(g.Stream, g.Topic)}}, Group: g.Name}
+	about := subject{Topics: []adminapi.ProblemTopic{{Stream: g.Stream, Name: g.Topic, FullName: topicname.Join(g.Stream, g.Topic)}}, Group: g.Name}
 	reason := fmt.Sprintf("group %q of topic %q is %v behind", g.Name, about.Topics[0].FullName, time.Duration(*g.Seconds)*time.Second)
 	if g.NoCommit > 0 && g.AtMost {
 		reason += ", if its members began at the oldest message where they have no commit"

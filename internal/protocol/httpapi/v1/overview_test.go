@@ -5,19 +5,19 @@ import (
 	"slices"
 	"testing"
 
-	"galgo/internal/broker"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/observe/logging"
 )
 
 func TestProblemsOfGroupsAndOfTheLog(t *testing.T) {
 	var o overview
 	o.checkGroup(&group{})
-	o.checkGroup(&group{LagReport: broker.LagReport{Seconds: new(int64(299))}})
+	o.checkGroup(&group{Backlog: adminapi.Backlog{Seconds: new(int64(299))}})
 	o.addWarning(logging.Warning{Level: slog.LevelWarn}, subject{})
 	if len(o.Problems) > 0 || len(o.Log) != 1 {
 		t.Errorf("got %+v, want no problem and one record", o)
 	}
-	o.checkGroup(&group{LagReport: broker.LagReport{Seconds: new(int64(300))}})
+	o.checkGroup(&group{Backlog: adminapi.Backlog{Seconds: new(int64(300))}})
 	o.addWarning(logging.Warning{Level: slog.LevelError}, subject{})
 	o.Problems.Sort()
 	var got []string

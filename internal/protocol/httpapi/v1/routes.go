@@ -36,9 +36,6 @@ const (
 	topicPath   = streamPath + "/topics/{topic}"
 	groupPath   = topicPath + "/groups/{group}"
 	messagePath = topicPath + "/partitions/{partition}/messages/{offset}"
-	canStopPath = "/v1/nodes/{node}/can-stop"
-	removalPath = "/v1/nodes/{node}/removal"
-	pinPath     = "/v1/backups/{number}/pin"
 )
 
 // Routes returns the routes of /v1.
@@ -49,19 +46,12 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 	const read, poll, change = broker.KindRead, broker.KindPoll, broker.KindChange
 	open := a.route("GET /v1/openapi.json", read, func(r *request) error { return r.Bytes(http.StatusOK, jsonType, document) })
 	open.Open = true
-	return withFullNames(httpapi.WithNeeds(needs, []httpapi.Route{
+	routes := httpapi.WithNeeds(needs, []httpapi.Route{
 		uncounted(open),
 		a.route("GET /v1/me", read, getMe),
 		a.route("GET /v1/overview", read, getOverview),
 		a.route("GET /v1/cluster", read, getCluster),
 		a.route("POST /v1/cluster/step-down", change, stepDown),
-		a.route("POST /v1/cluster/upgrade", change, upgradeCluster),
-		a.route("GET /v1/cluster/moves", read, getMoves),
-		a.route("GET /v1/nodes", read, getNodes),
-		a.route("GET "+canStopPath, read, checkStop),
-		a.route("POST /v1/cluster/balance", change, setBalance),
-		a.route("PUT "+removalPath, change, removeNode),
-		a.route("DELETE "+removalPath, change, keepNode),
 		a.route("GET /v1/config", read, getConfig),
 		uncounted(a.route("GET /v1/changes", read, followChanges)),
 
@@ -87,7 +77,6 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("DELETE "+groupPath, change, operate(schema.OperationDeleteConsumerGroup)),
 		a.route("POST "+groupPath+"/seek", broker.KindOffset, seekGroup),
 
-		a.route("GET /v1/consumer-groups", read, listWholeGroups),
 		a.route("GET /v1/consumer-groups/{group}", read, getWholeGroup),
 		a.route("POST /v1/consumer-groups/{group}/seek", broker.KindOffset, seekWholeGroup),
 
@@ -99,30 +88,11 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("DELETE "+userPath, change, deleteUser),
 		a.route("PUT "+userPath+"/grants", change, setGrants),
 		a.route("PATCH "+userPath+"/grants", change, alterGrants),
-		a.route("GET "+userPath+"/access", read, checkAccess),
 		a.route("PUT "+userPath+"/password", change, setPassword),
 		a.route("GET "+userPath+"/tokens", read, getTokens),
 		a.route("POST "+userPath+"/tokens", change, createToken),
 		a.route("DELETE "+userPath+"/tokens/{token}", change, deleteToken),
-		a.route("GET /v1/acls", read, getACLs),
-		a.route("POST /v1/acls", change, alterACLs(false)),
-		a.route("POST /v1/acls/remove", change, alterACLs(true)),
-		a.route("GET /v1/acls/enforcement", read, getACLReport),
-		a.route("PUT /v1/acls/enforcement", change, enforceACLs),
-		a.route("GET /v1/clients", read, getClients),
-		a.route("GET /v1/audit", read, getAudit),
-		a.route("GET /v1/transactions", read, listTransactions),
 		a.route("DELETE /v1/transactions/{number}", change, abortTransaction),
-
-		a.route("GET /v1/backups", read, getBackups),
-		a.route("POST /v1/backups", change, requestBackup),
-		a.route("PUT "+pinPath, change, pinBackup),
-		a.route("DELETE "+pinPath, change, pinBackup),
-		a.route("POST /v1/store/init", change, initStore),
-		a.route("GET /v1/restore", read, getRestore),
-		a.route("POST /v1/restore", change, startRestore),
-		a.route("DELETE /v1/restore", change, cancelRestore),
-		a.route("POST /v1/restore/resume-retention", change, resumeRetention),
 
 		a.route("POST "+topicPath+"/payloads", broker.KindSend, sendPayloads),
 		a.route("POST "+topicPath+"/messages", broker.KindSend, sendMessages),
@@ -130,7 +100,8 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
 		a.route("GET "+messagePath, poll, getMessage),
 		a.route("GET "+messagePath+"/payload", poll, getPayload),
-	}))
+	})
+	return withFullNames(append(routes, a.adminRoutes()...))
 }
 
 func (a *api) route(pattern string, kind broker.Kind, serve func(*request) error) httpapi.Route {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/config"
@@ -36,7 +37,7 @@ type cluster struct {
 	Leaderless int                    `json:"partitions_leaderless"`
 	Behind     int                    `json:"partitions_behind"`
 	Lag        uint64                 `json:"replication_lag"`
-	Damage     backend.Corruption     `json:"damage"`
+	Damage     adminapi.NodeDamage    `json:"damage"`
 	Transfers  backend.TransferStatus `json:"transfers"`
 }
 

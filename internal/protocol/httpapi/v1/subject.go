@@ -1,13 +1,16 @@
 package v1
 
 import (
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/observe/problem"
 )
 
 type subject = problem.Subject
 
-func aboutTopic(e broker.Entry) subject { return subject{Topics: []problem.Topic{e.TopicName()}} }
+func aboutTopic(e broker.Entry) subject {
+	return subject{Topics: []adminapi.ProblemTopic{e.TopicName()}}
+}
 
 // aboutConsensusGroup names the partition of a consensus group, if the caller may see its topic.
 func aboutConsensusGroup(q *broker.Query, group uint64) subject {

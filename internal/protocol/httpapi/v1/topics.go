@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -67,7 +68,7 @@ type topicPartition struct {
 	Messages  uint64 `json:"message_count"`
 	Size      uint64 `json:"size"`
 	Segments  uint64 `json:"segment_count"`
-	broker.PartitionReplicas
+	adminapi.PartitionReplicas
 	*compactionProgress
 }
 
@@ -87,7 +88,7 @@ type topicCompaction struct {
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
 	size, messages, catchingUp := q.Size(e)
-	restoring, paused := broker.Restored(q, e.Topic)
+	restoring, paused := q.Restored(e.Topic)
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
@@ -123,7 +124,7 @@ func getTopic(r *request) error {
 		return err
 	}
 	t.TopicRetention, t.Changeable, t.Partitions = q.Retention(e.Topic), changeableOptions(), []topicPartition{}
-	replicas := broker.ReplicasOf(q).Describe(e)
+	replicas := q.Replicas(e)
 	t.Replicas = replicas.Replicas
 	for f := range q.PartitionStats(e) {
 		p := topicPartition{

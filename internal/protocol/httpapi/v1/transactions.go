@@ -6,8 +6,9 @@ import (
 	"net/http"
 	"time"
 
-	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
+	"galgo/internal/broker/admin"
 	"galgo/internal/observe/problem"
 )
 
@@ -20,32 +21,17 @@ const (
 	seeTransactions     = "GET /v1/transactions lists the open transactions"
 )
 
-func listTransactions(r *request) error {
-	return respondWithPage(r, pageMax, r.Query, func(q *broker.Query, p broker.PageRequest) (broker.TransactionPage, galgo.Code) {
-		return broker.TransactionsOf(q).List(p)
-	})
-}
-
 func abortTransaction(r *request) error {
 	number := r.number("number", 0, 1, math.MaxInt64)
 	if r.paramErr != nil {
 		return r.paramErr
 	}
-	return r.administer(http.StatusNoContent, seeTransactions, func(q *broker.Query) (any, error) {
-		page, code := broker.TransactionsOf(q).List(broker.PageRequest{After: broker.TransactionCursor(number - 1), Limit: 1})
-		if code != galgo.CodeOK {
-			return nil, &galgo.Error{Code: code}
-		}
-		if len(page.Transactions) == 0 || page.Transactions[0].Number != number {
-			return nil, galgo.Errorf(galgo.CodeResourceNotFound, "transaction %d has ended, or belongs to another user", number)
-		}
-		return nil, broker.TransactionsOf(q).Abort(page.Transactions[0].ID, number)
-	})
+	return r.administer(r.Query, http.StatusNoContent, seeTransactions, func(c admin.Caller) (any, error) { return nil, c.AbortNumbered(number) })
 }
 
 // checkTransactions reports the oldest of the transactions that have held back readers for long.
 func (o *overview) checkTransactions(q *broker.Query) {
-	page, _ := broker.TransactionsOf(q).List(broker.PageRequest{Limit: transactionsChecked})
+	page, _ := admin.Caller{Query: q}.ListTransactions(adminapi.PageRequest{Limit: transactionsChecked})
 	for _, t := range page.Transactions {
 		age := time.Since(t.BegunAt.Time).Round(time.Second)
 		if age < transactionAlarm || t.Held == 0 && len(t.Groups) == 0 {
@@ -57,7 +43,7 @@ func (o *overview) checkTransactions(q *broker.Query) {
 		}
 		about, effect := subject{}, fmt.Sprintf("new members of the groups %q wait for its offsets", t.Groups)
 		if t.Held > 0 {
-			about, effect = aboutTopic(t.HeldIn), fmt.Sprintf("readers wait for %d messages", t.Held)
+			about, effect = subject{Topics: []adminapi.ProblemTopic{t.HeldIn}}, fmt.Sprintf("readers wait for %d messages", t.Held)
 		}
 		o.report(problem.Warning, "transaction_holds_readers", about, fmt.Sprintf("the transaction of %q began %v ago, and %s", t.ID, age, effect), next)
 		return

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -25,8 +26,8 @@ type user struct {
 }
 
 type userPage struct {
-	Users []user        `json:"users"`
-	Next  broker.Cursor `json:"cursor,omitempty"`
+	Users []user          `json:"users"`
+	Next  adminapi.Cursor `json:"cursor,omitempty"`
 }
 
 func userOf(a broker.Account) user {
@@ -44,14 +45,23 @@ func (r *request) user() (galgo.Identifier, error) {
 }
 
 func listUsers(r *request) error {
-	return respondWithPage(r, pageMax, r.Query, func(q *broker.Query, p broker.PageRequest) (userPage, galgo.Code) {
-		accounts, next, code := q.Accounts(p)
-		page := userPage{[]user{}, next}
-		for _, a := range accounts {
-			page.Users = append(page.Users, userOf(a))
-		}
-		return page, code
-	})
+	p := r.pageRequest(pageMax)
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	q, err := r.Query()
+	if err != nil {
+		return err
+	}
+	accounts, next, code := q.Accounts(p)
+	if code != galgo.CodeOK {
+		return r.Refusal(code)
+	}
+	page := userPage{[]user{}, next}
+	for _, a := range accounts {
+		page.Users = append(page.Users, userOf(a))
+	}
+	return r.JSON(http.StatusOK, page)
 }
 
 func getUser(r *request) error {

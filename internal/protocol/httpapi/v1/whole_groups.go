@@ -12,12 +12,6 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-func listWholeGroups(r *request) error {
-	return respondWithPage(r, pageMax, r.Query, func(q *broker.Query, p broker.PageRequest) (broker.GroupPage, galgo.Code) {
-		return q.WholeGroups(r.lags, broker.GroupsRequest{PageRequest: p, ByLag: r.query.Get("sort") == "lag"})
-	})
-}
-
 func getWholeGroup(r *request) error {
 	q, err := r.Query()
 	if err != nil {

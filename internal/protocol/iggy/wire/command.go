@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+
+	"galgo/internal/api/adminapi"
 )
 
 // Command is the code of an API call. It is sent only with OperationNonReplicated; every other
@@ -74,7 +76,7 @@ const (
 	CommandLeaveConsumerGroup     Command = 605
 	CommandSyncConsumerGroup      Command = 606
 
-	// galgo's extensions, which Iggy's clients do not know.
+	// galgo's extensions, which Iggy's clients do not know. The admin calls have their numbers in package adminapi.
 	CommandGetGroups    Command = 9001 // the consensus groups of the node
 	CommandStepDown     Command = 9002 // the node gives up being primary
 	CommandGetDamage    Command = 9003 // the corruption that the node has found and repaired, as JSON
@@ -102,58 +104,18 @@ const (
 	CommandLocate  Command = 9027 // see LocateRequest
 	CommandRelease Command = 9028 // a member gives up the revoked partitions of a LocateRequest
 
-	CommandResetPassword    Command = 9040 // sets the password of another user
-	CommandGetUserTokens    Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
-	CommandCreateUserToken  Command = 9042
-	CommandDeleteUserToken  Command = 9043
-	CommandGetGrants        Command = 9044 // the permissions of a user with the names of streams and topics, as JSON
-	CommandListConnections  Command = 9045 // a page of the connections of one node or of all, as JSON
-	CommandListAudit        Command = 9046 // a page of the recent audit records of all nodes, as JSON
-	CommandListWholeGroups  Command = 9047 // a page of the consumer groups, each with all its topics, as JSON
-	CommandGetWholeGroup    Command = 9048 // one of those with its members and partitions, as JSON
-	CommandFindTarget       Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
-	CommandListTransactions Command = 9050 // a page of the unfinished transactions, as JSON
-	CommandGetPrincipal     Command = 9051 // the ACLs and quotas of a user, as JSON
+	CommandResetPassword   Command = 9040 // sets the password of another user
+	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
+	CommandCreateUserToken Command = 9042
+	CommandDeleteUserToken Command = 9043
+	CommandGetGrants       Command = 9044 // the permissions of a user with the names of streams and topics, as JSON
+	CommandFindTarget      Command = 9049 // the ids of a stream or topic, as JSON, for a user who grants permissions on it
+	CommandGetPrincipal    Command = 9051 // the ACLs and quotas of a user, as JSON
 
-	// These have JSON as their request. Their response is JSON too, with a "result", or with the "code" and the "reason" of a refusal.
-	CommandGetBackups       Command = 9060 // the settings, the running attempt and the kept backups
-	CommandRequestBackup    Command = 9061
-	CommandPinBackup        Command = 9062 // or unpin
-	CommandInitStore        Command = 9063 // starts a new series of backups
-	CommandGetRestore       Command = 9064 // the running or the last restore
-	CommandStartRestore     Command = 9065
-	CommandCancelRestore    Command = 9066
-	CommandResumeRetention  Command = 9067 // of restored topics
-	CommandListNodes        Command = 9070
-	CommandListMoves        Command = 9071 // of replicas between nodes
-	CommandUpgradeCluster   Command = 9072 // to the level at which nodes join and leave
-	CommandRemoveNode       Command = 9073
-	CommandKeepNode         Command = 9074 // undoes a removal
-	CommandCheckStop        Command = 9075 // whether a node can stop without the loss of a quorum
-	CommandSetBalance       Command = 9076 // pauses, resumes or throttles the moves
-	CommandAbortTransaction Command = 9077
-	CommandTransform        Command = 9078 // stores messages and the offset of a group in one transaction
-	CommandListProblems     Command = 9079
-	CommandGetAllNodes      Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
-	CommandGetReplicas      Command = 9081 // of the partitions of a topic
-	CommandMovePartition    Command = 9082
-	CommandOpenSide         Command = 9083 // makes a connection a side connection of a session
-	CommandBarrier          Command = 9084
-
-	// The first of these returns a page as JSON. The others have the form of CommandGetBackups.
-	CommandListACLs         Command = 9090
-	CommandAddACLs          Command = 9091
-	CommandRemoveACLs       Command = 9092
-	CommandCheckAccess      Command = 9093
-	CommandGetACLReport     Command = 9094
-	CommandEnforceACLs      Command = 9095
-	CommandAlterPermissions Command = 9096
-
-	// These do what requests of Kafka's protocol do, in the form of CommandGetBackups.
-	CommandDeclareTopic  Command = 9100
-	CommandAlterConfigs  Command = 9101
-	CommandTrimPartition Command = 9102
-	CommandCommitStart   Command = 9103
+	CommandGetAllNodes Command = 9080 // CommandGetClusterMetadata, with true roles and any number of nodes
+	CommandGetReplicas Command = 9081 // of the partitions of a topic
+	CommandOpenSide    Command = 9083 // makes a connection a side connection of a session
+	CommandBarrier     Command = 9084
 )
 
 // Plane says which component orders and serves a command.
@@ -263,56 +225,27 @@ var commandTable = []commandInfo{
 	{CommandCreateUserToken, "user.token_create", OperationCreateUserToken, PlaneMetadata},
 	{CommandDeleteUserToken, "user.token_delete", OperationDeleteUserToken, PlaneMetadata},
 	{CommandGetGrants, "user.grants", OperationNonReplicated, PlaneLocal},
-	{CommandListConnections, "client.connections", OperationNonReplicated, PlaneLocal},
-	{CommandListAudit, "audit.list", OperationNonReplicated, PlaneLocal},
-	{CommandListWholeGroups, "consumer_group.list_whole", OperationNonReplicated, PlaneLocal},
-	{CommandGetWholeGroup, "consumer_group.get_whole", OperationNonReplicated, PlaneLocal},
 	{CommandFindTarget, "user.find_target", OperationNonReplicated, PlaneLocal},
-	{CommandListTransactions, "transaction.list", OperationNonReplicated, PlaneLocal},
 	{CommandGetPrincipal, "user.principal", OperationNonReplicated, PlaneLocal},
-	{CommandGetBackups, "backup.status", OperationNonReplicated, PlaneLocal},
-	{CommandRequestBackup, "backup.request", OperationNonReplicated, PlaneLocal},
-	{CommandPinBackup, "backup.pin", OperationNonReplicated, PlaneLocal},
-	{CommandInitStore, "backup.init_store", OperationNonReplicated, PlaneLocal},
-	{CommandGetRestore, "restore.status", OperationNonReplicated, PlaneLocal},
-	{CommandStartRestore, "restore.start", OperationNonReplicated, PlaneLocal},
-	{CommandCancelRestore, "restore.cancel", OperationNonReplicated, PlaneLocal},
-	{CommandResumeRetention, "restore.resume_retention", OperationNonReplicated, PlaneLocal},
-	{CommandListNodes, "node.list", OperationNonReplicated, PlaneLocal},
-	{CommandListMoves, "cluster.moves", OperationNonReplicated, PlaneLocal},
-	{CommandUpgradeCluster, "cluster.upgrade", OperationNonReplicated, PlaneLocal},
-	{CommandRemoveNode, "node.remove", OperationNonReplicated, PlaneLocal},
-	{CommandKeepNode, "node.keep", OperationNonReplicated, PlaneLocal},
-	{CommandCheckStop, "node.can_stop", OperationNonReplicated, PlaneLocal},
-	{CommandSetBalance, "cluster.balance", OperationNonReplicated, PlaneLocal},
-	{CommandAbortTransaction, "transaction.abort", OperationNonReplicated, PlaneLocal},
-	{CommandTransform, "transaction.transform", OperationNonReplicated, PlaneLocal},
-	{CommandListProblems, "cluster.problems", OperationNonReplicated, PlaneLocal},
 	{CommandGetAllNodes, "cluster.all_nodes", OperationNonReplicated, PlaneLocal},
 	{CommandGetReplicas, "topic.replicas", OperationNonReplicated, PlaneLocal},
-	{CommandMovePartition, "partition.move", OperationNonReplicated, PlaneLocal},
 	{CommandOpenSide, "session.open_side", OperationNonReplicated, PlaneLocal},
 	{CommandBarrier, "partition.barrier", OperationNonReplicated, PlaneLocal},
-	{CommandListACLs, "acl.list", OperationNonReplicated, PlaneLocal},
-	{CommandAddACLs, "acl.add", OperationNonReplicated, PlaneLocal},
-	{CommandRemoveACLs, "acl.remove", OperationNonReplicated, PlaneLocal},
-	{CommandCheckAccess, "acl.check", OperationNonReplicated, PlaneLocal},
-	{CommandGetACLReport, "acl.report", OperationNonReplicated, PlaneLocal},
-	{CommandEnforceACLs, "acl.enforce", OperationNonReplicated, PlaneLocal},
-	{CommandAlterPermissions, "user.alter_permissions", OperationNonReplicated, PlaneLocal},
-	{CommandDeclareTopic, "topic.declare", OperationNonReplicated, PlaneLocal},
-	{CommandAlterConfigs, "topic.alter_configs", OperationNonReplicated, PlaneLocal},
-	{CommandTrimPartition, "partition.trim", OperationNonReplicated, PlaneLocal},
-	{CommandCommitStart, "consumer_group.commit_start", OperationNonReplicated, PlaneLocal},
 }
 
 func (c Command) info() (commandInfo, bool) {
 	i, ok := slices.BinarySearchFunc(commandTable, c, func(e commandInfo, c Command) int { return cmp.Compare(e.command, c) })
-	if !ok {
-		return commandInfo{}, false
+	if ok {
+		return commandTable[i], true
 	}
-	return commandTable[i], true
+	if call := c.AdminCall(); call != nil {
+		return commandInfo{c, call.Name, OperationNonReplicated, PlaneLocal}, true
+	}
+	return commandInfo{}, false
 }
+
+// AdminCall returns nil unless the command is an admin call.
+func (c Command) AdminCall() *adminapi.Call { return adminapi.Find(uint32(c)) }
 
 // Known reports whether the protocol defines the command.
 func (c Command) Known() bool {

@@ -83,6 +83,9 @@ func TestCommands(t *testing.T) {
 	}
 	operations := map[Operation]int{}
 	for i, c := range commandTable {
+		if call := c.command.AdminCall(); call != nil {
+			t.Errorf("%s and the admin call %s have the same number", c.name, call.Name)
+		}
 		if i > 0 && commandTable[i-1].command >= c.command {
 			t.Errorf("command %d is out of order", c.command)
 		}

@@ -1,10 +1,10 @@
-package broker
+package admin
 
 import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 )
@@ -15,7 +15,7 @@ func TestARestoreHeedsDenials(t *testing.T) {
 	who := n.UserWith(t, "ann", galgo.GlobalPermissions{ManageStreams: true},
 		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "s.secret", Operation: metadata.ACLRead, Deny: true},
 		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "pay.", Prefixed: true, Operation: metadata.ACLWrite, Deny: true})
-	for r, allowed := range map[backend.RestoreRequest]bool{
+	for r, allowed := range map[adminapi.RestoreRequest]bool{
 		{Stream: "s", Topic: "secret", AsTopic: "copy"}: false, {Stream: "s", AsStream: "copy"}: false, {Stream: "x", AsStream: "pay"}: false,
 		{Stream: "s", Topic: "open", AsTopic: "copy"}: true, {Stream: "s"}: true,
 	} {

@@ -1,11 +1,10 @@
-package broker
+package adminapi
 
 import (
 	"cmp"
 	"encoding/base64"
 	"slices"
 	"strings"
-	"time"
 )
 
 // PageMax is the most rows that a PageRequest gets.
@@ -18,15 +17,16 @@ type PageRequest struct {
 	Limit    int    `json:"limit,omitempty"` // 0: PageMax
 }
 
-func (r PageRequest) limit() int {
+// Rows returns the most rows of the page.
+func (r PageRequest) Rows() int {
 	if r.Limit < 1 {
 		return PageMax
 	}
 	return min(r.Limit, PageMax)
 }
 
-// matcher returns the test of a row's texts. Its cost for a row does not depend on the length of Contains, which the client chooses.
-func (r PageRequest) matcher() func(texts ...string) bool {
+// Matcher returns the test of a row's texts. Its cost for a row does not depend on the length of Contains, which the client chooses.
+func (r PageRequest) Matcher() func(texts ...string) bool {
 	wanted := strings.ToLower(r.Contains)
 	return func(texts ...string) bool {
 		return wanted == "" || slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), wanted) })
@@ -46,9 +46,9 @@ func (c *Cursor) UnmarshalText(text []byte) error {
 	return err
 }
 
-// firstAfter returns the n rows with the lowest keys above a cursor, in their order. It never returns nil, so that JSON
+// FirstAfter returns the n rows with the lowest keys above a cursor, in their order. It never returns nil, so that JSON
 // shows an empty list.
-func firstAfter[T any](rows []T, key func(T) Cursor, after Cursor, n int) []T {
+func FirstAfter[T any](rows []T, key func(T) Cursor, after Cursor, n int) []T {
 	type keyed struct {
 		key Cursor
 		row T
@@ -67,19 +67,21 @@ func firstAfter[T any](rows []T, key func(T) Cursor, after Cursor, n int) []T {
 	return first
 }
 
-// pageOf returns the rows that r asks for, and the cursor of the next page unless this is the last.
-func pageOf[T any](rows []T, key func(T) Cursor, r PageRequest) (page []T, next Cursor) {
-	n := r.limit()
-	page = firstAfter(rows, key, r.After, n+1)
+// PageOf returns the rows that r asks for, and the cursor of the next page unless this is the last.
+func PageOf[T any](rows []T, key func(T) Cursor, r PageRequest) (page []T, next Cursor) {
+	n := r.Rows()
+	page = FirstAfter(rows, key, r.After, n+1)
 	if len(page) <= n {
 		return page, ""
 	}
 	return page[:n], key(page[n-1])
 }
 
-// Time is a time whose JSON has a fixed width, so that times sort as text.
-type Time struct{ time.Time }
-
-func (t Time) MarshalJSON() ([]byte, error) {
-	return t.UTC().AppendFormat(nil, `"2006-01-02T15:04:05.000000Z"`), nil
+// ReportingNode says whether a list includes the rows of a node.
+//
+//client:copy
+type ReportingNode struct {
+	Name     string `json:"name"`
+	Answered bool   `json:"answered"`
+	Disabled bool   `json:"disabled,omitempty" client:"disabled"` // the node keeps no audit records
 }

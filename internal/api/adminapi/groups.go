@@ -1,0 +1,100 @@
+package adminapi
+
+// The calls about consumer groups across their topics.
+var (
+	ListWholeGroups = define[GroupsRequest, GroupPage](Call{
+		Command: 9047, Name: "consumer_group.list_whole", Bare: true,
+		Routes: []string{"GET /v1/consumer-groups"},
+	})
+	// GetWholeGroup has a counterpart in /v1 that explains a missing group.
+	GetWholeGroup = define[string, WholeGroup](Call{Command: 9048, Name: "consumer_group.get_whole", Bare: true})
+)
+
+// GroupsRequest selects whole groups.
+type GroupsRequest struct {
+	PageRequest
+	ByLag bool `json:"by_lag,omitempty"` // the highest first; otherwise by name
+}
+
+// GroupPage is a part of the list of whole groups.
+type GroupPage struct {
+	Groups []WholeGroup `json:"groups"`
+	Next   Cursor       `json:"cursor,omitempty"`
+}
+
+// WholeGroup is the consumer groups with one name, in all topics in which the caller may use them.
+//
+//client:copy
+type WholeGroup struct {
+	Name        string `json:"name"`
+	Protocol    string `json:"protocol"` // iggy, kafka or mixed
+	State       string `json:"state"`    // empty, stable or rebalancing
+	MemberCount int    `json:"member_count"`
+	Backlog
+	NoCommit  int                `json:"partitions_without_commit,omitempty" client:"-"`
+	Abandoned bool               `json:"abandoned,omitempty" client:"-"`
+	Topics    []WholeGroupTopic  `json:"topics"`
+	Members   []WholeGroupMember `json:"members,omitzero"` // only from [Admin.Group]
+}
+
+// Backlog is what a group has not read.
+//
+//client:copy
+type Backlog struct {
+	Lag *uint64 `json:"lag,omitempty"` // messages; nil if that is unknown
+	// AtMost says that Lag is an upper bound: counting costs too much, or a member has no commit yet.
+	AtMost bool `json:"lag_at_most,omitempty"`
+	// Partial says that Lag leaves out partitions in which the group has neither a commit nor a member.
+	Partial      bool   `json:"lag_partial,omitempty"`
+	Seconds      *int64 `json:"lag_seconds,omitempty" client:"-"`
+	OldestUnread Time   `json:"oldest_unread,omitzero" after:"Lag"`
+}
+
+// WholeGroupTopic is a group in one topic.
+//
+//client:copy
+type WholeGroupTopic struct {
+	Name     string `json:"name"` // the full name
+	Stream   string `json:"stream"`
+	StreamID uint32 `json:"stream_id" client:"-"`
+	Topic    string `json:"topic"`
+	TopicID  uint32 `json:"topic_id" client:"-"`
+	GroupID  uint32 `json:"id" client:"-"`
+	Backlog
+	// A topic does not count towards the group's Backlog while it is being restored. If it was restored under another
+	// name, it counts only once the group has joined or committed there.
+	Restoring  bool                  `json:"restoring,omitempty"`
+	UnusedCopy bool                  `json:"unused_copy,omitempty"`
+	Partitions []WholeGroupPartition `json:"partitions,omitzero"` // only from [Admin.Group]
+}
+
+// WholeGroupPartition is a group in one partition.
+//
+//client:copy
+type WholeGroupPartition struct {
+	Partition uint32  `json:"partition"`
+	Stored    *uint64 `json:"stored_offset,omitempty" client:"-"`
+	Next      *uint64 `json:"next_offset,omitempty"` // nil if that is unknown
+	End       *uint64 `json:"end_offset,omitempty"`
+	Backlog
+	NoCommit bool `json:"no_commit,omitempty"` // Kafka's clients choose where they start
+}
+
+// WholeGroupMember is a member of a group. Address and Node need the permission read_servers.
+//
+//client:copy
+type WholeGroupMember struct {
+	Protocol    string            `json:"protocol"`
+	ClientID    string            `json:"client_id,omitempty"` // as [Connection.Name]
+	Address     string            `json:"address,omitempty"`
+	Node        string            `json:"node,omitempty"`
+	Assignments []TopicAssignment `json:"assignments"`
+}
+
+// TopicAssignment is the partitions of a member in one topic.
+//
+//client:copy
+type TopicAssignment struct {
+	Topic      string   `json:"topic"`
+	Partitions []uint32 `json:"partitions"`
+}

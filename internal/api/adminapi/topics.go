@@ -1,0 +1,39 @@
+package adminapi
+
+// These calls do what requests of Kafka's protocol do.
+var (
+	DeclareTopic  = define[TopicDeclaration, None](Call{Command: 9100, Name: "topic.declare", NoRetry: true, Body: BodyConfigs})
+	AlterConfigs  = define[ConfigsAlteration, None](Call{Command: 9101, Name: "topic.alter_configs", Body: BodyConfigs})
+	TrimPartition = define[Trim, uint64](Call{Command: 9102, Name: "partition.trim", NoRetry: true})
+	CommitStart   = define[GroupStart, None](Call{Command: 9103, Name: "consumer_group.commit_start"})
+)
+
+// TopicDeclaration describes a new topic. A number of -1 stands for the default.
+type TopicDeclaration struct {
+	Configs    map[string]string `json:"configs"`
+	Options    []byte            `json:"options"` // a codec.Options
+	Partitions int32             `json:"partitions"`
+	Factor     int16             `json:"replication_factor"`
+	Topic      string            `json:"topic"`
+}
+
+// ConfigsAlteration sets configs of a topic, and deletes those that are nil.
+type ConfigsAlteration struct {
+	Configs map[string]*string `json:"configs"`
+	Topic   string             `json:"topic"`
+}
+
+// Trim deletes the messages of a partition before an offset, or all for -1.
+type Trim struct {
+	Before    int64  `json:"before"`
+	Partition int32  `json:"partition"`
+	Topic     string `json:"topic"`
+}
+
+// GroupStart names a consumer group in a partition.
+type GroupStart struct {
+	Group     string `json:"group"`
+	Partition uint32 `json:"partition"`
+	Stream    string `json:"stream"`
+	Topic     string `json:"topic"`
+}

@@ -1,0 +1,116 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
+	"galgo/internal/metadata"
+)
+
+// aclRowSize estimates how many bytes of a response an ACL becomes.
+const aclRowSize = 1000
+
+func aclRowOf(view *metadata.View, b metadata.Binding) adminapi.ACL {
+	row := adminapi.ACL{Principal: b.Principal, Operation: b.Operation.String(), Resource: strings.ReplaceAll(b.Resource.String(), " ", "_"), Name: b.Name, Prefixed: b.Prefixed, Deny: b.Deny, Host: b.Host, Warning: b.Warning()}
+	name := strings.TrimPrefix(b.Principal, metadata.UserPrefix)
+	switch u, exists := view.User(galgo.NamedID(name)); {
+	case row.Warning != "":
+	case strings.Contains(b.Name, metadata.Wildcard) && (b.Prefixed || b.Name != metadata.Wildcard):
+		row.Warning = "* is a wildcard only as the whole name; use a prefix without it"
+	case checkTopicPrefix(b.ACL) != nil:
+		row.Warning = checkTopicPrefix(b.ACL).Error()
+	case !exists && name != metadata.Wildcard:
+		row.Warning = "no user has this name yet"
+	case exists && u.ID == metadata.RootUser:
+		row.Warning = "the root user may do everything"
+	}
+	return row
+}
+
+// checkTopicPrefix refuses a prefix that no full name begins with. One with a wildcard has its own warning.
+func checkTopicPrefix(a metadata.ACL) error {
+	if a.Resource != metadata.ACLOnTopic || !a.Prefixed || !strings.ContainsFunc(a.Name, func(c rune) bool { return c != '*' && !topicname.IsLegalRune(c) }) {
+		return nil
+	}
+	stream, topic, _ := topicname.Split(a.Name + "x")
+	return fmt.Errorf("the prefix %.255q matches no topic, because ACLs apply to Kafka's names, in which such characters are escaped; use the prefix %.255q",
+		a.Name, strings.TrimSuffix(topicname.Join(stream, topic), "x"))
+}
+
+// warnOfEscapedTopics marks the prefixes of streams, such as "shop.", that miss a topic of the stream.
+func warnOfEscapedTopics(view *metadata.View, rows []adminapi.ACL) {
+	escaped := map[string]bool{}
+	for i, row := range rows {
+		stream, whole := strings.CutSuffix(row.Name, ".")
+		if !whole || !row.Prefixed || row.Deny || row.Resource != metadata.ACLOnTopic.String() || row.Warning != "" {
+			continue
+		}
+		if _, known := escaped[stream]; !known {
+			escaped[stream] = metadata.HasEscapedTopics(view, stream)
+		}
+		if escaped[stream] {
+			rows[i].Warning = fmt.Sprintf("it misses the stream's topics with escaped names; they need the prefix %q", topicname.EscapedPrefix(stream))
+		}
+	}
+}
+
+func bindingOf(view *metadata.View, row adminapi.ACL) (metadata.Binding, error) {
+	x, err := parseAction(row.Operation, row.Resource, row.Name)
+	b := metadata.Binding{Principal: row.Principal, ACL: x.ACL()}
+	if b.Prefixed, b.Deny = row.Prefixed, row.Deny; row.Host != metadata.Wildcard {
+		b.Host = row.Host
+	}
+	isTopic := b.Resource == metadata.ACLOnTopic && !b.Prefixed && !strings.Contains(b.Name, metadata.Wildcard)
+	if stream, topic, ok := topicname.Split(b.Name); ok && isTopic && !b.IsStored(view) {
+		b.Name = topicname.Join(stream, topic) // People type names without escapes.
+	}
+	return b, err
+}
+
+func parseAction(operation, resource, name string) (metadata.Action, error) {
+	op, opErr := metadata.ParseACLOperation(operation)
+	kind, err := metadata.ParseACLResource(resource)
+	if kind == metadata.ACLOnCluster {
+		name = cmp.Or(name, metadata.ACLCluster)
+	}
+	return op.On(kind, name), cmp.Or(opErr, err)
+}
+
+// listACLs lists the stored ACLs by principal.
+func (c Caller) listACLs(r adminapi.ACLsRequest) (adminapi.ACLPage, galgo.Code) {
+	if !c.allows(metadata.RuleReadUsers) {
+		return adminapi.ACLPage{}, galgo.CodeUnauthorized
+	}
+	type keyed struct {
+		key adminapi.Cursor
+		metadata.Binding
+	}
+	var found []keyed
+	matches := r.Matcher()
+	for p := range c.View().Principals() {
+		principal, prefix := metadata.PrincipalOf(p.Name), adminapi.Cursor(p.Name+"\x00")
+		if prefix+"\xff" < r.After || r.Principal != "" && r.Principal != principal && p.Name != metadata.Wildcard {
+			continue
+		}
+		for _, acl := range p.ListedACLs() {
+			if text := acl.String(); prefix+adminapi.Cursor(text) > r.After && matches(principal, text, acl.Name) {
+				found = append(found, keyed{prefix + adminapi.Cursor(text), metadata.Binding{Principal: principal, ACL: acl}})
+			}
+		}
+		if len(found) > r.Rows() {
+			break
+		}
+	}
+	page := adminapi.ACLPage{ACLs: []adminapi.ACL{}, Enforced: c.View().ACLsEnforced()}
+	if found, page.Next = adminapi.PageOf(found, func(k keyed) adminapi.Cursor { return k.key }, r.PageRequest); !c.Reserve(len(found) * aclRowSize) {
+		return adminapi.ACLPage{}, galgo.CodeTransientNotAccepted
+	}
+	for _, k := range found {
+		page.ACLs = append(page.ACLs, aclRowOf(c.View(), k.Binding))
+	}
+	return page, galgo.CodeOK
+}

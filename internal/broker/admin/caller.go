@@ -1,0 +1,64 @@
+package admin
+
+import (
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/groups"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+)
+
+// Caller is the client of an admin call, with what its protocol provides. Its errors are a *galgo.Error, whose Detail is for
+// the client. Detail is empty if the code says everything, as it does for the lack of read_servers or manage_servers.
+type Caller struct {
+	*broker.Query
+	Who        *authn.Identity  // changes rights; nil for the login of the query's session
+	Lags       *groups.LagMeter // for the calls about consumer groups
+	TopicAdmin TopicAdmin       // nil: its calls are refused
+}
+
+func (c Caller) allows(rule metadata.Rule) bool { return c.May(rule, broker.Entry{}) }
+
+func (c Caller) audit(action string, code galgo.Code, about ...slog.Attr) {
+	c.Conn().Audit(c.Session().Actor, action, code, about...)
+}
+
+// identity returns nil if the login has ended.
+func (c Caller) identity() *authn.Identity {
+	if c.Who != nil {
+		return c.Who
+	}
+	return c.Login()
+}
+
+const needsLevel3 = "backups and restores need a cluster at level 3; galgo cluster status shows what holds the level back"
+
+// change runs a change that needs manage_servers, and writes its audit record. The ops of these changes name no user,
+// so the permission is checked here, after the query has been moved to a fresh view.
+func (c Caller) change(action string, about []slog.Attr, change func() error) (err error) {
+	defer func() {
+		code, coded := galgo.CodeOf(err)
+		if err != nil && !coded {
+			code = galgo.CodeError
+		}
+		c.audit(action, code, about...)
+	}()
+	if err := c.Refresh(); err != nil {
+		return err
+	}
+	switch {
+	case !c.allows(metadata.RuleManageServer):
+		return broker.ErrorOf(galgo.CodeUnauthorized)
+	case c.View().Level() < schema.Level3:
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s", needsLevel3)
+	}
+	return change()
+}
+
+// auditedText is an attribute whose value comes from the client, and has not been checked.
+func auditedText(key, value string) slog.Attr {
+	return slog.String(key, value[:min(len(value), galgo.NameMax)])
+}
