@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
 )
@@ -209,9 +210,9 @@ func (o *options) connect(ctx context.Context, addr string) (transport.Conn, err
 		}
 		return transport.OverStream(conn), nil
 	case o.transport == QUIC:
-		return transport.DialQUIC(ctx, addr, o.secure)
+		return framed.DialQUIC(ctx, addr, o.secure)
 	case o.transport == WebSocket:
-		return transport.DialWebSocket(ctx, addr, o.secure, int64(o.frameMax))
+		return framed.DialWebSocket(ctx, addr, o.secure, int64(o.frameMax))
 	}
 	return transport.DialTCP(ctx, addr, o.secure)
 }

@@ -23,8 +23,8 @@ import (
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/protocol/iggy/classic"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/protocol/transport"
 )
 
 var anyConsumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}
@@ -44,9 +44,9 @@ func (h *neighbourhood) startBadNeighbours() {
 	}
 	iggy, kafka, web := tcp(h.address), tcp(h.kafka), tcp(h.web)
 	quic := func(ctx context.Context) (net.Conn, error) {
-		return transport.DialQUIC(ctx, h.quic, &tls.Config{InsecureSkipVerify: true}) // The server has signed its own certificate.
+		return framed.DialQUIC(ctx, h.quic, &tls.Config{InsecureSkipVerify: true}) // The server has signed its own certificate.
 	}
-	webSocket := func(ctx context.Context) (net.Conn, error) { return transport.DialWebSocket(ctx, h.webSocket, nil, 0) }
+	webSocket := func(ctx context.Context) (net.Conn, error) { return framed.DialWebSocket(ctx, h.webSocket, nil, 0) }
 	const backlog = "/streams/kafka/topics/backlog/"
 	h.run([]badNeighbour{
 		{8, iggy, iggyUnreadPoll}, {4, webSocket, iggyUnreadPoll}, {4, quic, iggyUnreadPoll}, {4, iggy, classicUnreadPoll},

@@ -11,6 +11,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/transport"
 )
 
@@ -100,7 +101,7 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 		return nil, err
 	}
 	sizeMax := int64(min(w.MaxMessageSize, n.cfg.MessageBus.MaxMessageSize))
-	return transport.ListenWebSocket(l, secure, sizeMax, httpapi.NewOriginGuard(&n.cfg).Check), nil
+	return framed.ListenWebSocket(l, secure, sizeMax, httpapi.NewOriginGuard(&n.cfg).Check), nil
 }
 
 func (n *Node) listenQUIC(address string) (transport.Listener, error) {
@@ -122,7 +123,7 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 			n.log.Warn("cannot store the key for QUIC's stateless resets; after the next restart, QUIC clients reconnect only after their idle timeout", "err", err)
 		}
 	}
-	return transport.ListenQUIC(socket, secure, transport.QUICOptions{
+	return framed.ListenQUIC(socket, secure, framed.QUICOptions{
 		Streams: q.Streams, InitialMTU: int(q.InitialMTU), Window: int64(q.ReceiveWindow), StreamWindow: int64(q.StreamReceiveWindow),
 		KeepAlive: q.KeepAliveInterval, IdleTimeout: q.MaxIdleTimeout, HandshakeTime: n.cfg.MessageBus.HandshakeGrace, ResetKey: resetKey,
 	})

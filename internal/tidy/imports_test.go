@@ -80,7 +80,7 @@ var table = map[string]row{
 		why: "it starts real nodes and a published client for tests"},
 	"internal/protocol/httpapi": {internal: own(aboveBroker + "protocol/issuer protocol/listener protocol/transport sys/socket"), external: []string{xxh3, xsync, jose, cors},
 		why: "it declares interfaces for what it needs from the node"},
-	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi"), external: []string{jx, "github.com/segmentio/asm"},
+	"internal/protocol/httpapi/iggyapi": {internal: own(aboveBroker + "protocol/httpapi protocol/iggy/wire"), external: []string{jx, "github.com/segmentio/asm"},
 		why: "messages pass a JSON decoder that does not allocate, and base64 with SIMD"},
 	"internal/protocol/httpapi/v1": {internal: own(aboveBroker + "protocol/httpapi message/jsonscan message/messageline api/position observe/logging message/payload observe/problem message/search api/topicname api/when"), external: []string{jx},
 		why: "jx reads and writes messages without reflection, and keeps the bytes of a value"},
@@ -92,7 +92,8 @@ var table = map[string]row{
 	"internal/protocol/kafka/sasl": {why: "a codec knows bytes and values, not users"},
 	"internal/protocol/listener": {internal: own("broker broker/limits sys/clock protocol/transport"),
 		why: "it accepts connections for the protocols, and reads no request"},
-	"internal/protocol/transport": {internal: own("protocol/iggy/classic protocol/iggy/wire sys/socket"), external: []string{quicgo, wsock},
+	"internal/protocol/transport": {internal: own("sys/socket"), why: "it carries the bytes of every protocol, and so knows none"},
+	"internal/protocol/iggy/framed": {internal: own("protocol/iggy/classic protocol/iggy/wire protocol/transport sys/socket"), external: []string{quicgo, wsock},
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
@@ -195,7 +196,7 @@ var table = map[string]row{
 		why: "it reads text, and knows neither messages nor commands"},
 	"cmd/galgo":       {internal: own("cli"), why: "main only calls cli.Run, so that tests can do the same"},
 	"client/compress": {internal: own("message/compression"), why: "it keeps the codecs out of programs that do not compress"},
-	"client": {internal: own(". api/adminapi sys/clock api/bookmark message/batch message/codec metadata/schema api/permission api/position protocol/iggy/wire protocol/transport message/record api/topicname"),
+	"client": {internal: own(". api/adminapi sys/clock api/bookmark message/batch message/codec metadata/schema api/permission api/position protocol/iggy/framed protocol/iggy/wire protocol/transport message/record api/topicname"),
 		why: "a client must not link the server"},
 	"embedded": {internal: own("broker/auth client config node/..."), why: "it runs a node in a user's program"},
 	"client/galgotest": {internal: own(". broker/auth client node node/launch config api/topicname storage/disk/..."),
@@ -217,7 +218,7 @@ var table = map[string]row{
 }
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission protocol/iggy/wire message/record api/topicname "
+const aboveBroker = ". api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission message/record api/topicname "
 
 // server is everything that a node is made of.
 const server = ". api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +

@@ -65,3 +65,35 @@ func TestNoNameBelowTheProtocolsSaysKafka(t *testing.T) {
 		}
 	}
 }
+
+// The table of imports sees one step at a time, and would miss a package between the two protocols.
+func TestKafkaDependsOnNothingOfIggy(t *testing.T) {
+	imported := map[string][]string{}
+	for _, p := range mustTree(t).pkgs {
+		for _, s := range p.sources {
+			for name := range s.imports() {
+				if target, own := ownDir(name); own && !s.test {
+					imported[p.dir] = append(imported[p.dir], target)
+				}
+			}
+		}
+	}
+	seen := map[string]bool{}
+	var visit func(dir, way string)
+	visit = func(dir, way string) {
+		if seen[dir] {
+			return
+		}
+		seen[dir] = true
+		if within(dir, []string{"internal/protocol/iggy"}) {
+			t.Errorf("%s%s: move what both protocols need into the broker, or into protocol/transport", way, dir)
+		}
+		for _, target := range imported[dir] {
+			visit(target, way+dir+" imports ")
+		}
+	}
+	visit("internal/protocol/kafka", "")
+	if !seen["internal/broker"] {
+		t.Error("the imports of Kafka's protocol were not found")
+	}
+}

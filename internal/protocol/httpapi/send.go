@@ -14,7 +14,6 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
-	"galgo/internal/protocol/iggy/wire"
 )
 
 // Part is the messages of a request that go to one partition.
@@ -212,7 +211,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 		if batches[i], err = parts[i].Build(); err != nil {
 			return galgo.CodeInvalidCommand, err
 		}
-		if limit := r.Server.Config.MessageBus.MaxMessageSize; len(batches[i]) > wire.PollBatchesMax(int(limit)) {
+		if limit := r.Server.Config.MessageBus.MaxMessageSize; len(batches[i]) > broker.PollBatchesMax(int(limit)) {
 			return galgo.CodeInvalidCommand, Coded(galgo.CodeTooBigMessagePayload, "the batch is longer than message_bus.max_message_size, %v", limit).Advise("send less at a time")
 		}
 	}

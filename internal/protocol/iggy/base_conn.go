@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
 )
@@ -50,12 +51,12 @@ func newBaseConn(s *Server, id uint32, socket transport.Conn, fail context.Cance
 	l := &baseConn{
 		server: s, socket: socket, freed: make(chan struct{}, 1), end: fail, began: time.Now(), responseMax: int(s.options.FrameMax),
 	}
-	if socket.Transport() == wire.TransportQUIC {
+	if framed.TransportOf(socket) == wire.TransportQUIC {
 		l.responseMax = min(l.responseMax, quicResponseMax)
 	}
 	l.out = newOutbox(socket, s.options.WriteTimeout, fail, l.taken)
-	l.Conn = s.broker.Connect(id, broker.Transport(socket.Transport()), socket.RemoteAddr(), l)
-	l.Certificate = transport.ClientName(socket, s.options.ClientUsername[socket.Transport()])
+	l.Conn = s.broker.Connect(id, broker.Transport(framed.TransportOf(socket)), socket.RemoteAddr(), l)
+	l.Certificate = transport.ClientName(socket, s.options.ClientUsername[framed.TransportOf(socket)])
 	l.CertifiedUntil = transport.CertificateExpiry(transport.TLSState(socket))
 	l.body = s.broker.Memory().NewTransfer(l.Address, fail)
 	l.out.transfer = l.NewResponseTransfer(fail)

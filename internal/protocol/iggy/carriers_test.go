@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 	"github.com/quic-go/quic-go"
 
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
 )
@@ -49,7 +50,7 @@ func listenTCP(t testing.TB) net.Listener {
 	return l
 }
 
-var quicForTests = transport.QUICOptions{
+var quicForTests = framed.QUICOptions{
 	Streams: 1, InitialMTU: 1200, Window: 64 << 20, StreamWindow: 64 << 20,
 	KeepAlive: 10 * time.Second, IdleTimeout: 30 * time.Second, HandshakeTime: 10 * time.Second,
 }
@@ -60,7 +61,7 @@ func listenQUIC(t testing.TB, secure *tls.Config) transport.Listener {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := transport.ListenQUIC(socket, secure, quicForTests)
+	l, err := framed.ListenQUIC(socket, secure, quicForTests)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,27 +91,27 @@ var carriers = []carrier{
 	{
 		name: "websocket", kind: wire.TransportWebSocket,
 		listen: func(t testing.TB, _ *tls.Config) transport.Listener {
-			return transport.ListenWebSocket(listenTCP(t), nil, wire.FrameSizeMax)
+			return framed.ListenWebSocket(listenTCP(t), nil, wire.FrameSizeMax)
 		},
 		dial: func(ctx context.Context, addr string, _ *tls.Config) (net.Conn, error) {
-			return transport.DialWebSocket(ctx, addr, nil, 0)
+			return framed.DialWebSocket(ctx, addr, nil, 0)
 		},
 		raw: func(t testing.TB, addr string, _ *tls.Config) rawPeer { return dialRawMessages(t, addr) },
 	},
 	{
 		name: "secure websocket", kind: wire.TransportWebSocket,
 		listen: func(t testing.TB, secure *tls.Config) transport.Listener {
-			return transport.ListenWebSocket(listenTCP(t), secure, wire.FrameSizeMax)
+			return framed.ListenWebSocket(listenTCP(t), secure, wire.FrameSizeMax)
 		},
 		dial: func(ctx context.Context, addr string, secure *tls.Config) (net.Conn, error) {
-			return transport.DialWebSocket(ctx, addr, secure, 0)
+			return framed.DialWebSocket(ctx, addr, secure, 0)
 		},
 	},
 	{
 		name: "quic", kind: wire.TransportQUIC, survives: true,
 		listen: listenQUIC,
 		dial: func(ctx context.Context, addr string, secure *tls.Config) (net.Conn, error) {
-			return transport.DialQUIC(ctx, addr, secure)
+			return framed.DialQUIC(ctx, addr, secure)
 		},
 		raw: func(t testing.TB, addr string, secure *tls.Config) rawPeer { return dialRawStreams(t, addr, secure) },
 	},

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
 )
@@ -74,7 +75,7 @@ func newClassicConn(l *baseConn) *classicConn {
 	if from, err := netip.ParseAddrPort(l.Address); err == nil {
 		c.host = from.Addr()
 	}
-	c.detector.Transport = l.socket.Transport()
+	c.detector.Transport = framed.TransportOf(l.socket)
 	return c
 }
 

@@ -34,7 +34,7 @@ func (c *classicConn) send(ctx context.Context, r *classicRequest, m *classic.Se
 	if err != nil {
 		return codeOf(err, galgo.CodeInvalidCommand)
 	}
-	if len(records) > wire.PollBatchesMax(int(c.server.options.FrameMax)) {
+	if len(records) > broker.PollBatchesMax(int(c.server.options.FrameMax)) {
 		return galgo.CodeTooBigMessagePayload
 	}
 	return c.Produce(ctx, r.session, &r.charge, broker.Batch{To: *r.target, Records: records, Number: r.number, Idempotent: true})[0].Code

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/classic"
-	"galgo/internal/protocol/transport"
+	"galgo/internal/protocol/iggy/framed"
 )
 
 // tokenNameMin and tokenNameMax are the classic dialect's limits for the name of an access token,
@@ -68,7 +68,7 @@ func (c *classicConn) signIn(ctx context.Context, r *classicRequest, by authn.Cr
 		return classicRefusal(no)
 	}
 	r.session = c.Session()
-	transport.SignedIn(c.socket, false)
+	framed.SignedIn(c.socket, false)
 	clear(c.lastPolled)
 	c.joinAgain(ctx, r)
 	return c.reply(r, classic.LoggedIn{UserID: who.Actor.User})

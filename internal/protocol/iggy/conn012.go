@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"galgo"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/protocol/transport"
 )
 
 // conn012 is what protocol 0.12 adds to a connection.
@@ -34,7 +34,7 @@ func (c *conn012) dispatch(ctx context.Context, r *request) {
 		c.respond(r, nil)
 	case r.Command == wire.CommandCancelDeferred:
 		c.workers.cancel(r.Request)
-		transport.Finish(c.socket)
+		framed.Finish(c.socket)
 	case r.Command == wire.CommandPollMessages, r.Command == wire.CommandPollDeferred:
 		c.workers.runPoll(ctx, r, c.pollDeferred)
 	case r.Command == wire.CommandFetchMessages:

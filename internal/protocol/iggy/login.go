@@ -8,8 +8,8 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/iggy/wire"
-	"galgo/internal/protocol/transport"
 )
 
 // register signs a client in.
@@ -139,7 +139,7 @@ func (c *conn) respondToLogin(r *request, v wire.ClientVersion, in broker.Signed
 		c.as012.known.isRust = v.SDKName == rustSDK
 	}
 	c.decided = true
-	transport.SignedIn(c.socket, c.v012)
+	framed.SignedIn(c.socket, c.v012)
 	s := in.Session
 	reply := wire.RegisterReply{UserID: s.Actor.User, Session: s.Epoch, Protocol: wire.VersionCurrent, ServerVersion: c.server.broker.Version()}
 	if c.v012 {

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
@@ -59,7 +60,7 @@ func (l *baseConn) commitGate(ctx context.Context, commit groups.LateCommit, fro
 func (c *conn) pollOf(m *wire.PollMessagesRequest) groups.Poll {
 	return groups.Poll{
 		Consumer: m.Consumer, Stream: m.Stream, Topic: m.Topic, Partition: m.Partition, Strategy: m.Strategy, Count: m.Count,
-		Bytes: wire.PollBatchesMax(c.responseMax), Commit: m.AutoCommit, Receiver: c.out,
+		Bytes: broker.PollBatchesMax(c.responseMax), Commit: m.AutoCommit, Receiver: c.out,
 	}
 }
 

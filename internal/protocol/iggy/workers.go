@@ -7,7 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/protocol/transport"
+	"galgo/internal/protocol/iggy/framed"
 )
 
 const (
@@ -94,7 +94,7 @@ func (w *workers) runPoll(ctx context.Context, r *request, serve func(context.Co
 		return
 	}
 	wanted, cancel := context.WithCancel(ctx)
-	transport.OnAbandon(w.conn.socket, cancel)
+	framed.OnAbandon(w.conn.socket, cancel)
 	w.start(ctx, r, &poll{r.Request, cancel}, func(ctx context.Context, r *request) {
 		reading := false
 		endRead := func() {

@@ -46,7 +46,7 @@ func (c *conn) send(r *request) galgo.Code {
 		return galgo.CodeInvalidCommand
 	}
 	sent := m.Batch
-	if m.Batch, code = to.Expand(sent, wire.PollBatchesMax(int(c.server.options.FrameMax)), &r.charge); code != galgo.CodeOK {
+	if m.Batch, code = to.Expand(sent, broker.PollBatchesMax(int(c.server.options.FrameMax)), &r.charge); code != galgo.CodeOK {
 		return code
 	}
 	if err := m.CheckBatch(); err != nil {

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"math/rand/v2"
 
+	"galgo/internal/broker"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
-	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/records"
 )
 
@@ -14,7 +14,7 @@ var errNoCapacity = errors.New("timed out waiting for memory or for the partitio
 
 // convert validates a batch, and builds the one to store. It reserves charge bytes of the broker's memory budget.
 func (p *production) convert(produced *records.Produced) (_ batch.Batch, charge int64, _ error) {
-	limit := wire.PollBatchesMax(int(p.server.cfg.MessageBus.MaxMessageSize))
+	limit := broker.PollBatchesMax(int(p.server.cfg.MessageBus.MaxMessageSize))
 	if produced.Codec == compression.None && produced.StoredCodec == compression.None {
 		return p.convertWith(new(records.Decoder), produced, limit)
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
@@ -18,10 +19,17 @@ type certifiedClient struct {
 	admitted time.Time
 }
 
-// closerOf returns what ends the connection of a handshake. Over QUIC, hello.Conn has only the addresses.
+type closerKey struct{}
+
+// WithCloser returns the context for a handshake whose net.Conn has only the addresses, as over QUIC.
+func WithCloser(ctx context.Context, closer io.Closer) context.Context {
+	return context.WithValue(ctx, closerKey{}, closer)
+}
+
+// closerOf returns what ends the connection of a handshake.
 func closerOf(hello *tls.ClientHelloInfo) io.Closer {
-	if pending, ok := hello.Context().Value(pendingKey{}).(*pendingHandshake); ok {
-		return &pending.closer
+	if closer, ok := hello.Context().Value(closerKey{}).(io.Closer); ok {
+		return closer
 	}
 	return hello.Conn
 }

@@ -17,12 +17,10 @@ func TLSState(conn net.Conn) *tls.ConnectionState {
 	switch c := conn.(type) {
 	case tlsStream:
 		return TLSState(c.Conn)
-	case *webSocketConn:
-		return TLSState(c.Conn)
 	case *tls.Conn:
 		return new(c.ConnectionState())
-	case *quicServerConn:
-		return new(c.conn.ConnectionState().TLS)
+	case interface{ TLSState() *tls.ConnectionState }:
+		return c.TLSState()
 	}
 	return nil
 }

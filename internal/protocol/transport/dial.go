@@ -4,75 +4,24 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/http"
 
-	"github.com/coder/websocket"
-
-	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/sys/socket"
 )
 
 // DialTCP connects over TCP, under TLS if config is not nil.
 func DialTCP(ctx context.Context, addr string, config *tls.Config) (Conn, error) {
-	conn, err := dialStream(ctx, addr, config)
+	conn, err := DialStream(ctx, addr, config)
 	if err != nil {
 		return nil, err
 	}
 	return OverStream(conn), nil
 }
 
-func dialStream(ctx context.Context, addr string, config *tls.Config) (net.Conn, error) {
+// DialStream is DialTCP for a transport on top of TCP.
+func DialStream(ctx context.Context, addr string, config *tls.Config) (net.Conn, error) {
 	if config == nil {
 		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
 		return socket.Quick(conn), err
 	}
 	return (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
-}
-
-// DialQUIC connects over QUIC. If config names no server, the host of the address is used.
-func DialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error) {
-	return dialQUIC(ctx, addr, withServerName(config, addr))
-}
-
-// withServerName returns config with ServerName set, by default to the host of addr.
-func withServerName(config *tls.Config, addr string) *tls.Config {
-	if config == nil {
-		config = new(tls.Config)
-	}
-	if config.ServerName == "" {
-		config = config.Clone()
-		config.ServerName, _, _ = net.SplitHostPort(addr)
-	}
-	return config
-}
-
-// DialWebSocket connects over WebSocket, under TLS if config is not nil. sizeMax limits the size of
-// a response; 0 means wire.FrameSizeMax.
-func DialWebSocket(ctx context.Context, addr string, config *tls.Config, sizeMax int64) (Conn, error) {
-	var underlying net.Conn
-	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
-		var err error
-		underlying, err = dialStream(ctx, addr, config)
-		return underlying, err
-	}
-	scheme := "ws"
-	if config != nil {
-		scheme = "wss"
-	}
-	// An HTTP client for this connection only. It uses no proxy and follows no redirect.
-	through := &http.Client{
-		Transport:     &http.Transport{DialContext: dial, DialTLSContext: dial, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-	ws, _, err := websocket.Dial(ctx, scheme+"://"+addr+"/", &websocket.DialOptions{HTTPClient: through})
-	if err != nil {
-		if underlying != nil {
-			underlying.Close()
-		}
-		return nil, err
-	}
-	if sizeMax == 0 {
-		sizeMax = wire.FrameSizeMax
-	}
-	return newWebSocketConn(ws, underlying, sizeMax, false), nil
 }

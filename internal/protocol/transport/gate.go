@@ -11,8 +11,8 @@ type Gate func() error
 func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
 	n, last := len(pieces)-1, pieces[len(pieces)-1]
 	pieces = append(pieces[:n:n], last[:len(last)-1], last[len(last)-1:])
-	if framed, ok := conn.(interface{ writeGated([][]byte, Gate) error }); ok {
-		return framed.writeGated(pieces, gate)
+	if framed, ok := conn.(interface{ WriteGated([][]byte, Gate) error }); ok {
+		return framed.WriteGated(pieces, gate)
 	}
 	most, end := pieces[:n+1], pieces[n+1:]
 	if err := conn.WriteFrames(&most); err != nil {
@@ -31,28 +31,6 @@ func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
 
 // IsBehind reports whether the peer may have left, or has not taken what was written. WriteGated finds that out.
 func IsBehind(conn Conn) bool {
-	c, ok := conn.(interface{ isBehind() bool })
-	return ok && c.isBehind()
-}
-
-// before calls a gate, which may be nil, if piece i is the last of its frame.
-func (g Gate) before(frame [][]byte, i int) error {
-	if g == nil || i < len(frame)-1 {
-		return nil
-	}
-	return g()
-}
-
-// eachGated is each, and passes the gate on with the last frame.
-func (f *framing) eachGated(pieces [][]byte, gate Gate, emit func(frame [][]byte, size int, gate Gate) error) error {
-	left := 0
-	for _, p := range pieces {
-		left += len(p)
-	}
-	return f.each(pieces, func(frame [][]byte, size int) error {
-		if left -= size; left > 0 {
-			return emit(frame, size, nil)
-		}
-		return emit(frame, size, gate)
-	})
+	c, ok := conn.(interface{ IsBehind() bool })
+	return ok && c.IsBehind()
 }

@@ -5,9 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"syscall"
 
-	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/sys/socket"
 )
 
@@ -41,18 +39,14 @@ func (s stream) WriteFrames(pieces *net.Buffers) error {
 // until the previous one is acknowledged, and the server's kernel delays that acknowledgement by 40
 // ms.
 func QuickAck(conn Conn) {
-	if s, ok := conn.(interface{ quickAck() }); ok {
-		s.quickAck()
+	if s, ok := conn.(interface{ QuickAck() }); ok {
+		s.QuickAck()
 	}
 }
 
-func (s stream) quickAck() {
-	if tcp, ok := socket.Bare(s.Conn).(syscall.Conn); ok {
-		setQuickAck(tcp)
-	}
-}
+func (s stream) QuickAck() { socket.QuickAck(s.Conn) }
 
-func (s stream) isBehind() bool { return socket.BacklogOf(s.Conn).IsBehind() }
+func (s stream) IsBehind() bool { return socket.BacklogOf(s.Conn).IsBehind() }
 
 func (s stream) drain() error { return socket.Drain(s.Conn, func(int) {}) }
 
@@ -69,8 +63,6 @@ func (s stream) reset() { socket.Reset(s.Conn) }
 // Drop returns false: on a byte stream the next frame cannot be found without reading this one to
 // its end.
 func (stream) Drop() bool { return false }
-
-func (stream) Transport() wire.Transport { return wire.TransportTCP }
 
 // recordSize is the largest payload of a TLS record.
 const recordSize = 16 << 10
@@ -107,13 +99,18 @@ type streamListener struct {
 	open func(context.Context, net.Conn) (Conn, error)
 }
 
+// ListenStreams is for a transport on top of TCP. open must close the connection if it fails.
+func ListenStreams(listener net.Listener, open func(context.Context, net.Conn) (Conn, error)) Listener {
+	return &streamListener{listener, open}
+}
+
 // ListenTCP carries frames over the connections of a listener, under TLS if config is not nil.
 func ListenTCP(listener net.Listener, config *tls.Config) Listener {
 	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
 		if config == nil {
 			return stream{conn}, nil
 		}
-		secured, err := handshake(ctx, conn, config)
+		secured, err := Handshake(ctx, conn, config)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +133,7 @@ func ListenEither(listener net.Listener, config *tls.Config) Listener {
 		if !isTLS {
 			return peekedStream{stream{conn}, peeked}, nil
 		}
-		secured, err := handshake(ctx, peeked, config)
+		secured, err := Handshake(ctx, peeked, config)
 		if err != nil {
 			return nil, err
 		}
@@ -152,7 +149,8 @@ type peekedStream struct {
 
 func (s peekedStream) Read(b []byte) (int, error) { return s.peeked.Read(b) }
 
-func handshake(ctx context.Context, conn net.Conn, config *tls.Config) (*tls.Conn, error) {
+// Handshake is the server's side of TLS. After an error the connection is closed.
+func Handshake(ctx context.Context, conn net.Conn, config *tls.Config) (*tls.Conn, error) {
 	secured := tls.Server(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()

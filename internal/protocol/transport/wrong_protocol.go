@@ -25,6 +25,9 @@ func (e *WrongProtocolError) Error() string {
 	return fmt.Sprintf("the peer sent %s; %s", e.Sent, e.Hint)
 }
 
+// describedBytes is how much of unknown data a description shows.
+const describedBytes = 4
+
 // httpMethods are the first four bytes of HTTP requests. "PRI " starts the preface of HTTP/2.
 var httpMethods = []string{"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "}
 
@@ -52,7 +55,7 @@ func DescribeProtocol(first []byte) string {
 	case len(first) == 0:
 		return "nothing"
 	}
-	return "unknown data that begins with the bytes " + hex.EncodeToString(first[:min(len(first), dialectSize)])
+	return "unknown data that begins with the bytes " + hex.EncodeToString(first[:min(len(first), describedBytes)])
 }
 
 // explainTLSError turns a handshake error into a WrongProtocolError if the peer did not use TLS at

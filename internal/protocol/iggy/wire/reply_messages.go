@@ -49,10 +49,6 @@ const PollPartitionResync = 0xFFFFFFFF
 // PollPrefixSize is the length in bytes of a PollPrefix.
 const PollPrefixSize = 16
 
-// PollBatchesMax returns how many bytes of batches fit into the reply to a poll, in a frame of at most
-// frameMax bytes. Every protocol rejects a larger batch, because clients could not poll it.
-func PollBatchesMax(frameMax int) int { return frameMax - HeaderSize - PollPrefixSize }
-
 // PollPrefix starts the body of every poll. From protocol 0.12 on a PartitionContext follows, and then the batches.
 //
 //	off  size  field

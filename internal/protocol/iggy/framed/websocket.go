@@ -1,7 +1,8 @@
-package transport
+package framed
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 	"galgo/internal/sys/socket"
 )
 
@@ -52,7 +54,9 @@ func newWebSocketConn(ws *websocket.Conn, underlying net.Conn, sizeMax int64, se
 	return m
 }
 
-func (m *webSocketConn) quickAck() { stream{Conn: m.Conn}.quickAck() }
+func (m *webSocketConn) QuickAck() { socket.QuickAck(m.Conn) }
+
+func (m *webSocketConn) TLSState() *tls.ConnectionState { return transport.TLSState(m.Conn) }
 
 // Read never returns io.EOF, which would mean a half-close: a peer that has closed a WebSocket
 // reads no more responses.
@@ -95,12 +99,12 @@ var errPeerClosed = errors.New("transport: the peer closed the connection")
 func (m *webSocketConn) Write(p []byte) (int, error) { return writeFrames(m, p) }
 
 func (m *webSocketConn) WriteFrames(pieces *net.Buffers) error {
-	err := m.writeGated(*pieces, nil)
+	err := m.WriteGated(*pieces, nil)
 	*pieces = nil
 	return err
 }
 
-func (m *webSocketConn) writeGated(pieces [][]byte, gate Gate) error {
+func (m *webSocketConn) WriteGated(pieces [][]byte, gate transport.Gate) error {
 	m.writing.Lock()
 	defer m.writing.Unlock()
 	if gate != nil {
@@ -109,11 +113,11 @@ func (m *webSocketConn) writeGated(pieces [][]byte, gate Gate) error {
 	return m.frame.dialect.responses.eachGated(pieces, gate, m.writeMessage)
 }
 
-func (m *webSocketConn) isBehind() bool { return stream{m.Conn}.isBehind() }
+func (m *webSocketConn) IsBehind() bool { return socket.BacklogOf(m.Conn).IsBehind() }
 
-func (m *webSocketConn) drained(gate Gate) Gate {
+func (m *webSocketConn) drained(gate transport.Gate) transport.Gate {
 	return func() error {
-		if err := (stream{m.Conn}).drain(); err != nil {
+		if err := socket.Drain(m.Conn, func(int) {}); err != nil {
 			return err
 		}
 		if socket.BacklogOf(m.Conn).Closed { // The library may have held a short message back, and a WebSocket is never half open.
@@ -123,7 +127,7 @@ func (m *webSocketConn) drained(gate Gate) Gate {
 	}
 }
 
-func (m *webSocketConn) writeMessage(frame [][]byte, size int, gate Gate) error {
+func (m *webSocketConn) writeMessage(frame [][]byte, size int, gate transport.Gate) error {
 	if len(frame) > 1 && size <= gatherMax && gate == nil {
 		m.scratch = m.scratch[:0]
 		for _, p := range frame {
@@ -139,7 +143,7 @@ func (m *webSocketConn) writeMessage(frame [][]byte, size int, gate Gate) error 
 		return err
 	}
 	for i, p := range frame {
-		if err := gate.before(frame, i); err != nil {
+		if err := passGate(gate, frame, i); err != nil {
 			return err
 		}
 		for len(p) > 0 {

@@ -1,4 +1,4 @@
-package transport
+package framed
 
 import (
 	"encoding/binary"
@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // framing finds the end of a frame from its header.
@@ -140,4 +141,26 @@ func (f *framing) each(pieces [][]byte, emit func(frame [][]byte, size int) erro
 		}
 	}
 	return nil
+}
+
+// passGate calls a gate, which may be nil, if piece i is the last of its frame.
+func passGate(g transport.Gate, frame [][]byte, i int) error {
+	if g == nil || i < len(frame)-1 {
+		return nil
+	}
+	return g()
+}
+
+// eachGated is each, and passes the gate on with the last frame.
+func (f *framing) eachGated(pieces [][]byte, gate transport.Gate, emit func(frame [][]byte, size int, gate transport.Gate) error) error {
+	left := 0
+	for _, p := range pieces {
+		left += len(p)
+	}
+	return f.each(pieces, func(frame [][]byte, size int) error {
+		if left -= size; left > 0 {
+			return emit(frame, size, nil)
+		}
+		return emit(frame, size, gate)
+	})
 }

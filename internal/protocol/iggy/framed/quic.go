@@ -1,7 +1,8 @@
-package transport
+package framed
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"net"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 // Error codes for closing connections and streams. Iggy's protocol defines them.
@@ -80,7 +82,7 @@ func (r *quicServerConn) acceptStreams() {
 
 // SignedIn tells a connection that its client has a session. With concurrent, its requests no longer wait for each other's
 // responses. Only the reader calls it, before it responds to the login. It does nothing unless the transport is QUIC.
-func SignedIn(conn Conn, concurrent bool) {
+func SignedIn(conn transport.Conn, concurrent bool) {
 	if r, ok := conn.(*quicServerConn); ok {
 		r.signedIn.Store(true)
 		r.concurrent = concurrent
@@ -89,7 +91,7 @@ func SignedIn(conn Conn, concurrent bool) {
 
 // Finish ends the request that was read last, which gets no response. Only the reader calls it. It does nothing unless the
 // transport is QUIC.
-func Finish(conn Conn) {
+func Finish(conn transport.Conn) {
 	if r, ok := conn.(*quicServerConn); ok {
 		r.take(func(w *quicRequest) bool { return w == r.last })
 		r.last.stream.Close()
@@ -98,7 +100,7 @@ func Finish(conn Conn) {
 
 // OnAbandon calls f when the request that was read last can no longer get a response, because it has one or the client has
 // stopped waiting. Only the reader calls it. It does nothing unless the transport is QUIC.
-func OnAbandon(conn Conn, f func()) {
+func OnAbandon(conn transport.Conn, f func()) {
 	if r, ok := conn.(*quicServerConn); ok {
 		context.AfterFunc(r.last.stream.Context(), f)
 	}
@@ -188,23 +190,23 @@ func (r *quicServerConn) Write(p []byte) (int, error) { return writeFrames(r, p)
 // WriteFrames writes responses to their waiting requests. It drops all other frames, because they
 // have no stream.
 func (r *quicServerConn) WriteFrames(pieces *net.Buffers) error {
-	err := r.writeGated(*pieces, nil)
+	err := r.WriteGated(*pieces, nil)
 	*pieces = nil
 	return err
 }
 
-func (r *quicServerConn) writeGated(pieces [][]byte, gate Gate) error {
+func (r *quicServerConn) WriteGated(pieces [][]byte, gate transport.Gate) error {
 	return r.frame.dialect.responses.eachGated(pieces, gate, r.writeResponse)
 }
 
 // isBehind also reports a request whose stream the peer has cancelled.
-func (r *quicServerConn) isBehind() bool {
+func (r *quicServerConn) IsBehind() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.waiting, func(w *quicRequest) bool { return w.stream.Context().Err() != nil })
 }
 
-func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate Gate) error {
+func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate transport.Gate) error {
 	streamOf, final := r.take, !r.isNotice(frame[0])
 	if !final {
 		streamOf = r.find
@@ -214,7 +216,7 @@ func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate Gate) error {
 		return nil
 	}
 	for i, p := range frame {
-		if err := gate.before(frame, i); err != nil {
+		if err := passGate(gate, frame, i); err != nil {
 			return err
 		}
 		if _, err := stream.Write(p); err != nil {
@@ -262,6 +264,8 @@ func (r *quicServerConn) Drop() bool {
 	r.reading = nil
 	return r.conn.Context().Err() == nil
 }
+
+func (r *quicServerConn) TLSState() *tls.ConnectionState { return new(r.conn.ConnectionState().TLS) }
 
 func (*quicServerConn) Transport() wire.Transport { return wire.TransportQUIC }
 

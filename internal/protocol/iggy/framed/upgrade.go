@@ -1,4 +1,4 @@
-package transport
+package framed
 
 import (
 	"bufio"
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"galgo/internal/protocol/transport"
 )
 
 // upgradeMax bounds the bytes of the HTTP request that opens a WebSocket connection.
@@ -20,10 +22,10 @@ const upgradeMax = 16 << 10
 // config is not nil. sizeMax limits the size of a message. The checks decide which web pages may
 // connect. Without checks, a page may connect if its Origin equals Host, which does not prevent DNS
 // rebinding.
-func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, checks ...func(*http.Request) error) Listener {
-	return &streamListener{listener, func(ctx context.Context, conn net.Conn) (Conn, error) {
+func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, checks ...func(*http.Request) error) transport.Listener {
+	return transport.ListenStreams(listener, func(ctx context.Context, conn net.Conn) (transport.Conn, error) {
 		if config != nil {
-			secured, err := handshake(ctx, conn, config)
+			secured, err := transport.Handshake(ctx, conn, config)
 			if err != nil {
 				return nil, err
 			}
@@ -35,7 +37,7 @@ func ListenWebSocket(listener net.Listener, config *tls.Config, sizeMax int64, c
 			return nil, err
 		}
 		return newWebSocketConn(ws, conn, sizeMax, true), nil
-	}}
+	})
 }
 
 // acceptWebSocket reads the upgrade request and responds to it. It avoids net/http's server, which
@@ -68,8 +70,8 @@ func acceptWebSocket(ctx context.Context, conn net.Conn, checks []func(*http.Req
 }
 
 func readUpgrade(in *bufio.Reader) (*http.Request, error) {
-	if first, err := in.Peek(dialectSize); err == nil && !isHTTP(first) {
-		return nil, &WrongProtocolError{DescribeProtocol(first), "this port expects a WebSocket upgrade request; TCP clients use tcp.address"}
+	if first, err := in.Peek(dialectSize); err == nil && transport.DescribeProtocol(first) != transport.ProtocolHTTP {
+		return nil, &transport.WrongProtocolError{Sent: transport.DescribeProtocol(first), Hint: "this port expects a WebSocket upgrade request; TCP clients use tcp.address"}
 	}
 	request, err := http.ReadRequest(in)
 	if err != nil {

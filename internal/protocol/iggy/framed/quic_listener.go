@@ -1,4 +1,4 @@
-package transport
+package framed
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"galgo/internal/protocol/transport"
 )
 
 const (
@@ -86,7 +88,7 @@ type quicListener struct {
 }
 
 // ListenQUIC carries frames over QUIC on a socket. Close closes the socket.
-func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (Listener, error) {
+func ListenQUIC(socket net.PacketConn, config *tls.Config, o QUICOptions) (transport.Listener, error) {
 	l := &quicListener{socket: socket}
 	l.accepting, l.stop = context.WithCancel(context.Background())
 	l.transport = &quic.Transport{
@@ -168,7 +170,7 @@ func (l *quicListener) admit(ctx context.Context, client *quic.ClientInfo) (cont
 		return nil, errHandshakes
 	}
 	context.AfterFunc(ctx, func() { l.removePending(a) })
-	return context.WithValue(ctx, pendingKey{}, a), nil
+	return transport.WithCloser(context.WithValue(ctx, pendingKey{}, a), &a.closer), nil
 }
 
 func (l *quicListener) removePending(a *pendingHandshake) {
@@ -178,7 +180,7 @@ func (l *quicListener) removePending(a *pendingHandshake) {
 	})
 }
 
-func (l *quicListener) Accept() (Incoming, error) {
+func (l *quicListener) Accept() (transport.Incoming, error) {
 	conn, err := l.listener.Accept(l.accepting)
 	if err != nil {
 		if l.accepting.Err() != nil || errors.Is(err, quic.ErrServerClosed) {
@@ -210,4 +212,4 @@ func (l *quicListener) Addr() net.Addr { return l.socket.LocalAddr() }
 // incomingQUIC is an accepted connection. Its handshake is already complete, so Open does nothing.
 type incomingQUIC struct{ *quicServerConn }
 
-func (i incomingQUIC) Open(context.Context) (Conn, error) { return i.quicServerConn, nil }
+func (i incomingQUIC) Open(context.Context) (transport.Conn, error) { return i.quicServerConn, nil }

@@ -1,4 +1,4 @@
-package transport
+package framed
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/protocol/transport"
 )
 
 const (
@@ -35,7 +36,7 @@ type quicClientConn struct {
 	writeDeadline time.Time    // used only by the writing goroutine
 }
 
-func dialQUIC(ctx context.Context, addr string, config *tls.Config) (Conn, error) {
+func dialQUIC(ctx context.Context, addr string, config *tls.Config) (transport.Conn, error) {
 	conn, err := quic.DialAddr(ctx, addr, config, &quic.Config{
 		MaxIncomingStreams: -1, MaxIncomingUniStreams: -1,
 		KeepAlivePeriod:            quicKeepAlive,

@@ -1,4 +1,4 @@
-package transport
+package framed
 
 import (
 	"context"
@@ -11,13 +11,14 @@ import (
 
 	"github.com/quic-go/quic-go"
 
+	"galgo/internal/protocol/transport"
 	"galgo/internal/sys/freeport"
 )
 
 // listenForTest is a QUIC listener and what its clients trust.
 func listenForTest(t *testing.T) (*quicListener, *tls.Config) {
 	t.Helper()
-	pair, err := SelfSigned("localhost")
+	pair, err := transport.SelfSigned("localhost")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +73,7 @@ func TestARestartedServerResetsItsFormerConnections(t *testing.T) {
 // prove their address.
 func TestQUICHandshakesAreCounted(t *testing.T) {
 	l, config := listenForTest(t)
-	dial := func() (Conn, error) {
+	dial := func() (transport.Conn, error) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		return DialQUIC(ctx, l.Addr().String(), config)
