@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/cli/human"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/objstore"
@@ -70,7 +71,7 @@ func (b *storedBackups) unreadableError() error {
 	if len(b.unreadable) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%v has %s; the first: %w", b.store, count(uint64(len(b.unreadable)), "unreadable manifest"), b.unreadable[0])
+	return fmt.Errorf("%v has %s; the first: %w", b.store, human.Count(uint64(len(b.unreadable)), "unreadable manifest"), b.unreadable[0])
 }
 
 // backupChoice is the flags that select backups.
@@ -161,7 +162,7 @@ func byteProgress(e *env, verb string, id archive.ID) archive.Progress {
 		defer mu.Unlock()
 		if done += n; done < total && time.Since(printedAt) >= progressEvery {
 			printedAt = time.Now()
-			e.say("%s %v: %s", verb, id, bytesOfTotal(done, total))
+			e.say("%s %v: %s", verb, id, human.Progress(done, total))
 		}
 	}
 }

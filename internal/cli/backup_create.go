@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 func backupCreateCommand() *command {
@@ -78,7 +79,7 @@ func (b *awaitedBackup) check(ctx context.Context, c *client.Client) (progress s
 	case s.Unavailable != "":
 		return "", errors.New(s.Unavailable)
 	case s.Running != nil:
-		return fmt.Sprintf("Backup %d: %s", s.Running.Number, bytesOfTotal(s.Running.BytesDone, s.Running.BytesTotal)), nil
+		return fmt.Sprintf("Backup %d: %s", s.Running.Number, human.Progress(s.Running.BytesDone, s.Running.BytesTotal)), nil
 	}
 	return "Waiting for the backup to begin", nil
 }
@@ -95,7 +96,7 @@ func (b *awaitedBackup) print(e *env) error {
 		e.say("Requested backup %d; galgo backup status shows its progress.", b.Number)
 		return printIfJSON(e, b)
 	}
-	e.say("Made a backup of %s at %s; %s of it was new.", sizeOf(b.made.Bytes), dateOfTime(b.made.Time), sizeOf(b.made.Uploaded))
+	e.say("Made a backup of %s at %s; %s of it was new.", human.Size(b.made.Bytes), human.DateOfTime(b.made.Time), human.Size(b.made.Uploaded))
 	warnOfExpiry(e, b.expiryFailure)
 	return e.print(b.made, table{{b.made.ID}})
 }

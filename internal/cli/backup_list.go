@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
+	"galgo/internal/cli/human"
 )
 
 func backupListCommand() *command {
@@ -77,8 +78,8 @@ partition; a topic that was compacted or has skipped offsets has fewer messages.
 			if err != nil {
 				return fmt.Errorf("backup %v: %w", m.ID, err)
 			}
-			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, dateOfTime(m.Time), m.Release,
-				count(uint64(contents.Users), "user"), count(uint64(m.Streams), "stream"), count(m.Messages, "message"), sizeOf(m.Bytes))
+			e.say("Backup %v of the cluster %s at %s, by galgo %s: %s, %s, %s in %s", m.ID, m.Cluster, human.DateOfTime(m.Time), m.Release,
+				human.Count(uint64(contents.Users), "user"), human.Count(uint64(m.Streams), "stream"), human.Count(m.Messages, "message"), human.Size(m.Bytes))
 			t := table{{"Stream", "Topic", "Partitions", "Groups", "Offsets", inBytes("Size"), "Partial"}}
 			for _, x := range contents.Topics {
 				t.add(x.Stream, x.Topic, x.Partitions, x.Groups, numberCell(x.Offsets), sizeCell(x.Bytes), x.Partial)

@@ -7,6 +7,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func backupStatusCommand() *command {
@@ -42,11 +43,11 @@ func backupStatusTable(s *client.BackupStatus) table {
 	if s.Store != "" {
 		schedule := "on request"
 		if s.IntervalSeconds > 0 {
-			schedule = "every " + humanDuration(s.IntervalSeconds*1e6)
+			schedule = "every " + human.Duration(s.IntervalSeconds*1e6)
 		}
 		t.add("Encrypted", s.Encrypted)
 		t.add("Schedule", schedule)
-		t.add("Expiry", fmt.Sprintf("keep the last %d, and the last of each of %s", s.KeepLast, count(uint64(s.KeepDaily), "day")))
+		t.add("Expiry", fmt.Sprintf("keep the last %d, and the last of each of %s", s.KeepLast, human.Count(uint64(s.KeepDaily), "day")))
 	}
 	t.add("Backups", len(s.Backups))
 	complete := slices.DeleteFunc(slices.Clone(s.Backups), func(b client.Backup) bool { return b.Partial })
@@ -54,17 +55,17 @@ func backupStatusTable(s *client.BackupStatus) table {
 		newest := complete[n-1]
 		t.add("Newest", newest.ID)
 		t.add("Time", dateCell(uint64(newest.Time.UnixMicro())))
-		t.add(dualCell{"Age (s)", "Age"}, dualCell{*s.AgeSeconds, humanAge(*s.AgeSeconds)})
+		t.add(dualCell{"Age (s)", "Age"}, dualCell{*s.AgeSeconds, human.Age(*s.AgeSeconds)})
 		t.add(inBytes("Size"), sizeCell(newest.Bytes))
 	}
 	if r := s.Running; r != nil {
-		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, dateOfTime(r.StartedAt), bytesOfTotal(r.BytesDone, r.BytesTotal)))
+		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, human.DateOfTime(r.StartedAt), human.Progress(r.BytesDone, r.BytesTotal)))
 	}
 	if s.Requested {
 		t.add("Requested", true)
 	}
 	if f := s.Failure; f != nil {
-		t.add("Failure", fmt.Sprintf("backup %d at %s: %s", f.Number, dateOfTime(f.Time), f.Reason))
+		t.add("Failure", fmt.Sprintf("backup %d at %s: %s", f.Number, human.DateOfTime(f.Time), f.Reason))
 	}
 	if s.ExpiryFailure != "" {
 		t.add("Expiry failure", "expired backups and deleted data are still in the store: "+s.ExpiryFailure)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/cli/human"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
 )
@@ -88,7 +89,7 @@ func printVerdicts(e *env, verdicts []backupVerdict, read bool) error {
 		} else if strings.Contains(bad[0].Problems[0], "/"+string(archive.Packs)+"/") {
 			e.say("%s.", archive.RepairAdvice)
 		}
-		return fmt.Errorf("%s cannot be restored in full; the first is %v: %s", count(uint64(len(bad)), "backup"), bad[0].Backup, bad[0].Problems[0])
+		return fmt.Errorf("%s cannot be restored in full; the first is %v: %s", human.Count(uint64(len(bad)), "backup"), bad[0].Backup, bad[0].Problems[0])
 	}
 	if !read {
 		e.say("All objects are there. With --read their contents are checked too.")

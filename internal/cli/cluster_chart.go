@@ -13,6 +13,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 // chartFlags let the hook of the Helm chart decide what the chart cannot when it is rendered without a Kubernetes cluster.
@@ -75,7 +76,7 @@ func (f *chartFlags) settle(ctx context.Context, e *env, nodes int, fewerReplica
 		return true, nil
 	case cmp.Or(f.founders, nodes) != in.founders || f.founders == 0 && nodes != in.nodes:
 		return false, fmt.Errorf("the cluster began with %s and has %d, and these values could stop it; set the chart's value founders to %d, and sync again",
-			count(uint64(in.founders), "node"), in.nodes, in.founders)
+			human.Count(uint64(in.founders), "node"), in.nodes, in.founders)
 	case nodes != in.nodes || f.founders != 0 && !in.joins:
 		return false, nil
 	}

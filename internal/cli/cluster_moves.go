@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 func movesCommand() *command {
@@ -30,7 +31,7 @@ func printMoves(e *env, list client.MoveList) error {
 	t := table{{"Group", "Of", "From", "To", "State", inBytes("Size"), inBytes("Left"), "Cause", "Waits for"}}
 	for _, m := range list.Moves {
 		if m.Stalled {
-			m.State = "STALLED for " + humanAge(m.IdleSeconds)
+			m.State = "STALLED for " + human.Age(m.IdleSeconds)
 		}
 		t.add(m.Group, groupName(m.Group, m.Topic, m.Partition), strings.Join(m.From, ","), strings.Join(m.To, ","), m.State, sizeCell(m.Bytes), sizeCell(m.BytesLeft), m.Cause, m.WaitsFor)
 	}
@@ -45,13 +46,13 @@ func printMoves(e *env, list client.MoveList) error {
 // sayMoves prints the totals, unless the cluster is at rest.
 func sayMoves(e *env, list client.MoveList) {
 	if list.Total > 0 {
-		e.say("%s, %d stalled; %s left of those that have begun (limit of each node: %s)", count(uint64(list.Total), "move"), list.Stalled, sizeOf(list.BytesLeft), rateLimitText(list.RateLimit))
+		e.say("%s, %d stalled; %s left of those that have begun (limit of each node: %s)", human.Count(uint64(list.Total), "move"), list.Stalled, human.Size(list.BytesLeft), rateLimitText(list.RateLimit))
 	}
 	if list.Paused {
 		e.say("No move begins until galgo cluster balance resume.")
 	}
 	if list.UnderReplicated > 0 {
-		e.say("Under-replicated, with a member that is down or not caught up: %s", count(uint64(list.UnderReplicated), "partition"))
+		e.say("Under-replicated, with a member that is down or not caught up: %s", human.Count(uint64(list.UnderReplicated), "partition"))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 )
@@ -47,7 +48,7 @@ func listNodes(ctx context.Context, e *env, c *client.Client) error {
 	for _, n := range list.Nodes {
 		disk := ""
 		if n.DiskBytes > 0 {
-			disk = fmt.Sprintf("%d%% of %s", n.DiskUsedBytes*100/n.DiskBytes, sizeOf(n.DiskBytes))
+			disk = fmt.Sprintf("%d%% of %s", n.DiskUsedBytes*100/n.DiskBytes, human.Size(n.DiskBytes))
 		}
 		t.add(n.ID, n.Name, n.Zone, n.PeerAddress, n.State, n.Up, n.Voter, n.Replicas, n.Primaries, sizeCell(n.ReplicaBytes), disk, n.WaitsFor)
 	}
@@ -114,7 +115,7 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 			return "", fmt.Errorf("node %q is %s again, because galgo node keep has run", n.Name, escape.Text(n.State))
 		default:
 			d.empty = n.Replicas == 0 && !n.Voter
-			return fmt.Sprintf("%s still has %s.", escape.Text(n.Name), count(uint64(n.Replicas), "replica")), nil
+			return fmt.Sprintf("%s still has %s.", escape.Text(n.Name), human.Count(uint64(n.Replicas), "replica")), nil
 		}
 	}
 	return "", err
@@ -189,7 +190,7 @@ func canStop(ctx context.Context, e *env, c *client.Client, name string) error {
 	}
 	err = problemList(check.Problems).report(e, fmt.Sprintf("node %q cannot stop now, because it might not return", name))
 	if check.Total > 0 || !check.CanStop && err == nil {
-		err = errors.Join(fmt.Errorf("node %q cannot stop now, because %s would have no quorum", name, count(uint64(check.Total), "consensus group")), err)
+		err = errors.Join(fmt.Errorf("node %q cannot stop now, because %s would have no quorum", name, human.Count(uint64(check.Total), "consensus group")), err)
 	}
 	if err != nil {
 		return err
@@ -242,7 +243,7 @@ no node. The Helm chart runs it when the value nodes changes. Needs manage_serve
 				hint: "The nodes go on draining; galgo node list shows them.",
 			}.run(ctx, e)
 			if err == nil {
-				e.say("The cluster is ready for %s.", count(uint64(nodes), "node"))
+				e.say("The cluster is ready for %s.", human.Count(uint64(nodes), "node"))
 			}
 			return err
 		},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/config"
 	"galgo/internal/node"
@@ -85,7 +86,7 @@ func printRecovery(e *env, r *recovery.Report) error {
 	}
 	e.say("Survivors: %s. Lost for ever: %s.", escape.Text(strings.Join(r.Survivors, ", ")), escape.Text(cmp.Or(strings.Join(r.Lost, ", "), "none")))
 	if m.Corrupt > 0 {
-		e.say("Corruption makes the last %s of the metadata unusable.", count(m.Corrupt, "op"))
+		e.say("Corruption makes the last %s of the metadata unusable.", human.Count(m.Corrupt, "op"))
 	}
 	if m.Action == recovery.Kept && m.Corrupt == 0 {
 		e.say("The metadata has a quorum, and loses nothing.")
@@ -104,14 +105,14 @@ func printRecovery(e *env, r *recovery.Report) error {
 	if err := e.print(r, t); err != nil {
 		return err
 	}
-	e.say("With a quorum, and so without a loss: %s.", count(uint64(r.Kept), "partition"))
+	e.say("With a quorum, and so without a loss: %s.", human.Count(uint64(r.Kept), "partition"))
 	sayBackup(e, r)
 	for _, w := range skipWarnings(r) {
 		e.say("Warning: %s", w)
 	}
 	if r.TransactionalIDs > 0 {
 		e.say("Open transactions are aborted, and the producers of %s must start again. The last transactions before the loss may be committed only in part: "+
-			"compare their output with their input.", count(uint64(r.TransactionalIDs), "transactional id"))
+			"compare their output with their input.", human.Count(uint64(r.TransactionalIDs), "transactional id"))
 	}
 	return nil
 }
@@ -141,10 +142,10 @@ func sayBackup(e *env, r *recovery.Report) {
 	switch b := r.Backup; {
 	case b == nil:
 	case b.Ahead == 0:
-		e.say("The newest backup, %s of %s, has no later messages than the survivors.", b.ID, dateOfTime(time.UnixMicro(int64(b.Time))))
+		e.say("The newest backup, %s of %s, has no later messages than the survivors.", b.ID, human.DateOfTime(time.UnixMicro(int64(b.Time))))
 	default:
 		e.say("Warning: backup %s of %s has more than the survivors in %s. Restore it into a new cluster instead, or get single topics afterwards with "+
-			"galgo restore --backup %[1]s --topic TOPIC --as NAME. The recovery leaves it in the store.", b.ID, dateOfTime(time.UnixMicro(int64(b.Time))), count(uint64(b.Ahead), "partition"))
+			"galgo restore --backup %[1]s --topic TOPIC --as NAME. The recovery leaves it in the store.", b.ID, human.DateOfTime(time.UnixMicro(int64(b.Time))), human.Count(uint64(b.Ahead), "partition"))
 	}
 }
 
@@ -166,7 +167,7 @@ func lossAmongSurvivors(g *recovery.Group) string {
 		text = fmt.Sprintf("offsets %d to at least %d, which a consumer group had read", g.End, g.Lowered-1)
 	}
 	if g.Corrupt > 0 {
-		text += fmt.Sprintf("; %s after corruption", count(g.Corrupt, "op"))
+		text += fmt.Sprintf("; %s after corruption", human.Count(g.Corrupt, "op"))
 	}
 	if g.Disputed {
 		text += fmt.Sprintf("; its state is disputed, and needs galgo trust for group %d", g.Group)

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/config"
 )
 
@@ -43,7 +44,7 @@ func (e *env) printTransfers(statuses []nodeStatus) {
 		if t.SecondsLeft > 0 {
 			end = fmt.Sprint("about ", time.Duration(t.SecondsLeft)*time.Second, " to go")
 		}
-		e.say("%s: catching up in %s: %s done, %s left, %s/s (limit: %s), %s", name, count(uint64(t.Partitions), "partition"), sizeOf(t.BytesDone), sizeOf(t.BytesLeft), sizeOf(t.Rate), rateLimitText(t.RateLimit), end)
+		e.say("%s: catching up in %s: %s done, %s left, %s/s (limit: %s), %s", name, human.Count(uint64(t.Partitions), "partition"), human.Size(t.BytesDone), human.Size(t.BytesLeft), human.Size(t.Rate), rateLimitText(t.RateLimit), end)
 		if t.WithoutSpace > 0 {
 			e.say("%s: %d of them WAIT FOR DISK SPACE: free some, or lower the retention of their topics", name, t.WithoutSpace)
 		}
@@ -54,7 +55,7 @@ func rateLimitText(bytes uint64) string {
 	if bytes == 0 {
 		return "none"
 	}
-	return sizeOf(bytes) + "/s"
+	return human.Size(bytes) + "/s"
 }
 
 // transferRateMax is the upper bound of cluster.transfer_rate.

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func groupCommand() *command {
@@ -116,7 +117,7 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.ConsumerGroup(ctx, stream, topic, group)
 			return fmt.Sprintf("consumer group %s of topic %s of stream %s and its stored offsets: it has %s now",
-				escape.Text(d.Name), argumentFor(topic), argumentFor(stream), count(uint64(d.MembersCount), "member")), err
+				escape.Text(d.Name), argumentFor(topic), argumentFor(stream), human.Count(uint64(d.MembersCount), "member")), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeleteConsumerGroup(ctx, stream, topic, group); err != nil {

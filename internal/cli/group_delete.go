@@ -7,6 +7,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func groupDeleteCommand() *command {
@@ -50,7 +51,7 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			if members, err := mostMembers(ctx, c, parts); err != nil {
 				return err
 			} else if members > 0 {
-				return fmt.Errorf("nothing is deleted: group %s has %s; stop them first", escape.Text(name), count(uint64(members), "member"))
+				return fmt.Errorf("nothing is deleted: group %s has %s; stop them first", escape.Text(name), human.Count(uint64(members), "member"))
 			}
 			for _, p := range parts {
 				if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, p.group); err != nil {

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func groupLagCommand() *command {
@@ -95,7 +96,7 @@ func (t lagTotal) String() string {
 	if t.partial && t.messages == 0 {
 		return "an unknown number of messages"
 	}
-	return qualifier(t.atMost, t.partial) + count(t.messages, "message")
+	return qualifier(t.atMost, t.partial) + human.Count(t.messages, "message")
 }
 
 // qualifier returns the words before a number that is an upper bound, or leaves something out.
@@ -116,7 +117,7 @@ func lagCell(b client.Backlog) any {
 	if b.Lag == nil || !b.AtMost && !b.Partial {
 		return optionalCell(b.Lag, "unknown")
 	}
-	return dualCell{fmt.Sprint(*b.Lag), qualifier(b.AtMost, b.Partial) + withCommas(*b.Lag)}
+	return dualCell{fmt.Sprint(*b.Lag), qualifier(b.AtMost, b.Partial) + human.Number(*b.Lag)}
 }
 
 func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []string) error {
@@ -171,7 +172,7 @@ func checkLag(group string, total lagTotal, over int64) error {
 	if over < 0 || total.messages <= uint64(over) {
 		return nil
 	}
-	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), total, withCommas(uint64(over)))
+	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), total, human.Number(uint64(over)))
 }
 
 func printWholeLag(e *env, g client.WholeGroup, over int64) error {
@@ -206,7 +207,7 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 		}
 	}
 	err := e.print(views, lagTable(views, e.humanized()))
-	e.say("Group %s is %s behind in %s.", g.Name, total, count(topics, "topic"))
+	e.say("Group %s is %s behind in %s.", g.Name, total, human.Count(topics, "topic"))
 	return errors.Join(err, checkLag(g.Name, total, over))
 }
 
@@ -231,7 +232,7 @@ func ageCell(seconds *int64) any {
 	if seconds == nil {
 		return "-"
 	}
-	return dualCell{durationOf(uint64(*seconds)*1e6) + " ago", humanAge(uint64(*seconds)) + " ago"}
+	return dualCell{human.PlainDuration(uint64(*seconds)*1e6) + " ago", human.Age(uint64(*seconds)) + " ago"}
 }
 
 // groupRef is a consumer group with its topic and stream.

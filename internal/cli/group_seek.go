@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
+	"galgo/internal/cli/human"
 )
 
 type seekFlags struct {
@@ -103,7 +104,7 @@ func (f *seekFlags) target() (seekTo, error) {
 		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aimAtTime(ctx, µs, f.clock) })
 	}
 	if f.by != "" {
-		n, err := strconv.ParseInt(withoutCommas(f.by), 10, 64)
+		n, err := strconv.ParseInt(human.WithoutCommas(f.by), 10, 64)
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
@@ -367,9 +368,9 @@ func seekTable(steps []seekStep) table {
 		what := any("-")
 		switch {
 		case s.Again > 0:
-			what = dualCell{fmt.Sprint(s.Again, " come again"), qualifier(s.AtMost, false) + withCommas(s.Again) + " come again"}
+			what = dualCell{fmt.Sprint(s.Again, " come again"), qualifier(s.AtMost, false) + human.Number(s.Again) + " come again"}
 		case s.Passed > 0:
-			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), qualifier(s.AtMost, false) + withCommas(s.Passed) + " are passed over"}
+			what = dualCell{fmt.Sprint(s.Passed, " are passed over"), qualifier(s.AtMost, false) + human.Number(s.Passed) + " are passed over"}
 		}
 		t.add(s.Partition, s.From, s.To, what)
 	}

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 // secondsOf2001 is the smallest number that is ambiguous between an offset and a Unix time.
@@ -20,7 +21,7 @@ const secondsOf2001 = 1_000_000_000
 
 // parseSeekTo translates the value of --to into the equivalent flag.
 func parseSeekTo(s string) (f seekFlags, err error) {
-	s = withoutCommas(strings.TrimSpace(s))
+	s = human.WithoutCommas(strings.TrimSpace(s))
 	n, notNumber := strconv.ParseInt(s, 10, 64)
 	switch word := strings.ToLower(s); {
 	case word == "start" || word == "first":

@@ -7,13 +7,14 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/batch"
 )
 
 // messageMax is the size of the largest message that a server takes: a frame, less the room for the headers of a request.
 const messageMax = 64<<20 - 1<<10
 
-var errMessageTooLarge = fmt.Errorf("a message has at most %s bytes, its key and headers included", withCommas(messageMax-batch.FrameHeaderSize))
+var errMessageTooLarge = fmt.Errorf("a message has at most %s bytes, its key and headers included", human.Number(messageMax-batch.FrameHeaderSize))
 
 func sizeInBatch(m galgo.Message) int {
 	return batch.FrameHeaderSize + len(m.Payload) + len(m.UserHeaders)
@@ -21,7 +22,7 @@ func sizeInBatch(m galgo.Message) int {
 
 func checkMessageSize(m galgo.Message) error {
 	if size := sizeInBatch(m); size > messageMax {
-		return fmt.Errorf("the message has %s bytes; %w", withCommas(uint64(size-batch.FrameHeaderSize)), errMessageTooLarge)
+		return fmt.Errorf("the message has %s bytes; %w", human.Number(uint64(size-batch.FrameHeaderSize)), errMessageTooLarge)
 	}
 	return nil
 }
@@ -33,5 +34,5 @@ func explainLargeBatch(err error, size int) error {
 	if size <= lowestLimit || !errors.Is(err, client.ErrRetryBudget) && !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return fmt.Errorf("%w\nthe batch has %s bytes; if the server is up, check that its message_bus.max_message_size is larger", err, withCommas(uint64(size)))
+	return fmt.Errorf("%w\nthe batch has %s bytes; if the server is up, check that its message_bus.max_message_size is larger", err, human.Number(uint64(size)))
 }

@@ -3,12 +3,9 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"text/tabwriter"
-	"time"
 
-	"galgo"
 	"galgo/internal/cli/escape"
 )
 
@@ -72,23 +69,4 @@ func (e *env) sayInline(format string, args ...any) {
 
 func (e *env) humanized() bool {
 	return e.globals.output == outputWords || isTerminal(e.program.Stdout)
-}
-
-// durationOf formats a duration, given in µs, for JSON output.
-func durationOf(µs uint64) string {
-	if µs == galgo.Never {
-		return "never"
-	}
-	if µs > 1<<53 { // time.Duration counts nanoseconds in 63 bits
-		return strconv.FormatUint(µs, 10) + "µs"
-	}
-	return (time.Duration(µs) * time.Microsecond).String()
-}
-
-// limitOf formats a size in bytes for JSON output.
-func limitOf(size uint64) string {
-	if size == galgo.Never {
-		return "unlimited"
-	}
-	return strconv.FormatUint(size, 10)
 }

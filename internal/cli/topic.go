@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/when"
+	"galgo/internal/cli/human"
 )
 
 func topicCommand() *command {
@@ -69,8 +70,8 @@ type topic struct {
 
 func topicOf(t namedTopic) topic {
 	v := topic{
-		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: limitOf(t.MaxSize),
-		Compression: t.Compression.String(), Expiry: durationOf(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
+		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: human.PlainLimit(t.MaxSize),
+		Compression: t.Compression.String(), Expiry: human.PlainDuration(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
 		Options: make(map[string]string), Restoring: t.Restoring, Incomplete: t.isIncomplete(),
 	}
 	for _, o := range append(t.DefaultOptions, t.Options...) {

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/metadata/schema"
 )
 
@@ -75,7 +76,7 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 		e.say("The topic places keys as Kafka's Java client does; --key-hash changes that.")
 	}
 	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {
-		e.say("Warning: the topic has %s, not %d, because there are too few nodes. The factor is accepted, as it is from Kafka's clients.", count(uint64(has.Replicas), "replica"), factor)
+		e.say("Warning: the topic has %s, not %d, because there are too few nodes. The factor is accepted, as it is from Kafka's clients.", human.Count(uint64(has.Replicas), "replica"), factor)
 	}
 	return nil
 }

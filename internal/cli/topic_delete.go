@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 func topicDeleteCommand() *command {
@@ -72,13 +73,13 @@ func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []strin
 			}
 		}
 		loss := func(ctx context.Context) (string, error) {
-			text := count(uint64(len(found)), "topic") + ":"
+			text := human.Count(uint64(len(found)), "topic") + ":"
 			for _, t := range found {
 				d, err := completeTopic(ctx, c, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic))
 				if err != nil {
 					return "", err
 				}
-				text += fmt.Sprintf("\n  %s: %s, %s", t.Name, count(d.MessagesCount, "message"), sizeOf(d.Size))
+				text += fmt.Sprintf("\n  %s: %s, %s", t.Name, human.Count(d.MessagesCount, "message"), human.Size(d.Size))
 			}
 			return text, nil
 		}

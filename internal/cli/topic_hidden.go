@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 // hiddenNotesTime limits what the notes add to a list, because each topic takes a request of its own.
@@ -24,7 +25,7 @@ func noteHidden(ctx context.Context, e *env, c *client.Client, topics []namedTop
 		}
 		// After an error the list is right without the note.
 		if r, err := c.TopicRetention(ctx, t.stream, galgo.NumericID(t.ID)); err == nil && r.Hidden != nil {
-			e.say("%s counts %s that readers do not get, because of aborted or open transactions.", t.fullName, count(r.Hidden.Aborted+r.Hidden.Pending, "message"))
+			e.say("%s counts %s that readers do not get, because of aborted or open transactions.", t.fullName, human.Count(r.Hidden.Aborted+r.Hidden.Pending, "message"))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
+	"galgo/internal/cli/human"
 	"galgo/internal/cli/input"
 )
 
@@ -128,7 +129,7 @@ func describeTrim(steps []trimStep) string {
 	for _, s := range steps {
 		what := "all messages"
 		if s.Deleted != nil {
-			what = qualifier(s.AtMost, false) + count(*s.Deleted, "message")
+			what = qualifier(s.AtMost, false) + human.Count(*s.Deleted, "message")
 		}
 		if fmt.Fprintf(&b, "\n  %s, partition %d: %s", s.Topic, s.Partition, what); s.First != client.TrimAll {
 			fmt.Fprintf(&b, " before offset %d", s.First)
@@ -162,7 +163,7 @@ func parseTrimTarget(topic string, partitions []string, offset, timestamp string
 	if at, isTime := strings.CutPrefix(offset, "@"); isTime { // as in rpk
 		timestamp = inUTC(at)
 	}
-	switch n, err := strconv.ParseUint(withoutCommas(offset), 10, 63); {
+	switch n, err := strconv.ParseUint(human.WithoutCommas(offset), 10, 63); {
 	case timestamp != "":
 		µs, err := parseWhen("--timestamp", timestamp, time.Now())
 		t.to = galgo.FromTimestamp(µs)

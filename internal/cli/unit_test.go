@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func runtimeVersion() string { return runtime.Version() }
@@ -34,7 +35,7 @@ func TestParseHeader(t *testing.T) {
 
 func TestDurations(t *testing.T) {
 	for µs, want := range map[uint64]string{0: "0s", 1_500_000: "1.5s", galgo.Never: "never", 1 << 60: "1152921504606846976µs"} {
-		if got := durationOf(µs); got != want {
+		if got := human.PlainDuration(µs); got != want {
 			t.Errorf("%d µs is %s, want %s", µs, got, want)
 		}
 	}

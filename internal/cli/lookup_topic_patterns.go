@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 // withTopicPatterns lets a command whose arguments are topics take patterns for them.
@@ -32,7 +33,7 @@ func withTopicPatterns(c *command) *command {
 			return err
 		}
 		topics = slices.Compact(slices.Sorted(slices.Values(topics)))
-		e.say("Reading %s; none that is created later is added.", count(uint64(len(topics)), "topic"))
+		e.say("Reading %s; none that is created later is added.", human.Count(uint64(len(topics)), "topic"))
 		return run(ctx, e, topics)
 	}
 	return withFlags(c, func(fs *flagSet) {

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/record"
 )
 
@@ -175,13 +176,13 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 		err = explainLargeBatch(failure, source.largest)
 	}
 	if err != nil && len(stored) > 0 {
-		err = fmt.Errorf("%w\n%s has stored %s of the input", err, common.Topic, count(stored.total(), "message"))
+		err = fmt.Errorf("%w\n%s has stored %s of the input", err, common.Topic, human.Count(stored.total(), "message"))
 	}
 	if err != nil {
 		return err
 	}
 	if emptyKeys > 0 {
-		e.say("The key is empty in %s. That is one key, for partitions and for compaction.", count(emptyKeys, "message"))
+		e.say("The key is empty in %s. That is one key, for partitions and for compaction.", human.Count(emptyKeys, "message"))
 	}
 	return stored.report(e, common.Topic, source.blank)
 }
@@ -228,7 +229,7 @@ func (all produced) report(e *env, topic string, blankLines uint64) error {
 		partitions = append(partitions, all[id])
 	}
 	if blankLines > 0 {
-		e.say("Skipped %s.", count(blankLines, "blank line"))
+		e.say("Skipped %s.", human.Count(blankLines, "blank line"))
 	}
 	switch total := all.total(); {
 	case e.globals.output == outputJSON:
@@ -236,7 +237,7 @@ func (all produced) report(e *env, topic string, blankLines uint64) error {
 	case total == 1:
 		e.say("Stored 1 message in %s, at offset %d of partition %d.", topic, partitions[0].First, partitions[0].Partition)
 	default:
-		e.say("Stored %s messages in %s.", withCommas(total), topic)
+		e.say("Stored %s messages in %s.", human.Number(total), topic)
 	}
 	return nil
 }

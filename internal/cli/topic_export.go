@@ -16,6 +16,7 @@ import (
 	"galgo/client"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/cli/input"
 )
 
@@ -75,7 +76,7 @@ func (f *exportFlags) run(ctx context.Context, e *env, args []string) error {
 			err = x.writeFile(ctx, file)
 		}
 		if err == nil {
-			e.say("The export is complete: %s of %s.", count(x.progress.done, "message"), count(uint64(len(x.plan.Partitions)), "partition"))
+			e.say("The export is complete: %s of %s.", human.Count(x.progress.done, "message"), human.Count(uint64(len(x.plan.Partitions)), "partition"))
 		}
 		return err
 	})
@@ -112,7 +113,7 @@ func (p partitionRef) extent(ctx context.Context, details client.Partition) (r o
 	case last.Unread() > 0 && first.Offset <= last.Offset:
 		return offsetRange{p.partition, first.Offset, last.Offset + 1, last.Time}, nil
 	case details.MessagesCount > 0:
-		return r, fmt.Errorf("partition %d has %s, but a poll returns no messages: try again, and see the server's log", p.partition, count(details.MessagesCount, "message"))
+		return r, fmt.Errorf("partition %d has %s, but a poll returns no messages: try again, and see the server's log", p.partition, human.Count(details.MessagesCount, "message"))
 	}
 	return offsetRange{Partition: p.partition, First: last.End, End: last.End}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/api/topicname"
+	"galgo/internal/cli/human"
 )
 
 // pausedTopicsNamed limits the topics that a line about paused retention names.
@@ -105,7 +106,7 @@ deleted then. Needs manage_servers.`,
 				case resumed == 0:
 					e.say("No retention was paused there.")
 				default:
-					e.say("Resumed the retention of %s.", count(uint64(resumed), "topic"))
+					e.say("Resumed the retention of %s.", human.Count(uint64(resumed), "topic"))
 				}
 				return printIfJSON(e, map[string]int{"resumed": resumed})
 			})
@@ -135,14 +136,14 @@ func (a *awaitedRestore) check(ctx context.Context, c *client.Client) (progress 
 
 func (a *awaitedRestore) sayDone(e *env) {
 	r := a.Restore
-	size := sizeOf(r.BytesTotal)
+	size := human.Size(r.BytesTotal)
 	if r.PointInTime { // The total is known before the messages are cut at that time.
 		size = "at most " + size
 	}
-	e.say("Restored %s: %s, %s, %s, in %v.", restoredPart(r), count(r.Topics, "topic"), count(r.Partitions, "partition"), size,
+	e.say("Restored %s: %s, %s, %s, in %v.", restoredPart(r), human.Count(r.Topics, "topic"), human.Count(r.Partitions, "partition"), size,
 		max(0, r.EndedAt.Sub(r.StartedAt)).Round(10*time.Millisecond))
 	if r.UsersSkipped > 0 {
-		e.say("Skipped %s of the backup whose name exists here. Those keep their passwords and permissions.", count(r.UsersSkipped, "user"))
+		e.say("Skipped %s of the backup whose name exists here. Those keep their passwords and permissions.", human.Count(r.UsersSkipped, "user"))
 	}
 	if r.Stream != "" {
 		e.say("Permissions on single streams and topics are not restored; galgo user grant gives them.")
@@ -165,14 +166,14 @@ func sayPaused(e *env, s *client.RestoreStatus) {
 			list += fmt.Sprintf(" and %d more", more)
 		}
 	}
-	e.say("Retention is paused for %s%s. Old messages stay until you run: galgo restore resume-retention", count(uint64(s.Paused), "restored topic"), list)
+	e.say("Retention is paused for %s%s. Old messages stay until you run: galgo restore resume-retention", human.Count(uint64(s.Paused), "restored topic"), list)
 }
 
 func describeRestore(r *client.Restore) string {
 	if r.PointInTime {
-		return fmt.Sprintf("%s up to %s from backup %s", restoredPart(r), dateOfTime(r.Time), r.Backup)
+		return fmt.Sprintf("%s up to %s from backup %s", restoredPart(r), human.DateOfTime(r.Time), r.Backup)
 	}
-	return fmt.Sprintf("%s from backup %s of %s", restoredPart(r), r.Backup, dateOfTime(r.Time))
+	return fmt.Sprintf("%s from backup %s of %s", restoredPart(r), r.Backup, human.DateOfTime(r.Time))
 }
 
 func restoredPart(r *client.Restore) string {
@@ -190,7 +191,7 @@ func restoredPart(r *client.Restore) string {
 }
 
 func restoreProgress(r *client.Restore) string {
-	text := fmt.Sprintf("%s, %s of %s", bytesOfTotal(r.BytesDone, r.BytesTotal), withCommas(r.PartitionsDone), count(r.Partitions, "partition"))
+	text := fmt.Sprintf("%s, %s of %s", human.Progress(r.BytesDone, r.BytesTotal), human.Number(r.PartitionsDone), human.Count(r.Partitions, "partition"))
 	if r.Delay != "" {
 		text += fmt.Sprintf("; %s waits, and keeps trying: %s", orElse(r.DelayedNode, "a node"), r.Delay)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"galgo/client"
 	"galgo/internal/api/when"
+	"galgo/internal/cli/human"
 	"galgo/internal/observe/problem"
 )
 
@@ -81,7 +82,7 @@ func statsTable(s client.Stats) table {
 	t.add("Kernel", s.KernelVersion)
 	t.add("Process ID", s.ProcessID)
 	t.add("Started", dateCell(s.StartTime))
-	t.add("Run time", dualCell{durationOf(s.RunTime), humanAge(s.RunTime / 1e6)})
+	t.add("Run time", dualCell{human.PlainDuration(s.RunTime), human.Age(s.RunTime / 1e6)})
 	t.add("Threads", numberCell(uint64(s.ThreadsCount)))
 	t.add(inPercent("CPU usage"), percentCell(s.CPUUsage))
 	t.add(inPercent("CPU usage of the machine"), percentCell(s.TotalCPUUsage))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/cli/human"
 	"galgo/internal/sys/clock"
 )
 
@@ -39,7 +40,7 @@ backups of a cluster that still uses it fail until galgo store init.` + storeSet
 			}
 			backups := slices.DeleteFunc(b.all, func(m archive.Manifest) bool { return m.ID.Series != id })
 			if len(backups) > 0 {
-				e.say("Series %v has %s. The newest is %s.", id, count(uint64(len(backups)), "backup"), backups[len(backups)-1].Describe())
+				e.say("Series %v has %s. The newest is %s.", id, human.Count(uint64(len(backups)), "backup"), backups[len(backups)-1].Describe())
 			}
 			if err := b.checkDeletion(ctx, id, withPinned); err != nil {
 				return err

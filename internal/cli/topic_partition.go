@@ -10,6 +10,7 @@ import (
 	"galgo/client"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 func partitionCommand() *command {
@@ -118,7 +119,7 @@ func partitionCreate(ctx context.Context, e *env, args []string) error {
 	if err != nil {
 		return err
 	}
-	done := "Topic %s of stream %s has " + count(uint64(n), "more partition") + "."
+	done := "Topic %s of stream %s has " + human.Count(uint64(n), "more partition") + "."
 	if n > 0 {
 		done += "\n" + keysMove
 	}
@@ -159,15 +160,15 @@ func lastPartitions(ctx context.Context, c *client.Client, stream, topic galgo.I
 	}
 	all := uint32(len(d.Partitions))
 	if n == 0 || n > all {
-		return "", usagef("COUNT %d: topic %s has %s; COUNT is how many of them to delete", n, argumentFor(topic), count(uint64(all), "partition"))
+		return "", usagef("COUNT %d: topic %s has %s; COUNT is how many of them to delete", n, argumentFor(topic), human.Count(uint64(all), "partition"))
 	}
 	var messages, size uint64
 	for _, p := range d.Partitions[all-n:] {
 		messages += p.MessagesCount
 		size += p.Size
 	}
-	return fmt.Sprintf("the last %d of %s of %s, %s: %s, %s", n, count(uint64(all), "partition"), topicIn(ctx, c, stream, d),
-		partitionRange(all-n, n), count(messages, "message"), sizeOf(size)), nil
+	return fmt.Sprintf("the last %d of %s of %s, %s: %s, %s", n, human.Count(uint64(all), "partition"), topicIn(ctx, c, stream, d),
+		partitionRange(all-n, n), human.Count(messages, "message"), human.Size(size)), nil
 }
 
 // partitionRange names n partitions from first on.
@@ -215,8 +216,8 @@ func oldestSegments(ctx context.Context, c *client.Client, stream, topic galgo.I
 	}
 	for _, p := range d.Partitions {
 		if p.ID == partition {
-			return fmt.Sprintf("up to %s, the oldest, of partition %d of %s, which has %s with %s, %s", count(uint64(n), "sealed segment"), partition,
-				topicIn(ctx, c, stream, d), count(uint64(p.SegmentsCount), "segment"), count(p.MessagesCount, "message"), sizeOf(p.Size)), nil
+			return fmt.Sprintf("up to %s, the oldest, of partition %d of %s, which has %s with %s, %s", human.Count(uint64(n), "sealed segment"), partition,
+				topicIn(ctx, c, stream, d), human.Count(uint64(p.SegmentsCount), "segment"), human.Count(p.MessagesCount, "message"), human.Size(p.Size)), nil
 		}
 	}
 	return "", partitionRef{c, stream, topic, partition}.noPartition(d.PartitionsCount)

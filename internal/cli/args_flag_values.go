@@ -6,6 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"galgo/internal/cli/human"
 )
 
 // flagError rewrites an error of the flag parser, which would name Go functions instead of the
@@ -54,4 +56,4 @@ func acceptCommas(fs *flagSet, name string) {
 
 type commaValue struct{ pflag.Value }
 
-func (v commaValue) Set(s string) error { return v.Value.Set(withoutCommas(s)) }
+func (v commaValue) Set(s string) error { return v.Value.Set(human.WithoutCommas(s)) }

@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
@@ -35,7 +36,7 @@ func isDuration(key string) bool {
 	return false
 }
 
-// printedExpiry parses the output of durationOf, in µs. It refuses other numbers without a unit: a
+// printedExpiry parses the output of human.PlainDuration, in µs. It refuses other numbers without a unit: a
 // user who writes 7 and means days would lose messages after 7 µs.
 func printedExpiry(text string) (µs uint64, ok bool) {
 	if strings.EqualFold(text, "never") || text == strconv.FormatUint(galgo.Never, 10) {
@@ -57,9 +58,9 @@ func shownOption(o galgo.Header) string {
 	case err == nil && n == galgo.ServerDefault && (key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize):
 		return "server_default"
 	case err == nil && isDuration(key):
-		return humanDuration(n)
+		return human.Duration(n)
 	case err == nil && (key == galgo.OptionMaxTopicSize || key == galgo.OptionSegmentSize || key == galgo.OptionSizeOfMessagesRequiredToSave):
-		return humanLimit(n)
+		return human.Limit(n)
 	}
 	return o.Value.String()
 }

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/api/position"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/search"
 )
 
@@ -62,7 +63,7 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 		return usagef("--since and --lines exclude each other")
 	}
 	if f.last > tailLastMax {
-		return usagef("--lines %d: want %s at most; --since has no limit", f.last, withCommas(tailLastMax))
+		return usagef("--lines %d: want %s at most; --since has no limit", f.last, human.Number(tailLastMax))
 	}
 	var since uint64
 	if f.since != "" {

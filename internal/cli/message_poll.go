@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/messageline"
 )
 
@@ -128,7 +129,7 @@ func (f *pollFlags) write(e *env, batches []*client.Batch) error {
 		if err := b.Verify(); err != nil {
 			return err
 		}
-		e.say("%s of partition %d, whose current offset is %d", count(uint64(b.Len()), "message"), b.PartitionID, b.CurrentOffset)
+		e.say("%s of partition %d, whose current offset is %d", human.Count(uint64(b.Len()), "message"), b.PartitionID, b.CurrentOffset)
 	}
 	if f.file != "" {
 		return writePayloads(f.file, batches)

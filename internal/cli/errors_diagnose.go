@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/observe/problem"
 )
 
@@ -62,7 +63,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 	}
 	if t, unknown := c.Transfers().Status(ctx); unknown == nil && t.Partitions > 0 {
 		return withHint(err, fmt.Sprintf("This node is catching up in %s, and serves no reads of those until it has copied the remaining %s. Use another node, or give all with --tcp-server-address A,B,C; galgo cluster status shows the progress.",
-			count(uint64(t.Partitions), "partition"), sizeOf(t.BytesLeft)))
+			human.Count(uint64(t.Partitions), "partition"), human.Size(t.BytesLeft)))
 	}
 	switch lines := problems.lines(); {
 	case isUnknownCommand(unlisted) || isStalled(unlisted):

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/cli/input"
 )
 
@@ -108,7 +109,7 @@ func (m *importer) open(ctx context.Context) error {
 		return err
 	}
 	if m.from != nil && len(m.from) != len(has.Partitions) {
-		return usagef("--from-offsets has %s, and the topic %s: give one offset per partition", count(uint64(len(m.from)), "offset"), count(uint64(len(has.Partitions)), "partition"))
+		return usagef("--from-offsets has %s, and the topic %s: give one offset per partition", human.Count(uint64(len(m.from)), "offset"), human.Count(uint64(len(has.Partitions)), "partition"))
 	}
 	ref, err := m.topic.client.FindTopicIn(ctx, m.topic.stream, m.topic.topic)
 	if err != nil {
@@ -222,12 +223,12 @@ func (m *importer) read(ctx context.Context, name string, from io.Reader) error 
 	}
 	sent := m.progress.done - m.passed
 	if _, final := errors.AsType[*hinted](err); final {
-		return fmt.Errorf("%w\nthis run has imported %s", err, count(sent, "message"))
+		return fmt.Errorf("%w\nthis run has imported %s", err, human.Count(sent, "message"))
 	} else if err != nil {
-		return fmt.Errorf("%w\nthis run has imported %s for certain; %s", err, count(sent, "message"), completion)
+		return fmt.Errorf("%w\nthis run has imported %s for certain; %s", err, human.Count(sent, "message"), completion)
 	}
 	if m.misplaced > 0 {
-		m.e.say("The topic's key hash (%v) chooses another partition for the keys of %s; --by-key places them by it.", m.keyHash, count(m.misplaced, "message"))
+		m.e.say("The topic's key hash (%v) chooses another partition for the keys of %s; --by-key places them by it.", m.keyHash, human.Count(m.misplaced, "message"))
 	}
 	return m.e.print(struct {
 		Imported uint64 `json:"messages_imported"`

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 // previewMessages is how many messages produce --dry-run prints.
@@ -45,7 +46,7 @@ func (f *produceFlags) preview(ctx context.Context, e *env, r galgo.Record, valu
 		err = e.print(map[string]any{"topic": r.Topic, "dry_run": true, "messages": total, "first": first}, t)
 	}
 	if err == nil {
-		e.say("The input has %s for %s. Nothing was sent.", count(total, "message"), escape.Text(r.Topic))
+		e.say("The input has %s for %s. Nothing was sent.", human.Count(total, "message"), escape.Text(r.Topic))
 	}
 	return err
 }

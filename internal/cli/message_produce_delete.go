@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 // A search for keys may read the whole topic, so it waits for more keys: up to deleteWait, and until they take deleteBytes.
@@ -46,7 +47,7 @@ func newKeyDeleter(ctx context.Context, e *env, c *client.Client, topic string) 
 			further += len(stored) - len(records)
 		}
 		if further > 0 {
-			e.say("Sent %s to reach keys in other partitions than the topic's key hash chooses.", count(uint64(further), "more tombstone"))
+			e.say("Sent %s to reach keys in other partitions than the topic's key hash chooses.", human.Count(uint64(further), "more tombstone"))
 		}
 	}()
 	return d

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 )
 
 // The protocol refuses a topic that is being restored with the code of a busy node, and the client then retries, or
@@ -53,7 +54,7 @@ func noteRestoring(e *env, topics ...namedTopic) {
 	case len(topics) == 1:
 		e.say("The topic %s is being restored from a backup, and lacks messages. %s", topics[0].fullName, hintRestoring)
 	case len(topics) > 1:
-		e.say("%s, such as %s, are being restored from a backup, and lack messages. %s", count(uint64(len(topics)), "topic"), topics[0].fullName, hintRestoring)
+		e.say("%s, such as %s, are being restored from a backup, and lack messages. %s", human.Count(uint64(len(topics)), "topic"), topics[0].fullName, hintRestoring)
 	}
 }
 

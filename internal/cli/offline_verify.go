@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/cli/inspect"
 	"galgo/internal/verify"
 )
@@ -54,7 +55,7 @@ func (e *env) printReport(r *verify.Report) error {
 		if d.Node != "" || d.Replicas == 0 {
 			owner = strings.TrimSpace(fmt.Sprint("node ", d.Replica, " ", escape.Text(d.Node)))
 		}
-		e.say("%s: %s, view %d, metadata up to op %d, %s, %s in %s", d.Name, owner, d.View, d.Op, count(uint64(d.Groups), "partition"), count(d.Messages, "message"), sizeOf(d.Bytes))
+		e.say("%s: %s, view %d, metadata up to op %d, %s, %s in %s", d.Name, owner, d.View, d.Op, human.Count(uint64(d.Groups), "partition"), human.Count(d.Messages, "message"), human.Size(d.Bytes))
 	}
 	t := table{{"Group", "Stream", "Topic", "Partition", "Op", "Held by", "Messages", dualCell{"Bytes", "Size"}, "Verdict"}}
 	for _, g := range r.Groups {
@@ -72,7 +73,7 @@ func (e *env) printReport(r *verify.Report) error {
 		e.say("Repaired: %s", escape.Text(m.String()))
 	}
 	if r.Elsewhere > 0 {
-		e.say("Not verified: %s that only other nodes have.", count(uint64(r.Elsewhere), "partition"))
+		e.say("Not verified: %s that only other nodes have.", human.Count(uint64(r.Elsewhere), "partition"))
 	}
 	if r.Sound {
 		e.say("Nothing is wrong.")

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/sys/clock"
 )
 
@@ -75,7 +76,7 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 			return withHint(err, w.hint)
 		case !away:
 			away = true
-			e.say("The cluster does not respond; trying again for %s.", humanAge(uint64(awaitOutageMax.Seconds())))
+			e.say("The cluster does not respond; trying again for %s.", human.Age(uint64(awaitOutageMax.Seconds())))
 		}
 		clock.Sleep(ctx, clock.System{}, awaitInterval)
 	}

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 // destructive adds the --yes flag to a command that deletes data, and passes its value to run.
@@ -80,7 +81,7 @@ func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done s
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeStream(ctx, c, stream)
 			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, escape.Text(d.Name),
-				count(uint64(d.TopicsCount), "topic"), count(d.MessagesCount, "message"), sizeOf(d.Size)), err
+				human.Count(uint64(d.TopicsCount), "topic"), human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := change(c, ctx, stream); err != nil {
@@ -101,7 +102,7 @@ func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, befor
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeTopic(ctx, c, stream, topic)
 			return fmt.Sprintf("%s%s: %s, %s, %s", before, topicIn(ctx, c, stream, d),
-				count(uint64(d.PartitionsCount), "partition"), count(d.MessagesCount, "message"), sizeOf(d.Size)), err
+				human.Count(uint64(d.PartitionsCount), "partition"), human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := change(c, ctx, stream, topic); err != nil {

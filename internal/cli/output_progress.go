@@ -3,6 +3,8 @@ package cli
 import (
 	"fmt"
 	"time"
+
+	"galgo/internal/cli/human"
 )
 
 const progressEvery = 2 * time.Second
@@ -22,9 +24,9 @@ func (p *progressLines) add(messages int) {
 		return
 	}
 	p.printedAt = time.Now()
-	amount := count(p.done, "message")
+	amount := human.Count(p.done, "message")
 	if p.total > 0 {
-		amount = fmt.Sprintf("%s of %s (%d %%)", withCommas(p.done), count(p.total, "message"), 100*p.done/p.total)
+		amount = fmt.Sprintf("%s of %s (%d %%)", human.Number(p.done), human.Count(p.total, "message"), 100*p.done/p.total)
 	}
 	p.e.say("%s: %s", p.verb, amount)
 }

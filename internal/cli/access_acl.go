@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cli/human"
 	"galgo/internal/metadata"
 )
 
@@ -151,7 +152,7 @@ func removeACLs(ctx context.Context, e *env, admin client.Admin, acls []client.A
 	if err != nil {
 		return err
 	}
-	e.say("Removed %s.", count(uint64(len(removed)), "ACL"))
+	e.say("Removed %s.", human.Count(uint64(len(removed)), "ACL"))
 	for _, a := range removed {
 		// The check fails where there is no single answer, as for all users.
 		d, err := admin.CheckAccess(ctx, client.AccessCheck{User: aclUser(a.Principal), Operation: a.Operation, Resource: a.Resource, Name: a.Name, Host: a.Host})

@@ -13,6 +13,7 @@ import (
 	"galgo/client"
 	"galgo/internal/api/topicname"
 	"galgo/internal/cli/dev"
+	"galgo/internal/cli/human"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/launch"
@@ -177,7 +178,7 @@ func createDevTopic(ctx context.Context, e *env, c *client.Client, t client.Kafk
 	}
 	has, err := c.FindTopic(ctx, t.Name)
 	if err == nil && t.Partitions != 0 && has.Partitions != t.Partitions {
-		e.say("The topic %s exists already, and keeps its %s.", t.Name, count(uint64(has.Partitions), "partition"))
+		e.say("The topic %s exists already, and keeps its %s.", t.Name, human.Count(uint64(has.Partitions), "partition"))
 	}
 	return err
 }

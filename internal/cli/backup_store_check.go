@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"galgo/internal/backup/archive"
+	"galgo/internal/cli/human"
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
@@ -116,7 +117,7 @@ func (c *storeCheck) probe(ctx context.Context, store objstore.Store) {
 	name, data := "galgo-check-"+rand.Text(), make([]byte, 1<<20)
 	rand.Read(data)
 	size := int64(len(data))
-	if !c.note("put", sizeOf(uint64(size)), store.Put(ctx, name, data)) {
+	if !c.note("put", human.Size(uint64(size)), store.Put(ctx, name, data)) {
 		return
 	}
 	got, err := store.Get(ctx, name, size)
@@ -159,5 +160,5 @@ func checkNewestBackup(ctx context.Context, store objstore.Store, keys *cipher.R
 	if err == nil && keys != nil && !series.Encrypted() {
 		err = fmt.Errorf("store.key_file is set, but the newest series, %v, is not encrypted; once every node has the key, galgo store init starts one that is", series.ID())
 	}
-	return fmt.Sprintf("%s; the newest is %v", count(uint64(len(all)), "backup"), newest.ID), err
+	return fmt.Sprintf("%s; the newest is %v", human.Count(uint64(len(all)), "backup"), newest.ID), err
 }

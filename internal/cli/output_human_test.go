@@ -8,22 +8,23 @@ import (
 
 	"galgo"
 	"galgo/internal/api/when"
+	"galgo/internal/cli/human"
 	"galgo/internal/metadata/schema"
 )
 
 func TestHumanReadableValuesRoundTrip(t *testing.T) {
 	for bytes, want := range map[uint64]string{galgo.Never: "unlimited", 10 << 30: "10 GiB", 1536 << 20: "1536 MiB", 5e9: "5 GB", 1<<30 + 1: "1073741825 B"} {
-		if back, _ := schema.ParseTopicSize(want); humanLimit(bytes) != want || back != bytes {
-			t.Errorf("%d bytes are %q and come back as %d, want %q", bytes, humanLimit(bytes), back, want)
+		if back, _ := schema.ParseTopicSize(want); human.Limit(bytes) != want || back != bytes {
+			t.Errorf("%d bytes are %q and come back as %d, want %q", bytes, human.Limit(bytes), back, want)
 		}
 	}
 	for µs, want := range map[uint64]string{7 * 86400e6: "7 days", 5400e6: "1 hour 30 minutes", 1_500_001: "1 second 500 ms 1 µs"} {
-		if back, _ := schema.ParseExpiry(want); humanDuration(µs) != want || back != µs {
-			t.Errorf("%d µs are %q and come back as %d, want %q", µs, humanDuration(µs), back, want)
+		if back, _ := schema.ParseExpiry(want); human.Duration(µs) != want || back != µs {
+			t.Errorf("%d µs are %q and come back as %d, want %q", µs, human.Duration(µs), back, want)
 		}
 	}
 	now := time.UnixMicro(someTime).Add(26 * time.Hour).In(time.FixedZone("east", 7200))
-	for _, printed := range []string{dateOf(someTime), when.Timestamp(someTime), humanAge(26*3600+61) + " ago"} {
+	for _, printed := range []string{human.Date(someTime), when.Timestamp(someTime), human.Age(26*3600+61) + " ago"} {
 		if back, err := parseWhen("time", printed, now); back != someTime {
 			t.Errorf("%q comes back as %d, %v", printed, back, err)
 		}

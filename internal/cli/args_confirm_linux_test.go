@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"galgo/client/clienttest"
+	"galgo/internal/cli/human"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -120,12 +121,12 @@ func TestInterruptedQuestion(t *testing.T) {
 
 func TestHumanReadableAmounts(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0 topics", 1: "1 topic", 999: "999 topics", 10_000: "10,000 topics", 1_234_567: "1,234,567 topics"} {
-		if got := count(n, "topic"); got != want {
+		if got := human.Count(n, "topic"); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}
 	for n, want := range map[uint64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 999_960: "1.0 MB", 1_234_567: "1.2 MB", 1<<64 - 1: "18.4 EB"} {
-		if got := sizeOf(n); got != want {
+		if got := human.Size(n); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}

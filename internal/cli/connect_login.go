@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/broker/auth"
+	"galgo/internal/cli/human"
 )
 
 const sessionTTL = 15 * time.Minute
@@ -80,7 +81,7 @@ func (s *profileSession) until() string {
 	if s.Expires.IsZero() {
 		return ""
 	}
-	return " until " + s.Expires.UTC().Format(dateLayout)
+	return " until " + s.Expires.UTC().Format(human.DateLayout)
 }
 
 func logout(ctx context.Context, e *env, _ []string) error {

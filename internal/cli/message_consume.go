@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
+	"galgo/internal/cli/human"
 	"galgo/internal/message/search"
 )
 
@@ -128,7 +129,7 @@ func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, e
 
 // place reads the value of --from or --to.
 func (f *consumeFlags) place(flag, text string) (client.Position, error) {
-	text = withoutCommas(strings.TrimSpace(text))
+	text = human.WithoutCommas(strings.TrimSpace(text))
 	switch strings.ToLower(text) {
 	case "start", "first", "beginning", "earliest", "oldest":
 		return client.Beginning(), nil

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/when"
+	"galgo/internal/cli/human"
 )
 
 // dualCell is a table cell with two forms. A terminal gets the human-readable form. A pipe gets the
@@ -15,11 +16,13 @@ type dualCell struct {
 	human string
 }
 
-func numberCell(n uint64) dualCell    { return dualCell{n, withCommas(n)} }
-func sizeCell(bytes uint64) dualCell  { return dualCell{bytes, sizeOf(bytes)} }
-func limitCell(bytes uint64) dualCell { return dualCell{limitOf(bytes), humanLimit(bytes)} }
-func durationCell(µs uint64) dualCell { return dualCell{durationOf(µs), humanDuration(µs)} }
-func percentCell(p float32) dualCell  { return dualCell{p, fmt.Sprintf("%.1f %%", p)} }
+func numberCell(n uint64) dualCell    { return dualCell{n, human.Number(n)} }
+func sizeCell(bytes uint64) dualCell  { return dualCell{bytes, human.Size(bytes)} }
+func limitCell(bytes uint64) dualCell { return dualCell{human.PlainLimit(bytes), human.Limit(bytes)} }
+func durationCell(µs uint64) dualCell {
+	return dualCell{human.PlainDuration(µs), human.Duration(µs)}
+}
+func percentCell(p float32) dualCell { return dualCell{p, fmt.Sprintf("%.1f %%", p)} }
 
 // inBytes and inPercent are column titles. Their plain form has the unit, which the plain values
 // lack.
@@ -27,7 +30,7 @@ func inBytes(title string) dualCell   { return dualCell{title + " (B)", title} }
 func inPercent(title string) dualCell { return dualCell{title + " (%)", title} }
 
 func dateCell(µs uint64) dualCell {
-	if date := dateOf(µs); date != when.Unset {
+	if date := human.Date(µs); date != when.Unset {
 		return dualCell{when.Timestamp(µs), date}
 	}
 	return dualCell{when.Unset, when.Unset}
@@ -39,9 +42,9 @@ func optionCell(o galgo.Header, remark string) dualCell {
 	switch n, err := o.Value.Uint64(); {
 	case err != nil:
 	case o.Key.String() == galgo.OptionMessageExpiry:
-		plain = durationOf(n)
+		plain = human.PlainDuration(n)
 	case o.Key.String() == galgo.OptionMaxTopicSize:
-		plain = limitOf(n)
+		plain = human.PlainLimit(n)
 	}
 	return dualCell{plain + remark, shownOption(o) + remark}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"galgo/internal/cli/human"
 	"galgo/internal/cli/input"
 	"galgo/internal/message/messageline"
 )
@@ -44,7 +45,7 @@ func (r *exportReader) each(do func(inputMessage) error) error {
 	case r.plan == nil && r.messages == 0:
 		return r.truncated("before its first line, or empty")
 	case r.plan != nil && !r.ended:
-		return r.truncated("after " + withCommas(r.messages) + " of " + count(r.messages+r.plan.left(), "message"))
+		return r.truncated("after " + human.Number(r.messages) + " of " + human.Count(r.messages+r.plan.left(), "message"))
 	}
 	return nil
 }
@@ -131,7 +132,7 @@ func (r *exportReader) mark(m exportMarker) error {
 	case m.Extended != nil:
 		return r.plan.extend(*m.Extended)
 	case r.plan.left() > 0:
-		return fmt.Errorf("the export reaches its end marker, but lacks %s; %s", count(r.plan.left(), "message"), hintEdited)
+		return fmt.Errorf("the export reaches its end marker, but lacks %s; %s", human.Count(r.plan.left(), "message"), hintEdited)
 	}
 	r.ended = true
 	return nil

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 )
 
 // ignoreUnsupported turns the error of a server that does not support a command into an empty
@@ -92,7 +93,7 @@ func offsetList(ctx context.Context, e *env, args []string) error {
 			t.add(o.Kind, o.Name, o.Partition, o.Stored, lagCell(client.Backlog{Lag: &o.Lag, AtMost: o.AtMost}), held)
 		}
 		if list.Omitted > 0 {
-			e.say("The server has left out %s.", count(uint64(list.Omitted), "more offset"))
+			e.say("The server has left out %s.", human.Count(uint64(list.Omitted), "more offset"))
 		}
 		return e.print(list.Offsets, t)
 	})
@@ -122,8 +123,8 @@ func deleteSegments(ctx context.Context, e *env, p partitionRef, n uint32) error
 	if messages > 0 {
 		deleted = max(deleted, 1)
 	}
-	e.say("Deleted %s with %s from partition %d of topic %s of stream %s. It has %s left, %s.", count(uint64(deleted), "segment"), count(messages, "message"),
-		p.partition, argumentFor(p.topic), argumentFor(p.stream), count(after.MessagesCount, "message"), sizeOf(after.Size))
+	e.say("Deleted %s with %s from partition %d of topic %s of stream %s. It has %s left, %s.", human.Count(uint64(deleted), "segment"), human.Count(messages, "message"),
+		p.partition, argumentFor(p.topic), argumentFor(p.stream), human.Count(after.MessagesCount, "message"), human.Size(after.Size))
 	switch {
 	case deleted >= n || after.MessagesCount == 0:
 	case after.SegmentsCount == 1:
