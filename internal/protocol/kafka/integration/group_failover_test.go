@@ -3,6 +3,8 @@ package integration
 import (
 	"context"
 	"fmt"
+	"net"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -25,6 +27,17 @@ type consumers struct {
 
 func (g *consumers) locked(f func()) { g.mu.Lock(); defer g.mu.Unlock(); f() }
 
+// dialRetriably reports a failed dial as a timeout, which franz-go retries. The client may ask the stopped node for the
+// coordinator. After a refused connection it would ask only once more, and if no coordinator is elected by then, a classic
+// member would give up its partitions although its session is alive.
+func dialRetriably(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, network, address)
+	if err != nil && ctx.Err() == nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
+	}
+	return conn, err
+}
+
 func (g *consumers) start(t *testing.T, n *kafkatest.Node, i int, options []kgo.Opt) {
 	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) {
@@ -33,7 +46,8 @@ func (g *consumers) start(t *testing.T, n *kafkatest.Node, i int, options []kgo.
 	}
 	client := n.Kafka(slices.Concat(options, []kgo.Opt{
 		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.AutoCommitInterval(100 * time.Millisecond), kgo.FetchMaxWait(200 * time.Millisecond),
-		kgo.AlwaysRetryEOF(), kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
+		kgo.AlwaysRetryEOF(), kgo.Dialer(dialRetriably),
+		kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
 	})...)
 	go func() {
 		for t.Context().Err() == nil {
