@@ -14,13 +14,13 @@ declare -A inputs=(
 	[openapi]='test/openapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
 	[console]='test/console internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
 	[chart]='dist/helm dist/kubernetes dist/image docs/operate/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
-		internal/config internal/node'
+		internal/config internal/node internal/testutil/subprocess'
 	[upgrade]='test/upgrade_* test/growth_test.go test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
 		dist/helm client/*.go internal/message/batch internal/cluster
 		internal/message/codec internal/engine internal/metadata internal/node internal/partition internal/replica
-		internal/shard internal/storage internal/vsr'
-	[kafka-clients]='test/clients internal/protocol/kafka'
-	[iggy-clients]='test/clients internal/protocol/iggy internal/protocol/transport internal/protocol/httpapi/iggyapi'
+		internal/shard internal/storage internal/vsr internal/testutil/subprocess'
+	[kafka-clients]='test/clients internal/testutil/subprocess internal/protocol/kafka'
+	[iggy-clients]='test/clients internal/testutil/subprocess internal/protocol/iggy internal/protocol/transport internal/protocol/httpapi/iggyapi'
 	[packages]='test/packages tools/pack cmd dist/galgo.* dist/cluster dist/image dist/package internal/cli/manual internal/config
 		client/example* README.md docs/start/install.md docs/guides/go-client.md'
 	[mutations]='internal test/*.go'

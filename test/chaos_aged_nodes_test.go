@@ -112,7 +112,8 @@ func (c *agedChaos) checkAlive() {
 			continue
 		}
 		select {
-		case err := <-s.exited:
+		case <-s.cmd.Done():
+			err := s.cmd.Wait()
 			s.cmd = nil
 			c.t.Fatalf("%s has ended by itself: %v\n%s", n.name, err, s.output.Bytes()[max(0, s.output.Len()-3000):])
 		default:

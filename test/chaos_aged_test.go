@@ -162,7 +162,7 @@ func (c *agedChaos) report(again string) {
 	for _, n := range c.nodes {
 		if s := c.f[n.machine]; s.cmd != nil {
 			s.cmd.Process.Signal(syscall.SIGQUIT)
-			s.signal(syscall.SIGCONT) // It may be paused.
+			s.cmd.End(syscall.SIGCONT) // It may be paused.
 		}
 	}
 	for _, n := range c.nodes {

@@ -289,7 +289,8 @@ func (c *growingChaos) review() {
 		}
 		c.measure(s)
 		select {
-		case err := <-s.exited:
+		case <-s.cmd.Done():
+			err := s.cmd.Wait()
 			s.cmd, c.present[i] = nil, false
 			if !c.mayLeave[i] || !strings.Contains(s.output.String(), "was removed") {
 				c.t.Errorf("node %d ended by itself: %v\n%s", i, err, s.output)

@@ -6,11 +6,12 @@ import (
 	"bytes"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"time"
+
+	"galgo/internal/testutil/subprocess"
 )
 
 // chaosPauseMin is the shortest pause that a node must detect: half of its election timeout.
@@ -48,7 +49,7 @@ func (c *chaos) freezeLong(first int) *fault {
 }
 
 // halt stops a process, and waits until none of its threads runs.
-func (c *chaos) halt(cmd *exec.Cmd) {
+func (c *chaos) halt(cmd *subprocess.Process) {
 	cmd.Process.Signal(syscall.SIGSTOP)
 	until(c.t, "the process stands still", func() bool {
 		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", cmd.Process.Pid))

@@ -21,6 +21,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli"
 	"galgo/internal/storage/disk"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -62,11 +63,11 @@ type chaos struct {
 	logs       []*bytes.Buffer
 
 	clients        *chaosLoad
-	frozen         [3]*exec.Cmd   // paused processes
-	pauses         int            // long ones
-	corruptedUnder [3]bool        // the disk was corrupted while this process ran
-	spots          []spot         // corrupt ranges that may not be repaired yet
-	corrupted      map[string]int // by kind
+	frozen         [3]*subprocess.Process // paused processes
+	pauses         int                    // long ones
+	corruptedUnder [3]bool                // the disk was corrupted while this process ran
+	spots          []spot                 // corrupt ranges that may not be repaired yet
+	corrupted      map[string]int         // by kind
 }
 
 // fault is a fault that lasts until heal is called.
@@ -488,7 +489,8 @@ func (c *chaos) checkAlive() {
 		}
 		c.measure(s)
 		select {
-		case err := <-s.exited:
+		case <-s.cmd.Done():
+			err := s.cmd.Wait()
 			s.cmd = nil
 			if excused := c.diskFaulty[i] && endedForDisk(err, s.output.String()) || c.corruptedUnder[i] && refusedToStart(err, s.output.String()); !excused {
 				c.t.Errorf("node %d ended by itself: %v\n%s", i, err, s.output)

@@ -17,6 +17,7 @@ import (
 	"galgo/client"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -47,8 +48,7 @@ func newFleetOn(t testing.TB, n *network, size int, env ...string) fleet {
 			s.address = s.host.ip + ":8090"
 		}
 		ip, port, _ := strings.Cut(s.address, ":")
-		node := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
-		env = append(env, node+"NAME=n"+fmt.Sprint(i), node+"IP="+ip, fmt.Sprintf("%sREPLICA_ID=%d", node, i), node+"PORTS_TCP="+port, node+"PORTS_TCP_REPLICA="+replicaPort)
+		env = append(env, subprocess.Member(i, fmt.Sprint("n", i), ip, map[string]string{"TCP": port, "TCP_REPLICA": replicaPort})...)
 		f = append(f, s)
 	}
 	for i, s := range f {

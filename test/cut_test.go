@@ -4,7 +4,6 @@ package test
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -13,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"galgo/internal/testutil/subprocess"
 )
 
 // otherBinary replaces this release in a cuttable cluster, to compare the two.
@@ -47,7 +48,7 @@ func newCuttableOn(t testing.TB, n *network, size int, env ...string) *cuttable 
 			kafka, http, admin = s.host.ip+":9092", s.host.ip+":3000", s.host.ip+":9600"
 		}
 		c.kafka, c.http, c.admin = append(c.kafka, kafka), append(c.http, http), append(c.admin, admin)
-		ports = append(ports, nodeSetting(i, "PORTS_KAFKA")+portOf(kafka), nodeSetting(i, "PORTS_HTTP")+portOf(http))
+		ports = append(ports, subprocess.MemberSetting(i, "PORTS_KAFKA")+portOf(kafka), subprocess.MemberSetting(i, "PORTS_HTTP")+portOf(http))
 	}
 	for i, s := range c.fleet {
 		s.binary = otherBinary
@@ -57,11 +58,6 @@ func newCuttableOn(t testing.TB, n *network, size int, env ...string) *cuttable 
 		c.addProxies()
 	}
 	return c
-}
-
-// nodeSetting returns the start of the variable that sets a field of a node in cluster.nodes.
-func nodeSetting(node int, field string) string {
-	return fmt.Sprintf("GALGO_CLUSTER_NODES_%d_%s=", node, field)
 }
 
 func portOf(address string) string { return address[strings.LastIndex(address, ":")+1:] }
@@ -76,7 +72,7 @@ func (c *cuttable) addProxies() {
 	}
 	for from, s := range c.fleet {
 		for to := range c.fleet {
-			setting := nodeSetting(to, "PORTS_TCP_REPLICA")
+			setting := subprocess.MemberSetting(to, "PORTS_TCP_REPLICA")
 			for i, v := range s.env {
 				if port, ok := strings.CutPrefix(v, setting); ok && to != from {
 					s.env[i] = setting + portOf(startProxy(c.t, "127.0.0.1:"+port, c.valves[[2]int{from, to}], c.valves[[2]int{to, from}]))

@@ -46,10 +46,8 @@ func (s crampedServer) readiness() string {
 
 func (s *server) mustRun() {
 	s.t.Helper()
-	select {
-	case err := <-s.exited:
-		s.t.Fatalf("the server has ended: %v\n%s", err, s.output)
-	default:
+	if s.cmd.Ended() {
+		s.t.Fatalf("the server has ended: %v\n%s", s.cmd.Wait(), s.output)
 	}
 }
 

@@ -89,7 +89,7 @@ func refusesToStart(s *server, text string, args ...string) {
 func endsWith(s *server, text string) {
 	s.t.Helper()
 	select {
-	case <-s.exited:
+	case <-s.cmd.Done():
 	case <-time.After(time.Minute):
 		s.t.Fatalf("the server goes on, and should end with %q", text)
 	}

@@ -19,10 +19,8 @@ func TestHangupReopensTheLog(t *testing.T) {
 	until(t, "the log file is moved", func() bool { return os.Rename(log, log+".1") == nil })
 	s.cmd.Process.Signal(syscall.SIGHUP)
 	until(t, "the signal is logged in a new file", func() bool {
-		select {
-		case err := <-s.exited:
-			t.Fatalf("the server has ended: %v", err)
-		default:
+		if s.cmd.Ended() {
+			t.Fatalf("the server has ended: %v", s.cmd.Wait())
 		}
 		text, _ := os.ReadFile(log)
 		return strings.Contains(string(text), "SIGHUP")

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -49,7 +50,7 @@ func TestSendsOverHTTPWhileNodesAreKilled(t *testing.T) {
 		h.addresses = append(h.addresses, freeAddress(t))
 		_, port, _ := strings.Cut(h.addresses[i], ":")
 		for _, s := range f {
-			s.env = append(s.env, "GALGO_HTTP_ENABLED=true", fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_HTTP=%s", i, port))
+			s.env = append(s.env, "GALGO_HTTP_ENABLED=true", subprocess.MemberSetting(i, "PORTS_HTTP")+port)
 		}
 	}
 	f.start()

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"galgo/internal/protocol/transport"
+	"galgo/internal/testutil/subprocess"
 )
 
 var apiServerPrograms = []string{"etcd", "kube-apiserver", "kubectl"}
@@ -120,9 +121,8 @@ func failOnAny(t *testing.T, errs ...error) {
 
 // daemon is a process that ends with its test. If the test fails, it shows the end of the log.
 type daemon struct {
-	cmd     *exec.Cmd
+	cmd     *subprocess.Process
 	logFile string
-	done    chan struct{}
 }
 
 func startDaemon(t *testing.T, network *namespace, cmd *exec.Cmd) *daemon {
@@ -131,12 +131,9 @@ func startDaemon(t *testing.T, network *namespace, cmd *exec.Cmd) *daemon {
 	failOnAny(t, err)
 	defer log.Close()
 	cmd.Stdout, cmd.Stderr = log, log
-	failOnAny(t, network.start(cmd))
-	d := &daemon{cmd, log.Name(), make(chan struct{})}
-	go func() { cmd.Wait(); close(d.done) }()
+	d := &daemon{network.launch(t, cmd), log.Name()}
 	t.Cleanup(func() {
-		cmd.Process.Kill()
-		<-d.done
+		d.cmd.Kill()
 		if text := d.log(); t.Failed() {
 			t.Logf("%s:\n%s", cmd.Args[0], text[max(0, len(text)-2000):])
 		}
@@ -149,18 +146,9 @@ func (d *daemon) log() string {
 	return string(text)
 }
 
-func (d *daemon) ended() bool {
-	select {
-	case <-d.done:
-		return true
-	default:
-		return false
-	}
-}
-
 func (d *daemon) mustRun(t *testing.T) {
 	t.Helper()
-	if d.ended() {
+	if d.cmd.Ended() {
 		t.Fatalf("%s has ended: %v", d.cmd.Args[0], d.cmd.ProcessState)
 	}
 }

@@ -262,7 +262,7 @@ func (k *kubelet) delete(pods ...*pod) {
 		failOnAny(k.t, p.cmd.Process.Signal(syscall.SIGTERM))
 	}
 	for _, p := range pods {
-		until(k.t, p.name+" ends", p.ended)
+		until(k.t, p.name+" ends", p.cmd.Ended)
 		if !p.cmd.ProcessState.Success() || strings.Contains(p.log(), "shutdown timed out") {
 			k.t.Fatalf("%s did not stop in order: %v", p.name, p.cmd.ProcessState)
 		}

@@ -63,7 +63,7 @@ func TestPods(t *testing.T) {
 	k.create(b)
 	k.publish()
 	k.start(b)
-	until(t, "an empty volume is refused", b.ended)
+	until(t, "an empty volume is refused", b.cmd.Ended)
 	if !strings.Contains(b.log(), "the data directory is empty") {
 		t.Fatal("the pod has ended for another reason")
 	}
@@ -114,7 +114,7 @@ func TestPodsOfTheChart(t *testing.T) {
 				k.create(p)
 				k.publish()
 				k.start(p)
-				until(t, "the empty volume is refused", func() bool { return p.ended() && strings.Contains(p.log(), "use --replace if it is lost") })
+				until(t, "the empty volume is refused", func() bool { return p.cmd.Ended() && strings.Contains(p.log(), "use --replace if it is lost") })
 				return
 			}
 			k.delete(k.pods...)
@@ -164,7 +164,7 @@ func TestPodsAreUpgradedAndScaled(t *testing.T) {
 	k.scale(values + " --set founders=3,nodes=2,allowFewerReplicas=true")
 	k.wantMessages(k.pods[1], 1)
 	k.start(founder)
-	until(t, "the volume of a removed node is refused", func() bool { return founder.ended() && strings.Contains(founder.log(), "was removed") })
+	until(t, "the volume of a removed node is refused", func() bool { return founder.cmd.Ended() && strings.Contains(founder.log(), "was removed") })
 	k.scale(values + " --set founders=3,nodes=3")
 	k.wantMessages(k.pods[2], 1)
 
@@ -194,7 +194,7 @@ func (k *kubelet) scale(values string) {
 	}
 	kept := min(len(before), len(k.pods))
 	for _, p := range before[kept:] {
-		until(k.t, p.name+" has stopped by itself", p.ended)
+		until(k.t, p.name+" has stopped by itself", p.cmd.Ended)
 	}
 	k.create(k.pods[kept:]...)
 	k.publish()

@@ -124,10 +124,12 @@ func (m *manyNodeCluster) join() {
 func (m *manyNodeCluster) endAll() {
 	for _, n := range m.nodes {
 		n.host.Down()
-		n.stop()
+		if n.running != nil {
+			n.running.BeginStop()
+		}
 	}
 	for _, n := range m.nodes {
-		if n.ended != nil {
+		if n.running != nil {
 			m.end(n)
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -67,12 +68,9 @@ func startInMemory(t *testing.T, program string, limit int) *server {
 	cmd.Env = slices.DeleteFunc(s.environment(), func(v string) bool { return strings.HasPrefix(v, "GALGO_WAL_") })
 	s.output = new(bytes.Buffer)
 	cmd.Stderr, cmd.SysProcAttr = s.output, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	exited := make(chan error, 1)
-	s.cmd, s.exited = cmd, exited
-	go func() { exited <- cmd.Wait(); close(exited) }()
+	var err error
+	s.cmd, err = subprocess.Start(cmd)
+	check(t, err)
 	s.await()
 	return s
 }

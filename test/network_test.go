@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"galgo/internal/testutil/subprocess"
 )
 
 // network is machines in network namespaces of their own. The clients have another one, with the
@@ -98,6 +100,21 @@ func (s *namespace) start(cmd *exec.Cmd) error {
 		return cmd.Start()
 	}
 	return s.inside(cmd.Start)
+}
+
+// launch is start for a process that the test watches and ends.
+func (s *namespace) launch(t testing.TB, cmd *exec.Cmd) (p *subprocess.Process) {
+	t.Helper()
+	start := func() (err error) {
+		p, err = subprocess.Start(cmd)
+		return err
+	}
+	if s == nil {
+		check(t, start())
+	} else {
+		check(t, s.inside(start))
+	}
+	return p
 }
 
 // output runs a process to its end, and returns all that it printed.

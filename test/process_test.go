@@ -33,11 +33,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"galgo/client"
 	"galgo/internal/cli"
 	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -97,17 +97,16 @@ type server struct {
 	dir     string
 	address string
 	env     []string
-	unset   string    // if not empty, the process gets no variable with this prefix
-	bare    bool      // It has the default settings, except for dir and env.
-	binary  string    // of the next start; "": this release
-	args    []string  // of the next start, after "server"
-	host    *host     // nil: this machine
-	device  *device   // nil: the process writes to ordinary files
-	tee     io.Writer // gets the output of all processes, if it is not nil
-	stderr  *os.File  // gets what the process logs instead, if it is not nil
-	cmd     *exec.Cmd
+	unset   string              // if not empty, the process gets no variable with this prefix
+	bare    bool                // It has the default settings, except for dir and env.
+	binary  string              // of the next start; "": this release
+	args    []string            // of the next start, after "server"
+	host    *host               // nil: this machine
+	device  *device             // nil: the process writes to ordinary files
+	tee     io.Writer           // gets the output of all processes, if it is not nil
+	stderr  *os.File            // gets what the process logs instead, if it is not nil
+	cmd     *subprocess.Process // nil while it is down
 	output  *bytes.Buffer
-	exited  <-chan error // closed when the process is gone
 }
 
 func newServer(t testing.TB, env ...string) *server {
@@ -142,27 +141,19 @@ func (s *server) start() {
 func (s *server) launch() {
 	s.t.Helper()
 	s.output = new(bytes.Buffer)
-	s.cmd = exec.Command(s.program(), append([]string{"server"}, s.args...)...)
-	s.cmd.Env = s.environment()
-	s.cmd.Stdout, s.cmd.Stderr = s.output, s.output
+	var output io.Writer = s.output
 	if s.tee != nil {
-		both := io.MultiWriter(s.output, s.tee)
-		s.cmd.Stdout, s.cmd.Stderr = both, both
+		output = io.MultiWriter(s.output, s.tee)
 	}
+	cmd := subprocess.Server(s.program(), s.environment(), output, s.args...)
 	if s.stderr != nil {
-		s.cmd.Stderr = s.stderr
+		cmd.Stderr = s.stderr
 	}
-	s.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	start := s.cmd.Start
+	var network *namespace
 	if s.host != nil {
-		start = func() error { return s.host.inside(s.cmd.Start) }
+		network = &s.host.namespace
 	}
-	if err := start(); err != nil {
-		s.t.Fatal(err)
-	}
-	exited := make(chan error, 1)
-	s.exited = exited
-	go func(cmd *exec.Cmd) { exited <- cmd.Wait(); close(exited) }(s.cmd)
+	s.cmd = network.launch(s.t, cmd)
 }
 
 // program is galgo, or this test program if the server has a device.
@@ -176,17 +167,8 @@ func (s *server) program() string {
 // await waits until the server answers.
 func (s *server) await() {
 	s.t.Helper()
-	for start := time.Now(); ; {
-		conn, err := s.connect(context.Background(), s.address)
-		if err == nil {
-			conn.Close()
-			return
-		}
-		select {
-		case err := <-s.exited:
-			s.t.Fatalf("server ended at start: %v\n%s", err, s.output)
-		case <-time.After(min(5*time.Millisecond+time.Since(start)/8, 100*time.Millisecond)):
-		}
+	if err := s.cmd.AwaitListener(context.Background(), s.address, s.connect); err != nil {
+		s.t.Fatalf("%v\n%s", err, s.output)
 	}
 }
 
@@ -195,8 +177,7 @@ func (s *server) connect(ctx context.Context, address string) (net.Conn, error) 
 	if s.host != nil {
 		return s.host.net.dial(ctx, address)
 	}
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", address)
+	return subprocess.Dial(ctx, address)
 }
 
 // environment configures a server for this directory and address.
@@ -232,17 +213,16 @@ func run(t testing.TB, env []string, args ...string) (output string, status int)
 
 // kill ends the process at once, as a crash does, and waits until it is gone.
 func (s *server) kill() {
-	s.signal(syscall.SIGKILL)
+	s.cmd.Kill()
 	s.cmd = nil
 }
 
 // stop ends the process in order and returns its exit status.
 func (s *server) stop() int {
 	s.t.Helper()
-	cmd := s.cmd
-	s.signal(syscall.SIGTERM)
+	status := s.cmd.End(syscall.SIGTERM)
 	s.cmd = nil
-	return cmd.ProcessState.ExitCode()
+	return status
 }
 
 // peakMemory is the largest resident memory of a process so far, in bytes; 0 if it has ended.
@@ -252,12 +232,6 @@ func peakMemory(pid int) (bytes int) {
 		fmt.Sscan(field, &bytes)
 	}
 	return bytes << 10
-}
-
-func (s *server) signal(sig syscall.Signal) {
-	s.cmd.Process.Signal(sig)
-	for range s.exited {
-	}
 }
 
 func (s *server) dial(opts ...client.Option) *client.Client {

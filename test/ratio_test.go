@@ -24,6 +24,7 @@ import (
 	"galgo/client"
 	"galgo/internal/message/batch"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/subprocess"
 )
 
 // These benchmarks compare galgo with the bare disk and network of the same machine. They measure both
@@ -126,7 +127,7 @@ func fillThousandPartitions(b *testing.B, c *client.Client) {
 }
 
 // idle is the CPU time of processes without requests, in percent of a core.
-func idle(b *testing.B, span time.Duration, processes ...*exec.Cmd) []float64 {
+func idle(b *testing.B, span time.Duration, processes ...*subprocess.Process) []float64 {
 	b.Helper()
 	const settling = 3 * time.Second
 	time.Sleep(settling) // what the load left behind is done
@@ -145,27 +146,21 @@ func idle(b *testing.B, span time.Duration, processes ...*exec.Cmd) []float64 {
 type benchProcess struct {
 	dir     string
 	address string
-	cmd     *exec.Cmd
+	cmd     *subprocess.Process
 	clients []*client.Client
 }
 
 func benchServer(b *testing.B, env ...string) *benchProcess {
 	b.Helper()
 	s := &benchProcess{dir: filepath.Join(b.TempDir(), "data"), address: freeAddress(b)}
-	s.cmd = exec.Command(binary, "server")
-	s.cmd.Env = append(os.Environ(), append([]string{"GALGO_SYSTEM_PATH=" + s.dir, "GALGO_TCP_ADDRESS=" + s.address, "GALGO_DISPLAY_CONFIG=false",
+	env = append(os.Environ(), append([]string{"GALGO_SYSTEM_PATH=" + s.dir, "GALGO_TCP_ADDRESS=" + s.address, "GALGO_DISPLAY_CONFIG=false",
 		"GALGO_QUIC_ENABLED=false", "GALGO_WEBSOCKET_ENABLED=false"}, env...)...)
-	if err := s.cmd.Start(); err != nil {
-		b.Fatal(err)
-	}
+	var err error
+	s.cmd, err = subprocess.Start(subprocess.Server(binary, env, nil))
+	check(b, err)
 	b.Cleanup(s.kill)
-	for {
-		if conn, err := net.Dial("tcp", s.address); err == nil {
-			conn.Close()
-			return s
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	check(b, s.cmd.AwaitListener(b.Context(), s.address, subprocess.Dial))
+	return s
 }
 
 func (s *benchProcess) kill() {
@@ -173,11 +168,7 @@ func (s *benchProcess) kill() {
 		c.Close()
 	}
 	s.clients = nil
-	if s.cmd != nil {
-		s.cmd.Process.Kill()
-		s.cmd.Wait()
-		s.cmd = nil
-	}
+	s.cmd.Kill()
 }
 
 func (s *benchProcess) connect(b *testing.B) *client.Client {
@@ -191,7 +182,7 @@ func (s *benchProcess) connect(b *testing.B) *client.Client {
 }
 
 // cpuTime is the user and system time of a process.
-func cpuTime(b *testing.B, process *exec.Cmd) time.Duration {
+func cpuTime(b *testing.B, process *subprocess.Process) time.Duration {
 	b.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", process.Process.Pid))
 	if err != nil {

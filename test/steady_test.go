@@ -18,6 +18,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/internal/testutil/subprocess"
 )
 
 const (
@@ -73,7 +75,7 @@ func runSteadyLoad(b *testing.B, period time.Duration) (all []steadyFigures) {
 	for i := range 3 {
 		l.addresses = append(l.addresses, freeAddress(b))
 		_, port, _ := strings.Cut(l.addresses[i], ":")
-		env = append(env, fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_KAFKA=%s", i, port))
+		env = append(env, subprocess.MemberSetting(i, "PORTS_KAFKA")+port)
 	}
 	f := newFleet(b, 3, env...)
 	for i, s := range f {

@@ -18,6 +18,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testutil/subprocess"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -48,7 +49,7 @@ func newRelease(t *testing.T, size int) *release {
 	for i := range size {
 		r.kafka = append(r.kafka, freeAddress(t))
 		if _, port, _ := strings.Cut(r.kafka[i], ":"); size > 1 {
-			env = append(env, fmt.Sprintf("GALGO_CLUSTER_NODES_%d_PORTS_KAFKA=%s", i, port))
+			env = append(env, subprocess.MemberSetting(i, "PORTS_KAFKA")+port)
 		}
 	}
 	for i, s := range r.fleet {
@@ -250,7 +251,7 @@ func TestRollingUpgrade(t *testing.T) {
 	last.stop()
 	earlier(2)
 	last.launch()
-	if err := <-last.exited; err == nil {
+	if err := last.cmd.Wait(); err == nil {
 		t.Errorf("the earlier release has run on a directory of level 3:\n%s", last.output)
 	}
 	use(2, "")

@@ -190,10 +190,8 @@ func TestNoVoteWithoutADurableSuperblock(t *testing.T) {
 			t.Fatalf("view %d has begun with the vote of a node that can forget it", p.LogView)
 		}
 		for _, s := range []*server{mute, other} {
-			select {
-			case err := <-s.exited:
-				t.Fatalf("a survivor has ended: %v\n%s", err, s.output)
-			default:
+			if s.cmd.Ended() {
+				t.Fatalf("a survivor has ended: %v\n%s", s.cmd.Wait(), s.output)
 			}
 		}
 		return ok && p.View > wants.View && said[(old+1)%3].says(attempts)

@@ -46,7 +46,7 @@ func withGrowing(t *testing.T, size int, test func(*testing.T, growing)) {
 		}
 		defer func() {
 			for _, n := range g.nodes {
-				if n.ended != nil {
+				if n.running != nil {
 					g.end(n)
 				}
 			}

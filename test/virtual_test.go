@@ -22,6 +22,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/inprocess"
 	"galgo/internal/testutil/memnet"
 	"galgo/internal/testutil/testenv"
 )
@@ -58,9 +59,7 @@ type virtualNode struct {
 	network node.Network // if set, a wrapper of host
 	name    string
 	disk    *memdisk.Disk
-	stop    context.CancelFunc
-	ready   chan struct{}
-	ended   chan error // nil while it is down
+	running *inprocess.Node // nil while it is down
 }
 
 func newVirtual(t *testing.T, seed uint64, size int) *virtual {
@@ -92,23 +91,15 @@ func (v *virtual) say(format string, args ...any) {
 
 func (v *virtual) start(i int) {
 	n := v.nodes[i]
-	ctx, stop := context.WithCancel(context.Background())
-	ended, ready := make(chan error, 1), make(chan struct{})
-	n.stop, n.ended, n.ready = stop, ended, ready
-	o := node.Options{
-		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), PasswordCost: auth.CheapParams(), Version: "1.0.0", Ready: func(*node.Node) { close(ready) },
-	}
-	go func() { ended <- node.Run(ctx, o) }()
+	n.running = inprocess.Launch(node.Options{
+		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), PasswordCost: auth.CheapParams(), Version: "1.0.0",
+	})
 }
 
 // serves waits until clients can connect to a node.
 func (v *virtual) serves(i int) {
 	v.t.Helper()
-	select {
-	case <-v.nodes[i].ready:
-	case err := <-v.nodes[i].ended:
-		v.t.Fatalf("%s does not start: %v", v.nodes[i].name, err)
-	}
+	v.nodes[i].running.Await(v.t)
 }
 
 // down ends a node at once. The function next turns the current disk into the disk of the next start.
@@ -121,10 +112,9 @@ func (v *virtual) down(i int, next func(*memdisk.Disk) *memdisk.Disk) {
 
 // end stops a node, and waits until all its goroutines have ended.
 func (v *virtual) end(n *virtualNode) error {
-	n.stop()
-	err := <-n.ended
+	err := n.running.Stop()
 	n.host.Down() // again, for connections that it has opened meanwhile
-	n.ended = nil
+	n.running = nil
 	return err
 }
 
@@ -314,7 +304,7 @@ func trouble(t *testing.T, seed uint64, size int) {
 	v := newVirtual(t, seed, size)
 	defer func() {
 		for _, n := range v.nodes {
-			if n.ended != nil {
+			if n.running != nil {
 				v.end(n)
 			}
 		}
@@ -435,7 +425,7 @@ func TestMembersOfADeadNode(t *testing.T) {
 		for i := range v.nodes {
 			v.start(i)
 			defer func() {
-				if v.nodes[i].ended != nil {
+				if v.nodes[i].running != nil {
 					v.end(v.nodes[i])
 				}
 			}()

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"context"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -10,35 +8,19 @@ import (
 	"galgo/client"
 	"galgo/client/clienttest"
 	"galgo/internal/api/adminapi"
-	"galgo/internal/broker/auth"
-	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/testutil/inprocess"
 )
 
 // startWith runs a node with changed options until the test ends, and returns its address.
 func startWith(t *testing.T, change func(*node.Options)) string {
 	t.Helper()
-	ready := make(chan string, 1)
-	o := node.Options{Config: config.Default(), Extras: extras.All(), PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.DiscardHandler), Ready: func(n *node.Node) { ready <- n.Addr().String() }}
-	o.Config.System.Path, o.Config.WAL.FileSize = t.TempDir(), 1<<20
-	o.Config.Root = config.Root{Username: "iggy", Password: "iggy"}
-	o.Config.TakeFreePorts()
+	o := inprocess.Options(t)
+	o.Extras = extras.All()
 	change(&o)
-	ctx, stop := context.WithCancel(context.Background())
-	go func() {
-		defer close(ready)
-		if err := node.Run(ctx, o); err != nil {
-			t.Error(err)
-		}
-	}()
-	t.Cleanup(func() { stop(); <-ready })
-	addr, ok := <-ready
-	if !ok {
-		t.FailNow()
-	}
-	return addr
+	return inprocess.Start(t, o).Addr().String()
 }
 
 func TestWrongSideOfTLSIsNamed(t *testing.T) {

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"context"
 	"io"
 	"io/fs"
 	"log/slog"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,12 +12,11 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/node"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
+	"galgo/internal/testutil/inprocess"
 )
 
 // fill runs a node on a new data directory, runs galgo with each line, and stops the node. It returns
@@ -31,36 +28,18 @@ func fill(t *testing.T, lines ...string) string {
 
 func fillWith(t *testing.T, keys config.Encryption, lines ...string) string {
 	t.Helper()
-	c := config.Default()
-	c.System.Encryption = keys
-	c.System.Path = t.TempDir()
-	c.TakeFreePorts()
-	c.WAL.FileSize = 1 << 20
-	c.Root = config.Root{Username: "iggy", Password: "iggy"}
-	ctx, stop := context.WithCancel(context.Background())
-	ready, ended := make(chan net.Addr, 1), make(chan error, 1)
-	go func() {
-		ended <- node.Run(ctx, node.Options{
-			Config: c, PasswordCost: auth.CheapParams(), Version: "0.0.0", Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
-			Ready: func(n *node.Node) { ready <- n.Addr() },
-		})
-	}()
-	var addr net.Addr
-	select {
-	case addr = <-ready:
-	case err := <-ended:
-		t.Fatalf("node: %v", err)
-	}
+	o := inprocess.Options(t)
+	o.Config.System.Encryption, o.Log = keys, slog.New(slog.NewTextHandler(io.Discard, nil))
+	n := inprocess.Start(t, o)
 	for _, line := range lines {
-		if r := run(strings.Fields(line), []string{"GALGO_ADDRESS=" + addr.String()}, ""); r.status != 0 {
+		if r := run(strings.Fields(line), []string{"GALGO_ADDRESS=" + n.Addr().String()}, ""); r.status != 0 {
 			t.Errorf("galgo %s: exit %d: %s", line, r.status, r.stderr)
 		}
 	}
-	stop()
-	if err := <-ended; err != nil {
+	if err := n.Stop(); err != nil {
 		t.Fatalf("node: %v", err)
 	}
-	return c.System.Path
+	return o.Config.System.Path
 }
 
 var someWork = []string{

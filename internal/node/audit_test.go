@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -22,6 +21,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/node"
 	"galgo/internal/observe/logging"
+	"galgo/internal/testutil/inprocess"
 )
 
 // auditedNode is a node that logs at the level error. Kafka's clients act as the user ann, who has no rights.
@@ -67,17 +67,8 @@ func startAudited(t *testing.T) *auditedNode {
 	c.WAL.FileSize, c.WAL.Limit, c.Kafka.AnonymousUser = 4<<20, 32<<20, "ann"
 	logs, err := logging.New(c.System.Logging, c.System.Path, n, nil)
 	n.must(err)
-	ctx, stop := context.WithCancel(context.Background())
-	ready := make(chan config.Bound)
-	var running sync.WaitGroup
-	running.Go(func() {
-		defer close(ready)
-		if err := node.Run(ctx, node.Options{Config: c, Log: logs.Logger(), PasswordCost: auth.CheapParams(), Ready: func(n *node.Node) { ready <- n.Bound() }}); err != nil {
-			t.Error(err)
-		}
-	})
-	t.Cleanup(func() { stop(); running.Wait() })
-	n.bound = <-ready
+	n.bound = inprocess.Start(t, node.Options{Config: c, Log: logs.Logger(), PasswordCost: auth.CheapParams()}).Bound()
+	ctx := t.Context()
 	n.root = n.dial("iggy", "iggy")
 	_, err = n.root.CreateUser(ctx, client.UserSpec{Name: "ann", Password: "xyzzy"})
 	n.must(err)

@@ -6,18 +6,16 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"galgo"
 	"galgo/client"
 	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/subprocess"
 )
 
 // cluster is one galgo server or several.
@@ -31,15 +29,15 @@ type cluster struct {
 type node struct {
 	name  string
 	log   string
-	ports map[string]int // keyed by the name of the port in the configuration
+	ports map[string]string // keyed by the name of the port in the configuration
 	env   []string
-	cmd   *exec.Cmd
+	cmd   *subprocess.Process // of the last start
 }
 
 // portOf names the port of each transport.
 var portOf = map[string]string{"tcp": "TCP", "tls": "TCP", "ws": "WEBSOCKET", "wss": "WEBSOCKET", "quic": "QUIC", "http": "HTTP", "sasl": "KAFKA", "sasl-tls": "KAFKA"}
 
-func (n *node) address(transport string) string { return freeport.Loopback(n.ports[portOf[transport]]) }
+func (n *node) address(transport string) string { return "127.0.0.1:" + n.ports[portOf[transport]] }
 
 // startCluster starts nodes with their data below dir. The port of a TLS transport accepts
 // only TLS. The settings are further variables of each node.
@@ -53,17 +51,15 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		env = append(env, "GALGO_"+section+"_SELF_SIGNED=false", "GALGO_"+section+"_CERT_FILE="+a.certificate, "GALGO_"+section+"_KEY_FILE="+a.key)
 	}
 	for i := range size {
-		n := &node{name: fmt.Sprint("node-", i), ports: map[string]int{}}
-		key := fmt.Sprintf("GALGO_CLUSTER_NODES_%d_", i)
-		env = append(env, key+"NAME="+n.name, key+"IP=127.0.0.1", fmt.Sprint(key, "REPLICA_ID=", i))
+		n := &node{name: fmt.Sprint("node-", i), ports: map[string]string{}}
 		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "KAFKA", "TCP_REPLICA"} {
 			free, err := freeport.Take(1)
 			if err != nil {
 				return nil, err
 			}
-			n.ports[port] = free[0]
-			env = append(env, fmt.Sprint(key, "PORTS_", port, "=", free[0]))
+			n.ports[port] = fmt.Sprint(free[0])
 		}
+		env = append(env, subprocess.Member(i, n.name, "127.0.0.1", n.ports)...)
 		c.nodes = append(c.nodes, n)
 	}
 	for i, n := range c.nodes {
@@ -131,30 +127,23 @@ func (c *cluster) start(n *node) error {
 		return err
 	}
 	defer log.Close() // the process has its own
-	n.cmd = exec.Command(c.program, "server")
-	n.cmd.Env, n.cmd.Stdout, n.cmd.Stderr = n.env, log, log
-	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	return n.cmd.Start()
+	n.cmd, err = subprocess.Start(subprocess.Server(c.program, n.env, log))
+	return err
 }
 
 // kill ends the process as a crash does.
 func (n *node) kill() {
 	if n.cmd != nil {
-		n.cmd.Process.Kill()
-		n.cmd.Wait()
-		n.cmd = nil
+		n.cmd.Kill()
 	}
 }
 
 // serves waits until the node accepts connections.
 func (n *node) serves(ctx context.Context) error {
-	return until(ctx, n.name+" accepts connections", func() bool {
-		conn, err := net.Dial("tcp", n.address("tcp"))
-		if err == nil {
-			conn.Close()
-		}
-		return err == nil
-	})
+	if err := n.cmd.AwaitListener(ctx, n.address("tcp"), subprocess.Dial); err != nil {
+		return fmt.Errorf("%s: %w", n.name, err)
+	}
+	return nil
 }
 
 // metadata selects the metadata group where a topic name is expected.

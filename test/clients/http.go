@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -84,7 +85,7 @@ func (s *scene) loseResponse(ctx context.Context) ([]remark, error) {
 		}
 		forward.ServeHTTP(w, r)
 	}))
-	s.first = &node{ports: map[string]int{"HTTP": proxy.Listener.Addr().(*net.TCPAddr).Port}}
+	s.first = &node{ports: map[string]string{"HTTP": fmt.Sprint(proxy.Listener.Addr().(*net.TCPAddr).Port)}}
 	_, err = s.ask(ctx, "feed")
 	proxy.Close()
 	if err := errors.Join(err, cut); err != nil {

@@ -1,4 +1,4 @@
-// Package apitest runs real nodes inside a test process, and sends them HTTP requests.
+// Package apitest sends HTTP requests to nodes that it starts with package inprocess.
 package apitest
 
 import (
@@ -9,8 +9,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"galgo/client"
@@ -19,7 +19,7 @@ import (
 	"galgo/internal/node"
 	"galgo/internal/node/extras"
 	"galgo/internal/storage/disk"
-	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/inprocess"
 )
 
 // Node is a running node, as one user sees it.
@@ -47,66 +47,65 @@ func Start(t testing.TB, change ...func(*config.Config)) *Node {
 // StartOn is Start with a disk of the caller, or with a temporary directory if that is nil.
 func StartOn(t testing.TB, d disk.Disk, change ...func(*config.Config)) *Node {
 	t.Helper()
-	return launch(t, d, change)().SignIn(auth.WellKnown, auth.WellKnown)
+	return wrap(t, inprocess.Start(t, options(t, d, change))).SignIn(auth.WellKnown, auth.WellKnown)
 }
 
 // Launch is Start without a login, for a node that plain HTTP cannot reach.
-func Launch(t testing.TB, change ...func(*config.Config)) *Node { return launch(t, nil, change)() }
+func Launch(t testing.TB, change ...func(*config.Config)) *Node {
+	t.Helper()
+	return wrap(t, inprocess.Start(t, options(t, nil, change)))
+}
 
-// StartCluster runs three nodes until the test ends. All carry the token of one login.
+// StartCluster is StartMembers for three nodes without ports for Kafka's protocol.
 func StartCluster(t testing.TB, change ...func(*config.Config)) []*Node {
 	t.Helper()
-	ports, err := freeport.Take(9)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var members []config.Node
-	for i := range 3 {
-		p := ports[3*i:]
-		members = append(members, config.Node{Name: fmt.Sprint("node-", i), IP: "127.0.0.1", ReplicaID: i, Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2]}})
-	}
-	var starting []func() *Node
+	members := inprocess.Members(t, "node-0", "node-1", "node-2")
 	for i := range members {
-		member := func(c *config.Config) { c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, members, i }
-		starting = append(starting, launch(t, nil, append([]func(*config.Config){member}, change...)))
+		members[i].Ports.Kafka = 0
 	}
-	nodes := []*Node{starting[0]().SignIn(auth.WellKnown, auth.WellKnown)}
-	for _, ready := range starting[1:] {
-		nodes = append(nodes, ready().With(nodes[0].Token))
+	return StartMembers(t, members, change...)
+}
+
+// StartMembers runs a cluster until the test ends. All nodes carry the token of one login.
+func StartMembers(t testing.TB, members []config.Node, change ...func(*config.Config)) []*Node {
+	t.Helper()
+	nodes := LaunchMembers(t, members, change...)
+	token := nodes[0].SignIn(auth.WellKnown, auth.WellKnown).Token
+	for _, n := range nodes {
+		n.Token = token
 	}
 	return nodes
 }
 
-// launch starts a node, and returns a function that waits until it serves.
-func launch(t testing.TB, d disk.Disk, changes []func(*config.Config)) func() *Node {
-	c := config.Default()
-	c.System.Path = t.TempDir()
-	c.TakeFreePorts()
-	c.QUIC.Enabled, c.WebSocket.Enabled = false, false
-	c.Root.Username, c.Root.Password = auth.WellKnown, auth.WellKnown
-	c.WAL.FileSize, c.WAL.Limit = 1<<20, 32<<20
+// LaunchMembers is StartMembers without a login.
+func LaunchMembers(t testing.TB, members []config.Node, change ...func(*config.Config)) (nodes []*Node) {
+	t.Helper()
+	var all []node.Options
+	for i := range members {
+		member := func(c *config.Config) {
+			c.Cluster.Enabled, c.Cluster.Nodes, c.Cluster.ReplicaID = true, slices.Clone(members), i
+		}
+		all = append(all, options(t, nil, append([]func(*config.Config){member}, change...)))
+	}
+	for _, n := range inprocess.StartCluster(t, all...) {
+		nodes = append(nodes, wrap(t, n))
+	}
+	return nodes
+}
+
+func options(t testing.TB, d disk.Disk, changes []func(*config.Config)) node.Options {
+	o := inprocess.Options(t)
+	o.Disk, o.Extras, o.Version = d, extras.All(), "0.0.0-test"
+	o.Log = slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
+	o.Config.QUIC.Enabled, o.Config.WebSocket.Enabled, o.Config.WAL.Limit = false, false, 32<<20
 	for _, change := range changes {
-		change(&c)
+		change(&o.Config)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ready := make(chan *node.Node, 1)
-	var running sync.WaitGroup
-	running.Go(func() {
-		defer close(ready)
-		log := slog.New(warningsOnly{slog.NewTextHandler(t.Output(), nil)})
-		if err := node.Run(ctx, node.Options{Config: c, Log: log, Disk: d, Extras: extras.All(), PasswordCost: auth.CheapParams(), Version: "0.0.0-test", Ready: func(n *node.Node) { ready <- n }}); err != nil {
-			t.Errorf("the node ended: %v", err)
-		}
-	})
-	stop := func() { cancel(); running.Wait() }
-	t.Cleanup(stop)
-	return func() *Node {
-		n, ok := <-ready
-		if !ok {
-			t.FailNow()
-		}
-		return &Node{URL: "http://" + n.Bound().HTTP, Node: n, Stop: stop, t: t}
-	}
+	return o
+}
+
+func wrap(t testing.TB, n *inprocess.Node) *Node {
+	return &Node{URL: "http://" + n.Bound().HTTP, Node: n.Node, Stop: func() { n.Stop() }, t: t}
 }
 
 // With returns the node with another token; "" sends no credentials.

@@ -13,20 +13,16 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/inprocess"
 	"galgo/internal/testutil/testenv"
 )
 
 // startAtNewPorts runs a cluster of one node from a directory.
 func startAtNewPorts(t *testing.T, dir string) *kafkatest.Node {
-	p, err := freeport.Take(4)
-	if err != nil {
-		t.Fatal(err)
-	}
 	return kafkatest.Start(t, func(c *config.Config) {
 		c.System.Path, c.Cluster.Enabled, c.Cluster.ReplicaID = dir, true, 0
 		c.Cluster.Auth.Enabled, c.Cluster.Auth.SharedSecret = true, strings.Repeat("s", 32)
-		c.Cluster.Nodes = []config.Node{{Name: "moving", IP: "127.0.0.1", Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2], Kafka: p[3]}}}
+		c.Cluster.Nodes = inprocess.Members(t, "moving")
 	})
 }
 

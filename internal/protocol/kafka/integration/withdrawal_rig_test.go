@@ -25,7 +25,7 @@ import (
 	"galgo/internal/protocol/iggy/classic"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/kafka/kafkatest"
-	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/inprocess"
 )
 
 // securedCluster has three nodes that accept every kind of credential.
@@ -36,19 +36,14 @@ type securedCluster struct {
 	dir     string
 	always  []func(*config.Config)
 	members []config.Node
-	nodes   [3]*apitest.Node
+	nodes   []*apitest.Node
 	web     map[*tls.Certificate]*http.Transport
 }
 
 func newSecuredCluster(t *testing.T, always ...func(*config.Config)) *securedCluster {
 	c := &securedCluster{T: t, always: always, ca: certify(t, "ca", nil), issuer: newProvider(t), dir: t.TempDir(), web: map[*tls.Certificate]*http.Transport{}}
 	writeCertificate(t, filepath.Join(c.dir, "ca.pem"), c.ca)
-	ports, err := freeport.Take(12)
-	c.must(err)
-	for i := range c.nodes {
-		p := ports[4*i:]
-		c.members = append(c.members, config.Node{Name: fmt.Sprint("n", i), IP: "127.0.0.1", ReplicaID: i, Ports: config.Ports{TCP: p[0], HTTP: p[1], TCPReplica: p[2], Kafka: p[3]}})
-	}
+	c.members = inprocess.Members(t, "n0", "n1", "n2")
 	c.start(func(*config.Config) {})
 	return c
 }
@@ -61,24 +56,17 @@ func (c *securedCluster) must(err error) {
 }
 
 func (c *securedCluster) start(change func(*config.Config)) {
-	var starting sync.WaitGroup
-	for i := range c.nodes {
-		starting.Go(func() {
-			c.nodes[i] = apitest.Launch(c.T, withSCRAM, c.issuer.trust, change, func(cfg *config.Config) {
-				file := filepath.Join(c.dir, "ca.pem")
-				for _, l := range []*config.TLS{&cfg.TCP.TLS, &cfg.HTTP.TLS, &cfg.Kafka.TLS} {
-					l.Enabled, l.SelfSigned, l.CertFile, l.KeyFile, l.Clients.Mode, l.Clients.CAFile = true, false, file, file, config.ClientAuthOptional, file
-				}
-				cfg.System.Path, cfg.Tokens.Cleaner.Interval = filepath.Join(c.dir, c.members[i].Name), time.Second
-				cfg.Cluster.Enabled, cfg.Cluster.Nodes, cfg.Cluster.ReplicaID = true, c.members, i
-				cfg.Cluster.Auth.Enabled, cfg.Cluster.Auth.SharedSecret = true, strings.Repeat("s", 32)
-				for _, change := range c.always {
-					change(cfg)
-				}
-			})
-		})
-	}
-	starting.Wait()
+	c.nodes = apitest.LaunchMembers(c.T, c.members, withSCRAM, c.issuer.trust, change, func(cfg *config.Config) {
+		file := filepath.Join(c.dir, "ca.pem")
+		for _, l := range []*config.TLS{&cfg.TCP.TLS, &cfg.HTTP.TLS, &cfg.Kafka.TLS} {
+			l.Enabled, l.SelfSigned, l.CertFile, l.KeyFile, l.Clients.Mode, l.Clients.CAFile = true, false, file, file, config.ClientAuthOptional, file
+		}
+		cfg.System.Path, cfg.Tokens.Cleaner.Interval = filepath.Join(c.dir, c.members[cfg.Cluster.ReplicaID].Name), time.Second
+		cfg.Cluster.Auth.Enabled, cfg.Cluster.Auth.SharedSecret = true, strings.Repeat("s", 32)
+		for _, change := range c.always {
+			change(cfg)
+		}
+	})
 }
 
 func (c *securedCluster) restart(change func(*config.Config)) {

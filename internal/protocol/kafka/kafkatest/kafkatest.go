@@ -1,4 +1,4 @@
-// Package kafkatest runs real nodes inside a test process, and sends them Kafka requests.
+// Package kafkatest sends Kafka requests to the nodes of package apitest.
 package kafkatest
 
 import (
@@ -18,7 +18,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 	"galgo/internal/storage/disk"
-	"galgo/internal/sys/freeport"
+	"galgo/internal/testutil/inprocess"
 )
 
 // Node is a running node. Clients without SASL act as root.
@@ -49,17 +49,8 @@ func StartOn(t testing.TB, d disk.Disk, change ...func(*config.Config)) *Node {
 // StartCluster runs three nodes until the test ends. The index of each is its id.
 func StartCluster(t testing.TB, change ...func(*config.Config)) (nodes []*Node) {
 	t.Helper()
-	ports, err := freeport.Take(3)
-	if err != nil {
-		t.Fatal(err)
-	}
-	withPorts := func(c *config.Config) {
-		c.Cluster.Nodes = slices.Clone(c.Cluster.Nodes)
-		for i, port := range ports {
-			c.Cluster.Nodes[i].Ports.Kafka = port
-		}
-	}
-	for _, n := range apitest.StartCluster(t, slices.Insert(change, 0, asRoot, withPorts)...) {
+	members := inprocess.Members(t, "node-0", "node-1", "node-2")
+	for _, n := range apitest.StartMembers(t, members, slices.Insert(change, 0, asRoot)...) {
 		nodes = append(nodes, Wrap(t, n))
 	}
 	return nodes
