@@ -9,15 +9,15 @@ import (
 // TestRequiredFiles: what a newcomer and CI look for first.
 func TestRequiredFiles(t *testing.T) {
 	for name, why := range map[string]string{
-		"README.md":         "what galgo is, the command that runs it, the command that tests it",
-		"ARCHITECTURE.md":   "one page with a picture",
-		"CONTRIBUTING.md":   "how to build, test and change it",
-		"LICENSE":           "the Apache License 2.0",
-		"Makefile":          "the targets that people and CI call",
-		".ci/run":           "what must pass before a change lands",
-		"tools/go.mod":      "the developers' tools, at fixed versions",
-		"docs/internals/formats.md":   "the bytes of every file galgo writes",
-		"cmd/galgo/main.go": "the one binary",
+		"README.md":                 "what galgo is, the command that runs it, the command that tests it",
+		"ARCHITECTURE.md":           "one page with a picture",
+		"CONTRIBUTING.md":           "how to build, test and change it",
+		"LICENSE":                   "the Apache License 2.0",
+		"Makefile":                  "the targets that people and CI call",
+		".ci/run":                   "what must pass before a change lands",
+		"tools/go.mod":              "the developers' tools, at fixed versions",
+		"docs/internals/formats.md": "the bytes of every file galgo writes",
+		"cmd/galgo/main.go":         "the one binary",
 	} {
 		if info, err := os.Stat(filepath.Join(root, name)); err != nil || info.Size() == 0 {
 			t.Errorf("%s is missing or empty: it holds %s", name, why)

@@ -1,0 +1,113 @@
+//go:build linux
+
+package test
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"galgo/internal/testutil/markdown"
+	"galgo/internal/testutil/testenv"
+)
+
+// taskPage is a page below docs/, whose commands must succeed and print what it shows.
+type taskPage struct {
+	name    string
+	before  string // commands that bring about the situation which the page assumes
+	without []string
+}
+
+const ordersOfThePages = `galgo topic create shop.orders --partitions 3
+seq 3 | galgo produce shop.orders --partition 0
+galgo consume shop.orders --group billing --from start -n 1`
+
+func TestTaskPagesOfOneNode(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const start = `mkdir store; export GALGO_STORE_URL="file://$PWD/store"
+export GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1
+galgo server 2> server.log & until galgo ping; do sleep 0.1; done
+`
+	runTaskPages(t, strings.NewReplacer(
+		"galgo cluster status", "true", // It depends on how full the disk of this machine is.
+		"s3://offsite/galgo", `"file://$PWD/offsite"`, "--backup 17", "", "/etc/galgo/", "", "tail -f access.log", "echo ada /",
+		" --to end", "", " | jq .id", "", "galgo consume ", "galgo consume --to end "),
+		taskPage{name: "operate/topics", before: start + ordersOfThePages},
+		taskPage{name: "operate/consumer-groups"},
+		taskPage{name: "operate/users"},
+		taskPage{name: "operate/acls"},
+		taskPage{name: "operate/audit"},
+		taskPage{name: "operate/back-up", before: "mkdir offsite"},
+		taskPage{name: "operate/restore", before: "galgo topic update shop.orders --retention 7d; galgo backup create"},
+		taskPage{name: "operate/disk-full"},
+		taskPage{name: "guides/compaction", before: "galgo stream delete shop; galgo() { [ $1 = tail ] || command galgo \"$@\"; }"}, // tail never ends
+		taskPage{name: "guides/retention"},
+		taskPage{name: "guides/commands", before: `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv
+for topic in shop.orders shop.returns shop.copy orders.events; do galgo topic create $topic; done`},
+	)
+}
+
+// Each machine of the pages becomes a loopback address and a directory.
+func TestTaskPagesOfACluster(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const machines = `export GALGO_WAL_FILE_SIZE=4MiB GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX=100
+machine() { echo --host 127.0.0.$1 --set system.path=n$1 --set cluster.node_name=n$1 --set admin.address=127.0.0.$1:9600; }
+start() { galgo server $(machine $1) "${@:2}" 2>> n$1.log & pid[$1]=$!; }
+serve() { start "$@"; until galgo ping --address 127.0.0.$1:8090; do sleep 0.5; done; }
+stop() { for n; do kill ${pid[n]}; done; for n; do wait ${pid[n]}; done; }
+settle() { until galgo cluster status && [ $(galgo cluster moves | wc -l) = 1 ]; do sleep 1; done; }`
+	runTaskPages(t, strings.NewReplacer(
+		"galgo server --host 10.0.0.", "serve ", "--host 10.0.0.1", "$(machine 1)", "10.0.0.", "127.0.0.",
+		"systemctl restart galgo", "stop 2; serve 2", "sleep 5", "sleep 1"),
+		taskPage{name: "operate/create-a-cluster", before: machines, without: []string{"From one file"}},
+		taskPage{name: "operate/replicas", before: "settle\n" + ordersOfThePages},
+		taskPage{name: "operate/rebalance", without: []string{"Moving a partition"}},
+		taskPage{name: "operate/add-a-node", without: []string{"From a single node"}},
+		taskPage{name: "operate/remove-a-node"},
+		taskPage{name: "operate/restart", before: "settle"},
+		taskPage{name: "operate/upgrade"},
+		taskPage{name: "operate/replace-a-disk", before: "stop 3; rm -r n3"},
+		taskPage{name: "operate/verify", before: "settle; stop 1 2 3"},
+		taskPage{name: "operate/lost-majority", before: "start 1 --await-recovery; until galgo cluster recover $(machine 1) --lost n2,n3; do sleep 0.5; done"},
+	)
+}
+
+// runTaskPages runs the pages in one shell, with their commands adapted to it.
+func runTaskPages(t *testing.T, adapt *strings.Replacer, pages ...taskPage) {
+	needOnPath(t, "TEST_PAGES", "bash", "openssl")
+	var all page
+	for _, p := range pages {
+		all = append(all, markdown.Block{Heading: "before " + p.name, Text: p.before + "\n"})
+		for _, b := range readPage(t, "docs/"+p.name+".md").without(p.without...) {
+			b.Heading, b.Text = fmt.Sprintf("docs/%s.md:%d", p.name, b.Line), adapt.Replace(b.Text)
+			all = append(all, b)
+		}
+	}
+	line := 2
+	for i := range all {
+		all[i].Line = line
+		line += strings.Count(all[i].Text, "\n") + 1
+	}
+	printed, err := all.run(t, shellWithGalgo(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, b := range all {
+		for shown := range strings.Lines(b.Output) {
+			if !patternOfOutput(shown).MatchString(printed[b.Heading]) {
+				t.Errorf("%s shows %q, but the commands print\n%s", b.Heading, shown, printed[b.Heading])
+			}
+		}
+	}
+}
+
+var variesInOutput = regexp.MustCompile(`\S*\d\S*( (ms|ago|[kMG]?B)\b\S*)?|…`)
+
+// patternOfOutput matches a line that has the words of the shown one, except for numbers and their units.
+func patternOfOutput(shown string) *regexp.Regexp {
+	words := strings.Fields(regexp.QuoteMeta(variesInOutput.ReplaceAllString(shown, "")))
+	return regexp.MustCompile(strings.Join(words, ".*"))
+}
