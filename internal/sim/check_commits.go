@@ -56,6 +56,7 @@ func (l *kafkaLedger) read(w *world, n *node, v *metadata.View) {
 // learn updates the ledger with a metadata op that the model has just applied.
 func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out *metadata.Output) {
 	after := m.metadata.View()
+	m.w.rebalances.learnTopics(after)
 	l.now = l.now.surviving(before, after, schema.Operation(p.Operation) == schema.OperationDeleteConsumerGroup)
 	code, outcomes, _ := schema.SplitResult(out.Body)
 	switch schema.Operation(p.Operation) {
@@ -135,6 +136,8 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 	case w.Delete:
 		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.CommittedOffset) bool { return k.name == w.Name })
 		return
+	case w.Rebalance != nil && isKafkaGroup(w.Name):
+		m.w.rebalances.checkState(w.Name, was, w.Rebalance)
 	case w.Rebalance != nil && w.Rebalance.Generation <= was.Generation:
 		m.w.fail("kafka groups", "group %s begins generation %d after %d", w.Name, w.Rebalance.Generation, was.Generation)
 	}
@@ -160,6 +163,9 @@ func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata
 		case !there:
 		case c.Forget:
 			delete(l.now, key)
+		case isKafkaGroup(w.Name):
+			m.w.rebalances.checkStored(l.now[key], c.CommittedOffset)
+			l.now[key] = c.CommittedOffset
 		case c.Next < l.now[key].Next && !isNative(w.Name):
 			m.w.fail("kafka groups", "the offset of %v goes back from %d to %d", key, l.now[key].Next, c.Next)
 		default:

@@ -23,6 +23,9 @@ func (w *world) waitsFor() string {
 			return fmt.Sprintf("%v waits for %d responses", c, c.open)
 		}
 	}
+	if left := w.rebalances.waitsFor(); left != "" {
+		return left
+	}
 	if left := w.model.transactions.unfinished(w.model); left != "" {
 		return left
 	}

@@ -29,6 +29,7 @@ type workPlan struct {
 	compression  bool // see world.compresses
 	compaction   compactionPlan
 	transactions transactionPlan
+	rebalances   rebalancePlan
 	expiry       uint64 // µs, of all topics; 0: never
 	maxSize      uint64 // of all topics; 0: none
 	producers    int    // producers that a partition tracks before it evicts one; 0: enough for all
@@ -146,6 +147,7 @@ func (c *clientSet) begin() {
 	c.beginApps()
 	c.beginSharedApps()
 	c.beginTransactors()
+	c.w.rebalances.begin()
 }
 
 func (c *client) keepActing() {
@@ -236,6 +238,18 @@ func (c *client) aimAt(group vsr.GroupID) {
 	if n := c.w.primaryOf(group); n != nil && n != c.node {
 		c.moveTo(n)
 	}
+}
+
+// leader returns the primary of the metadata, as the node of the client knows it.
+func (c *client) leader() (*node, bool) {
+	if c.node.engine == nil {
+		return nil, false
+	}
+	leader, known := c.node.engine.MetadataLeader()
+	if !known {
+		return nil, false
+	}
+	return c.w.nodes[leader], true
 }
 
 func (c *client) moveTo(n *node) { c.node, c.fences = n, new(groups.Fences) }

@@ -58,6 +58,8 @@ type Coverage struct {
 	Offsets, OffsetReads                                              int
 	MemberPolls, MemberCommits, MembersFenced, Claims                 int
 	KafkaCommits, GroupsBatched, CoordinatorsFenced, Adoptions        int
+	RebalanceHandOvers, RebalanceFenced, RebalanceFailovers           int // commits of Kafka members: after another member's; refused; at another node
+	RebalanceUpgrades, RebalanceDowngrades, RebalancesSettled         int // Kafka groups that changed their protocol; that were stable in the end
 	Forwarded, ForwardsLost                                           int // requests of routers
 	Pipelined, ReadBack, SessionsEnded                                int // by applications
 	Binds, LoginsRepeated, SharedChangesRepeated                      int // by applications with shared sessions

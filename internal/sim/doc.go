@@ -11,7 +11,8 @@
 // network (replica.Network and router.Peers), and time (clock.Clock). The goroutines of the broker
 // and the router run as coroutines, one at a time, in an order that follows from the seed.
 //
-// The simulator does not run the protocols, package peer, the Go client, password hashing or the
+// The simulator runs Kafka's handlers for the members of groups.
+// It does not run the rest of the protocols, package peer, the Go client, password hashing or the
 // periodic jobs of package node. A protocol for groups of one member stands in for Kafka's
 // rebalance protocol.
 //

@@ -126,7 +126,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -139,6 +139,8 @@ func (o *Options) takeFault(name string) bool {
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
+	unnamed := len(o.Faults) == 0
+	rebalances := o.takeFault(rebalanceName)
 	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
@@ -223,19 +225,25 @@ func draw(o Options) (plan, error) {
 	p.work.apps, p.work.heartbeat = pick(apps, 0, 1, 2, 3), between(apps, 50*millisecond, 500*millisecond)
 	p.work.replyTimeout = between(apps, 100*millisecond, second)
 	p.work.compression = oneIn(stream(o.Seed, partCompression), 5)
-	level := stream(o.Seed, partLevel)
-	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
-	p.work.maxSize = pick[uint64](level, 0, galgo.SegmentSizeMin)
-	if p.work.raiseAt == 0 && !p.faults[faultFork] { // Scenarios send before the level is raised.
-		p.work.producers = pick(level, 0, 1, 2)
-	}
+	p.drawLevel(o.Seed)
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
 	p.drawTransactions(o, transacts)
 	p.drawGathering(o.Seed, gathers)
+	p.drawRebalances(o, unnamed, rebalances)
 	p.fitGrowth()
 	return p, nil
+}
+
+// drawLevel draws when the feature level is raised, and the limits that depend on it.
+func (p *plan) drawLevel(seed uint64) {
+	level := stream(seed, partLevel)
+	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
+	p.work.maxSize = pick[uint64](level, 0, galgo.SegmentSizeMin)
+	if p.work.raiseAt == 0 && !p.faults[faultFork] { // Scenarios send before the level is raised.
+		p.work.producers = pick(level, 0, 1, 2)
+	}
 }
 
 // drawSingleFaults draws the faults that have a random stream of their own, and no parameters.
@@ -344,6 +352,9 @@ func (p *plan) String() string {
 	}
 	if t := p.work.transactions; t.producers > 0 {
 		on[len(on)-1] += fmt.Sprintf("; %d transactional producers", t.producers)
+	}
+	if r := p.work.rebalances; r.groups > 0 {
+		on[len(on)-1] += fmt.Sprintf("; %d Kafka groups of %d members", r.groups, r.members)
 	}
 	if p.isSpread() {
 		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)

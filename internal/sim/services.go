@@ -17,6 +17,7 @@ import (
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/kafka"
 	"galgo/internal/vsr/membership"
 )
 
@@ -30,7 +31,8 @@ type serving struct {
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
 	broker      *broker.Broker
-	coordinator *groups.Coordinator[*singleMember]
+	coordinator *groups.Coordinator[*singleMember] // Nil if the run has Kafka groups,
+	groupServer kafka.GroupServer                  // which this one serves.
 }
 
 // startServices runs when the engine of the node has opened.
@@ -53,8 +55,12 @@ func (n *node) startServices(members *groups.Members) {
 		FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)
 	n.broker.Serve()
-	n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
-	n.coordinator.Start()
+	if w.plan.work.rebalances.groups > 0 {
+		n.startGroupServer(rng)
+	} else {
+		n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
+		n.coordinator.Start()
+	}
 	if w.plan.work.transactions.producers > 0 { // Its timers would only change the schedules of other runs.
 		n.tasks.Go(func() { n.broker.Transactions().Run(context.Background()) })
 	}

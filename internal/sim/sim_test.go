@@ -46,6 +46,7 @@ var aims = []aim{
 	{"^ForgedMoves", "grow,decay", 4, nil},
 	{"^AbortedRestored", "transactions,restore", 1, nil},
 	{"^GroupsBatched", "crash", 1, nil},
+	{"^Rebalance", "rebalance,crash", 3, nil},
 	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }
@@ -229,6 +230,17 @@ func TestGrowingClusters(t *testing.T) {
 	t.Parallel()
 	for seed, f := range []string{"none", "none", "backup", "restore"} {
 		run(t, Options{Seed: uint64(seed), Replicas: 3, Steps: 20000, Faults: []string{growName, f}})
+	}
+}
+
+// TestKafkaGroups plays each seed twice, because the handlers of Kafka's protocol are not written for the simulator alone.
+func TestKafkaGroups(t *testing.T) {
+	t.Parallel()
+	for seed := range testenv.Rounds(t, uint64(4)) {
+		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{rebalanceName, "crash", "client"}}
+		if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.RebalancesSettled == 0 {
+			t.Errorf("seed %d: hash %x, then %x; %d groups have settled", seed, a.Hash, b.Hash, a.Coverage.RebalancesSettled)
+		}
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 const memberTimeout = time.Second
 
 // singleMember is the smallest protocol that a coordinator can host: a group has at most one member,
-// and each change begins a generation. It stands in for Kafka's rebalance protocol.
+// and each change begins a generation. It reaches deletions, moved offsets and transactions in few steps. For Kafka's protocols, see groupMember.
 type singleMember struct {
 	host       *groups.Host[*singleMember]
 	generation uint32

@@ -206,7 +206,7 @@ func (t *transactor) sendAll(x *sentTransaction, to []*metadata.Partition) {
 	case oneIn(t.rng, 40): // The program dies, and leaves the transaction to its timeout or to its next instance.
 		t.instance = nil
 		t.w.after(between(t.rng, 1, 2*second), t.turn)
-	case oneIn(t.rng, 2):
+	case oneIn(t.rng, 2) && t.w.plan.work.rebalances.groups == 0: // It needs singleMember.
 		t.count(x)
 	default:
 		t.end(x, !oneIn(t.rng, 3), false)
@@ -292,17 +292,6 @@ func nextCount(view *metadata.View) (metadata.Commit, *metadata.Topic) {
 		return metadata.CommitIn(p, max(commitsIn(view)[commitKeyIn(countingGroup, p)].Next, 0)+1, metadata.NoEpoch, ""), topic
 	}
 	return metadata.Commit{}, nil
-}
-
-func (t *transactor) leader() (*node, bool) {
-	if t.node.engine == nil {
-		return nil, false
-	}
-	leader, known := t.node.engine.MetadataLeader()
-	if !known {
-		return nil, false
-	}
-	return t.w.nodes[leader], true
 }
 
 // connection returns what a node knows of a connection that it has just responded on, or nil if the end raises the epoch.

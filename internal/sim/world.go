@@ -55,6 +55,7 @@ type world struct {
 	reshards     reshards
 	fullDisks    fullDisks
 	backups      *backups // nil unless the run makes backups
+	rebalances   *rebalances
 	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf

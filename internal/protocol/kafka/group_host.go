@@ -36,6 +36,9 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 			return timingOf(metadata.ConfigsIn(h.View()).Of(metadata.ConfigsOfGroup, h.Name()))
 		},
 	}
+	if s.adjustGroup != nil {
+		s.adjustGroup(&env)
+	}
 	g.Group = coordinator.Restore(env, int32(generation), state)
 	return g
 }

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/broker/limits"
 	"galgo/internal/config"
 	"galgo/internal/protocol/issuer"
+	"galgo/internal/protocol/kafka/coordinator"
 )
 
 // Server serves the Kafka clients of one node.
@@ -18,6 +19,8 @@ type Server struct {
 	apis   map[int16]*api
 	data   *dataState
 	groups *groups.Coordinator[*hostedGroup]
+
+	adjustGroup func(*coordinator.Env) // nil except in a GroupServer
 
 	mechanisms     map[string]saslStep
 	issuers        *issuer.Set

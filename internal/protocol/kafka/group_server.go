@@ -1,0 +1,36 @@
+package kafka
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+	"galgo/internal/protocol/kafka/coordinator"
+)
+
+// GroupServer serves the decoded requests of group members, without sockets and logins. Their handlers wait only through the
+// broker's clock, so the simulator can run them.
+type GroupServer struct{ server *Server }
+
+// StartGroupServer starts a coordinator that ends with the tasks of the broker's clock. adjust may replace the source of
+// member ids and the timeouts of each group.
+func StartGroupServer(b *broker.Broker, cfg *config.Config, adjust func(*coordinator.Env)) GroupServer {
+	s := &Server{broker: b, cfg: cfg, apis: map[int16]*api{}, adjustGroup: adjust}
+	s.groups = groups.NewCoordinator(b.Groups(), s.restoreGroup)
+	s.add(groupAPIs())
+	s.Coordinate()
+	return GroupServer{s}
+}
+
+// Serve responds to one of the groupAPIs, as if it were the only request of a connection.
+func (g GroupServer) Serve(ctx context.Context, conn *broker.Conn, who metadata.Actor, clientID string, q kmsg.Request) kmsg.Response {
+	r := &request{
+		ctx: ctx, server: g.server, link: &connection{server: g.server, conn: conn}, conn: conn, session: &broker.Session{Actor: who},
+		clientID: clientID, api: g.server.apis[q.Key()], version: q.GetVersion(), body: q,
+	}
+	return r.api.serve(r)
+}
