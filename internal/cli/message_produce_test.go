@@ -99,10 +99,10 @@ func TestATombstoneTakesAnyKey(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.a --compact")
-	for _, key := range []string{"produce_test.go", "-"} {
+	for _, key := range []string{"doc.go", "-"} {
 		mustRun(t, environ, "other\n", "produce", "s.a", "--tombstone", "--key", key)
 	}
-	if got := must(t, environ, "consume s.a --to end --format %k;").stdout; got != "produce_test.go;-;" {
+	if got := must(t, environ, "consume s.a --to end --format %k;").stdout; got != "doc.go;-;" {
 		t.Errorf("the keys are %q", got)
 	}
 }
@@ -200,7 +200,7 @@ func TestConsumeFromAPlaceToAPlace(t *testing.T) {
 	for line, says := range map[string]string{
 		"consume s.a --from soon": "A place is", "consume s.a --from 1767225600": "offset:1767225600", "consume s.a --format %x": "%x is not a field",
 		"consume s.a --format value": "with a field", "-p 0 consume s.a": "--partition", "consume s.a --group g --partition 0": "either",
-		"produce s.a produce_test.go": "--file produce_test.go", "produce s.a x --key a -K :": "exclude", "produce s.a --format xml": "want lines",
+		"produce s.a doc.go": "--file doc.go", "produce s.a x --key a -K :": "exclude", "produce s.a --format xml": "want lines",
 	} {
 		wantExit(t, environ, line, ExitUsage, says)
 	}
