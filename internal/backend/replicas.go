@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -78,9 +79,9 @@ type Mover interface {
 // PartitionMove is an operator's wish for the nodes of one partition.
 type PartitionMove struct {
 	Group uint64
-	// Step is metadata.ReassignPin, ReassignCancel or ReassignUnpin. ReassignUnlessPinned only puts Nodes first among
+	// Step is topology.ReassignPin, ReassignCancel or ReassignUnpin. ReassignUnlessPinned only puts Nodes first among
 	// the current members, and so copies nothing.
-	Step metadata.ReassignStep
+	Step topology.ReassignStep
 	// Nodes are those of a pin, beginning with the preferred primary. If they are fewer than the topic's replicas, the
 	// current members make up the rest.
 	Nodes []membership.NodeID

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // Account is a user with what the caller may do to it.
@@ -40,7 +41,7 @@ type NamedGrant struct {
 // rightsSize estimates how many bytes of a response the permissions and ACLs of a user become.
 func rightsSize(view *metadata.View, u *metadata.User) int {
 	const permissionByteSize, aclSize = 80, 400
-	return u.PermissionsSize()*permissionByteSize + (len(view.Principal(u.Name).ACLs)+len(view.Principal(metadata.Wildcard).ACLs))*aclSize
+	return u.PermissionsSize()*permissionByteSize + (len(view.Principal(u.Name).ACLs)+len(view.Principal(policy.Wildcard).ACLs))*aclSize
 }
 
 // Account is User with the names of the streams and topics in the permissions.
@@ -113,10 +114,10 @@ func (q *Query) accountOf(u *metadata.User) Account {
 		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
 		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
 	}
-	for _, acl := range slices.Concat(q.view.Principal(u.Name).ListedACLs(), q.view.Principal(metadata.Wildcard).ListedACLs()) {
+	for _, acl := range slices.Concat(q.view.Principal(u.Name).ListedACLs(), q.view.Principal(policy.Wildcard).ListedACLs()) {
 		a.ACLs = append(a.ACLs, acl.String())
 	}
-	a.ProducerByteRate, a.ConsumerByteRate = uint64(q.view.Quota(u.ID, "", metadata.Produce).Value), uint64(q.view.Quota(u.ID, "", metadata.Consume).Value)
+	a.ProducerByteRate, a.ConsumerByteRate = uint64(q.view.Quota(u.ID, "", policy.Produce).Value), uint64(q.view.Quota(u.ID, "", policy.Consume).Value)
 	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
 	// A user who manages users can give itself the permission to see any name.
 	seesAll := u.Actor() == q.by.Actor || q.allows(metadata.RuleManageUsers, 0, 0)

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 	"galgo/internal/partition"
@@ -26,13 +27,13 @@ func (r *rig) withReader() authn.Identity {
 	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	r.makeTopic(1)
 	r.node.AddUser(r.t, "app", "secret", true, nil)
-	r.node.AsRoot(r.t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: reading(metadata.ACLOnTopic, "s.t")})
+	r.node.AsRoot(r.t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Add: reading(policy.ACLOnTopic, "s.t")})
 	who, _ := r.conn.Auth().Authenticate(r.t.Context(), authn.Credentials{Password: &authn.Password{Name: "app", Password: "secret"}})
 	return who
 }
 
-func reading(resource metadata.ACLResource, name string) []metadata.ACL {
-	return []metadata.ACL{metadata.ACLRead.On(resource, name).ACL()}
+func reading(resource policy.ACLResource, name string) []policy.ACL {
+	return []policy.ACL{policy.ACLRead.On(resource, name).ACL()}
 }
 
 func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
@@ -42,7 +43,7 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 	r.options.RequestReport = func(_ membership.NodeID, request []byte, done func([]byte)) { done(other.Report(request)) }
 	conn := broker.New(r.options, r.node).NewRequestConn(broker.TransportHTTP, "")
 	for i := range 500 {
-		other.NewRequestConn(broker.TransportTCP, "[::ffff:192.0.2.1]:9").View().AllowsCoordinatedGroup(app.Actor, metadata.ACLRead, fmt.Sprint(i))
+		other.NewRequestConn(broker.TransportTCP, "[::ffff:192.0.2.1]:9").View().AllowsCoordinatedGroup(app.Actor, policy.ACLRead, fmt.Sprint(i))
 	}
 	acls := conn.QueryNode(t.Context(), conn.Sessionless(&root, ""))
 	var problems problem.List
@@ -51,7 +52,7 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 	if err != nil || len(all) != 101 || len(problems) != 1 || all[0].Action.Name != "*" || all[1].User != "app" || all[1].Host.String() != "192.0.2.1" {
 		t.Fatalf("%+v, %v, and the problems %v", all, err, problems)
 	}
-	r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: reading(metadata.ACLOnGroup, "*")})
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Add: reading(policy.ACLOnGroup, "*")})
 	if all, _, err = acls.Tolerated(); len(all) > 0 || err != nil {
 		t.Errorf("with the ACL: %+v, %v", all, err)
 	}
@@ -63,8 +64,8 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 func TestAMemberWithoutItsRightLosesItsSessionBelowLevel5(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t)
-		app, onGroup := r.withReader(), reading(metadata.ACLOnGroup, "g")
-		r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Add: onGroup})
+		app, onGroup := r.withReader(), reading(policy.ACLOnGroup, "g")
+		r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Add: onGroup})
 		r.options.HeartbeatInterval = 0 // It must not depend on heartbeats.
 		r.broker = broker.New(r.options, r.node)
 		defer r.broker.Serve()()
@@ -76,20 +77,20 @@ func TestAMemberWithoutItsRightLosesItsSessionBelowLevel5(t *testing.T) {
 			if got := len(slices.Collect(r.node.View().Memberships(in.Session.Client))); got != want {
 				t.Fatalf("%d memberships, want %d", got, want)
 			}
-			r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "app", Remove: onGroup})
+			r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Remove: onGroup})
 		}
 	})
 }
 
 func TestTheReportForgetsWhatAPrefixOrPermissionAllows(t *testing.T) {
 	for op, body := range map[schema.Operation]schema.Body{
-		schema.OperationAlterPrincipal:    metadata.PrincipalChange{Name: "app", Add: []metadata.ACL{{Resource: metadata.ACLOnGroup, Prefixed: true, Name: "app-", Operation: metadata.ACLRead}}},
+		schema.OperationAlterPrincipal:    policy.PrincipalChange{Name: "app", Add: []policy.ACL{{Resource: policy.ACLOnGroup, Prefixed: true, Name: "app-", Operation: policy.ACLRead}}},
 		schema.OperationUpdatePermissions: metadata.NewPermissions{User: galgo.NamedID("app"), Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}},
 	} {
 		r := newRig(t)
 		app := r.withReader()
 		for i := range 300 {
-			r.conn.View().AllowsCoordinatedGroup(app.Actor, metadata.ACLRead, fmt.Sprint("app-", i))
+			r.conn.View().AllowsCoordinatedGroup(app.Actor, policy.ACLRead, fmt.Sprint("app-", i))
 		}
 		var before, after problem.List
 		r.broker.CheckACLs(&before, "n")
@@ -105,8 +106,8 @@ func TestListsHeedHostsAndDenialsOfGroups(t *testing.T) {
 	r.makeTopic(1)
 	r.node.RaiseToLevel5()
 	who := r.node.UserWith(t, "ann", galgo.GlobalPermissions{ReadServers: true, ReadTopics: true},
-		metadata.ACL{Resource: metadata.ACLOnCluster, Name: metadata.ACLCluster, Operation: metadata.ACLDescribe, Host: "192.0.2.1"},
-		metadata.ACL{Resource: metadata.ACLOnGroup, Name: "g", Operation: metadata.ACLDescribe, Deny: true})
+		policy.ACL{Resource: policy.ACLOnCluster, Name: policy.ACLCluster, Operation: policy.ACLDescribe, Host: "192.0.2.1"},
+		policy.ACL{Resource: policy.ACLOnGroup, Name: "g", Operation: policy.ACLDescribe, Deny: true})
 	c, _ := r.connect()
 	r.signedIn(c, galgo.ClientID{1})
 	q := r.broker.NewRequestConn(broker.TransportHTTP, "192.0.2.1:9").QueryNode(t.Context(), &broker.Session{Actor: who})
@@ -131,7 +132,7 @@ func TestAPollerOwnsALimitedNumberOfConsumers(t *testing.T) {
 		r.node.Apply(metadata.Input{Operation: schema.OperationClaimConsumer, Body: metadata.ConsumerClaim{Partition: 1, Key: 10 + key, User: greedy}.Encode()})
 	}
 	for i, try := range []struct {
-		who  metadata.Actor
+		who  schema.Actor
 		key  uint32
 		want galgo.Code
 	}{{greedy, 5, galgo.CodeOK}, {greedy, 10, galgo.CodeOK}, {other, 5, galgo.CodeOK}} {

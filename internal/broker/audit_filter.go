@@ -7,7 +7,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker/audit"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -15,7 +15,7 @@ import (
 func (r *reportedRecord) passes(f *adminapi.AuditRequest) bool {
 	return (f.User == "" || f.User == r.User) &&
 		!r.Time.Before(f.Since) && (f.Until.IsZero() || r.Time.Before(f.Until)) &&
-		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(metadata.ACLOnGroup, func(a metadata.ACL) bool { return a.Matches(f.Group) })) &&
+		(f.Group == "" || f.Group == r.Details["group"] || r.hasACLOn(policy.ACLOnGroup, func(a policy.ACL) bool { return a.Matches(f.Group) })) &&
 		(f.TargetUser == "" || r.concernsUser(f.TargetUser)) &&
 		(f.Stream == "" && f.Topic == "" || r.concernsTopic(f.Stream, f.Topic))
 }
@@ -47,11 +47,11 @@ func (r *reportedRecord) concernsTopic(stream, topic string) bool {
 	case t != "": // Kafka's requests have full names.
 		return isFull(t)
 	}
-	byACL := func(a metadata.ACL) bool {
+	byACL := func(a policy.ACL) bool {
 		return !a.Prefixed && isFull(a.Name) || a.Matches(topicname.Join(stream, topic))
 	}
 	byPermission := func(on audit.Target) bool { return is(on.Stream, on.Topic) || on == audit.Target{Stream: stream} }
-	if r.hasACLOn(metadata.ACLOnTopic, byACL) || slices.ContainsFunc(audit.PermissionTargets(d), byPermission) {
+	if r.hasACLOn(policy.ACLOnTopic, byACL) || slices.ContainsFunc(audit.PermissionTargets(d), byPermission) {
 		return true
 	}
 	return slices.ContainsFunc(strings.Fields(d["offsets"]+" "+d["moves"]+" "+d["elections"]), func(partition string) bool {
@@ -61,6 +61,6 @@ func (r *reportedRecord) concernsTopic(stream, topic string) bool {
 }
 
 // hasACLOn reports whether the record adds or removes a wanted ACL.
-func (r *reportedRecord) hasACLOn(resource metadata.ACLResource, wanted func(metadata.ACL) bool) bool {
-	return slices.ContainsFunc(audit.ACLPatterns(r.Details), func(a metadata.ACL) bool { return a.Resource == resource && wanted(a) })
+func (r *reportedRecord) hasACLOn(resource policy.ACLResource, wanted func(policy.ACL) bool) bool {
+	return slices.ContainsFunc(audit.ACLPatterns(r.Details), func(a policy.ACL) bool { return a.Resource == resource && wanted(a) })
 }

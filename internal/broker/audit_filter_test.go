@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"galgo/internal/api/adminapi"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 func TestAuditFilter(t *testing.T) {
@@ -26,8 +26,8 @@ func TestAuditFilter(t *testing.T) {
 		{orders, "update permissions", details{"granted": "shop/orders2:send_messages"}, false},
 		{orders, "update permissions", details{"granted": `"my shop"/orders:send_messages "a shop:b":read_stream`}, false},
 		{adminapi.AuditRequest{Stream: "my shop"}, "update permissions", details{"granted": `read_users "my shop"/orders:send_messages`}, true},
-		{orders, "alter", details{"acls_added": metadata.ACL{Resource: metadata.ACLOnTopic, Prefixed: true, Name: "shop.", Host: "::1"}.String()}, true},
-		{adminapi.AuditRequest{Group: `a on group "b"`}, "alter", details{"acls_added": metadata.ACLRead.On(metadata.ACLOnGroup, `a on group "b"`).ACL().String()}, true},
+		{orders, "alter", details{"acls_added": policy.ACL{Resource: policy.ACLOnTopic, Prefixed: true, Name: "shop.", Host: "::1"}.String()}, true},
+		{adminapi.AuditRequest{Group: `a on group "b"`}, "alter", details{"acls_added": policy.ACLRead.On(policy.ACLOnGroup, `a on group "b"`).ACL().String()}, true},
 		{orders, "delete stream", details{"stream": "shop"}, true},
 		{orders, "create stream", details{"stream": "shop"}, false},
 		{orders, "DeleteRecords", details{"topic": "shop.orders"}, true},

@@ -43,7 +43,7 @@ func (q *Query) AuditRecords(r adminapi.AuditRequest) (adminapi.AuditPage, galgo
 		return adminapi.AuditPage{}, code
 	}
 	rows, next := adminapi.PageOf(distinctRecords(all.Audit), reportedRecord.key, r.PageRequest)
-	since, gaps := metadata.AuditCoverage(q.view)
+	since, gaps := q.view.AuditCoverage()
 	page := adminapi.AuditPage{
 		Records: []adminapi.AuditRecord{}, Next: next, Nodes: nodes,
 		AuditCoverage: adminapi.AuditCoverage{Replicated: q.view.Level() >= schema.Level5, CompleteSince: adminapi.TimeOf(cmp.Or(since, all.AuditSince)), Gaps: []adminapi.AuditGap{}},
@@ -68,7 +68,7 @@ func distinctRecords(rows []reportedRecord) []reportedRecord {
 // reportAudit returns a page of the records in this node's memory and metadata, and from when those in memory are complete.
 func (b *Broker) reportAudit(r *adminapi.AuditRequest) (rows []reportedRecord, since uint64) {
 	records, since := b.audit.Recent()
-	records = slices.AppendSeq(records, metadata.AuditRecords(b.backend.View()))
+	records = slices.AppendSeq(records, b.backend.View().AuditRecords())
 	key := func(e *metadata.AuditRecord) adminapi.Cursor { return reportedHead(e).key() }
 	matches, previous := r.Matcher(), adminapi.Cursor("")
 	for _, e := range adminapi.FirstAfter(records, key, r.After, len(records)) {

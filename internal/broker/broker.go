@@ -19,7 +19,6 @@ import (
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/message/compression"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
@@ -138,10 +137,10 @@ func (b *Broker) Admit(address string, timeout time.Duration, close func()) *lim
 }
 
 // ActorOf returns the user that currently has the id, whether or not it is active.
-func (b *Broker) ActorOf(user uint32) (metadata.Actor, bool) {
+func (b *Broker) ActorOf(user uint32) (schema.Actor, bool) {
 	u, known := b.backend.View().User(galgo.NumericID(user))
 	if !known {
-		return metadata.Actor{}, false
+		return schema.Actor{}, false
 	}
 	return u.Actor(), true
 }

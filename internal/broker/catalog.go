@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
@@ -107,7 +108,7 @@ func (q *Query) Sees(e Entry) bool {
 }
 
 // MayOnGroup reports whether the session may take an operation on the group of an entry.
-func (q *Query) MayOnGroup(op metadata.ACLOperation, e Entry) bool {
+func (q *Query) MayOnGroup(op policy.ACLOperation, e Entry) bool {
 	return q.view.AllowsGroup(q.by.Actor, op, e.Topic, e.Group.Name)
 }
 

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // reportedConnection is a Connection between nodes.
@@ -54,7 +55,7 @@ const (
 
 var transportNames = map[Transport]string{TransportTCP: "tcp", TransportQUIC: "quic", TransportHTTP: "http", TransportWebSocket: "websocket"}
 
-func (b *Broker) reportConnections(node string, view *metadata.View, by metadata.Actor, r *adminapi.ConnectionsRequest) []reportedConnection {
+func (b *Broker) reportConnections(node string, view *metadata.View, by schema.Actor, r *adminapi.ConnectionsRequest) []reportedConnection {
 	d := connectionDescriber{view: view, by: by}
 	d.indexSubscribers()
 	var all []reportedConnection
@@ -79,7 +80,7 @@ func (b *Broker) reportConnections(node string, view *metadata.View, by metadata
 // connectionDescriber describes connections with the names that a user may see.
 type connectionDescriber struct {
 	view *metadata.View
-	by   metadata.Actor
+	by   schema.Actor
 	// subscribed has the coordinated groups by the address of the connection over which a member has joined.
 	subscribed map[string][]string
 }
@@ -121,7 +122,7 @@ func (d *connectionDescriber) describe(c *Conn) reportedConnection {
 	return out
 }
 
-func (d *connectionDescriber) setUser(c *adminapi.Connection, who metadata.Actor) {
+func (d *connectionDescriber) setUser(c *adminapi.Connection, who schema.Actor) {
 	c.UserID = &who.User
 	u, ok := d.view.User(galgo.NumericID(who.User))
 	if ok && u.Actor() == who && (who == d.by || d.view.Allows(d.by, metadata.RuleReadUsers, 0, 0)) {

@@ -18,11 +18,11 @@ import (
 // memberless is a group that only commits.
 type memberless struct{ groups.Membership }
 
-func (memberless) Tick()                       {}
-func (memberless) Changed() bool               { return false }
-func (memberless) Idle() bool                  { return true }
-func (memberless) Rebalancing() bool           { return false }
-func (memberless) Size() (int, metadata.Actor) { return 0, metadata.Actor{} }
+func (memberless) Tick()                     {}
+func (memberless) Changed() bool             { return false }
+func (memberless) Idle() bool                { return true }
+func (memberless) Rebalancing() bool         { return false }
+func (memberless) Size() (int, schema.Actor) { return 0, schema.Actor{} }
 
 // coordinatorRig holds back the operations of a coordinator until finish.
 type coordinatorRig struct {
@@ -65,7 +65,7 @@ func (r *coordinatorRig) commit(group string, next int64, text string) <-chan gr
 		_, refusal, _ := groups.Do(r.t.Context(), r.coordinator, group, func(h *groups.Host[memberless], respond func(struct{})) {
 			p, _ := h.View().PartitionOf(1)
 			t, _ := h.View().TopicOf(p)
-			h.BeginCommits(metadata.Actor{}, "")
+			h.BeginCommits(schema.Actor{}, "")
 			h.Commit(t, metadata.CommitIn(p, next, 0, text), func(metadata.CommitResult) {})
 			respond(struct{}{})
 		})
@@ -128,7 +128,7 @@ func TestWaitingCommitsShareAnOperationFromLevel5(t *testing.T) {
 }
 
 func TestOneGroupOfABatchFailsNoOther(t *testing.T) {
-	for want, text := range map[groups.Refusal]string{groups.NotCoordinator: "", groups.TooLarge: strings.Repeat("x", metadata.CommitTextMax+1)} {
+	for want, text := range map[groups.Refusal]string{groups.NotCoordinator: "", groups.TooLarge: strings.Repeat("x", schema.CommitTextMax+1)} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCoordinatorRig(t)
 			r.node.RaiseToLevel5()
@@ -211,9 +211,9 @@ type crowded struct {
 	tick func()
 }
 
-func (g crowded) Tick()                     { g.tick() }
-func (crowded) Idle() bool                  { return false }
-func (crowded) Size() (int, metadata.Actor) { return 1000, metadata.Actor{} }
+func (g crowded) Tick()                   { g.tick() }
+func (crowded) Idle() bool                { return false }
+func (crowded) Size() (int, schema.Actor) { return 1000, schema.Actor{} }
 
 func TestALargeGroupDoesNotDelayTheTicksOfOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -187,7 +188,7 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 func (q *Query) seesStreamByACL(s *metadata.Stream) bool {
 	for t := range q.view.Topics(s) {
 		e := Entry{Stream: s, Topic: t}
-		if q.seesTopic(t) && q.view.Grants(q.by.Actor, metadata.ACLDescribe.On(metadata.ACLOnTopic, e.FullName())) {
+		if q.seesTopic(t) && q.view.Grants(q.by.Actor, policy.ACLDescribe.On(policy.ACLOnTopic, e.FullName())) {
 			return true
 		}
 	}
@@ -220,7 +221,7 @@ func (q *Query) Group(stream, topic, group galgo.Identifier) (schema.ConsumerGro
 	}
 	g, ok := q.view.ConsumerGroup(t, group)
 	switch {
-	case ok && !q.view.MayDescribeGroup(q.by.Actor, g), !ok && !q.view.AllowsGroup(q.by.Actor, metadata.ACLDescribe, t, group.Name):
+	case ok && !q.view.MayDescribeGroup(q.by.Actor, g), !ok && !q.view.AllowsGroup(q.by.Actor, policy.ACLDescribe, t, group.Name):
 		return schema.ConsumerGroupDetails{}, galgo.CodeUnauthorized
 	case !ok:
 		return schema.ConsumerGroupDetails{}, galgo.CodeConsumerGroupIDNotFound

@@ -8,7 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/limits"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
 )
 
@@ -95,7 +95,7 @@ func (b *Broker) AuditLog() *audit.Log { return b.audit }
 
 // Audit records an action of a user and its outcome. about names its object, and must not contain a secret. Change,
 // Seek and offset writes write their own audit records. If the action was done, it waits until the record is replicated.
-func (c *Conn) Audit(who metadata.Actor, action string, code galgo.Code, about ...slog.Attr) {
+func (c *Conn) Audit(who schema.Actor, action string, code galgo.Code, about ...slog.Attr) {
 	c.broker.audit.Begin(c.broker.backend.View(), who, c.Address, action, about...).Write(code)
 	if code == galgo.CodeOK {
 		c.broker.audit.Sync()

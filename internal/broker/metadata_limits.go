@@ -7,6 +7,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -64,7 +65,7 @@ func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 		name = metadata.LimitGroupsPerTopic
 	case code == galgo.CodeInvalidOptionValue && op == schema.OperationAlterPrincipal:
 		name = metadata.LimitACLsPerUser
-	case code == metadata.CodeTooManyQuotas && op == schema.OperationAlterPrincipal:
+	case code == policy.CodeTooManyQuotas && op == schema.OperationAlterPrincipal:
 		return metadata.LimitQuotasPerUser
 	case code == galgo.CodeTooManyPartitions && b.options.PartitionsMax > 0 &&
 		int(view.Counts().Partitions)+int(metadata.ConfiguredPartitionsAt(view.Level())) > b.options.PartitionsMax:

@@ -10,7 +10,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker/access"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Connections, loads, settings and some audit records are not replicated. The node that lists them requests a report from every node, and
@@ -34,7 +34,7 @@ func newTurns(n int) chan struct{} {
 
 // reportRequest is the request for a report, as JSON. The requesting node has checked the user's permission.
 type reportRequest struct {
-	By          metadata.Actor               `json:"by"`
+	By          schema.Actor                 `json:"by"`
 	Address     string                       `json:"address,omitempty"` // of the user's client
 	Connections *adminapi.ConnectionsRequest `json:"connections,omitempty"`
 	Audit       *adminapi.AuditRequest       `json:"audit,omitempty"`

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
@@ -156,7 +157,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.counters.received(b.Records)
-	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, metadata.Produce, float64(len(b.Records)))
+	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
 	if b.To.codec != compression.None {
 		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"galgo/internal/broker/quota"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // Quotas returns the meter of the quotas at this node.
@@ -18,11 +18,11 @@ func (c *Conn) AwaitSendQuota(ctx context.Context, s *Session, clientID string) 
 		return nil
 	}
 	who := quota.Client{Actor: s.Actor, ID: clientID}
-	if c.broker.quotas.Delay(who, metadata.Produce) == 0 {
+	if c.broker.quotas.Delay(who, policy.Produce) == 0 {
 		return nil
 	}
 	c.link.Flush()
 	c.liveness.serving.Store(true) // The client is not silent, although its heartbeats are not read.
 	defer c.liveness.served()
-	return c.broker.quotas.Wait(ctx, who, metadata.Produce)
+	return c.broker.quotas.Wait(ctx, who, policy.Produce)
 }

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -61,7 +62,7 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, code galgo.Code) {
-	if !q.MayOnGroup(metadata.ACLRead, e) {
+	if !q.MayOnGroup(policy.ACLRead, e) {
 		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
@@ -151,7 +152,7 @@ func (c *Conn) closeSession(ctx context.Context, s *Session) {
 }
 
 // auditSeek records the moves that a seek has made, and the one that failed.
-func (c *Conn) auditSeek(who metadata.Actor, plans []SeekPlan, made int, code galgo.Code) {
+func (c *Conn) auditSeek(who schema.Actor, plans []SeekPlan, made int, code galgo.Code) {
 	if made > 0 {
 		defer c.broker.audit.Sync()
 	}

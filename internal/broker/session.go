@@ -13,7 +13,7 @@ import (
 type Session struct {
 	Client galgo.ClientID
 	Epoch  uint64 // the op of the login; a later login of the client has a higher one
-	Actor  metadata.Actor
+	Actor  schema.Actor
 
 	conn       *Conn              // that logged in; nil unless SignIn created the session
 	fences     *groups.Fences     // shared with the connections that are attached to the session

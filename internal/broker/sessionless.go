@@ -60,7 +60,7 @@ func (c *Conn) BindSessionless(who *authn.Identity, name string) *Session {
 	return s
 }
 
-func (b *Broker) sessionlessID(actor metadata.Actor, key string) galgo.ClientID {
+func (b *Broker) sessionlessID(actor schema.Actor, key string) galgo.ClientID {
 	if key != "" {
 		return authn.KeyedClientID(actor, key)
 	}

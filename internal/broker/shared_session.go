@@ -28,7 +28,7 @@ func hashSecret(client galgo.ClientID, secret [32]byte) metadata.SecretHash {
 	return sha256.Sum256(append(client[:], secret[:]...))
 }
 
-func newSharedSession(client galgo.ClientID, epoch uint64, actor metadata.Actor, by *sessionCredential) *Session {
+func newSharedSession(client galgo.ClientID, epoch uint64, actor schema.Actor, by *sessionCredential) *Session {
 	return &Session{Client: client, Epoch: epoch, Actor: actor, credential: by, fences: new(groups.Fences), producer: partition.NewSharedProducer(epoch).ID}
 }
 
@@ -68,7 +68,7 @@ func (s Sessions) Bind(ctx context.Context, client galgo.ClientID, session, posi
 			return nil, galgo.CodeTransientNotAccepted
 		}
 	}
-	var actor metadata.Actor
+	var actor schema.Actor
 	if ok {
 		actor, ok = c.broker.ActorOf(entry.User)
 	}

@@ -58,7 +58,7 @@ func (s Sessions) signIn(ctx context.Context, client galgo.ClientID, who *authn.
 // leaveFormerSession logs out the current session of the connection, unless the login renews it.
 // Otherwise that session would stay in the client table as if it were in use. A code other than
 // CodeOK aborts the login.
-func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, actor metadata.Actor) galgo.Code {
+func (c *Conn) leaveFormerSession(ctx context.Context, client galgo.ClientID, actor schema.Actor) galgo.Code {
 	former := c.Session()
 	if former == nil || former.Client == client && former.Actor == actor {
 		return galgo.CodeOK

@@ -11,6 +11,8 @@ import (
 	"galgo"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 )
 
 // Transaction returns a request of a session about a transactional id. It has the timeout of the connection's request.
@@ -42,7 +44,7 @@ type TransactionTopic struct {
 }
 
 // TopicsOfTransaction returns the topics of a transaction that still exist and that a user may know of, by name.
-func TopicsOfTransaction(view *metadata.View, who metadata.Actor, t *metadata.Transaction) (topics []TransactionTopic) {
+func TopicsOfTransaction(view *metadata.View, who schema.Actor, t *txn.Transaction) (topics []TransactionTopic) {
 	index := map[*metadata.Topic]int{}
 	for _, group := range t.Partitions {
 		p, ok := view.PartitionOf(group)

@@ -14,6 +14,8 @@ import (
 	"galgo/internal/broker/transactions"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 )
 
@@ -138,11 +140,11 @@ func (t *transformation) commit() error {
 	sum := sha256.Sum256([]byte(group))
 	id := fmt.Sprintf("%s%.50s-%d-%x", transactions.ReservedPrefix, group, t.source.Group, sum[:8])
 	open, busy := t.view.Unfinished(t.view.TransactionalID(id).OpenTransaction())
-	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformTakeover || b.quotas.Wait(t.ctx, quota.Client{Actor: t.by.Actor}, metadata.Produce) != nil {
+	if busy && b.clock.Now().Sub(time.UnixMicro(int64(open.BegunAt))).Abs() < transformTakeover || b.quotas.Wait(t.ctx, quota.Client{Actor: t.by.Actor}, policy.Produce) != nil {
 		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
 	call := Transaction(t.ctx, t.conn, t.by, id).Reserved()
-	producer, refusal := call.Init(metadata.NoProducer, transformTimeout)
+	producer, refusal := call.Init(txn.NoProducer, transformTimeout)
 	if refusal != 0 {
 		return refusedTransform(refusal)
 	}
@@ -165,7 +167,7 @@ func (t *transformation) commit() error {
 }
 
 // write stores the batches and the offset in the transaction.
-func (t *transformation) write(producer metadata.Producer, proof partition.TransactionProof, batches []Batch) error {
+func (t *transformation) write(producer txn.Producer, proof partition.TransactionProof, batches []Batch) error {
 	var rounds [][]Batch
 	sent, queued := map[uint64]int32{}, map[uint64]int{}
 	for _, b := range batches {

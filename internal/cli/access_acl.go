@@ -10,7 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/human"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 const aclHelp = `USER is a name, with or without User: before it, or '*' for all users. The operations are
@@ -63,7 +63,7 @@ func (f *resourceFlags) each(acl client.ACL) (all []client.ACL) {
 	return all
 }
 
-func aclUser(arg string) string { return strings.TrimPrefix(arg, metadata.UserPrefix) }
+func aclUser(arg string) string { return strings.TrimPrefix(arg, policy.UserPrefix) }
 
 // invalidAsUsage turns the server's refusal of a value into a usage error.
 func invalidAsUsage(err error) error {
@@ -76,7 +76,7 @@ func invalidAsUsage(err error) error {
 func aclList(ctx context.Context, e *env, args []string) error {
 	var principal string
 	if len(args) > 0 {
-		principal = metadata.UserPrefix + aclUser(args[0])
+		principal = policy.UserPrefix + aclUser(args[0])
 	}
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		acls, err := c.Admin().ACLs(ctx, principal)

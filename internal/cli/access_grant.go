@@ -9,7 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/permission"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 func userPermissionsCommand() *command {
@@ -70,7 +70,7 @@ func (e *env) replacePermissions(ctx context.Context, arg string, grants []grant
 			if len(lost) > 0 {
 				e.say("Removed: %s.\nTo undo it:\n  %s", strings.Join(lost, "; "), restoringCommand(u, names))
 			}
-			acls, err := c.Admin().ACLs(ctx, metadata.PrincipalOf(u.Name))
+			acls, err := c.Admin().ACLs(ctx, policy.PrincipalOf(u.Name))
 			sayRemainingACLs(ctx, e, c.Admin(), user, acls, err)
 			return nil
 		})

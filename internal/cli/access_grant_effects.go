@@ -11,7 +11,7 @@ import (
 	"galgo/client"
 	"galgo/internal/api/permission"
 	"galgo/internal/api/topicname"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // plainName matches the names that neither a shell nor --stream-permissions reads as anything else.
@@ -90,7 +90,7 @@ func sayRemainingACLs(ctx context.Context, e *env, admin client.Admin, user galg
 	if slices.Sort(lines); len(lines) > 0 {
 		e.say("ACLs still give the user access. To remove them:\n  %s", strings.Join(slices.Compact(lines), "\n  "))
 	}
-	if slices.ContainsFunc(acls, func(a client.ACL) bool { return !a.Deny && aclUser(a.Principal) == metadata.Wildcard }) {
+	if slices.ContainsFunc(acls, func(a client.ACL) bool { return !a.Deny && aclUser(a.Principal) == policy.Wildcard }) {
 		e.say("Those of User:* apply to all users. To exclude only this one, use galgo acl add --deny.")
 	}
 }

@@ -1,6 +1,6 @@
 package engine
 
-import "galgo/internal/metadata"
+import "galgo/internal/metadata/topology"
 
 // DiskID identifies the data directory that has the replicas.
-func (r *Replicas) DiskID() metadata.DiskID { return r.engine.disk.Node }
+func (r *Replicas) DiskID() topology.DiskID { return r.engine.disk.Node }

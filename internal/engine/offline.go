@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/shard/data"
@@ -17,7 +18,7 @@ import (
 // Inventory is what the data directory of a stopped node offers to a recovery from a lost majority.
 type Inventory struct {
 	Node      membership.NodeID
-	Disk      metadata.DiskID
+	Disk      topology.DiskID
 	ClusterID metadata.ClusterID
 	// Replaced means that a former disk of this founder may have voted under the same member ids.
 	Replaced   bool

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/corruption"
@@ -84,8 +85,8 @@ type Options struct {
 	Node  membership.NodeID
 	Nodes int // with which the cluster began; 0 means 1
 	// Disk is the id that an empty disk gets. It is drawn if it is zero.
-	Disk metadata.DiskID
-	// MemberID is metadata.Node.FirstMemberID. Unless it is 0, the node has joined a running cluster, and Nodes is ignored.
+	Disk topology.DiskID
+	// MemberID is topology.Node.FirstMemberID. Unless it is 0, the node has joined a running cluster, and Nodes is ignored.
 	MemberID uint64
 	// Peers returns the other nodes that this one has a link to. If it is nil, they are the other founders.
 	Peers func() membership.NodeSet

@@ -7,6 +7,8 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr/membership"
 )
@@ -15,7 +17,7 @@ import (
 var worldChooseNodes metadata.ChooseNodes
 
 func raiseToLevel4(e *Engine) metadata.Request {
-	raise := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: e.disk.Node}}}
+	raise := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: e.disk.Node}}}
 	return metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}
 }
 
@@ -26,8 +28,8 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	d := memdisk.New(memdisk.Options{})
 	g := openGrouped(t, d, 1)
 	g.metadata(raiseToLevel4(g.engine))
-	b := metadata.NodeInfo{Name: "b", Disk: metadata.DiskID{2}}
-	g.metadata(metadata.Request{Operation: schema.OperationNode, Body: metadata.NodeOp{Step: metadata.NodeAdmit, NodeInfo: b}.Encode()})
+	b := topology.NodeInfo{Name: "b", Disk: topology.DiskID{2}}
+	g.metadata(metadata.Request{Operation: schema.OperationNode, Body: topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: b}.Encode()})
 
 	s := g.members[0]
 	create := metadata.Request{Operation: schema.OperationCreateTopic, Client: s.id, Session: s.epoch, Request: s.request + 1,
@@ -40,7 +42,7 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	}
 	wantRetry("without a choice")
 	chosen = [][]membership.NodeID{{1}}
-	g.engine.Metadata(metadata.Request{Operation: schema.OperationNode, Body: metadata.NodeOp{Step: metadata.NodeRemove, NodeInfo: b}.Encode()}, func(metadata.Response) {})
+	g.engine.Metadata(metadata.Request{Operation: schema.OperationNode, Body: topology.NodeOp{Step: topology.NodeRemove, NodeInfo: b}.Encode()}, func(metadata.Response) {})
 	before := g.engine.View().Op()
 	wantRetry("behind the removal of the chosen node")
 	if ops := g.engine.View().Op() - before; ops != 2 {
@@ -53,7 +55,7 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	}
 
 	worldChooseNodes = nil
-	if _, err := open(t, d, worldConfig(), 2, 2_000_000); !errors.Is(err, metadata.ErrVersion) {
+	if _, err := open(t, d, worldConfig(), 2, 2_000_000); !errors.Is(err, stored.ErrVersion) {
 		t.Errorf("a node that does not support level 4 opens the data: %v", err)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk/memdisk"
@@ -144,7 +144,7 @@ func snapshotRefusals() []refusal {
 				return s
 			})
 			pairWith(t, d, name)
-		}), metadata.ErrCorrupt, []string{".snap"}},
+		}), stored.ErrCorrupt, []string{".snap"}},
 	}
 }
 

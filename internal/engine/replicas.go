@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard/data"
@@ -69,10 +69,10 @@ func (r *Replicas) onEachShard(f func(*data.Shard)) {
 }
 
 // Recordable calls done, on any goroutine, with the entries that end the reassignments whose new primary is on this node.
-func (r *Replicas) Recordable(done func([]metadata.ReassignEntry)) {
+func (r *Replicas) Recordable(done func([]topology.ReassignEntry)) {
 	e := r.engine
 	loops := append([]Loop{e.metaLoop}, e.dataLoops...)
-	open := make([][]metadata.Assignment, len(loops))
+	open := make([][]topology.Assignment, len(loops))
 	for a := range e.View().Reassignments() {
 		loop := 0
 		if vsr.GroupID(a.Group) != vsr.MetadataGroup {
@@ -80,13 +80,13 @@ func (r *Replicas) Recordable(done func([]metadata.ReassignEntry)) {
 		}
 		open[loop] = append(open[loop], a)
 	}
-	found := make([][]metadata.ReassignEntry, len(loops))
+	found := make([][]topology.ReassignEntry, len(loops))
 	finish := countdown(len(loops), func() { done(slices.Concat(found...)) })
 	for i, l := range loops {
 		visit := func() {
 			for _, a := range open[i] {
 				if s, _ := e.Status(vsr.GroupID(a.Group)); s.Recordable != nil {
-					found[i] = append(found[i], metadata.ReassignEntry{Group: a.Group, Incarnation: s.Incarnation, Epoch: s.Recordable.Epoch, Members: s.Recordable.Members})
+					found[i] = append(found[i], topology.ReassignEntry{Group: a.Group, Incarnation: s.Incarnation, Epoch: s.Recordable.Epoch, Members: s.Recordable.Members})
 				}
 			}
 			finish()

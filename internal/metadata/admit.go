@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/codec"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -56,10 +57,10 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
 	case schema.OperationAlterPrincipal:
 		if v.s.level < schema.Level3 {
-			return 0, nil, needsLevel3(op.String())
+			return 0, nil, schema.NeedsLevel3(op.String())
 		}
-		return admitted(op, body, decodePrincipalChange, func(c PrincipalChange) ([]byte, error) {
-			return c.withTombstones(&v.s).Append(nil), c.CheckLevel(v.s.level)
+		return admitted(op, body, policy.DecodePrincipalChange, func(c policy.PrincipalChange) ([]byte, error) {
+			return v.s.withTombstones(c).Append(nil), c.CheckLevel(v.s.level)
 		})
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
@@ -123,7 +124,7 @@ func canonical[T schema.Body](req T) ([]byte, error) { return req.Append(nil), n
 // admitGrant admits a request that sets permissions.
 func (v *View) admitGrant(req schema.Body, existingOnly bool) ([]byte, error) {
 	if existingOnly && v.s.level < schema.Level3 {
-		return nil, needsLevel3("the check that permissions are on existing streams and topics")
+		return nil, schema.NeedsLevel3("the check that permissions are on existing streams and topics")
 	}
 	return canonical(req)
 }

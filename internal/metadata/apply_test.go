@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -512,10 +513,10 @@ func TestInternalBodiesAreBounded(t *testing.T) {
 	if got, err := DecodeBootstrap(body); err != nil || got != ok {
 		t.Errorf("decoded %+v, %v, want %+v", got, err, ok)
 	}
-	if _, err := DecodeBootstrap(append(body, 0)); !errors.Is(err, ErrCorrupt) {
+	if _, err := DecodeBootstrap(append(body, 0)); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("a byte too many: %v", err)
 	}
-	if _, err := DecodeBootstrap(append([]byte{2}, body[1:]...)); !errors.Is(err, ErrVersion) {
+	if _, err := DecodeBootstrap(append([]byte{2}, body[1:]...)); !errors.Is(err, stored.ErrVersion) {
 		t.Errorf("version 2: %v", err)
 	}
 	if _, err := (Configure{Settings{ClientsMax: 1}}).Encode(); err == nil {

@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -244,7 +245,7 @@ func (r *rig) joinAs(client galgo.ClientID, group uint32, busy ...uint32) error 
 	if err != nil {
 		return err
 	}
-	body = JoinWithBusy(r.m.View(), client, body, func(*ConsumerGroup) []uint32 { return busy })
+	body = r.m.View().JoinWithBusy(client, body, func(*ConsumerGroup) []uint32 { return busy })
 	out := r.apply(Input{Operation: schema.OperationJoinConsumerGroup, Client: client, Session: s.epoch, Request: s.next, Body: body})
 	s.next++
 	code, _, err := schema.SplitResult(out.Body)
@@ -471,7 +472,7 @@ func TestMemberRefusals(t *testing.T) {
 			restored(t, r.m)
 			r.change(change)
 			v := r.m.View()
-			if _, err := Decode(v.EncodeState(), v.EncodeClients()); !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrDuplicateClient) {
+			if _, err := Decode(v.EncodeState(), v.EncodeClients()); !errors.Is(err, stored.ErrCorrupt) && !errors.Is(err, ErrDuplicateClient) {
 				t.Errorf("decodes with %v", err)
 			}
 		})
@@ -537,7 +538,7 @@ func TestBusyIsLookedForOnlyForWhoMayJoin(t *testing.T) {
 	}
 	for client, want := range map[uint64]bool{1: false, 2: true, 3: false, 4: false} {
 		asked := false
-		got := JoinWithBusy(r.m.View(), clientID(client), body, func(*ConsumerGroup) []uint32 { asked = true; return []uint32{1} })
+		got := r.m.View().JoinWithBusy(clientID(client), body, func(*ConsumerGroup) []uint32 { asked = true; return []uint32{1} })
 		if asked != want || bytes.Equal(got, body) == want {
 			t.Errorf("client %d: asked %t, want %t; the body is %x", client, asked, want, got)
 		}

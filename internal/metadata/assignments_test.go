@@ -9,19 +9,20 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
-func (r *rig) assignment(group uint64) Assignment {
+func (r *rig) assignment(group uint64) topology.Assignment {
 	a, _ := r.m.View().Assignment(group)
 	return a
 }
 
 // reassign returns the groups that the op reports as changed.
-func (r *rig) reassign(step ReassignStep, entries ...ReassignEntry) (groups []uint64) {
+func (r *rig) reassign(step topology.ReassignStep, entries ...topology.ReassignEntry) (groups []uint64) {
 	r.t.Helper()
-	out := r.apply(Input{Operation: schema.OperationReassign, Body: ReassignOp{step, entries}.Encode()})
+	out := r.apply(Input{Operation: schema.OperationReassign, Body: topology.ReassignOp{Step: step, Groups: entries}.Encode()})
 	if code, _, _ := schema.SplitResult(out.Body); code != galgo.CodeOK {
 		r.t.Fatalf("step %d of %+v: %v", step, entries, code)
 	}
@@ -39,17 +40,17 @@ func reassigned(out Output) (groups []uint64) {
 
 func (r *rig) requestMove(group uint64, nodes ...membership.NodeID) {
 	r.t.Helper()
-	r.reassign(ReassignRequest, r.assignment(group).Entry(nodes...))
+	r.reassign(topology.ReassignRequest, r.assignment(group).Entry(nodes...))
 }
 
-func recordOf(a Assignment, members membership.List) ReassignEntry {
-	return ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()}
+func recordOf(a topology.Assignment, members membership.List) topology.ReassignEntry {
+	return topology.ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()}
 }
 
 func (r *rig) move(group uint64, nodes ...membership.NodeID) {
 	r.t.Helper()
 	r.requestMove(group, nodes...)
-	r.reassign(ReassignRecord, recordOf(r.assignment(group), r.assignment(group).Wanted))
+	r.reassign(topology.ReassignRecord, recordOf(r.assignment(group), r.assignment(group).Wanted))
 }
 
 func (r *rig) wantAssignment(group uint64, want string) {
@@ -72,7 +73,7 @@ func TestMemberIDs(t *testing.T) {
 	r := clusterRig(t)
 	r.requestMove(1, 3, 0, 1)
 	r.wantAssignment(1, "0 [{0 0} {1 0} {2 0}] [{3 3} {0 0} {1 0}]")
-	r.reassign(ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted))
+	r.reassign(topology.ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted))
 	r.move(1, 3, 0, 2)
 	r.wantAssignment(1, "2 [{3 3} {0 0} {2 4}]") // The founder returns as another member.
 	r.move(0, 3)
@@ -101,35 +102,38 @@ func TestStaleEntriesChangeNothing(t *testing.T) {
 	r.move(1, 0, 1, 3)
 	r.requestMove(1, 0, 1, 4)
 	open, idle := r.assignment(1), r.assignment(2)
-	with := func(e ReassignEntry, change func(*ReassignEntry)) ReassignEntry { change(&e); return e }
-	earlier, later := func(e *ReassignEntry) { e.Epoch-- }, func(e *ReassignEntry) { e.Epoch++ }
-	other := func(e *ReassignEntry) { e.Incarnation++ }
+	with := func(e topology.ReassignEntry, change func(*topology.ReassignEntry)) topology.ReassignEntry {
+		change(&e)
+		return e
+	}
+	earlier, later := func(e *topology.ReassignEntry) { e.Epoch-- }, func(e *topology.ReassignEntry) { e.Epoch++ }
+	other := func(e *topology.ReassignEntry) { e.Incarnation++ }
 	for name, c := range map[string]struct {
-		step  ReassignStep
-		entry ReassignEntry
+		step  topology.ReassignStep
+		entry topology.ReassignEntry
 	}{
-		"request for no group":            {ReassignRequest, ReassignEntry{Group: 9, Nodes: []membership.NodeID{3}}},
-		"request of another incarnation":  {ReassignRequest, with(idle.Entry(3), other)},
-		"request of another epoch":        {ReassignRequest, with(idle.Entry(3), later)},
-		"request for an unknown node":     {ReassignRequest, idle.Entry(3, 4, 9)},
-		"request for the same members":    {ReassignRequest, idle.Entry(0, 1, 2)},
-		"second request":                  {ReassignRequest, open.Entry(3)},
-		"cancellation of nothing":         {ReassignCancel, idle.Entry()},
-		"cancellation of an earlier one":  {ReassignCancel, with(open.Entry(), earlier)},
-		"record of nothing":               {ReassignRecord, recordOf(idle, idle.Recorded)},
-		"record of the recorded epoch":    {ReassignRecord, with(recordOf(open, open.Wanted), earlier)},
-		"record two epochs ahead":         {ReassignRecord, with(recordOf(open, open.Wanted), later)},
-		"record of another incarnation":   {ReassignRecord, with(recordOf(open, open.Wanted), other)},
-		"record of the former members":    {ReassignRecord, recordOf(open, open.Recorded)},
-		"record with another member id":   {ReassignRecord, with(recordOf(open, open.Wanted), func(e *ReassignEntry) { e.Members[2].ID-- })},
-		"record with members in disorder": {ReassignRecord, with(recordOf(open, open.Wanted), func(e *ReassignEntry) { slices.Reverse(e.Members) })},
+		"request for no group":            {topology.ReassignRequest, topology.ReassignEntry{Group: 9, Nodes: []membership.NodeID{3}}},
+		"request of another incarnation":  {topology.ReassignRequest, with(idle.Entry(3), other)},
+		"request of another epoch":        {topology.ReassignRequest, with(idle.Entry(3), later)},
+		"request for an unknown node":     {topology.ReassignRequest, idle.Entry(3, 4, 9)},
+		"request for the same members":    {topology.ReassignRequest, idle.Entry(0, 1, 2)},
+		"second request":                  {topology.ReassignRequest, open.Entry(3)},
+		"cancellation of nothing":         {topology.ReassignCancel, idle.Entry()},
+		"cancellation of an earlier one":  {topology.ReassignCancel, with(open.Entry(), earlier)},
+		"record of nothing":               {topology.ReassignRecord, recordOf(idle, idle.Recorded)},
+		"record of the recorded epoch":    {topology.ReassignRecord, with(recordOf(open, open.Wanted), earlier)},
+		"record two epochs ahead":         {topology.ReassignRecord, with(recordOf(open, open.Wanted), later)},
+		"record of another incarnation":   {topology.ReassignRecord, with(recordOf(open, open.Wanted), other)},
+		"record of the former members":    {topology.ReassignRecord, recordOf(open, open.Recorded)},
+		"record with another member id":   {topology.ReassignRecord, with(recordOf(open, open.Wanted), func(e *topology.ReassignEntry) { e.Members[2].ID-- })},
+		"record with members in disorder": {topology.ReassignRecord, with(recordOf(open, open.Wanted), func(e *topology.ReassignEntry) { slices.Reverse(e.Members) })},
 	} {
 		before := stateBytes(r.m)
 		if changed := r.reassign(c.step, c.entry); changed != nil || !bytes.Equal(before, stateBytes(r.m)) {
 			t.Fatalf("a %s has changed the state, and reports the groups %d", name, changed)
 		}
 	}
-	if got := r.reassign(ReassignRequest, open.Entry(3), idle.Entry(3), r.assignment(0).Entry(3)); !slices.Equal(got, []uint64{2, 0}) {
+	if got := r.reassign(topology.ReassignRequest, open.Entry(3), idle.Entry(3), r.assignment(0).Entry(3)); !slices.Equal(got, []uint64{2, 0}) {
 		t.Errorf("after a stale entry the groups %d have changed, want 2 and 0", got)
 	}
 }
@@ -141,9 +145,9 @@ func TestEitherReconfigurationEndsACancelledReassignment(t *testing.T) {
 	r.found(2)
 	r.requestMove(1, 0)
 	r.requestMove(2, 0)
-	r.reassign(ReassignCancel, r.assignment(1).Entry(), r.assignment(2).Entry())
+	r.reassign(topology.ReassignCancel, r.assignment(1).Entry(), r.assignment(2).Entry())
 	r.wantAssignment(1, "0 [{0 0} {1 0}] cancelled [{0 0}]")
-	r.reassign(ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted), recordOf(r.assignment(2), r.assignment(2).Recorded))
+	r.reassign(topology.ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted), recordOf(r.assignment(2), r.assignment(2).Recorded))
 	r.wantAssignment(1, "1 [{0 0}]")
 	r.wantAssignment(2, "1 [{0 0} {1 0}]")
 }
@@ -164,8 +168,8 @@ func TestFullStateTakesNoRequests(t *testing.T) {
 	r := clusterRig(t)
 	r.requestMove(1, 3)
 	r.change(func(s *state) { s.catalog.streams.Bytes += StateMax })
-	out := r.apply(Input{Operation: schema.OperationReassign, Body: ReassignOp{ReassignRequest, []ReassignEntry{r.assignment(2).Entry(3)}}.Encode()})
-	if recorded := r.reassign(ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted)); len(out.Changes) > 0 || len(recorded) != 1 {
+	out := r.apply(Input{Operation: schema.OperationReassign, Body: topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{r.assignment(2).Entry(3)}}.Encode()})
+	if recorded := r.reassign(topology.ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted)); len(out.Changes) > 0 || len(recorded) != 1 {
 		t.Errorf("a request has the changes %v, and a record changes the groups %d; want only the record to apply", out.Changes, recorded)
 	}
 }

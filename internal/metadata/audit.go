@@ -21,7 +21,7 @@ func (k AuditKind) String() string { return [...]string{"changes", "seeks", "ref
 
 // AuditOwner is the user and the kind that a record is charged to.
 type AuditOwner struct {
-	Actor Actor
+	Actor schema.Actor
 	Kind  AuditKind
 }
 
@@ -101,9 +101,9 @@ func (m *Machine) onAudit(in *Input) Output {
 	if o.Operation != 0 {
 		in.Operation, in.Body = o.Operation, o.Body
 		in.takePlacement()
-		m.s.principals.origin = RequestOrigin{Host: o.Host}
+		m.s.origin = RequestOrigin{Host: o.Host}
 		out = m.onRequest(in)
-		m.s.principals.origin = RequestOrigin{}
+		m.s.origin = RequestOrigin{}
 		o.Records = completed(o.Records, in, &out)
 	}
 	if m.s.level >= schema.Level5 {

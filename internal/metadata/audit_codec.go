@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 const (
@@ -25,27 +26,28 @@ func (o AuditOp) Encode() []byte {
 	for i := range o.Records {
 		size += o.Records[i].Size()
 	}
-	b := append(make([]byte, 0, size), internalVersion, uint8(o.Operation), uint8(len(host)))
+	b := append(make([]byte, 0, size), stored.BodyVersion, uint8(o.Operation), uint8(len(host)))
 	b = append(b, host...)
-	return append(appendList(b, o.Records, appendAuditRecord), o.Body...)
+	return append(stored.AppendList(b, o.Records, appendAuditRecord), o.Body...)
 }
 
 // DecodeAuditOp reads the body of schema.OperationAudit. Only the Body of the result shares memory with it.
 func DecodeAuditOp(body []byte) (AuditOp, error) {
-	r := reader{part: "audit body", b: body}
-	r.version(internalVersion)
-	o := AuditOp{Operation: schema.Operation(r.u8()), Host: r.clientHost(), Records: readList(&r, AuditRecordsPerOp, auditRecordSizeMin, r.auditRecord)}
+	r := stored.NewReader("audit body", body)
+	r.Version(stored.BodyVersion)
+	o := AuditOp{Operation: schema.Operation(r.Uint8()), Host: readClientHost(r)}
+	o.Records = stored.ReadList(r, AuditRecordsPerOp, auditRecordSizeMin, func() AuditRecord { return readAuditRecord(r) })
 	if o.Operation != 0 {
-		o.Body = r.bytes(uint64(len(body) - r.off))
+		o.Body = r.Bytes(uint64(r.Left()))
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
-func (r *reader) clientHost() netip.Addr {
-	b := r.bytes(uint64(r.u8()))
+func readClientHost(r *stored.Reader) netip.Addr {
+	b := r.Bytes(uint64(r.Uint8()))
 	host, ok := netip.AddrFromSlice(b)
 	if !ok && len(b) > 0 {
-		r.fail(ErrCorrupt, "a host has %d bytes, want 0, 4 or 16", len(b))
+		r.Fail(stored.ErrCorrupt, "a host has %d bytes, want 0, 4 or 16", len(b))
 	}
 	return host
 }
@@ -65,9 +67,9 @@ func (r *reader) clientHost() netip.Addr {
 func appendAuditRecord(b []byte, r AuditRecord) []byte {
 	b = append(le.AppendUint64(le.AppendUint32(b, r.Actor.User), r.Actor.Born), uint8(r.Kind))
 	b = le.AppendUint64(le.AppendUint64(b, r.Time), r.Op)
-	b = appendBool(le.AppendUint32(le.AppendUint32(b, r.Number), uint32(r.Code)), r.AfterGap)
+	b = stored.AppendBool(le.AppendUint32(le.AppendUint32(b, r.Number), uint32(r.Code)), r.AfterGap)
 	b = appendAuditTexts(b, r.Node, r.User, r.Address, r.Action)
-	return appendList(b, r.Details[:min(len(r.Details), auditDetailsMax)], func(b []byte, d AuditDetail) []byte {
+	return stored.AppendList(b, r.Details[:min(len(r.Details), auditDetailsMax)], func(b []byte, d AuditDetail) []byte {
 		return appendAuditTexts(b, d.Key, d.Value)
 	})
 }
@@ -80,25 +82,25 @@ func appendAuditTexts(b []byte, texts ...string) []byte {
 	return b
 }
 
-func (r *reader) auditRecord() AuditRecord {
+func readAuditRecord(r *stored.Reader) AuditRecord {
 	a := AuditRecord{
-		AuditOwner: AuditOwner{Actor{User: r.u32(), Born: r.u64()}, AuditKind(r.u8())},
-		Time:       r.u64(), Op: r.u64(), Number: r.u32(), Code: galgo.Code(r.u32()), AfterGap: r.bool(),
-		Node: r.auditText(), User: r.auditText(), Address: r.auditText(), Action: r.auditText(),
-		Details: readList(r, auditDetailsMax, 4, func() AuditDetail { return AuditDetail{r.auditText(), r.auditText()} }),
+		AuditOwner: AuditOwner{schema.Actor{User: r.Uint32(), Born: r.Uint64()}, AuditKind(r.Uint8())},
+		Time:       r.Uint64(), Op: r.Uint64(), Number: r.Uint32(), Code: galgo.Code(r.Uint32()), AfterGap: r.Bool(),
+		Node: readAuditText(r), User: readAuditText(r), Address: readAuditText(r), Action: readAuditText(r),
+		Details: stored.ReadList(r, auditDetailsMax, 4, func() AuditDetail { return AuditDetail{readAuditText(r), readAuditText(r)} }),
 	}
 	if a.Kind > AuditRefusal {
-		r.fail(ErrCorrupt, "an audit record has kind %d", a.Kind)
+		r.Fail(stored.ErrCorrupt, "an audit record has kind %d", a.Kind)
 	}
 	return a
 }
 
-func (r *reader) auditText() string {
-	n := r.u16()
+func readAuditText(r *stored.Reader) string {
+	n := r.Uint16()
 	if n > auditTextMax {
-		r.fail(ErrCorrupt, "a text of an audit record has %d bytes, at most %d", n, auditTextMax)
+		r.Fail(stored.ErrCorrupt, "a text of an audit record has %d bytes, at most %d", n, auditTextMax)
 	}
-	return string(r.bytes(uint64(n)))
+	return string(r.Bytes(uint64(n)))
 }
 
 // Size is how many bytes the record takes in a snapshot.
@@ -131,32 +133,32 @@ func (t *auditTable) sectionSize() int {
 //	   4    records   count, at least 1; each, oldest first:
 //	   n      record  as appendAuditRecord says
 //	   8      stored  timestamp of the op that stored it
-func appendAudit(s *state, b []byte) []byte {
+func (s *state) appendAudit(b []byte) []byte {
 	b = le.AppendUint32(le.AppendUint64(b, s.audit.since), uint32(cow.Len(s.audit.trails)))
 	for a := range cow.From(s.audit.trails, "") {
-		b = appendList(le.AppendUint64(b, a.gapEnd), a.records, func(b []byte, r *storedAudit) []byte {
+		b = stored.AppendList(le.AppendUint64(b, a.gapEnd), a.records, func(b []byte, r *storedAudit) []byte {
 			return le.AppendUint64(appendAuditRecord(b, r.AuditRecord), r.stored)
 		})
 	}
 	return b
 }
 
-func decodeAudit(s *state, r *reader) {
+func (s *state) decodeAudit(r *stored.Reader) {
 	if s.level < schema.Level5 {
-		r.fail(ErrCorrupt, "there are audit records at level %d, want level %d", s.level, schema.Level5)
+		r.Fail(stored.ErrCorrupt, "there are audit records at level %d, want level %d", s.level, schema.Level5)
 	}
-	s.audit.since = r.u64()
+	s.audit.since = r.Uint64()
 	previous := ""
-	for range r.count(auditBytesMax, auditRecordSizeMin) {
-		a := &auditTrail{gapEnd: r.u64()}
-		for i := range r.count(auditBytesMax, auditRecordSizeMin) {
-			a.push(&storedAudit{r.auditRecord(), r.u64()})
+	for range r.Count(auditBytesMax, auditRecordSizeMin) {
+		a := &auditTrail{gapEnd: r.Uint64()}
+		for i := range r.Count(auditBytesMax, auditRecordSizeMin) {
+			a.push(&storedAudit{readAuditRecord(r), r.Uint64()})
 			if a.records[i].AuditOwner != a.records[0].AuditOwner {
-				r.fail(ErrCorrupt, "a trail of audit records has several owners")
+				r.Fail(stored.ErrCorrupt, "a trail of audit records has several owners")
 			}
 		}
 		if len(a.records) == 0 || a.records[0].key() <= previous {
-			r.fail(ErrCorrupt, "a trail of audit records is empty or out of order")
+			r.Fail(stored.ErrCorrupt, "a trail of audit records is empty or out of order")
 			return
 		}
 		previous = a.records[0].key()

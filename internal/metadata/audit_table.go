@@ -152,7 +152,7 @@ func (t *auditTable) dropOldestOf(a *auditTrail) {
 }
 
 // AuditRecords yields the replicated audit records, which must not be changed, in no useful order.
-func AuditRecords(v *View) iter.Seq[*AuditRecord] {
+func (v *View) AuditRecords() iter.Seq[*AuditRecord] {
 	return func(yield func(*AuditRecord) bool) {
 		for a := range cow.From(v.s.audit.trails, "") {
 			for _, r := range a.records {
@@ -172,7 +172,7 @@ type AuditGap struct {
 }
 
 // AuditCoverage returns the time from which AuditRecords is complete, except for the gaps. It is 0 if there is no record.
-func AuditCoverage(v *View) (since uint64, gaps []AuditGap) {
+func (v *View) AuditCoverage() (since uint64, gaps []AuditGap) {
 	for a := range cow.From(v.s.audit.trails, "") {
 		if a.gapEnd > v.s.audit.since {
 			gaps = append(gaps, AuditGap{a.records[0].User, a.records[0].Kind, a.gapEnd})

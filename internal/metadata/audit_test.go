@@ -10,9 +10,10 @@ import (
 	"testing"
 
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
-var goldenAudit = AuditRecord{AuditOwner{Actor{1, 2}, AuditSeek}, 3, 4, 5, 6, true, "n", "u", "a", "x", []AuditDetail{{"k", "v"}}}
+var goldenAudit = AuditRecord{AuditOwner{schema.Actor{User: 1, Born: 2}, AuditSeek}, 3, 4, 5, 6, true, "n", "u", "a", "x", []AuditDetail{{"k", "v"}}}
 
 func auditRig(t *testing.T) *rig {
 	r := clusterRig(t)
@@ -26,7 +27,7 @@ func (r *rig) storeAudit(records ...AuditRecord) {
 
 // floodAudit stores records of 1 KiB each.
 func (r *rig) floodAudit(user uint32, kind AuditKind, n int) {
-	record := AuditRecord{AuditOwner: AuditOwner{Actor{User: user}, kind}, User: fmt.Sprint(user)}
+	record := AuditRecord{AuditOwner: AuditOwner{schema.Actor{User: user}, kind}, User: fmt.Sprint(user)}
 	record.Action = strings.Repeat("x", 1024-record.Size())
 	for range n {
 		record.Time = r.now()
@@ -36,7 +37,7 @@ func (r *rig) floodAudit(user uint32, kind AuditKind, n int) {
 
 func auditCounts(v *View) map[string]int {
 	counts := map[string]int{}
-	for a := range AuditRecords(v) {
+	for a := range v.AuditRecords() {
 		counts[a.User+" "+a.Kind.String()]++
 	}
 	return counts
@@ -61,16 +62,16 @@ func TestGoldenAudit(t *testing.T) {
 func FuzzAudit(f *testing.F) {
 	s := newState()
 	s.audit.add(&storedAudit{goldenAudit, 7})
-	f.Add(appendAudit(&s, nil))
+	f.Add(s.appendAudit(nil))
 	f.Add(AuditOp{Records: []AuditRecord{goldenAudit}}.Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if o, err := DecodeAuditOp(b); err == nil && !bytes.Equal(o.Encode(), b) {
 			t.Fatalf("the op %x encodes as %x", b, o.Encode())
 		}
-		s, r := newState(), reader{b: b}
+		s, r := newState(), stored.NewReader("section", b)
 		s.level = schema.Level5
-		if decodeAudit(&s, &r); r.end() == nil && !bytes.Equal(appendAudit(&s, nil), b) {
-			t.Fatalf("the section %x encodes as %x", b, appendAudit(&s, nil))
+		if s.decodeAudit(r); r.End() == nil && !bytes.Equal(s.appendAudit(nil), b) {
+			t.Fatalf("the section %x encodes as %x", b, s.appendAudit(nil))
 		}
 	})
 }
@@ -108,7 +109,7 @@ func TestAuditFloodDisplacesOnlyItsOwnRecords(t *testing.T) {
 	if got, want := fmt.Sprint(auditCounts(r.m.View())), "map[1 changes:300 2 changes:320 2 refusals:64 2 seeks:128]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if since, gaps := AuditCoverage(r.m.View()); since != began || len(gaps) != 3 || gaps[2] != (AuditGap{"2", AuditRefusal, r.now() - 65_000 + 1}) {
+	if since, gaps := r.m.View().AuditCoverage(); since != began || len(gaps) != 3 || gaps[2] != (AuditGap{"2", AuditRefusal, r.now() - 65_000 + 1}) {
 		t.Errorf("from %d to %d: complete since %d with the gaps %v", began, r.now(), since, gaps)
 	}
 	if !bytes.Equal(early.EncodeState(), encoded) {
@@ -133,7 +134,7 @@ func TestFullAuditTable(t *testing.T) {
 		if got["99 changes"] != 320 || got["0 changes"] != 0 || got["29 changes"] != 50 || r.m.s.audit.trails.Bytes > auditBytesMax {
 			t.Errorf("a month later the table has %d bytes: %v", r.m.s.audit.trails.Bytes, got)
 		}
-		if since, gaps := AuditCoverage(r.m.View()); since < startTime+750_000 || len(gaps) != 1 {
+		if since, gaps := r.m.View().AuditCoverage(); since < startTime+750_000 || len(gaps) != 1 {
 			t.Errorf("complete since %d with the gaps %v, want a time after the first 750 records, and one gap", since, gaps)
 		}
 		return r.m.View().EncodeState()

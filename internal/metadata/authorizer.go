@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -27,29 +28,13 @@ type RequestOrigin struct {
 	// Host is the client's address, without a zone and not mapped to IPv6. It is zero if that is unknown.
 	Host netip.Addr
 	// Tolerated, if set, is called for an action that is allowed only because ACLs are not enforced.
-	Tolerated func(*User, Action)
+	Tolerated func(*User, policy.Action)
 
 	hostChecked bool // the node of the client decides about ACLs for a host
 	outsideLog  bool // the decision is not part of an op, whose effect depends on the level
 }
 
-// Action is what an ACL allows or denies.
-type Action struct {
-	Operation ACLOperation
-	Resource  ACLResource
-	Name      string
-}
-
-// On returns the action of the operation on a resource.
-func (o ACLOperation) On(resource ACLResource, name string) Action { return Action{o, resource, name} }
-
-// OnCluster returns the action of the operation on the cluster.
-func (o ACLOperation) OnCluster() Action { return o.On(ACLOnCluster, ACLCluster) }
-
-// ACL returns the narrowest ACL that allows the action from all hosts.
-func (x Action) ACL() ACL { return ACL{Resource: x.Resource, Name: x.Name, Operation: x.Operation} }
-
-func authorizerOf(s *state) authorizer { return authorizer{s, &s.principals.origin} }
+func (s *state) authorizer() authorizer { return authorizer{s, &s.origin} }
 
 var anyHostInLog, anyHost = RequestOrigin{hostChecked: true}, RequestOrigin{hostChecked: true, outsideLog: true}
 
@@ -62,7 +47,7 @@ func (a authorizer) atAnyHost() authorizer {
 }
 
 // Unreported decides like the view, but reports nothing as tolerated.
-func Unreported(v *View) authorizer {
+func (v *View) Unreported() authorizer {
 	a := v.authorizer
 	if a.origin.Tolerated != nil {
 		a.origin = new(*a.origin)
@@ -75,38 +60,51 @@ func Unreported(v *View) authorizer {
 func (a authorizer) keepsOldRules() bool { return a.s.level < schema.Level5 && !a.origin.outsideLog }
 
 // acls returns the ACLs of a user, and those of all users.
-func (a authorizer) acls(user uint32) (lists [2]aclList) {
-	if a.s.principals.acls == 0 || user == RootUser {
+func (a authorizer) acls(user uint32) (lists [2]policy.ACLList) {
+	if a.s.principals.CountACLs() == 0 || user == RootUser {
 		return lists
 	}
 	if u, ok := cow.Get(a.s.users.records, user); ok {
-		return [2]aclList{a.s.principals.Principal(u.Name).ACLs, a.s.principals.Principal(Wildcard).ACLs}
+		return [2]policy.ACLList{a.s.principals.Principal(u.Name).ACLs, a.s.principals.Principal(policy.Wildcard).ACLs}
 	}
 	return lists
 }
 
+// applies reports whether an ACL counts for a request. An unknown host gets the fewest rights.
+func (a authorizer) applies(acl policy.ACL) bool {
+	switch {
+	case acl.Host == "":
+		return true
+	case a.origin.hostChecked:
+		return !acl.Deny
+	case !a.origin.Host.IsValid():
+		return acl.Deny
+	}
+	return a.s.principals.NetworkOf(acl).Contains(a.origin.Host)
+}
+
 // match returns what the ACLs of a user say about a resource. No operation is in both sets.
-func (a authorizer) match(user uint32, resource ACLResource, name string) (allowed, denied aclOperations) {
+func (a authorizer) match(user uint32, resource policy.ACLResource, name string) (allowed, denied policy.ACLOperations) {
 	for _, list := range a.acls(user) {
-		list.eachApplying(a.s, resource, name, func(acl ACL) {
+		a.s.eachApplying(list, resource, name, func(acl policy.ACL) {
 			switch {
-			case !acl.appliesTo(a.origin, &a.s.principals.index):
+			case !a.applies(acl):
 			case acl.Deny:
-				denied |= acl.operations()
+				denied |= acl.Operations()
 			default:
-				allowed |= acl.operations()
+				allowed |= acl.Operations()
 			}
 		})
 	}
 	return allowed &^ denied, denied
 }
 
-func (a authorizer) grants(user uint32, x Action) bool {
+func (a authorizer) grants(user uint32, x policy.Action) bool {
 	allowed, _ := a.match(user, x.Resource, x.Name)
 	return allowed&(1<<x.Operation) != 0
 }
 
-func (a authorizer) denies(user uint32, x Action) bool {
+func (a authorizer) denies(user uint32, x policy.Action) bool {
 	_, denied := a.match(user, x.Resource, x.Name)
 	return denied&(1<<x.Operation) != 0
 }
@@ -117,7 +115,7 @@ func (a authorizer) hasPermissions(user uint32) bool {
 }
 
 // tolerates decides an action that only an ACL, which the user lacks, allows once ACLs are enforced.
-func (a authorizer) tolerates(user uint32, x Action) bool {
+func (a authorizer) tolerates(user uint32, x policy.Action) bool {
 	u, ok := cow.Get(a.s.users.records, user)
 	if !ok || a.s.principals.ACLsEnforced() {
 		return false
@@ -129,7 +127,7 @@ func (a authorizer) tolerates(user uint32, x Action) bool {
 }
 
 // decide takes the three steps. ownRules reports whether galgo's own rules allow the action.
-func (a authorizer) decide(user uint32, x Action, ownRules func() bool) bool {
+func (a authorizer) decide(user uint32, x policy.Action, ownRules func() bool) bool {
 	if allowed, denied := a.match(user, x.Resource, x.Name); (allowed|denied)&(1<<x.Operation) != 0 {
 		return allowed&(1<<x.Operation) != 0
 	}
@@ -137,60 +135,60 @@ func (a authorizer) decide(user uint32, x Action, ownRules func() bool) bool {
 }
 
 // Decide reports whether a user may take an action. ownRules is the verdict without an ACL on it.
-func (a authorizer) Decide(who Actor, x Action, ownRules bool) bool {
+func (a authorizer) Decide(who schema.Actor, x policy.Action, ownRules bool) bool {
 	return a.s.users.exists(who) && a.decide(who.User, x, func() bool { return ownRules })
 }
 
 // Forbids reports whether ACLs refuse an action, whatever galgo's own rules say. Unlike Decide it reports nothing as tolerated,
 // so it suits a request that may still fail.
-func (a authorizer) Forbids(who Actor, x Action) bool {
+func (a authorizer) Forbids(who schema.Actor, x policy.Action) bool {
 	return !a.s.users.exists(who) || a.Denies(who, x) || a.IsConfined(who) && !a.Grants(who, x)
 }
 
 // Grants reports whether an ACL allows an action, and none denies it.
-func (a authorizer) Grants(who Actor, x Action) bool {
+func (a authorizer) Grants(who schema.Actor, x policy.Action) bool {
 	return a.s.users.exists(who) && a.grants(who.User, x)
 }
 
 // Denies reports whether an ACL denies an action.
-func (a authorizer) Denies(who Actor, x Action) bool { return a.denies(who.User, x) }
+func (a authorizer) Denies(who schema.Actor, x policy.Action) bool { return a.denies(who.User, x) }
 
 // IsConfined reports whether a user may do nothing but what its ACLs allow.
-func (a authorizer) IsConfined(who Actor) bool {
+func (a authorizer) IsConfined(who schema.Actor) bool {
 	return !a.hasPermissions(who.User) && a.s.principals.ACLsEnforced()
 }
 
 const (
-	describing = 1<<ACLDescribe | 1<<ACLDescribeConfigs
-	managing   = describing | 1<<ACLAll | 1<<ACLRead | 1<<ACLWrite | 1<<ACLDelete | 1<<ACLAlter | 1<<ACLAlterConfigs
+	describing = 1<<policy.ACLDescribe | 1<<policy.ACLDescribeConfigs
+	managing   = describing | 1<<policy.ACLAll | 1<<policy.ACLRead | 1<<policy.ACLWrite | 1<<policy.ACLDelete | 1<<policy.ACLAlter | 1<<policy.ACLAlterConfigs
 )
 
 // ruleACLs says how ACLs bear on each rule. They have no effect on the other rules.
 var ruleACLs = [ruleEnd]struct {
-	resource   ACLResource
-	operations aclOperations // all of them pass the rule, and the denial of one fails it
-	tolerated  aclOperations // one of them passes it while ACLs are not enforced
-	onlyDeny   bool          // the rule allows more than the operations
+	resource   policy.ACLResource
+	operations policy.ACLOperations // all of them pass the rule, and the denial of one fails it
+	tolerated  policy.ACLOperations // one of them passes it while ACLs are not enforced
+	onlyDeny   bool                 // the rule allows more than the operations
 }{
-	RuleServerInfo:      {ACLOnCluster, describing, describing, false},
-	RuleDescribeCluster: {ACLOnCluster, 1 << ACLDescribe, describing, false},
-	RuleDiagnostics:     {ACLOnCluster, 1 << ACLAlter, describing, false},
-	RuleReadUsers:       {ACLOnCluster, 1 << ACLDescribe, 0, false},
-	RuleManageUsers:     {ACLOnCluster, 1 << ACLAlter, 0, false},
-	RuleManageServer:    {ACLOnCluster, 1 << ACLAlter, 0, false},
-	RuleReadQuotas:      {ACLOnCluster, 1 << ACLDescribeConfigs, 0, false},
-	RuleManageQuotas:    {ACLOnCluster, 1 << ACLAlterConfigs, 0, false},
-	RuleCreateStream:    {ACLOnCluster, 1 << ACLCreate, 0, true},
+	RuleServerInfo:      {policy.ACLOnCluster, describing, describing, false},
+	RuleDescribeCluster: {policy.ACLOnCluster, 1 << policy.ACLDescribe, describing, false},
+	RuleDiagnostics:     {policy.ACLOnCluster, 1 << policy.ACLAlter, describing, false},
+	RuleReadUsers:       {policy.ACLOnCluster, 1 << policy.ACLDescribe, 0, false},
+	RuleManageUsers:     {policy.ACLOnCluster, 1 << policy.ACLAlter, 0, false},
+	RuleManageServer:    {policy.ACLOnCluster, 1 << policy.ACLAlter, 0, false},
+	RuleReadQuotas:      {policy.ACLOnCluster, 1 << policy.ACLDescribeConfigs, 0, false},
+	RuleManageQuotas:    {policy.ACLOnCluster, 1 << policy.ACLAlterConfigs, 0, false},
+	RuleCreateStream:    {policy.ACLOnCluster, 1 << policy.ACLCreate, 0, true},
 
-	RuleGetTopic:        {ACLOnTopic, 1 << ACLDescribe, 0, true},
-	RuleManageTopic:     {ACLOnTopic, managing, 0, false},
-	RulePoll:            {ACLOnTopic, 1 << ACLRead, 0, false},
-	RuleSend:            {ACLOnTopic, 1 << ACLWrite, 0, false},
-	RuleDescribeTopic:   {ACLOnTopic, 1 << ACLDescribe, 0, false},
-	RuleDescribeConfigs: {ACLOnTopic, 1 << ACLDescribeConfigs, 0, false},
-	RuleConfigureTopic:  {ACLOnTopic, 1 << ACLAlterConfigs, 0, false},
-	RuleAddPartitions:   {ACLOnTopic, 1 << ACLAlter, 0, false},
-	RuleDeleteTopic:     {ACLOnTopic, 1 << ACLDelete, 0, false},
+	RuleGetTopic:        {policy.ACLOnTopic, 1 << policy.ACLDescribe, 0, true},
+	RuleManageTopic:     {policy.ACLOnTopic, managing, 0, false},
+	RulePoll:            {policy.ACLOnTopic, 1 << policy.ACLRead, 0, false},
+	RuleSend:            {policy.ACLOnTopic, 1 << policy.ACLWrite, 0, false},
+	RuleDescribeTopic:   {policy.ACLOnTopic, 1 << policy.ACLDescribe, 0, false},
+	RuleDescribeConfigs: {policy.ACLOnTopic, 1 << policy.ACLDescribeConfigs, 0, false},
+	RuleConfigureTopic:  {policy.ACLOnTopic, 1 << policy.ACLAlterConfigs, 0, false},
+	RuleAddPartitions:   {policy.ACLOnTopic, 1 << policy.ACLAlter, 0, false},
+	RuleDeleteTopic:     {policy.ACLOnTopic, 1 << policy.ACLDelete, 0, false},
 }
 
 // permitted reports whether the permissions of a user pass a rule, whatever its ACLs say.
@@ -205,16 +203,16 @@ func (a authorizer) permitted(user uint32, rule Rule, stream, topic uint32) bool
 // allows reports whether the user passes the rule. Root passes every rule, a user that does not exist passes none.
 func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	permitted := a.permitted(user, rule, stream, topic)
-	if permitted && a.s.principals.index.denials == 0 {
+	if permitted && !a.s.principals.HasDenials() {
 		return true
 	}
 	if lists := a.acls(user); len(lists[0])+len(lists[1]) == 0 {
 		return permitted
 	}
 	switch ruleACLs[rule].resource {
-	case ACLOnCluster:
-		return a.passes(user, rule, ACLCluster, permitted)
-	case ACLOnTopic:
+	case policy.ACLOnCluster:
+		return a.passes(user, rule, policy.ACLCluster, permitted)
+	case policy.ACLOnTopic:
 		if t, exists := cow.Get(a.s.catalog.topics, keyOfTopic(stream, topic)); exists && topic != anyTopic {
 			return a.passes(user, rule, a.nameOf(t), permitted)
 		}
@@ -234,7 +232,7 @@ func (a authorizer) passes(user uint32, rule Rule, name string, permitted bool) 
 	case permitted || row.onlyDeny || row.operations == 0:
 		return permitted
 	default:
-		return lacking == 0 || allowed&row.tolerated != 0 && a.tolerates(user, ACLOperation(bits.TrailingZeros16(uint16(lacking))).On(row.resource, name))
+		return lacking == 0 || allowed&row.tolerated != 0 && a.tolerates(user, policy.ACLOperation(bits.TrailingZeros16(uint16(lacking))).On(row.resource, name))
 	}
 }
 
@@ -244,15 +242,15 @@ func (a authorizer) nameOf(t *Topic) string {
 }
 
 // hasTopicACL reports whether an ACL of the user allows one of the operations on some topic, and is wanted.
-func (a authorizer) hasTopicACL(user uint32, operations aclOperations, wanted func(ACL) bool) bool {
-	matches := func(acl ACL) bool {
-		if acl.Resource != ACLOnTopic || acl.Deny || acl.operations()&operations == 0 || !wanted(acl) {
+func (a authorizer) hasTopicACL(user uint32, operations policy.ACLOperations, wanted func(policy.ACL) bool) bool {
+	matches := func(acl policy.ACL) bool {
+		if acl.Resource != policy.ACLOnTopic || acl.Deny || acl.Operations()&operations == 0 || !wanted(acl) {
 			return false
 		}
 		if acl.Prefixed { // Only a denial of the whole prefix matches this name.
 			acl.Name += "\xff"
 		}
-		allowed, _ := a.match(user, ACLOnTopic, acl.Name)
+		allowed, _ := a.match(user, policy.ACLOnTopic, acl.Name)
 		return allowed&operations != 0
 	}
 	lists := a.acls(user)
@@ -261,12 +259,12 @@ func (a authorizer) hasTopicACL(user uint32, operations aclOperations, wanted fu
 
 // Allows reports whether the user exists, is active and passes the rule. stream and topic are
 // ignored unless the rule applies to a stream or topic. Root passes every rule.
-func (a authorizer) Allows(who Actor, rule Rule, stream, topic uint32) bool {
+func (a authorizer) Allows(who schema.Actor, rule Rule, stream, topic uint32) bool {
 	return a.s.users.exists(who) && a.allows(who.User, rule, stream, topic)
 }
 
 // AllowsForwarded is Allows for a request that another node has checked with the address of its client.
-func (a authorizer) AllowsForwarded(who Actor, rule Rule, stream, topic uint32) bool {
+func (a authorizer) AllowsForwarded(who schema.Actor, rule Rule, stream, topic uint32) bool {
 	if a = a.atAnyHost(); rule == RuleDescribeTopic {
 		rule = a.OffsetsRule(who, stream, topic)
 	}
@@ -274,26 +272,26 @@ func (a authorizer) AllowsForwarded(who Actor, rule Rule, stream, topic uint32) 
 }
 
 // WouldAllow reports whether the user would pass a rule on a topic that is created with these names.
-func (a authorizer) WouldAllow(who Actor, rule Rule, stream, topic string) bool {
+func (a authorizer) WouldAllow(who schema.Actor, rule Rule, stream, topic string) bool {
 	owner, exists := a.s.catalog.Stream(galgo.NamedID(stream))
 	permitted := exists && a.permitted(who.User, rule, owner.ID, anyTopic) || a.AllowsEverywhere(who, rule)
 	return a.s.users.exists(who) && a.passes(who.User, rule, topicname.Join(stream, topic), permitted)
 }
 
 // AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones. It ignores ACLs.
-func (a authorizer) AllowsEverywhere(who Actor, rule Rule) bool {
+func (a authorizer) AllowsEverywhere(who schema.Actor, rule Rule) bool {
 	u, ok := cow.Get(a.s.users.records, who.User)
 	return ok && a.s.users.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
 }
 
 // AllowsSomewhere reports whether the user passes RulePoll or RuleSend on any topic, which need not exist.
-func (a authorizer) AllowsSomewhere(who Actor, rule Rule) bool {
-	permitted := permittedSomewhere(a.s, who.User, rule, func(stream, topic uint32) bool { return a.allows(who.User, rule, stream, topic) })
-	return a.s.users.exists(who) && (a.passes(who.User, rule, Wildcard, permitted) || a.hasTopicACL(who.User, ruleACLs[rule].operations, func(ACL) bool { return true }))
+func (a authorizer) AllowsSomewhere(who schema.Actor, rule Rule) bool {
+	permitted := a.s.permittedSomewhere(who.User, rule, func(stream, topic uint32) bool { return a.allows(who.User, rule, stream, topic) })
+	return a.s.users.exists(who) && (a.passes(who.User, rule, policy.Wildcard, permitted) || a.hasTopicACL(who.User, ruleACLs[rule].operations, func(policy.ACL) bool { return true }))
 }
 
 // permittedSomewhere reports whether the permissions of a user pass RulePoll or RuleSend globally, in a stream, or in a topic that counts.
-func permittedSomewhere(s *state, user uint32, rule Rule, counts func(stream, topic uint32) bool) bool {
+func (s *state) permittedSomewhere(user uint32, rule Rule, counts func(stream, topic uint32) bool) bool {
 	u, ok := cow.Get(s.users.records, user)
 	inStream := func(in galgo.StreamPermissions) bool {
 		return permitsInStream(&in, rule) ||
@@ -304,7 +302,7 @@ func permittedSomewhere(s *state, user uint32, rule Rule, counts func(stream, to
 
 // OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's
 // partitions. Permission to poll, send to or describe the topic is enough.
-func (a authorizer) OffsetsRule(who Actor, stream, topic uint32) Rule {
+func (a authorizer) OffsetsRule(who schema.Actor, stream, topic uint32) Rule {
 	for _, rule := range [...]Rule{RuleSend, RuleDescribeTopic} {
 		if a.Allows(who, rule, stream, topic) {
 			return rule

@@ -6,33 +6,35 @@ import (
 	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // AccessRules are the rules of which every permission or ACL on a topic passes one, except an ACL to create it.
 var AccessRules = [...]Rule{RulePoll, RuleSend, RuleDescribeTopic, RuleDescribeConfigs, RuleConfigureTopic, RuleAddPartitions, RuleDeleteTopic}
 
 // MayAccessTopic reports whether a user has any right on a topic.
-func (a authorizer) MayAccessTopic(who Actor, t *Topic) bool {
-	if a.s.principals.acls > 0 && !a.hasPermissions(who.User) { // This searches the ACLs once, and not for each rule.
-		allowed, _ := a.match(who.User, ACLOnTopic, a.nameOf(t))
-		return a.s.users.exists(who) && allowed&managing&^(1<<ACLAll) != 0
+func (a authorizer) MayAccessTopic(who schema.Actor, t *Topic) bool {
+	if a.s.principals.CountACLs() > 0 && !a.hasPermissions(who.User) { // This searches the ACLs once, and not for each rule.
+		allowed, _ := a.match(who.User, policy.ACLOnTopic, a.nameOf(t))
+		return a.s.users.exists(who) && allowed&managing&^(1<<policy.ACLAll) != 0
 	}
 	return slices.ContainsFunc(AccessRules[:], func(rule Rule) bool { return a.Allows(who, rule, t.Stream, t.ID) })
 }
 
 // MayDescribeTopic reports whether a user may see a topic in a list, with its partitions and their offsets.
-func (a authorizer) MayDescribeTopic(who Actor, t *Topic) bool {
-	return a.MayAccessTopic(who, t) && (a.s.principals.acls == 0 || a.Decide(who, ACLDescribe.On(ACLOnTopic, a.nameOf(t)), true))
+func (a authorizer) MayDescribeTopic(who schema.Actor, t *Topic) bool {
+	return a.MayAccessTopic(who, t) && (a.s.principals.CountACLs() == 0 || a.Decide(who, policy.ACLDescribe.On(policy.ACLOnTopic, a.nameOf(t)), true))
 }
 
 // MayCreateTopic reports whether the user may create a topic, and its stream if that is missing.
-func (a authorizer) MayCreateTopic(who Actor, stream, topic string) bool {
+func (a authorizer) MayCreateTopic(who schema.Actor, stream, topic string) bool {
 	return a.s.users.exists(who) && a.mayCreateTopic(who.User, stream, topic)
 }
 
 // As in Kafka, Create on the cluster wins over a denial on the topic.
 func (a authorizer) mayCreateTopic(user uint32, stream, topic string) bool {
-	return a.grants(user, ACLCreate.OnCluster()) || a.decide(user, ACLCreate.On(ACLOnTopic, topicname.Join(stream, topic)), func() bool {
+	return a.grants(user, policy.ACLCreate.OnCluster()) || a.decide(user, policy.ACLCreate.On(policy.ACLOnTopic, topicname.Join(stream, topic)), func() bool {
 		owner, exists := a.s.catalog.Stream(galgo.NamedID(stream))
 		return exists && a.allows(user, RuleCreateTopic, owner.ID, 0) || a.allows(user, RuleCreateStream, 0, 0)
 	})
@@ -40,13 +42,13 @@ func (a authorizer) mayCreateTopic(user uint32, stream, topic string) bool {
 
 // mayCreateStream also admits a user whose ACLs allow it to create some topic in the stream.
 func (a authorizer) mayCreateStream(user uint32, stream string) bool {
-	return a.allows(user, RuleCreateStream, 0, 0) || a.grants(user, ACLCreate.OnCluster()) ||
-		a.hasTopicACL(user, 1<<ACLCreate, func(acl ACL) bool { return acl.reachesInto(stream) })
+	return a.allows(user, RuleCreateStream, 0, 0) || a.grants(user, policy.ACLCreate.OnCluster()) ||
+		a.hasTopicACL(user, 1<<policy.ACLCreate, func(acl policy.ACL) bool { return acl.ReachesInto(stream) })
 }
 
 // mayDeleteAnyTopic is like Create on the cluster. It waits for the enforcement, because such an ACL used to allow nothing.
 func (a authorizer) mayDeleteAnyTopic(user uint32) bool {
-	return a.s.principals.ACLsEnforced() && a.grants(user, ACLDelete.OnCluster())
+	return a.s.principals.ACLsEnforced() && a.grants(user, policy.ACLDelete.OnCluster())
 }
 
 // mayManageStream is RuleManageStream for a request that has the effect of another rule on each topic, which an ACL may deny.
@@ -71,10 +73,10 @@ func (a authorizer) mayRenameTopic(user uint32, t *Topic, name string) bool {
 	if !a.allows(user, RuleManageTopic, t.Stream, t.ID) || !a.passes(user, RuleManageTopic, full, a.permitted(user, RuleManageTopic, t.Stream, t.ID)) {
 		return false
 	}
-	if denialsToKeep(a, user).missNewName(a.s, a.nameOf(t), full) {
+	if a.s.missNewName(a.denialsToKeep(user), a.nameOf(t), full) {
 		return false
 	}
-	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !namesTopic(a, func(acl ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
+	return a.keepsOldRules() || a.mayCreateTopic(user, owner.Name, name) || !a.namesTopic(func(acl policy.ACL) bool { return acl.Matches(full) && !acl.Matches(a.nameOf(t)) })
 }
 
 func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bool {
@@ -84,53 +86,55 @@ func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bo
 	if !a.mayManageStream(user, stream, RuleManageTopic) {
 		return false
 	}
-	denials := denialsToKeep(a, user)
+	denials := a.denialsToKeep(user)
 	for t := range a.s.catalog.Topics(stream) {
 		full := topicname.Join(name, t.Name)
-		if _, denied := a.match(user, ACLOnTopic, full); denied != 0 || denials.missNewName(a.s, a.nameOf(t), full) {
+		if _, denied := a.match(user, policy.ACLOnTopic, full); denied != 0 || a.s.missNewName(denials, a.nameOf(t), full) {
 			return false
 		}
 	}
-	return a.allows(user, RuleCreateStream, 0, 0) || !namesTopic(a, func(acl ACL) bool { return acl.reachesInto(name) })
+	return a.allows(user, RuleCreateStream, 0, 0) || !a.namesTopic(func(acl policy.ACL) bool { return acl.ReachesInto(name) })
 }
 
 // denialsToKeep returns the denials of all users and hosts, or none for a user who could remove them anyway.
-func denialsToKeep(a authorizer, user uint32) (denials aclList) {
-	if a.s.principals.index.denials == 0 || a.allows(user, RuleManageUsers, 0, 0) {
+func (a authorizer) denialsToKeep(user uint32) (denials policy.ACLList) {
+	if !a.s.principals.HasDenials() || a.allows(user, RuleManageUsers, 0, 0) {
 		return nil
 	}
 	for p := range a.s.principals.Principals() {
-		denials = append(denials, slices.DeleteFunc(slices.Clone(p.ACLs), func(acl ACL) bool { return !acl.Deny })...)
+		denials = append(denials, slices.DeleteFunc(slices.Clone(p.ACLs), func(acl policy.ACL) bool { return !acl.Deny })...)
 	}
-	slices.SortFunc(denials, CompareACLs)
+	slices.SortFunc(denials, policy.CompareACLs)
 	return slices.Compact(denials)
 }
 
 // missNewName reports whether one of the ACLs would no longer match a topic after a rename.
-func (l aclList) missNewName(s *state, from, to string) (misses bool) {
+func (s *state) missNewName(l policy.ACLList, from, to string) (misses bool) {
 	stream, topic, _ := topicname.Split(to)
-	l.eachApplying(s, ACLOnTopic, from, func(acl ACL) {
-		misses = misses || !acl.Matches(to) && !acl.deniesUnescaped(stream, topic)
+	s.eachApplying(l, policy.ACLOnTopic, from, func(acl policy.ACL) {
+		misses = misses || !acl.Matches(to) && !acl.DeniesUnescaped(stream, topic)
 	})
 	return misses
 }
 
 // DenialOn returns an ACL that denies a user an operation on a topic, from any host. An empty topic means any that the
 // stream could have.
-func (a authorizer) DenialOn(who Actor, op ACLOperation, stream, topic string) (ACL, bool) {
+func (a authorizer) DenialOn(who schema.Actor, op policy.ACLOperation, stream, topic string) (policy.ACL, bool) {
 	lists, name := a.acls(who.User), topicname.Join(stream, topic)
 	for _, acl := range slices.Concat(lists[:]...) {
-		if acl.Deny && acl.Resource == ACLOnTopic && acl.operations()&(1<<op) != 0 && (acl.Matches(name) || acl.deniesUnescaped(stream, topic) || topic == "" && acl.reachesInto(stream)) {
+		if acl.Deny && acl.Resource == policy.ACLOnTopic && acl.Operations()&(1<<op) != 0 && (acl.Matches(name) || acl.DeniesUnescaped(stream, topic) || topic == "" && acl.ReachesInto(stream)) {
 			return acl, true
 		}
 	}
-	return ACL{}, false
+	return policy.ACL{}, false
 }
 
 // namesTopic reports whether any user has a wanted ACL on topics, other than one for all names.
-func namesTopic(a authorizer, wanted func(ACL) bool) bool {
+func (a authorizer) namesTopic(wanted func(policy.ACL) bool) bool {
 	for p := range a.s.principals.Principals() {
-		if slices.ContainsFunc(p.ACLs, func(acl ACL) bool { return acl.Resource == ACLOnTopic && !acl.isForAllNames() && wanted(acl) }) {
+		if slices.ContainsFunc(p.ACLs, func(acl policy.ACL) bool {
+			return acl.Resource == policy.ACLOnTopic && !acl.IsForAllNames() && wanted(acl)
+		}) {
 			return true
 		}
 	}
@@ -141,5 +145,5 @@ func namesTopic(a authorizer, wanted func(ACL) bool) bool {
 func (a authorizer) mayRaiseReplicas(user uint32, c *TopicAlteration) bool {
 	raised, factor := c.From.WithReplicas(int(c.To.Replicas)), c.To.DeclaredFactor()
 	onlyFactor := c.To == raised || c.To == raised.WithDeclaredFactor(factor) || c.To == c.From.WithDeclaredFactor(factor)
-	return !a.keepsOldRules() && c.Added == 0 && onlyFactor && a.grants(user, ACLAlter.OnCluster())
+	return !a.keepsOldRules() && c.Added == 0 && onlyFactor && a.grants(user, policy.ACLAlter.OnCluster())
 }

@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/metadata/stored"
 )
 
 // Results of a BackupOp that has changed nothing.
@@ -52,7 +53,7 @@ type BackupOp struct {
 
 // Encode returns the body. It shortens a long Reason.
 func (o BackupOp) Encode() []byte {
-	b := appendUint64s([]byte{internalVersion, uint8(o.Step)}, o.Number, o.Token, o.Series, o.Index, o.Time, o.Done, o.Total)
+	b := stored.AppendUint64s([]byte{stored.BodyVersion, uint8(o.Step)}, o.Number, o.Token, o.Series, o.Index, o.Time, o.Done, o.Total)
 	b = appendReason(le.AppendUint32(le.AppendUint32(b, o.Expiry.KeepLast), o.Expiry.KeepDaily), o.Reason)
 	if o.Expiry.Interval == 0 {
 		return b
@@ -62,28 +63,21 @@ func (o BackupOp) Encode() []byte {
 
 // DecodeBackupOp reads the body of schema.OperationBackup.
 func DecodeBackupOp(body []byte) (BackupOp, error) {
-	r := reader{part: "backup body", b: body}
-	r.version(internalVersion)
-	o := BackupOp{BackupStep(r.u8()), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), Expiry{KeepLast: r.u32(), KeepDaily: r.u32()}, r.reason()}
-	if r.off < len(r.b) {
-		if o.Expiry.Interval = r.u64(); o.Expiry.Interval == 0 {
-			r.fail(ErrCorrupt, "the interval is present, and 0")
+	r := stored.NewReader("backup body", body)
+	r.Version(stored.BodyVersion)
+	o := BackupOp{BackupStep(r.Uint8()), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), Expiry{KeepLast: r.Uint32(), KeepDaily: r.Uint32()}, readReason(r)}
+	if r.Left() > 0 {
+		if o.Expiry.Interval = r.Uint64(); o.Expiry.Interval == 0 {
+			r.Fail(stored.ErrCorrupt, "the interval is present, and 0")
 		}
 	}
 	if o.Step < BackupRequest || o.Step > BackupFail {
-		r.fail(ErrVersion, "step %d is unknown", o.Step)
+		r.Fail(stored.ErrVersion, "step %d is unknown", o.Step)
 	}
 	if max(o.Expiry.KeepLast, o.Expiry.KeepDaily) > BackupsKeptMax {
-		r.fail(ErrCorrupt, "%+v keeps more than %d backups", o.Expiry, BackupsKeptMax)
+		r.Fail(stored.ErrCorrupt, "%+v keeps more than %d backups", o.Expiry, BackupsKeptMax)
 	}
-	return o, r.end()
-}
-
-func appendUint64s(b []byte, values ...uint64) []byte {
-	for _, v := range values {
-		b = le.AppendUint64(b, v)
-	}
-	return b
+	return o, r.End()
 }
 
 // appendReason appends the text of an error, which may quote any bytes and have any length.
@@ -92,10 +86,10 @@ func appendReason(b []byte, text string) []byte {
 	return append(le.AppendUint16(b, uint16(len(text))), text...)
 }
 
-func (r *reader) reason() string {
-	b := r.bytes(uint64(r.u16()))
+func readReason(r *stored.Reader) string {
+	b := r.Bytes(uint64(r.Uint16()))
 	if len(b) > BackupReasonMax || !utf8.Valid(b) {
-		r.fail(ErrCorrupt, "a reason of %d bytes is too long, or is not UTF-8", len(b))
+		r.Fail(stored.ErrCorrupt, "a reason of %d bytes is too long, or is not UTF-8", len(b))
 	}
 	return string(b)
 }
@@ -112,15 +106,15 @@ const backupPinned, backupPartial = 1, 2
 //	   4  kept      count; each: number, random, time, bytes, uploaded, and a byte with 1 for pinned and 2 for partial
 func (s *state) appendBackups(b []byte) []byte {
 	k := &s.backups
-	b = appendBool(appendBool(appendBool(b, k.Created), k.Requested), k.Running)
-	b = appendUint64s(b, k.Series, k.Last, k.Token, k.Started, k.Done, k.Total, k.Base.Number, k.Base.Random, k.Failures, k.Failure.Number, k.Failure.Time)
+	b = stored.AppendBool(stored.AppendBool(stored.AppendBool(b, k.Created), k.Requested), k.Running)
+	b = stored.AppendUint64s(b, k.Series, k.Last, k.Token, k.Started, k.Done, k.Total, k.Base.Number, k.Base.Random, k.Failures, k.Failure.Number, k.Failure.Time)
 	b = le.AppendUint32(appendReason(b, k.Failure.Reason), uint32(len(k.Attempts)))
 	for _, a := range k.Attempts {
-		b = appendUint64s(b, a.Number, a.Token)
+		b = stored.AppendUint64s(b, a.Number, a.Token)
 	}
 	b = le.AppendUint32(b, uint32(len(k.Kept)))
 	for _, one := range k.Kept {
-		b = appendBool(appendUint64s(b, one.Index.Number, one.Index.Random, one.Time, one.Bytes, one.Uploaded), one.Pinned)
+		b = stored.AppendBool(stored.AppendUint64s(b, one.Index.Number, one.Index.Random, one.Time, one.Bytes, one.Uploaded), one.Pinned)
 		if one.Partial {
 			b[len(b)-1] |= backupPartial
 		}
@@ -128,23 +122,23 @@ func (s *state) appendBackups(b []byte) []byte {
 	return b
 }
 
-func (s *state) decodeBackups(r *reader) {
+func (s *state) decodeBackups(r *stored.Reader) {
 	k := &s.backups
-	k.Created, k.Requested, k.Running = r.bool(), r.bool(), r.bool()
-	k.Series, k.Last, k.Token, k.Started, k.Done, k.Total = r.u64(), r.u64(), r.u64(), r.u64(), r.u64(), r.u64()
-	k.Base, k.Failures, k.Failure = BackupObject{r.u64(), r.u64()}, r.u64(), BackupFailure{r.u64(), r.u64(), r.reason()}
-	for range r.count(backupAttemptsRemembered, 2*8) {
-		k.Attempts = append(k.Attempts, BackupAttempt{r.u64(), r.u64()})
+	k.Created, k.Requested, k.Running = r.Bool(), r.Bool(), r.Bool()
+	k.Series, k.Last, k.Token, k.Started, k.Done, k.Total = r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64(), r.Uint64()
+	k.Base, k.Failures, k.Failure = BackupObject{r.Uint64(), r.Uint64()}, r.Uint64(), BackupFailure{r.Uint64(), r.Uint64(), readReason(r)}
+	for range r.Count(backupAttemptsRemembered, 2*8) {
+		k.Attempts = append(k.Attempts, BackupAttempt{r.Uint64(), r.Uint64()})
 	}
 	var before uint64
-	for range r.count(3*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
-		one := Backup{Index: BackupObject{r.u64(), r.u64()}, Time: r.u64(), Bytes: r.u64(), Uploaded: r.u64()}
-		flags := r.u8()
+	for range r.Count(3*BackupsKeptMax+2*BackupsPinnedMax, 5*8+1) {
+		one := Backup{Index: BackupObject{r.Uint64(), r.Uint64()}, Time: r.Uint64(), Bytes: r.Uint64(), Uploaded: r.Uint64()}
+		flags := r.Uint8()
 		if one.Pinned, one.Partial = flags&backupPinned != 0, flags&backupPartial != 0; flags > backupPinned|backupPartial {
-			r.fail(ErrCorrupt, "backup %d has the flags %#x", one.Number(), flags)
+			r.Fail(stored.ErrCorrupt, "backup %d has the flags %#x", one.Number(), flags)
 		}
 		if one.Number() <= before || one.Number() > k.Last {
-			r.fail(ErrCorrupt, "backup %d follows backup %d, and the last attempt is %d", one.Number(), before, k.Last)
+			r.Fail(stored.ErrCorrupt, "backup %d follows backup %d, and the last attempt is %d", one.Number(), before, k.Last)
 		}
 		k.Kept, before = append(k.Kept, one), one.Number()
 	}

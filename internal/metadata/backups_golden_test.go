@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // hexOfUint64s returns small numbers as u64 each.
@@ -70,7 +71,7 @@ func TestGoldenRestoreOp(t *testing.T) {
 		Tokens: []RestoredToken{{User: "ann", Name: "ci", Hash: TokenHash{0xff}, ExpiresAt: 13}},
 		Groups: []RestoredGroup{{
 			Stream: "s", Topic: "t", Name: "g", ID: 14, Unused: true, Origin: OriginCoordinator, Owner: "o", Creator: "c", Payer: "p",
-			Offsets: []CommittedOffset{{Partition: 15, Next: 16, Epoch: NoEpoch, Text: "x"}},
+			Offsets: []schema.CommittedOffset{{Partition: 15, Next: 16, Epoch: NoEpoch, Text: "x"}},
 		}},
 	}}
 	const options = "01010000" + "00040000" + "ffffffffffffffff" + "ffffffffffffffff" + "0000004000000000" + "0000100000000000" + "00000000"
@@ -133,12 +134,12 @@ func TestGoldenUnusedCopies(t *testing.T) {
 		want error
 	}{
 		"sound":        {section + after, nil},
-		"empty":        {"03" + "00000000" + after, ErrCorrupt},
-		"out of order": {"03" + "02000000" + kafka + native + after, ErrCorrupt},
-		"twice":        {"03" + "02000000" + kafka + kafka + after, ErrCorrupt},
-		"no group":     {"03" + "01000000" + topic + "00000005" + after, ErrCorrupt},
-		"huge count":   {"03" + "ffffffff" + native + kafka + after, ErrTruncated},
-		"cut short":    {section[:len(section)-2], ErrTruncated},
+		"empty":        {"03" + "00000000" + after, stored.ErrCorrupt},
+		"out of order": {"03" + "02000000" + kafka + native + after, stored.ErrCorrupt},
+		"twice":        {"03" + "02000000" + kafka + kafka + after, stored.ErrCorrupt},
+		"no group":     {"03" + "01000000" + topic + "00000005" + after, stored.ErrCorrupt},
+		"huge count":   {"03" + "ffffffff" + native + kafka + after, stored.ErrTruncated},
+		"cut short":    {section[:len(section)-2], stored.ErrTruncated},
 	} {
 		state, _ := hex.DecodeString(before + c.rest)
 		if err := New().s.decodeState(state); !errors.Is(err, c.want) {

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 func TestBackupsExpireByCount(t *testing.T) {
@@ -78,9 +79,9 @@ func TestTheNewestCompleteBackupOutlastsPartialOnes(t *testing.T) {
 		t.Errorf("the records are %+v", b)
 	}
 	var decoded state
-	r := reader{b: (&state{backups: b}).appendBackups(nil)}
-	if decoded.decodeBackups(&r); r.end() != nil || !slices.Equal(decoded.backups.Kept, b.Kept) {
-		t.Errorf("decoded as %+v: %v", decoded.backups, r.end())
+	r := stored.NewReader("section", (&state{backups: b}).appendBackups(nil))
+	if decoded.decodeBackups(r); r.End() != nil || !slices.Equal(decoded.backups.Kept, b.Kept) {
+		t.Errorf("decoded as %+v: %v", decoded.backups, r.End())
 	}
 }
 

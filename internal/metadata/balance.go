@@ -1,6 +1,10 @@
 package metadata
 
-import "galgo/internal/metadata/schema"
+import (
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
+)
 
 // Balance is what the operator has decided about the moves of replicas. The state machine does not interpret it.
 type Balance struct {
@@ -27,21 +31,21 @@ type BalanceOp struct {
 
 // Encode returns the body.
 func (o BalanceOp) Encode() []byte {
-	return appendBalance(appendBool(appendBool([]byte{internalVersion}, o.SetsPaused), o.SetsRate), o.Balance)
+	return appendBalance(stored.AppendBool(stored.AppendBool([]byte{stored.BodyVersion}, o.SetsPaused), o.SetsRate), o.Balance)
 }
 
 // DecodeBalanceOp reads the body of schema.OperationBalance.
 func DecodeBalanceOp(body []byte) (BalanceOp, error) {
-	r := reader{part: "balance body", b: body}
-	r.version(internalVersion)
-	o := BalanceOp{r.bool(), r.bool(), r.balance()}
-	return o, r.end()
+	r := stored.NewReader("balance body", body)
+	r.Version(stored.BodyVersion)
+	o := BalanceOp{r.Bool(), r.Bool(), readBalance(r)}
+	return o, r.End()
 }
 
 func (m *Machine) onBalance(in *Input) Output {
 	o := decoded(in, DecodeBalanceOp)
 	if m.s.level < schema.Level4 {
-		return Output{Body: schema.AppendResultError(nil, codeOf(errNeedsLevel4))}
+		return Output{Body: schema.AppendResultError(nil, codeOf(topology.ErrNeedsLevel4))}
 	}
 	if o.SetsPaused {
 		m.s.balance.Paused = o.Paused
@@ -68,16 +72,16 @@ func (b Balance) sectionSize() int {
 //	   1  paused  0 or 1
 //	   8  rate    bytes per second; 0: the default
 func appendBalance(b []byte, balance Balance) []byte {
-	return le.AppendUint64(appendBool(b, balance.Paused), balance.Rate)
+	return le.AppendUint64(stored.AppendBool(b, balance.Paused), balance.Rate)
 }
 
-func (r *reader) balance() Balance { return Balance{r.bool(), r.u64()} }
+func readBalance(r *stored.Reader) Balance { return Balance{r.Bool(), r.Uint64()} }
 
-func appendBalanceSection(s *state, b []byte) []byte { return appendBalance(b, s.balance) }
+func (s *state) appendBalanceSection(b []byte) []byte { return appendBalance(b, s.balance) }
 
-func decodeBalanceSection(s *state, r *reader) {
-	s.balance = r.balance()
+func (s *state) decodeBalanceSection(r *stored.Reader) {
+	s.balance = readBalance(r)
 	if s.level < schema.Level4 {
-		r.fail(ErrCorrupt, "the moves of replicas have settings at level %d, want level %d", s.level, schema.Level4)
+		r.Fail(stored.ErrCorrupt, "the moves of replicas have settings at level %d, want level %d", s.level, schema.Level4)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // A topic has at most ConsumerGroupsAtOnceMax consumer groups. A deleted one makes room for another.
@@ -53,7 +54,7 @@ func TestMembershipsOfAClientAreBounded(t *testing.T) {
 	more.add(clientID(1))
 	more.assignRoundRobin(1)
 	r.m.s.groups.put(more)
-	if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("a state with one more is read: %v", err)
 	}
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // A bundle runs its changes in order, each as if it were a separate request, and stops early at one
@@ -28,16 +29,16 @@ const (
 type loggedBundle schema.Bundle
 
 func (parts loggedBundle) encode() []byte {
-	return schema.Bundle(parts).Append([]byte{internalVersion})
+	return schema.Bundle(parts).Append([]byte{stored.BodyVersion})
 }
 
 func decodeLoggedBundle(body []byte) (loggedBundle, error) {
-	r := reader{part: "bundle body", b: body}
-	r.version(internalVersion)
-	if r.err != nil {
-		return nil, r.err
+	r := stored.NewReader("bundle body", body)
+	r.Version(stored.BodyVersion)
+	if r.Err() != nil {
+		return nil, r.Err()
 	}
-	parts, err := schema.DecodeBundle(body[r.off:])
+	parts, err := schema.DecodeBundle(r.Peek())
 	return loggedBundle(parts), err
 }
 

@@ -289,3 +289,18 @@ func (c *catalog) AllPartitions() iter.Seq[*Partition] {
 		cow.Each(c.partitions, func(_ partitionKey, p *Partition) bool { return yield(p) })
 	}
 }
+
+// PartitionGroups implements topology.Catalog.
+func (c *catalog) PartitionGroups() iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		cow.Each(c.partitions, func(_ partitionKey, p *Partition) bool { return yield(p.Group) })
+	}
+}
+
+// CreatedRevisionOf implements topology.Catalog.
+func (c *catalog) CreatedRevisionOf(group uint64) (uint64, bool) {
+	if p, ok := c.PartitionOf(group); ok {
+		return p.CreatedRevision, true
+	}
+	return 0, false
+}

@@ -7,7 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // ConfigScope is the kind of thing, other than a topic, that Kafka's admin requests can give configs.
@@ -49,8 +51,8 @@ type ConfigTable struct {
 	owned cow.Map[uint64, int] // the number of sets by owner
 }
 
-// ConfigsIn returns the configs of groups and nodes.
-func ConfigsIn(v *View) *ConfigTable { return &v.s.configs }
+// Configs returns the configs of groups and nodes.
+func (v *View) Configs() *ConfigTable { return &v.s.configs }
 
 // Of returns the configs of a group or node.
 func (ct *ConfigTable) Of(scope ConfigScope, name string) schema.TopicConfigs {
@@ -67,7 +69,7 @@ func (ct *ConfigTable) All() iter.Seq[*ConfigSet] { return cow.From(ct.sets, "")
 func (ct *ConfigTable) Len() int { return cow.Len(ct.sets) }
 
 // Share returns how many sets a user has created, and how many it may have.
-func (ct *ConfigTable) Share(who Actor) (owned, limit int) {
+func (ct *ConfigTable) Share(who schema.Actor) (owned, limit int) {
 	owned, _ = cow.Get(ct.owned, who.Born)
 	return owned, max(ConfigSetsMax-(ct.Len()-owned)+1, 0) / 2
 }
@@ -87,8 +89,8 @@ func withoutThrottles(all schema.TopicConfigs) schema.TopicConfigs {
 	return schema.NewTopicConfigs(others)
 }
 
-// ThrottleIn returns the lowest throttle of any node, or galgo.Never. That of a removed node no longer counts.
-func ThrottleIn(v *View) uint64 {
+// Throttle returns the lowest throttle of any node, or galgo.Never. That of a removed node no longer counts.
+func (v *View) Throttle() uint64 {
 	rate, ofAll := galgo.Never, v.s.configs.Of(ConfigsOfNode, "")
 	for n := range v.Nodes() {
 		values := v.s.configs.Of(ConfigsOfNode, strconv.Itoa(int(n.ID))) + ofAll // The first line of a name counts.
@@ -131,14 +133,14 @@ type ConfigChange struct {
 }
 
 func (c ConfigChange) Append(b []byte) []byte {
-	return appendConfigValues(appendConfigSet(append(b, internalVersion), c.ConfigSet), c.From)
+	return appendConfigValues(appendConfigSet(append(b, stored.BodyVersion), c.ConfigSet), c.From)
 }
 
 func decodeConfigChange(body []byte) (ConfigChange, error) {
-	r := reader{part: "alter configs body", b: body}
-	r.version(internalVersion)
-	c := ConfigChange{readConfigSet(&r), readConfigValues(&r)}
-	return c, r.end()
+	r := stored.NewReader("alter configs body", body)
+	r.Version(stored.BodyVersion)
+	c := ConfigChange{readConfigSet(r), readConfigValues(r)}
+	return c, r.End()
 }
 
 // CheckConfigsLevel returns a *galgo.Error if a cluster at a level cannot store a ConfigSet.
@@ -151,13 +153,13 @@ func CheckConfigsLevel(level schema.Level) error {
 
 // Check returns the *galgo.Error with which the state machine would refuse the change of a user, and the topics to which
 // new defaults would not apply.
-func (c *ConfigChange) Check(v *View, who Actor) (exempt []*Topic, err error) {
+func (c *ConfigChange) Check(v *View, who schema.Actor) (exempt []*Topic, err error) {
 	_, exempt, err = c.affectedTopics(&v.s, who)
 	return exempt, err
 }
 
 // affectedTopics is Check, and also returns the topics whose options change, with the new ones.
-func (c *ConfigChange) affectedTopics(s *state, who Actor) (topics, exempt []*Topic, err error) {
+func (c *ConfigChange) affectedTopics(s *state, who schema.Actor) (topics, exempt []*Topic, err error) {
 	var from, to schema.TopicConfigs
 	if c.Scope == ConfigsOfNode && c.Name == "" {
 		from, to = withoutThrottles(c.From), withoutThrottles(c.Values)
@@ -192,15 +194,15 @@ func (c *ConfigChange) affectedTopics(s *state, who Actor) (topics, exempt []*To
 
 // isAllowed asks more for a change of the defaults, because that can delete the messages of any topic.
 func (c *ConfigChange) isAllowed(s *state, user uint32, defaults bool) bool {
-	a, x := authorizerOf(s), ACLAlterConfigs.OnCluster()
+	a, x := s.authorizer(), policy.ACLAlterConfigs.OnCluster()
 	if c.Scope == ConfigsOfGroup {
-		x = ACLAlterConfigs.On(ACLOnGroup, c.Name)
+		x = policy.ACLAlterConfigs.On(policy.ACLOnGroup, c.Name)
 	}
 	u, ok := cow.Get(s.users.records, user)
 	return ok && a.Decide(u.Actor(), x, a.permitted(user, RuleManageServer, 0, 0) && (!defaults || a.AllowsEverywhere(u.Actor(), RuleManageTopic)))
 }
 
-func alterConfigs(s *state, c call, change ConfigChange) (res result) {
+func (s *state) alterConfigs(c call, change ConfigChange) (res result) {
 	if s.configs.Of(change.Scope, change.Name) != change.From {
 		return outdated()
 	}
@@ -229,7 +231,7 @@ func alterConfigs(s *state, c call, change ConfigChange) (res result) {
 //	 1+n    name    empty for all nodes
 //	 4+n    values  lines of name=value, 1 to 8192 bytes
 //	   8    owner   born of the user who has created the set; 0 after a restore
-func appendConfigs(s *state, b []byte) []byte {
+func (s *state) appendConfigs(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.configs.Len()))
 	for c := range s.configs.All() {
 		b = le.AppendUint64(appendConfigSet(b, *c), c.owner)
@@ -238,32 +240,32 @@ func appendConfigs(s *state, b []byte) []byte {
 }
 
 func appendConfigSet(b []byte, c ConfigSet) []byte {
-	return appendConfigValues(appendName(append(b, uint8(c.Scope)), c.Name), c.Values)
+	return appendConfigValues(stored.AppendName(append(b, uint8(c.Scope)), c.Name), c.Values)
 }
 
 func appendConfigValues(b []byte, values schema.TopicConfigs) []byte {
 	return append(le.AppendUint32(b, uint32(len(values))), values...)
 }
 
-func readConfigSet(r *reader) ConfigSet {
-	c := ConfigSet{Scope: ConfigScope(r.u8()), Name: string(r.bytes(uint64(r.u8()))), Values: readConfigValues(r)}
+func readConfigSet(r *stored.Reader) ConfigSet {
+	c := ConfigSet{Scope: ConfigScope(r.Uint8()), Name: string(r.Bytes(uint64(r.Uint8()))), Values: readConfigValues(r)}
 	if c.Scope != ConfigsOfNode && c.Scope != ConfigsOfGroup {
-		r.fail(ErrCorrupt, "the configs of %q have the unknown scope %d", c.Name, c.Scope)
+		r.Fail(stored.ErrCorrupt, "the configs of %q have the unknown scope %d", c.Name, c.Scope)
 	}
 	return c
 }
 
-func readConfigValues(r *reader) schema.TopicConfigs {
-	return schema.TopicConfigs(r.bytes(uint64(r.count(schema.TopicConfigsMax, 1))))
+func readConfigValues(r *stored.Reader) schema.TopicConfigs {
+	return schema.TopicConfigs(r.Bytes(uint64(r.Count(schema.TopicConfigsMax, 1))))
 }
 
-func decodeConfigs(s *state, r *reader) {
+func (s *state) decodeConfigs(r *stored.Reader) {
 	before := ""
-	for range r.count(StateMax, configSetSizeMin) {
+	for range r.Count(StateMax, configSetSizeMin) {
 		c := readConfigSet(r)
-		c.owner = r.u64()
+		c.owner = r.Uint64()
 		if c.key() <= before || c.Values == "" || s.level < schema.Level5 {
-			r.fail(ErrCorrupt, "the configs of %q are empty, out of order, or below level %d", c.Name, schema.Level5)
+			r.Fail(stored.ErrCorrupt, "the configs of %q are empty, out of order, or below level %d", c.Name, schema.Level5)
 			return
 		}
 		s.configs.put(c)

@@ -43,7 +43,7 @@ func TestConfigsNeedLevel5AndSurviveASnapshot(t *testing.T) {
 	if b := r.m.s.encodeSections(); !bytes.HasSuffix(b, []byte("\x10\x01\x00\x00\x00"+goldenConfigSet+"\x01\x00\x00\x00\x00\x00\x00\x00")) || r.m.s.size()-size != len(b)-sections {
 		t.Errorf("the state has grown by %d bytes, and has the sections %q", r.m.s.size()-size, b)
 	}
-	if got := ConfigsIn(restored(t, r.m).View()).Of(ConfigsOfGroup, "g"); got != sampleConfigChange.Values {
+	if got := restored(t, r.m).View().Configs().Of(ConfigsOfGroup, "g"); got != sampleConfigChange.Values {
 		t.Errorf("the group has the configs %q", got)
 	}
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // Topics with Kafka configs have their own operations. A node of an older release stops at an
@@ -61,17 +62,17 @@ func (t *Topic) Altered(to schema.TopicOptions, added uint32) TopicAlteration {
 }
 
 func (a TopicAlteration) Append(b []byte) []byte {
-	b = le.AppendUint32(le.AppendUint32(append(b, internalVersion), a.Stream), a.Topic)
+	b = le.AppendUint32(le.AppendUint32(append(b, stored.BodyVersion), a.Stream), a.Topic)
 	b = le.AppendUint32(le.AppendUint32(le.AppendUint64(b, a.CreatedAt), a.Partitions), a.Added)
 	return a.Nodes.append(a.To.AppendState(a.From.AppendState(b)))
 }
 
 func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
-	r := reader{part: "alter topic body", b: body}
-	r.version(internalVersion)
-	a := TopicAlteration{r.u32(), r.u32(), r.u64(), r.u32(), r.u32(), r.topicOptions(), r.topicOptions(), nil}
-	a.Nodes = readRequestedNodes(&r, a.Added)
-	return a, r.end()
+	r := stored.NewReader("alter topic body", body)
+	r.Version(stored.BodyVersion)
+	a := TopicAlteration{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), r.Uint32(), readTopicOptions(r), readTopicOptions(r), nil}
+	a.Nodes = readRequestedNodes(r, a.Added)
+	return a, r.End()
 }
 
 func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
@@ -88,7 +89,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
-	case !authorizerOf(&m.s).allows(c.user, rule, old.Stream, old.ID) && !authorizerOf(&m.s).mayRaiseReplicas(c.user, &a):
+	case !m.s.authorizer().allows(c.user, rule, old.Stream, old.ID) && !m.s.authorizer().mayRaiseReplicas(c.user, &a):
 		return rejected(galgo.CodeUnauthorized)
 	case m.s.restore.has(old):
 		return rejected(CodeRestoring)

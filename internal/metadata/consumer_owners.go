@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 const (
@@ -73,13 +74,13 @@ func (co *consumerOwners) forgetUser(user uint32) {
 }
 
 // ownerOfConsumer ignores an owner who may no longer poll, so that a name is never blocked for ever.
-func ownerOfConsumer(s *state, t *Topic, c galgo.Consumer) (user uint32, ok bool) {
+func (s *state) ownerOfConsumer(t *Topic, c galgo.Consumer) (user uint32, ok bool) {
 	if c.Kind != galgo.ConsumerSingle || cow.Len(s.consumers.owners) == 0 {
 		return 0, false
 	}
 	key, _ := c.OffsetKey()
 	user, ok = cow.Get(s.consumers.owners, t.key().group(key))
-	return user, ok && authorizerOf(s).atAnyHost().allows(user, RulePoll, t.Stream, t.ID)
+	return user, ok && s.authorizer().atAnyHost().allows(user, RulePoll, t.Stream, t.ID)
 }
 
 // ConsumerClaim is the body of schema.OperationClaimConsumer. The broker has checked the user's right to write the offset.
@@ -93,20 +94,20 @@ func ownerOfConsumer(s *state, t *Topic, c galgo.Consumer) (user uint32, ok bool
 type ConsumerClaim struct {
 	Partition uint64
 	Key       uint32
-	User      Actor
+	User      schema.Actor
 	Release   bool
 }
 
 func (c ConsumerClaim) Encode() []byte {
-	return appendBool(appendOwner(le.AppendUint32(le.AppendUint64([]byte{internalVersion}, c.Partition), c.Key), c.User), c.Release)
+	return stored.AppendBool(stored.AppendActor(le.AppendUint32(le.AppendUint64([]byte{stored.BodyVersion}, c.Partition), c.Key), c.User), c.Release)
 }
 
 // DecodeConsumerClaim reads the body of schema.OperationClaimConsumer.
 func DecodeConsumerClaim(body []byte) (ConsumerClaim, error) {
-	r := reader{part: "claim consumer body", b: body}
-	r.version(internalVersion)
-	c := ConsumerClaim{r.u64(), r.u32(), readOwner(&r), r.bool()}
-	return c, r.end()
+	r := stored.NewReader("claim consumer body", body)
+	r.Version(stored.BodyVersion)
+	c := ConsumerClaim{r.Uint64(), r.Uint32(), stored.ReadActor(r), r.Bool()}
+	return c, r.End()
 }
 
 // Due returns the topic of the consumer, or nil if the claim is not needed. atLimit means that the user can own no more.
@@ -126,14 +127,14 @@ func (c ConsumerClaim) due(s *state) (t *Topic, atLimit bool) {
 	if c.Release {
 		return t, false
 	}
-	_, owned := ownerOfConsumer(s, t, galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(c.Key)})
+	_, owned := s.ownerOfConsumer(t, galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(c.Key)})
 	if owned || s.users.isDeleted(c.User) || s.size() >= StateMax-growthMax {
 		return nil, false
 	}
 	return t, s.consumers.count(c.User.User) >= ConsumersPerUserMax
 }
 
-func applyConsumerClaim(s *state, c ConsumerClaim) Output {
+func (s *state) applyConsumerClaim(c ConsumerClaim) Output {
 	switch t, atLimit := c.due(s); {
 	case t == nil || atLimit:
 	case c.Release:
@@ -150,19 +151,19 @@ func applyConsumerClaim(s *state, c ConsumerClaim) Output {
 //	   4  consumers  count; each, ascending:
 //	  12    key      of the topic as u64, and of the consumer as u32, both big endian
 //	   4    owner    id of a user
-func appendConsumerOwners(s *state, b []byte) []byte {
+func (s *state) appendConsumerOwners(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(cow.Len(s.consumers.owners)))
 	cow.Each(s.consumers.owners, func(key groupKey, user uint32) bool { b = le.AppendUint32(append(b, key...), user); return true })
 	return b
 }
 
-func decodeConsumerOwners(s *state, r *reader) {
+func (s *state) decodeConsumerOwners(r *stored.Reader) {
 	var before groupKey
-	for range r.count(StateMax, consumerOwnerSize) {
-		key, user := r.bytes(groupKeySize), r.u32()
-		if r.err != nil || s.level < schema.Level5 || groupKey(key) <= before ||
+	for range r.Count(StateMax, consumerOwnerSize) {
+		key, user := r.Bytes(groupKeySize), r.Uint32()
+		if r.Err() != nil || s.level < schema.Level5 || groupKey(key) <= before ||
 			!cow.Has(s.users.records, user) || !cow.Has(s.catalog.topics, topicKey(binary.BigEndian.Uint64(key))) {
-			r.fail(ErrCorrupt, "the single consumer %x is out of order, lacks its topic or owner, or is recorded below level 5", key)
+			r.Fail(stored.ErrCorrupt, "the single consumer %x is out of order, lacks its topic or owner, or is recorded below level 5", key)
 			return
 		}
 		before = groupKey(key)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 )
 
 // Limits of coordinated groups. Like the limits in limits.go, they affect the result of Apply and
@@ -17,8 +18,6 @@ const (
 	SubscribersMax = 4096
 	// CoordinatorStateMax limits Rebalance.CoordinatorState, in bytes.
 	CoordinatorStateMax = 8 << 20
-	// CommitTextMax limits the metadata string of a committed offset, in bytes.
-	CommitTextMax = 4096
 	// GroupWriteMax bounds an encoded GroupWrite, in bytes.
 	GroupWriteMax = 32 << 20
 	// coordinatedStateMax is the state size beyond which coordinated groups may not grow. A user
@@ -54,8 +53,8 @@ type CoordinatedGroup struct {
 type Rebalance struct {
 	Generation       uint32
 	Members          uint32
-	By               Actor  // the user of the oldest member
-	CoordinatorState []byte // opaque; the next coordinator restores the group from it
+	By               schema.Actor // the user of the oldest member
+	CoordinatorState []byte       // opaque; the next coordinator restores the group from it
 }
 
 // Origin says how a consumer group became part of a coordinated group.
@@ -79,23 +78,14 @@ type Subscription struct {
 	Origin  Origin
 	Used    uint64 // when it last had a commit or members, µs
 	Members []Subscriber
-	Offsets []CommittedOffset // ascending by partition; see rewoundFrom for deleted partitions
-	Owner   Actor             // see OwnsGroup; zero below Level3, and unless the origin is OriginCoordinator
+	Offsets []schema.CommittedOffset // ascending by partition; see rewoundFrom for deleted partitions
+	Owner   schema.Actor             // see OwnsGroup; zero below Level3, and unless the origin is OriginCoordinator
 }
 
 // Subscriber is a member of a coordinated group that reads a topic. It is stored for display.
 type Subscriber struct {
 	Client, Address string
 	Partitions      []uint32
-}
-
-// CommittedOffset is a group's position in a partition, with the leader epoch and the metadata
-// string that Kafka clients commit with it.
-type CommittedOffset struct {
-	Partition uint32
-	Next      int64 // the offset to read next; Kafka's clients may commit any number
-	Epoch     int32
-	Text      string
 }
 
 // NoEpoch is the leader epoch of an offset that was not committed by a Kafka client.
@@ -146,18 +136,18 @@ func (g *ConsumerGroup) SubscriberID(i int) uint32 {
 }
 
 // Offset returns the committed offset of a partition.
-func (k *Subscription) Offset(partition uint32) (CommittedOffset, bool) {
+func (k *Subscription) Offset(partition uint32) (schema.CommittedOffset, bool) {
 	if i, ok := k.find(partition); ok {
 		return k.Offsets[i], true
 	}
-	return CommittedOffset{}, false
+	return schema.CommittedOffset{}, false
 }
 
 func (k *Subscription) find(partition uint32) (int, bool) {
-	return slices.BinarySearchFunc(k.Offsets, partition, func(o CommittedOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
+	return slices.BinarySearchFunc(k.Offsets, partition, func(o schema.CommittedOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
 }
 
-func (k *Subscription) store(o CommittedOffset) {
+func (k *Subscription) store(o schema.CommittedOffset) {
 	if i, ok := k.find(o.Partition); ok {
 		k.Offsets[i] = o
 	} else {
@@ -204,7 +194,7 @@ func (s *state) rewindSubscriptions(t *Topic) {
 		if g.KeepsOffsets() {
 			k := g.Subscription.copied()
 			for i, o := range k.Offsets {
-				k.Offsets[i] = CommittedOffset{Partition: o.Partition, Epoch: NoEpoch}
+				k.Offsets[i] = schema.CommittedOffset{Partition: o.Partition, Epoch: NoEpoch}
 			}
 			s.groups.setSubscription(g, k)
 		}
@@ -227,7 +217,7 @@ func (k *Subscription) rewoundFrom(partitions uint32) *Subscription {
 	}
 	k = k.copied()
 	for i := first; i < len(k.Offsets); i++ {
-		k.Offsets[i] = CommittedOffset{Partition: k.Offsets[i].Partition, Epoch: NoEpoch}
+		k.Offsets[i] = schema.CommittedOffset{Partition: k.Offsets[i].Partition, Epoch: NoEpoch}
 	}
 	return k
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // GroupBatchMax limits the writes of a GroupBatch.
@@ -34,21 +35,21 @@ func (batch GroupBatch) Encode() []byte {
 	for i := range batch {
 		size += 4 + batch[i].CommitsSize()
 	}
-	return appendList(append(make([]byte, 0, size), internalVersion), batch, func(b []byte, w UserWrite) []byte { return w.append(le.AppendUint32(b, w.User)) })
+	return stored.AppendList(append(make([]byte, 0, size), stored.BodyVersion), batch, func(b []byte, w UserWrite) []byte { return w.append(le.AppendUint32(b, w.User)) })
 }
 
 // DecodeGroupBatch reads the body of schema.OperationGroupBatch.
 func DecodeGroupBatch(body []byte) (GroupBatch, error) {
-	r := &reader{part: "batch of coordinated groups", b: body}
-	r.limitGroupWrite()
-	r.version(internalVersion)
-	batch := make(GroupBatch, r.count(GroupBatchMax, 4+groupWriteSizeMin))
+	r := stored.NewReader("batch of coordinated groups", body)
+	limitGroupWrite(r, body)
+	r.Version(stored.BodyVersion)
+	batch := make(GroupBatch, r.Count(GroupBatchMax, 4+groupWriteSizeMin))
 	for i := range batch {
-		if batch[i] = (UserWrite{r.u32(), r.groupWrite()}); !batch[i].OnlyCommits() {
-			r.fail(ErrCorrupt, "write %d has more than commits", i)
+		if batch[i] = (UserWrite{r.Uint32(), readGroupWrite(r)}); !batch[i].OnlyCommits() {
+			r.Fail(stored.ErrCorrupt, "write %d has more than commits", i)
 		}
 	}
-	return batch, r.end()
+	return batch, r.End()
 }
 
 // GroupResult is the result of a GroupWrite. The response to a GroupBatch has one for each write:
@@ -66,24 +67,24 @@ func (r GroupResult) Of(commit int) CommitResult { return CommitResult(r.Commits
 
 // Results reads the payload of the response to the batch. The results share its memory.
 func (batch GroupBatch) Results(payload []byte) ([]GroupResult, error) {
-	r := &reader{part: "results of coordinated groups", b: payload}
+	r := stored.NewReader("results of coordinated groups", payload)
 	results := make([]GroupResult, len(batch))
 	for i := range results {
-		if results[i].Code = galgo.Code(r.u32()); results[i].Code == galgo.CodeOK {
-			results[i].Commits = r.bytes(uint64(len(batch[i].Commits)))
+		if results[i].Code = galgo.Code(r.Uint32()); results[i].Code == galgo.CodeOK {
+			results[i].Commits = r.Bytes(uint64(len(batch[i].Commits)))
 		}
 	}
-	return results, r.end()
+	return results, r.End()
 }
 
 // applyGroupBatch first keeps one copy of the state for all writes, because each copy makes the next write copy its paths
 // in the tables again. Only if a write must be rolled back does it start over, with a copy for each.
-func applyGroupBatch(s *state, batch GroupBatch) Output {
+func (s *state) applyGroupBatch(batch GroupBatch) Output {
 	before := s.copied()
 	body, fits := batch.run(func(w *UserWrite) (result, bool) { return w.try(s) })
 	if !fits {
 		*s = before
-		body, _ = batch.run(func(w *UserWrite) (result, bool) { return undoUnlessFits(s, w.try), true })
+		body, _ = batch.run(func(w *UserWrite) (result, bool) { return s.undoUnlessFits(w.try), true })
 	}
 	return Output{Body: body}
 }

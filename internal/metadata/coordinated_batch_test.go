@@ -48,7 +48,7 @@ func TestEachWriteOfABatchHasItsOwnResult(t *testing.T) {
 	r := coordinatedRig(t)
 	r.raiseToLevel5()
 	ann, bob := r.poller("ann"), r.poller("bob")
-	write := func(by Actor, name string, after uint64) UserWrite {
+	write := func(by schema.Actor, name string, after uint64) UserWrite {
 		return UserWrite{by.User, GroupWrite{Name: name, After: after, Commits: append(commitAt(int64(r.op)), Commit{Group: 99})}}
 	}
 	want := func(batch GroupBatch, want ...galgo.Code) {

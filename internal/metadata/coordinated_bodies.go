@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // GroupWrite is the body of schema.OperationGroupWrite, with which a coordinator stores a rebalance
@@ -27,12 +28,12 @@ import (
 //	   8    purges      of its first partition
 //	   4    group       id of the consumer group
 //	   8    generation  of the consumer group
-//	   4    offsets     count; each, ascending, as appendCommittedOffset says
+//	   4    offsets     count; each, ascending, as AppendCommittedOffset says
 //	   4  commits       count; each:
 //	   8    partition
 //	   8    purges      of the partition
 //	   1    forget      0 or 1
-//	18+n    offset      as appendCommittedOffset says
+//	18+n    offset      as AppendCommittedOffset says
 //	   8    transaction only in version 2
 type GroupWrite struct {
 	Name string
@@ -61,21 +62,21 @@ type Adoption struct {
 	Topic, Purges uint64
 	Group         uint32
 	Generation    uint64
-	Offsets       []CommittedOffset
+	Offsets       []schema.CommittedOffset
 }
 
 // Commit stores an offset, or deletes it if Forget is set.
 type Commit struct {
 	Group, Purges uint64 // of the partition
 	Forget        bool
-	CommittedOffset
+	schema.CommittedOffset
 	// Transaction, unless it is 0, is the Begun of an open transaction. The offset is then stored when that commits.
 	Transaction uint64
 }
 
 // CommitIn returns a Commit for the partition's current purge generation.
 func CommitIn(p *Partition, next int64, epoch int32, text string) Commit {
-	return Commit{Group: p.Group, Purges: p.PurgeGeneration, CommittedOffset: CommittedOffset{p.ID, next, epoch, text}}
+	return Commit{Group: p.Group, Purges: p.PurgeGeneration, CommittedOffset: schema.CommittedOffset{Partition: p.ID, Next: next, Epoch: epoch, Text: text}}
 }
 
 // CommitResult is the result of a Commit. The response to a GroupWrite has one byte for each.
@@ -98,7 +99,7 @@ const groupWriteTransactional = 2
 
 const (
 	groupWriteSizeMin = 1 + 2 + 8 + 1 + 1 + 4 + 4
-	commitSizeMin     = 8 + 8 + 1 + committedOffsetSizeMin
+	commitSizeMin     = 8 + 8 + 1 + stored.CommittedOffsetSizeMin
 )
 
 // CommitsSize is about how many bytes the write takes if it has only commits.
@@ -114,28 +115,28 @@ func (w *GroupWrite) version() uint8 {
 	if slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Transaction > 0 }) {
 		return groupWriteTransactional
 	}
-	return internalVersion
+	return stored.BodyVersion
 }
 
 func (w *GroupWrite) Encode() []byte { return w.append(nil) }
 
 func (w *GroupWrite) append(b []byte) []byte {
 	version := w.version()
-	b = le.AppendUint64(appendName(append(b, version), w.Name), w.After)
-	b = appendBool(appendBool(b, w.Delete), w.Rebalance != nil)
+	b = le.AppendUint64(stored.AppendName(append(b, version), w.Name), w.After)
+	b = stored.AppendBool(stored.AppendBool(b, w.Delete), w.Rebalance != nil)
 	if w.Rebalance != nil {
-		b = appendList(appendRebalance(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
+		b = stored.AppendList(appendRebalance(b, w.Rebalance), w.Subscribers, func(b []byte, r TopicSubscribers) []byte {
 			return appendSubscribers(le.AppendUint64(b, r.Topic), r.Members)
 		})
 	}
-	b = appendList(b, w.Adoptions, func(b []byte, a Adoption) []byte {
+	b = stored.AppendList(b, w.Adoptions, func(b []byte, a Adoption) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, a.Topic), a.Purges)
 		b = le.AppendUint64(le.AppendUint32(b, a.Group), a.Generation)
-		return appendList(b, a.Offsets, appendCommittedOffset)
+		return stored.AppendList(b, a.Offsets, stored.AppendCommittedOffset)
 	})
-	return appendList(b, w.Commits, func(b []byte, c Commit) []byte {
+	return stored.AppendList(b, w.Commits, func(b []byte, c Commit) []byte {
 		b = le.AppendUint64(le.AppendUint64(b, c.Group), c.Purges)
-		if b = appendCommittedOffset(appendBool(b, c.Forget), c.CommittedOffset); version == groupWriteTransactional {
+		if b = stored.AppendCommittedOffset(stored.AppendBool(b, c.Forget), c.CommittedOffset); version == groupWriteTransactional {
 			b = le.AppendUint64(b, c.Transaction)
 		}
 		return b
@@ -144,37 +145,37 @@ func (w *GroupWrite) append(b []byte) []byte {
 
 // DecodeGroupWrite reads the body of schema.OperationGroupWrite.
 func DecodeGroupWrite(body []byte) (GroupWrite, error) {
-	r := &reader{part: "write of a coordinated group", b: body}
-	r.limitGroupWrite()
-	w := r.groupWrite()
-	return w, r.end()
+	r := stored.NewReader("write of a coordinated group", body)
+	limitGroupWrite(r, body)
+	w := readGroupWrite(r)
+	return w, r.End()
 }
 
-func (r *reader) limitGroupWrite() {
-	if len(r.b) > GroupWriteMax {
-		r.fail(ErrCorrupt, "the body has %d bytes, limit %d", len(r.b), GroupWriteMax)
+func limitGroupWrite(r *stored.Reader, body []byte) {
+	if len(body) > GroupWriteMax {
+		r.Fail(stored.ErrCorrupt, "the body has %d bytes, limit %d", len(body), GroupWriteMax)
 	}
 }
 
-func (r *reader) groupWrite() GroupWrite {
-	version := r.versionUpTo(groupWriteTransactional)
-	w := GroupWrite{Name: r.name(1, NameMax), After: r.u64(), Delete: r.bool()}
-	if r.bool() {
-		w.Rebalance = new(r.rebalance())
-		w.Subscribers = readList(r, math.MaxUint32, 8+4, func() TopicSubscribers { return TopicSubscribers{r.u64(), r.subscribers()} })
+func readGroupWrite(r *stored.Reader) GroupWrite {
+	version := r.VersionUpTo(groupWriteTransactional)
+	w := GroupWrite{Name: r.Name(1, NameMax), After: r.Uint64(), Delete: r.Bool()}
+	if r.Bool() {
+		w.Rebalance = new(readRebalance(r))
+		w.Subscribers = stored.ReadList(r, math.MaxUint32, 8+4, func() TopicSubscribers { return TopicSubscribers{r.Uint64(), readSubscribers(r)} })
 	}
-	w.Adoptions = readList(r, math.MaxUint32, 8+8+4+8+4, func() Adoption {
-		return Adoption{r.u64(), r.u64(), r.u32(), r.u64(), r.committedOffsets(PartitionsMax)}
+	w.Adoptions = stored.ReadList(r, math.MaxUint32, 8+8+4+8+4, func() Adoption {
+		return Adoption{r.Uint64(), r.Uint64(), r.Uint32(), r.Uint64(), readCommittedOffsets(r, PartitionsMax)}
 	})
-	w.Commits = readList(r, math.MaxUint32, commitSizeMin, func() Commit {
-		c := Commit{Group: r.u64(), Purges: r.u64(), Forget: r.bool(), CommittedOffset: r.committedOffset()}
+	w.Commits = stored.ReadList(r, math.MaxUint32, commitSizeMin, func() Commit {
+		c := Commit{Group: r.Uint64(), Purges: r.Uint64(), Forget: r.Bool(), CommittedOffset: stored.ReadCommittedOffset(r)}
 		if version == groupWriteTransactional {
-			c.Transaction = r.u64()
+			c.Transaction = r.Uint64()
 		}
 		return c
 	})
-	if r.err == nil && version != w.version() {
-		r.fail(ErrVersion, "%d, but no commit has a transaction", version)
+	if r.Err() == nil && version != w.version() {
+		r.Fail(stored.ErrVersion, "%d, but no commit has a transaction", version)
 	}
 	return w
 }
@@ -201,17 +202,17 @@ type MemberCommit struct {
 }
 
 func (c *MemberCommit) Encode() []byte {
-	b := le.AppendUint64(le.AppendUint64([]byte{internalVersion}, c.Partition), c.Purges)
+	b := le.AppendUint64(le.AppendUint64([]byte{stored.BodyVersion}, c.Partition), c.Purges)
 	b = le.AppendUint64(le.AppendUint32(b, c.Group), c.Generation)
-	return appendBool(le.AppendUint64(append(b, c.Member[:]...), uint64(c.Next)), c.Monotone)
+	return stored.AppendBool(le.AppendUint64(append(b, c.Member[:]...), uint64(c.Next)), c.Monotone)
 }
 
 // DecodeMemberCommit reads the body of schema.OperationMemberCommit.
 func DecodeMemberCommit(body []byte) (MemberCommit, error) {
-	r := &reader{part: "commit of a member", b: body}
-	r.version(internalVersion)
-	c := MemberCommit{r.u64(), r.u64(), r.u32(), r.u64(), r.array16(), int64(r.u64()), r.bool()}
-	return c, r.end()
+	r := stored.NewReader("commit of a member", body)
+	r.Version(stored.BodyVersion)
+	c := MemberCommit{r.Uint64(), r.Uint64(), r.Uint32(), r.Uint64(), r.Array16(), int64(r.Uint64()), r.Bool()}
+	return c, r.End()
 }
 
 // AdmitGroupOperation reports whether the body of a GroupWrite, GroupBatch or MemberCommit decodes, so that it

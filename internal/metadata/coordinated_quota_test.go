@@ -16,12 +16,12 @@ import (
 
 var pollsAll = galgo.GlobalPermissions{PollMessages: true}
 
-func (r *rig) poller(name string) Actor {
+func (r *rig) poller(name string) schema.Actor {
 	return r.createUser(name, &galgo.Permissions{Global: pollsAll}).Actor()
 }
 
 // writeAs runs a write of a user on the present version of the group.
-func (r *rig) writeAs(by Actor, w GroupWrite) galgo.Code {
+func (r *rig) writeAs(by schema.Actor, w GroupWrite) galgo.Code {
 	if k, ok := cow.Get(r.m.s.coordinated.records, w.Name); ok {
 		w.After = k.Version
 	}
@@ -29,7 +29,7 @@ func (r *rig) writeAs(by Actor, w GroupWrite) galgo.Code {
 	return code
 }
 
-func (r *rig) mustWriteAs(by Actor, w GroupWrite) {
+func (r *rig) mustWriteAs(by schema.Actor, w GroupWrite) {
 	r.t.Helper()
 	if code := r.writeAs(by, w); code != galgo.CodeOK {
 		r.t.Fatalf("write of group %s: %v", w.Name, code)
@@ -45,7 +45,7 @@ func (r *rig) limit(name string) Limit {
 	panic(name)
 }
 
-func joined(name string, by Actor) GroupWrite {
+func joined(name string, by schema.Actor) GroupWrite {
 	return GroupWrite{Name: name, Rebalance: &Rebalance{Members: 1, By: by}, Subscribers: []TopicSubscribers{{1, []Subscriber{{Client: "c"}}}}}
 }
 
@@ -104,7 +104,7 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 	}
 }
 
-func (r *rig) mayUse(who Actor, group string) bool {
+func (r *rig) mayUse(who schema.Actor, group string) bool {
 	g, _ := r.m.View().ConsumerGroup(r.topic(id(0), id(0)), name(group))
 	return r.m.View().mayUseThroughCoordinator(who, g)
 }
@@ -126,19 +126,19 @@ func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 
 func TestOwnersOfCoordinatedGroups(t *testing.T) {
 	for name, test := range map[string]struct {
-		then   func(r *rig, ann, bob Actor)
+		then   func(r *rig, ann, bob schema.Actor)
 		bobMay bool
 	}{
-		"the owner keeps others out":      {func(*rig, Actor, Actor) {}, false},
-		"a reset by root changes nothing": {func(r *rig, _, _ Actor) { r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commitAt(0)}) }, false},
-		"the owner is deleted, and its id reused": {func(r *rig, ann, _ Actor) {
+		"the owner keeps others out":      {func(*rig, schema.Actor, schema.Actor) {}, false},
+		"a reset by root changes nothing": {func(r *rig, _, _ schema.Actor) { r.write(galgo.CodeOK, GroupWrite{Name: "k", Commits: commitAt(0)}) }, false},
+		"the owner is deleted, and its id reused": {func(r *rig, ann, _ schema.Actor) {
 			r.must(schema.OperationDeleteUser, deleteUserBody(id(ann.User)))
 			r.poller("next")
 		}, true},
-		"the owner may not poll any more": {func(r *rig, ann, _ Actor) {
+		"the owner may not poll any more": {func(r *rig, ann, _ schema.Actor) {
 			r.must(schema.OperationUpdatePermissions, permissionsBody(id(ann.User), nil))
 		}, true},
-		"the group is abandoned": {func(r *rig, _, _ Actor) {
+		"the group is abandoned": {func(r *rig, _, _ schema.Actor) {
 			r.op += OffsetsRetention / 1000
 			r.createStream("time passes")
 		}, true},
@@ -189,7 +189,7 @@ func TestGroupQuotaFollowsFromSnapshots(t *testing.T) {
 		steady, restarted := coordinatedRig(t), coordinatedRig(t)
 		for _, r := range []*rig{steady, restarted} {
 			rng := rand.New(rand.NewPCG(seed, 1))
-			users := []Actor{r.poller("ann"), r.poller("bob")}
+			users := []schema.Actor{r.poller("ann"), r.poller("bob")}
 			for step := range 300 {
 				if step == int(seed)*5 {
 					r.raise()
@@ -208,7 +208,7 @@ func TestGroupQuotaFollowsFromSnapshots(t *testing.T) {
 	}
 }
 
-func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
+func (r *rig) randomGroupStep(rng *rand.Rand, by schema.Actor) {
 	group := fmt.Sprint("g", rng.IntN(6))
 	first, _ := r.m.View().PartitionAt(0, 0, 0)
 	switch rng.IntN(10) {
@@ -236,7 +236,7 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by Actor) {
 		}
 	default:
 		last, _ := r.m.View().PartitionAt(0, 0, r.topic(id(0), id(0)).Partitions-1)
-		c := CommitIn(last, 1, NoEpoch, strings.Repeat("x", rng.IntN(CommitTextMax)))
+		c := CommitIn(last, 1, NoEpoch, strings.Repeat("x", rng.IntN(schema.CommitTextMax)))
 		c.Forget = rng.IntN(4) == 0
 		r.writeAs(by, GroupWrite{Name: group, Commits: []Commit{c}})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // share is the part of a group's charge that one user has added. From Level5 on a user's charge grows only by its own writes,
@@ -64,24 +65,24 @@ func (k *CoordinatedGroup) sharesSize() int {
 //	   4    shares   count, without the group's payer, who has the rest; each, the largest first:
 //	   8      payer  born of a user
 //	   8      bytes
-func appendGroupShares(s *state, b []byte) []byte {
+func (s *state) appendGroupShares(b []byte) []byte {
 	shared := slices.DeleteFunc(slices.Collect(s.coordinated.CoordinatedGroups()), func(k *CoordinatedGroup) bool { return len(k.account.others) == 0 })
-	return appendList(b, shared, func(b []byte, k *CoordinatedGroup) []byte {
-		return appendList(appendName(b, k.Name), k.account.others, func(b []byte, s share) []byte { return appendUint64s(b, s.payer, s.bytes) })
+	return stored.AppendList(b, shared, func(b []byte, k *CoordinatedGroup) []byte {
+		return stored.AppendList(stored.AppendName(b, k.Name), k.account.others, func(b []byte, s share) []byte { return stored.AppendUint64s(b, s.payer, s.bytes) })
 	})
 }
 
-func decodeGroupShares(s *state, r *reader) {
+func (s *state) decodeGroupShares(r *stored.Reader) {
 	before := ""
-	for range r.count(CoordinatedGroupsMax, shareSize) {
-		name, sum := r.name(1, NameMax), uint64(0)
-		others := readList(r, StateMax, shareSize, func() share { return share{r.u64(), r.u64()} })
+	for range r.Count(CoordinatedGroupsMax, shareSize) {
+		name, sum := r.Name(1, NameMax), uint64(0)
+		others := stored.ReadList(r, StateMax, shareSize, func() share { return share{r.Uint64(), r.Uint64()} })
 		for _, other := range others {
 			sum += min(other.bytes, SnapshotMax)
 		}
 		k, ok := cow.Get(s.coordinated.records, name)
 		if !ok || s.level < schema.Level5 || name <= before || sum == 0 || sum >= k.account.charge {
-			r.fail(ErrCorrupt, "the shares of coordinated group %q are out of order, lack their group, do not fit its charge, or are recorded below level 5", name)
+			r.Fail(stored.ErrCorrupt, "the shares of coordinated group %q are out of order, lack their group, do not fit its charge, or are recorded below level 5", name)
 			return
 		}
 		k, before = new(*k), name

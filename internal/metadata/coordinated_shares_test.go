@@ -7,6 +7,8 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 func TestAUserPaysOnlyForWhatItAddsToAGroup(t *testing.T) {
@@ -35,15 +37,15 @@ func TestAUserPaysOnlyForWhatItAddsToAGroup(t *testing.T) {
 func TestSharesOfAGroupAreStoredAndRefunded(t *testing.T) {
 	r := aclRig(t)
 	ann, eve, large := r.poller("ann"), r.poller("eve"), commitAt(1)
-	large[0].Text = strings.Repeat("x", CommitTextMax)
+	large[0].Text = strings.Repeat("x", schema.CommitTextMax)
 	r.mustWriteAs(eve, GroupWrite{Name: "k", Commits: large})
 	alone := indexes(&r.m.s)
 	r.mustWriteAs(ann, joined("k", ann))
 	charged, _ := cow.Get(r.m.s.coordinated.quota.byUser, ann.Born)
 	shared := indexes(&r.m.s)
 	r.m = restored(t, r.m)
-	want := appendUint64s([]byte("\x01\x00\x00\x00\x01k\x01\x00\x00\x00"), ann.Born, charged)
-	if got := appendGroupShares(&r.m.s, nil); string(got) != string(want) || len(got) != 4+r.m.s.coordinated.quota.sharesSize || indexes(&r.m.s) != shared {
+	want := stored.AppendUint64s([]byte("\x01\x00\x00\x00\x01k\x01\x00\x00\x00"), ann.Born, charged)
+	if got := r.m.s.appendGroupShares(nil); string(got) != string(want) || len(got) != 4+r.m.s.coordinated.quota.sharesSize || indexes(&r.m.s) != shared {
 		t.Errorf("the section is %x, want %x; the charges are %s, want %s", got, want, indexes(&r.m.s), shared)
 	}
 	r.write(galgo.CodeOK, GroupWrite{Name: "k", Rebalance: new(Rebalance)})

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // stateVersionCoordinated is the snapshot version of a state with coordinated groups: version 1,
@@ -15,10 +16,9 @@ const stateVersionCoordinated = 2
 
 // Minimum sizes of records in bytes, with empty names.
 const (
-	coordinatedSizeMin     = 1 + 8 + 8 + 24 + 4
-	subscriptionSizeMin    = 8 + 1 + 8 + 4 + 4
-	subscriberSizeMin      = 1 + 1 + 4
-	committedOffsetSizeMin = 4 + 8 + 4 + 2
+	coordinatedSizeMin  = 1 + 8 + 8 + 24 + 4
+	subscriptionSizeMin = 8 + 1 + 8 + 4 + 4
+	subscriberSizeMin   = 1 + 1 + 4
 )
 
 // subscriptionSizeLevel3 is the number of bytes that version 3 adds to a subscription.
@@ -43,17 +43,17 @@ const subscriptionSizeLevel3 = 12 - 8 + 12
 //	   1      origin   0 existing, 1 adopted, 2 created by the coordinator
 //	   8      used     µs
 //	 4+n      members  as appendSubscribers says
-//	   4      offsets  count; each, ascending, as appendCommittedOffset says
+//	   4      offsets  count; each, ascending, as AppendCommittedOffset says
 func (s *state) appendCoordinatedGroups(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(cow.Len(s.coordinated.records)))
 	cow.Each(s.coordinated.records, func(name string, k *CoordinatedGroup) bool {
-		b = le.AppendUint64(le.AppendUint64(appendName(b, name), k.Version), k.Used)
+		b = le.AppendUint64(le.AppendUint64(stored.AppendName(b, name), k.Version), k.Used)
 		b = appendRebalance(b, &k.Rebalance)
 		if s.level >= schema.Level3 {
 			b = le.AppendUint64(le.AppendUint64(b, k.account.creator), k.account.payer)
 			b = append(le.AppendUint64(b, k.account.charge), uint8(k.account.expiry))
 		}
-		b = appendList(b, s.groups.Subscriptions(name), s.appendSubscription)
+		b = stored.AppendList(b, s.groups.Subscriptions(name), s.appendSubscription)
 		return true
 	})
 	return b
@@ -67,21 +67,21 @@ func (s *state) appendSubscription(b []byte, g *ConsumerGroup) []byte {
 		b = le.AppendUint64(le.AppendUint32(b, g.Subscription.Owner.User), g.Subscription.Owner.Born)
 	}
 	b = le.AppendUint64(append(b, uint8(g.Subscription.Origin)), g.Subscription.Used)
-	return appendList(appendSubscribers(b, g.Subscription.Members), g.Subscription.Offsets, appendCommittedOffset)
+	return stored.AppendList(appendSubscribers(b, g.Subscription.Members), g.Subscription.Offsets, stored.AppendCommittedOffset)
 }
 
-func (s *state) decodeCoordinatedGroups(r *reader) {
-	n, before := r.count(uint64(s.limits().coordinatedGroups), coordinatedSizeMin), ""
+func (s *state) decodeCoordinatedGroups(r *stored.Reader) {
+	n, before := r.Count(uint64(s.limits().coordinatedGroups), coordinatedSizeMin), ""
 	if n == 0 && s.level < schema.Level3 {
-		r.fail(ErrCorrupt, "a snapshot of version %d must have a coordinated group, but has none", stateVersionCoordinated)
+		r.Fail(stored.ErrCorrupt, "a snapshot of version %d must have a coordinated group, but has none", stateVersionCoordinated)
 	}
 	for range n {
-		k := &CoordinatedGroup{Name: r.name(1, NameMax), Version: r.u64(), Used: r.u64(), Rebalance: r.rebalance()}
+		k := &CoordinatedGroup{Name: r.Name(1, NameMax), Version: r.Uint64(), Used: r.Uint64(), Rebalance: readRebalance(r)}
 		if s.level >= schema.Level3 {
-			k.account = r.account()
+			k.account = readAccount(r)
 		}
 		if k.Name <= before || k.Version < 1 || k.Version > s.applied {
-			r.fail(ErrCorrupt, "coordinated group %q is out of order or has an invalid version: op %d, previous group %q, last applied op %d", k.Name, k.Version, before, s.applied)
+			r.Fail(stored.ErrCorrupt, "coordinated group %q is out of order or has an invalid version: op %d, previous group %q, last applied op %d", k.Name, k.Version, before, s.applied)
 			return
 		}
 		s.coordinated.put(k)
@@ -90,37 +90,37 @@ func (s *state) decodeCoordinatedGroups(r *reader) {
 	}
 }
 
-func (r *reader) account() account {
-	a := account{r.u64(), r.u64(), r.u64(), expiryKind(r.u8()), nil}
+func readAccount(r *stored.Reader) account {
+	a := account{r.Uint64(), r.Uint64(), r.Uint64(), expiryKind(r.Uint8()), nil}
 	if a.charge < chargeMin || a.charge > SnapshotMax || a.expiry > expiresWithOffsets {
-		r.fail(ErrCorrupt, "a coordinated group has an invalid quota account: charge %d, expiry kind %d", a.charge, a.expiry)
+		r.Fail(stored.ErrCorrupt, "a coordinated group has an invalid quota account: charge %d, expiry kind %d", a.charge, a.expiry)
 	}
 	return a
 }
 
-func (s *state) decodeSubscriptions(r *reader, name string) {
+func (s *state) decodeSubscriptions(r *stored.Reader, name string) {
 	var before groupKey
-	for range r.count(math.MaxUint32, subscriptionSizeMin) {
+	for range r.Count(math.MaxUint32, subscriptionSizeMin) {
 		var stream, topic, id uint32
-		var owner Actor
+		var owner schema.Actor
 		if s.level < schema.Level3 {
-			key := r.u64()
+			key := r.Uint64()
 			stream, topic, id = uint32(key>>44), uint32(key>>32)%topicsMaxLevel2, uint32(key)
 		} else {
-			stream, topic, id, owner = r.u32(), r.u32(), r.u32(), Actor{r.u32(), r.u64()}
+			stream, topic, id, owner = r.Uint32(), r.Uint32(), r.Uint32(), schema.Actor{User: r.Uint32(), Born: r.Uint64()}
 		}
 		g, ok := cow.Get(s.groups.records, keyOfTopic(stream, topic).group(id))
 		if !ok || g.Topic != topic || g.Name != name || g.key() <= before {
-			r.fail(ErrCorrupt, "coordinated group %q names consumer group %d of topic %d of stream %d, which is missing, has another name or is out of order", name, id, topic, stream)
+			r.Fail(stored.ErrCorrupt, "coordinated group %q names consumer group %d of topic %d of stream %d, which is missing, has another name or is out of order", name, id, topic, stream)
 			return
 		}
 		partitions := uint32(PartitionsMax)
 		if s.level < schema.Level3 {
 			partitions = s.catalog.TopicOfGroup(g).Partitions
 		}
-		k := &Subscription{Origin(r.u8()), r.u64(), r.subscribers(), r.committedOffsets(partitions), owner}
+		k := &Subscription{Origin(r.Uint8()), r.Uint64(), readSubscribers(r), readCommittedOffsets(r, partitions), owner}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
-			r.fail(ErrCorrupt, "coordinated group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", name, len(k.Offsets), k.Origin)
+			r.Fail(stored.ErrCorrupt, "coordinated group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", name, len(k.Offsets), k.Origin)
 		}
 		s.groups.setSubscription(g, k)
 		before = g.key()
@@ -141,8 +141,8 @@ func appendRebalance(b []byte, k *Rebalance) []byte {
 	return append(le.AppendUint32(b, uint32(len(k.CoordinatorState))), k.CoordinatorState...)
 }
 
-func (r *reader) rebalance() Rebalance {
-	return Rebalance{r.u32(), r.u32(), Actor{r.u32(), r.u64()}, slices.Clone(r.bytes(uint64(r.count(CoordinatorStateMax, 1))))}
+func readRebalance(r *stored.Reader) Rebalance {
+	return Rebalance{r.Uint32(), r.Uint32(), schema.Actor{User: r.Uint32(), Born: r.Uint64()}, slices.Clone(r.Bytes(uint64(r.Count(CoordinatorStateMax, 1))))}
 }
 
 // appendSubscribers appends
@@ -153,59 +153,23 @@ func (r *reader) rebalance() Rebalance {
 //	 1+n    address
 //	   4    partitions  count; each u32
 func appendSubscribers(b []byte, members []Subscriber) []byte {
-	return appendList(b, members, func(b []byte, m Subscriber) []byte {
-		return appendList(appendName(appendName(b, m.Client), m.Address), m.Partitions, le.AppendUint32)
+	return stored.AppendList(b, members, func(b []byte, m Subscriber) []byte {
+		return stored.AppendList(stored.AppendName(stored.AppendName(b, m.Client), m.Address), m.Partitions, le.AppendUint32)
 	})
 }
 
-func (r *reader) subscribers() []Subscriber {
-	return readList(r, SubscribersMax, subscriberSizeMin, func() Subscriber {
-		return Subscriber{r.name(0, NameMax), r.name(0, NameMax), r.numbers(PartitionsMax)}
+func readSubscribers(r *stored.Reader) []Subscriber {
+	return stored.ReadList(r, SubscribersMax, subscriberSizeMin, func() Subscriber {
+		return Subscriber{r.Name(0, NameMax), r.Name(0, NameMax), readNumbers(r, PartitionsMax)}
 	})
 }
 
-// appendCommittedOffset appends
-//
-//	size  field
-//	   4  partition
-//	   8  next       signed
-//	   4  epoch      signed
-//	 2+n  text
-func appendCommittedOffset(b []byte, o CommittedOffset) []byte {
-	b = le.AppendUint64(le.AppendUint32(b, o.Partition), uint64(o.Next))
-	b = le.AppendUint16(le.AppendUint32(b, uint32(o.Epoch)), uint16(len(o.Text)))
-	return append(b, o.Text...)
-}
-
-func (r *reader) committedOffset() CommittedOffset {
-	o := CommittedOffset{r.u32(), int64(r.u64()), int32(r.u32()), string(r.bytes(uint64(r.u16())))}
-	if len(o.Text) > CommitTextMax {
-		r.fail(ErrCorrupt, "the metadata string of an offset has %d bytes, limit %d", len(o.Text), CommitTextMax)
-	}
-	return o
-}
-
-func (r *reader) committedOffsets(partitions uint32) []CommittedOffset {
-	list := readList(r, uint64(partitions), committedOffsetSizeMin, r.committedOffset)
+func readCommittedOffsets(r *stored.Reader, partitions uint32) []schema.CommittedOffset {
+	list := stored.ReadList(r, uint64(partitions), stored.CommittedOffsetSizeMin, func() schema.CommittedOffset { return stored.ReadCommittedOffset(r) })
 	for i, o := range list {
 		if o.Partition >= partitions || i > 0 && o.Partition <= list[i-1].Partition {
-			r.fail(ErrCorrupt, "offset of partition %d of %d is out of range or out of order", o.Partition, partitions)
+			r.Fail(stored.ErrCorrupt, "offset of partition %d of %d is out of range or out of order", o.Partition, partitions)
 		}
-	}
-	return list
-}
-
-func appendList[T any](b []byte, list []T, one func([]byte, T) []byte) []byte {
-	b = le.AppendUint32(b, uint32(len(list)))
-	for _, v := range list {
-		b = one(b, v)
-	}
-	return b
-}
-
-func readList[T any](r *reader, most uint64, sizeMin int, one func() T) (list []T) {
-	for n := r.count(most, sizeMin); n > 0 && r.err == nil; n-- {
-		list = append(list, one())
 	}
 	return list
 }
@@ -232,7 +196,7 @@ func (k *Subscription) size() int {
 		n += subscriberSizeMin + len(m.Client) + len(m.Address) + 4*len(m.Partitions)
 	}
 	for _, o := range k.Offsets {
-		n += committedOffsetSizeMin + len(o.Text)
+		n += stored.CommittedOffsetSizeMin + len(o.Text)
 	}
 	return n
 }

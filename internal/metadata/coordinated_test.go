@@ -39,7 +39,7 @@ func (r *rig) write(want galgo.Code, w GroupWrite) []byte {
 }
 
 func commitAt(next int64) []Commit {
-	return []Commit{{Group: 1, CommittedOffset: CommittedOffset{Next: next}}}
+	return []Commit{{Group: 1, CommittedOffset: schema.CommittedOffset{Next: next}}}
 }
 
 func (r *rig) wantUnread(want uint64) {
@@ -50,10 +50,10 @@ func (r *rig) wantUnread(want uint64) {
 }
 
 var goldenWrite = GroupWrite{
-	Name: "g", Rebalance: &Rebalance{3, 1, Actor{4, 5}, []byte("{}")},
+	Name: "g", Rebalance: &Rebalance{3, 1, schema.Actor{User: 4, Born: 5}, []byte("{}")},
 	Subscribers: []TopicSubscribers{{1, []Subscriber{{"c", "a", []uint32{1}}}}},
-	Adoptions:   []Adoption{{Topic: 1, Offsets: []CommittedOffset{{0, 9, NoEpoch, ""}}}},
-	Commits:     []Commit{{Group: 2, CommittedOffset: CommittedOffset{1, 7, 6, "x"}}},
+	Adoptions:   []Adoption{{Topic: 1, Offsets: []schema.CommittedOffset{{Partition: 0, Next: 9, Epoch: NoEpoch, Text: ""}}}},
+	Commits:     []Commit{{Group: 2, CommittedOffset: schema.CommittedOffset{Partition: 1, Next: 7, Epoch: 6, Text: "x"}}},
 }
 
 func TestGoldenCoordinatedGroups(t *testing.T) {

@@ -24,7 +24,7 @@ const (
 // all offset commits.
 func (m *Machine) onGroupWrite(in *Input) Output {
 	w := UserWrite{in.User, decoded(in, DecodeGroupWrite)}
-	res := undoUnlessFits(&m.s, w.try)
+	res := m.s.undoUnlessFits(w.try)
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
@@ -40,21 +40,21 @@ func (w *UserWrite) try(s *state) (_ result, fits bool) {
 		after, _ := cow.Get(s.coordinated.records, w.Name)
 		return s.coordinated.quota.admits(before, after, w.writer(by).Born)
 	}
-	return runWithEviction(s, bound, withinQuota, func() result { return s.writeGroup(&w.GroupWrite, by) })
+	return s.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w.GroupWrite, by) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
 	withinQuota := func() bool { return true } // it adds at most one offset, without a metadata string
-	res := undoUnlessFits(&m.s, func(s *state) (result, bool) {
-		return runWithEviction(s, coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: s.commitAsMember(&c)} })
+	res := m.s.undoUnlessFits(func(s *state) (result, bool) {
+		return s.runWithEviction(coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: s.commitAsMember(&c)} })
 	})
 	return Output{Body: res.body()}
 }
 
 // runWithEviction runs an operation, and evicts expired groups until the result fits the limits. If
 // that is impossible, the caller must roll the state back.
-func runWithEviction(s *state, bound int, withinQuota func() bool, run func() result) (_ result, fits bool) {
+func (s *state) runWithEviction(bound int, withinQuota func() bool, run func() result) (_ result, fits bool) {
 	bound = max(bound, s.size())
 	res := run()
 	for cow.Len(s.coordinated.records) > s.limits().coordinatedGroups || s.size() > bound || !withinQuota() {
@@ -65,7 +65,7 @@ func runWithEviction(s *state, bound int, withinQuota func() bool, run func() re
 	return res, true
 }
 
-func undoUnlessFits(s *state, try func(*state) (result, bool)) result {
+func (s *state) undoUnlessFits(try func(*state) (result, bool)) result {
 	before := s.copied()
 	res, fits := try(s)
 	if !fits {
@@ -76,14 +76,14 @@ func undoUnlessFits(s *state, try func(*state) (result, bool)) result {
 }
 
 // writer returns the user for whom the coordinator writes.
-func (w *GroupWrite) writer(by Actor) Actor {
+func (w *GroupWrite) writer(by schema.Actor) schema.Actor {
 	if w.Rebalance != nil && w.Rebalance.Members > 0 && len(w.Commits) == 0 {
 		return w.Rebalance.By
 	}
 	return by
 }
 
-func (s *state) writeGroup(w *GroupWrite, by Actor) result {
+func (s *state) writeGroup(w *GroupWrite, by schema.Actor) result {
 	k := CoordinatedGroup{Name: w.Name}
 	old, exists := cow.Get(s.coordinated.records, w.Name)
 	if exists {
@@ -106,7 +106,7 @@ func (s *state) writeGroup(w *GroupWrite, by Actor) result {
 	}
 	writer := w.writer(by)
 	byOperator := func() bool {
-		return w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !isByOperator(s, &c, by) })
+		return w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !s.isByOperator(&c, by) })
 	}
 	if !exists && !byOperator() || s.isUseOfGroup(w, by) {
 		s.recordCreator(&k, writer)
@@ -169,7 +169,7 @@ func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	return g
 }
 
-func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest Actor) {
+func (e *subscriptionEdit) setSubscribers(readers []TopicSubscribers, oldest schema.Actor) {
 	for _, g := range e.s.groups.Subscriptions(e.name) {
 		if len(g.Subscription.Members) > 0 {
 			e.of(g).Members = nil
@@ -203,7 +203,7 @@ func (e *subscriptionEdit) adopt(a *Adoption, changes []Change) []Change {
 	return append(changes, Change{Kind: ConsumerGroupRemoved, Stream: g.Stream, Topic: g.Topic, ConsumerGroup: g.ID})
 }
 
-func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
+func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 	p, ok := e.s.catalog.PartitionOf(c.Group)
 	if !ok || p.ID != c.Partition || p.PurgeGeneration != c.Purges {
 		return CommitPartitionGone
@@ -211,7 +211,7 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 	if e.s.restore.hasPartition(&e.s.catalog, c.Group) {
 		return CommitRestoring
 	}
-	if refusal := (transactor{e.s}).checkPending(&c, e.name); refusal != CommitDone {
+	if refusal := e.s.checkPending(&c, e.name); refusal != CommitDone {
 		return refusal
 	}
 	switch g := e.groupIn(p); {
@@ -222,7 +222,7 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 	case e.of(g).Origin == OriginExisting:
 		return CommitNotAdopted
 	case c.Transaction > 0:
-		transactor{e.s}.storePending(e.of(g), &c, e.name)
+		e.s.storePending(e.of(g), &c, e.name)
 		e.takeOwnershipByCommit(g, &c, by)
 		return CommitDone
 	case c.Forget:
@@ -231,7 +231,7 @@ func (e *subscriptionEdit) commit(c Commit, by Actor) CommitResult {
 		e.of(g).store(c.CommittedOffset)
 		e.takeOwnershipByCommit(g, &c, by)
 	}
-	e.s.transactions.supersede(p.Group, e.name, e.s.applied)
+	e.s.transactions.Supersede(p.Group, e.name, e.s.applied)
 	return CommitDone
 }
 
@@ -255,7 +255,7 @@ func (e *subscriptionEdit) finish() {
 func (s *state) removeSubscribers(name string) {
 	k, _ := cow.Get(s.coordinated.records, name)
 	e := subscriptionEdit{s: s, name: name}
-	e.setSubscribers(nil, Actor{})
+	e.setSubscribers(nil, schema.Actor{})
 	e.finish()
 	payer := k.account.payer
 	if s.level >= schema.Level5 {
@@ -296,10 +296,10 @@ func (s *state) commitAsMember(c *MemberCommit) galgo.Code {
 		return galgo.CodeOK
 	}
 	sub := g.Subscription.copied()
-	sub.store(CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
+	sub.store(schema.CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: NoEpoch})
 	sub.Used = s.timestamp
 	s.groups.setSubscription(g, sub)
-	s.transactions.supersede(p.Group, g.Name, s.applied)
+	s.transactions.Supersede(p.Group, g.Name, s.applied)
 	return galgo.CodeOK
 }
 

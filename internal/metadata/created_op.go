@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // streamItself stands for the topic id in the snapshot entry of a stream's CreatedOp.
@@ -45,18 +46,18 @@ func (s *state) encodeCreatedOps() (b []byte) {
 }
 
 // decodeCreatedOps reads one entry or more, up to the end of the input.
-func (s *state) decodeCreatedOps(r *reader) {
+func (s *state) decodeCreatedOps(r *stored.Reader) {
 	var before uint64
-	for first := true; r.err == nil && (first || r.off < len(r.b)); first = false {
-		stream, topic, op := r.u32(), r.u32(), r.u64()
+	for first := true; r.Err() == nil && (first || r.Left() > 0); first = false {
+		stream, topic, op := r.Uint32(), r.Uint32(), r.Uint64()
 		position := uint64(stream)<<32 | uint64(topic)
 		switch {
 		case !first && position <= before:
-			r.fail(ErrCorrupt, "the creating op of stream %d, topic %d is out of order", stream, topic)
+			r.Fail(stored.ErrCorrupt, "the creating op of stream %d, topic %d is out of order", stream, topic)
 		case op == 0 || op > s.applied:
-			r.fail(ErrCorrupt, "stream %d, topic %d was created at op %d; the last applied op is %d", stream, topic, op, s.applied)
+			r.Fail(stored.ErrCorrupt, "stream %d, topic %d was created at op %d; the last applied op is %d", stream, topic, op, s.applied)
 		case !s.catalog.setCreatedOp(stream, topic, op):
-			r.fail(ErrCorrupt, "stream %d, topic %d has a creating op, but does not exist", stream, topic)
+			r.Fail(stored.ErrCorrupt, "stream %d, topic %d has a creating op, but does not exist", stream, topic)
 		}
 		before = position
 	}

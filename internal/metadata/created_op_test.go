@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"galgo/internal/metadata/stored"
 )
 
 func TestCreatedOp(t *testing.T) {
@@ -39,15 +41,15 @@ func TestCreatedOp(t *testing.T) {
 		end  []byte
 		want error
 	}{
-		"no entry":     {nil, ErrTruncated},
-		"half of one":  {ofTopic[:8], ErrTruncated},
-		"out of order": {slices.Concat(ofStream, ofTopic), ErrCorrupt},
-		"twice":        {slices.Concat(ofTopic, ofTopic), ErrCorrupt},
-		"op 0":         {entry(1, 0, 0), ErrCorrupt},
-		"future op":    {entry(1, 0, v.Op()+1), ErrCorrupt},
-		"no stream":    {entry(2, streamItself, 1), ErrCorrupt},
-		"no topic":     {entry(1, 1, 1), ErrCorrupt},
-		"huge topic":   {entry(0, 1<<topicBits, 1), ErrCorrupt},
+		"no entry":     {nil, stored.ErrTruncated},
+		"half of one":  {ofTopic[:8], stored.ErrTruncated},
+		"out of order": {slices.Concat(ofStream, ofTopic), stored.ErrCorrupt},
+		"twice":        {slices.Concat(ofTopic, ofTopic), stored.ErrCorrupt},
+		"op 0":         {entry(1, 0, 0), stored.ErrCorrupt},
+		"future op":    {entry(1, 0, v.Op()+1), stored.ErrCorrupt},
+		"no stream":    {entry(2, streamItself, 1), stored.ErrCorrupt},
+		"no topic":     {entry(1, 1, 1), stored.ErrCorrupt},
+		"huge topic":   {entry(0, 1<<topicBits, 1), stored.ErrCorrupt},
 	} {
 		if _, err := Decode(slices.Concat(before, c.end), v.EncodeClients()); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // This file has the log bodies of requests that carry a secret. The broker verifies or hashes the
@@ -44,7 +45,7 @@ func PasswordOf(u *User) Credential { return Credential{Kind: CredentialPassword
 
 func (c Credential) Append(b []byte) []byte {
 	at := len(b)
-	b = c.Home.append(le.AppendUint64(append(b, internalVersion, byte(c.Kind)), c.Op))
+	b = c.Home.append(le.AppendUint64(append(b, stored.BodyVersion, byte(c.Kind)), c.Op))
 	if c.Secret == (SecretHash{}) {
 		return b
 	}
@@ -58,21 +59,21 @@ func (c Credential) Append(b []byte) []byte {
 
 // DecodeCredential reads the body of Register.
 func DecodeCredential(body []byte) (Credential, error) {
-	r := reader{part: "register body", b: body}
-	version := r.versionUpTo(credentialVersionExpiry)
-	c := Credential{Kind: CredentialKind(r.u8()), Op: r.u64(), Home: r.home()}
+	r := stored.NewReader("register body", body)
+	version := r.VersionUpTo(credentialVersionExpiry)
+	c := Credential{Kind: CredentialKind(r.Uint8()), Op: r.Uint64(), Home: readHome(r)}
 	if version >= credentialVersionShared {
-		c.Secret = r.secret()
+		c.Secret = readSecret(r)
 	}
 	if version == credentialVersionExpiry {
-		if c.ExpiresAt = r.u64(); c.ExpiresAt == 0 {
-			r.fail(ErrCorrupt, "version %d without an expiry", version)
+		if c.ExpiresAt = r.Uint64(); c.ExpiresAt == 0 {
+			r.Fail(stored.ErrCorrupt, "version %d without an expiry", version)
 		}
 	}
-	if r.err == nil && c.Kind != CredentialPassword && c.Kind != CredentialToken {
-		r.fail(ErrCorrupt, "credential of unknown kind %d", c.Kind)
+	if r.Err() == nil && c.Kind != CredentialPassword && c.Kind != CredentialToken {
+		r.Fail(stored.ErrCorrupt, "credential of unknown kind %d", c.Kind)
 	}
-	return c, r.end()
+	return c, r.End()
 }
 
 // NewUser is the body of CreateUser in the log.
@@ -110,7 +111,7 @@ func grantVersion(existingOnly bool) byte {
 	if existingOnly {
 		return grantVersionExisting
 	}
-	return internalVersion
+	return stored.BodyVersion
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b. It sorts the permissions.
@@ -120,23 +121,23 @@ func (n NewUser) Append(b []byte) []byte {
 		version = newUserVersionFirstLogin
 	}
 	b = le.AppendUint32(append(b, version), uint32(n.Refusal))
-	b = appendName(b, n.Username)
+	b = stored.AppendName(b, n.Username)
 	b = appendHash(b, n.PasswordHash)
-	b = appendBool(b, n.Active)
+	b = stored.AppendBool(b, n.Active)
 	return appendPermissions(b, sorted(n.Permissions))
 }
 
 // DecodeNewUser reads the body of CreateUser in the log.
 func DecodeNewUser(body []byte) (NewUser, error) {
-	r := reader{part: "create user body", b: body}
-	version := r.versionUpTo(newUserVersionFirstLogin)
+	r := stored.NewReader("create user body", body)
+	version := r.VersionUpTo(newUserVersionFirstLogin)
 	n := NewUser{ExistingOnly: version == grantVersionExisting, FirstLogin: version == newUserVersionFirstLogin}
-	n.Refusal = r.refusal(galgo.CodeUnauthorized)
-	n.Username = r.name(1, NameMax)
-	n.PasswordHash = r.hashUnless(n.Refusal)
-	n.Active = r.bool()
-	n.Permissions = r.permissionsUnless(n.Refusal)
-	return n, r.end()
+	n.Refusal = readRefusal(r, galgo.CodeUnauthorized)
+	n.Username = r.Name(1, NameMax)
+	n.PasswordHash = readHashUnless(r, n.Refusal)
+	n.Active = r.Bool()
+	n.Permissions = readPermissionsUnless(r, n.Refusal)
+	return n, r.End()
 }
 
 // PasswordEffect says what ends with the former password. The numbers are stored.
@@ -168,7 +169,7 @@ type NewPassword struct {
 }
 
 func (n NewPassword) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, internalVersion+uint8(n.Effect)), uint32(n.Refusal))
+	b = le.AppendUint32(append(b, stored.BodyVersion+uint8(n.Effect)), uint32(n.Refusal))
 	b = le.AppendUint64(b, n.Verified)
 	b = schema.UserRequest{User: n.User}.Append(b)
 	return appendHash(b, n.PasswordHash)
@@ -176,13 +177,13 @@ func (n NewPassword) Append(b []byte) []byte {
 
 // DecodeNewPassword reads the body of ChangePassword in the log.
 func DecodeNewPassword(body []byte) (NewPassword, error) {
-	r := reader{part: "change password body", b: body}
-	effect := PasswordEffect(r.versionUpTo(internalVersion+uint8(PasswordWithdrawn)) - internalVersion)
-	n := NewPassword{Effect: effect, Refusal: r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized, galgo.CodeInvalidCredentials)}
-	n.Verified = r.u64()
-	n.User = r.identifier()
-	n.PasswordHash = r.hashUnless(n.Refusal)
-	return n, r.end()
+	r := stored.NewReader("change password body", body)
+	effect := PasswordEffect(r.VersionUpTo(stored.BodyVersion+uint8(PasswordWithdrawn)) - stored.BodyVersion)
+	n := NewPassword{Effect: effect, Refusal: readRefusal(r, galgo.CodeResourceNotFound, galgo.CodeUnauthorized, galgo.CodeInvalidCredentials)}
+	n.Verified = r.Uint64()
+	n.User = readIdentifier(r)
+	n.PasswordHash = readHashUnless(r, n.Refusal)
+	return n, r.End()
 }
 
 // NewPermissions is the body of UpdatePermissions in the log. It has no secret. The broker rewrites the
@@ -220,25 +221,25 @@ func (n NewPermissions) Append(b []byte) []byte {
 	b = le.AppendUint32(append(b, version), uint32(n.Refusal))
 	b = schema.UserRequest{User: n.User}.Append(b)
 	if b = appendPermissions(b, sorted(n.Permissions)); n.Revoked != nil {
-		b = appendPermissions(appendBool(b, n.ExistingOnly), sorted(n.Revoked))
+		b = appendPermissions(stored.AppendBool(b, n.ExistingOnly), sorted(n.Revoked))
 	}
 	return b
 }
 
 // DecodeNewPermissions reads the body of UpdatePermissions in the log.
 func DecodeNewPermissions(body []byte) (NewPermissions, error) {
-	r := reader{part: "update permissions body", b: body}
-	version := r.versionUpTo(grantVersionPartial)
+	r := stored.NewReader("update permissions body", body)
+	version := r.VersionUpTo(grantVersionPartial)
 	n := NewPermissions{ExistingOnly: version == grantVersionExisting}
-	n.Refusal = r.refusal(galgo.CodeResourceNotFound, galgo.CodeUnauthorized)
-	n.User = r.identifier()
-	n.Permissions = r.permissionsUnless(n.Refusal)
+	n.Refusal = readRefusal(r, galgo.CodeResourceNotFound, galgo.CodeUnauthorized)
+	n.User = readIdentifier(r)
+	n.Permissions = readPermissionsUnless(r, n.Refusal)
 	if version == grantVersionPartial {
-		if n.ExistingOnly, n.Revoked = r.bool(), r.permissionsUnless(n.Refusal); n.Revoked == nil {
-			r.fail(ErrCorrupt, "version %d lacks the revoked permissions", version)
+		if n.ExistingOnly, n.Revoked = r.Bool(), readPermissionsUnless(r, n.Refusal); n.Revoked == nil {
+			r.Fail(stored.ErrCorrupt, "version %d lacks the revoked permissions", version)
 		}
 	}
-	return n, r.end()
+	return n, r.End()
 }
 
 // NewToken is the body of CreatePersonalAccessToken in the log.
@@ -262,13 +263,13 @@ func (n NewToken) version() byte {
 	if n.Origin.Maker != MadeByUnknown {
 		return tokenVersionOrigin
 	}
-	return internalVersion
+	return stored.BodyVersion
 }
 
 func (n NewToken) Append(b []byte) []byte { return n.appendFields(append(b, n.version())) }
 
 func (n NewToken) appendFields(b []byte) []byte {
-	b = le.AppendUint64(appendName(b, n.Name), n.Expiry)
+	b = le.AppendUint64(stored.AppendName(b, n.Name), n.Expiry)
 	if b = append(b, n.Hash[:]...); n.version() == tokenVersionOrigin {
 		b = n.Origin.append(b)
 	}
@@ -277,23 +278,23 @@ func (n NewToken) appendFields(b []byte) []byte {
 
 // DecodeNewToken reads the body of CreatePersonalAccessToken in the log.
 func DecodeNewToken(body []byte) (NewToken, error) {
-	r := reader{part: "create token body", b: body}
-	n := r.newToken(r.versionUpTo(tokenVersionOrigin))
-	return n, r.end()
+	r := stored.NewReader("create token body", body)
+	n := readNewToken(r, r.VersionUpTo(tokenVersionOrigin))
+	return n, r.End()
 }
 
-func (r *reader) newToken(version uint8) NewToken {
-	n := NewToken{Name: r.name(1, NameMax), Expiry: r.u64()}
-	copy(n.Hash[:], r.bytes(uint64(len(n.Hash))))
+func readNewToken(r *stored.Reader, version uint8) NewToken {
+	n := NewToken{Name: r.Name(1, NameMax), Expiry: r.Uint64()}
+	copy(n.Hash[:], r.Bytes(uint64(len(n.Hash))))
 	if version == tokenVersionOrigin {
 		n.Origin = readTokenOrigin(r)
 	}
 	return n
 }
 
-// refusal reads a code that must be 0 or one of codes.
-func (r *reader) refusal(codes ...galgo.Code) galgo.Code {
-	code := galgo.Code(r.u32())
+// readRefusal reads a code that must be 0 or one of codes.
+func readRefusal(r *stored.Reader, codes ...galgo.Code) galgo.Code {
+	code := galgo.Code(r.Uint32())
 	if code == galgo.CodeOK {
 		return code
 	}
@@ -302,27 +303,27 @@ func (r *reader) refusal(codes ...galgo.Code) galgo.Code {
 			return code
 		}
 	}
-	r.fail(ErrCorrupt, "refusal with unexpected code %d", code)
+	r.Fail(stored.ErrCorrupt, "refusal with unexpected code %d", code)
 	return code
 }
 
-// permissionsUnless reads permissions, which must be absent with a refusal.
-func (r *reader) permissionsUnless(refusal galgo.Code) *galgo.Permissions {
-	p := r.permissions()
+// readPermissionsUnless reads permissions, which must be absent with a refusal.
+func readPermissionsUnless(r *stored.Reader, refusal galgo.Code) *galgo.Permissions {
+	p := readPermissions(r)
 	if p != nil && refusal != galgo.CodeOK {
-		r.fail(ErrCorrupt, "a refused request must not have permissions")
+		r.Fail(stored.ErrCorrupt, "a refused request must not have permissions")
 	}
 	return p
 }
 
-// hashUnless reads a password hash, which must be empty if and only if the broker refused the
+// readHashUnless reads a password hash, which must be empty if and only if the broker refused the
 // request.
-func (r *reader) hashUnless(refusal galgo.Code) string {
+func readHashUnless(r *stored.Reader, refusal galgo.Code) string {
 	if refusal == galgo.CodeOK {
-		return r.passwordHash()
+		return readPasswordHash(r)
 	}
-	if n := r.u16(); n != 0 {
-		r.fail(ErrCorrupt, "a refused request must not have a password hash, but has one of %d bytes", n)
+	if n := r.Uint16(); n != 0 {
+		r.Fail(stored.ErrCorrupt, "a refused request must not have a password hash, but has one of %d bytes", n)
 	}
 	return ""
 }

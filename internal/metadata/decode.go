@@ -2,17 +2,31 @@ package metadata
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+)
+
+// Errors of Decode about the client table. Package stored has the others.
+var (
+	// ErrDuplicateClient: two sessions with one client id.
+	ErrDuplicateClient = errors.New("client id is in the table twice")
+	// ErrDuplicateSlot: two sessions in one slot.
+	ErrDuplicateSlot = errors.New("slot is in the table twice")
+	// ErrSlotRange: a slot above the largest table.
+	ErrSlotRange = errors.New("slot is out of range")
+	// ErrReply: an inconsistent cached reply.
+	ErrReply = errors.New("invalid reply")
 )
 
 // Decode restores a state machine from the two parts of a snapshot. Its view encodes to exactly
 // these bytes. Decode rejects bytes that no state machine can have written, with an error that
-// wraps one of this package's errors and names the part and the position.
+// wraps one of these errors and names the part and the position.
 func Decode(state, clients []byte) (*Machine, error) {
 	m := New()
 	if err := m.s.decodeState(state); err != nil {
@@ -41,24 +55,24 @@ const (
 )
 
 func (s *state) decodeState(b []byte) error {
-	r := &reader{part: "state", b: b}
-	version := r.u8()
+	r := stored.NewReader("state", b)
+	version := r.Uint8()
 	if version < stateVersion || version > stateVersionSections {
-		r.fail(ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionSections)
+		r.Fail(stored.ErrVersion, "%d, this release reads %d to %d; start the version of galgo that wrote the snapshot", version, stateVersion, stateVersionSections)
 	}
 	if version >= stateVersionLevel {
-		recorded := r.level()
+		recorded := readLevel(r)
 		s.level, s.id = recorded.Level, recorded.ID
 	}
-	s.applied = r.u64()
-	s.timestamp = r.u64()
-	s.revision = r.u64()
-	s.catalog.nextGroup = r.u64()
-	s.rooted = r.bool()
+	s.applied = r.Uint64()
+	s.timestamp = r.Uint64()
+	s.revision = r.Uint64()
+	s.catalog.nextGroup = r.Uint64()
+	s.rooted = r.Bool()
 	if s.rooted {
-		s.settings = r.settings()
-	} else if n := r.u64(); n != 0 {
-		r.fail(ErrCorrupt, "settings are %#x, but must be zero before bootstrap", n)
+		s.settings = readSettings(r)
+	} else if n := r.Uint64(); n != 0 {
+		r.Fail(stored.ErrCorrupt, "settings are %#x, but must be zero before bootstrap", n)
 	}
 	s.decodeUsers(r)
 	s.decodeStreams(r)
@@ -68,92 +82,92 @@ func (s *state) decodeState(b []byte) error {
 	if version == stateVersionSections {
 		s.decodeSections(r)
 	}
-	if s.level >= schema.Level4 && !s.assignments.used() {
-		r.fail(ErrCorrupt, "a snapshot of level %d has no nodes", s.level)
+	if s.level >= schema.Level4 && !s.topology.HasFounders() {
+		r.Fail(stored.ErrCorrupt, "a snapshot of level %d has no nodes", s.level)
 	}
-	if version == stateVersionCreatedOps || version == stateVersionSections && r.off < len(r.b) {
+	if version == stateVersionCreatedOps || version == stateVersionSections && r.Left() > 0 {
 		s.decodeCreatedOps(r)
 	}
-	return r.end()
+	return r.End()
 }
 
-// ascending checks that the ids of a list increase. id is at index i, and before is the previous
+// checkAscending checks that the ids of a list increase. id is at index i, and before is the previous
 // id.
-func (r *reader) ascending(what string, i, id, before uint32) {
+func checkAscending(r *stored.Reader, what string, i, id, before uint32) {
 	if i > 0 && id <= before {
-		r.fail(ErrCorrupt, "ids are out of order: %s %d follows %d", what, id, before)
+		r.Fail(stored.ErrCorrupt, "ids are out of order: %s %d follows %d", what, id, before)
 	}
 }
 
-func (s *state) decodeUsers(r *reader) {
-	n := r.count(UsersMax, userSizeMin)
+func (s *state) decodeUsers(r *stored.Reader) {
+	n := r.Count(UsersMax, userSizeMin)
 	if n > 0 && !s.rooted {
-		r.fail(ErrCorrupt, "%d users exist before bootstrap", n)
+		r.Fail(stored.ErrCorrupt, "%d users exist before bootstrap", n)
 	}
 	var before uint32
 	for i := range n {
-		u := r.user()
-		r.ascending("user", i, u.ID, before)
+		u := readUser(r)
+		checkAscending(r, "user", i, u.ID, before)
 		switch {
 		case u.ID >= UsersMax:
-			r.fail(ErrCorrupt, "user id %d, at most %d", u.ID, UsersMax-1)
+			r.Fail(stored.ErrCorrupt, "user id %d, at most %d", u.ID, UsersMax-1)
 		case !usernameFits(s.level, u.Name):
-			r.fail(ErrCorrupt, "user %d has the name %q, which level %d does not allow", u.ID, u.Name, s.level)
+			r.Fail(stored.ErrCorrupt, "user %d has the name %q, which level %d does not allow", u.ID, u.Name, s.level)
 		case u.Born < 1 || u.Born > u.PasswordOp || u.PasswordOp > s.applied:
-			r.fail(ErrCorrupt, "user %d has inconsistent ops: created at op %d, password set at op %d, last applied op %d", u.ID, u.Born, u.PasswordOp, s.applied)
+			r.Fail(stored.ErrCorrupt, "user %d has inconsistent ops: created at op %d, password set at op %d, last applied op %d", u.ID, u.Born, u.PasswordOp, s.applied)
 		}
 		if u.SessionsFrom > s.applied || u.Kept > u.SessionsFrom {
-			r.fail(ErrCorrupt, "user %d has inconsistent ops: sessions valid from op %d, kept session %d, last applied op %d", u.ID, u.SessionsFrom, u.Kept, s.applied)
+			r.Fail(stored.ErrCorrupt, "user %d has inconsistent ops: sessions valid from op %d, kept session %d, last applied op %d", u.ID, u.SessionsFrom, u.Kept, s.applied)
 		}
 		if u.ID == RootUser && !u.Active {
-			r.fail(ErrCorrupt, "root is not active")
+			r.Fail(stored.ErrCorrupt, "root is not active")
 		}
 		if !cow.Insert(&s.users.names, u.Name, u.ID) {
-			r.fail(ErrCorrupt, "user name %q occurs twice", u.Name)
+			r.Fail(stored.ErrCorrupt, "user name %q occurs twice", u.Name)
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		s.users.put(u)
 		s.users.decodeTokens(r, u, s.applied)
 		before = u.ID
 	}
-	if r.err == nil && s.rooted != cow.Has(s.users.records, RootUser) {
-		r.fail(ErrCorrupt, "bootstrapped is %t, which does not match whether the root user exists", s.rooted)
+	if r.Err() == nil && s.rooted != cow.Has(s.users.records, RootUser) {
+		r.Fail(stored.ErrCorrupt, "bootstrapped is %t, which does not match whether the root user exists", s.rooted)
 	}
 }
 
-func (r *reader) user() *User {
-	u := &User{ID: r.u32()}
-	u.Name = r.name(1, NameMax)
-	u.CreatedAt = r.u64()
-	u.Born = r.u64()
-	u.PasswordHash = r.passwordHash()
-	u.PasswordOp = r.u64()
-	u.Active = r.bool()
-	u.SessionsFrom = r.u64()
-	u.Kept = r.u64()
-	u.Permissions = r.permissions()
+func readUser(r *stored.Reader) *User {
+	u := &User{ID: r.Uint32()}
+	u.Name = r.Name(1, NameMax)
+	u.CreatedAt = r.Uint64()
+	u.Born = r.Uint64()
+	u.PasswordHash = readPasswordHash(r)
+	u.PasswordOp = r.Uint64()
+	u.Active = r.Bool()
+	u.SessionsFrom = r.Uint64()
+	u.Kept = r.Uint64()
+	u.Permissions = readPermissions(r)
 	return u
 }
 
-func (s *state) decodeStreams(r *reader) {
-	n := r.count(StreamsMax, streamSizeMin)
+func (s *state) decodeStreams(r *stored.Reader) {
+	n := r.Count(StreamsMax, streamSizeMin)
 	var before uint32
 	for i := range n {
-		stream := &Stream{ID: r.u32()}
-		r.ascending("stream", i, stream.ID, before)
+		stream := &Stream{ID: r.Uint32()}
+		checkAscending(r, "stream", i, stream.ID, before)
 		if stream.ID >= StreamsMax {
-			r.fail(ErrCorrupt, "stream id %d, at most %d", stream.ID, StreamsMax-1)
+			r.Fail(stored.ErrCorrupt, "stream id %d, at most %d", stream.ID, StreamsMax-1)
 		}
-		stream.Name = r.name(1, NameMax)
-		stream.CreatedAt = r.u64()
+		stream.Name = r.Name(1, NameMax)
+		stream.CreatedAt = r.Uint64()
 		if !cow.Insert(&s.catalog.streamNames, stream.Name, stream.ID) {
-			r.fail(ErrCorrupt, "stream name %q occurs twice", stream.Name)
+			r.Fail(stored.ErrCorrupt, "stream name %q occurs twice", stream.Name)
 		}
-		stream.Topics = r.count(uint64(s.limits().topics), topicSizeMin)
+		stream.Topics = r.Count(uint64(s.limits().topics), topicSizeMin)
 		s.decodeTopics(r, stream)
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		s.catalog.putStream(stream)
@@ -161,23 +175,23 @@ func (s *state) decodeStreams(r *reader) {
 	}
 }
 
-func (s *state) decodeTopics(r *reader, stream *Stream) {
+func (s *state) decodeTopics(r *stored.Reader, stream *Stream) {
 	var before uint32
 	for i := range stream.Topics {
-		t := r.topic(stream.ID, s.limits().topics, s.level)
-		r.ascending("topic", i, t.ID, before)
+		t := readTopic(r, stream.ID, s.limits().topics, s.level)
+		checkAscending(r, "topic", i, t.ID, before)
 		if !cow.Insert(&s.catalog.topicNames, topicName(stream.ID, t.Name), t.ID) {
-			r.fail(ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
+			r.Fail(stored.ErrCorrupt, "topic name %q occurs twice in stream %d", t.Name, stream.ID)
 		}
-		t.OffsetEpoch = r.epoch(s.level)
-		t.Partitions = r.count(PartitionsMax, partitionSize)
+		t.OffsetEpoch = readEpoch(r, s.level)
+		t.Partitions = r.Count(PartitionsMax, partitionSize)
 		s.decodePartitions(r, t)
-		t.NextConsumerGroup = r.u64()
+		t.NextConsumerGroup = r.Uint64()
 		if t.NextConsumerGroup > ConsumerGroupsMax {
-			r.fail(ErrCorrupt, "the next consumer group id is %d, at most %d", t.NextConsumerGroup, uint64(ConsumerGroupsMax))
+			r.Fail(stored.ErrCorrupt, "the next consumer group id is %d, at most %d", t.NextConsumerGroup, uint64(ConsumerGroupsMax))
 		}
 		s.decodeConsumerGroups(r, t)
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		s.catalog.putTopic(t)
@@ -185,70 +199,70 @@ func (s *state) decodeTopics(r *reader, stream *Stream) {
 	}
 }
 
-func (r *reader) topic(stream, topicsMax uint32, level schema.Level) *Topic {
-	t := &Topic{Stream: stream, ID: r.u32()}
+func readTopic(r *stored.Reader, stream, topicsMax uint32, level schema.Level) *Topic {
+	t := &Topic{Stream: stream, ID: r.Uint32()}
 	if t.ID >= topicsMax {
-		r.fail(ErrCorrupt, "topic id %d, at most %d", t.ID, topicsMax-1)
+		r.Fail(stored.ErrCorrupt, "topic id %d, at most %d", t.ID, topicsMax-1)
 	}
-	t.Name = r.name(1, NameMax)
-	t.CreatedAt = r.u64()
+	t.Name = r.Name(1, NameMax)
+	t.CreatedAt = r.Uint64()
 	if level >= schema.Level5 {
-		flags := r.u8()
+		flags := r.Uint8()
 		t.CreatedAtLevel5, t.LostEpochs = flags&topicCreatedAtLevel5 != 0, flags&topicLostEpochs != 0
 		if flags != t.flags() {
-			r.fail(ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
+			r.Fail(stored.ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
 		}
 	}
-	t.Options = r.topicOptions()
+	t.Options = readTopicOptions(r)
 	return t
 }
 
-func (s *state) decodePartitions(r *reader, t *Topic) {
+func (s *state) decodePartitions(r *stored.Reader, t *Topic) {
 	for id := range t.Partitions {
 		p := &Partition{Stream: t.Stream, Topic: t.ID, ID: id}
-		p.Group = r.u64()
-		p.CreatedAt = r.u64()
-		p.CreatedRevision = r.u64()
-		p.PurgeGeneration = r.u64()
-		p.DeletedBelow = r.u64()
-		p.DeletedUntil = r.u64()
-		p.OffsetEpoch = r.epoch(s.level)
+		p.Group = r.Uint64()
+		p.CreatedAt = r.Uint64()
+		p.CreatedRevision = r.Uint64()
+		p.PurgeGeneration = r.Uint64()
+		p.DeletedBelow = r.Uint64()
+		p.DeletedUntil = r.Uint64()
+		p.OffsetEpoch = readEpoch(r, s.level)
 		if p.Group < 1 || p.Group >= s.catalog.nextGroup {
-			r.fail(ErrCorrupt, "a partition has consensus group id %d, want 1..%d", p.Group, s.catalog.nextGroup-1)
+			r.Fail(stored.ErrCorrupt, "a partition has consensus group id %d, want 1..%d", p.Group, s.catalog.nextGroup-1)
 		}
 		if p.CreatedRevision > s.revision {
-			r.fail(ErrCorrupt, "consensus group %d was created at revision %d, after the current revision %d", p.Group, p.CreatedRevision, s.revision)
+			r.Fail(stored.ErrCorrupt, "consensus group %d was created at revision %d, after the current revision %d", p.Group, p.CreatedRevision, s.revision)
 		}
 		if !cow.Insert(&s.catalog.byGroup, p.Group, p.key()) {
-			r.fail(ErrCorrupt, "consensus group %d has two partitions", p.Group)
+			r.Fail(stored.ErrCorrupt, "consensus group %d has two partitions", p.Group)
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		cow.Set(&s.catalog.partitions, p.key(), p)
 	}
 }
 
-func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
+func (s *state) decodeConsumerGroups(r *stored.Reader, t *Topic) {
 	most := uint64(ConsumerGroupsAtOnceMax)
 	if s.level >= schema.Level3 {
 		most += CoordinatedGroupsMax
 	}
-	t.ConsumerGroups = r.count(most, groupSizeMin)
+	t.ConsumerGroups = r.Count(most, groupSizeMin)
 	var before uint32
 	for i := range t.ConsumerGroups {
-		g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: r.u32()}
-		r.ascending("consumer group", i, g.ID, before)
+		g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: r.Uint32()}
+		checkAscending(r, "consumer group", i, g.ID, before)
 		if uint64(g.ID) >= t.NextConsumerGroup {
-			r.fail(ErrCorrupt, "consumer group id %d is not below the next id to assign, %d", g.ID, t.NextConsumerGroup)
+			r.Fail(stored.ErrCorrupt, "consumer group id %d is not below the next id to assign, %d", g.ID, t.NextConsumerGroup)
 		}
-		g.Name = r.name(1, NameMax)
-		g.Generation = r.u64()
-		g.Members = r.members(t)
+		g.Name = r.Name(1, NameMax)
+		g.Generation = r.Uint64()
+		g.Members = readMembers(r, t)
 		if !cow.Insert(&s.groups.names, groupName(t.key(), g.Name), g.ID) {
-			r.fail(ErrCorrupt, "consumer group name %q occurs twice", g.Name)
+			r.Fail(stored.ErrCorrupt, "consumer group name %q occurs twice", g.Name)
 		}
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		s.groups.put(g)
@@ -257,27 +271,27 @@ func (s *state) decodeConsumerGroups(r *reader, t *Topic) {
 }
 
 func (s *state) decodeClients(b []byte) error {
-	r := &reader{part: "clients", b: b}
-	version := r.versionUpTo(clientsVersionShared)
-	n := r.count(uint64(s.settings.ClientsMax), clientSizeMin)
+	r := stored.NewReader("clients", b)
+	version := r.VersionUpTo(clientsVersionShared)
+	n := r.Count(uint64(s.settings.ClientsMax), clientSizeMin)
 	var before uint32
 	for i := range n {
-		c := r.client()
+		c := readClient(r)
 		if i > 0 && c.Slot == before {
-			r.fail(ErrDuplicateSlot, "%d", c.Slot)
+			r.Fail(ErrDuplicateSlot, "%d", c.Slot)
 		}
-		r.ascending("slot", i, c.Slot, before)
+		checkAscending(r, "slot", i, c.Slot, before)
 		if cow.Has(s.clients.slots, string(c.ID[:])) {
-			r.fail(ErrDuplicateClient, "%s", c.ID)
+			r.Fail(ErrDuplicateClient, "%s", c.ID)
 		}
 		if c.LatestCommit > s.applied {
-			r.fail(ErrCorrupt, "client %s committed op %d, after the last applied op %d", c.ID, c.LatestCommit, s.applied)
+			r.Fail(stored.ErrCorrupt, "client %s committed op %d, after the last applied op %d", c.ID, c.LatestCommit, s.applied)
 		}
 		if u, ok := cow.Get(s.users.records, c.User); !ok || u.Born >= c.Born || !u.holds(c.Epoch) {
-			r.fail(ErrCorrupt, "client %s has a session of user %d, op %d, who does not exist or no longer has that session", c.ID, c.User, c.Epoch)
+			r.Fail(stored.ErrCorrupt, "client %s has a session of user %d, op %d, who does not exist or no longer has that session", c.ID, c.User, c.Epoch)
 		}
-		if r.err != nil {
-			return r.err
+		if r.Err() != nil {
+			return r.Err()
 		}
 		s.clients.put(c)
 		before = c.Slot
@@ -286,52 +300,52 @@ func (s *state) decodeClients(b []byte) error {
 		s.decodeShared(r)
 	}
 	s.checkMembers(r)
-	return r.end()
+	return r.End()
 }
 
-func (r *reader) client() *Client {
-	c := &Client{Slot: r.u32()}
+func readClient(r *stored.Reader) *Client {
+	c := &Client{Slot: r.Uint32()}
 	if c.Slot >= ClientsMax {
-		r.fail(ErrSlotRange, "%d, at most %d", c.Slot, ClientsMax-1)
+		r.Fail(ErrSlotRange, "%d, at most %d", c.Slot, ClientsMax-1)
 	}
-	c.ID = r.array16()
-	c.Epoch = r.u64()
-	c.User = r.u32()
-	c.Watermark = r.u64()
-	c.WatermarkSum = r.array16()
-	c.LatestCommit = r.u64()
-	c.Born = r.u64()
-	c.Detached = r.bool()
-	c.Home = r.home()
+	c.ID = r.Array16()
+	c.Epoch = r.Uint64()
+	c.User = r.Uint32()
+	c.Watermark = r.Uint64()
+	c.WatermarkSum = r.Array16()
+	c.LatestCommit = r.Uint64()
+	c.Born = r.Uint64()
+	c.Detached = r.Bool()
+	c.Home = readHome(r)
 	if c.ID.IsZero() || c.Born < 1 || c.Born > c.Epoch || c.Epoch > c.LatestCommit {
-		r.fail(ErrCorrupt, "client %s has a zero id or inconsistent ops: created at %d, session %d, last commit %d", c.ID, c.Born, c.Epoch, c.LatestCommit)
+		r.Fail(stored.ErrCorrupt, "client %s has a zero id or inconsistent ops: created at %d, session %d, last commit %d", c.ID, c.Born, c.Epoch, c.LatestCommit)
 	}
-	n := r.u8()
+	n := r.Uint8()
 	if n > RepliesMax {
-		r.fail(ErrReply, "client %s has %d cached replies, at most %d", c.ID, n, RepliesMax)
+		r.Fail(ErrReply, "client %s has %d cached replies, at most %d", c.ID, n, RepliesMax)
 		return c
 	}
 	for range n {
-		c.Replies = append(c.Replies, r.reply())
+		c.Replies = append(c.Replies, readReply(r))
 	}
-	if err := c.checkReplies(); r.err == nil && err != nil {
-		r.fail(ErrReply, "client %s: %v", c.ID, err)
+	if err := c.checkReplies(); r.Err() == nil && err != nil {
+		r.Fail(ErrReply, "client %s: %v", c.ID, err)
 	}
 	return c
 }
 
-func (r *reader) reply() Reply {
-	p := Reply{Request: r.u64()}
-	p.RequestSum = r.array16()
-	p.Op = r.u64()
-	p.Timestamp = r.u64()
-	p.Operation = schema.Operation(r.u8())
-	p.partitions = r.u32()
-	n := r.u32()
+func readReply(r *stored.Reader) Reply {
+	p := Reply{Request: r.Uint64()}
+	p.RequestSum = r.Array16()
+	p.Op = r.Uint64()
+	p.Timestamp = r.Uint64()
+	p.Operation = schema.Operation(r.Uint8())
+	p.partitions = r.Uint32()
+	n := r.Uint32()
 	if n > ReplyMax {
-		r.fail(ErrReply, "body of %d bytes, limit %d", n, ReplyMax)
+		r.Fail(ErrReply, "body of %d bytes, limit %d", n, ReplyMax)
 	}
-	p.body = append([]byte(nil), r.bytes(uint64(n))...)
+	p.body = append([]byte(nil), r.Bytes(uint64(n))...)
 	return p
 }
 
@@ -376,41 +390,41 @@ func (r *Reply) check(c *Client) error {
 	return nil
 }
 
-// permissions reads the output of appendPermissions. It rejects unsorted lists and flags other than
+// readPermissions reads the output of appendPermissions. It rejects unsorted lists and flags other than
 // 0 and 1, so that equal permissions always have equal bytes.
-func (r *reader) permissions() *galgo.Permissions {
-	if !r.bool() {
+func readPermissions(r *stored.Reader) *galgo.Permissions {
+	if !r.Bool() {
 		return nil
 	}
-	n := r.u32()
+	n := r.Uint32()
 	if n > PermissionsMax {
-		r.fail(ErrCorrupt, "permissions of %d bytes, limit %d", n, PermissionsMax)
+		r.Fail(stored.ErrCorrupt, "permissions of %d bytes, limit %d", n, PermissionsMax)
 	}
-	b := r.bytes(uint64(n))
-	if r.err != nil {
+	b := r.Bytes(uint64(n))
+	if r.Err() != nil {
 		return nil
 	}
 	p, err := codec.DecodePermissions(b)
 	if err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+		r.Fail(stored.ErrCorrupt, "%v", err)
 		return nil
 	}
 	p.Sort()
 	if !bytes.Equal(codec.AppendPermissions(nil, p), b) {
-		r.fail(ErrCorrupt, "permissions are not sorted, or have flags other than 0 and 1")
+		r.Fail(stored.ErrCorrupt, "permissions are not sorted, or have flags other than 0 and 1")
 	}
 	return &p
 }
 
-func (r *reader) topicOptions() schema.TopicOptions {
-	if r.err != nil {
+func readTopicOptions(r *stored.Reader) schema.TopicOptions {
+	if r.Err() != nil {
 		return schema.TopicOptions{}
 	}
-	o, rest, err := schema.DecodeTopicOptionsState(r.b[r.off:])
+	o, rest, err := schema.DecodeTopicOptionsState(r.Peek())
 	if err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+		r.Fail(stored.ErrCorrupt, "%v", err)
 		return schema.TopicOptions{}
 	}
-	r.off = len(r.b) - len(rest)
+	r.Bytes(uint64(r.Left() - len(rest)))
 	return o
 }

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/vsr/membership"
 )
 
@@ -19,7 +20,9 @@ type Home struct {
 
 func (h Home) append(b []byte) []byte { return le.AppendUint64(append(b, byte(h.Replica)), h.Boot) }
 
-func (r *reader) home() Home { return Home{Replica: membership.NodeID(r.u8()), Boot: r.u64()} }
+func readHome(r *stored.Reader) Home {
+	return Home{Replica: membership.NodeID(r.Uint8()), Boot: r.Uint64()}
+}
 
 // key orders homes by node, then boot number.
 func (h Home) key() string {
@@ -47,15 +50,15 @@ type Departure struct {
 }
 
 func (d Departure) Encode() []byte {
-	return le.AppendUint64(d.append([]byte{internalVersion}), d.Seen)
+	return le.AppendUint64(d.append([]byte{stored.BodyVersion}), d.Seen)
 }
 
 // DecodeDeparture reads the body of schema.OperationDepart.
 func DecodeDeparture(body []byte) (Departure, error) {
-	r := reader{part: "departure body", b: body}
-	r.version(internalVersion)
-	d := Departure{Home: r.home(), Seen: r.u64()}
-	return d, r.end()
+	r := stored.NewReader("departure body", body)
+	r.Version(stored.BodyVersion)
+	d := Departure{Home: readHome(r), Seen: r.Uint64()}
+	return d, r.End()
 }
 
 // onDepart detaches the sessions that lost their connections when their node restarted or failed.

@@ -19,10 +19,19 @@
 //
 // # Structure
 //
-// The state consists of tables, each of which maintains its own indexes: users and tokens, client
-// sessions, the catalog of streams, topics and partitions, consumer groups, coordinated groups, transactions,
-// nodes, and assignments. Rules that span several tables belong to the state, and each operation has a handler on
-// [Machine]. Stored values (*Stream, *Topic, ...) are immutable: an update replaces the value.
+// The state consists of tables, each of which maintains its own indexes. Rules that span several tables belong to the state,
+// and each operation has a handler on [Machine]. Stored values (*Stream, *Topic, ...) are immutable: an update replaces the value.
+//
+// Users, sessions, the catalog of topics and the consumer groups change together, and so share this package. A feature has a
+// package of its own, as txn, policy and topology do. That package declares
+//
+//   - View, with unexported maps and the lookups, which [View] embeds;
+//   - Table, which adds New, Clone, the changes, and Size, AppendSection and DecodeSection for snapshots;
+//   - the bodies of its ops, encoded with package stored;
+//   - an interface for what it needs from other tables, such as [txn.Env].
+//
+// It is connected here by a field of state (see newState, state.copied and state.size), a row in sections, a field of View, and
+// a case in Machine.Apply or, for a request of a session, in Admit and Machine.handler.
 //
 // Replicas of different releases must compute the same state, so the effect of an operation never
 // changes within a level; see [schema.Level].

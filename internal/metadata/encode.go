@@ -5,6 +5,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // The format versions of the two parts of a snapshot. The decoder checks the version before
@@ -72,7 +73,7 @@ func (v *View) EncodeState() []byte {
 	b = le.AppendUint64(b, s.timestamp)
 	b = le.AppendUint64(b, s.revision)
 	b = le.AppendUint64(b, s.catalog.nextGroup)
-	b = appendBool(b, s.rooted)
+	b = stored.AppendBool(b, s.rooted)
 	b = s.settings.append(b)
 	b = le.AppendUint32(b, uint32(cow.Len(s.users.records)))
 	cow.Each(s.users.records, func(_ uint32, u *User) bool { b = s.users.appendTokens(appendUser(b, u), u); return true })
@@ -105,12 +106,12 @@ func (s *state) version() uint8 {
 
 func appendUser(b []byte, u *User) []byte {
 	b = le.AppendUint32(b, u.ID)
-	b = appendName(b, u.Name)
+	b = stored.AppendName(b, u.Name)
 	b = le.AppendUint64(b, u.CreatedAt)
 	b = le.AppendUint64(b, u.Born)
 	b = appendHash(b, u.PasswordHash)
 	b = le.AppendUint64(b, u.PasswordOp)
-	b = appendBool(b, u.Active)
+	b = stored.AppendBool(b, u.Active)
 	b = le.AppendUint64(b, u.SessionsFrom)
 	b = le.AppendUint64(b, u.Kept)
 	return appendPermissions(b, u.Permissions)
@@ -118,7 +119,7 @@ func appendUser(b []byte, u *User) []byte {
 
 // appendPermissions appends 0 for nil, else 1, the length of the encoding and the encoding.
 func appendPermissions(b []byte, p *galgo.Permissions) []byte {
-	b = appendBool(b, p != nil)
+	b = stored.AppendBool(b, p != nil)
 	if p == nil {
 		return b
 	}
@@ -130,7 +131,7 @@ func appendPermissions(b []byte, p *galgo.Permissions) []byte {
 
 func (s *state) appendStream(b []byte, stream *Stream) []byte {
 	b = le.AppendUint32(b, stream.ID)
-	b = appendName(b, stream.Name)
+	b = stored.AppendName(b, stream.Name)
 	b = le.AppendUint64(b, stream.CreatedAt)
 	b = le.AppendUint32(b, stream.Topics)
 	for t := range s.catalog.Topics(stream) {
@@ -164,7 +165,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   4    members       count; each, ascending by id, as appendMember says
 func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ID)
-	b = appendName(b, t.Name)
+	b = stored.AppendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
 	if s.level >= schema.Level5 {
 		b = append(b, t.flags())
@@ -184,7 +185,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(b, t.ConsumerGroups)
 	for g := range s.groups.ConsumerGroups(t) {
 		b = le.AppendUint32(b, g.ID)
-		b = appendName(b, g.Name)
+		b = stored.AppendName(b, g.Name)
 		b = le.AppendUint64(b, g.Generation)
 		b = le.AppendUint32(b, uint32(len(g.Members)))
 		for i := range g.Members {
@@ -246,7 +247,7 @@ func (c *Client) append(b []byte) []byte {
 	b = append(b, c.WatermarkSum[:]...)
 	b = le.AppendUint64(b, c.LatestCommit)
 	b = le.AppendUint64(b, c.Born)
-	b = appendBool(b, c.Detached)
+	b = stored.AppendBool(b, c.Detached)
 	b = c.Home.append(b)
 	b = append(b, uint8(len(c.Replies)))
 	for i := range c.Replies {

@@ -115,15 +115,8 @@ type User struct {
 	Tokens uint32
 }
 
-// Actor identifies a signed-in user outside the log. Born shows whether the id still belongs to the
-// same user.
-type Actor struct {
-	User uint32
-	Born uint64
-}
-
 // Actor returns the identity of the user, which stays unique when the id is reused.
-func (u *User) Actor() Actor { return Actor{u.ID, u.Born} }
+func (u *User) Actor() schema.Actor { return schema.Actor{User: u.ID, Born: u.Born} }
 
 // holds reports whether the user's session with the given number is still valid.
 func (u *User) holds(session uint64) bool {

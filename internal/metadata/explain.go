@@ -7,58 +7,45 @@ import (
 
 	"galgo"
 	"galgo/internal/api/topicname"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
-// Operations returns those that requests need on a kind of resource.
-func (r ACLResource) Operations() []ACLOperation {
-	switch r {
-	case ACLOnTopic:
-		return []ACLOperation{ACLRead, ACLWrite, ACLCreate, ACLDelete, ACLAlter, ACLDescribe, ACLDescribeConfigs, ACLAlterConfigs}
-	case ACLOnGroup:
-		return []ACLOperation{ACLRead, ACLDelete, ACLDescribe, ACLDescribeConfigs, ACLAlterConfigs}
-	case ACLOnCluster:
-		return []ACLOperation{ACLCreate, ACLAlter, ACLDescribe, ACLClusterAction, ACLDescribeConfigs, ACLAlterConfigs, ACLIdempotentWrite}
-	case ACLOnTransactionalID:
-		return []ACLOperation{ACLWrite, ACLDescribe}
-	}
-	return nil
-}
-
 // May reports whether a user may take an action, by the checks of the requests that need it.
-func (a authorizer) May(who Actor, x Action) bool {
+func (a authorizer) May(who schema.Actor, x policy.Action) bool {
 	switch op := x.Operation; {
-	case x.Resource == ACLOnTopic:
+	case x.Resource == policy.ACLOnTopic:
 		return a.mayOnTopic(who, x)
-	case x.Resource == ACLOnCluster:
+	case x.Resource == policy.ACLOnCluster:
 		return a.Decide(who, x, a.hasOnCluster(who, op))
-	case x.Resource == ACLOnGroup && (op == ACLRead || op == ACLDescribe || op == ACLDelete):
+	case x.Resource == policy.ACLOnGroup && (op == policy.ACLRead || op == policy.ACLDescribe || op == policy.ACLDelete):
 		return a.AllowsCoordinatedGroup(who, op, x.Name) && (a.grants(who.User, x) || a.mayUseAny(who, a.s.groups.Subscriptions(x.Name)))
-	case x.Resource == ACLOnGroup && op == ACLDescribeConfigs:
+	case x.Resource == policy.ACLOnGroup && op == policy.ACLDescribeConfigs:
 		return a.Decide(who, x, a.seesServer(who))
-	case x.Resource == ACLOnGroup && op == ACLAlterConfigs:
+	case x.Resource == policy.ACLOnGroup && op == policy.ACLAlterConfigs:
 		return a.Decide(who, x, a.permitted(who.User, RuleManageServer, 0, 0))
-	case x.Resource == ACLOnTransactionalID && op == ACLWrite:
+	case x.Resource == policy.ACLOnTransactionalID && op == policy.ACLWrite:
 		return a.MayUseTransactionalID(who, x.Name, true)
-	case x.Resource == ACLOnTransactionalID && op == ACLDescribe:
+	case x.Resource == policy.ACLOnTransactionalID && op == policy.ACLDescribe:
 		return a.MayDescribeTransactionalID(who, x.Name)
 	}
 	return a.Grants(who, x)
 }
 
 // hasOnCluster is galgo's own rule for an operation on the cluster.
-func (a authorizer) hasOnCluster(who Actor, op ACLOperation) bool {
+func (a authorizer) hasOnCluster(who schema.Actor, op policy.ACLOperation) bool {
 	switch op {
-	case ACLDescribe, ACLDescribeConfigs:
+	case policy.ACLDescribe, policy.ACLDescribeConfigs:
 		return a.seesServer(who)
-	case ACLAlter, ACLAlterConfigs:
+	case policy.ACLAlter, policy.ACLAlterConfigs:
 		return a.permitted(who.User, RuleManageUsers, 0, 0)
-	case ACLCreate:
+	case policy.ACLCreate:
 		return a.permitted(who.User, RuleCreateStream, 0, 0)
 	}
-	return op == ACLIdempotentWrite
+	return op == policy.ACLIdempotentWrite
 }
 
-func (a authorizer) mayOnTopic(who Actor, x Action) bool {
+func (a authorizer) mayOnTopic(who schema.Actor, x policy.Action) bool {
 	stream, topic, _ := topicname.Split(x.Name)
 	t, code := a.s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(topic))
 	if id, ok := topicname.IDIn(x.Name); ok {
@@ -72,9 +59,9 @@ func (a authorizer) mayOnTopic(who Actor, x Action) bool {
 		return a.WouldAllow(who, rule, stream, topic)
 	}
 	switch x.Operation {
-	case ACLCreate:
+	case policy.ACLCreate:
 		return a.MayCreateTopic(who, stream, topic)
-	case ACLDescribe:
+	case policy.ACLDescribe:
 		return a.Decide(who, x, slices.ContainsFunc(AccessRules[:], passes))
 	}
 	return slices.ContainsFunc(AccessRules[:], func(rule Rule) bool { return ruleACLs[rule].operations == 1<<x.Operation && passes(rule) })
@@ -87,37 +74,37 @@ type Explanation struct {
 	Tolerated bool
 	Reason    string
 	// Bindings are the user's ACLs that allow or deny the action, also those for other hosts.
-	Bindings []Binding
+	Bindings []policy.Binding
 }
 
 // Explain is May with its reason. host may be zero.
-func Explain(v *View, u *User, host netip.Addr, x Action) (e Explanation) {
-	a := v.From(RequestOrigin{Host: host, Tolerated: func(*User, Action) { e.Tolerated = true }}).authorizer
+func (v *View) Explain(u *User, host netip.Addr, x policy.Action) (e Explanation) {
+	a := v.From(RequestOrigin{Host: host, Tolerated: func(*User, policy.Action) { e.Tolerated = true }}).authorizer
 	e.Allowed = u.ID == RootUser || a.May(u.Actor(), x)
 	e.Tolerated = e.Tolerated && e.Allowed
-	if x.Operation == ACLCreate && x.Resource == ACLOnTopic && a.grants(u.ID, ACLCreate.OnCluster()) {
-		x = ACLCreate.OnCluster()
+	if x.Operation == policy.ACLCreate && x.Resource == policy.ACLOnTopic && a.grants(u.ID, policy.ACLCreate.OnCluster()) {
+		x = policy.ACLCreate.OnCluster()
 	}
-	if x.Operation == ACLDelete && x.Resource == ACLOnTopic && u.Active && a.mayDeleteAnyTopic(u.ID) {
-		e.Allowed, x = true, ACLDelete.OnCluster()
+	if x.Operation == policy.ACLDelete && x.Resource == policy.ACLOnTopic && u.Active && a.mayDeleteAnyTopic(u.ID) {
+		e.Allowed, x = true, policy.ACLDelete.OnCluster()
 	}
-	for i, name := range [...]string{u.Name, Wildcard} {
-		a.acls(u.ID)[i].eachApplying(a.s, x.Resource, x.Name, func(acl ACL) {
-			if acl.operations()&(1<<x.Operation) != 0 {
-				e.Bindings = append(e.Bindings, Binding{Principal: PrincipalOf(name), ACL: acl})
+	for i, name := range [...]string{u.Name, policy.Wildcard} {
+		a.s.eachApplying(a.acls(u.ID)[i], x.Resource, x.Name, func(acl policy.ACL) {
+			if acl.Operations()&(1<<x.Operation) != 0 {
+				e.Bindings = append(e.Bindings, policy.Binding{Principal: policy.PrincipalOf(name), ACL: acl})
 			}
 		})
 	}
 	e.Reason = e.reason(a, u, x)
-	if !host.IsValid() && !e.Allowed && slices.ContainsFunc(e.Bindings, func(b Binding) bool { return b.Host != "" }) {
+	if !host.IsValid() && !e.Allowed && slices.ContainsFunc(e.Bindings, func(b policy.Binding) bool { return b.Host != "" }) {
 		e.Reason += "; the result depends on the host, so name one"
 	}
 	return e
 }
 
-func (e *Explanation) reason(a authorizer, u *User, x Action) string {
-	deciding := slices.IndexFunc(e.Bindings, func(b Binding) bool { return b.Deny != e.Allowed && b.appliesTo(a.origin, &a.s.principals.index) })
-	isName := x.Resource == ACLOnGroup || x.Resource == ACLOnTransactionalID
+func (e *Explanation) reason(a authorizer, u *User, x policy.Action) string {
+	deciding := slices.IndexFunc(e.Bindings, func(b policy.Binding) bool { return b.Deny != e.Allowed && a.applies(b.ACL) })
+	isName := x.Resource == policy.ACLOnGroup || x.Resource == policy.ACLOnTransactionalID
 	switch {
 	case u.ID == RootUser:
 		return "the root user may do everything"
@@ -133,7 +120,7 @@ func (e *Explanation) reason(a authorizer, u *User, x Action) string {
 		return "the user's permissions allow it"
 	case a.IsConfined(u.Actor()):
 		return fmt.Sprint("the user has no permissions, and lacks the ACL ", x.ACL())
-	case isName && a.s.principals.isReserved(x.Resource, x.Name):
+	case isName && a.s.principals.IsReserved(x.Resource, x.Name):
 		return fmt.Sprint("ACLs give the name to others, and the user lacks the ACL ", x.ACL())
 	case isName && a.AllowsSomewhere(u.Actor(), RulePoll):
 		return fmt.Sprint("the name belongs to another user, and this one lacks the ACL ", x.ACL())

@@ -4,17 +4,18 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 )
 
 // AwaitsFirstLogin reports whether a client that proves this name by a certificate or an issuer's token gets a new user.
 // Kafka has no users, so its administrators admit a principal only by giving it ACLs. Deleting a user removes its ACLs, and
 // an inactive user keeps its name, so neither comes back this way. An upgraded cluster admits nobody until it enforces ACLs,
 // because such a client may be acting as kafka.anonymous_user.
-func (v *View) AwaitsFirstLogin(name string) bool { return awaitsFirstLogin(&v.s, name) }
+func (v *View) AwaitsFirstLogin(name string) bool { return v.s.awaitsFirstLogin(name) }
 
-func awaitsFirstLogin(s *state, name string) bool {
+func (s *state) awaitsFirstLogin(name string) bool {
 	if !s.principals.ACLsEnforced() || cow.Has(s.users.names, name) || !usernameFits(s.level, name) {
 		return false
 	}
-	return slices.ContainsFunc(s.principals.Principal(name).ListedACLs(), func(a ACL) bool { return !a.Deny })
+	return slices.ContainsFunc(s.principals.Principal(name).ListedACLs(), func(a policy.ACL) bool { return !a.Deny })
 }

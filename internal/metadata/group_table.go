@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // groupTable holds the consumer groups of all topics, with their members and subscriptions.
@@ -181,7 +182,7 @@ func (gt *groupTable) Subscriptions(name string) (list []*ConsumerGroup) {
 }
 
 func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool) {
-	from := string(appendName(make([]byte, 0, 1+NameMax), name))
+	from := string(stored.AppendName(make([]byte, 0, 1+NameMax), name))
 	cow.Between(gt.subscriptions, from, from+"\x01", func(_ string, k groupKey) bool {
 		g, _ := cow.Get(gt.records, k)
 		return f(g)

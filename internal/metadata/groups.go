@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -15,13 +16,13 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return rejected(code)
 	}
 	switch u, _ := cow.Get(s.users.records, c.user); {
-	case !authorizerOf(s).mayNameGroup(c.user, old.Stream, old.ID, req.Name), !authorizerOf(s).allowsGroup(c.user, ACLRead, old, req.Name):
+	case !s.authorizer().mayNameGroup(c.user, old.Stream, old.ID, req.Name), !s.authorizer().allowsGroup(c.user, policy.ACLRead, old, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old): // Applications create their groups when they start, so they must retry and not fail.
 		return outdated()
 	case cow.Has(s.groups.names, groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
-	case authorizerOf(s).isGroupReservedForOthers(u.Actor(), req.Name):
+	case s.authorizer().isGroupReservedForOthers(u.Actor(), req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:
 		return rejected(fullCode(schema.OperationCreateConsumerGroup))
@@ -44,7 +45,7 @@ func (s *state) addConsumerGroup(old *Topic, name string) *ConsumerGroup {
 
 func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	t, g, code := authorizerOf(s).groupFor(c.user, ACLDelete, req)
+	t, g, code := s.authorizer().groupFor(c.user, policy.ACLDelete, req)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -64,9 +65,9 @@ func (s *state) dropConsumerGroup(g *ConsumerGroup) {
 	t.ConsumerGroups--
 	s.catalog.putTopic(&t)
 	s.groups.remove(g)
-	if cow.Len(s.transactions.pending) > 0 { // They would be committed in the next group of this name, whoever owns it.
+	if s.transactions.HasPendingOffsets() { // They would be committed in the next group of this name, whoever owns it.
 		for p := range s.catalog.Partitions(&t) {
-			s.transactions.supersede(p.Group, g.Name, s.applied)
+			s.transactions.Supersede(p.Group, g.Name, s.applied)
 		}
 	}
 	s.revision++

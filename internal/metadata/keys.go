@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"galgo"
+	"galgo/internal/metadata/stored"
 )
 
 type (
@@ -85,7 +86,7 @@ func resolve(id galgo.Identifier, byName func() (uint32, bool)) (uint32, bool) {
 // subscriptionKey groups subscriptions by name, and orders them by topic. The first byte after the
 // name is 0.
 func subscriptionKey(g *ConsumerGroup) string {
-	return string(binary.BigEndian.AppendUint64(appendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
+	return string(binary.BigEndian.AppendUint64(stored.AppendName(nil, g.Name), uint64(keyOfTopic(g.Stream, g.Topic))))
 }
 
 // membershipKey orders memberships by client, then group.

@@ -6,6 +6,8 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 )
 
 // ClusterID distinguishes a cluster from all others, even those with the same name.
@@ -25,41 +27,41 @@ func (id ClusterID) String() string {
 //	  0     1   version       1
 //	  1     1   level         3 or more
 //	  2    16   cluster_id    random, not zero; only the first raise sets it
-//	 18     4   founders      from level 4: count, 1..32; each as appendNodeInfo says, with the node ids 0 and up
+//	 18     4   founders      from level 4: count, 1..32; each as AppendNodeInfo says, with the node ids 0 and up
 type RaiseLevel struct {
 	Level schema.Level
 	ID    ClusterID
 	// Founders are all nodes of the cluster, in the order of their ids.
-	Founders []NodeInfo
+	Founders []topology.NodeInfo
 }
 
 func (o RaiseLevel) Encode() []byte {
-	b := append([]byte{internalVersion, uint8(o.Level)}, o.ID[:]...)
+	b := append([]byte{stored.BodyVersion, uint8(o.Level)}, o.ID[:]...)
 	if o.Level < schema.Level4 {
 		return b
 	}
-	return appendList(b, o.Founders, appendNodeInfo)
+	return stored.AppendList(b, o.Founders, topology.AppendNodeInfo)
 }
 
 // DecodeRaiseLevel reads the body of schema.OperationRaiseLevel. It refuses a feature level that
 // this release does not know.
 func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
-	r := reader{part: "raise level body", b: body}
-	r.version(internalVersion)
-	o := r.level()
+	r := stored.NewReader("raise level body", body)
+	r.Version(stored.BodyVersion)
+	o := readLevel(r)
 	if o.Level >= schema.Level4 {
-		o.Founders = r.founders()
+		o.Founders = topology.ReadFounders(r)
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
-func (r *reader) level() RaiseLevel {
-	o := RaiseLevel{Level: schema.Level(r.u8()), ID: r.array16()}
+func readLevel(r *stored.Reader) RaiseLevel {
+	o := RaiseLevel{Level: schema.Level(r.Uint8()), ID: r.Array16()}
 	switch {
 	case o.Level > schema.LevelKnown:
-		r.fail(ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelMax)
+		r.Fail(stored.ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelMax)
 	case o.Level < schema.Level3 || o.ID == ClusterID{}:
-		r.fail(ErrCorrupt, "feature level %d with cluster id %x: the level is too low or the id is zero", o.Level, o.ID[:])
+		r.Fail(stored.ErrCorrupt, "feature level %d with cluster id %x: the level is too low or the id is zero", o.Level, o.ID[:])
 	}
 	return o
 }
@@ -80,28 +82,30 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.upgradeCoordinatedGroups()
 	}
 	if reachesLevel5 {
-		resolveTombstones(s)
+		s.resolveTombstones()
 	}
-	if reachesLevel5 && !enforcementMayLockOut(s) {
-		s.principals.enforce(true)
+	if reachesLevel5 && !s.enforcementMayLockOut() {
+		s.principals.Enforce(true)
 	}
 	out := Output{Body: schema.AppendResultOK(nil)}
-	if s.level >= schema.Level4 && !s.assignments.used() {
-		out.Changes = nodeEditor{s}.found(o.Founders)
+	if s.level >= schema.Level4 && !s.topology.HasFounders() {
+		s.topology.Found(&s.catalog, o.Founders, s.applied)
+		s.keepReplicas(len(o.Founders))
+		out.Changes = []Change{{Kind: NodesChanged}}
 	}
 	return out
 }
 
 // enforcementMayLockOut reports whether there is an ACL, or a user who would be confined or could lose a shared single consumer.
 // What an inactive user may do is not known.
-func enforcementMayLockOut(s *state) bool {
-	a := authorizerOf(s)
+func (s *state) enforcementMayLockOut() bool {
+	a := s.authorizer()
 	for u := range s.users.Users() {
 		if !u.Active || !a.hasPermissions(u.ID) || a.AllowsSomewhere(u.Actor(), RulePoll) && !a.AllowsEverywhere(u.Actor(), RuleGetTopic) {
 			return true
 		}
 	}
-	return s.principals.acls > 0
+	return s.principals.CountACLs() > 0
 }
 
 // Level returns the cluster's feature level. It is Level2 until the first raise, because releases

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 )
 
 func (r *rig) raiseToLevel5() {
@@ -17,7 +18,7 @@ func TestAllocatorUndoesNoLaterPin(t *testing.T) {
 	r := clusterRig(t)
 	r.raiseToLevel5()
 	step, move := r.m.View().RequestStep(1), r.assignment(1).Entry(0, 1, 3)
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 2))
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 2))
 	if r.reassign(step, move); !r.m.View().IsPinned(1) || r.assignment(1).Reassigning() {
 		t.Fatalf("a request from before the pin has undone it: %+v", r.assignment(1))
 	}

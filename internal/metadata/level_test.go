@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // raise brings the machine to level 3.
@@ -57,10 +58,10 @@ func TestRaiseLevelBody(t *testing.T) {
 	const id = "0102030405060708090a0b0c0d0e0f10"
 	for body, want := range map[string]error{
 		"0103" + id:                            nil,
-		"0106" + id:                            ErrVersion,
-		"0203" + id:                            ErrVersion,
-		"0102" + id:                            ErrCorrupt,
-		"010300000000000000000000000000000000": ErrCorrupt,
+		"0106" + id:                            stored.ErrVersion,
+		"0203" + id:                            stored.ErrVersion,
+		"0102" + id:                            stored.ErrCorrupt,
+		"010300000000000000000000000000000000": stored.ErrCorrupt,
 	} {
 		b, _ := hex.DecodeString(body)
 		o, err := DecodeRaiseLevel(b)
@@ -74,7 +75,7 @@ func TestSnapshotOfALaterLevelIsRefused(t *testing.T) {
 	v := newRig(t).raise().m.View()
 	state := v.EncodeState()
 	state[1] = uint8(schema.LevelKnown + 1)
-	if _, err := Decode(state, v.EncodeClients()); !errors.Is(err, ErrVersion) {
+	if _, err := Decode(state, v.EncodeClients()); !errors.Is(err, stored.ErrVersion) {
 		t.Error(err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // LoginStep is what a LoginOp records. The numbers are stored.
@@ -28,25 +29,25 @@ const (
 //	 30     8  expires_at  µs, of the last token of the login; 0 for an issuer
 type LoginOp struct {
 	Step      LoginStep
-	User      Actor
+	User      schema.Actor
 	ID        [16]byte
 	ExpiresAt uint64
 }
 
 func (o LoginOp) Encode() []byte {
-	b := le.AppendUint64(le.AppendUint32([]byte{internalVersion, uint8(o.Step)}, o.User.User), o.User.Born)
+	b := le.AppendUint64(le.AppendUint32([]byte{stored.BodyVersion, uint8(o.Step)}, o.User.User), o.User.Born)
 	return le.AppendUint64(append(b, o.ID[:]...), o.ExpiresAt)
 }
 
 // DecodeLoginOp reads the body of schema.OperationLogin.
 func DecodeLoginOp(body []byte) (LoginOp, error) {
-	r := reader{part: "login body", b: body}
-	r.version(internalVersion)
-	o := LoginOp{LoginStep(r.u8()), Actor{r.u32(), r.u64()}, r.array16(), r.u64()}
+	r := stored.NewReader("login body", body)
+	r.Version(stored.BodyVersion)
+	o := LoginOp{LoginStep(r.Uint8()), schema.Actor{User: r.Uint32(), Born: r.Uint64()}, r.Array16(), r.Uint64()}
 	if o.Step != LoginRevoke && o.Step != LoginPinIssuer {
-		r.fail(ErrCorrupt, "unknown step %d", o.Step)
+		r.Fail(stored.ErrCorrupt, "unknown step %d", o.Step)
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
 // PinnedUser returns the op that made the user of a trusted issuer.
@@ -54,7 +55,7 @@ func (ut *userTable) PinnedUser(pin [16]byte) (born uint64, ok bool) {
 	return cow.Get(ut.issuerPins, string(pin[:]))
 }
 
-func applyLoginOp(s *state, o LoginOp) Output {
+func (s *state) applyLoginOp(o LoginOp) Output {
 	ut := &s.users
 	switch {
 	case o.Step == LoginPinIssuer:
@@ -100,14 +101,14 @@ func (ut *userTable) loginsSize() int {
 //	   4  issuers       count; each, ascending by pin:
 //	  16    pin         SHA-256 of the issuer and the user id as u32, cut
 //	   8    born        op that made the user
-func appendLogins(s *state, b []byte) []byte {
+func (s *state) appendLogins(b []byte) []byte {
 	ut := &s.users
-	b = appendList(b, slices.Collect(cow.From(ut.withOrigin, "")), func(b []byte, t *Token) []byte { return t.Origin.append(append(b, t.Hash[:]...)) })
+	b = stored.AppendList(b, slices.Collect(cow.From(ut.withOrigin, "")), func(b []byte, t *Token) []byte { return t.Origin.append(append(b, t.Hash[:]...)) })
 	b = le.AppendUint32(b, uint32(cow.Len(ut.logouts.accounts)))
 	cow.Each(ut.logouts.accounts, func(user uint32, account logoutAccount) bool {
 		b = le.AppendUint32(le.AppendUint64(le.AppendUint32(b, user), account.floor), uint32(account.count))
 		for l := range cow.Values(ut.logouts.byAge, logoutKey(user, 0), logoutKey(user+1, 0)) {
-			b = appendUint64s(append(b, l.id[:]...), l.op, l.expiresAt)
+			b = stored.AppendUint64s(append(b, l.id[:]...), l.op, l.expiresAt)
 		}
 		return true
 	})
@@ -116,31 +117,31 @@ func appendLogins(s *state, b []byte) []byte {
 	return b
 }
 
-func decodeLogins(s *state, r *reader) {
+func (s *state) decodeLogins(r *stored.Reader) {
 	if s.level < schema.Level5 {
-		r.fail(ErrCorrupt, "logins are recorded at level %d", s.level)
+		r.Fail(stored.ErrCorrupt, "logins are recorded at level %d", s.level)
 	}
 	s.users.decodeOrigins(r)
 	s.users.decodeLogouts(r, s.applied)
 	before := ""
-	for range r.count(StateMax, issuerPinSize) {
-		pin := string(r.bytes(16))
+	for range r.Count(StateMax, issuerPinSize) {
+		pin := string(r.Bytes(16))
 		if pin <= before {
-			r.fail(ErrCorrupt, "the users of issuers are out of order")
+			r.Fail(stored.ErrCorrupt, "the users of issuers are out of order")
 		}
-		cow.Set(&s.users.issuerPins, pin, r.u64())
+		cow.Set(&s.users.issuerPins, pin, r.Uint64())
 		before = pin
 	}
 }
 
-func (ut *userTable) decodeOrigins(r *reader) {
+func (ut *userTable) decodeOrigins(r *stored.Reader) {
 	before := ""
-	for range r.count(StateMax, originSize(new(Token))) {
+	for range r.Count(StateMax, originSize(new(Token))) {
 		var hash TokenHash
-		copy(hash[:], r.bytes(uint64(len(hash))))
+		copy(hash[:], r.Bytes(uint64(len(hash))))
 		old, ok := ut.TokenWithHash(hash)
 		if !ok || string(hash[:]) <= before {
-			r.fail(ErrCorrupt, "an origin is out of order, or its token does not exist")
+			r.Fail(stored.ErrCorrupt, "an origin is out of order, or its token does not exist")
 			return
 		}
 		t := *old
@@ -149,22 +150,22 @@ func (ut *userTable) decodeOrigins(r *reader) {
 	}
 }
 
-func (ut *userTable) decodeLogouts(r *reader, applied uint64) {
+func (ut *userTable) decodeLogouts(r *stored.Reader, applied uint64) {
 	var before uint32
-	for i := range r.count(UsersMax, logoutAccountSize) {
-		user, last := r.u32(), r.u64()
-		r.ascending("user with logouts", i, user, before)
+	for i := range r.Count(UsersMax, logoutAccountSize) {
+		user, last := r.Uint32(), r.Uint64()
+		checkAscending(r, "user with logouts", i, user, before)
 		cow.Set(&ut.logouts.accounts, user, logoutAccount{floor: last})
-		for range r.count(LogoutsMax, logoutSize) {
-			l := logout{r.array16(), r.u64(), r.u64()}
+		for range r.Count(LogoutsMax, logoutSize) {
+			l := logout{r.Array16(), r.Uint64(), r.Uint64()}
 			if l.op <= last || ut.IsLoggedOut(user, l.id, l.op) {
-				r.fail(ErrCorrupt, "a logout of user %d is repeated or out of order", user)
+				r.Fail(stored.ErrCorrupt, "a logout of user %d is repeated or out of order", user)
 			}
 			ut.logouts.add(user, l)
 			last = l.op
 		}
 		if before = user; last > applied || !cow.Has(ut.records, user) {
-			r.fail(ErrCorrupt, "user %d does not exist, or has a logout after the last op", user)
+			r.Fail(stored.ErrCorrupt, "user %d does not exist, or has a logout after the last op", user)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestTokensEndWithTheirMaker(t *testing.T) {
 func TestNoLogoutIsForgotten(t *testing.T) {
 	r := loginsRig(t)
 	ann, bob, signed := r.createUser("ann", nil).Actor(), r.createUser("bob", nil).Actor(), r.op
-	want := func(who Actor, login byte, op uint64, want bool) {
+	want := func(who schema.Actor, login byte, op uint64, want bool) {
 		t.Helper()
 		if r.m = restored(t, r.m); r.m.View().IsLoggedOut(who.User, LoginID{15: login}, op) != want {
 			t.Errorf("login %d of user %d is logged out: %t", login, who.User, !want)
@@ -84,7 +84,7 @@ func TestNoLogoutIsForgotten(t *testing.T) {
 func TestAnIssuerKeepsItsOldestUser(t *testing.T) {
 	r, pin := loginsRig(t), [16]byte{1}
 	for _, born := range []uint64{5, 3, 7} {
-		r.recordLogin(LoginOp{Step: LoginPinIssuer, User: Actor{1, born}, ID: pin})
+		r.recordLogin(LoginOp{Step: LoginPinIssuer, User: schema.Actor{User: 1, Born: born}, ID: pin})
 	}
 	if born, _ := restored(t, r.m).View().PinnedUser(pin); born != 3 {
 		t.Errorf("the user of op %d", born)
@@ -105,18 +105,18 @@ func FuzzLogins(f *testing.F) {
 	r := newRig(f)
 	r.raiseToLevel5()
 	r.must(schema.OperationCreateToken, NewToken{"a", 0, TokenHash{1}, TokenOrigin{Maker: MadeByLogin}}.Append(nil))
-	r.recordLogin(LoginOp{LoginRevoke, Actor{0, 1}, LoginID{2}, galgo.Never})
-	r.recordLogin(LoginOp{LoginPinIssuer, Actor{1, 4}, LoginID{3}, 0})
+	r.recordLogin(LoginOp{LoginRevoke, schema.Actor{User: 0, Born: 1}, LoginID{2}, galgo.Never})
+	r.recordLogin(LoginOp{LoginPinIssuer, schema.Actor{User: 1, Born: 4}, LoginID{3}, 0})
 	zeros := strings.NewReplacer(" ", "", "/8", strings.Repeat("00", 7), "/4", "000000", "/16", strings.Repeat("00", 15), "/32", strings.Repeat("00", 31))
 	origin := TokenOrigin{MadeByToken, 6, TokenHash{7}}
 	for want, b := range map[string][]byte{
-		"01 01 02/4 03/8 04/16 05/8":       LoginOp{LoginRevoke, Actor{2, 3}, LoginID{4}, 5}.Encode(),
+		"01 01 02/4 03/8 04/16 05/8":       LoginOp{LoginRevoke, schema.Actor{User: 2, Born: 3}, LoginID{4}, 5}.Encode(),
 		"02 0161 04/8 05/32 03 06/8 07/32": NewToken{"a", 4, TokenHash{5}, origin}.Append(nil),
 		"0161 09/8":                        TokenDeletion{"a", 9}.Append(nil),
 		"03 00/4 01/8 020161 010078":       NewPassword{0, 1, galgo.NamedID("a"), "x", PasswordWithdrawn}.Append(nil),
 		"03 02 07/8 02 09/8 01/32 04/8":    Credential{CredentialToken, 7, Home{2, 9}, SecretHash{1}, 4}.Append(nil),
 		"00/4 00/4 00/4 01/4 00 03 06/8 07/32 03616e6e 0161 05/32 04/8 00/4":                   appendRestoreBatch(nil, &RestoreBatch{Tokens: []RestoredToken{{"ann", "a", TokenHash{5}, 4, origin}}}),
-		"01/4 01/32 02 00/8  01/4 00/4 00/8 01/4 02/16 05/8 ffffffffffffffff  01/4 03/16 04/8": appendLogins(&r.m.s, nil),
+		"01/4 01/32 02 00/8  01/4 00/4 00/8 01/4 02/16 05/8 ffffffffffffffff  01/4 03/16 04/8": r.m.s.appendLogins(nil),
 	} {
 		if f.Add(b); hex.EncodeToString(b) != zeros.Replace(want) {
 			f.Errorf("the format %s has changed: %x", want, b)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -162,9 +163,9 @@ func (m *Machine) Apply(in Input) Output {
 	case schema.OperationSweepTokens:
 		return m.onSweepTokens(&in)
 	case schema.OperationClaimConsumer:
-		return applyConsumerClaim(&m.s, decoded(&in, DecodeConsumerClaim))
+		return m.s.applyConsumerClaim(decoded(&in, DecodeConsumerClaim))
 	case schema.OperationLogin:
-		return applyLoginOp(&m.s, decoded(&in, DecodeLoginOp))
+		return m.s.applyLoginOp(decoded(&in, DecodeLoginOp))
 	case schema.OperationRegister:
 		return m.onRegister(&in)
 	case schema.OperationLogout:
@@ -174,7 +175,7 @@ func (m *Machine) Apply(in Input) Output {
 	case schema.OperationGroupWrite:
 		return m.onGroupWrite(&in)
 	case schema.OperationGroupBatch:
-		return applyGroupBatch(&m.s, decoded(&in, DecodeGroupBatch))
+		return m.s.applyGroupBatch(decoded(&in, DecodeGroupBatch))
 	case schema.OperationMemberCommit:
 		return m.onMemberCommit(&in)
 	case schema.OperationTransaction:
@@ -310,7 +311,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationDeleteUserToken:
 		return func(c call) result { return m.deleteUserToken(c, decoded(in, schema.DecodeDeleteUserTokenRequest)) }
 	case schema.OperationAlterPrincipal:
-		return func(c call) result { return m.alterPrincipal(c, decoded(in, decodePrincipalChange)) }
+		return func(c call) result { return m.alterPrincipal(c, decoded(in, policy.DecodePrincipalChange)) }
 	case schema.OperationCreateStream:
 		return func(c call) result { return m.createStream(c, decoded(in, schema.DecodeCreateStreamRequest)) }
 	case schema.OperationUpdateStream:
@@ -332,7 +333,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 	case schema.OperationDeleteTopic:
 		return func(c call) result { return m.deleteTopic(c, decoded(in, schema.DecodeTopicRequest)) }
 	case schema.OperationAlterConfigs:
-		return func(c call) result { return alterConfigs(&m.s, c, decoded(in, decodeConfigChange)) }
+		return func(c call) result { return m.s.alterConfigs(c, decoded(in, decodeConfigChange)) }
 	case schema.OperationDeleteTopicByID:
 		return func(c call) result { return m.deleteTopicByID(c, decoded(in, decodeTopicDeletion)) }
 	case schema.OperationPurgeTopic:

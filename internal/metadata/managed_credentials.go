@@ -4,6 +4,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // A user with RuleManageUsers may reset the passwords of other users and manage their tokens. A new password or token lets
@@ -24,17 +25,17 @@ type PasswordReset struct {
 }
 
 func (n PasswordReset) Append(b []byte) []byte {
-	b = le.AppendUint32(append(b, internalVersion), uint32(n.Refusal))
+	b = le.AppendUint32(append(b, stored.BodyVersion), uint32(n.Refusal))
 	return appendHash(schema.UserRequest{User: n.User}.Append(b), n.PasswordHash)
 }
 
 // DecodePasswordReset reads the body of schema.OperationResetPassword.
 func DecodePasswordReset(body []byte) (PasswordReset, error) {
-	r := reader{part: "reset password body", b: body}
-	r.version(internalVersion)
-	n := PasswordReset{Refusal: r.refusal(galgo.CodeUnauthorized), User: r.identifier()}
-	n.PasswordHash = r.hashUnless(n.Refusal)
-	return n, r.end()
+	r := stored.NewReader("reset password body", body)
+	r.Version(stored.BodyVersion)
+	n := PasswordReset{Refusal: readRefusal(r, galgo.CodeUnauthorized), User: readIdentifier(r)}
+	n.PasswordHash = readHashUnless(r, n.Refusal)
+	return n, r.End()
 }
 
 // NewUserToken is the body of schema.OperationCreateUserToken.
@@ -57,16 +58,16 @@ func (n NewUserToken) Append(b []byte) []byte {
 
 // DecodeNewUserToken reads the body of schema.OperationCreateUserToken.
 func DecodeNewUserToken(body []byte) (NewUserToken, error) {
-	r := reader{part: "create token of user body", b: body}
-	version := r.versionUpTo(tokenVersionOrigin)
-	n := NewUserToken{User: r.identifier(), Token: r.newToken(version)}
-	return n, r.end()
+	r := stored.NewReader("create token of user body", body)
+	version := r.VersionUpTo(tokenVersionOrigin)
+	n := NewUserToken{User: readIdentifier(r), Token: readNewToken(r, version)}
+	return n, r.End()
 }
 
 // admittedAtLevel3 is admitted for an operation that Level3 has added, and whose body needs no other check.
 func admittedAtLevel3[T schema.Body](v *View, op schema.Operation, body []byte, decode func([]byte) (T, error)) (schema.Operation, []byte, error) {
 	if v.s.level < schema.Level3 {
-		return 0, nil, needsLevel3(op.String())
+		return 0, nil, schema.NeedsLevel3(op.String())
 	}
 	return admitted(op, body, decode, canonical[T])
 }
@@ -103,7 +104,7 @@ func (a authorizer) covers(user uint32, p *galgo.Permissions) bool {
 }
 
 // Covers reports whether who may do everything that p permits.
-func (a authorizer) Covers(who Actor, p *galgo.Permissions) bool {
+func (a authorizer) Covers(who schema.Actor, p *galgo.Permissions) bool {
 	return a.s.users.exists(who) && a.covers(who.User, p)
 }
 
@@ -118,7 +119,7 @@ func (a authorizer) resettable(caller uint32, id galgo.Identifier) (*User, galgo
 }
 
 // TokenHolder finds a user whose tokens who may list and delete.
-func (a authorizer) TokenHolder(who Actor, id galgo.Identifier) (*User, galgo.Code) {
+func (a authorizer) TokenHolder(who schema.Actor, id galgo.Identifier) (*User, galgo.Code) {
 	if !a.s.users.exists(who) {
 		return nil, galgo.CodeUnauthorized
 	}
@@ -126,24 +127,24 @@ func (a authorizer) TokenHolder(who Actor, id galgo.Identifier) (*User, galgo.Co
 }
 
 // MayResetPassword reports whether who may set the password of a user without knowing the current one.
-func (a authorizer) MayResetPassword(who Actor, id galgo.Identifier) bool {
+func (a authorizer) MayResetPassword(who schema.Actor, id galgo.Identifier) bool {
 	_, code := a.resettable(who.User, id)
 	return a.s.users.exists(who) && code == galgo.CodeOK
 }
 
 func (m *Machine) resetPassword(c call, req PasswordReset) result {
-	u, code := authorizerOf(&m.s).resettable(c.user, req.User)
+	u, code := m.s.authorizer().resettable(c.user, req.User)
 	switch {
 	case code != galgo.CodeOK:
 		return rejected(code)
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
 	}
-	return withdrawPassword(&m.s, c, u, req.PasswordHash)
+	return m.s.withdrawPassword(c, u, req.PasswordHash)
 }
 
 func (m *Machine) createUserToken(c call, req NewUserToken) result {
-	u, code := authorizerOf(&m.s).credentialHolder(c.user, req.User)
+	u, code := m.s.authorizer().credentialHolder(c.user, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
@@ -151,7 +152,7 @@ func (m *Machine) createUserToken(c call, req NewUserToken) result {
 }
 
 func (m *Machine) deleteUserToken(c call, req schema.DeleteUserTokenRequest) result {
-	u, code := authorizerOf(&m.s).tokenHolder(c.user, req.User)
+	u, code := m.s.authorizer().tokenHolder(c.user, req.User)
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // HandOversMax is how many partitions one CompleteGroupRevocation hands over.
@@ -69,7 +70,7 @@ func appendBusy(b []byte, busy Busy) []byte {
 // JoinWithBusy completes the body that Admit returned for a JoinConsumerGroup of a client. find returns
 // the busy partitions of a group. It is called only if the join would make the client a member: if that
 // changes before the request is applied, all partitions count as busy.
-func JoinWithBusy(v *View, client galgo.ClientID, body []byte, find func(*ConsumerGroup) []uint32) []byte {
+func (v *View) JoinWithBusy(client galgo.ClientID, body []byte, find func(*ConsumerGroup) []uint32) []byte {
 	req, err := schema.DecodeGroupRequest(body)
 	if err != nil {
 		return body
@@ -86,16 +87,17 @@ func decodeJoin(body []byte) (join, error) {
 	if err != nil {
 		return join{}, err
 	}
-	r := reader{part: "join body", b: body, off: len(req.Append(nil))}
-	j := join{GroupRequest: req, Busy: Busy{Stream: r.u32(), Topic: r.u32(), Group: r.u32(), Generation: r.u64()}}
-	j.Partitions = r.numbers(PartitionsMax)
-	return j, r.end()
+	r := stored.NewReader("join body", body)
+	r.Bytes(uint64(len(req.Append(nil)))) // the request
+	j := join{GroupRequest: req, Busy: Busy{Stream: r.Uint32(), Topic: r.Uint32(), Group: r.Uint32(), Generation: r.Uint64()}}
+	j.Partitions = readNumbers(r, PartitionsMax)
+	return j, r.End()
 }
 
-// numbers reads a count of at most max, and that many u32.
-func (r *reader) numbers(max uint64) (list []uint32) {
-	for range r.count(max, 4) {
-		list = append(list, r.u32())
+// readNumbers reads a count of at most max, and that many u32.
+func readNumbers(r *stored.Reader, max uint64) (list []uint32) {
+	for range r.Count(max, 4) {
+		list = append(list, r.Uint32())
 	}
 	return list
 }
@@ -127,7 +129,7 @@ type HandOver struct {
 const handOverSize = 16 + 4 + 8
 
 func (c Completion) Encode() []byte {
-	b := []byte{internalVersion}
+	b := []byte{stored.BodyVersion}
 	for _, n := range []uint32{c.Stream, c.Topic, c.Group, uint32(len(c.HandOvers))} {
 		b = le.AppendUint32(b, n)
 	}
@@ -140,14 +142,14 @@ func (c Completion) Encode() []byte {
 
 // DecodeCompletion reads the body of CompleteGroupRevocation.
 func DecodeCompletion(body []byte) (Completion, error) {
-	r := reader{part: "completion body", b: body}
-	r.version(internalVersion)
-	c := Completion{Stream: r.u32(), Topic: r.u32(), Group: r.u32()}
+	r := stored.NewReader("completion body", body)
+	r.Version(stored.BodyVersion)
+	c := Completion{Stream: r.Uint32(), Topic: r.Uint32(), Group: r.Uint32()}
 	if c.Stream >= StreamsMax || c.Topic >= TopicsMax {
-		r.fail(ErrCorrupt, "the id of stream %d or topic %d is out of range", c.Stream, c.Topic)
+		r.Fail(stored.ErrCorrupt, "the id of stream %d or topic %d is out of range", c.Stream, c.Topic)
 	}
-	for range r.count(HandOversMax, handOverSize) {
-		c.HandOvers = append(c.HandOvers, HandOver{Client: r.array16(), Partition: r.u32(), Since: r.u64()})
+	for range r.Count(HandOversMax, handOverSize) {
+		c.HandOvers = append(c.HandOvers, HandOver{Client: r.Array16(), Partition: r.Uint32(), Since: r.Uint64()})
 	}
-	return c, r.end()
+	return c, r.End()
 }

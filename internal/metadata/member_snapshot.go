@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
 )
 
 // appendMember appends
@@ -34,46 +35,46 @@ const (
 	revocationSize = 4 + 4 + 8
 )
 
-// members reads the members of a consumer group, as appendMember wrote them. It refuses a client that
+// readMembers reads the members of a consumer group, as appendMember wrote them. It refuses a client that
 // is a member twice, a partition without an owner or with two, and a revocation that is not from the
 // owner to another member.
-func (r *reader) members(t *Topic) (members []Member) {
-	n := r.count(ClientsMax, memberSizeMin)
+func readMembers(r *stored.Reader, t *Topic) (members []Member) {
+	n := r.Count(ClientsMax, memberSizeMin)
 	clients := map[galgo.ClientID]bool{}
 	owned := map[uint32]bool{}
 	var before uint32
 	for i := range n {
-		m := Member{ID: r.u32()}
-		r.ascending("member", i, m.ID, before)
-		m.Client = r.array16()
+		m := Member{ID: r.Uint32()}
+		checkAscending(r, "member", i, m.ID, before)
+		m.Client = r.Array16()
 		if clients[m.Client] {
-			r.fail(ErrDuplicateClient, "%s is a member twice", m.Client)
+			r.Fail(ErrDuplicateClient, "%s is a member twice", m.Client)
 		}
-		m.Partitions = r.numbers(uint64(t.Partitions))
+		m.Partitions = readNumbers(r, uint64(t.Partitions))
 		for _, p := range m.Partitions {
 			if p >= t.Partitions || owned[p] {
-				r.fail(ErrCorrupt, "member %d has partition %d of %d, which is out of range or has two owners", m.ID, p, t.Partitions)
+				r.Fail(stored.ErrCorrupt, "member %d has partition %d of %d, which is out of range or has two owners", m.ID, p, t.Partitions)
 			}
 			owned[p] = true
 		}
-		m.Revoked = r.revocations(t, &m)
-		if r.err != nil {
+		m.Revoked = readRevocations(r, t, &m)
+		if r.Err() != nil {
 			return nil
 		}
 		clients[m.Client], before = true, m.ID
 		members = append(members, m)
 	}
 	if n > 0 && len(owned) != int(t.Partitions) {
-		r.fail(ErrCorrupt, "the %d members own only %d of %d partitions", n, len(owned), t.Partitions)
+		r.Fail(stored.ErrCorrupt, "the %d members own only %d of %d partitions", n, len(owned), t.Partitions)
 	}
-	r.targets(members)
+	checkTargets(r, members)
 	return members
 }
 
-// revocations reads the revocations of a member, and checks that they are for distinct partitions
+// readRevocations reads the revocations of a member, and checks that they are for distinct partitions
 // that it owns.
-func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
-	n := r.count(uint64(t.Partitions), revocationSize)
+func readRevocations(r *stored.Reader, t *Topic, m *Member) (list []Revocation) {
+	n := r.Count(uint64(t.Partitions), revocationSize)
 	if n == 0 {
 		return nil
 	}
@@ -82,9 +83,9 @@ func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
 		left[p] = true
 	}
 	for range n {
-		v := Revocation{Partition: r.u32(), To: r.u32(), Since: r.u64()}
+		v := Revocation{Partition: r.Uint32(), To: r.Uint32(), Since: r.Uint64()}
 		if !left[v.Partition] || v.To == m.ID {
-			r.fail(ErrCorrupt, "partition %d has an invalid revocation from member %d to %d", v.Partition, m.ID, v.To)
+			r.Fail(stored.ErrCorrupt, "partition %d has an invalid revocation from member %d to %d", v.Partition, m.ID, v.To)
 		}
 		delete(left, v.Partition)
 		list = append(list, v)
@@ -92,8 +93,8 @@ func (r *reader) revocations(t *Topic, m *Member) (list []Revocation) {
 	return list
 }
 
-// targets checks that the new owner of every revoked partition is a member of the group.
-func (r *reader) targets(members []Member) {
+// checkTargets checks that the new owner of every revoked partition is a member of the group.
+func checkTargets(r *stored.Reader, members []Member) {
 	ids := map[uint32]bool{}
 	for i := range members {
 		ids[members[i].ID] = true
@@ -101,7 +102,7 @@ func (r *reader) targets(members []Member) {
 	for i := range members {
 		for _, v := range members[i].Revoked {
 			if !ids[v.To] {
-				r.fail(ErrCorrupt, "partition %d is revoked for member %d, which does not exist", v.Partition, v.To)
+				r.Fail(stored.ErrCorrupt, "partition %d is revoked for member %d, which does not exist", v.Partition, v.To)
 			}
 		}
 	}
@@ -109,12 +110,12 @@ func (r *reader) targets(members []Member) {
 
 // checkMembers checks that every member has a connected or shared session, because no event would ever remove
 // any other member. It also builds the index of memberships.
-func (s *state) checkMembers(r *reader) {
+func (s *state) checkMembers(r *stored.Reader) {
 	cow.Each(s.groups.records, func(k groupKey, g *ConsumerGroup) bool {
 		for i := range g.Members {
 			id := g.Members[i].Client
 			if c, ok := s.clients.Client(id); !ok || c.isDisconnected() {
-				r.fail(ErrCorrupt, "client %s is a member of consumer group %q without a session", id, g.Name)
+				r.Fail(stored.ErrCorrupt, "client %s is a member of consumer group %q without a session", id, g.Name)
 				return false
 			}
 			cow.Set(&s.groups.memberships, membershipKey(id, k), k)
@@ -123,8 +124,8 @@ func (s *state) checkMembers(r *reader) {
 	})
 	cow.Each(s.clients.records, func(_ uint32, c *Client) bool {
 		if n := s.groups.membershipCount(c.ID); n > MembershipsMax {
-			r.fail(ErrCorrupt, "client %s is a member of %d consumer groups, at most %d", c.ID, n, MembershipsMax)
+			r.Fail(stored.ErrCorrupt, "client %s is a member of %d consumer groups, at most %d", c.ID, n, MembershipsMax)
 		}
-		return r.err == nil
+		return r.Err() == nil
 	})
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -119,7 +120,7 @@ func (g *ConsumerGroup) Assignment(m *Member) schema.GroupAssignment {
 // joinConsumerGroup makes a client a member. It changes nothing if the client is one already.
 func (m *Machine) joinConsumerGroup(c call, req join) result {
 	s := &m.s
-	t, old, code := authorizerOf(s).groupFor(c.user, ACLRead, req.GroupRequest)
+	t, old, code := s.authorizer().groupFor(c.user, policy.ACLRead, req.GroupRequest)
 	topic, found := s.catalog.topic(req.GroupRequest.Stream, req.GroupRequest.Topic)
 	if found == galgo.CodeOK && s.restore.has(topic) && code != galgo.CodeUnauthorized { // The group may be in a later batch.
 		return outdated()
@@ -147,7 +148,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 
 func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
-	t, g, code := authorizerOf(s).groupFor(c.user, ACLRead, req)
+	t, g, code := s.authorizer().groupFor(c.user, policy.ACLRead, req)
 	if code == galgo.CodeUnauthorized && s.level >= schema.Level5 { // A member needs no right to give its partitions up.
 		t, _ = s.catalog.topic(req.Stream, req.Topic)
 		if own, ok := s.groups.ConsumerGroup(t, req.Group); ok && s.groups.isMember(c.client, own) {

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -17,61 +18,61 @@ import (
 func hexOfDisk(n int) string { disk := testDisk(n); return hex.EncodeToString(disk[:]) }
 
 var (
-	goldenNode    = NodeInfo{Name: "a", Disk: testDisk(7), Zone: "z", Addresses: []Address{{"l", "h"}}}
+	goldenNode    = topology.NodeInfo{Name: "a", Disk: testDisk(7), Zone: "z", Addresses: []topology.Address{{Listener: "l", HostPort: "h"}}}
 	goldenNodeHex = "00" + "0161" + hexOfDisk(7) + "017a" + "01000000" + "016c" + "0168"
 
-	goldenRaise     = RaiseLevel{schema.Level4, ClusterID(testDisk(1)), []NodeInfo{goldenNode}}
-	goldenNodeOp    = NodeOp{Step: NodeSetState, Replace: true, From: NodeActive, State: NodeDraining, Staying: 5, NodeInfo: goldenNode}
-	goldenRequest   = ReassignOp{ReassignRequest, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 127, 0}}}}
-	goldenCancel    = ReassignOp{ReassignCancel, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3}}}
-	goldenRecord    = ReassignOp{ReassignRecord, []ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Members: []vsr.Member{{Node: 4, ID: 5}}}}}
+	goldenRaise     = RaiseLevel{schema.Level4, ClusterID(testDisk(1)), []topology.NodeInfo{goldenNode}}
+	goldenNodeOp    = topology.NodeOp{Step: topology.NodeSetState, Replace: true, From: topology.NodeActive, State: topology.NodeDraining, Staying: 5, NodeInfo: goldenNode}
+	goldenRequest   = topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Nodes: []membership.NodeID{4, 127, 0}}}}
+	goldenCancel    = topology.ReassignOp{Step: topology.ReassignCancel, Groups: []topology.ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3}}}
+	goldenRecord    = topology.ReassignOp{Step: topology.ReassignRecord, Groups: []topology.ReassignEntry{{Group: 1, Incarnation: 2, Epoch: 3, Members: []vsr.Member{{Node: 4, ID: 5}}}}}
 	goldenPlacement = placement{nil, {{4}, {0, 1, 2}}}
 )
 
 func TestGoldenMembershipOps(t *testing.T) {
 	got := fmt.Sprintf("%d %d %d", []schema.Operation{schema.OperationNode, schema.OperationReassign},
-		[]NodeStep{NodeAdmit, NodeUpdate, NodeSetState, NodeRemove}, []NodeState{NodeJoining, NodeActive, NodeDraining})
+		[]topology.NodeStep{topology.NodeAdmit, topology.NodeUpdate, topology.NodeSetState, topology.NodeRemove}, []topology.NodeState{topology.NodeJoining, topology.NodeActive, topology.NodeDraining})
 	if want := "[105 106] [1 2 3 4] [1 2 3]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 	checkGoldenOp(t, goldenRaise, DecodeRaiseLevel, "01"+"04"+hexOfDisk(1)+"01000000"+goldenNodeHex)
-	checkGoldenOp(t, goldenNodeOp, DecodeNodeOp, "01"+"03"+"01"+"02"+"03"+"05"+goldenNodeHex)
+	checkGoldenOp(t, goldenNodeOp, topology.DecodeNodeOp, "01"+"03"+"01"+"02"+"03"+"05"+goldenNodeHex)
 	entry := "01000000" + hexOfUint64s(1, 2) + "03000000"
-	checkGoldenOp(t, goldenRequest, DecodeReassignOp, "01"+"01"+entry+"03"+"047f00")
-	checkGoldenOp(t, goldenCancel, DecodeReassignOp, "01"+"02"+entry)
-	checkGoldenOp(t, goldenRecord, DecodeReassignOp, "01"+"03"+entry+"01"+"04"+hexOfUint64s(5))
+	checkGoldenOp(t, goldenRequest, topology.DecodeReassignOp, "01"+"01"+entry+"03"+"047f00")
+	checkGoldenOp(t, goldenCancel, topology.DecodeReassignOp, "01"+"02"+entry)
+	checkGoldenOp(t, goldenRecord, topology.DecodeReassignOp, "01"+"03"+entry+"01"+"04"+hexOfUint64s(5))
 	if got, want := hex.EncodeToString(goldenPlacement.encode([]byte{0xbb})), "80"+"02000000"+"00000000"+"02000000"+"0104"+"03000102"+"bb"; got != want {
 		t.Errorf("the placement encodes to %s, want %s", got, want)
 	}
 }
 
 func TestInvalidMembershipOps(t *testing.T) {
-	raise := func(founders ...NodeInfo) error {
+	raise := func(founders ...topology.NodeInfo) error {
 		_, err := DecodeRaiseLevel(RaiseLevel{schema.Level4, ClusterID{1}, founders}.Encode())
 		return err
 	}
-	node := func(o NodeOp) error { _, err := DecodeNodeOp(o.Encode()); return err }
-	reassign := func(step ReassignStep, entries ...ReassignEntry) error {
-		_, err := DecodeReassignOp(ReassignOp{step, entries}.Encode())
+	node := func(o topology.NodeOp) error { _, err := topology.DecodeNodeOp(o.Encode()); return err }
+	reassign := func(step topology.ReassignStep, entries ...topology.ReassignEntry) error {
+		_, err := topology.DecodeReassignOp(topology.ReassignOp{Step: step, Groups: entries}.Encode())
 		return err
 	}
 	for name, err := range map[string]error{
 		"no founder":            raise(),
 		"too many founders":     raise(testNodes(vsr.ReplicasMax + 1)...),
 		"gap in the founders":   raise(testNodes(2)[1]),
-		"a name twice":          raise(testNode(0), NodeInfo{ID: 1, Name: "n0", Disk: testDisk(1)}),
-		"a disk twice":          raise(testNode(0), NodeInfo{ID: 1, Name: "n1", Disk: testDisk(0)}),
-		"unknown step of nodes": node(NodeOp{Step: NodeRemove + 1, NodeInfo: goldenNode}),
-		"no name":               node(NodeOp{Step: NodeAdmit, NodeInfo: NodeInfo{Disk: testDisk(1)}}),
-		"no disk":               node(NodeOp{Step: NodeAdmit, NodeInfo: NodeInfo{Name: "a"}}),
-		"back to joining":       node(NodeOp{Step: NodeSetState, State: NodeJoining, NodeInfo: goldenNode}),
-		"unknown step":          reassign(ReassignUnlessPinned + 1),
-		"too many groups":       reassign(ReassignCancel, make([]ReassignEntry, ReassignGroupsMax+1)...),
-		"two nodes":             reassign(ReassignRequest, Assignment{}.Entry(0, 1)),
-		"a node twice":          reassign(ReassignRequest, Assignment{}.Entry(0, 1, 0)),
-		"node id too high":      reassign(ReassignRequest, Assignment{}.Entry(NodesMax)),
-		"no members":            reassign(ReassignRecord, ReassignEntry{}),
-		"two members on a node": reassign(ReassignRecord, ReassignEntry{Members: make([]vsr.Member, 3)}),
+		"a name twice":          raise(testNode(0), topology.NodeInfo{ID: 1, Name: "n0", Disk: testDisk(1)}),
+		"a disk twice":          raise(testNode(0), topology.NodeInfo{ID: 1, Name: "n1", Disk: testDisk(0)}),
+		"unknown step of nodes": node(topology.NodeOp{Step: topology.NodeRemove + 1, NodeInfo: goldenNode}),
+		"no name":               node(topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: topology.NodeInfo{Disk: testDisk(1)}}),
+		"no disk":               node(topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: topology.NodeInfo{Name: "a"}}),
+		"back to joining":       node(topology.NodeOp{Step: topology.NodeSetState, State: topology.NodeJoining, NodeInfo: goldenNode}),
+		"unknown step":          reassign(topology.ReassignUnlessPinned + 1),
+		"too many groups":       reassign(topology.ReassignCancel, make([]topology.ReassignEntry, topology.ReassignGroupsMax+1)...),
+		"two nodes":             reassign(topology.ReassignRequest, topology.Assignment{}.Entry(0, 1)),
+		"a node twice":          reassign(topology.ReassignRequest, topology.Assignment{}.Entry(0, 1, 0)),
+		"node id too high":      reassign(topology.ReassignRequest, topology.Assignment{}.Entry(topology.NodesMax)),
+		"no members":            reassign(topology.ReassignRecord, topology.ReassignEntry{}),
+		"two members on a node": reassign(topology.ReassignRecord, topology.ReassignEntry{Members: make([]vsr.Member, 3)}),
 	} {
 		if err == nil {
 			t.Errorf("%s: accepted", name)
@@ -93,10 +94,10 @@ func FuzzMembershipOps(f *testing.F) {
 			r.apply(Input{Operation: op, Body: body})
 			r.reopen()
 		}
-		if o, err := DecodeNodeOp(body); err == nil {
+		if o, err := topology.DecodeNodeOp(body); err == nil {
 			check(schema.OperationNode, o.Encode())
 		}
-		if o, err := DecodeReassignOp(body); err == nil {
+		if o, err := topology.DecodeReassignOp(body); err == nil {
 			check(schema.OperationReassign, o.Encode())
 		}
 		if o, err := DecodeBalanceOp(body); err == nil {
@@ -114,7 +115,7 @@ func membershipRig(t testing.TB) *rig {
 	r.createStream("s")
 	r.createTopic(0, "old", 1)
 	r.apply(Input{Operation: schema.OperationRaiseLevel, Body: goldenRaise.Encode()})
-	r.node(NodeOp{Step: NodeAdmit, NodeInfo: testNode(1)})
+	r.node(topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: testNode(1)})
 	r.choose = on(0)
 	r.createTopic(0, "new", 1)
 	r.requestMove(2, 1)
@@ -138,50 +139,17 @@ func TestGoldenMembershipSection(t *testing.T) {
 	r.reopen()
 }
 
-func TestInvalidMembershipSections(t *testing.T) {
-	one := func(node uint8, id uint64) membership.List { return membership.ListOf(vsr.Member{Node: node, ID: id}) }
-	members := func(group uint64, epoch vsr.Epoch, l membership.List) func(*state) {
-		return func(s *state) { s.assignments.addGroup(group, epoch, l) }
-	}
-	wanted := func(group uint64, l membership.List) func(*state) {
-		return func(s *state) { s.assignments.setReassignment(group, reassignment{wanted: l}) }
-	}
-	node := func(change func(*Node)) func(*state) {
-		return func(s *state) {
-			old, _ := s.nodes.Node(1)
-			n := *old
-			change(&n)
-			s.nodes.putNode(n)
-		}
-	}
-	two := membership.ListOf(vsr.Member{}, vsr.Member{Node: 1, ID: 1})
+func TestMembershipSectionMatchesTheLevel(t *testing.T) {
 	for _, c := range []struct {
 		want   string
 		change func(*state)
 	}{
 		{"founders at level 3", func(s *state) { s.level = schema.Level3 }},
-		{"has no nodes", func(s *state) { s.assignments = newAssignmentTable() }},
-		{"belongs to another node", node(func(n *Node) { n.Name = "a" })},
-		{"unknown state", node(func(n *Node) { n.State = 0 })},
-		{"was admitted at op", node(func(n *Node) { n.AdmittedOp = 99 })},
-		{"is in use", node(func(n *Node) { n.Disk = testDisk(1) })},
-		{"id 5 was not given", node(func(n *Node) { n.FirstMemberID = 5 })},
-		{"is a member, but no node", func(s *state) { members(2, 0, one(1, 2))(s); cow.Delete(&s.nodes.byID, 0) }},
-		{"is missing", members(9, 1, one(0, 0))},
-		{"is missing", wanted(9, one(0, 0))},
-		{"unknown node", members(1, 1, one(7, 1))},
-		{"id 0 was not given", members(1, 1, one(1, 0))},
-		{"id 2 was not given", members(1, 1, one(0, 2))},
-		{"id 4 was not given", wanted(1, one(1, 4))},
-		{"stored members in epoch 0", members(1, 0, one(0, 0))},
-		{"0 members", func(s *state) { cow.Set(&s.assignments.recorded, 1, "\x01\x00\x00\x00") }},
-		{"4 members", members(1, 1, membership.All(4))},
-		{"2 members", wanted(1, two)},
-		{"cannot go from", wanted(1, one(0, 0))},
+		{"has no nodes", func(s *state) { s.topology = topology.New() }},
 	} {
 		r := membershipRig(t)
 		r.change(c.change)
-		if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), c.want) {
+		if _, err := Decode(r.m.View().EncodeState(), r.m.View().EncodeClients()); !errors.Is(err, stored.ErrCorrupt) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v, want an error with %q", err, c.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -17,14 +18,14 @@ import (
 // membershipModel tracks the disk of each member, where the state machine compares member ids.
 type membershipModel struct {
 	nodes   map[membership.NodeID]*modelDisk
-	removed map[DiskID]bool
+	removed map[topology.DiskID]bool
 	groups  map[uint64]*modelAssignment
 	lastID  uint64
 }
 
 type modelDisk struct {
 	name       string
-	disk       DiskID
+	disk       topology.DiskID
 	metadataID uint64
 }
 
@@ -72,7 +73,7 @@ func (m *membershipModel) knows(nodes []membership.NodeID) bool {
 	return !slices.ContainsFunc(nodes, func(n membership.NodeID) bool { return m.nodes[n] == nil })
 }
 
-func (m *membershipModel) counts(node membership.NodeID) (c ReplicaCounts) {
+func (m *membershipModel) counts(node membership.NodeID) (c topology.ReplicaCounts) {
 	for id, g := range m.groups {
 		if namesNode(g.recorded, node) {
 			c.Recorded++
@@ -87,14 +88,14 @@ func (m *membershipModel) counts(node membership.NodeID) (c ReplicaCounts) {
 	return c
 }
 
-func (m *membershipModel) node(o NodeOp) {
+func (m *membershipModel) node(o topology.NodeOp) {
 	id := membership.NodeID(0)
 	for m.nodes[id] != nil {
 		id++
 	}
 	for known, n := range m.nodes {
 		if n.disk == o.Disk {
-			if o.Step == NodeRemove && m.counts(known) == (ReplicaCounts{}) {
+			if o.Step == topology.NodeRemove && m.counts(known) == (topology.ReplicaCounts{}) {
 				m.removed[o.Disk] = true
 				delete(m.nodes, known)
 			}
@@ -105,7 +106,7 @@ func (m *membershipModel) node(o NodeOp) {
 		}
 	}
 	former := m.nodes[id]
-	if o.Step != NodeAdmit || m.removed[o.Disk] || former != nil && !o.Replace {
+	if o.Step != topology.NodeAdmit || m.removed[o.Disk] || former != nil && !o.Replace {
 		return
 	}
 	if former != nil {
@@ -117,19 +118,19 @@ func (m *membershipModel) node(o NodeOp) {
 	m.nodes[id] = &modelDisk{o.Name, o.Disk, m.newID()}
 }
 
-func (m *membershipModel) reassign(step ReassignStep, e ReassignEntry) {
+func (m *membershipModel) reassign(step topology.ReassignStep, e topology.ReassignEntry) {
 	g, reported := m.groups[e.Group], membership.ListOf(e.Members...)
 	switch {
 	case g == nil || g.incarnation != e.Incarnation:
-	case step == ReassignRequest && e.Epoch == g.epoch && g.wanted == nil && m.knows(e.Nodes):
+	case step == topology.ReassignRequest && e.Epoch == g.epoch && g.wanted == nil && m.knows(e.Nodes):
 		if wanted := m.replicas(e.Group, g.recorded, e.Nodes); !slices.Equal(wanted, g.recorded) {
 			g.wanted = wanted
 		}
-	case step == ReassignCancel && e.Epoch == g.epoch && g.wanted != nil:
+	case step == topology.ReassignCancel && e.Epoch == g.epoch && g.wanted != nil:
 		g.cancelled = true
-	case step == ReassignRecord && e.Epoch == g.epoch+1 && reported == listOf(g.wanted):
+	case step == topology.ReassignRecord && e.Epoch == g.epoch+1 && reported == listOf(g.wanted):
 		*g = modelAssignment{incarnation: g.incarnation, epoch: e.Epoch, recorded: g.wanted}
-	case step == ReassignRecord && e.Epoch == g.epoch+1 && reported == listOf(g.recorded) && g.cancelled:
+	case step == topology.ReassignRecord && e.Epoch == g.epoch+1 && reported == listOf(g.recorded) && g.cancelled:
 		*g = modelAssignment{incarnation: g.incarnation, epoch: e.Epoch, recorded: g.recorded}
 	}
 }
@@ -159,13 +160,13 @@ func (r *membershipRun) step() Output {
 	v, topic := r.recent(), name(fmt.Sprint(r.rng.IntN(3)))
 	switch r.rng.IntN(12) {
 	case 0:
-		o := NodeOp{Step: NodeAdmit, Replace: r.rng.IntN(3) == 0, NodeInfo: NodeInfo{Name: testNode(r.rng.IntN(7)).Name, Disk: testDisk(r.rng.IntN(60))}}
+		o := topology.NodeOp{Step: topology.NodeAdmit, Replace: r.rng.IntN(3) == 0, NodeInfo: topology.NodeInfo{Name: testNode(r.rng.IntN(7)).Name, Disk: testDisk(r.rng.IntN(60))}}
 		r.model.node(o)
 		out, _ := r.node(o)
 		return out
 	case 1:
 		n, _ := v.Node(r.drawNodes(v)[0])
-		o := NodeOp{Step: NodeRemove, NodeInfo: n.NodeInfo}
+		o := topology.NodeOp{Step: topology.NodeRemove, NodeInfo: n.NodeInfo}
 		r.model.node(o)
 		out, _ := r.node(o)
 		return out
@@ -175,10 +176,10 @@ func (r *membershipRun) step() Output {
 		op := []schema.Operation{schema.OperationCreatePartitions, schema.OperationDeletePartitions, schema.OperationDeleteTopic}[r.rng.IntN(3)]
 		return r.changeCatalog(v, op, partitionsBody(id(0), topic, 1))
 	}
-	o := ReassignOp{Step: []ReassignStep{ReassignRequest, ReassignRequest, ReassignCancel, ReassignRecord, ReassignRecord}[r.rng.IntN(5)]}
+	o := topology.ReassignOp{Step: []topology.ReassignStep{topology.ReassignRequest, topology.ReassignRequest, topology.ReassignCancel, topology.ReassignRecord, topology.ReassignRecord}[r.rng.IntN(5)]}
 	for a := range v.Assignments() {
 		e := a.Entry(r.drawNodes(v)...)
-		if o.Step == ReassignRecord {
+		if o.Step == topology.ReassignRecord {
 			e = recordOf(a, a.Recorded)
 			if a.Reassigning() && r.rng.IntN(3) > 0 {
 				e = recordOf(a, a.Wanted)
@@ -211,10 +212,10 @@ func (r *membershipRun) changeCatalog(v *View, op schema.Operation, body []byte)
 }
 
 func (r *membershipRun) check(before, v *View, out Output) {
-	var open []Assignment
+	var open []topology.Assignment
 	for _, group := range slices.Sorted(maps.Keys(r.model.groups)) {
 		g := r.model.groups[group]
-		want := Assignment{group, g.incarnation, membership.Assignment{Epoch: g.epoch, Recorded: listOf(g.recorded), Wanted: listOf(g.wanted), Cancelled: g.cancelled}}
+		want := topology.Assignment{Group: group, Incarnation: g.incarnation, Assignment: membership.Assignment{Epoch: g.epoch, Recorded: listOf(g.recorded), Wanted: listOf(g.wanted), Cancelled: g.cancelled}}
 		if got, _ := v.Assignment(group); got != want {
 			r.t.Fatalf("op %d: got %+v, want %+v", r.op, got, want)
 		}
@@ -268,7 +269,7 @@ func TestMembershipAgainstAModel(t *testing.T) {
 			r.createTopic(0, "0", 2)
 			founders := 1 + r.rng.IntN(4)
 			r.found(founders)
-			r.model = membershipModel{nodes: map[membership.NodeID]*modelDisk{}, removed: map[DiskID]bool{}}
+			r.model = membershipModel{nodes: map[membership.NodeID]*modelDisk{}, removed: map[topology.DiskID]bool{}}
 			var all []modelReplica
 			for _, n := range testNodes(founders) {
 				r.model.nodes[n.ID] = &modelDisk{n.Name, n.Disk, 0}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // A partition's offsets restart at 0 after a purge, and when the partition is deleted and added
@@ -108,9 +109,9 @@ func appendEpoch(level schema.Level, b []byte, epoch uint32) []byte {
 	return le.AppendUint32(b, epoch)
 }
 
-func (r *reader) epoch(level schema.Level) uint32 {
+func readEpoch(r *stored.Reader, level schema.Level) uint32 {
 	if level < schema.Level3 {
 		return 0
 	}
-	return r.u32()
+	return r.Uint32()
 }

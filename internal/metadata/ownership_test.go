@@ -7,17 +7,19 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 )
 
-var writeTopic = ACLWrite.On(ACLOnTopic, "s.t").ACL()
+var writeTopic = policy.ACLWrite.On(policy.ACLOnTopic, "s.t").ACL()
 
-func denial(x Action, host string) ACL {
-	return ACL{x.Resource, false, x.Name, x.Operation, true, host}
+func denial(x policy.Action, host string) policy.ACL {
+	return policy.ACL{Resource: x.Resource, Name: x.Name, Operation: x.Operation, Deny: true, Host: host}
 }
 
 func (r *rig) initAs(u *User, name string) {
-	op := TransactionOp{Kind: TransactionInit, Name: name, Producer: NoProducer, By: u.Actor(), Timeout: 1, Spare: 1}
+	op := txn.TransactionOp{Kind: txn.TransactionInit, Name: name, Producer: txn.NoProducer, By: u.Actor(), Timeout: 1, Spare: 1}
 	if id := r.m.View().TransactionalID(name); id != nil {
 		op.After = id.Version
 	}
@@ -25,25 +27,25 @@ func (r *rig) initAs(u *User, name string) {
 }
 
 func TestAnUpgradeLeavesNamesToTheirFirstUsers(t *testing.T) {
-	r, use := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, "app-1")
-	first, reader := r.userWith("first", nil, readTopic.ACL(), writeTopic), r.userWith("reader", nil, readTopic.ACL())
+	r, use := coordinatedRig(t).raise(), policy.ACLWrite.On(policy.ACLOnTransactionalID, "app-1")
+	first, reader := r.userWith("first", nil, readOnTopic.ACL(), writeTopic), r.userWith("reader", nil, readOnTopic.ACL())
 	r.mustWriteAs(first.Actor(), joined("app-1", first.Actor()))
 	r.initAs(first, "app-1")
 	r.initAs(reader, "app-2")
-	r.userWith("later", nil, ACL{ACLOnGroup, true, "app", ACLRead, false, ""}, ACL{ACLOnTransactionalID, true, "app", ACLWrite, false, ""})
-	r.wantExplained(first, "", ACLRead.On(ACLOnGroup, "app-1"), true, "not enforced")
+	r.userWith("later", nil, policy.ACL{Resource: policy.ACLOnGroup, Prefixed: true, Name: "app", Operation: policy.ACLRead}, policy.ACL{Resource: policy.ACLOnTransactionalID, Prefixed: true, Name: "app", Operation: policy.ACLWrite})
+	r.wantExplained(first, "", policy.ACLRead.On(policy.ACLOnGroup, "app-1"), true, "not enforced")
 	r.wantExplained(first, "", use, true, "not enforced")
-	r.wantExplained(reader, "", ACLWrite.On(ACLOnTransactionalID, "app-2"), false, "others")
-	r.alter(PrincipalChange{Name: "later", Add: []ACL{use.ACL(), ACLRead.On(ACLOnGroup, "app-1").ACL()}})
+	r.wantExplained(reader, "", policy.ACLWrite.On(policy.ACLOnTransactionalID, "app-2"), false, "others")
+	r.alter(policy.PrincipalChange{Name: "later", Add: []policy.ACL{use.ACL(), policy.ACLRead.On(policy.ACLOnGroup, "app-1").ACL()}})
 	want := func(allowed bool, reason string) {
 		t.Helper()
 		r.wantExplained(first, "", use, allowed, reason)
-		r.wantExplained(first, "", ACLRead.On(ACLOnGroup, "app-1"), allowed, reason)
+		r.wantExplained(first, "", policy.ACLRead.On(policy.ACLOnGroup, "app-1"), allowed, reason)
 	}
 	want(true, "not enforced")
 	r.raiseToLevel5()
 	want(true, "not enforced")
-	r.alter(EnforceACLs(true))
+	r.alter(policy.EnforceACLs(true))
 	want(false, "lacks")
 }
 
@@ -52,17 +54,17 @@ func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
 	for _, c := range []struct {
 		principal, pattern, name string
 		permissions              *galgo.Permissions
-	}{{"old", "pay", "pay", nil}, {"old", "p", "pay", &galgo.Permissions{Global: pollsAll}}, {Wildcard, Wildcard, "pay", nil}, {"old", long, long, nil}} {
-		r, use, read := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, c.name), ACLRead.On(ACLOnGroup, c.name)
-		old := r.userWith("old", c.permissions, readTopic.ACL(), writeTopic)
-		given := []ACL{{ACLOnTransactionalID, c.pattern == "p", c.pattern, ACLWrite, false, ""}, {ACLOnGroup, c.pattern == "p", c.pattern, ACLAll, false, ""}}
-		r.alter(PrincipalChange{Name: c.principal, Add: given})
+	}{{"old", "pay", "pay", nil}, {"old", "p", "pay", &galgo.Permissions{Global: pollsAll}}, {policy.Wildcard, policy.Wildcard, "pay", nil}, {"old", long, long, nil}} {
+		r, use, read := coordinatedRig(t).raise(), policy.ACLWrite.On(policy.ACLOnTransactionalID, c.name), policy.ACLRead.On(policy.ACLOnGroup, c.name)
+		old := r.userWith("old", c.permissions, readOnTopic.ACL(), writeTopic)
+		given := []policy.ACL{{Resource: policy.ACLOnTransactionalID, Prefixed: c.pattern == "p", Name: c.pattern, Operation: policy.ACLWrite}, {Resource: policy.ACLOnGroup, Prefixed: c.pattern == "p", Name: c.pattern, Operation: policy.ACLAll}}
+		r.alter(policy.PrincipalChange{Name: c.principal, Add: given})
 		r.initAs(old, c.name)
 		r.mustWriteAs(old.Actor(), joined(c.name, old.Actor()))
-		r.alter(PrincipalChange{Name: c.principal, Remove: given})
+		r.alter(policy.PrincipalChange{Name: c.principal, Remove: given})
 		r.userWith("next", nil, use.ACL(), read.ACL())
 		r.m = restored(t, r.m)
-		for b := range Bindings(r.m.View(), "") {
+		for b := range r.m.View().Bindings("") {
 			if b.IsTombstone() {
 				t.Errorf("%v is listed", b)
 			}
@@ -72,20 +74,20 @@ func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
 		r.raiseToLevel5()
 		r.wantExplained(old, "", use, false, "others")
 		r.wantExplained(old, "", read, false, "others")
-		if n := r.m.s.principals.acls; n != 4 {
+		if n := r.m.s.principals.CountACLs(); n != 4 {
 			t.Errorf("%d ACLs after the raise, want the 4 that are in force", n)
 		}
 	}
 }
 
 func TestOwnershipEndsWithItsACL(t *testing.T) {
-	r, use, read := coordinatedRig(t).raise(), ACLWrite.On(ACLOnTransactionalID, "pay"), ACLRead.On(ACLOnGroup, "pay")
+	r, use, read := coordinatedRig(t).raise(), policy.ACLWrite.On(policy.ACLOnTransactionalID, "pay"), policy.ACLRead.On(policy.ACLOnGroup, "pay")
 	old := r.userWith("old", &galgo.Permissions{Global: pollsAll}, writeTopic, use.ACL(), read.ACL())
-	next := r.userWith("next", nil, ACLWrite.On(ACLOnTransactionalID, Wildcard).ACL(), read.ACL())
+	next := r.userWith("next", nil, policy.ACLWrite.On(policy.ACLOnTransactionalID, policy.Wildcard).ACL(), read.ACL())
 	r.initAs(old, "pay")
 	r.mustWriteAs(old.Actor(), joined("pay", old.Actor()))
 	r.raiseToLevel5()
-	r.alter(PrincipalChange{Name: "old", Remove: []ACL{use.ACL(), read.ACL()}})
+	r.alter(policy.PrincipalChange{Name: "old", Remove: []policy.ACL{use.ACL(), read.ACL()}})
 	r.m = restored(t, r.m)
 	r.initAs(next, "pay")
 	r.wantExplained(old, "", use, false, "another user")
@@ -110,7 +112,7 @@ func TestARenameEscapesNobodysDenial(t *testing.T) {
 		schema.OperationUpdateTopic:  schema.UpdateTopicRequest{Stream: id(0), Topic: id(0), Name: "other"},
 	} {
 		r := aclRig(t)
-		r.userWith("bob", nil, denial(readTopic, "10.0.0.0/8"))
+		r.userWith("bob", nil, denial(readOnTopic, "10.0.0.0/8"))
 		manager := r.userWith("manager", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageStreams: true}})
 		r.wantCodeAs(clientID(manager.Born), galgo.CodeUnauthorized, op, body.Append(nil))
 		r.must(op, body.Append(nil))
@@ -119,7 +121,7 @@ func TestARenameEscapesNobodysDenial(t *testing.T) {
 
 func TestDiagnosticsHeedDenials(t *testing.T) {
 	r, reads := aclRig(t), &galgo.Permissions{Global: galgo.GlobalPermissions{ReadServers: true}}
-	ann, bob := r.userWith("ann", reads), r.userWith("bob", reads, denial(ACLDescribeConfigs.OnCluster(), ""))
+	ann, bob := r.userWith("ann", reads), r.userWith("bob", reads, denial(policy.ACLDescribeConfigs.OnCluster(), ""))
 	if v := r.m.View(); !v.Allows(ann.Actor(), RuleDiagnostics, 0, 0) || v.Allows(bob.Actor(), RuleDiagnostics, 0, 0) {
 		t.Error("want a snapshot for ann only")
 	}
@@ -127,20 +129,20 @@ func TestDiagnosticsHeedDenials(t *testing.T) {
 
 func TestADeniedMemberMayLeave(t *testing.T) {
 	r := aclRig(t)
-	app := r.userWith("app", nil, readTopic.ACL(), readGroup.ACL())
+	app := r.userWith("app", nil, readOnTopic.ACL(), readGroup.ACL())
 	for _, op := range []schema.Operation{schema.OperationJoinConsumerGroup, schema.OperationLeaveConsumerGroup} {
 		if _, _, err := r.as(clientID(app.Born), op, groupG); err != nil {
 			t.Fatal(op, err)
 		}
-		r.alter(PrincipalChange{Name: "app", Add: []ACL{denial(readGroup, "::1")}})
+		r.alter(policy.PrincipalChange{Name: "app", Add: []policy.ACL{denial(readGroup, "::1")}})
 	}
 }
 
 func TestACLsCostAPermittedUserNoAllocation(t *testing.T) {
 	r := aclRig(t)
-	ann := r.userWith("ann", &galgo.Permissions{Global: pollsAll}, ACL{ACLOnTopic, false, "s.t", ACLRead, false, "name"}).Actor()
+	ann := r.userWith("ann", &galgo.Permissions{Global: pollsAll}, policy.ACL{Resource: policy.ACLOnTopic, Name: "s.t", Operation: policy.ACLRead, Deny: false, Host: "name"}).Actor()
 	v := r.m.View().From(RequestOrigin{Host: netip.IPv6Loopback()})
-	if n := testing.AllocsPerRun(10, func() { v.Allows(ann, RulePoll, 0, 0); v.Grants(ann, readTopic) }); n > 0 {
+	if n := testing.AllocsPerRun(10, func() { v.Allows(ann, RulePoll, 0, 0); v.Grants(ann, readOnTopic) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
 }
@@ -157,28 +159,28 @@ func TestAPreparedGroupHasItsProgramAsCreator(t *testing.T) {
 }
 
 func TestRemovingAnACLForAllNamesKeepsAFirstUse(t *testing.T) {
-	r, all := aclRig(t), ACLWrite.On(ACLOnTransactionalID, Wildcard).ACL()
+	r, all := aclRig(t), policy.ACLWrite.On(policy.ACLOnTransactionalID, policy.Wildcard).ACL()
 	for name, sends := range map[string]bool{"sender": true, "poller": false} {
 		u := r.userWith(name, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true, SendMessages: sends}}, all, writeTopic)
 		r.initAs(u, name)
-		if r.alter(PrincipalChange{Name: name, Remove: []ACL{all}}); r.m.View().MayUseTransactionalID(u.Actor(), name, false) != sends {
+		if r.alter(policy.PrincipalChange{Name: name, Remove: []policy.ACL{all}}); r.m.View().MayUseTransactionalID(u.Actor(), name, false) != sends {
 			t.Errorf("the %s keeps its id: %t", name, !sends)
 		}
 	}
 }
 
 func TestAnACLCoversTheHashOfAConsumer(t *testing.T) {
-	r, read := aclRig(t), ACLRead.On(ACLOnGroup, "ledger")
-	r.alter(EnforceACLs(true))
+	r, read := aclRig(t), policy.ACLRead.On(policy.ACLOnGroup, "ledger")
+	r.alter(policy.EnforceACLs(true))
 	polls := &galgo.Permissions{Global: pollsAll}
-	ann, bob := r.userWith("ann", polls, read.ACL()).Actor(), r.userWith("bob", polls, denial(ACLDescribe.On(ACLOnGroup, "ledger"), "")).Actor()
+	ann, bob := r.userWith("ann", polls, read.ACL()).Actor(), r.userWith("bob", polls, denial(policy.ACLDescribe.On(policy.ACLOnGroup, "ledger"), "")).Actor()
 	v, topic, c := r.m.View(), r.topic(id(0), id(0)), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id(galgo.HashKey([]byte("ledger")))}
 	if got := fmt.Sprint(v.MayStoreOffset(ann, topic, c, nil), v.MayStoreOffset(bob, topic, c, nil), v.MayReadOffset(bob, topic, c, nil)); got != "true false false" {
 		t.Error(got)
 	}
 }
 
-func (r *rig) claim(by Actor, key uint32) {
+func (r *rig) claim(by schema.Actor, key uint32) {
 	r.apply(Input{Operation: schema.OperationClaimConsumer, Body: ConsumerClaim{Partition: 1, Key: key, User: by}.Encode()})
 }
 
@@ -191,7 +193,7 @@ func TestOwnersOfConsumersEndWithUserAndTopic(t *testing.T) {
 		r.claim(r.poller("ann"), 7)
 		r.claim(r.poller("bob"), 7)
 		r.m = restored(t, r.m)
-		if got := fmt.Sprintf("%x", appendConsumerOwners(&r.m.s, nil)); got != "01000000"+"000000000000000000000007"+"01000000" {
+		if got := fmt.Sprintf("%x", r.m.s.appendConsumerOwners(nil)); got != "01000000"+"000000000000000000000007"+"01000000" {
 			t.Fatal(got)
 		}
 		if r.must(op, body); r.limit(LimitConsumersPerUser).Used > 0 {
@@ -201,7 +203,7 @@ func TestOwnersOfConsumersEndWithUserAndTopic(t *testing.T) {
 }
 
 func FuzzConsumerClaim(f *testing.F) {
-	seed := ConsumerClaim{2, 3, Actor{4, 5}, true}.Encode()
+	seed := ConsumerClaim{2, 3, schema.Actor{User: 4, Born: 5}, true}.Encode()
 	if got := fmt.Sprintf("%x", seed); got != "01"+"0200000000000000"+"03000000"+"040000000500000000000000"+"01" {
 		f.Fatal(got)
 	}
@@ -214,12 +216,12 @@ func FuzzConsumerClaim(f *testing.F) {
 }
 
 func TestRestoredDenialsBindExistingUsersUntilACancel(t *testing.T) {
-	r, own, added := newRig(t), denial(readGroup, ""), denial(readTopic, "")
+	r, own, added := newRig(t), denial(readGroup, ""), denial(readOnTopic, "")
 	r.raiseToLevel5()
 	bob := r.userWith("bob", &galgo.Permissions{Global: pollsAll}, own)
-	r.restore(wholeRestore(t, 1)[0], RestoreOp{Step: RestoreAdd, Number: 1, Batch: RestoreBatch{Principals: []PrincipalChange{{Name: "bob", Add: []ACL{added, own, writeTopic}}}}})
-	r.wantExplained(bob, "", readTopic, false, "Deny")
-	if got := string(appendRestoredDenials(&r.m.s, nil)); got != "\x01\x00\x00\x00\x02\x03bob"+strings.Repeat("\x00", 18)+"\x01\x00\x00\x00\x02\x02\x03s.t\x03\x00\x00\x00\x00" {
+	r.restore(wholeRestore(t, 1)[0], RestoreOp{Step: RestoreAdd, Number: 1, Batch: RestoreBatch{Principals: []policy.PrincipalChange{{Name: "bob", Add: []policy.ACL{added, own, writeTopic}}}}})
+	r.wantExplained(bob, "", readOnTopic, false, "Deny")
+	if got := string(r.m.s.appendRestoredDenials(nil)); got != "\x01\x00\x00\x00\x02\x03bob"+strings.Repeat("\x00", 18)+"\x01\x00\x00\x00\x02\x02\x03s.t\x03\x00\x00\x00\x00" {
 		t.Errorf("%q", got)
 	}
 	r.restore(RestoreOp{Step: RestoreAbort, Number: 1}, RestoreOp{Step: RestoreRemove, Number: 1})
@@ -230,8 +232,8 @@ func TestRestoredDenialsBindExistingUsersUntilACancel(t *testing.T) {
 
 func TestNoACLReservesTheDefaultConsumer(t *testing.T) {
 	r := aclRig(t)
-	r.alter(EnforceACLs(true))
-	r.userWith("app", nil, ACLRead.On(ACLOnGroup, "0").ACL())
+	r.alter(policy.EnforceACLs(true))
+	r.userWith("app", nil, policy.ACLRead.On(policy.ACLOnGroup, "0").ACL())
 	if ann := r.poller("ann"); !r.m.View().MayStoreOffset(ann, r.topic(id(0), id(0)), galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id(0)}, nil) {
 		t.Error("a poller has lost it")
 	}

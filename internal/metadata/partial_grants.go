@@ -13,7 +13,7 @@ func NeedsWholePermissions(level schema.Level, op schema.Operation, body []byte)
 }
 
 // WholePermissions returns the body for the log. The view must include every op before it, or it would undo their changes.
-func WholePermissions(v *View, op schema.Operation, body []byte) ([]byte, galgo.Code) {
+func (v *View) WholePermissions(op schema.Operation, body []byte) ([]byte, galgo.Code) {
 	if !NeedsWholePermissions(v.s.level, op, body) {
 		return body, galgo.CodeOK
 	}

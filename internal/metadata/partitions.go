@@ -14,7 +14,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 		return rejected(code)
 	}
 	switch count := req.Count; {
-	case !authorizerOf(s).allows(c.user, RuleAddPartitions, old.Stream, old.ID):
+	case !s.authorizer().allows(c.user, RuleAddPartitions, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)
@@ -30,7 +30,7 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 	t := *old
 	s.revision++
 	changes := s.catalog.addPartitions(&t, req.Count, c.timestamp, s.revision)
-	s.assignments.addPlaced(changes, c.placement.of(0))
+	s.addPlaced(changes, c.placement.of(0))
 	t.resize(old.Partitions, s.level)
 	s.catalog.putTopic(&t)
 	s.groups.reassign(&t, s.level)
@@ -44,7 +44,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(code)
 	}
 	switch count := req.Count; {
-	case !authorizerOf(s).allows(c.user, RuleManageTopic, old.Stream, old.ID):
+	case !s.authorizer().allows(c.user, RuleManageTopic, old.Stream, old.ID):
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)
@@ -57,7 +57,7 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 	}
 	t := *old
 	changes := s.catalog.dropPartitions(&t, req.Count, s.level)
-	s.assignments.dropRemoved(changes)
+	s.dropRemoved(changes)
 	t.resize(old.Partitions, s.level)
 	s.catalog.putTopic(&t)
 	s.revision++

@@ -3,28 +3,29 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/api/topicname"
+	"galgo/internal/metadata/policy"
 )
 
 // topicACLs and clusterACLs have the ACL that comes closest to each rule.
 var (
 	topicACLs = []ruleACL{
-		{RulePoll, ACLRead}, {RuleSend, ACLWrite}, {RuleCreateTopic, ACLCreate}, {RuleGetTopic, ACLDescribeConfigs},
-		{RuleManageTopic, ACLDelete}, {RuleManageTopic, ACLAlter}, {RuleManageTopic, ACLAlterConfigs},
+		{RulePoll, policy.ACLRead}, {RuleSend, policy.ACLWrite}, {RuleCreateTopic, policy.ACLCreate}, {RuleGetTopic, policy.ACLDescribeConfigs},
+		{RuleManageTopic, policy.ACLDelete}, {RuleManageTopic, policy.ACLAlter}, {RuleManageTopic, policy.ACLAlterConfigs},
 	}
 	clusterACLs = []ruleACL{
-		{RuleCreateStream, ACLCreate}, {RuleReadUsers, ACLDescribe}, {RuleServerInfo, ACLDescribeConfigs}, {RuleManageUsers, ACLAlter}, {RuleManageUsers, ACLAlterConfigs},
+		{RuleCreateStream, policy.ACLCreate}, {RuleReadUsers, policy.ACLDescribe}, {RuleServerInfo, policy.ACLDescribeConfigs}, {RuleManageUsers, policy.ACLAlter}, {RuleManageUsers, policy.ACLAlterConfigs},
 	}
 )
 
 type ruleACL struct {
 	rule      Rule
-	operation ACLOperation
+	operation policy.ACLOperation
 }
 
 // permissionsAsACLs describes the permissions of a user in Kafka's terms, for tools that show who may do what. Permissions
 // on ids that are not in use have no name, and are left out.
-func permissionsAsACLs(v *View, u *User) (acls []ACL) {
-	add := func(on ACL, table []ruleACL, passes func(Rule) bool) {
+func (v *View) permissionsAsACLs(u *User) (acls []policy.ACL) {
+	add := func(on policy.ACL, table []ruleACL, passes func(Rule) bool) {
 		for _, row := range table {
 			if on.Operation = row.operation; passes(row.rule) {
 				acls = append(acls, on)
@@ -35,8 +36,8 @@ func permissionsAsACLs(v *View, u *User) (acls []ACL) {
 		return nil
 	}
 	globally := func(rule Rule) bool { return permitsGlobally(&u.Permissions.Global, rule) }
-	add(ACL{Resource: ACLOnCluster, Name: ACLCluster}, clusterACLs, globally)
-	add(ACL{Resource: ACLOnTopic, Name: Wildcard}, topicACLs, globally)
+	add(policy.ACL{Resource: policy.ACLOnCluster, Name: policy.ACLCluster}, clusterACLs, globally)
+	add(policy.ACL{Resource: policy.ACLOnTopic, Name: policy.Wildcard}, topicACLs, globally)
 	for _, in := range u.Permissions.Streams {
 		stream, exists := v.Stream(galgo.NumericID(in.StreamID))
 		if !exists {
@@ -47,10 +48,10 @@ func permissionsAsACLs(v *View, u *User) (acls []ACL) {
 		inStream := func(rule Rule) bool { return permitsInStream(&in, rule) }
 		hasPrefix := topicname.Join(stream.Name, "x") == prefix+"x"
 		if hasPrefix {
-			add(ACL{Resource: ACLOnTopic, Prefixed: true, Name: prefix}, topicACLs, inStream)
+			add(policy.ACL{Resource: policy.ACLOnTopic, Prefixed: true, Name: prefix}, topicACLs, inStream)
 		}
 		addTopic := func(t *Topic, passes func(Rule) bool) {
-			add(ACL{Resource: ACLOnTopic, Name: v.nameOf(t)}, topicACLs, passes)
+			add(policy.ACL{Resource: policy.ACLOnTopic, Name: v.nameOf(t)}, topicACLs, passes)
 		}
 		if !hasPrefix && (inStream(RulePoll) || inStream(RuleSend)) { // Every permission on a stream includes one of the two.
 			for t := range v.Topics(stream) {

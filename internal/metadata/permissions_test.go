@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 )
 
 // rights is the table of rights of the client protocol: which permissions pass a rule, each of them alone.
@@ -75,10 +76,10 @@ func TestRootAndNobody(t *testing.T) {
 	r.addUser(1, nil)
 	v := r.m.View()
 	for rule := range rights {
-		if !v.Allows(Actor{}, rule, 0, 0) {
+		if !v.Allows(schema.Actor{}, rule, 0, 0) {
 			t.Errorf("root does not pass rule %d", rule)
 		}
-		if v.Allows(Actor{User: 1, Born: r.op}, rule, 0, 0) || v.Allows(Actor{User: 2}, rule, 0, 0) {
+		if v.Allows(schema.Actor{User: 1, Born: r.op}, rule, 0, 0) || v.Allows(schema.Actor{User: 2}, rule, 0, 0) {
 			t.Errorf("rule %d passes a user without permissions, or none", rule)
 		}
 	}

@@ -3,7 +3,8 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/vsr"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -44,7 +45,7 @@ func (p placement) of(topic int) topicPlacement {
 }
 
 func (p placement) encode(body []byte) []byte {
-	b := appendList([]byte{placementMarker}, p, func(b []byte, t topicPlacement) []byte { return appendList(b, t, appendNodeIDs) })
+	b := stored.AppendList([]byte{placementMarker}, p, func(b []byte, t topicPlacement) []byte { return stored.AppendList(b, t, topology.AppendNodeIDs) })
 	return append(b, body...)
 }
 
@@ -53,15 +54,12 @@ func splitPlacement(op schema.Operation, body []byte) (placement, []byte, error)
 	if !createsPartitions(op) || len(body) == 0 || body[0] != placementMarker {
 		return nil, body, nil
 	}
-	r := reader{part: "placement", b: body, off: 1}
-	p := readList(&r, RestoreBatchMax, 4, func() topicPlacement { return readList(&r, ConfiguredPartitionsMax, 2, r.placedNodes) })
-	return p, body[r.off:], r.err
-}
-
-func (r *reader) placedNodes() []membership.NodeID {
-	nodes := r.nodeIDs()
-	r.checkPlaced(len(nodes))
-	return nodes
+	r := stored.NewReader("placement", body)
+	r.Uint8() // the marker
+	p := stored.ReadList(r, RestoreBatchMax, 4, func() topicPlacement {
+		return stored.ReadList(r, ConfiguredPartitionsMax, 2, func() []membership.NodeID { return topology.ReadPlacedNodes(r) })
+	})
+	return p, r.Peek(), r.Err()
 }
 
 func createsPartitions(op schema.Operation) bool {
@@ -157,24 +155,13 @@ func unplaced() result { return result{code: errUnplaced.Code, outdated: true, u
 
 // fits reports whether so many new partitions can be created with the placement.
 func (t topicPlacement) fits(s *state, partitions int) bool {
-	if !s.assignments.used() {
+	if !s.topology.HasFounders() {
 		return true
 	}
 	for _, nodes := range t {
-		if !s.nodes.hasAll(nodes) {
+		if !s.topology.HasNodes(nodes) {
 			return false
 		}
 	}
 	return len(t) == partitions
-}
-
-// addPlaced stores the members of new partitions, whose placement fits.
-func (at *assignmentTable) addPlaced(created []Change, t topicPlacement) {
-	for i := 0; at.used() && i < len(created); i++ {
-		members := make([]vsr.Member, len(t[i]))
-		for j, node := range t[i] {
-			members[j] = vsr.Member{Node: uint8(node), ID: at.newMemberID()}
-		}
-		at.addGroup(created[i].Group, 0, membership.ListOf(members...))
-	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -67,7 +68,7 @@ func TestNewPartitionsGetTheChosenNodes(t *testing.T) {
 			r := clusterRig(t)
 			in := r.admit(create(r))
 			onRemoved := r.withNodes(in, []membership.NodeID{4}, []membership.NodeID{4})
-			r.mustNode(NodeOp{Step: NodeRemove, NodeInfo: testNode(4)})
+			r.mustNode(topology.NodeOp{Step: topology.NodeRemove, NodeInfo: testNode(4)})
 			for what, in := range map[string]Input{"from before the raise": in, "with a removed node": onRemoved} {
 				before := stateBytes(r.m)
 				out := r.apply(in)

@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -33,14 +36,14 @@ func TestRecoveryRemovesTheLostDisks(t *testing.T) {
 	r.wantAssignment(1, "7 [{0 0}]")
 	r.wantAssignment(2, "0 [{0 0} {1 0} {2 0}] cancelled [{0 0} {1 0} {3 3}]")
 	for _, lost := range []int{1, 4} {
-		if _, err := r.node(NodeOp{Step: NodeAdmit, Replace: true, NodeInfo: testNode(lost)}); err == nil || !strings.Contains(err.Error(), "named as lost") {
+		if _, err := r.node(topology.NodeOp{Step: topology.NodeAdmit, Replace: true, NodeInfo: testNode(lost)}); err == nil || !strings.Contains(err.Error(), "named as lost") {
 			t.Errorf("the lost disk of node %d is admitted with %v", lost, err)
 		}
 	}
-	if entry := append(le.AppendUint64(appendName(nil, "n4"), r.m.View().s.applied-2), 2); !bytes.Contains(r.m.View().EncodeState(), entry) {
+	if entry := append(le.AppendUint64(stored.AppendName(nil, "n4"), r.m.View().s.applied-2), 2); !bytes.Contains(r.m.View().EncodeState(), entry) {
 		t.Errorf("the state lacks %x", entry)
 	}
-	r.mustNode(NodeOp{Step: NodeAdmit, NodeInfo: NodeInfo{Name: "n1", Disk: testDisk(9)}})
+	r.mustNode(topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: topology.NodeInfo{Name: "n1", Disk: testDisk(9)}})
 	r.wantNodes("0:n0/0 active 0, 1:n1/9 joining 4294967301, 2:n2/2 active 0, 3:n3/3 joining 1")
 }
 
@@ -48,7 +51,7 @@ func TestRecoveryReusesNoNumber(t *testing.T) {
 	r := coordinatedRig(t)
 	r.mustJoin(1)
 	r.found(3)
-	r.m.s.assignments.setPinned(2, true) // A snapshot must not have the pin of a group that is gone.
+	r.m.s.topology.PinNew(2) // A snapshot must not have the pin of a group that is gone.
 	before := r.m.View()
 	r.recover(Recovery{Attempt: 2, Emptied: []EmptiedGroup{{2, 1}}, Known: []KnownGroup{{Group: 1, NextConsumerGroup: 5}}})
 	v := r.m.View()
@@ -80,7 +83,7 @@ func TestRecoveryLowersOffsets(t *testing.T) {
 	} {
 		r := coordinatedRig(t)
 		r.found(3)
-		w := joined("k", Actor{})
+		w := joined("k", schema.Actor{})
 		w.Commits = commitAt(50)
 		r.write(galgo.CodeOK, w)
 		lowered := r.recover(tc.Recovery)

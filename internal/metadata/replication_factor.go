@@ -7,6 +7,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -21,30 +22,30 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 	}
 	active, staying := 0, v.Staying()
 	for n := range v.Nodes() {
-		if n.State == NodeActive {
+		if n.State == topology.NodeActive {
 			active++
 		}
 	}
 	// A node that is still joining may never start, so it must not raise the number of replicas. Nor must it lower that
 	// number while it replaces a disk or a draining node: the voters of the metadata show how large the cluster has been.
-	members := v.assignmentOf(metadataGroup, 0).Recorded
+	members := v.AssignmentOf(metadataGroup, 0).Recorded
 	voters := members.Len()
 	nodes := max(active, min(staying, voters))
 	pair := nodes == 2 && voters == 2
 	for id := range members.Set().Nodes() {
 		n, _ := v.Node(id)
-		pair = pair && n.State == NodeActive
+		pair = pair && n.State == topology.NodeActive
 	}
-	five := v.s.level > schema.Level4 && min(nodes, v.s.assignments.founders.Len()) >= schema.TopicReplicasMax
+	five := v.s.level > schema.Level4 && min(nodes, v.CountFounders()) >= schema.TopicReplicasMax
 	return schema.ReplicaRules{Placed: true, TwoFounders: pair, FiveFounders: five, Floor: floor, Nodes: nodes}
 }
 
 // IsSpread reports whether any node lacks a partition.
 func (v *View) IsSpread() bool {
-	if !v.s.assignments.used() {
+	if !v.HasFounders() {
 		return false
 	}
-	voters := v.assignmentOf(metadataGroup, 0).Recorded.Set()
+	voters := v.AssignmentOf(metadataGroup, 0).Recorded.Set()
 	for n := range v.Nodes() {
 		partitions := v.ReplicasOn(n.ID).Recorded
 		if voters.Has(n.ID) {
@@ -59,16 +60,16 @@ func (v *View) IsSpread() bool {
 
 // Stores reports whether a node is a recorded member of a group. Below schema.Level4 every node is.
 func (v *View) Stores(node membership.NodeID, group uint64) bool {
-	return !v.s.assignments.used() || v.assignmentOf(group, 0).Recorded.Replica(node) != membership.NoReplica
+	return !v.HasFounders() || v.AssignmentOf(group, 0).Recorded.Replica(node) != membership.NoReplica
 }
 
 // keepReplicas gives the topics of five or more founders five replicas, because the default would lower them to three.
-func (e nodeEditor) keepReplicas(founders int) {
+func (s *state) keepReplicas(founders int) {
 	if founders < schema.TopicReplicasMax {
 		return
 	}
 	var topics []Topic
-	cow.Each(e.catalog.topics, func(_ topicKey, t *Topic) bool {
+	cow.Each(s.catalog.topics, func(_ topicKey, t *Topic) bool {
 		if !t.Options.Explicit(galgo.OptionReplicas) {
 			topics = append(topics, *t)
 		}
@@ -76,7 +77,7 @@ func (e nodeEditor) keepReplicas(founders int) {
 	})
 	for _, t := range topics {
 		t.Options = t.Options.WithReplicas(schema.TopicReplicasMax)
-		e.catalog.putTopic(&t)
+		s.catalog.putTopic(&t)
 	}
 }
 

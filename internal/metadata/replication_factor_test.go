@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 )
 
 func TestReplicasOfANewTopic(t *testing.T) {
@@ -85,28 +86,28 @@ func TestPins(t *testing.T) {
 			t.Errorf("%s: pinned is %t", when, !pinned)
 		}
 	}
-	record := func() { r.reassign(ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted)) }
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 2), r.assignment(0).Entry(0, 1, 3))
+	record := func() { r.reassign(topology.ReassignRecord, recordOf(r.assignment(1), r.assignment(1).Wanted)) }
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 2), r.assignment(0).Entry(0, 1, 3))
 	want("without a move", true)
 	r.wantAssignment(0, "0 [{0 0} {1 0} {2 0}]")
 	if got := hex.EncodeToString(r.m.s.encodeSections()); !strings.HasSuffix(got, "06"+"01000000"+hexOfUint64s(1)) {
 		t.Errorf("the sections encode to %s", got)
 	}
-	checkGoldenOp(t, ReassignOp{ReassignPin, []ReassignEntry{Assignment{Group: 1}.Entry(4)}}, DecodeReassignOp, "01"+"04"+"01000000"+hexOfUint64s(1, 0)+"00000000"+"0104")
-	r.reassign(ReassignUnpin, r.assignment(1).Entry())
+	checkGoldenOp(t, topology.ReassignOp{Step: topology.ReassignPin, Groups: []topology.ReassignEntry{topology.Assignment{Group: 1}.Entry(4)}}, topology.DecodeReassignOp, "01"+"04"+"01000000"+hexOfUint64s(1, 0)+"00000000"+"0104")
+	r.reassign(topology.ReassignUnpin, r.assignment(1).Entry())
 	want("after unpin", false)
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 3))
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 3))
 	record()
 	want("after the move", true)
 	r.requestMove(1, 0, 1, 4)
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 2))
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 2))
 	want("during a move of the allocator", false)
 	record()
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 2))
-	r.reassign(ReassignCancel, r.assignment(1).Entry())
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 2))
+	r.reassign(topology.ReassignCancel, r.assignment(1).Entry())
 	want("after a cancellation", false)
 	record()
-	r.reassign(ReassignPin, r.assignment(1).Entry(0, 1, 2))
+	r.reassign(topology.ReassignPin, r.assignment(1).Entry(0, 1, 2))
 	r.must(schema.OperationDeleteStream, schema.StreamRequest{Stream: id(0)}.Append(nil))
 	want("after the deletion", false)
 }

@@ -5,6 +5,8 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -17,17 +19,17 @@ func (n RequestedNodes) append(b []byte) []byte {
 	if len(n) == 0 {
 		return b
 	}
-	return appendList(b, n, appendNodeIDs)
+	return stored.AppendList(b, n, topology.AppendNodeIDs)
 }
 
 // readRequestedNodes reads the end of a body that creates so many partitions.
-func readRequestedNodes(r *reader, partitions uint32) RequestedNodes {
-	if r.err != nil || r.off == len(r.b) {
+func readRequestedNodes(r *stored.Reader, partitions uint32) RequestedNodes {
+	if r.Err() != nil || r.Left() == 0 {
 		return nil
 	}
-	n := readList(r, ConfiguredPartitionsMax, 2, r.nodeIDs)
+	n := stored.ReadList(r, ConfiguredPartitionsMax, 2, func() []membership.NodeID { return topology.ReadNodeIDs(r) })
 	if len(n) == 0 || len(n) != int(partitions) {
-		r.fail(ErrCorrupt, "%d lists of nodes for %d partitions", len(n), partitions)
+		r.Fail(stored.ErrCorrupt, "%d lists of nodes for %d partitions", len(n), partitions)
 	}
 	return n
 }
@@ -46,7 +48,7 @@ func (n RequestedNodes) prefer(v *View, chosen topicPlacement) {
 		for _, id := range chosen[i] {
 			switch {
 			case slices.Contains(first, id):
-			case slices.ContainsFunc(first, func(other membership.NodeID) bool { return shareZone(v, id, other) }):
+			case slices.ContainsFunc(first, func(other membership.NodeID) bool { return v.shareZone(id, other) }):
 				beside = append(beside, id)
 			default:
 				apart = append(apart, id)
@@ -56,7 +58,7 @@ func (n RequestedNodes) prefer(v *View, chosen topicPlacement) {
 	}
 }
 
-func shareZone(v *View, a, b membership.NodeID) bool {
+func (v *View) shareZone(a, b membership.NodeID) bool {
 	one, hasOne := v.Node(a)
 	other, hasOther := v.Node(b)
 	return hasOne && hasOther && one.Zone == other.Zone
@@ -78,10 +80,10 @@ func (n RequestedNodes) byReplicaIndex(s *state, p placement) placement {
 // pin keeps the allocator from moving the created partitions to even out the load. That takes the right to move
 // partitions, or any owner of a topic could fill one node.
 func (n RequestedNodes) pin(s *state, user uint32, created []Change) {
-	if len(n) == 0 || !s.assignments.used() || !authorizerOf(s).allows(user, RuleManageServer, 0, 0) {
+	if len(n) == 0 || !s.topology.HasFounders() || !s.authorizer().allows(user, RuleManageServer, 0, 0) {
 		return
 	}
 	for _, c := range created {
-		s.assignments.setPinned(c.Group, true)
+		s.topology.PinNew(c.Group)
 	}
 }

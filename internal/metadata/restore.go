@@ -7,7 +7,9 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 )
 
 // Results of operations that a restore is involved in.
@@ -92,7 +94,7 @@ type restoreTable struct {
 	// expiry would otherwise be deleted at once.
 	paused cow.Map[topicKey, struct{}]
 	// denials undoes what the running restore has added to principals that it has not created.
-	denials cow.Map[uint32, *PrincipalChange]
+	denials cow.Map[uint32, *policy.PrincipalChange]
 }
 
 func newRestoreTable() restoreTable {
@@ -194,30 +196,27 @@ func (v *View) TryRestore(ops ...RestoreOp) error {
 	if err != nil {
 		return err
 	}
-	m.s.assignments = newAssignmentTable() // The ops have no placement before the primary proposes them.
+	m.s.topology = topology.New() // The ops have no placement before the primary proposes them.
 	for i := 0; err == nil && i < len(ops); i++ {
 		m.s.applied++
-		_, err = restorer{&m.s}.applyRestore(&ops[i], nil)
+		_, err = m.s.applyRestore(&ops[i], nil)
 	}
 	return err
 }
 
 func (m *Machine) onRestore(in *Input) Output {
 	o, before := decoded(in, DecodeRestoreOp), m.s.copied()
-	res, err := restorer{&m.s}.applyRestore(&o, in.placement)
+	res, err := m.s.applyRestore(&o, in.placement)
 	if err != nil {
 		m.s, res = before, rejected(codeOf(err))
 	}
 	return Output{Body: res.body(), Ended: res.ended, Changes: res.changes, Unplaced: errors.Is(err, errUnplaced)}
 }
 
-// restorer applies the steps of a restore, which span all tables.
-type restorer struct{ *state }
-
 var errRestoreOutdated = galgo.Errorf(CodeRestoreOutdated, "the restore has changed meanwhile; galgo restore status shows it")
 
 // applyRestore may have changed the state when it returns an error.
-func (s restorer) applyRestore(o *RestoreOp, placed placement) (res result, err error) {
+func (s *state) applyRestore(o *RestoreOp, placed placement) (res result, err error) {
 	r := &s.restore.last
 	switch current := o.Number == r.Number; {
 	case o.Step == RestoreBegin:
@@ -244,9 +243,9 @@ func (s restorer) applyRestore(o *RestoreOp, placed placement) (res result, err 
 }
 
 // TryBeginRestore is TryRestore for an op of RestoreBegin, and takes no time.
-func (v *View) TryBeginRestore(o *RestoreOp) error { return restorer{&v.s}.checkBegin(o) }
+func (v *View) TryBeginRestore(o *RestoreOp) error { return v.s.checkBegin(o) }
 
-func (s restorer) beginRestore(o *RestoreOp) error {
+func (s *state) beginRestore(o *RestoreOp) error {
 	if err := s.checkBegin(o); err != nil {
 		return err
 	}
@@ -254,7 +253,7 @@ func (s restorer) beginRestore(o *RestoreOp) error {
 	return nil
 }
 
-func (s restorer) checkBegin(o *RestoreOp) error {
+func (s *state) checkBegin(o *RestoreOp) error {
 	switch r := &s.restore.last; {
 	case r.Running():
 		return galgo.Errorf(CodeRestoring, "another restore is running; galgo restore status shows it, and galgo restore cancel ends it")
@@ -269,7 +268,7 @@ func (s restorer) checkBegin(o *RestoreOp) error {
 }
 
 // openRestored opens all topics in one op, so that a program finds its output when it finds its input.
-func (s restorer) openRestored() {
+func (s *state) openRestored() {
 	rt := newRestoreTable()
 	rt.last, rt.paused = s.restore.last, s.restore.paused
 	cow.Each(s.restore.topics, func(key topicKey, _ struct{}) bool {
@@ -289,7 +288,7 @@ func deletesMessages(o *schema.TopicOptions) bool {
 }
 
 // resumeRetention resumes it for one topic, for the topics of a stream if topic is empty, or for all if both are.
-func (s restorer) resumeRetention(stream, topic string) {
+func (s *state) resumeRetention(stream, topic string) {
 	if stream == "" {
 		s.restore.paused = cow.New[topicKey, struct{}]()
 	} else if owner, ok := s.catalog.Stream(galgo.NamedID(stream)); ok {
@@ -303,21 +302,21 @@ func (s restorer) resumeRetention(stream, topic string) {
 
 // removeRestored removes about RestoreBatchMax of the objects that the restore has created, and ends it after the last.
 // A stream stays if a client has created a topic in it.
-func (s restorer) removeRestored() (res result) {
+func (s *state) removeRestored() (res result) {
 	rt := &s.restore
-	s.principals.removeRestored(rt.last.Number)
+	s.principals.RemoveRestored(rt.last.Number)
 	rt.undoDenials(&s.principals)
 	for work := 0; work+len(res.changes) < RestoreBatchMax; work++ {
 		if id, _, ok := cow.At(rt.users, 0); ok {
 			u, _ := cow.Get(s.users.records, id)
-			res.ended = slices.Concat(res.ended, removeUser(s.state, u))
+			res.ended = slices.Concat(res.ended, s.removeUser(u))
 		} else if key, _, ok := cow.At(rt.topics, 0); ok {
 			t, _ := cow.Get(s.catalog.topics, key)
-			res.changes = dropTopic(s.state, t, res.changes)
+			res.changes = s.dropTopic(t, res.changes)
 		} else if id, _, ok := cow.At(rt.streams, 0); ok {
 			cow.Delete(&rt.streams, id)
 			if stream, _ := cow.Get(s.catalog.streams, id); stream.Topics == 0 {
-				dropStream(s.state, stream)
+				s.dropStream(stream)
 			}
 		} else {
 			rt.last.Phase, rt.last.Ended = RestoreCancelled, s.timestamp

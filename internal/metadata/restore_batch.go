@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -24,7 +25,7 @@ type RestoreBatch struct {
 	Tokens []RestoredToken
 	Groups []RestoredGroup
 	// Principals has at most one. Only its denials count if the cluster had a user or a principal of that name before.
-	Principals []PrincipalChange
+	Principals []policy.PrincipalChange
 	// Configs count only for groups and nodes that have none. They change no topic.
 	Configs []ConfigSet
 }
@@ -73,7 +74,7 @@ type RestoredGroup struct {
 	// Unless Origin is OriginExisting, the group is part of a coordinated group, and the other fields apply.
 	Origin                Origin
 	Owner, Creator, Payer string // names of users, or empty
-	Offsets               []CommittedOffset
+	Offsets               []schema.CommittedOffset
 }
 
 // Accountable returns the users who have created a coordinated group and who are charged for it, by User.Born.
@@ -88,7 +89,7 @@ func (b *RestoreBatch) partitions() (n int) {
 	return n
 }
 
-func (s restorer) addBatch(b *RestoreBatch, placed placement) (changes []Change, err error) {
+func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, err error) {
 	for i := 0; err == nil && i < len(b.Streams); i++ {
 		err = s.addRestoredStream(b.Streams[i])
 	}
@@ -124,7 +125,7 @@ func exceeds(code galgo.Code, limit string, most int) error {
 	return galgo.Errorf(code, "the restore would exceed the limit %s, which is %d; delete what is not needed, or restore less", limit, most)
 }
 
-func (s restorer) addRestoredStream(e RestoredStream) error {
+func (s *state) addRestoredStream(e RestoredStream) error {
 	source := &s.restore.last.RestoreSource
 	switch exists := cow.Has(s.catalog.streamNames, e.Name); {
 	case exists && source.Topic != "":
@@ -143,7 +144,7 @@ func (s restorer) addRestoredStream(e RestoredStream) error {
 	return nil
 }
 
-func (s restorer) addRestoredTopic(e *RestoredTopic, placed topicPlacement, changes []Change) ([]Change, error) {
+func (s *state) addRestoredTopic(e *RestoredTopic, placed topicPlacement, changes []Change) ([]Change, error) {
 	switch stream, ok := s.catalog.Stream(galgo.NamedID(e.Stream)); {
 	case e.First > 0:
 	case ok:
@@ -160,21 +161,21 @@ func (s restorer) addRestoredTopic(e *RestoredTopic, placed topicPlacement, chan
 	if t.Partitions != e.First || len(e.Epochs) > int(PartitionsMax-t.Partitions) {
 		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "%d partitions from %d on do not continue the %d of topic %q", len(e.Epochs), e.First, t.Partitions, t.Name)
 	}
-	if !placed.fits(s.state, len(e.Epochs)) {
+	if !placed.fits(s, len(e.Epochs)) {
 		return nil, errUnplaced
 	}
 	s.revision++
 	for _, t.OffsetEpoch = range e.Epochs { // A new partition gets the epoch of its topic.
 		changes = append(changes, s.catalog.addPartitions(&t, 1, s.timestamp, s.revision)...)
 	}
-	s.assignments.addPlaced(changes[len(changes)-len(e.Epochs):], placed)
+	s.addPlaced(changes[len(changes)-len(e.Epochs):], placed)
 	t.OffsetEpoch = e.OffsetEpoch
-	t.passLostEpochs(s.state, s.restore.last.Time, s.restore.last.Started)
+	t.passLostEpochs(s, s.restore.last.Time, s.restore.last.Started)
 	s.catalog.putTopic(&t)
 	return changes, nil
 }
 
-func (s restorer) createRestoredTopic(stream Stream, e *RestoredTopic) error {
+func (s *state) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 	source := &s.restore.last.RestoreSource
 	t := &Topic{Stream: stream.ID, ID: e.ID, Name: e.Name, CreatedAt: s.timestamp, CreatedOp: s.applied, NextConsumerGroup: e.NextConsumerGroup, Options: e.Options}
 	switch {
@@ -197,7 +198,7 @@ func (s restorer) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 }
 
 // restoringTopic returns a copy of a topic that is being restored.
-func (s restorer) restoringTopic(stream, name string) (Topic, bool) {
+func (s *state) restoringTopic(stream, name string) (Topic, bool) {
 	t, code := s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(name))
 	if code != galgo.CodeOK || !s.restore.has(t) {
 		return Topic{}, false
@@ -205,7 +206,7 @@ func (s restorer) restoringTopic(stream, name string) (Topic, bool) {
 	return *t, true
 }
 
-func (s restorer) addRestoredUser(e *RestoredUser) error {
+func (s *state) addRestoredUser(e *RestoredUser) error {
 	if cow.Has(s.users.names, e.Name) {
 		s.restore.last.UsersSkipped++
 		return nil
@@ -225,24 +226,22 @@ func (s restorer) addRestoredUser(e *RestoredUser) error {
 	return nil
 }
 
-func (s restorer) addRestoredPrincipal(c *PrincipalChange) error {
+func (s *state) addRestoredPrincipal(c *policy.PrincipalChange) error {
 	id, isUser := cow.Get(s.users.names, c.Name)
-	old, exists := cow.Get(s.principals.byName, c.Name)
-	kept := isUser && !cow.Has(s.restore.users, id) || exists && old.restore != s.restore.last.Number
+	kept := isUser && !cow.Has(s.restore.users, id) || s.principals.IsOlderThanRestore(c.Name, s.restore.last.Number)
 	if kept { // Without the denials, the restored ACLs would allow more than they did.
 		c = s.restore.noteDenials(c, s.principals.Principal(c.Name))
 	}
-	if code := s.principals.apply(c); code != galgo.CodeOK {
-		return exceeds(code, LimitACLsPerUser, ACLsMax)
+	if code := s.principals.Apply(c); code != galgo.CodeOK {
+		return exceeds(code, LimitACLsPerUser, policy.ACLsMax)
 	}
-	if p := *s.principals.Principal(c.Name); !p.isEmpty() && !kept {
-		p.restore = s.restore.last.Number
-		s.principals.put(&p)
+	if !kept {
+		s.principals.MarkRestored(c.Name, s.restore.last.Number)
 	}
 	return nil
 }
 
-func (s restorer) addRestoredToken(e *RestoredToken) error {
+func (s *state) addRestoredToken(e *RestoredToken) error {
 	old, ok := s.users.User(galgo.NamedID(e.User))
 	if !ok || !cow.Has(s.restore.users, old.ID) || cow.Has(s.users.tokens, keyOfToken(old.ID, e.Name)) || cow.Has(s.users.tokenHashes, string(e.Hash[:])) ||
 		s.users.isOrphaned(old.ID, e.Origin) {
@@ -262,7 +261,7 @@ func (s restorer) addRestoredToken(e *RestoredToken) error {
 }
 
 // addRestoredGroups updates the account of each coordinated group once, since that examines all its topics.
-func (s restorer) addRestoredGroups(groups []RestoredGroup) error {
+func (s *state) addRestoredGroups(groups []RestoredGroup) error {
 	subscribed := map[string]*RestoredGroup{}
 	for i := range groups {
 		e := &groups[i]
@@ -292,7 +291,7 @@ func (s restorer) addRestoredGroups(groups []RestoredGroup) error {
 	return nil
 }
 
-func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
+func (s *state) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 	g, exists := cow.Get(s.groups.records, t.key().group(e.ID))
 	if exists && (g.Name != e.Name || !g.KeepsOffsets() || g.Subscription.Origin != e.Origin) ||
 		!exists && (uint64(e.ID) >= t.NextConsumerGroup || cow.Has(s.groups.names, groupName(t.key(), e.Name))) {
@@ -326,9 +325,9 @@ func (s restorer) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 }
 
 // actorNamed returns the zero Actor if there is no such user.
-func (s restorer) actorNamed(name string) Actor {
+func (s *state) actorNamed(name string) schema.Actor {
 	if id, ok := cow.Get(s.users.names, name); ok {
 		return s.users.actorOf(id)
 	}
-	return Actor{}
+	return schema.Actor{}
 }

@@ -4,6 +4,8 @@ import (
 	"math"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/stored"
 )
 
 // RestoreURLMax limits RestoreSource.URL, in bytes.
@@ -46,19 +48,19 @@ type RestoreOp struct {
 
 // Encode returns the body. It shortens a long Reason.
 func (o RestoreOp) Encode() []byte {
-	b := appendUint64s([]byte{internalVersion, uint8(o.Step)}, o.Number, o.Token, o.Index)
-	return appendRestoreBatch(appendRestoreSource(appendReason(appendName(b, o.Node), o.Reason), &o.Source), &o.Batch)
+	b := stored.AppendUint64s([]byte{stored.BodyVersion, uint8(o.Step)}, o.Number, o.Token, o.Index)
+	return appendRestoreBatch(appendRestoreSource(appendReason(stored.AppendName(b, o.Node), o.Reason), &o.Source), &o.Batch)
 }
 
 // DecodeRestoreOp reads the body of schema.OperationRestore.
 func DecodeRestoreOp(body []byte) (RestoreOp, error) {
-	r := reader{part: "restore body", b: body}
-	r.version(internalVersion)
-	o := RestoreOp{RestoreStep(r.u8()), r.u64(), r.u64(), r.u64(), r.name(0, NameMax), r.reason(), r.restoreSource(), r.restoreBatch()}
+	r := stored.NewReader("restore body", body)
+	r.Version(stored.BodyVersion)
+	o := RestoreOp{RestoreStep(r.Uint8()), r.Uint64(), r.Uint64(), r.Uint64(), r.Name(0, NameMax), readReason(r), readRestoreSource(r), readRestoreBatch(r)}
 	if o.Step < RestoreBegin || o.Step > RestoreResumeRetention {
-		r.fail(ErrVersion, "step %d is unknown", o.Step)
+		r.Fail(stored.ErrVersion, "step %d is unknown", o.Step)
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
 // appendRestoreSource appends
@@ -69,22 +71,15 @@ func DecodeRestoreOp(body []byte) (RestoreOp, error) {
 //	 4+n  stream, topic, as_stream, as_topic: 1+n each
 //	   1  encrypted: 0 or 1
 func appendRestoreSource(b []byte, s *RestoreSource) []byte {
-	b = appendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
-	return appendBool(appendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic), s.Encrypted)
+	b = stored.AppendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
+	return stored.AppendBool(stored.AppendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic), s.Encrypted)
 }
 
-func (r *reader) restoreSource() RestoreSource {
+func readRestoreSource(r *stored.Reader) RestoreSource {
 	return RestoreSource{
-		URL: r.reason(), Series: r.u64(), Backup: r.u64(), Earlier: r.u64(), Until: r.u64(), Time: r.u64(), Topics: r.u64(), Partitions: r.u64(), Bytes: r.u64(),
-		Stream: r.name(0, NameMax), Topic: r.name(0, NameMax), AsStream: r.name(0, NameMax), AsTopic: r.name(0, NameMax), Encrypted: r.bool(),
+		URL: readReason(r), Series: r.Uint64(), Backup: r.Uint64(), Earlier: r.Uint64(), Until: r.Uint64(), Time: r.Uint64(), Topics: r.Uint64(), Partitions: r.Uint64(), Bytes: r.Uint64(),
+		Stream: r.Name(0, NameMax), Topic: r.Name(0, NameMax), AsStream: r.Name(0, NameMax), AsTopic: r.Name(0, NameMax), Encrypted: r.Bool(),
 	}
-}
-
-func appendNames(b []byte, names ...string) []byte {
-	for _, name := range names {
-		b = appendName(b, name)
-	}
-	return b
 }
 
 // appendRestoreBatch appends these lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
@@ -93,103 +88,103 @@ func appendNames(b []byte, names ...string) []byte {
 //	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at; from level 5 perhaps after a 0 and the origin
-//	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as appendCommittedOffset says)
+//	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as AppendCommittedOffset says)
 //	principals  as PrincipalChange; an empty list at the end has no count either
 //	configs     from level 5, as in the snapshot; the same
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
-	b = appendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return appendName(le.AppendUint32(b, e.ID), e.Name) })
-	b = appendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
-		b = le.AppendUint32(le.AppendUint32(appendNames(b, e.Stream, e.Name), e.ID), e.OffsetEpoch)
+	b = stored.AppendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return stored.AppendName(le.AppendUint32(b, e.ID), e.Name) })
+	b = stored.AppendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
+		b = le.AppendUint32(le.AppendUint32(stored.AppendNames(b, e.Stream, e.Name), e.ID), e.OffsetEpoch)
 		b = e.Options.AppendState(le.AppendUint64(b, e.NextConsumerGroup))
-		return appendList(le.AppendUint32(b, e.First), e.Epochs, le.AppendUint32)
+		return stored.AppendList(le.AppendUint32(b, e.First), e.Epochs, le.AppendUint32)
 	})
-	b = appendList(b, batch.Users, func(b []byte, e RestoredUser) []byte {
-		b = le.AppendUint64(appendName(le.AppendUint32(le.AppendUint32(b, e.ID), e.SpareID), e.Name), e.CreatedAt)
-		return appendPermissions(appendBool(appendHash(b, e.PasswordHash), e.Active), e.Permissions)
+	b = stored.AppendList(b, batch.Users, func(b []byte, e RestoredUser) []byte {
+		b = le.AppendUint64(stored.AppendName(le.AppendUint32(le.AppendUint32(b, e.ID), e.SpareID), e.Name), e.CreatedAt)
+		return appendPermissions(stored.AppendBool(appendHash(b, e.PasswordHash), e.Active), e.Permissions)
 	})
-	b = appendList(b, batch.Tokens, func(b []byte, e RestoredToken) []byte {
+	b = stored.AppendList(b, batch.Tokens, func(b []byte, e RestoredToken) []byte {
 		if e.Origin.Maker != MadeByUnknown {
 			b = e.Origin.append(append(b, 0)) // No name of a user is empty.
 		}
-		return le.AppendUint64(append(appendNames(b, e.User, e.Name), e.Hash[:]...), e.ExpiresAt)
+		return le.AppendUint64(append(stored.AppendNames(b, e.User, e.Name), e.Hash[:]...), e.ExpiresAt)
 	})
-	b = appendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
-		b = append(appendBool(le.AppendUint32(appendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
-		return appendList(appendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, appendCommittedOffset)
+	b = stored.AppendList(b, batch.Groups, func(b []byte, e RestoredGroup) []byte {
+		b = append(stored.AppendBool(le.AppendUint32(stored.AppendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
+		return stored.AppendList(stored.AppendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, stored.AppendCommittedOffset)
 	})
 	if len(batch.Principals)+len(batch.Configs) == 0 {
 		return b
 	}
-	b = appendList(b, batch.Principals, func(b []byte, c PrincipalChange) []byte { return c.Append(b) })
+	b = stored.AppendList(b, batch.Principals, func(b []byte, c policy.PrincipalChange) []byte { return c.Append(b) })
 	if len(batch.Configs) == 0 {
 		return b
 	}
-	return appendList(b, batch.Configs, appendConfigSet)
+	return stored.AppendList(b, batch.Configs, appendConfigSet)
 }
 
-func (r *reader) restoreBatch() RestoreBatch {
+func readRestoreBatch(r *stored.Reader) RestoreBatch {
 	b := RestoreBatch{
-		readList(r, RestoreBatchMax, 1, func() RestoredStream { return RestoredStream{r.below(StreamsMax), r.name(1, NameMax)} }),
-		readList(r, RestoreBatchMax, 1, r.restoredTopic),
-		readList(r, 1, 1, func() RestoredUser {
-			return RestoredUser{r.below(UsersMax), r.below(UsersMax + 1), r.name(1, NameMax), r.u64(), r.passwordHash(), r.bool(), r.permissions()}
+		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredStream { return RestoredStream{readBelow(r, StreamsMax), r.Name(1, NameMax)} }),
+		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredTopic { return readRestoredTopic(r) }),
+		stored.ReadList(r, 1, 1, func() RestoredUser {
+			return RestoredUser{readBelow(r, UsersMax), readBelow(r, UsersMax+1), r.Name(1, NameMax), r.Uint64(), readPasswordHash(r), r.Bool(), readPermissions(r)}
 		}),
-		readList(r, RestoreBatchMax, 1, r.restoredToken),
-		readList(r, RestoreBatchMax, 1, r.restoredGroup),
+		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredToken { return readRestoredToken(r) }),
+		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredGroup { return readRestoredGroup(r) }),
 		nil, nil,
 	}
-	if r.err == nil && r.off < len(r.b) {
-		if b.Principals = readList(r, 1, 1, func() PrincipalChange { return readPrincipalChange(r) }); b.Principals == nil && r.off == len(r.b) {
-			r.fail(ErrCorrupt, "the list of principals is empty")
+	if r.Err() == nil && r.Left() > 0 {
+		if b.Principals = stored.ReadList(r, 1, 1, func() policy.PrincipalChange { return policy.ReadPrincipalChange(r) }); b.Principals == nil && r.Left() == 0 {
+			r.Fail(stored.ErrCorrupt, "the list of principals is empty")
 		}
 	}
-	if r.err == nil && r.off < len(r.b) {
-		if b.Configs = readList(r, RestoreBatchMax, configSetSizeMin, func() ConfigSet { return readConfigSet(r) }); b.Configs == nil {
-			r.fail(ErrCorrupt, "the list of configs is empty")
+	if r.Err() == nil && r.Left() > 0 {
+		if b.Configs = stored.ReadList(r, RestoreBatchMax, configSetSizeMin, func() ConfigSet { return readConfigSet(r) }); b.Configs == nil {
+			r.Fail(stored.ErrCorrupt, "the list of configs is empty")
 		}
 	}
 	if b.partitions() > RestoreBatchMax {
-		r.fail(ErrCorrupt, "%d partitions, at most %d", b.partitions(), RestoreBatchMax)
+		r.Fail(stored.ErrCorrupt, "%d partitions, at most %d", b.partitions(), RestoreBatchMax)
 	}
 	return b
 }
 
-// below reads an id.
-func (r *reader) below(limit uint32) uint32 {
-	id := r.u32()
+// readBelow reads an id.
+func readBelow(r *stored.Reader, limit uint32) uint32 {
+	id := r.Uint32()
 	if id >= limit {
-		r.fail(ErrCorrupt, "id %d, at most %d", id, limit-1)
+		r.Fail(stored.ErrCorrupt, "id %d, at most %d", id, limit-1)
 	}
 	return id
 }
 
-func (r *reader) restoredTopic() RestoredTopic {
-	e := RestoredTopic{r.name(1, NameMax), r.name(1, NameMax), r.below(TopicsMax), r.u32(), r.u64(), r.topicOptions(), r.u32(), readList(r, RestoreBatchMax, 4, r.u32)}
+func readRestoredTopic(r *stored.Reader) RestoredTopic {
+	e := RestoredTopic{r.Name(1, NameMax), r.Name(1, NameMax), readBelow(r, TopicsMax), r.Uint32(), r.Uint64(), readTopicOptions(r), r.Uint32(), stored.ReadList(r, RestoreBatchMax, 4, r.Uint32)}
 	if e.NextConsumerGroup > ConsumerGroupsMax {
-		r.fail(ErrCorrupt, "the next consumer group id is %d, at most %d", e.NextConsumerGroup, uint64(ConsumerGroupsMax))
+		r.Fail(stored.ErrCorrupt, "the next consumer group id is %d, at most %d", e.NextConsumerGroup, uint64(ConsumerGroupsMax))
 	}
 	return e
 }
 
-func (r *reader) restoredToken() RestoredToken {
+func readRestoredToken(r *stored.Reader) RestoredToken {
 	var origin TokenOrigin
-	if ahead := *r; ahead.u8() == 0 {
-		r.u8()
+	if ahead := *r; ahead.Uint8() == 0 {
+		r.Uint8()
 		origin = readTokenOrigin(r)
 	}
-	e := RestoredToken{User: r.name(1, NameMax), Name: r.name(1, NameMax)}
-	copy(e.Hash[:], r.bytes(uint64(len(e.Hash))))
-	e.ExpiresAt, e.Origin = r.u64(), origin
+	e := RestoredToken{User: r.Name(1, NameMax), Name: r.Name(1, NameMax)}
+	copy(e.Hash[:], r.Bytes(uint64(len(e.Hash))))
+	e.ExpiresAt, e.Origin = r.Uint64(), origin
 	return e
 }
 
-func (r *reader) restoredGroup() RestoredGroup {
+func readRestoredGroup(r *stored.Reader) RestoredGroup {
 	e := RestoredGroup{
-		r.name(1, NameMax), r.name(1, NameMax), r.name(1, NameMax), r.u32(), r.bool(), Origin(r.u8()),
-		r.name(0, NameMax), r.name(0, NameMax), r.name(0, NameMax), r.committedOffsets(PartitionsMax),
+		r.Name(1, NameMax), r.Name(1, NameMax), r.Name(1, NameMax), r.Uint32(), r.Bool(), Origin(r.Uint8()),
+		r.Name(0, NameMax), r.Name(0, NameMax), r.Name(0, NameMax), readCommittedOffsets(r, PartitionsMax),
 	}
 	if e.Origin > OriginCoordinator || e.Origin == OriginExisting && len(e.Offsets) > 0 {
-		r.fail(ErrCorrupt, "consumer group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", e.Name, len(e.Offsets), e.Origin)
+		r.Fail(stored.ErrCorrupt, "consumer group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", e.Name, len(e.Offsets), e.Origin)
 	}
 	return e
 }
@@ -203,18 +198,18 @@ func (r *reader) restoredGroup() RestoredGroup {
 //	 4+n  delay, failure: 2+n each
 //	   n  source   see appendRestoreSource
 //	16+n  streams, users, topics, paused: a count as u32 and ascending u64 each; a topic is stream<<17 | id
-func appendRestore(s *state, b []byte) []byte {
+func (s *state) appendRestore(b []byte) []byte {
 	rt, r := &s.restore, &s.restore.last
-	b = appendUint64s(append(b, uint8(r.Phase)), r.Number, r.Token, r.Started, r.Ended, r.Batches, r.UsersSkipped)
-	b = appendRestoreSource(appendReason(appendReason(appendName(b, r.DelayedNode), r.Delay), r.Failure), &r.RestoreSource)
+	b = stored.AppendUint64s(append(b, uint8(r.Phase)), r.Number, r.Token, r.Started, r.Ended, r.Batches, r.UsersSkipped)
+	b = appendRestoreSource(appendReason(appendReason(stored.AppendName(b, r.DelayedNode), r.Delay), r.Failure), &r.RestoreSource)
 	return appendMarks(appendMarks(appendMarks(appendMarks(b, rt.streams), rt.users), rt.topics), rt.paused)
 }
 
-func decodeRestore(s *state, r *reader) {
+func (s *state) decodeRestore(r *stored.Reader) {
 	rt := &s.restore
 	rt.last = Restore{
-		Phase: RestorePhase(r.u8()), Number: r.u64(), Token: r.u64(), Started: r.u64(), Ended: r.u64(), Batches: r.u64(), UsersSkipped: r.u64(),
-		DelayedNode: r.name(0, NameMax), Delay: r.reason(), Failure: r.reason(), RestoreSource: r.restoreSource(),
+		Phase: RestorePhase(r.Uint8()), Number: r.Uint64(), Token: r.Uint64(), Started: r.Uint64(), Ended: r.Uint64(), Batches: r.Uint64(), UsersSkipped: r.Uint64(),
+		DelayedNode: r.Name(0, NameMax), Delay: readReason(r), Failure: readReason(r), RestoreSource: readRestoreSource(r),
 	}
 	isTopic := func(key topicKey) bool { return cow.Has(s.catalog.topics, key) }
 	readMarks(r, &rt.streams, func(id uint32) bool { return cow.Has(s.catalog.streams, id) })
@@ -223,7 +218,7 @@ func decodeRestore(s *state, r *reader) {
 	readMarks(r, &rt.paused, isTopic)
 	marks := cow.Len(rt.streams) + cow.Len(rt.users) + cow.Len(rt.topics)
 	if phase := rt.last.Phase; phase < RestoreCreating || phase > RestoreCancelled || marks > 0 && !rt.last.Running() {
-		r.fail(ErrCorrupt, "a restore in phase %d has %d unfinished objects: the phase is unknown or allows none", phase, marks)
+		r.Fail(stored.ErrCorrupt, "a restore in phase %d has %d unfinished objects: the phase is unknown or allows none", phase, marks)
 	}
 }
 
@@ -233,18 +228,18 @@ func decodeRestore(s *state, r *reader) {
 //	   4  count    each, ascending:
 //	   8    topic  stream<<17 | id, big endian
 //	   4    group  big endian
-func appendUnusedCopies(s *state, b []byte) []byte {
+func (s *state) appendUnusedCopies(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(cow.Len(s.groups.unused)))
 	cow.Each(s.groups.unused, func(key groupKey, _ struct{}) bool { b = append(b, key...); return true })
 	return b
 }
 
-func decodeUnusedCopies(s *state, r *reader) {
+func (s *state) decodeUnusedCopies(r *stored.Reader) {
 	var before groupKey
-	for range r.count(math.MaxUint32, groupKeySize) {
-		key := groupKey(r.bytes(groupKeySize))
+	for range r.Count(math.MaxUint32, groupKeySize) {
+		key := groupKey(r.Bytes(groupKeySize))
 		if key <= before || !cow.Has(s.groups.records, key) {
-			r.fail(ErrCorrupt, "the unused consumer group %x is missing or out of order", key)
+			r.Fail(stored.ErrCorrupt, "the unused consumer group %x is missing or out of order", key)
 			return
 		}
 		cow.Set(&s.groups.unused, key, struct{}{})
@@ -262,12 +257,12 @@ func appendMarks[K markKey](b []byte, marks cow.Map[K, struct{}]) []byte {
 	return b
 }
 
-func readMarks[K markKey](r *reader, marks *cow.Map[K, struct{}], exists func(K) bool) {
+func readMarks[K markKey](r *stored.Reader, marks *cow.Map[K, struct{}], exists func(K) bool) {
 	var before uint64
-	for i := range r.count(math.MaxUint32, 8) {
-		key := r.u64()
+	for i := range r.Count(math.MaxUint32, 8) {
+		key := r.Uint64()
 		if i > 0 && key <= before || uint64(K(key)) != key || !exists(K(key)) {
-			r.fail(ErrCorrupt, "the restore names object %d, which is missing or out of order", key)
+			r.Fail(stored.ErrCorrupt, "the restore names object %d, which is missing or out of order", key)
 			return
 		}
 		cow.Set(marks, K(key), struct{}{})

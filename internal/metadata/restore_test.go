@@ -29,7 +29,7 @@ func wholeRestore(t testing.TB, number uint64) []RestoreOp {
 			Topics: []RestoredTopic{rest}, Tokens: []RestoredToken{{User: "alice", Name: "ci", Hash: TokenHash{1}}},
 			Groups: []RestoredGroup{
 				{Stream: "shop", Topic: "orders", Name: "native", ID: 4},
-				{Stream: "shop", Topic: "orders", Name: "kafka", ID: 8, Origin: OriginCoordinator, Owner: "alice", Offsets: []CommittedOffset{{Partition: 1, Next: 42}}},
+				{Stream: "shop", Topic: "orders", Name: "kafka", ID: 8, Origin: OriginCoordinator, Owner: "alice", Offsets: []schema.CommittedOffset{{Partition: 1, Next: 42}}},
 			},
 		}},
 		{Step: RestoreImport, Number: number, Index: 2},

@@ -1,6 +1,9 @@
 package metadata
 
-import "galgo/internal/metadata/cow"
+import (
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
+)
 
 // A snapshot of version 5 has sections between the coordinated groups and the created ops, so that a feature which a
 // cluster does not use takes no space and needs no version of its own.
@@ -13,24 +16,32 @@ type section struct {
 	tag    uint8
 	used   func(*state) bool
 	append func(*state, []byte) []byte
-	decode func(*state, *reader)
+	decode func(*state, *stored.Reader)
 }
 
 var sections = []section{
 	{1, func(s *state) bool { return s.backups.used() }, (*state).appendBackups, (*state).decodeBackups},
-	{2, func(s *state) bool { return s.restore.last.Number > 0 }, appendRestore, decodeRestore},
-	{3, func(s *state) bool { return cow.Len(s.groups.unused) > 0 }, appendUnusedCopies, decodeUnusedCopies},
-	{4, func(s *state) bool { return s.assignments.used() }, appendMembership, decodeMembership},
-	{5, func(s *state) bool { return s.balance.used() }, appendBalanceSection, decodeBalanceSection},
-	{6, func(s *state) bool { return cow.Len(s.assignments.pinned) > 0 }, appendPins, decodePins},
-	{7, func(s *state) bool { return cow.Len(s.principals.byName) > 0 }, appendPrincipals, decodePrincipals},
-	{8, func(s *state) bool { return s.transactions.totalBytes() > 0 }, appendTransactions, decodeTransactions},
-	{10, func(s *state) bool { return s.users.loginsSize() > 0 }, appendLogins, decodeLogins},
-	{11, func(s *state) bool { return s.audit.used() }, appendAudit, decodeAudit},
-	{13, func(s *state) bool { return cow.Len(s.restore.denials) > 0 }, appendRestoredDenials, decodeRestoredDenials},
-	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, appendConsumerOwners, decodeConsumerOwners},
-	{15, func(s *state) bool { return s.coordinated.quota.sharesSize > 0 }, appendGroupShares, decodeGroupShares},
-	{16, func(s *state) bool { return s.configs.Len() > 0 }, appendConfigs, decodeConfigs},
+	{2, func(s *state) bool { return s.restore.last.Number > 0 }, (*state).appendRestore, (*state).decodeRestore},
+	{3, func(s *state) bool { return cow.Len(s.groups.unused) > 0 }, (*state).appendUnusedCopies, (*state).decodeUnusedCopies},
+	{4, func(s *state) bool { return s.topology.HasFounders() },
+		func(s *state, b []byte) []byte { return s.topology.AppendSection(b) },
+		func(s *state, r *stored.Reader) { s.topology.DecodeSection(&s.catalog, s.level, s.applied, r) }},
+	{5, func(s *state) bool { return s.balance.used() }, (*state).appendBalanceSection, (*state).decodeBalanceSection},
+	{6, func(s *state) bool { return s.topology.HasPins() },
+		func(s *state, b []byte) []byte { return s.topology.AppendPins(b) },
+		func(s *state, r *stored.Reader) { s.topology.DecodePins(&s.catalog, r) }},
+	{7, func(s *state) bool { return s.principals.Size(s.level) > 0 },
+		func(s *state, b []byte) []byte { return s.principals.AppendSection(b) },
+		func(s *state, r *stored.Reader) { s.principals.DecodeSection(r) }},
+	{8, func(s *state) bool { return s.transactions.Size() > 0 },
+		func(s *state, b []byte) []byte { return s.transactions.AppendSection(b) },
+		func(s *state, r *stored.Reader) { s.transactions.DecodeSection(s, r) }},
+	{10, func(s *state) bool { return s.users.loginsSize() > 0 }, (*state).appendLogins, (*state).decodeLogins},
+	{11, func(s *state) bool { return s.audit.used() }, (*state).appendAudit, (*state).decodeAudit},
+	{13, func(s *state) bool { return cow.Len(s.restore.denials) > 0 }, (*state).appendRestoredDenials, (*state).decodeRestoredDenials},
+	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, (*state).appendConsumerOwners, (*state).decodeConsumerOwners},
+	{15, func(s *state) bool { return s.coordinated.quota.sharesSize > 0 }, (*state).appendGroupShares, (*state).decodeGroupShares},
+	{16, func(s *state) bool { return s.configs.Len() > 0 }, (*state).appendConfigs, (*state).decodeConfigs},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.
@@ -56,23 +67,23 @@ func (s *state) encodeSections() []byte {
 	return b
 }
 
-func (s *state) decodeSections(r *reader) {
-	count, rest := r.u8(), sections
+func (s *state) decodeSections(r *stored.Reader) {
+	count, rest := r.Uint8(), sections
 	if count == 0 {
-		r.fail(ErrCorrupt, "a snapshot of version %d has no section", stateVersionSections)
+		r.Fail(stored.ErrCorrupt, "a snapshot of version %d has no section", stateVersionSections)
 	}
 	for range count {
-		tag := r.u8()
+		tag := r.Uint8()
 		for len(rest) > 0 && rest[0].tag != tag {
 			rest = rest[1:]
 		}
 		if len(rest) == 0 {
-			r.fail(ErrVersion, "section %d is unknown or out of order; start the version of galgo that wrote the snapshot", tag)
+			r.Fail(stored.ErrVersion, "section %d is unknown or out of order; start the version of galgo that wrote the snapshot", tag)
 			return
 		}
 		rest[0].decode(s, r)
 		if !rest[0].used(s) {
-			r.fail(ErrCorrupt, "section %d is empty", tag)
+			r.Fail(stored.ErrCorrupt, "section %d is empty", tag)
 		}
 		rest = rest[1:]
 	}

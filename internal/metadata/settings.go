@@ -4,10 +4,8 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/metadata/stored"
 )
-
-// internalVersion is the first byte of each body that galgo, not the client, has encoded.
-const internalVersion = 1
 
 // Bootstrap is the body of schema.OperationBootstrap.
 //
@@ -40,19 +38,19 @@ func (o Bootstrap) Encode() ([]byte, error) {
 	if err := o.Settings.Validate(); err != nil {
 		return nil, err
 	}
-	b := o.Settings.append([]byte{internalVersion})
-	b = appendName(b, o.Username)
+	b := o.Settings.append([]byte{stored.BodyVersion})
+	b = stored.AppendName(b, o.Username)
 	return appendHash(b, o.PasswordHash), nil
 }
 
 // DecodeBootstrap reads the body of schema.OperationBootstrap.
 func DecodeBootstrap(body []byte) (Bootstrap, error) {
-	r := reader{part: "bootstrap body", b: body}
-	r.version(internalVersion)
-	o := Bootstrap{Settings: r.settings()}
-	o.Username = r.name(UsernameMin, UsernameMax)
-	o.PasswordHash = r.passwordHash()
-	return o, r.end()
+	r := stored.NewReader("bootstrap body", body)
+	r.Version(stored.BodyVersion)
+	o := Bootstrap{Settings: readSettings(r)}
+	o.Username = r.Name(UsernameMin, UsernameMax)
+	o.PasswordHash = readPasswordHash(r)
+	return o, r.End()
 }
 
 // Configure is the body of schema.OperationConfigure.
@@ -70,15 +68,15 @@ func (o Configure) Encode() ([]byte, error) {
 	if err := o.Settings.Validate(); err != nil {
 		return nil, err
 	}
-	return o.Settings.append([]byte{internalVersion}), nil
+	return o.Settings.append([]byte{stored.BodyVersion}), nil
 }
 
 // DecodeConfigure reads the body of schema.OperationConfigure.
 func DecodeConfigure(body []byte) (Configure, error) {
-	r := reader{part: "configure body", b: body}
-	r.version(internalVersion)
-	o := Configure{Settings: r.settings()}
-	return o, r.end()
+	r := stored.NewReader("configure body", body)
+	r.Version(stored.BodyVersion)
+	o := Configure{Settings: readSettings(r)}
+	return o, r.End()
 }
 
 // Validate returns an error that names the setting out of its bounds.
@@ -96,10 +94,10 @@ func (s Settings) append(b []byte) []byte {
 	return le.AppendUint32(le.AppendUint32(b, s.ClientsMax), s.TokensMax)
 }
 
-func (r *reader) settings() Settings {
-	s := Settings{ClientsMax: r.u32(), TokensMax: r.u32()}
-	if err := s.Validate(); r.err == nil && err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+func readSettings(r *stored.Reader) Settings {
+	s := Settings{ClientsMax: r.Uint32(), TokensMax: r.Uint32()}
+	if err := s.Validate(); r.Err() == nil && err != nil {
+		r.Fail(stored.ErrCorrupt, "%v", err)
 	}
 	return s
 }
@@ -109,10 +107,10 @@ func appendHash(b []byte, hash string) []byte {
 	return append(le.AppendUint16(b, uint16(len(hash))), hash...)
 }
 
-func (r *reader) passwordHash() string {
-	n := r.u16()
-	if r.err == nil && (n < 1 || n > PasswordHashMax) {
-		r.fail(ErrCorrupt, "password hash has %d bytes, want 1..%d", n, PasswordHashMax)
+func readPasswordHash(r *stored.Reader) string {
+	n := r.Uint16()
+	if r.Err() == nil && (n < 1 || n > PasswordHashMax) {
+		r.Fail(stored.ErrCorrupt, "password hash has %d bytes, want 1..%d", n, PasswordHashMax)
 	}
-	return string(r.bytes(uint64(n)))
+	return string(r.Bytes(uint64(n)))
 }

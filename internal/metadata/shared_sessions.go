@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // A shared session may be on several connections and nodes at once, and outlives them. A client that knows its
@@ -105,7 +106,7 @@ type SessionReport struct {
 }
 
 func (o SessionReport) Encode() []byte {
-	b := le.AppendUint64(o.Home.append([]byte{internalVersion}), o.Expired)
+	b := le.AppendUint64(o.Home.append([]byte{stored.BodyVersion}), o.Expired)
 	for _, sessions := range [...][]uint64{o.Used, o.Unused} {
 		b = le.AppendUint32(b, uint32(len(sessions)))
 		for _, session := range sessions {
@@ -117,15 +118,15 @@ func (o SessionReport) Encode() []byte {
 
 // DecodeSessionReport reads the body of schema.OperationReportSessions.
 func DecodeSessionReport(body []byte) (SessionReport, error) {
-	r := reader{part: "session report body", b: body}
-	r.version(internalVersion)
-	o := SessionReport{Home: r.home(), Expired: r.u64()}
+	r := stored.NewReader("session report body", body)
+	r.Version(stored.BodyVersion)
+	o := SessionReport{Home: readHome(r), Expired: r.Uint64()}
 	for _, sessions := range [...]*[]uint64{&o.Used, &o.Unused} {
-		for range r.count(SessionsPerDeparture, 8) {
-			*sessions = append(*sessions, r.u64())
+		for range r.Count(SessionsPerDeparture, 8) {
+			*sessions = append(*sessions, r.Uint64())
 		}
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
 func (m *Machine) onReportSessions(in *Input) Output {
@@ -204,26 +205,26 @@ func (s *state) sharedOwnerships() iter.Seq2[*ConsumerGroup, uint32] {
 }
 
 // decodeShared reads the output of appendShared.
-func (s *state) decodeShared(r *reader) {
-	n, before := r.count(uint64(cow.Len(s.clients.records)), sharingSize), uint64(0)
-	if r.err == nil && (n == 0 || s.level < schema.Level3) {
-		r.fail(ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
+func (s *state) decodeShared(r *stored.Reader) {
+	n, before := r.Count(uint64(cow.Len(s.clients.records)), sharingSize), uint64(0)
+	if r.Err() == nil && (n == 0 || s.level < schema.Level3) {
+		r.Fail(stored.ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
 	}
 	for range n {
-		slot, expiresAt := r.u32(), uint64(0)
+		slot, expiresAt := r.Uint32(), uint64(0)
 		if slot&slotExpires != 0 && s.level >= schema.Level5 {
-			if slot, expiresAt = slot&^slotExpires, r.u64(); expiresAt == 0 {
-				r.fail(ErrCorrupt, "the shared session in slot %d lacks its expiry", slot)
+			if slot, expiresAt = slot&^slotExpires, r.Uint64(); expiresAt == 0 {
+				r.Fail(stored.ErrCorrupt, "the shared session in slot %d lacks its expiry", slot)
 			}
 		}
-		sharing := Sharing{Secret: r.secret(), Token: r.u64(), DetachedAt: r.u64(), ExpiresAt: expiresAt}
+		sharing := Sharing{Secret: readSecret(r), Token: r.Uint64(), DetachedAt: r.Uint64(), ExpiresAt: expiresAt}
 		old, ok := cow.Get(s.clients.records, slot)
-		if r.err != nil {
+		if r.Err() != nil {
 			return
 		}
 		if !ok || old.Epoch <= before || old.Epoch != old.Born || sharing.Token >= old.Epoch ||
 			old.Detached != (sharing.DetachedAt != 0) || sharing.DetachedAt > s.applied {
-			r.fail(ErrCorrupt, "the shared session in slot %d does not exist, is out of order, or has inconsistent ops", slot)
+			r.Fail(stored.ErrCorrupt, "the shared session in slot %d does not exist, is out of order, or has inconsistent ops", slot)
 			return
 		}
 		c := *old
@@ -231,18 +232,18 @@ func (s *state) decodeShared(r *reader) {
 		s.clients.put(&c)
 	}
 	for g, partition := range s.sharedOwnerships() {
-		epoch := r.u64()
-		if r.err == nil && epoch > g.Generation {
-			r.fail(ErrCorrupt, "partition %d of consumer group %q has owner epoch %d in generation %d", partition, g.Name, epoch, g.Generation)
+		epoch := r.Uint64()
+		if r.Err() == nil && epoch > g.Generation {
+			r.Fail(stored.ErrCorrupt, "partition %d of consumer group %q has owner epoch %d in generation %d", partition, g.Name, epoch, g.Generation)
 		}
 		g.ownerEpochs[partition] = epoch
 	}
 }
 
-func (r *reader) secret() (h SecretHash) {
-	copy(h[:], r.bytes(uint64(len(h))))
-	if r.err == nil && h == (SecretHash{}) {
-		r.fail(ErrCorrupt, "the hash of a session's secret is zero")
+func readSecret(r *stored.Reader) (h SecretHash) {
+	copy(h[:], r.Bytes(uint64(len(h))))
+	if r.Err() == nil && h == (SecretHash{}) {
+		r.Fail(stored.ErrCorrupt, "the hash of a session's secret is zero")
 	}
 	return h
 }

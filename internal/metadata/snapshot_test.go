@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // goldenRig has at least one of everything that a snapshot can hold, in each of its forms.
@@ -148,25 +149,25 @@ func TestSnapshotCutShort(t *testing.T) {
 		}
 	}
 	for n := range clients {
-		if _, err := Decode(state, clients[:n]); !errors.Is(err, ErrTruncated) {
-			t.Fatalf("%d of %d bytes of the client table: %v, want %v", n, len(clients), err, ErrTruncated)
+		if _, err := Decode(state, clients[:n]); !errors.Is(err, stored.ErrTruncated) {
+			t.Fatalf("%d of %d bytes of the client table: %v, want %v", n, len(clients), err, stored.ErrTruncated)
 		}
 	}
-	if _, err := Decode(append(slices.Clone(state), 0), clients); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(append(slices.Clone(state), 0), clients); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("a byte behind the state: %v", err)
 	}
-	if _, err := Decode(state, append(slices.Clone(clients), 0)); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(state, append(slices.Clone(clients), 0)); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("a byte behind the client table: %v", err)
 	}
 }
 
 func TestSnapshotOfAnotherVersion(t *testing.T) {
 	state, clients := golden(t, "state.v1.hex"), golden(t, "clients.v1.hex")
-	if _, err := Decode([]byte{9}, clients); !errors.Is(err, ErrVersion) {
-		t.Errorf("state of version 9: %v, want %v before anything else is looked at", err, ErrVersion)
+	if _, err := Decode([]byte{9}, clients); !errors.Is(err, stored.ErrVersion) {
+		t.Errorf("state of version 9: %v, want %v before anything else is looked at", err, stored.ErrVersion)
 	}
-	if _, err := Decode(state, []byte{0, 1, 2}); !errors.Is(err, ErrVersion) {
-		t.Errorf("client table of version 0: %v, want %v", err, ErrVersion)
+	if _, err := Decode(state, []byte{0, 1, 2}); !errors.Is(err, stored.ErrVersion) {
+		t.Errorf("client table of version 0: %v, want %v", err, stored.ErrVersion)
 	}
 }
 
@@ -193,14 +194,14 @@ func TestClientTableRefusals(t *testing.T) {
 	}{
 		{"slot past the largest table", func(c *Client) { c.Slot = ClientsMax }, ErrSlotRange},
 		{"slot taken", func(c *Client) { c.Slot = 1 }, ErrDuplicateSlot},
-		{"slots not sorted", func(c *Client) { c.Slot = 9 }, ErrCorrupt},
+		{"slots not sorted", func(c *Client) { c.Slot = 9 }, stored.ErrCorrupt},
 		{"client id taken", func(c *Client) { c.ID = clientID(2) }, ErrDuplicateClient},
-		{"client id zero", func(c *Client) { c.ID = clientID(0) }, ErrCorrupt},
-		{"epoch zero", func(c *Client) { c.Epoch = 0 }, ErrCorrupt},
-		{"epoch above the last commit", func(c *Client) { c.Epoch = 99 }, ErrCorrupt},
-		{"commit above the state", func(c *Client) { c.LatestCommit = 99; c.Replies[4].Op = 99 }, ErrCorrupt},
-		{"user who is not there", func(c *Client) { c.User = 9 }, ErrCorrupt},
-		{"user who is younger", func(c *Client) { c.User = 3 }, ErrCorrupt},
+		{"client id zero", func(c *Client) { c.ID = clientID(0) }, stored.ErrCorrupt},
+		{"epoch zero", func(c *Client) { c.Epoch = 0 }, stored.ErrCorrupt},
+		{"epoch above the last commit", func(c *Client) { c.Epoch = 99 }, stored.ErrCorrupt},
+		{"commit above the state", func(c *Client) { c.LatestCommit = 99; c.Replies[4].Op = 99 }, stored.ErrCorrupt},
+		{"user who is not there", func(c *Client) { c.User = 9 }, stored.ErrCorrupt},
+		{"user who is younger", func(c *Client) { c.User = 3 }, stored.ErrCorrupt},
 		{"no reply", func(c *Client) { c.Replies = nil }, ErrReply},
 		{"six replies", func(c *Client) { c.Replies = append(c.Replies, c.Replies[0]) }, ErrReply},
 		{"ops not sorted", func(c *Client) { c.Replies[0].Op = 50 }, ErrReply},
@@ -231,11 +232,11 @@ func TestTableLargerThanTheSetting(t *testing.T) {
 	clients := r.m.View().EncodeClients()
 	b := golden(t, "state.v1.hex")
 	le.PutUint32(b[34:], 1) // below the least
-	if _, err := Decode(b, clients); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(b, clients); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("a setting out of its bounds: %v", err)
 	}
 	le.PutUint32(clients[1:], 5)
-	if _, err := Decode(golden(t, "state.v1.hex"), clients); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(golden(t, "state.v1.hex"), clients); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("five sessions in a table of four: %v", err)
 	}
 }
@@ -318,12 +319,12 @@ func TestStateRefusals(t *testing.T) {
 func TestHugeCountsAreRefused(t *testing.T) {
 	state := golden(t, "state.v1.hex")
 	le.PutUint32(state[42:], UsersMax)
-	if _, err := Decode(state, nil); !errors.Is(err, ErrTruncated) {
+	if _, err := Decode(state, nil); !errors.Is(err, stored.ErrTruncated) {
 		t.Errorf("2^20 users in %d bytes: %v", len(state), err)
 	}
 	clients := golden(t, "clients.v1.hex")
 	le.PutUint32(clients[1:], 1<<31)
-	if _, err := Decode(golden(t, "state.v1.hex"), clients); !errors.Is(err, ErrCorrupt) {
+	if _, err := Decode(golden(t, "state.v1.hex"), clients); !errors.Is(err, stored.ErrCorrupt) {
 		t.Errorf("2^31 clients in %d bytes: %v", len(clients), err)
 	}
 }

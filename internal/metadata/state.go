@@ -2,7 +2,10 @@ package metadata
 
 import (
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
+	"galgo/internal/metadata/txn"
 )
 
 // state is the result of applying the metadata log. Its tables are copy-on-write B-trees of
@@ -24,7 +27,7 @@ type state struct {
 	revision uint64
 
 	users       userTable
-	principals  principalTable
+	principals  policy.Table
 	clients     clientTable
 	catalog     catalog
 	groups      groupTable
@@ -32,22 +35,24 @@ type state struct {
 	consumers   consumerOwners
 	configs     ConfigTable
 
-	transactions transactionTable
+	transactions txn.Table
 
 	backups Backups
 	restore restoreTable
 	audit   auditTable
 
-	nodes       nodeTable
-	assignments assignmentTable
-	balance     Balance
+	topology topology.Table
+	balance  Balance
+
+	// origin is that of the op which is being applied, or of the requests for which a view is. It is not stored.
+	origin RequestOrigin
 }
 
 func newState() state {
 	return state{
 		level:       schema.Level2,
 		users:       newUserTable(),
-		principals:  newPrincipalTable(),
+		principals:  policy.New(),
 		clients:     newClientTable(),
 		catalog:     newCatalog(),
 		groups:      newGroupTable(),
@@ -56,28 +61,26 @@ func newState() state {
 		configs:     ConfigTable{newTable[string, *ConfigSet](), cow.New[uint64, int]()},
 		restore:     newRestoreTable(),
 		audit:       newAuditTable(),
-		nodes:       newNodeTable(),
-		assignments: newAssignmentTable(),
+		topology:    topology.New(),
 
-		transactions: newTransactionTable(),
+		transactions: txn.New(),
 	}
 }
 
 func (s *state) copied() state {
 	c := *s
 	c.users = s.users.copied()
-	c.principals = s.principals.copied()
+	c.principals = s.principals.Clone()
 	c.clients = s.clients.copied()
 	c.catalog = s.catalog.copied()
 	c.groups = s.groups.copied()
 	c.coordinated = s.coordinated.copied()
 	c.consumers = s.consumers.copied()
 	c.configs = ConfigTable{cow.Clone(s.configs.sets), cow.Clone(s.configs.owned)}
-	c.transactions = s.transactions.copied()
+	c.transactions = s.transactions.Clone()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()
-	c.nodes = s.nodes.copied()
-	c.assignments = s.assignments.copied()
+	c.topology = s.topology.Clone()
 	return c
 }
 

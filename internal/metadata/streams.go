@@ -15,7 +15,7 @@ import (
 func (m *Machine) createStream(c call, req schema.CreateStreamRequest) result {
 	s := &m.s
 	switch {
-	case !authorizerOf(s).mayCreateStream(c.user, req.Name):
+	case !s.authorizer().mayCreateStream(c.user, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case cow.Has(s.catalog.streamNames, req.Name):
 		return rejected(galgo.CodeStreamNameAlreadyExists)
@@ -33,7 +33,7 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).mayRenameStream(c.user, old, req.Name) {
+	if !s.authorizer().mayRenameStream(c.user, old, req.Name) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(old) {
@@ -57,13 +57,13 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).mayManageStream(c.user, stream, RuleDeleteTopic) {
+	if !s.authorizer().mayManageStream(c.user, stream, RuleDeleteTopic) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	return result{changes: dropStream(s, stream)}
+	return result{changes: s.dropStream(stream)}
 }
 
-func dropStream(s *state, stream *Stream) (changes []Change) {
+func (s *state) dropStream(stream *Stream) (changes []Change) {
 	for _, t := range slices.Collect(s.catalog.Topics(stream)) {
 		changes = s.removeTopic(t, changes)
 	}
@@ -80,7 +80,7 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	if !ok {
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
-	if !authorizerOf(s).mayManageStream(c.user, stream, RuleDeleteTopic) {
+	if !s.authorizer().mayManageStream(c.user, stream, RuleDeleteTopic) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.touches(stream) {
@@ -116,7 +116,7 @@ func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 	s.restore.forgetTopic(t)
 	earlier := len(changes)
 	changes = s.catalog.removeTopic(t, changes)
-	s.assignments.dropRemoved(changes[earlier:])
+	s.dropRemoved(changes[earlier:])
 	return changes
 }
 

@@ -2,12 +2,15 @@ package metadata
 
 import (
 	"cmp"
+	"encoding/binary"
 
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 )
+
+var le = binary.LittleEndian
 
 // record is a value of the state that is written to snapshots.
 type record interface {
@@ -24,7 +27,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 // size returns the length in bytes of the state as EncodeState encodes it.
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
-		groupKeySize*cow.Len(s.groups.unused) + membershipSize(s) + s.balance.sectionSize() + principalsSize(s) + transactionsSize(s) +
+		groupKeySize*cow.Len(s.groups.unused) + s.topology.Size() + s.balance.sectionSize() + s.principals.Size(s.level) + s.transactions.Size() +
 		listSectionSize(s.configs.sets.Bytes) + s.audit.sectionSize() + s.consumers.size()
 }
 

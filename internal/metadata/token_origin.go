@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // TokenMaker is the kind of credential that has made an access token. The numbers are stored.
@@ -38,14 +39,14 @@ func (o TokenOrigin) append(b []byte) []byte {
 	return b
 }
 
-func readTokenOrigin(r *reader) TokenOrigin {
-	o := TokenOrigin{Maker: TokenMaker(r.u8()), ExpiresAt: r.u64()}
+func readTokenOrigin(r *stored.Reader) TokenOrigin {
+	o := TokenOrigin{Maker: TokenMaker(r.Uint8()), ExpiresAt: r.Uint64()}
 	switch o.Maker {
 	case MadeByToken:
-		copy(o.Parent[:], r.bytes(uint64(len(o.Parent))))
+		copy(o.Parent[:], r.Bytes(uint64(len(o.Parent))))
 	case MadeByAdministrator, MadeByLogin:
 	default:
-		r.fail(ErrCorrupt, "a token has the unknown maker %d", o.Maker)
+		r.Fail(stored.ErrCorrupt, "a token has the unknown maker %d", o.Maker)
 	}
 	return o
 }
@@ -137,7 +138,7 @@ func (ut *userTable) promoteSuccessor(u *User, old *Token, by uint64) {
 }
 
 // withdrawPassword is setPassword for a password that others may know. The tokens that logins have made end with it.
-func withdrawPassword(s *state, c call, u *User, hash string) result {
+func (s *state) withdrawPassword(c call, u *User, hash string) result {
 	s.users.withdrawTokens(u, func(t *Token) bool { return t.Origin.Maker == MadeByLogin })
 	u, _ = s.users.User(galgo.NumericID(u.ID))
 	return s.setPassword(c, *u, hash)

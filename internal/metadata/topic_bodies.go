@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // newTopic is the body of CreateTopicWithAssignments in the log: the client's CreateTopic, with all
@@ -25,33 +26,33 @@ type newTopic struct {
 }
 
 func (n newTopic) encode() []byte {
-	b := le.AppendUint32([]byte{internalVersion}, n.Partitions)
-	b = appendName(b, n.Name)
+	b := le.AppendUint32([]byte{stored.BodyVersion}, n.Partitions)
+	b = stored.AppendName(b, n.Name)
 	b = schema.StreamRequest{Stream: n.Stream}.Append(b)
 	return n.Nodes.append(n.Options.AppendState(b))
 }
 
 func decodeNewTopic(body []byte) (newTopic, error) {
-	r := reader{part: "create topic body", b: body}
-	r.version(internalVersion)
-	n := newTopic{Partitions: r.u32()}
-	n.Name = r.name(1, NameMax)
-	n.Stream = r.identifier()
-	n.Options = r.topicOptions()
-	n.Nodes = readRequestedNodes(&r, n.Partitions)
-	return n, r.end()
+	r := stored.NewReader("create topic body", body)
+	r.Version(stored.BodyVersion)
+	n := newTopic{Partitions: r.Uint32()}
+	n.Name = r.Name(1, NameMax)
+	n.Stream = readIdentifier(r)
+	n.Options = readTopicOptions(r)
+	n.Nodes = readRequestedNodes(r, n.Partitions)
+	return n, r.End()
 }
 
-// identifier reads an identifier in the encoding of the client protocol.
-func (r *reader) identifier() galgo.Identifier {
-	if r.err != nil {
+// readIdentifier reads an identifier in the encoding of the client protocol.
+func readIdentifier(r *stored.Reader) galgo.Identifier {
+	if r.Err() != nil {
 		return galgo.Identifier{}
 	}
-	req, err := schema.DecodeStreamRequest(r.b[r.off:])
+	req, err := schema.DecodeStreamRequest(r.Peek())
 	if err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+		r.Fail(stored.ErrCorrupt, "%v", err)
 		return galgo.Identifier{}
 	}
-	r.off += len(req.Append(nil))
+	r.Bytes(uint64(len(req.Append(nil))))
 	return req.Stream
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // TopicDeletion is the body of schema.OperationDeleteTopicByID. Names and numbers of topics are reused, so it also has the
@@ -19,14 +20,14 @@ type TopicDeletion struct {
 }
 
 func (d TopicDeletion) Append(b []byte) []byte {
-	return le.AppendUint64(le.AppendUint32(le.AppendUint32(append(b, internalVersion), d.Stream), d.Topic), d.CreatedAt)
+	return le.AppendUint64(le.AppendUint32(le.AppendUint32(append(b, stored.BodyVersion), d.Stream), d.Topic), d.CreatedAt)
 }
 
 func decodeTopicDeletion(body []byte) (TopicDeletion, error) {
-	r := reader{part: "delete topic body", b: body}
-	r.version(internalVersion)
-	d := TopicDeletion{r.u32(), r.u32(), r.u64()}
-	return d, r.end()
+	r := stored.NewReader("delete topic body", body)
+	r.Version(stored.BodyVersion)
+	d := TopicDeletion{r.Uint32(), r.Uint32(), r.Uint64()}
+	return d, r.End()
 }
 
 func (v *View) admitTopicDeletion(d TopicDeletion) ([]byte, error) {

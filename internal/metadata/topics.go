@@ -15,7 +15,7 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 		return rejected(galgo.CodeStreamIDNotFound)
 	}
 	switch {
-	case !authorizerOf(s).mayCreateTopic(c.user, owner.Name, req.Name):
+	case !s.authorizer().mayCreateTopic(c.user, owner.Name, req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case cow.Has(s.catalog.topicNames, topicName(owner.ID, req.Name)):
 		return rejected(galgo.CodeTopicNameAlreadyExists)
@@ -37,7 +37,7 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 	s.catalog.putStream(&stream)
 	s.revision++
 	changes := s.catalog.addPartitions(t, req.Partitions, c.timestamp, s.revision)
-	s.assignments.addPlaced(changes, c.placement.of(0))
+	s.addPlaced(changes, c.placement.of(0))
 	s.catalog.putTopic(t)
 	return result{payload: TopicInfo(t).Append(nil), partitions: t.Partitions, changes: changes}
 }
@@ -55,7 +55,7 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if a := authorizerOf(s); !a.allows(c.user, RuleConfigureTopic, old.Stream, old.ID) || name != nil && *name != old.Name && !a.mayRenameTopic(c.user, old, *name) {
+	if a := s.authorizer(); !a.allows(c.user, RuleConfigureTopic, old.Stream, old.ID) || name != nil && *name != old.Name && !a.mayRenameTopic(c.user, old, *name) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(old) {
@@ -85,13 +85,13 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) && !authorizerOf(s).mayDeleteAnyTopic(c.user) {
+	if !s.authorizer().allows(c.user, RuleDeleteTopic, t.Stream, t.ID) && !s.authorizer().mayDeleteAnyTopic(c.user) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	return result{changes: dropTopic(s, t, nil)}
+	return result{changes: s.dropTopic(t, nil)}
 }
 
-func dropTopic(s *state, t *Topic, changes []Change) []Change {
+func (s *state) dropTopic(t *Topic, changes []Change) []Change {
 	owner, _ := cow.Get(s.catalog.streams, t.Stream)
 	stream := *owner
 	stream.Topics--
@@ -108,7 +108,7 @@ func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
+	if !s.authorizer().allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(t) {

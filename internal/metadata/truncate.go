@@ -4,6 +4,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // Truncation is the body of TruncatePartition: the client's DeleteSegments, and the segments that
@@ -34,9 +35,10 @@ func decodeTruncation(body []byte) (Truncation, error) {
 	if err != nil {
 		return Truncation{}, err
 	}
-	r := reader{part: "truncation body", b: body, off: len(req.Append(nil))}
-	t := Truncation{DeleteSegmentsRequest: req, Group: r.u64(), Generation: r.u64(), Below: r.u64(), Until: r.u64()}
-	return t, r.end()
+	r := stored.NewReader("truncation body", body)
+	r.Bytes(uint64(len(req.Append(nil)))) // the request
+	t := Truncation{DeleteSegmentsRequest: req, Group: r.Uint64(), Generation: r.Uint64(), Below: r.Uint64(), Until: r.Uint64()}
+	return t, r.End()
 }
 
 // truncatePartition records that the oldest segments of a partition are deleted. Both bounds only grow,
@@ -47,7 +49,7 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	if code != galgo.CodeOK {
 		return rejected(code)
 	}
-	if !authorizerOf(s).allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
+	if !s.authorizer().allows(c.user, RuleDeleteTopic, t.Stream, t.ID) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	if s.restore.has(t) {

@@ -9,16 +9,12 @@ import (
 // the first result from the client table.
 func (v *View) admitUpdateResource(req schema.UpdateResourceRequest) ([]byte, error) {
 	if v.s.level < schema.Level3 {
-		return nil, needsLevel3(schema.OperationUpdateResource.String())
+		return nil, schema.NeedsLevel3(schema.OperationUpdateResource.String())
 	}
 	if err := req.Check(); err != nil {
 		return nil, withCode(err)
 	}
 	return canonical(req)
-}
-
-func needsLevel3(what string) error {
-	return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs a cluster at level %d; galgo cluster status shows what holds the level back", what, schema.Level3)
 }
 
 // updateResource passes an update to the handler of its kind of resource.

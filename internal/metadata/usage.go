@@ -3,7 +3,9 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 )
 
 // The names of the metadata's limits in metrics and log messages.
@@ -46,6 +48,7 @@ func (v *View) Limits() []Limit {
 	if s.level < schema.Level3 { // all users share a number of groups
 		quota.Used, quota.Max = uint64(cow.Len(s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
+	charged, chargedMax := v.MostTransactionBytes()
 	return []Limit{
 		{LimitStreams, uint64(cow.Len(s.catalog.streams)), StreamsMax},
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
@@ -54,17 +57,19 @@ func (v *View) Limits() []Limit {
 		{LimitSessions, uint64(s.clients.alive()), uint64(s.settings.ClientsMax)},
 		{LimitStateBytes, uint64(s.size()), StateMax},
 		quota,
-		{LimitNodes, uint64(cow.Len(s.nodes.byID)), NodesMax},
-		{LimitACLsPerUser, uint64(s.principals.mostACLs()), ACLsMax},
-		{LimitQuotasPerUser, uint64(s.principals.mostQuotas()), QuotasMax},
-		s.transactions.highestCharge(),
+		{LimitNodes, uint64(v.CountNodes()), topology.NodesMax},
+		{LimitACLsPerUser, uint64(s.principals.MostACLs()), policy.ACLsMax},
+		{LimitQuotasPerUser, uint64(s.principals.MostQuotas()), policy.QuotasMax},
+		{LimitTransactionBytes, uint64(charged), uint64(chargedMax)},
 		{LimitLogoutsPerUser, uint64(s.users.logouts.highestCount(s.timestamp)), LogoutsMax},
 		{LimitConsumersPerUser, uint64(s.consumers.highestCount()), ConsumersPerUserMax},
 	}
 }
 
 // IsFull reports whether the state is so close to StateMax that a request may be rejected.
-func (v *View) IsFull() bool { return v.s.size() >= StateMax-growthMax }
+func (v *View) IsFull() bool { return v.s.IsFull() }
+
+func (s *state) IsFull() bool { return s.size() >= StateMax-growthMax }
 
 // TopicsMax returns the topic limit of a stream at the current feature level.
 func (v *View) TopicsMax() uint32 { return v.s.limits().topics }

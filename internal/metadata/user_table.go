@@ -6,6 +6,8 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // userTable holds the users by id, with their personal access tokens and logouts.
@@ -107,14 +109,14 @@ func (ut *userTable) User(id galgo.Identifier) (*User, bool) {
 }
 
 // actorOf returns the Actor of a user, or the zero Actor if there is no such user.
-func (ut *userTable) actorOf(user uint32) Actor {
+func (ut *userTable) actorOf(user uint32) schema.Actor {
 	if u, ok := cow.Get(ut.records, user); ok {
 		return u.Actor()
 	}
-	return Actor{}
+	return schema.Actor{}
 }
 
-func (ut *userTable) exists(who Actor) bool {
+func (ut *userTable) exists(who schema.Actor) bool {
 	if who.User == RootUser {
 		return true
 	}
@@ -123,7 +125,7 @@ func (ut *userTable) exists(who Actor) bool {
 }
 
 // isDeleted tells a user who is gone from one who is only inactive.
-func (ut *userTable) isDeleted(who Actor) bool {
+func (ut *userTable) isDeleted(who schema.Actor) bool {
 	u, ok := cow.Get(ut.records, who.User)
 	return who.User != RootUser && (!ok || u.Born != who.Born)
 }
@@ -131,7 +133,7 @@ func (ut *userTable) isDeleted(who Actor) bool {
 // Holds reports whether a session is still valid: its user exists and is active, and no password
 // change or deactivation has ended it. Root's sessions are valid even if this node has not applied
 // the Bootstrap yet.
-func (ut *userTable) Holds(who Actor, session uint64) bool {
+func (ut *userTable) Holds(who schema.Actor, session uint64) bool {
 	u, ok := cow.Get(ut.records, who.User)
 	if !ok {
 		return who.User == RootUser
@@ -211,7 +213,7 @@ func (ut *userTable) revokeToken(t *Token) {
 func (ut *userTable) appendTokens(b []byte, u *User) []byte {
 	b = le.AppendUint32(b, u.Tokens)
 	for t := range ut.Tokens(u) {
-		b = appendName(b, t.Name)
+		b = stored.AppendName(b, t.Name)
 		b = append(b, t.Hash[:]...)
 		b = le.AppendUint64(b, t.Op)
 		b = le.AppendUint64(b, t.ExpiresAt)
@@ -219,23 +221,23 @@ func (ut *userTable) appendTokens(b []byte, u *User) []byte {
 	return b
 }
 
-func (ut *userTable) decodeTokens(r *reader, u *User, applied uint64) {
-	u.Tokens = r.count(TokensMax, tokenSizeMin)
+func (ut *userTable) decodeTokens(r *stored.Reader, u *User, applied uint64) {
+	u.Tokens = r.Count(TokensMax, tokenSizeMin)
 	var before string
 	for i := range u.Tokens {
-		t := &Token{User: u.ID, Name: r.name(1, NameMax)}
-		copy(t.Hash[:], r.bytes(uint64(len(t.Hash))))
-		t.Op, t.ExpiresAt = r.u64(), r.u64()
+		t := &Token{User: u.ID, Name: r.Name(1, NameMax)}
+		copy(t.Hash[:], r.Bytes(uint64(len(t.Hash))))
+		t.Op, t.ExpiresAt = r.Uint64(), r.Uint64()
 		_, known := ut.TokenWithHash(t.Hash)
 		switch {
-		case r.err != nil:
+		case r.Err() != nil:
 			return
 		case i > 0 && t.Name <= before:
-			r.fail(ErrCorrupt, "tokens are out of order: token %q follows %q", t.Name, before)
+			r.Fail(stored.ErrCorrupt, "tokens are out of order: token %q follows %q", t.Name, before)
 		case known:
-			r.fail(ErrCorrupt, "token %q of user %d has the hash of another token", t.Name, u.ID)
+			r.Fail(stored.ErrCorrupt, "token %q of user %d has the hash of another token", t.Name, u.ID)
 		case t.Op <= u.Born || t.Op > applied:
-			r.fail(ErrCorrupt, "token %q has inconsistent ops: created at op %d, its user at op %d, last applied op %d", t.Name, t.Op, u.Born, applied)
+			r.Fail(stored.ErrCorrupt, "token %q has inconsistent ops: created at op %d, its user at op %d, last applied op %d", t.Name, t.Op, u.Born, applied)
 		}
 		ut.putToken(t)
 		before = t.Name

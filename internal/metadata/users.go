@@ -14,7 +14,7 @@ import (
 func (m *Machine) createUser(c call, req NewUser) result {
 	s := &m.s
 	switch {
-	case !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
+	case !s.authorizer().allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case req.Refusal != galgo.CodeOK:
 		return outdated() // the permission was granted after the broker's check
@@ -22,7 +22,7 @@ func (m *Machine) createUser(c call, req NewUser) result {
 		return rejected(galgo.CodeInvalidUsername)
 	case cow.Has(s.users.names, req.Username):
 		return rejected(galgo.CodeUserAlreadyExists)
-	case req.FirstLogin && !awaitsFirstLogin(s, req.Username):
+	case req.FirstLogin && !s.awaitsFirstLogin(req.Username):
 		return rejected(galgo.CodeResourceNotFound)
 	case cow.Len(s.users.records) >= UsersMax:
 		return rejected(galgo.CodeUsersLimitReached)
@@ -65,7 +65,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	if u.ID == RootUser && !u.Active {
 		return rejected(galgo.CodeInvalidUserStatus)
 	}
-	if code := s.principals.rename(old.Name, u.Name); code != galgo.CodeOK {
+	if code := s.principals.Rename(old.Name, u.Name); code != galgo.CodeOK {
 		return rejected(code)
 	}
 	var ended []galgo.ClientID
@@ -87,11 +87,11 @@ func (m *Machine) deleteUser(c call, req schema.UserRequest) result {
 	case u.ID == RootUser:
 		return rejected(galgo.CodeCannotDeleteUser)
 	}
-	s.principals.remove(u.Name)
-	return result{ended: removeUser(s, u)}
+	s.principals.Remove(u.Name)
+	return result{ended: s.removeUser(u)}
 }
 
-func removeUser(s *state, u *User) (ended []galgo.ClientID) {
+func (s *state) removeUser(u *User) (ended []galgo.ClientID) {
 	ended = s.endSessionsOf(u.ID, galgo.ClientID{})
 	s.users.remove(u)
 	s.consumers.forgetUser(u.ID)
@@ -108,7 +108,7 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	switch {
 	case !ok:
 		return rejected(s.missingUser(c))
-	case old.ID != c.user && !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
+	case old.ID != c.user && !s.authorizer().allows(c.user, RuleManageUsers, 0, 0):
 		return rejected(galgo.CodeUnauthorized)
 	case old.PasswordOp != req.Verified:
 		return outdated()
@@ -117,7 +117,7 @@ func (m *Machine) changePassword(c call, req NewPassword) result {
 	}
 	switch req.Effect {
 	case PasswordWithdrawn:
-		return withdrawPassword(s, c, old, req.PasswordHash)
+		return s.withdrawPassword(c, old, req.PasswordHash)
 	case PasswordRotated:
 		u := *old
 		u.PasswordHash, u.PasswordOp = req.PasswordHash, c.op
@@ -152,7 +152,7 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 		return rejected(code)
 	}
 	s.users.put(&u)
-	endLostMemberships(s, u.Name)
+	s.endLostMemberships(u.Name)
 	return result{}
 }
 
@@ -167,7 +167,7 @@ func (s *state) managedUser(c call, id galgo.Identifier) (*User, galgo.Code) {
 	switch {
 	case !ok:
 		return nil, s.missingUser(c)
-	case !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0):
+	case !s.authorizer().allows(c.user, RuleManageUsers, 0, 0):
 		return nil, galgo.CodeUnauthorized
 	}
 	return u, galgo.CodeOK
@@ -176,7 +176,7 @@ func (s *state) managedUser(c call, id galgo.Identifier) (*User, galgo.Code) {
 // missingUser returns the code for a change of a user who does not exist. From Level3 on, a caller who may not change
 // other users gets the same code as for an existing one, and so cannot find out which names exist.
 func (s *state) missingUser(c call) galgo.Code {
-	if s.level >= schema.Level3 && !authorizerOf(s).allows(c.user, RuleManageUsers, 0, 0) {
+	if s.level >= schema.Level3 && !s.authorizer().allows(c.user, RuleManageUsers, 0, 0) {
 		return galgo.CodeUnauthorized
 	}
 	return galgo.CodeResourceNotFound

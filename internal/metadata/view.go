@@ -5,7 +5,10 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
+	"galgo/internal/metadata/txn"
 )
 
 // View is the state at one op. It never changes, and any number of goroutines may read it. What it
@@ -15,35 +18,41 @@ type View struct {
 
 	// The tables of s. Their exported methods only read, and are the lookups of a View.
 	*userTable
-	*principalTable
 	*clientTable
 	*catalog
 	*groupTable
 	*coordinatedTable
-	*transactionTable
-	*nodeTable
-	*assignmentTable
+	*policyView
+	*topologyView
+	*txnView
 	authorizer
 
 	permissionsOp uint64 // see Machine
 }
 
+// These give the embedded fields of View distinct names that are not exported.
+type (
+	policyView   = policy.View
+	topologyView = topology.View
+	txnView      = txn.View
+)
+
 func newView(s *state) *View { return viewOf(s.copied()) }
 
 func viewOf(s state) *View {
 	v := &View{s: s}
-	v.s.principals.origin.outsideLog = true
+	v.s.origin.outsideLog = true
 	v.userTable, v.clientTable, v.catalog = &v.s.users, &v.s.clients, &v.s.catalog
 	v.groupTable, v.coordinatedTable = &v.s.groups, &v.s.coordinated
-	v.nodeTable, v.assignmentTable = &v.s.nodes, &v.s.assignments
-	v.principalTable, v.transactionTable, v.authorizer = &v.s.principals, &v.s.transactions, authorizerOf(&v.s)
+	v.policyView, v.topologyView, v.txnView = &v.s.principals.View, &v.s.topology.View, &v.s.transactions.View
+	v.authorizer = v.s.authorizer()
 	return v
 }
 
 // From returns the same state for requests of an origin. Other views decide as for an unknown host.
 func (v *View) From(o RequestOrigin) *View {
 	s := v.s
-	s.principals.origin = o
+	s.origin = o
 	from := viewOf(s)
 	from.permissionsOp = v.permissionsOp
 	return from
@@ -51,7 +60,7 @@ func (v *View) From(o RequestOrigin) *View {
 
 // DependsOnOrigin reports whether From makes any difference.
 func (v *View) DependsOnOrigin() bool {
-	return v.HasHostACLs() || v.s.principals.acls+cow.Len(v.s.consumers.owners) > 0 && !v.ACLsEnforced()
+	return v.HasHostACLs() || v.s.principals.CountACLs()+cow.Len(v.s.consumers.owners) > 0 && !v.ACLsEnforced()
 }
 
 // Op is the last op that the view includes, or 0 if no op was applied.
@@ -111,7 +120,7 @@ func (v *View) Joining(client galgo.ClientID, req schema.GroupRequest) (*Consume
 	if !ok {
 		return nil, false
 	}
-	_, g, code := v.atAnyHost().groupFor(session.User, ACLRead, req)
+	_, g, code := v.atAnyHost().groupFor(session.User, policy.ACLRead, req)
 	if code != galgo.CodeOK {
 		return nil, false
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -13,7 +14,7 @@ import (
 type addressChanges struct {
 	mu    sync.Mutex
 	nodes [membership.NodesMax]struct {
-		addresses []metadata.Address
+		addresses []topology.Address
 		changed   time.Time
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/backup/restore"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
@@ -80,7 +81,7 @@ func newBackups(n *Node) (*backups, error) {
 }
 
 // fingerprintOf takes the inode of a subdirectory, because the roots of all volumes have the same.
-func fingerprintOf(id metadata.DiskID, host, dir string) *backup.Fingerprint {
+func fingerprintOf(id topology.DiskID, host, dir string) *backup.Fingerprint {
 	if absolute, err := filepath.Abs(dir); err == nil {
 		dir = absolute
 	}

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
@@ -36,8 +37,8 @@ type cluster struct {
 	disk      disk.Disk
 	self      membership.NodeID
 	founders  int    // according to cluster.nodes; it means nothing on a node that has joined
-	memberID  uint64 // See metadata.Node.FirstMemberID. It is 0 on a founder.
-	diskID    metadata.DiskID
+	memberID  uint64 // See topology.Node.FirstMemberID. It is 0 on a founder.
+	diskID    topology.DiskID
 	admission peer.Admission // zero on a founder
 	denial    error          // of the request to be admitted
 	tls       *peer.TLS

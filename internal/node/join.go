@@ -12,7 +12,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/engine"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
@@ -185,7 +185,7 @@ func (c *cluster) hasMetadata() bool {
 
 // asRemoval returns nil unless an error says that the cluster has removed or replaced this disk.
 func asRemoval(err error) error {
-	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == metadata.CodeNodeOutdated {
+	if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == topology.CodeNodeOutdated {
 		return fmt.Errorf("%w: %s", peer.ErrRemoved, refusal.Detail) // The code is meant for clients.
 	}
 	if errors.Is(err, peer.ErrRemoved) {

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
@@ -100,7 +101,7 @@ func TestNodeIDsRunOut(t *testing.T) {
 	c := strangers(t, 2)
 	founder, unused := upgraded(t, c[0]), c[1].Cluster.Nodes[0].PeerAddress()
 	for i := 1; i < membership.NodesMax; i++ {
-		info := metadata.NodeInfo{Name: fmt.Sprint("absent ", i), Disk: metadata.DiskID{byte(i)}, Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: unused}}}
+		info := topology.NodeInfo{Name: fmt.Sprint("absent ", i), Disk: topology.DiskID{byte(i)}, Addresses: []topology.Address{{Listener: resize.PeerListener, HostPort: unused}}}
 		if _, err := founder.admit(t.Context(), resize.JoinRequest(info, false)); err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +265,7 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 	if moves := s.Moves(t.Context()); moves.Total > 0 {
 		t.Errorf("the allocator wants %+v", moves)
 	}
-	wantRefusal(t, s.Move(t.Context(), []backend.PartitionMove{{Group: 1, Step: metadata.ReassignPin, Nodes: []membership.NodeID{0}}})[0], "add a node first")
+	wantRefusal(t, s.Move(t.Context(), []backend.PartitionMove{{Group: 1, Step: topology.ReassignPin, Nodes: []membership.NodeID{0}}})[0], "add a node first")
 	wantRefusal(t, s.Remove(t.Context(), adminapi.NodeRemoval{Name: "n1"}), "--fewer-replicas")
 
 	d.start(2)

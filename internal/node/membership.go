@@ -51,7 +51,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 	return members
 }
 
-// externalListener is the metadata.Address.Listener of a node's entry in kafka.external_addresses.
+// externalListener is the topology.Address.Listener of a node's entry in kafka.external_addresses.
 const externalListener = "kafka external"
 
 // announced returns what a node has stored about itself in the metadata.

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -35,25 +36,25 @@ func clientListeners(p *config.Ports) []clientListener {
 }
 
 // ownInfo is what this node stores about itself in the metadata.
-func (c *cluster) ownInfo() metadata.NodeInfo {
+func (c *cluster) ownInfo() topology.NodeInfo {
 	n, _ := c.node.cfg.Cluster.Self()
-	addresses := []metadata.Address{{Listener: resize.PeerListener, HostPort: n.PeerAddress()}}
+	addresses := []topology.Address{{Listener: resize.PeerListener, HostPort: n.PeerAddress()}}
 	for _, l := range clientListeners(&n.Ports) {
 		if *l.port != 0 {
-			addresses = append(addresses, metadata.Address{Listener: l.name, HostPort: net.JoinHostPort(cmp.Or(n.AdvertisedAddress, n.IP), strconv.Itoa(*l.port))})
+			addresses = append(addresses, topology.Address{Listener: l.name, HostPort: net.JoinHostPort(cmp.Or(n.AdvertisedAddress, n.IP), strconv.Itoa(*l.port))})
 		}
 	}
 	if external := c.node.cfg.OwnKafkaExternal(); external != "" {
-		addresses = append(addresses, metadata.Address{Listener: externalListener, HostPort: external})
+		addresses = append(addresses, topology.Address{Listener: externalListener, HostPort: external})
 	}
 	for _, a := range n.AdvertisedAddresses {
-		addresses = append(addresses, metadata.Address{Listener: networkListener + a.ClientCIDR, HostPort: a.Address})
+		addresses = append(addresses, topology.Address{Listener: networkListener + a.ClientCIDR, HostPort: a.Address})
 	}
-	return metadata.NodeInfo{ID: c.self, Name: n.Name, Disk: c.diskID, Zone: c.node.cfg.Cluster.Zone, Addresses: addresses[:min(len(addresses), metadata.AddressesMax)]}
+	return topology.NodeInfo{ID: c.self, Name: n.Name, Disk: c.diskID, Zone: c.node.cfg.Cluster.Zone, Addresses: addresses[:min(len(addresses), topology.AddressesMax)]}
 }
 
 // entryOf is the reverse of ownInfo, as far as clients need it.
-func entryOf(info *metadata.NodeInfo) config.Node {
+func entryOf(info *topology.NodeInfo) config.Node {
 	n := config.Node{Name: info.Name, ReplicaID: int(info.ID)}
 	for _, a := range info.Addresses {
 		if prefix, ok := strings.CutPrefix(a.Listener, networkListener); ok {

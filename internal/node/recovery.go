@@ -14,6 +14,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr/membership"
@@ -105,8 +106,8 @@ func Recover(ctx context.Context, cfg config.Config, network Network, extras Ext
 	o := c.linkOptions()
 	o.JoinedAs = self.Name
 	for id, node := range o.Nodes {
-		r.Configured = append(r.Configured, metadata.NodeInfo{
-			ID: membership.NodeID(id), Name: node.Name, Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: node.Address}},
+		r.Configured = append(r.Configured, topology.NodeInfo{
+			ID: membership.NodeID(id), Name: node.Name, Addresses: []topology.Address{{Listener: resize.PeerListener, HostPort: node.Address}},
 		})
 	}
 	r.Addresses, r.Now = append([]string{self.PeerAddress()}, r.Addresses...), wallClock{}.Now()

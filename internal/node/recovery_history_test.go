@@ -12,6 +12,7 @@ import (
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/sys/clock"
@@ -91,7 +92,7 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 		t.Errorf("at level %d the recovery leaves the topic %+v", e.View().Level(), topic)
 	}
 	if r.ReusesOffsets {
-		raise := metadata.RaiseLevel{Level: schema.Level5, ID: e.View().ClusterID(), Founders: []metadata.NodeInfo{{Name: "n0", Disk: metadata.DiskID{1}}}}
+		raise := metadata.RaiseLevel{Level: schema.Level5, ID: e.View().ClusterID(), Founders: []topology.NodeInfo{{Name: "n0", Disk: topology.DiskID{1}}}}
 		d.must(nil, backup.Propose(t.Context(), clock.System{}, e, schema.OperationRaiseLevel, raise.Encode()))
 	}
 	c = d.dial(2)

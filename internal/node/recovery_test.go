@@ -25,6 +25,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
@@ -319,10 +320,10 @@ func TestRecoveryFromLearners(t *testing.T) {
 	d.createTopic(c, 1)
 	d.send(c, 0, "aB")
 	d.start(1)
-	absent := metadata.NodeInfo{Name: "absent", Disk: metadata.DiskID{1}, Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: members(t, 1)[0].Cluster.Nodes[0].PeerAddress()}}}
+	absent := topology.NodeInfo{Name: "absent", Disk: topology.DiskID{1}, Addresses: []topology.Address{{Listener: resize.PeerListener, HostPort: members(t, 1)[0].Cluster.Nodes[0].PeerAddress()}}}
 	d.must(founder.cluster.admit(t.Context(), resize.JoinRequest(absent, false)))
 	a, _ := founder.engine.View().Assignment(1)
-	move := metadata.ReassignOp{Step: metadata.ReassignRequest, Groups: []metadata.ReassignEntry{a.Entry(0, 1, 2)}}
+	move := topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{a.Entry(0, 1, 2)}}
 	d.must(nil, founder.runOperation(t.Context(), schema.OperationReassign, move.Encode()))
 	d.send(c, 0, "cd")
 	eventuallyNil(t, func() error {
@@ -507,7 +508,7 @@ func (d *disaster) direct(disks map[int]*memdisk.Disk, r recovery.Request, cuts 
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for i, n := range d.cfg[0].Cluster.Nodes {
-		r.Configured = append(r.Configured, metadata.NodeInfo{ID: membership.NodeID(i), Name: n.Name, Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: n.Name}}})
+		r.Configured = append(r.Configured, topology.NodeInfo{ID: membership.NodeID(i), Name: n.Name, Addresses: []topology.Address{{Listener: resize.PeerListener, HostPort: n.Name}}})
 		if disks[i] != nil {
 			r.Addresses = append(r.Addresses, n.Name)
 		}

@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
@@ -19,12 +20,12 @@ import (
 // storeSingle gives a new single node the newest level, so that it can grow without an upgrade. It also records that a
 // cluster of one runs without its links again.
 func storeSingle(ctx context.Context, n *Node) error {
-	isNew, self := !n.engine.View().Bootstrapped(), metadata.SingleNode(n.engine.Replicas().DiskID())
+	isNew, self := !n.engine.View().Bootstrapped(), topology.SingleNode(n.engine.Replicas().DiskID())
 	switch v := n.engine.View(); {
 	case v.IsSingle():
-	case v.Level() >= metadata.SingleLevel:
-		return n.runOperation(ctx, schema.OperationNode, metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}.Encode())
-	case isNew && highestLevel(&n.cfg.Cluster) >= metadata.SingleLevel:
+	case v.Level() >= topology.SingleLevel:
+		return n.runOperation(ctx, schema.OperationNode, topology.NodeOp{Step: topology.NodeUpdate, NodeInfo: self}.Encode())
+	case isNew && highestLevel(&n.cfg.Cluster) >= topology.SingleLevel:
 		return upgradeSingle(ctx, n, schema.LevelKnown)
 	case isNew:
 		n.raiseLevel(ctx)
@@ -32,14 +33,14 @@ func storeSingle(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// upgradeSingle raises a single node as far towards a level, of metadata.SingleLevel or more, as its settings allow.
+// upgradeSingle raises a single node as far towards a level, of topology.SingleLevel or more, as its settings allow.
 func upgradeSingle(ctx context.Context, n *Node, target schema.Level) error {
-	self := metadata.SingleNode(n.engine.Replicas().DiskID())
-	raise := metadata.RaiseLevel{Level: min(target, highestLevel(&n.cfg.Cluster)), Founders: []metadata.NodeInfo{self}}
+	self := topology.SingleNode(n.engine.Replicas().DiskID())
+	raise := metadata.RaiseLevel{Level: min(target, highestLevel(&n.cfg.Cluster)), Founders: []topology.NodeInfo{self}}
 	switch {
-	case raise.Level < metadata.SingleLevel:
+	case raise.Level < topology.SingleLevel:
 		return galgo.Errorf(galgo.CodeFeatureUnavailable, "this is a single node, whose next level is %d, and its cluster.level_max is %d; restart it without that setting",
-			metadata.SingleLevel, n.cfg.Cluster.LevelMax)
+			topology.SingleLevel, n.cfg.Cluster.LevelMax)
 	case raise.Level <= n.engine.View().Level():
 		return nil
 	}

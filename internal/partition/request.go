@@ -10,7 +10,7 @@ type SendRequest struct {
 	Request    uint64
 	Idempotent bool // deduplicate retries by Client and Request
 	User       uint32
-	Born       uint64 // of the user, see metadata.Actor
+	Born       uint64 // of the user, see schema.Actor
 	Gate       Gate   // nil admits the write at once
 	// Follows is set on a sequenced batch if an earlier batch of its producer is in flight, or has
 	// failed and will be retried. This batch must not overtake the earlier one.
@@ -55,7 +55,7 @@ type OffsetRequest struct {
 	Client     galgo.ClientID
 	Request    uint64
 	User       uint32
-	Born       uint64 // of the user, see metadata.Actor
+	Born       uint64 // of the user, see schema.Actor
 	Gate       Gate   // see SendRequest
 	// Seen is the metadata op as of which the client's node has checked the permission and the session. It is 0 if no
 	// client has asked for the write.

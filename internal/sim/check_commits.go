@@ -19,7 +19,7 @@ func commitKeyIn(name string, p *metadata.Partition) commitKey {
 	return commitKey{name, p.Stream, p.Topic, p.ID}
 }
 
-type commits map[commitKey]metadata.CommittedOffset
+type commits map[commitKey]schema.CommittedOffset
 
 // kafkaLedger is an independent model of the committed offsets of coordinated groups. It derives
 // them from the metadata operations and their results.
@@ -122,7 +122,7 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 			continue
 		}
 		if !exists || existed && was.PurgeGeneration != p.PurgeGeneration {
-			o = metadata.CommittedOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
+			o = schema.CommittedOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
 		}
 		if _, ok := after.ConsumerGroup(t, galgo.NamedID(key.name)); ok || !deletesGroup {
 			left[key] = o
@@ -134,7 +134,7 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 func (l *kafkaLedger) written(m *model, w *metadata.GroupWrite, before *metadata.View, outcomes []byte) {
 	switch was := groups.Stored(before, w.Name); {
 	case w.Delete:
-		maps.DeleteFunc(l.now, func(k commitKey, _ metadata.CommittedOffset) bool { return k.name == w.Name })
+		maps.DeleteFunc(l.now, func(k commitKey, _ schema.CommittedOffset) bool { return k.name == w.Name })
 		return
 	case w.Rebalance != nil && isKafkaGroup(w.Name):
 		m.w.rebalances.checkState(w.Name, was, w.Rebalance)
@@ -241,6 +241,6 @@ func (l *kafkaLedger) committed(m *model, c *metadata.MemberCommit, v *metadata.
 	}
 	key := commitKeyIn(g.Name, p)
 	if o, ok := l.now[key]; !ok || !c.Monotone || c.Next > o.Next {
-		l.now[key] = metadata.CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
+		l.now[key] = schema.CommittedOffset{Partition: p.ID, Next: c.Next, Epoch: metadata.NoEpoch}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -62,7 +63,7 @@ func (m *model) learnAssignment(before *metadata.View, c metadata.Change) {
 
 // isOnQuorum checks that a replication quorum is durably in an epoch when the metadata records it, because the other
 // replicas are deleted then (G7). A disk that was lost or corrupted since the primary's report still counts.
-func (k *checks) isOnQuorum(group vsr.GroupID, a metadata.Assignment) {
+func (k *checks) isOnQuorum(group vsr.GroupID, a topology.Assignment) {
 	entered, lost := 0, 0
 	for m := range a.Recorded.All() {
 		n := k.w.nodes[m.Node]

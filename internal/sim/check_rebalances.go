@@ -10,6 +10,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -75,7 +76,7 @@ func serialOf(text string) int {
 
 // checkStored checks a commit that the log has accepted, without asking the coordinator who may commit. It may replace only
 // a commit of the same member, or the one that the member has fetched when it got the partition.
-func (r *rebalances) checkStored(previous, next metadata.CommittedOffset) {
+func (r *rebalances) checkStored(previous, next schema.CommittedOffset) {
 	c, replaced := r.commits[serialOf(next.Text)-1], serialOf(previous.Text)
 	if r.disturbed[c.topic] || replaced == 0 {
 		return

@@ -7,7 +7,6 @@ import (
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -124,7 +123,7 @@ type client struct {
 	sending   []*sendRecord
 	open      int            // pending requests
 	guest     bool           // its user has no permissions
-	actor     metadata.Actor // the user that it has logged in as
+	actor     schema.Actor   // the user that it has logged in as
 	fences    *groups.Fences // for its current node
 }
 

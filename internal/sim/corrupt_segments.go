@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/wal"
@@ -194,7 +194,7 @@ func (a *segmentAtlas) moveForged(s corruptRange) {
 			break
 		}
 		entry := before.Entry(slices.Collect(before.Recorded.Set().Without(leaving).With(pick(a.rng, outside...)).Nodes())...)
-		g.reassign(metadata.ReassignRequest, []metadata.ReassignEntry{entry})
+		g.reassign(topology.ReassignRequest, []topology.ReassignEntry{entry})
 		w.runUntil(convergeTimeout, func() bool {
 			now, _ := g.view().Assignment(uint64(s.group))
 			return now.Epoch > before.Epoch

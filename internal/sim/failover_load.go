@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -18,7 +19,7 @@ import (
 // request that a node keeps shows as such.
 type failoverLoad struct {
 	w         *world
-	root      metadata.Actor
+	root      schema.Actor
 	producers []*pinnedProducer
 	waiting   []*pendingRequest // oldest first
 	stopped   bool

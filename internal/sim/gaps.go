@@ -5,6 +5,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
@@ -24,7 +25,7 @@ func (w *world) highestRaise(id metadata.ClusterID) metadata.RaiseLevel {
 	if w.plan.replicas > 1 || !w.reachesLevel5() || err != nil {
 		return metadata.RaiseLevel{Level: schema.LevelMax, ID: id}
 	}
-	return metadata.RaiseLevel{Level: schema.Level5, ID: id, Founders: []metadata.NodeInfo{{Name: n.String(), Disk: disk.Node}}}
+	return metadata.RaiseLevel{Level: schema.Level5, ID: id, Founders: []topology.NodeInfo{{Name: n.String(), Disk: disk.Node}}}
 }
 
 // machineBoot returns engine.Options.MachineBoot. Only a single node has topics that do not sync.

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/shard"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
@@ -68,7 +69,7 @@ func (w *world) mayCorrupt() bool { return !w.plan.grows || w.plan.spread.keeper
 
 // admission is the state of a disk that joins a running cluster. It is zero for a founder.
 type admission struct {
-	disk     metadata.DiskID
+	disk     topology.DiskID
 	pending  bool // The node does not start yet.
 	memberID uint64
 }
@@ -81,7 +82,7 @@ type growth struct {
 
 	raising  bool // to level 4; a disk that is replaced from now on may not be the one that the op names
 	raised   bool // The planned steps count from there.
-	founders []metadata.DiskID
+	founders []topology.DiskID
 	// changing is the node that joins or leaves. There is one at a time, because a new node gets the lowest free id, which
 	// must be its own.
 	changing *node
@@ -96,7 +97,7 @@ type growth struct {
 }
 
 // wish says which nodes the next members of a group must include, and which they must not. It is dropped unless ok.
-type wish func(metadata.Assignment) (with, without membership.NodeSet, ok bool)
+type wish func(topology.Assignment) (with, without membership.NodeSet, ok bool)
 
 // steer makes the operator move a group as soon and as often as it can, for as long as the wish holds.
 func (g *growth) steer(group vsr.GroupID, w wish) { g.steered, g.wish = group, w }
@@ -113,7 +114,7 @@ func newGrowth(w *world) *growth {
 func (g *growth) view() *metadata.View { return g.w.model.metadata.View() }
 
 func (g *growth) awaitAdmission(n *node) {
-	n.admission = admission{pending: true, disk: metadata.DiskID{1}}
+	n.admission = admission{pending: true, disk: topology.DiskID{1}}
 	_, _ = randomBytes{g.rng}.Read(n.admission.disk[1:])
 }
 
@@ -143,7 +144,7 @@ func (g *growth) step() {
 	}
 	g.changeNodes()
 	g.releaseKeepers()
-	var requests, cancels []metadata.ReassignEntry
+	var requests, cancels []topology.ReassignEntry
 	var none membership.NodeSet
 	allocates, rarity := g.w.plan.growth.allocates, 6
 	if allocates {
@@ -165,8 +166,8 @@ func (g *growth) step() {
 			requests = append(requests, a.Entry(g.choose(g.view(), none, none)...))
 		}
 	}
-	g.reassign(metadata.ReassignRequest, requests)
-	g.reassign(metadata.ReassignCancel, cancels)
+	g.reassign(topology.ReassignRequest, requests)
+	g.reassign(topology.ReassignCancel, cancels)
 }
 
 // releaseKeepers lets all disks be lost once the allocator has given every group three members. That must have held for
@@ -188,7 +189,7 @@ func (g *growth) releaseKeepers() {
 func (g *growth) underReplicated() string {
 	active := 0
 	for n := range g.view().Nodes() {
-		if n.State == metadata.NodeActive {
+		if n.State == topology.NodeActive {
 			active++
 		}
 	}
@@ -214,7 +215,7 @@ func (g *growth) raise() {
 		if n.replaced { // It is refused later, and replaced again.
 			id.Node[0]++
 		}
-		o.Founders = append(o.Founders, metadata.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node})
+		o.Founders = append(o.Founders, topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node})
 	}
 	g.raising = true
 	g.submit(schema.OperationRaiseLevel, o.Encode())
@@ -228,7 +229,7 @@ func (g *growth) changeNodes() {
 			g.changing = n
 		}
 		if n.admission.pending && (known || g.changing == n && !g.leaves) {
-			g.submit(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeAdmit, Replace: true, NodeInfo: metadata.NodeInfo{Name: n.String(), Disk: n.admission.disk}}.Encode())
+			g.submit(schema.OperationNode, topology.NodeOp{Step: topology.NodeAdmit, Replace: true, NodeInfo: topology.NodeInfo{Name: n.String(), Disk: n.admission.disk}}.Encode())
 		}
 	}
 	keepers := g.w.plan.spread.keepers
@@ -238,11 +239,11 @@ func (g *growth) changeNodes() {
 	}
 	if n := g.changing; g.leaves && !n.admission.pending {
 		switch node, ok := g.view().Node(n.id); {
-		case !ok || node.State == metadata.NodeDraining:
+		case !ok || node.State == topology.NodeDraining:
 		case g.w.plan.growth.allocates:
-			g.submit(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeSetState, State: metadata.NodeDraining, NodeInfo: metadata.NodeInfo{Disk: node.Disk}}.Encode())
-		case g.view().ReplicasOn(n.id) == (metadata.ReplicaCounts{}):
-			g.submit(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeRemove, NodeInfo: metadata.NodeInfo{Disk: node.Disk}}.Encode())
+			g.submit(schema.OperationNode, topology.NodeOp{Step: topology.NodeSetState, State: topology.NodeDraining, NodeInfo: topology.NodeInfo{Disk: node.Disk}}.Encode())
+		case g.view().ReplicasOn(n.id) == (topology.ReplicaCounts{}):
+			g.submit(schema.OperationNode, topology.NodeOp{Step: topology.NodeRemove, NodeInfo: topology.NodeInfo{Disk: node.Disk}}.Encode())
 		}
 	}
 }
@@ -297,7 +298,7 @@ func (g *growth) retire(n *node) {
 // expels reports whether a node has rightly refused to run, because the cluster does not know its disk.
 func (g *growth) expels(n *node, err error) bool {
 	refusal, _ := errors.AsType[*galgo.Error](err)
-	if !errors.Is(err, shard.ErrDiskUnknown) && (refusal == nil || refusal.Code != metadata.CodeNodeOutdated) || g.isNamed(n) {
+	if !errors.Is(err, shard.ErrDiskUnknown) && (refusal == nil || refusal.Code != topology.CodeNodeOutdated) || g.isNamed(n) {
 		return false
 	}
 	g.retire(n)
@@ -317,7 +318,7 @@ func (g *growth) isFounder(n *node) bool {
 }
 
 // mustMove reports whether a group has a member on a node that leaves, or on a former disk.
-func (g *growth) mustMove(a metadata.Assignment) bool {
+func (g *growth) mustMove(a topology.Assignment) bool {
 	for m := range a.Recorded.All() {
 		if n := g.w.nodes[m.Node]; g.leaves && n == g.changing || m.ID < n.admission.memberID {
 			return true
@@ -348,9 +349,9 @@ func (g *growth) choose(v *metadata.View, with, without membership.NodeSet) (nod
 	}
 }
 
-func (g *growth) reassign(step metadata.ReassignStep, entries []metadata.ReassignEntry) {
+func (g *growth) reassign(step topology.ReassignStep, entries []topology.ReassignEntry) {
 	if len(entries) > 0 {
-		g.submit(schema.OperationReassign, metadata.ReassignOp{Step: step, Groups: entries}.Encode())
+		g.submit(schema.OperationReassign, topology.ReassignOp{Step: step, Groups: entries}.Encode())
 	}
 }
 

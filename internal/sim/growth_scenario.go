@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -73,7 +73,7 @@ func (f *moveFaults) drops(m *membership.Frame) bool {
 func (f *moveFaults) playing() bool { return f.w.now < f.until && !f.w.faultsEnded }
 
 // reached may begin a scenario. It is called in the middle of a node's turn, so the faults must be events of their own.
-func (f *moveFaults) reached(stage moveStage, a metadata.Assignment, primary *node, op vsr.Op) {
+func (f *moveFaults) reached(stage moveStage, a topology.Assignment, primary *node, op vsr.Op) {
 	w := f.w
 	if !w.plan.faults[faultFork] || w.faultsEnded || f.playing() || primary == nil && !oneIn(f.rng, 10) || oneIn(f.rng, 2) {
 		return
@@ -135,7 +135,7 @@ func (f *moveFaults) cancel(m move) bool {
 	if a.Cancelled {
 		return false
 	}
-	f.soon(0, func() { f.w.growth.reassign(metadata.ReassignCancel, []metadata.ReassignEntry{a.Entry()}) })
+	f.soon(0, func() { f.w.growth.reassign(topology.ReassignCancel, []topology.ReassignEntry{a.Entry()}) })
 	return true
 }
 
@@ -198,7 +198,7 @@ func (f *moveFaults) pauseForEpochs(m move) bool {
 			f.w.nemesis.pauseNode(n)
 		}
 	})
-	f.w.growth.steer(m.group, func(metadata.Assignment) (with, without membership.NodeSet, ok bool) {
+	f.w.growth.steer(m.group, func(topology.Assignment) (with, without membership.NodeSet, ok bool) {
 		return with, membership.SetOf(n.id), f.playing()
 	})
 	return true
@@ -214,7 +214,7 @@ func (f *moveFaults) removeAndReturn(m move) bool {
 	if behind := f.any(m.from.Intersect(m.to)); behind != nil && oneIn(f.rng, 2) {
 		f.drop = isolates(m.group, membership.SetOf(behind.id))
 	}
-	w.growth.steer(m.group, func(a metadata.Assignment) (with, without membership.NodeSet, ok bool) {
+	w.growth.steer(m.group, func(a topology.Assignment) (with, without membership.NodeSet, ok bool) {
 		return membership.SetOf(n.id), without, !a.Recorded.Set().Has(n.id)
 	})
 	f.soon(0, func() {
@@ -247,7 +247,7 @@ func (f *moveFaults) changeTopic(m move) bool {
 		c.change(pick(f.rng, workPurge, workRemove, workSegments))
 		c.aim = 0
 	})
-	w.growth.steer(vsr.MetadataGroup, func(metadata.Assignment) (with, without membership.NodeSet, ok bool) {
+	w.growth.steer(vsr.MetadataGroup, func(topology.Assignment) (with, without membership.NodeSet, ok bool) {
 		return with, without, f.playing()
 	})
 	return true

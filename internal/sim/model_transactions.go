@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -38,12 +39,12 @@ func decided(p *vsr.Prepare, before, after *metadata.View) (begun uint64, commit
 	if p.Operation != uint8(schema.OperationTransaction) {
 		return 0, false
 	}
-	op, _ := metadata.DecodeTransactionOp(p.Body)
+	op, _ := txn.DecodeTransactionOp(p.Body)
 	begun, id := before.TransactionalID(op.Name).OpenTransaction(), after.TransactionalID(op.Name)
 	if begun == 0 || id.OpenTransaction() == begun {
 		return 0, false
 	}
-	return begun, id.State == metadata.TransactionCommitted
+	return begun, id.State == txn.TransactionCommitted
 }
 
 // learn follows an op of the metadata. It stores the offsets of a commit in now.
@@ -88,7 +89,7 @@ func (l *transactionLedger) takePending(w *metadata.GroupWrite, outcomes []byte,
 		} else if p, _ := before.PartitionOf(c.Group); outcomes[i] == uint8(metadata.CommitDone) {
 			l.pending[c.Transaction] = append(l.pending[c.Transaction], c)
 			if _, ok := now[commitKeyIn(w.Name, p)]; !ok {
-				now[commitKeyIn(w.Name, p)] = metadata.CommittedOffset{Partition: p.ID, Next: -1, Epoch: metadata.NoEpoch}
+				now[commitKeyIn(w.Name, p)] = schema.CommittedOffset{Partition: p.ID, Next: -1, Epoch: metadata.NoEpoch}
 			}
 		}
 	}

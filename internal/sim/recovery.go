@@ -13,7 +13,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/cluster/resize"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
@@ -111,7 +111,7 @@ func (l *lostMajority) strike() {
 		w.queue.pop()
 	}
 	for _, n := range w.nodes[:w.plan.founders] {
-		l.request.Configured = append(l.request.Configured, metadata.NodeInfo{ID: n.id, Name: n.String(), Addresses: []metadata.Address{{Listener: resize.PeerListener, HostPort: n.String()}}})
+		l.request.Configured = append(l.request.Configured, topology.NodeInfo{ID: n.id, Name: n.String(), Addresses: []topology.Address{{Listener: resize.PeerListener, HostPort: n.String()}}})
 	}
 	l.request.Now = uint64(epoch + w.now)
 	w.logf("only %v survive", l.survivors)

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr/membership"
 )
@@ -23,7 +24,7 @@ func (n *node) resizeOptions() resize.Options {
 	limits.Up, limits.Down, limits.Stall, limits.Rest = timeout/2, 4*timeout, 4*timeout, 4*timeout
 	id, _ := superblock.ReadIdentity(n.disk.Clone()) // The clone has no injected faults.
 	return resize.Options{
-		Self:   metadata.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)},
+		Self:   topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)},
 		Name:   func(id membership.NodeID) string { return fmt.Sprint("n", id) },
 		Limits: limits, Interval: 250 * time.Millisecond, Log: slog.New(slog.DiscardHandler),
 	}
@@ -32,7 +33,7 @@ func (n *node) resizeOptions() resize.Options {
 // submitForResize drops the moves of the allocator where the operator makes them, and once the final checks need fixed members.
 func (n *node) submitForResize(req metadata.Request, done func(metadata.Response)) {
 	if req.Operation == schema.OperationReassign {
-		if o, _ := metadata.DecodeReassignOp(req.Body); o.Step != metadata.ReassignRecord {
+		if o, _ := topology.DecodeReassignOp(req.Body); o.Step != topology.ReassignRecord {
 			if g := n.w.growth; !n.w.plan.growth.allocates || g.settled {
 				done(metadata.Response{})
 				return

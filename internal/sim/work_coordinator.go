@@ -20,7 +20,7 @@ type singleMember struct {
 	host       *groups.Host[*singleMember]
 	generation uint32
 	member     string // Empty if there is none.
-	user       metadata.Actor
+	user       schema.Actor
 	topic      uint64
 	joined     time.Time
 	changed    bool
@@ -60,12 +60,12 @@ func (m *singleMember) Subscribers() []metadata.TopicSubscribers {
 	return []metadata.TopicSubscribers{{Topic: m.topic, Members: []metadata.Subscriber{{Client: m.member, Partitions: []uint32{0}}}}}
 }
 
-func (m *singleMember) Size() (int, metadata.Actor) { return min(len(m.member), 1), m.user }
-func (m *singleMember) Changed() bool               { return m.changed }
-func (m *singleMember) Idle() bool                  { return m.member == "" }
-func (m *singleMember) Rebalancing() bool           { return false }
-func (m *singleMember) ForgetNewIDs()               {}
-func (m *singleMember) RemoveAll()                  { m.set("") }
+func (m *singleMember) Size() (int, schema.Actor) { return min(len(m.member), 1), m.user }
+func (m *singleMember) Changed() bool             { return m.changed }
+func (m *singleMember) Idle() bool                { return m.member == "" }
+func (m *singleMember) Rebalancing() bool         { return false }
+func (m *singleMember) ForgetNewIDs()             {}
+func (m *singleMember) RemoveAll()                { m.set("") }
 
 // coordinate sends a request about a coordinated group: a join, a leave, commits or its deletion.
 func (c *client) coordinate() {
@@ -124,7 +124,7 @@ func (c *client) coordinate() {
 }
 
 // commitInManyGroups commits in more groups at once than get an operation each, so that some share one.
-func commitInManyGroups(n *node, by metadata.Actor) {
+func commitInManyGroups(n *node, by schema.Actor) {
 	for _, name := range []string{"k2", "k3", "k4", "k5", "k6", "k7", "k8"} {
 		n.tasks.Go(func() {
 			var sent sentCommits
@@ -175,7 +175,7 @@ func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, se
 	sent.add(h, c.actor, p, commit)
 }
 
-func (sent *sentCommits) add(h *groups.Host[*singleMember], by metadata.Actor, p *metadata.Partition, commit metadata.Commit) {
+func (sent *sentCommits) add(h *groups.Host[*singleMember], by schema.Actor, p *metadata.Partition, commit metadata.Commit) {
 	t, _ := h.View().TopicOf(p)
 	h.BeginCommits(by, "")
 	accepted := h.Commit(t, commit, func(result metadata.CommitResult) {

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
@@ -71,14 +72,14 @@ type transactor struct {
 // instance is the life of a producer from an init that names no earlier one.
 type instance struct {
 	name     string
-	producer metadata.Producer
+	producer txn.Producer
 	since    int64 // when that init was acknowledged
 }
 
 // sentTransaction is a transaction as its program means it.
 type sentTransaction struct {
 	instance *instance
-	producer metadata.Producer
+	producer txn.Producer
 	begun    uint64 // known once something of it is stored
 	commits  bool   // The program has asked for a commit.
 	aborted  bool   // The program was told that it is aborted.
@@ -108,7 +109,7 @@ func (t *transactor) turn() {
 		t.later()
 	case t.instance == nil || oneIn(t.rng, 50):
 		t.actor = root.Actor()
-		t.init(metadata.NoProducer)
+		t.init(txn.NoProducer)
 	default:
 		t.transact()
 	}
@@ -142,15 +143,15 @@ func call[R any](t *transactor, what string, serve func(context.Context, *broker
 	})
 }
 
-func (t *transactor) init(resumed metadata.Producer) {
+func (t *transactor) init(resumed txn.Producer) {
 	began := t.w.now
-	call(t, "init", func(_ context.Context, _ *broker.Conn, c transactions.Call) (metadata.Producer, transactions.Refusal) {
+	call(t, "init", func(_ context.Context, _ *broker.Conn, c transactions.Call) (txn.Producer, transactions.Refusal) {
 		return c.Init(resumed, t.w.plan.work.transactions.timeout)
-	}, func(p metadata.Producer, refusal transactions.Refusal) {
+	}, func(p txn.Producer, refusal transactions.Refusal) {
 		switch {
 		case refusal != 0:
 			t.instance = nil
-		case resumed == metadata.NoProducer:
+		case resumed == txn.NoProducer:
 			t.instance = &instance{t.name, p, t.w.now}
 			t.w.model.transactions.fence(t.name, began)
 		default:
@@ -311,9 +312,9 @@ func (t *transactor) end(x *sentTransaction, commit, failed bool) {
 		t.sendLateEnd(x, commit)
 	}
 	answered := uint64(0) // the last op at which the program was still waiting for this end
-	call(t, "end", func(_ context.Context, _ *broker.Conn, c transactions.Call) (metadata.Producer, transactions.Refusal) {
+	call(t, "end", func(_ context.Context, _ *broker.Conn, c transactions.Call) (txn.Producer, transactions.Refusal) {
 		return c.End(x.producer, commit, t.connection(cmp.Or(answered, t.w.model.metadata.View().Op())))
-	}, func(p metadata.Producer, refusal transactions.Refusal) {
+	}, func(p txn.Producer, refusal transactions.Refusal) {
 		if answered = t.w.model.metadata.View().Op(); refusal != 0 {
 			t.fenced()
 			return

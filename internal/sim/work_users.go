@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
@@ -78,13 +79,13 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 }
 
 // drawPrincipal draws a change of the ACLs and quotas of a user that no client logs in as.
-func (c *client) drawPrincipal() metadata.PrincipalChange {
-	acl := func() []metadata.ACL {
-		resource := pick(c.rng, metadata.ACLOnTopic, metadata.ACLOnGroup, metadata.ACLOnTransactionalID)
-		return []metadata.ACL{{Resource: resource, Prefixed: oneIn(c.rng, 2), Name: pick(c.rng, "id-", countingGroup), Operation: metadata.ACLAll}}
+func (c *client) drawPrincipal() policy.PrincipalChange {
+	acl := func() []policy.ACL {
+		resource := pick(c.rng, policy.ACLOnTopic, policy.ACLOnGroup, policy.ACLOnTransactionalID)
+		return []policy.ACL{{Resource: resource, Prefixed: oneIn(c.rng, 2), Name: pick(c.rng, "id-", countingGroup), Operation: policy.ACLAll}}
 	}
-	return metadata.PrincipalChange{
-		Name: fmt.Sprint("user-", c.rng.IntN(2)), SetRate: [2]bool{oneIn(c.rng, 2)}, Rates: metadata.Rates{c.rng.Uint64N(2)}, Remove: acl(), Add: acl(),
+	return policy.PrincipalChange{
+		Name: fmt.Sprint("user-", c.rng.IntN(2)), SetRate: [2]bool{oneIn(c.rng, 2)}, Rates: policy.Rates{c.rng.Uint64N(2)}, Remove: acl(), Add: acl(),
 	}
 }
 
@@ -132,7 +133,7 @@ func (c *client) sweep() {
 
 // identity returns the user and the credential for a login, or false if the user does not exist.
 // The credential is sometimes the previous password, which must be refused.
-func (c *client) identity() (who metadata.Actor, by metadata.Credential, ok bool) {
+func (c *client) identity() (who schema.Actor, by metadata.Credential, ok bool) {
 	id := galgo.NumericID(metadata.RootUser)
 	if c.guest {
 		id = galgo.NamedID(guestName)

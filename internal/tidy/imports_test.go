@@ -74,7 +74,7 @@ var table = map[string]row{
 		why: "a codec knows bytes and values; wire has what both versions share"},
 	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/..."), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
-	"internal/protocol/kafka/coordinator": {internal: own("metadata"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
+	"internal/protocol/kafka/coordinator": {internal: own("metadata metadata/schema"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "it decides the membership of a Kafka group, without I/O"},
 	"internal/protocol/kafka/kafkatest": {internal: own("broker/auth config protocol/httpapi/apitest storage/disk testutil/inprocess"), external: []string{franz},
 		why: "it starts real nodes and a published client for tests"},
@@ -139,9 +139,13 @@ var table = map[string]row{
 		why: "a replica knows its state machine only through an interface"},
 	"internal/vsr":            {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/vsr/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},
-	"internal/metadata": {internal: own(". message/codec vsr/membership metadata/cow metadata/schema api/permission api/topicname vsr"),
+	"internal/metadata": {internal: own(". message/codec vsr/membership metadata/cow metadata/policy metadata/schema metadata/stored metadata/topology metadata/txn api/permission api/topicname vsr"),
 		why: "a state machine knows its operations, its state and the members of groups; snapshots are copy-on-write trees"},
-	"internal/metadata/cow": {external: []string{btree}, why: "it is a generic container"},
+	"internal/metadata/policy":   {internal: own(belowTables + "api/topicname"), why: tablesAreApart},
+	"internal/metadata/topology": {internal: own(belowTables + "vsr vsr/membership"), why: tablesAreApart},
+	"internal/metadata/txn":      {internal: own(belowTables), why: tablesAreApart},
+	"internal/metadata/stored":   {internal: own(". message/codec metadata/schema"), why: "it encodes fields, and knows no table"},
+	"internal/metadata/cow":      {external: []string{btree}, why: "it is a generic container"},
 	"internal/metadata/feed": {internal: own(". message/codec metadata metadata/schema partition"),
 		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
 	"internal/metadata/schema": {internal: own(". message/codec"),
@@ -180,7 +184,7 @@ var table = map[string]row{
 	"internal/observe/problem": {internal: own("api/adminapi backend vsr/membership metadata/... storage/space vsr"),
 		why: "it turns what the nodes report into problems, and asks nobody itself"},
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
-	"internal/observe/metrics": {internal: own(". api/adminapi backend broker/... metadata observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+	"internal/observe/metrics": {internal: own(". api/adminapi backend broker/... metadata/... observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
 	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
@@ -220,6 +224,12 @@ var table = map[string]row{
 	"test/corespeed": {internal: own("vsr storage/wal storage/disk"), external: []string{xsys},
 		why: "it measures the consensus core alone; x/sys reads the CPU time"},
 }
+
+// belowTables is what the package of a table of the metadata may use.
+const (
+	belowTables    = ". metadata/cow metadata/schema metadata/stored "
+	tablesAreApart = "a table of the metadata knows no other one, and declares an interface for what it needs"
+)
 
 // aboveBroker is what a protocol may use.
 const aboveBroker = ". api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission message/record api/topicname "

@@ -263,7 +263,7 @@ func (t *tree) errorTexts(dir string) map[string]string {
 
 // refusing are the packages whose errors an operator may meet. Those of config
 // need no entry: each says itself what would be right.
-var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/node", "internal/partition", "internal/replica",
+var refusing = []string{"internal/storage/cipher", "internal/storage/disk", "internal/metadata", "internal/metadata/stored", "internal/node", "internal/partition", "internal/replica",
 	"internal/shard", "internal/shard/data", "internal/shard/datadir", "internal/shard/meta", "internal/storage/segment",
 	"internal/storage/snapshot", "internal/storage/superblock", "internal/storage/wal"}
 

@@ -9,6 +9,8 @@ import (
 	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // errNotInBackup means that a backup lacks the stream or topic of a request.
@@ -24,7 +26,7 @@ type plan struct {
 	topics     []plannedTopic
 	users      []metadata.RestoredUser
 	tokens     [][]metadata.RestoredToken // of each user
-	principals []metadata.PrincipalChange
+	principals []policy.PrincipalChange
 	groups     []metadata.RestoredGroup
 	configs    []metadata.ConfigSet
 }
@@ -77,7 +79,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 
 // addConfigs adds the configs of groups, and the defaults. Those of single nodes throttle moves of the former cluster.
 func (p *planner) addConfigs() error {
-	for c := range metadata.ConfigsIn(p.from.View).All() {
+	for c := range p.from.View.Configs().All() {
 		if c.Scope != metadata.ConfigsOfNode || c.Name == "" {
 			p.configs = append(p.configs, *c)
 		}
@@ -129,7 +131,7 @@ func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGrou
 			creator, payer := k.Accountable()
 			group.Creator, group.Payer = p.userName(creator), p.userName(payer)
 		}
-		if metadata.HasLostName(backup.View, first.Subscription.Owner, metadata.ACLRead.On(metadata.ACLOnGroup, g.name)) {
+		if backup.View.HasLostName(first.Subscription.Owner, policy.ACLRead.On(policy.ACLOnGroup, g.name)) {
 			group.Owner, group.Creator = "", "" // A user that exists already does not get its tombstones.
 		}
 	}
@@ -138,8 +140,8 @@ func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGrou
 
 // commits returns the offsets of a group that keeps them in the metadata. They lose their leader epochs, which a Kafka
 // client would wait for the new partitions to reach.
-func (p *planner) commits(topic *plannedTopic, g versions[metadata.ConsumerGroup]) (commits []metadata.CommittedOffset) {
-	byPartition := make(map[uint32]metadata.CommittedOffset)
+func (p *planner) commits(topic *plannedTopic, g versions[metadata.ConsumerGroup]) (commits []schema.CommittedOffset) {
+	byPartition := make(map[uint32]schema.CommittedOffset)
 	for _, version := range [...]*metadata.ConsumerGroup{g.from, g.earlier} {
 		if version == nil || !version.KeepsOffsets() {
 			continue
@@ -163,7 +165,7 @@ func (p *planner) commits(topic *plannedTopic, g versions[metadata.ConsumerGroup
 	for _, o := range byPartition { // order-free: it is sorted below
 		commits = append(commits, o)
 	}
-	slices.SortFunc(commits, func(a, b metadata.CommittedOffset) int { return cmp.Compare(a.Partition, b.Partition) })
+	slices.SortFunc(commits, func(a, b schema.CommittedOffset) int { return cmp.Compare(a.Partition, b.Partition) })
 	return commits
 }
 

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -278,7 +279,7 @@ func seeded(t *testing.T, partitions int) *catalog {
 	}}}}
 	group := metadata.RestoredGroup{Stream: "shop", Topic: "a", Name: "billing", Origin: metadata.OriginCoordinator, Owner: "alice", Creator: "alice", Payer: "alice"}
 	for i := range partitions {
-		group.Offsets = append(group.Offsets, metadata.CommittedOffset{Partition: uint32(i), Next: int64(i), Epoch: metadata.NoEpoch})
+		group.Offsets = append(group.Offsets, schema.CommittedOffset{Partition: uint32(i), Next: int64(i), Epoch: metadata.NoEpoch})
 	}
 	c.restore(metadata.RestoreSource{}, &plan{
 		streams: []metadata.RestoredStream{{Name: "shop"}},
@@ -429,7 +430,7 @@ func TestRestoreBringsNoNodesOrMembers(t *testing.T) {
 	withNodes := func(names ...string) *catalog {
 		c, raise := newCatalog(t, "root"), metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
 		for i, name := range names {
-			raise.Founders = append(raise.Founders, metadata.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: metadata.DiskID{name[0]}})
+			raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: topology.DiskID{name[0]}})
 		}
 		if len(names) > 0 {
 			c.succeed(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})

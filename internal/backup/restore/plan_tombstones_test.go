@@ -5,16 +5,17 @@ import (
 	"testing"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
 func TestAPointInTimeKeepsALaterWithdrawal(t *testing.T) {
 	source, target := newCatalog(t, "root"), newCatalog(t, "root")
-	given := []metadata.ACL{metadata.ACLRead.On(metadata.ACLOnGroup, "pay").ACL()}
-	tombstone := []metadata.ACL{metadata.ACLIdempotentWrite.On(metadata.ACLOnGroup, "withdrawn:pay").ACL()}
-	source.logged(schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "ann", Add: given})
+	given := []policy.ACL{policy.ACLRead.On(policy.ACLOnGroup, "pay").ACL()}
+	tombstone := []policy.ACL{policy.ACLIdempotentWrite.On(policy.ACLOnGroup, "withdrawn:pay").ACL()}
+	source.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "ann", Add: given})
 	line := timeline{earlier: source.backup()}
-	source.logged(schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "ann", Remove: given, Add: tombstone})
+	source.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "ann", Remove: given, Add: tombstone})
 	line.from = source.backup()
 	p, err := newPlan(line, new(metadata.RestoreSource), target.m.View())
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -40,28 +41,28 @@ func (p *planner) addUsers() error {
 // addPrincipals adds quotas and ACLs. For a point in time, an ACL that allows must be in both backups, and one that denies in either.
 func (p *planner) addPrincipals() error {
 	for then := range cmp.Or(p.earlier, p.from).Principals() {
-		denials := slices.DeleteFunc(slices.Clone(then.ACLs), func(a metadata.ACL) bool { return !a.Deny })
-		for part := range slices.Chunk(denials, metadata.ACLsPerChangeMax) {
-			p.principals = append(p.principals, metadata.PrincipalChange{Name: p.laterName(then.Name), Add: part})
+		denials := slices.DeleteFunc(slices.Clone(then.ACLs), func(a policy.ACL) bool { return !a.Deny })
+		for part := range slices.Chunk(denials, policy.ACLsPerChangeMax) {
+			p.principals = append(p.principals, policy.PrincipalChange{Name: p.laterName(then.Name), Add: part})
 		}
 	}
 	for now := range p.from.Principals() {
 		then := cmp.Or(p.earlier, p.from).Principal(now.Name)
-		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a metadata.ACL) bool {
-			_, existed := slices.BinarySearchFunc(then.ACLs, a, metadata.CompareACLs)
+		acls := slices.DeleteFunc(slices.Clone(now.ACLs), func(a policy.ACL) bool {
+			_, existed := slices.BinarySearchFunc(then.ACLs, a, policy.CompareACLs)
 			if a.Deny {
 				return existed && p.laterName(now.Name) == now.Name // It was added above.
 			}
 			return !existed && !a.IsTombstone() || p.wouldRevive(now.Name) // Without its tombstone, an owner would get its name back.
 		})
-		if len(acls) == 0 && now.Name != metadata.AnyUser {
+		if len(acls) == 0 && now.Name != policy.AnyUser {
 			p.principals = append(p.principals, now.Change(now.Name, nil))
 		}
-		for part := range slices.Chunk(acls, metadata.ACLsPerChangeMax) {
+		for part := range slices.Chunk(acls, policy.ACLsPerChangeMax) {
 			p.principals = append(p.principals, now.Change(now.Name, part))
 		}
-		for part := range slices.Chunk(now.Quotas, metadata.QuotasPerChangeMax) {
-			p.principals = append(p.principals, metadata.PrincipalChange{Name: now.Name, Quotas: part})
+		for part := range slices.Chunk(now.Quotas, policy.QuotasPerChangeMax) {
+			p.principals = append(p.principals, policy.PrincipalChange{Name: now.Name, Quotas: part})
 		}
 	}
 	for _, c := range p.principals {

@@ -15,6 +15,8 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
 )
 
@@ -34,7 +36,7 @@ type Service struct {
 	views atomic.Pointer[hostViews]
 
 	mu        sync.RWMutex
-	tolerated map[metadata.Actor]map[metadata.Action]use
+	tolerated map[schema.Actor]map[policy.Action]use
 	count     int // of all actions in tolerated
 }
 
@@ -55,7 +57,7 @@ type use struct {
 
 // New returns a service that warns of each tolerated action once.
 func New(c clock.Clock, warn func(string, ...slog.Attr)) *Service {
-	return &Service{clock: c, warn: warn, tolerated: map[metadata.Actor]map[metadata.Action]use{}}
+	return &Service{clock: c, warn: warn, tolerated: map[schema.Actor]map[policy.Action]use{}}
 }
 
 // HostOf returns the metadata.RequestOrigin.Host of a client's address with its port.
@@ -80,7 +82,7 @@ func (s *Service) From(view *metadata.View, host netip.Addr) *metadata.View {
 	if from, ok := cache.byHost.Load(host); ok && cache.base == view {
 		return from.(*metadata.View)
 	}
-	from := view.From(metadata.RequestOrigin{Host: host, Tolerated: func(u *metadata.User, x metadata.Action) { s.note(u, x, host) }})
+	from := view.From(metadata.RequestOrigin{Host: host, Tolerated: func(u *metadata.User, x policy.Action) { s.note(u, x, host) }})
 	if cache.base == view {
 		cache.byHost.Store(host, from)
 		cache.count.Add(1)
@@ -88,14 +90,14 @@ func (s *Service) From(view *metadata.View, host netip.Addr) *metadata.View {
 	return from
 }
 
-func (s *Service) note(u *metadata.User, x metadata.Action, host netip.Addr) {
+func (s *Service) note(u *metadata.User, x policy.Action, host netip.Addr) {
 	if !s.isRecent(u, x) && x.ACL().Check() == nil && s.remember(u, x, host) { // No ACL could allow an invalid name.
 		s.warn("a request is allowed only because ACLs are not enforced; add the ACLs that galgo acl report lists, then run galgo acl enforce",
 			slog.String("user", u.Name), slog.String("acl", x.ACL().String()), slog.Any("host", host))
 	}
 }
 
-func (s *Service) isRecent(u *metadata.User, x metadata.Action) bool {
+func (s *Service) isRecent(u *metadata.User, x policy.Action) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	last, known := s.tolerated[u.Actor()][s.merged(u.Actor(), x)]
@@ -103,20 +105,20 @@ func (s *Service) isRecent(u *metadata.User, x metadata.Action) bool {
 }
 
 // merged returns the action under which another is remembered.
-func (s *Service) merged(who metadata.Actor, x metadata.Action) metadata.Action {
+func (s *Service) merged(who schema.Actor, x policy.Action) policy.Action {
 	actions := s.tolerated[who]
-	if _, known := actions[x]; !known && x.Resource != metadata.ACLOnCluster && (len(actions) >= toleratedPerUserMax || s.count >= toleratedMax) {
-		x.Name = metadata.Wildcard
+	if _, known := actions[x]; !known && x.Resource != policy.ACLOnCluster && (len(actions) >= toleratedPerUserMax || s.count >= toleratedMax) {
+		x.Name = policy.Wildcard
 	}
 	return x
 }
 
-func (s *Service) remember(u *metadata.User, x metadata.Action, host netip.Addr) (isNew bool) {
+func (s *Service) remember(u *metadata.User, x policy.Action, host netip.Addr) (isNew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	who := u.Actor()
 	if s.tolerated[who] == nil {
-		s.tolerated[who] = map[metadata.Action]use{}
+		s.tolerated[who] = map[policy.Action]use{}
 	}
 	x.Name = strings.Clone(x.Name) // It may point into a request.
 	prefix, key := x.Name, s.merged(who, x)
@@ -131,20 +133,20 @@ func (s *Service) remember(u *metadata.User, x metadata.Action, host netip.Addr)
 }
 
 // isSettled reports whether an ACL or a new permission now decides an action.
-func isSettled(view *metadata.View, u *metadata.User, x metadata.Action, last use) bool {
-	if x.Name == metadata.Wildcard {
+func isSettled(view *metadata.View, u *metadata.User, x policy.Action, last use) bool {
+	if x.Name == policy.Wildcard {
 		x.Name = last.prefix + "\xff" // Only an ACL for the whole prefix matches this name.
 	}
 	if from := view.From(metadata.RequestOrigin{Host: last.host}); from.Grants(u.Actor(), x) || from.Denies(u.Actor(), x) {
 		return true
 	}
-	return !reflect.DeepEqual(last.permissions, u.Permissions) && !metadata.Explain(view, u, last.host, x).Tolerated
+	return !reflect.DeepEqual(last.permissions, u.Permissions) && !view.Explain(u, last.host, x).Tolerated
 }
 
 // Tolerated is an action that will be refused once ACLs are enforced. Nodes exchange it as JSON.
 type Tolerated struct {
-	User   string          `json:"user"`
-	Action metadata.Action `json:"action"`
+	User   string        `json:"user"`
+	Action policy.Action `json:"action"`
 	// Host and Time are those of the last request.
 	Host netip.Addr `json:"host"`
 	Time time.Time  `json:"time"`
@@ -174,7 +176,7 @@ func (s *Service) Tolerated(view *metadata.View) (all []Tolerated) {
 // Merge sorts by user and action, and keeps the last request of each.
 func Merge(all []Tolerated) []Tolerated {
 	slices.SortFunc(all, func(a, b Tolerated) int {
-		return cmp.Or(strings.Compare(a.User, b.User), metadata.CompareACLs(a.Action.ACL(), b.Action.ACL()), b.Time.Compare(a.Time))
+		return cmp.Or(strings.Compare(a.User, b.User), policy.CompareACLs(a.Action.ACL(), b.Action.ACL()), b.Time.Compare(a.Time))
 	})
 	return slices.CompactFunc(all, func(a, b Tolerated) bool { return a.User == b.User && a.Action == b.Action })
 }

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // checkAccess says whether a user may do something, and why. Users may ask about themselves.
@@ -53,19 +54,19 @@ func (c Caller) explainCheck(u *metadata.User, r adminapi.AccessCheck) (none met
 	}
 	var path []string
 	switch stream, topic, ok := topicname.Split(r.Name); {
-	case x.Resource == metadata.ACLOnTopic && ok:
+	case x.Resource == policy.ACLOnTopic && ok:
 		path = []string{stream, topic}
 	case r.Resource == "stream" && r.Name != "":
 		path = []string{r.Name}
-	case x.Resource != metadata.ACLOnCluster || x.Name != metadata.ACLCluster:
+	case x.Resource != policy.ACLOnCluster || x.Name != policy.ACLCluster:
 		return none, errors.New("a permission applies to the cluster, or to a stream or topic with a name; for other resources, ask for an operation such as Read")
 	}
-	return metadata.ExplainPermission(c.View(), u, host, r.Operation, path)
+	return c.View().ExplainPermission(u, host, r.Operation, path)
 }
 
 // explainAction says whether a user may take an action from a host, which may be zero.
-func (c Caller) explainAction(u *metadata.User, host netip.Addr, x metadata.Action) (none metadata.Explanation, _ error) {
-	if stream, topic, ok := topicname.Split(x.Name); ok && x.Resource == metadata.ACLOnTopic {
+func (c Caller) explainAction(u *metadata.User, host netip.Addr, x policy.Action) (none metadata.Explanation, _ error) {
+	if stream, topic, ok := topicname.Split(x.Name); ok && x.Resource == policy.ACLOnTopic {
 		x.Name = topicname.Join(stream, topic) // People type names without escapes.
 	}
 	switch err := x.ACL().Check(); {
@@ -74,7 +75,7 @@ func (c Caller) explainAction(u *metadata.User, host netip.Addr, x metadata.Acti
 	case !slices.Contains(x.Resource.Operations(), x.Operation):
 		return none, galgo.Errorf(galgo.CodeInvalidFormat, "no request needs %v on a %v; want one of %v", x.Operation, x.Resource, x.Resource.Operations())
 	}
-	return metadata.Explain(c.View(), u, host, x), nil
+	return c.View().Explain(u, host, x), nil
 }
 
 // getACLReport is Tolerated in words.
@@ -82,7 +83,7 @@ func (c Caller) getACLReport(adminapi.None) (adminapi.ACLReport, error) {
 	all, nodes, err := c.Tolerated()
 	r := adminapi.ACLReport{Enforced: c.View().ACLsEnforced(), Missing: []adminapi.MissingACL{}, Nodes: nodes}
 	for _, t := range all {
-		b := metadata.Binding{Principal: metadata.PrincipalOf(t.User), ACL: t.Action.ACL()}
+		b := policy.Binding{Principal: policy.PrincipalOf(t.User), ACL: t.Action.ACL()}
 		host, _ := t.Host.MarshalText() // It never fails, and is empty for an unknown host.
 		r.Missing = append(r.Missing, adminapi.MissingACL{ACL: aclRowOf(c.View(), b), LastHost: string(host), LastTime: adminapi.Time{Time: t.Time}})
 	}

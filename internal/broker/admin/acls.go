@@ -9,21 +9,22 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // aclRowSize estimates how many bytes of a response an ACL becomes.
 const aclRowSize = 1000
 
-func aclRowOf(view *metadata.View, b metadata.Binding) adminapi.ACL {
+func aclRowOf(view *metadata.View, b policy.Binding) adminapi.ACL {
 	row := adminapi.ACL{Principal: b.Principal, Operation: b.Operation.String(), Resource: strings.ReplaceAll(b.Resource.String(), " ", "_"), Name: b.Name, Prefixed: b.Prefixed, Deny: b.Deny, Host: b.Host, Warning: b.Warning()}
-	name := strings.TrimPrefix(b.Principal, metadata.UserPrefix)
+	name := strings.TrimPrefix(b.Principal, policy.UserPrefix)
 	switch u, exists := view.User(galgo.NamedID(name)); {
 	case row.Warning != "":
-	case strings.Contains(b.Name, metadata.Wildcard) && (b.Prefixed || b.Name != metadata.Wildcard):
+	case strings.Contains(b.Name, policy.Wildcard) && (b.Prefixed || b.Name != policy.Wildcard):
 		row.Warning = "* is a wildcard only as the whole name; use a prefix without it"
 	case checkTopicPrefix(b.ACL) != nil:
 		row.Warning = checkTopicPrefix(b.ACL).Error()
-	case !exists && name != metadata.Wildcard:
+	case !exists && name != policy.Wildcard:
 		row.Warning = "no user has this name yet"
 	case exists && u.ID == metadata.RootUser:
 		row.Warning = "the root user may do everything"
@@ -32,8 +33,8 @@ func aclRowOf(view *metadata.View, b metadata.Binding) adminapi.ACL {
 }
 
 // checkTopicPrefix refuses a prefix that no full name begins with. One with a wildcard has its own warning.
-func checkTopicPrefix(a metadata.ACL) error {
-	if a.Resource != metadata.ACLOnTopic || !a.Prefixed || !strings.ContainsFunc(a.Name, func(c rune) bool { return c != '*' && !topicname.IsLegalRune(c) }) {
+func checkTopicPrefix(a policy.ACL) error {
+	if a.Resource != policy.ACLOnTopic || !a.Prefixed || !strings.ContainsFunc(a.Name, func(c rune) bool { return c != '*' && !topicname.IsLegalRune(c) }) {
 		return nil
 	}
 	stream, topic, _ := topicname.Split(a.Name + "x")
@@ -46,11 +47,11 @@ func warnOfEscapedTopics(view *metadata.View, rows []adminapi.ACL) {
 	escaped := map[string]bool{}
 	for i, row := range rows {
 		stream, whole := strings.CutSuffix(row.Name, ".")
-		if !whole || !row.Prefixed || row.Deny || row.Resource != metadata.ACLOnTopic.String() || row.Warning != "" {
+		if !whole || !row.Prefixed || row.Deny || row.Resource != policy.ACLOnTopic.String() || row.Warning != "" {
 			continue
 		}
 		if _, known := escaped[stream]; !known {
-			escaped[stream] = metadata.HasEscapedTopics(view, stream)
+			escaped[stream] = view.HasEscapedTopics(stream)
 		}
 		if escaped[stream] {
 			rows[i].Warning = fmt.Sprintf("it misses the stream's topics with escaped names; they need the prefix %q", topicname.EscapedPrefix(stream))
@@ -58,24 +59,24 @@ func warnOfEscapedTopics(view *metadata.View, rows []adminapi.ACL) {
 	}
 }
 
-func bindingOf(view *metadata.View, row adminapi.ACL) (metadata.Binding, error) {
+func bindingOf(view *metadata.View, row adminapi.ACL) (policy.Binding, error) {
 	x, err := parseAction(row.Operation, row.Resource, row.Name)
-	b := metadata.Binding{Principal: row.Principal, ACL: x.ACL()}
-	if b.Prefixed, b.Deny = row.Prefixed, row.Deny; row.Host != metadata.Wildcard {
+	b := policy.Binding{Principal: row.Principal, ACL: x.ACL()}
+	if b.Prefixed, b.Deny = row.Prefixed, row.Deny; row.Host != policy.Wildcard {
 		b.Host = row.Host
 	}
-	isTopic := b.Resource == metadata.ACLOnTopic && !b.Prefixed && !strings.Contains(b.Name, metadata.Wildcard)
-	if stream, topic, ok := topicname.Split(b.Name); ok && isTopic && !b.IsStored(view) {
+	isTopic := b.Resource == policy.ACLOnTopic && !b.Prefixed && !strings.Contains(b.Name, policy.Wildcard)
+	if stream, topic, ok := topicname.Split(b.Name); ok && isTopic && !view.HasBinding(b) {
 		b.Name = topicname.Join(stream, topic) // People type names without escapes.
 	}
 	return b, err
 }
 
-func parseAction(operation, resource, name string) (metadata.Action, error) {
-	op, opErr := metadata.ParseACLOperation(operation)
-	kind, err := metadata.ParseACLResource(resource)
-	if kind == metadata.ACLOnCluster {
-		name = cmp.Or(name, metadata.ACLCluster)
+func parseAction(operation, resource, name string) (policy.Action, error) {
+	op, opErr := policy.ParseACLOperation(operation)
+	kind, err := policy.ParseACLResource(resource)
+	if kind == policy.ACLOnCluster {
+		name = cmp.Or(name, policy.ACLCluster)
 	}
 	return op.On(kind, name), cmp.Or(opErr, err)
 }
@@ -87,18 +88,18 @@ func (c Caller) listACLs(r adminapi.ACLsRequest) (adminapi.ACLPage, galgo.Code) 
 	}
 	type keyed struct {
 		key adminapi.Cursor
-		metadata.Binding
+		policy.Binding
 	}
 	var found []keyed
 	matches := r.Matcher()
 	for p := range c.View().Principals() {
-		principal, prefix := metadata.PrincipalOf(p.Name), adminapi.Cursor(p.Name+"\x00")
-		if prefix+"\xff" < r.After || r.Principal != "" && r.Principal != principal && p.Name != metadata.Wildcard {
+		principal, prefix := policy.PrincipalOf(p.Name), adminapi.Cursor(p.Name+"\x00")
+		if prefix+"\xff" < r.After || r.Principal != "" && r.Principal != principal && p.Name != policy.Wildcard {
 			continue
 		}
 		for _, acl := range p.ListedACLs() {
 			if text := acl.String(); prefix+adminapi.Cursor(text) > r.After && matches(principal, text, acl.Name) {
-				found = append(found, keyed{prefix + adminapi.Cursor(text), metadata.Binding{Principal: principal, ACL: acl}})
+				found = append(found, keyed{prefix + adminapi.Cursor(text), policy.Binding{Principal: principal, ACL: acl}})
 			}
 		}
 		if len(found) > r.Rows() {

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 )
 
 // movePartition is Move for one partition of a topic that the session manages.
@@ -33,7 +34,7 @@ func (c Caller) movePartition(request adminapi.PartitionMove) error {
 }
 
 func (c Caller) resolveMove(request *adminapi.PartitionMove) (backend.PartitionMove, error) {
-	move := backend.PartitionMove{Step: metadata.ReassignPin}
+	move := backend.PartitionMove{Step: topology.ReassignPin}
 	e, code := broker.FindTopic(c.View(), c.Session(), request.Stream, request.Topic)
 	if code != galgo.CodeOK {
 		return move, broker.ErrorOf(code)
@@ -47,9 +48,9 @@ func (c Caller) resolveMove(request *adminapi.PartitionMove) (backend.PartitionM
 	case request.Cancel && request.Unpin, (request.Cancel || request.Unpin) == (len(request.Nodes) > 0):
 		return move, galgo.Errorf(galgo.CodeInvalidCommand, "want one of nodes, cancel and unpin")
 	case request.Cancel:
-		move.Step = metadata.ReassignCancel
+		move.Step = topology.ReassignCancel
 	case request.Unpin:
-		move.Step = metadata.ReassignUnpin
+		move.Step = topology.ReassignUnpin
 	}
 	move.Group = p.Group
 	nodes := c.Conn().Cluster().Nodes
@@ -73,14 +74,14 @@ func (c Caller) Move(moves []backend.PartitionMove) (errs []error) {
 	var list []string
 	for _, m := range moves[:min(len(moves), auditedPartitionsMax)] {
 		to := fmt.Sprint(m.Nodes[:min(len(m.Nodes), schema.TopicReplicasMax)])
-		if m.Step == metadata.ReassignCancel {
+		if m.Step == topology.ReassignCancel {
 			to = "cancel"
 		}
 		list = append(list, c.partitionName(m.Group)+"="+to)
 	}
 	about := []slog.Attr{slog.String("moves", strings.Join(list, " ")), slog.Int("partitions", len(moves))}
 	change := c.resize
-	if !slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Step != metadata.ReassignUnlessPinned }) {
+	if !slices.ContainsFunc(moves, func(m backend.PartitionMove) bool { return m.Step != topology.ReassignUnlessPinned }) {
 		change = c.reorder
 	}
 	err := change("move partition", about, func(mover backend.Resizer, ctx context.Context) error {

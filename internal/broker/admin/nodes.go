@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/observe/problem"
 )
 
@@ -116,7 +117,7 @@ func (c Caller) upgradeCluster(request adminapi.TargetLevel) error {
 		switch r, err := c.resizer(); {
 		case err == nil:
 			return r.Upgrade(c.Context(), target)
-		case upgradeSingle != nil && target >= metadata.SingleLevel:
+		case upgradeSingle != nil && target >= topology.SingleLevel:
 			return upgradeSingle(c.Context(), target)
 		default:
 			return err

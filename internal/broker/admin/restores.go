@@ -12,6 +12,8 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // pausedTopicsListed limits RestoreStatus.PausedTopics.
@@ -111,18 +113,18 @@ func (c Caller) checkRestoreRights(request *adminapi.RestoreRequest) error {
 
 // checkDenials keeps a user from reading a topic through a copy, and from filling one that it may not write. A whole restore
 // keeps all names, and needs the right to change ACLs.
-func checkDenials(view *metadata.View, who metadata.Actor, r *adminapi.RestoreRequest) error {
-	check := func(op metadata.ACLOperation, stream, topic string) error {
+func checkDenials(view *metadata.View, who schema.Actor, r *adminapi.RestoreRequest) error {
+	check := func(op policy.ACLOperation, stream, topic string) error {
 		if acl, denied := view.DenialOn(who, op, stream, topic); denied && r.Stream != "" {
 			return galgo.Errorf(galgo.CodeUnauthorized, "the user's ACL %v forbids this restore; restore other topics, or ask another user", acl)
 		}
 		return nil
 	}
 	stream, topic := cmp.Or(r.AsStream, r.Stream), cmp.Or(r.AsTopic, r.Topic)
-	if err := check(metadata.ACLRead, r.Stream, r.Topic); err != nil && (stream != r.Stream || topic != r.Topic) {
+	if err := check(policy.ACLRead, r.Stream, r.Topic); err != nil && (stream != r.Stream || topic != r.Topic) {
 		return err
 	}
-	return cmp.Or(check(metadata.ACLCreate, stream, topic), check(metadata.ACLWrite, stream, topic))
+	return cmp.Or(check(policy.ACLCreate, stream, topic), check(policy.ACLWrite, stream, topic))
 }
 
 // cancelRestore makes the running restore remove what it has created, and does not wait for that.

@@ -6,15 +6,15 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/brokertest"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 func TestARestoreHeedsDenials(t *testing.T) {
 	n := brokertest.NewNode(t)
 	n.RaiseToLevel5()
 	who := n.UserWith(t, "ann", galgo.GlobalPermissions{ManageStreams: true},
-		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "s.secret", Operation: metadata.ACLRead, Deny: true},
-		metadata.ACL{Resource: metadata.ACLOnTopic, Name: "pay.", Prefixed: true, Operation: metadata.ACLWrite, Deny: true})
+		policy.ACL{Resource: policy.ACLOnTopic, Name: "s.secret", Operation: policy.ACLRead, Deny: true},
+		policy.ACL{Resource: policy.ACLOnTopic, Name: "pay.", Prefixed: true, Operation: policy.ACLWrite, Deny: true})
 	for r, allowed := range map[adminapi.RestoreRequest]bool{
 		{Stream: "s", Topic: "secret", AsTopic: "copy"}: false, {Stream: "s", AsStream: "copy"}: false, {Stream: "x", AsStream: "pay"}: false,
 		{Stream: "s", Topic: "open", AsTopic: "copy"}: true, {Stream: "s"}: true,

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -129,7 +130,7 @@ func (c Caller) enforceACLs(r adminapi.Enforcement) error {
 	if err := c.beginRights(schema.OperationAlterPrincipal, slog.Bool("acls_enforced", *r.Enforced)); err != nil {
 		return err
 	}
-	change := metadata.EnforceACLs(*r.Enforced)
+	change := policy.EnforceACLs(*r.Enforced)
 	if err := change.CheckLevel(c.View().Level()); err != nil {
 		return err
 	}
@@ -150,10 +151,10 @@ func (c Caller) alterACLs(list adminapi.ACLList, remove bool) (done adminapi.ACL
 	if err := c.beginRights(schema.OperationAlterPrincipal); err != nil {
 		return done, err
 	}
-	if n := len(list.ACLs); n < 1 || n > metadata.ACLsPerChangeMax {
-		return done, galgo.Errorf(galgo.CodeInvalidFormat, "there are %d ACLs, want 1 to %d in a request", n, metadata.ACLsPerChangeMax)
+	if n := len(list.ACLs); n < 1 || n > policy.ACLsPerChangeMax {
+		return done, galgo.Errorf(galgo.CodeInvalidFormat, "there are %d ACLs, want 1 to %d in a request", n, policy.ACLsPerChangeMax)
 	}
-	var bindings []metadata.Binding
+	var bindings []policy.Binding
 	for _, row := range list.ACLs {
 		b, err := bindingOf(c.View(), row)
 		if err == nil && !remove {
@@ -171,7 +172,7 @@ func (c Caller) alterACLs(list adminapi.ACLList, remove bool) (done adminapi.ACL
 	if err != nil {
 		return done, err
 	}
-	if at := slices.IndexFunc(bindings, func(b metadata.Binding) bool { return !b.IsStored(c.View()) }); remove && at >= 0 {
+	if at := slices.IndexFunc(bindings, func(b policy.Binding) bool { return !c.View().HasBinding(b) }); remove && at >= 0 {
 		return done, missingACL(c.View(), bindings[at])
 	}
 	for i, change := range changes {
@@ -182,9 +183,9 @@ func (c Caller) alterACLs(list adminapi.ACLList, remove bool) (done adminapi.ACL
 	return done, nil
 }
 
-func missingACL(view *metadata.View, b metadata.Binding) error {
+func missingACL(view *metadata.View, b policy.Binding) error {
 	text := fmt.Sprintf("there is no ACL %v, so nothing is removed", b)
-	for other := range metadata.Bindings(view, b.Principal) {
+	for other := range view.Bindings(b.Principal) {
 		if other.ACL == b.ACL {
 			return galgo.Errorf(galgo.CodeResourceNotFound, "%s; a permission allows it, which galgo user revoke removes", text)
 		}
@@ -195,7 +196,7 @@ func missingACL(view *metadata.View, b metadata.Binding) error {
 func failedACLChange(code galgo.Code, partly bool) error {
 	var reasons []string
 	if code == galgo.CodeInvalidOptionValue {
-		reasons = append(reasons, fmt.Sprintf("a principal may have %d ACLs, and the metadata %d bytes: replace single names by prefixes", metadata.ACLsMax, metadata.StateMax))
+		reasons = append(reasons, fmt.Sprintf("a principal may have %d ACLs, and the metadata %d bytes: replace single names by prefixes", policy.ACLsMax, metadata.StateMax))
 	}
 	if partly {
 		code, reasons = galgo.CodeTransientNotCommitted, append(reasons, fmt.Sprintf("only some of the ACLs are changed (%s); galgo acl list shows which", code.Text()))
@@ -205,7 +206,7 @@ func failedACLChange(code galgo.Code, partly bool) error {
 
 // aclChanges checks bindings, and returns the changes that add or remove them. Make them in order, and stop at
 // the first that fails. Repeating them does no harm.
-func (c Caller) aclChanges(bindings []metadata.Binding, remove bool) (changes []metadata.PrincipalChange, _ error) {
+func (c Caller) aclChanges(bindings []policy.Binding, remove bool) (changes []policy.PrincipalChange, _ error) {
 	for _, b := range bindings {
 		err := b.Check(c.View().Level())
 		if _, hasCode := galgo.CodeOf(err); err != nil && !hasCode {
@@ -215,7 +216,7 @@ func (c Caller) aclChanges(bindings []metadata.Binding, remove bool) (changes []
 			return nil, err
 		}
 	}
-	for _, p := range metadata.ChangesOfBindings(bindings, remove) {
+	for _, p := range policy.ChangesOfBindings(bindings, remove) {
 		changes = append(changes, p.PrincipalChange)
 	}
 	return changes, nil

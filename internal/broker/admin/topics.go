@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/authn"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -74,8 +75,8 @@ func (c Caller) commitStart(r adminapi.GroupStart) error {
 	_, hasGroup := c.View().ConsumerGroup(e.Topic, galgo.NamedID(r.Group))
 	p, hasPartition := c.View().PartitionAt(e.Stream.ID, e.Topic.ID, r.Partition)
 	switch {
-	case !c.View().Allows(who, metadata.RulePoll, e.Stream.ID, e.Topic.ID), !c.View().AllowsCoordinatedGroup(who, metadata.ACLRead, r.Group),
-		!c.View().AllowsCoordinatedGroupIn(who, metadata.ACLRead, e.Topic, r.Group):
+	case !c.View().Allows(who, metadata.RulePoll, e.Stream.ID, e.Topic.ID), !c.View().AllowsCoordinatedGroup(who, policy.ACLRead, r.Group),
+		!c.View().AllowsCoordinatedGroupIn(who, policy.ACLRead, e.Topic, r.Group):
 		c.audit("seek", galgo.CodeUnauthorized, slog.String("topic", e.FullName()), slog.String("group", r.Group))
 		return galgo.Errorf(galgo.CodeUnauthorized, "the user must be allowed to poll the topic and to use the group; see galgo acl check")
 	case !hasGroup:

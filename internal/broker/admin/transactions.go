@@ -9,8 +9,9 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 )
 
 // transactionCursor returns the cursor after the transaction with a number.
@@ -24,10 +25,10 @@ const transactionRowSize = 1 << 10
 // ListTransactions returns the unfinished transactions whose ids the user may see.
 func (c Caller) ListTransactions(r adminapi.PageRequest) (adminapi.TransactionPage, galgo.Code) {
 	matches := r.Matcher()
-	visible := slices.DeleteFunc(slices.Collect(c.View().AllUnfinished()), func(t *metadata.Transaction) bool {
+	visible := slices.DeleteFunc(slices.Collect(c.View().AllUnfinished()), func(t *txn.Transaction) bool {
 		return !matches(t.Name) || !c.View().MayDescribeTransactionalID(c.Session().Actor, t.Name)
 	})
-	rows, next := adminapi.PageOf(visible, func(t *metadata.Transaction) adminapi.Cursor { return transactionCursor(t.Begun) }, r)
+	rows, next := adminapi.PageOf(visible, func(t *txn.Transaction) adminapi.Cursor { return transactionCursor(t.Begun) }, r)
 	if !c.Reserve(len(rows) * transactionRowSize) {
 		return adminapi.TransactionPage{}, galgo.CodeTransientNotAccepted
 	}
@@ -38,7 +39,7 @@ func (c Caller) ListTransactions(r adminapi.PageRequest) (adminapi.TransactionPa
 	return page, galgo.CodeOK
 }
 
-func (c Caller) describeTransaction(t *metadata.Transaction) adminapi.Transaction {
+func (c Caller) describeTransaction(t *txn.Transaction) adminapi.Transaction {
 	row := adminapi.Transaction{ID: t.Name, Number: t.Begun, State: "open", BegunAt: adminapi.TimeOf(t.BegunAt), Topics: []string{}}
 	row.Groups = c.View().PendingGroups(t.Begun)
 	if t.Committed {
@@ -47,7 +48,7 @@ func (c Caller) describeTransaction(t *metadata.Transaction) adminapi.Transactio
 		row.State = "aborting"
 	}
 	// Below level 5 an id records its first user even after it has passed to another.
-	isFormer := c.View().Level() < schema.Level5 && metadata.HasLostName(c.View(), t.Owner, metadata.ACLWrite.On(metadata.ACLOnTransactionalID, t.Name))
+	isFormer := c.View().Level() < schema.Level5 && c.View().HasLostName(t.Owner, policy.ACLWrite.On(policy.ACLOnTransactionalID, t.Name))
 	if u, ok := c.View().User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner && !isFormer {
 		row.User = u.Name
 	}

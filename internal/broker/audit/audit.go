@@ -45,8 +45,8 @@ type Log struct {
 	count      uint32
 	gaps       map[metadata.AuditOwner]bool // whose last record the replicator did not take
 	minute     int64
-	refusals   map[metadata.Actor]int // in this minute
-	suppressed map[metadata.Actor]int // since the user's last record
+	refusals   map[schema.Actor]int // in this minute
+	suppressed map[schema.Actor]int // since the user's last record
 }
 
 // New returns a log whose records have the attribute log=audit. The server's logger writes such records at every log
@@ -55,7 +55,7 @@ func New(cfg Config) *Log {
 	return &Log{
 		log: cfg.Logger.With("log", "audit"), cfg: cfg, started: uint64(cfg.Clock.Now().UnixMicro()),
 		replicator: newReplicator(cfg), backlog: backlog{clock: cfg.Clock}, gaps: map[metadata.AuditOwner]bool{},
-		refusals: map[metadata.Actor]int{}, suppressed: map[metadata.Actor]int{},
+		refusals: map[schema.Actor]int{}, suppressed: map[schema.Actor]int{},
 	}
 }
 
@@ -85,7 +85,7 @@ func (l *Log) Sync() {
 }
 
 // admit reports whether a record is written, and how many of the user's records were suppressed before it.
-func (l *Log) admit(who metadata.Actor, at time.Time, refusal bool) (ok bool, suppressed int) {
+func (l *Log) admit(who schema.Actor, at time.Time, refusal bool) (ok bool, suppressed int) {
 	if minute := at.Unix() / 60; minute != l.minute {
 		l.minute = minute
 		clear(l.refusals)
@@ -106,14 +106,14 @@ func (l *Log) admit(who metadata.Actor, at time.Time, refusal bool) (ok bool, su
 // before the action.
 type Record struct {
 	log                   *Log
-	who                   metadata.Actor
+	who                   schema.Actor
 	action, user, address string
 	about                 []slog.Attr
 	carried               bool // the op of the change has stored the record
 }
 
 // Begin starts the record of an action. about names its object, and must not contain a secret.
-func (l *Log) Begin(view *metadata.View, who metadata.Actor, address, action string, about ...slog.Attr) Record {
+func (l *Log) Begin(view *metadata.View, who schema.Actor, address, action string, about ...slog.Attr) Record {
 	r := Record{log: l, who: who, action: action, address: address, about: about}
 	if u, known := view.User(galgo.NumericID(who.User)); known && u.Actor() == who {
 		r.user = u.Name

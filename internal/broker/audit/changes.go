@@ -12,6 +12,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -22,7 +23,7 @@ const textMax = 2000
 type Change struct {
 	log       *Log           // nil if the operation is not recorded
 	view      *metadata.View // from before the change, when the deleted or renamed resources still had their names
-	who       metadata.Actor
+	who       schema.Actor
 	address   string
 	operation Operation
 	carried   []Record // nil unless the op carries the records
@@ -38,7 +39,7 @@ type Operation struct {
 
 // BeginChange starts the audit records of an operation, which the caller must not modify afterwards. Joining and leaving a
 // consumer group are routine, and are not recorded.
-func (l *Log) BeginChange(view *metadata.View, who metadata.Actor, address string, o Operation) *Change {
+func (l *Log) BeginChange(view *metadata.View, who schema.Actor, address string, o Operation) *Change {
 	if o.Operation == schema.OperationJoinConsumerGroup || o.Operation == schema.OperationLeaveConsumerGroup || !l.Enabled() {
 		l = nil
 	}
@@ -237,7 +238,7 @@ func (n names) of(fields schema.Body) []slog.Attr {
 			return []slog.Attr{n.user(f.User), listOf("granted", n.rights(f.Permissions)), listOf("revoked", n.rights(f.Revoked))}
 		}
 		return []slog.Attr{n.user(f.User), listOf("rights", n.rights(f.Permissions))}
-	case metadata.PrincipalChange:
+	case policy.PrincipalChange:
 		return principalChange(f)
 	case metadata.NewToken:
 		return []slog.Attr{slog.String("token_name", f.Name)}
@@ -247,15 +248,15 @@ func (n names) of(fields schema.Body) []slog.Attr {
 	return nil
 }
 
-func principalChange(c metadata.PrincipalChange) []slog.Attr {
+func principalChange(c policy.PrincipalChange) []slog.Attr {
 	if on, is := c.Enforcement(); is {
 		return []slog.Attr{slog.Bool("acls_enforced", on)}
 	}
-	about := []slog.Attr{slog.String("target_user", strings.TrimPrefix(metadata.PrincipalOf(c.Name), metadata.UserPrefix))}
-	if c.Name == metadata.AnyUser {
+	about := []slog.Attr{slog.String("target_user", strings.TrimPrefix(policy.PrincipalOf(c.Name), policy.UserPrefix))}
+	if c.Name == policy.AnyUser {
 		about = nil
 	}
-	addList := func(key string, acls []metadata.ACL) {
+	addList := func(key string, acls []policy.ACL) {
 		var texts []string
 		for _, a := range acls {
 			texts = append(texts, a.String())
@@ -268,7 +269,7 @@ func principalChange(c metadata.PrincipalChange) []slog.Attr {
 	addList("acls_added", c.Add)
 	for d, set := range c.SetRate {
 		if set {
-			about = append(about, slog.Uint64(metadata.QuotaKind(d).String(), c.Rates[d]))
+			about = append(about, slog.Uint64(policy.QuotaKind(d).String(), c.Rates[d]))
 		}
 	}
 	var quotas []string

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // recentMax is how many refusals a node keeps in memory, and how many other records.
@@ -30,13 +31,13 @@ func (r *recent) add(e *metadata.AuditRecord) {
 // make records, with its own tokens, and could otherwise push out what all others have done.
 type newest struct {
 	entries []*metadata.AuditRecord // oldest first
-	held    map[metadata.Actor]int
+	held    map[schema.Actor]int
 	since   uint64 // µs; no later entry was removed
 }
 
 func (n *newest) add(e *metadata.AuditRecord) {
 	if n.held == nil {
-		n.held = map[metadata.Actor]int{}
+		n.held = map[schema.Actor]int{}
 	}
 	if len(n.entries) == recentMax {
 		at := 0

@@ -4,11 +4,12 @@ import (
 	"testing"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 func TestOneUserCannotPushOutTheRecordsOfAllOthers(t *testing.T) {
 	var l Log
-	admin, guest := metadata.Actor{User: 0}, metadata.Actor{User: 1}
+	admin, guest := schema.Actor{User: 0}, schema.Actor{User: 1}
 	for i := range 4 * recentMax {
 		who := guest
 		if i < recentMax {

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 )
 
@@ -24,7 +25,7 @@ type replicatedLog struct {
 
 func startReplicated(t *testing.T) *replicatedLog {
 	m, l := metadata.New(), &replicatedLog{}
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "n", Disk: metadata.DiskID{1}}}}
+	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "n", Disk: topology.DiskID{1}}}}
 	m.Apply(metadata.Input{Op: 1, Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	view := m.View()
 	l.Log = New(Config{
@@ -48,7 +49,7 @@ func (l *replicatedLog) propose(r metadata.Request, done func(metadata.Response)
 }
 
 func (l *replicatedLog) write(code galgo.Code) {
-	l.Begin(l.cfg.View(), metadata.Actor{}, "", "seek").Write(code)
+	l.Begin(l.cfg.View(), schema.Actor{}, "", "seek").Write(code)
 }
 
 func TestSyncWaitsForTheRecord(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // Records store ACLs and permissions as lists in text, which filters read back. A name is quoted wherever it could be taken for
@@ -36,11 +36,11 @@ func unquote(name string) string {
 }
 
 // ACLPatterns returns the resource, the name and the kind of pattern of each ACL that the details of a record add or remove.
-func ACLPatterns(details map[string]string) (all []metadata.ACL) {
+func ACLPatterns(details map[string]string) (all []policy.ACL) {
 	for _, key := range [...]string{"acls_added", "acls_removed"} {
 		for _, m := range listedACL.FindAllStringSubmatch(details[key], -1) {
-			if resource, err := metadata.ParseACLResource(m[1]); err == nil {
-				all = append(all, metadata.ACL{Resource: resource, Prefixed: m[2] != "", Name: unquote(m[3])})
+			if resource, err := policy.ParseACLResource(m[1]); err == nil {
+				all = append(all, policy.ACL{Resource: resource, Prefixed: m[2] != "", Name: unquote(m[3])})
 			}
 		}
 	}

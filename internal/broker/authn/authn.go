@@ -41,7 +41,7 @@ type Password struct{ Name, Password string }
 
 // Identity is an authenticated user.
 type Identity struct {
-	Actor metadata.Actor
+	Actor schema.Actor
 	// ExpiresAt is when the token of the login expires, in µs since the Unix epoch, or 0 for never.
 	ExpiresAt uint64
 	// CertifiedUntil is the same for a certificate. It ends no login, because clients keep their connections when they renew one.
@@ -110,7 +110,7 @@ type Service struct {
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
-	marks := &witnesses{byUser: recent[metadata.Actor, witness]{max: witnessesMax}}
+	marks := &witnesses{byUser: recent[schema.Actor, witness]{max: witnessesMax}}
 	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), marks}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -20,7 +21,7 @@ import (
 // token of the login is deleted. A client that makes such a change itself can be exempted, and then stays signed in.
 type Claims struct {
 	ID             string // unique; the protocol chooses it, or leaves it empty if it has no logout
-	Actor          metadata.Actor
+	Actor          schema.Actor
 	Op             uint64 // of the metadata at the login
 	TokenOp        uint64 // that created the access token of the login; 0 for a password
 	TokenExpiresAt uint64 // of that token
@@ -156,13 +157,13 @@ func (c *Claims) passwordExemption(op uint64) galgo.ClientID {
 }
 
 // markID cannot collide with the id of a client's idempotency key, because no user is created at the inverted op.
-func markID(user metadata.Actor, key string) galgo.ClientID {
-	return KeyedClientID(metadata.Actor{User: user.User, Born: ^user.Born}, key)
+func markID(user schema.Actor, key string) galgo.ClientID {
+	return KeyedClientID(schema.Actor{User: user.User, Born: ^user.Born}, key)
 }
 
 // KeyedClientID derives the client id of a sessionless request from its user and a key. Logins under such ids are refused,
 // because anyone who knew the key could otherwise use up its request numbers.
-func KeyedClientID(actor metadata.Actor, key string) galgo.ClientID {
+func KeyedClientID(actor schema.Actor, key string) galgo.ClientID {
 	b := binary.LittleEndian.AppendUint32(nil, actor.User)
 	b = binary.LittleEndian.AppendUint64(b, actor.Born)
 	sum := sha256.Sum256(append(b, key...))

@@ -32,17 +32,17 @@ type witness struct {
 // witnesses holds the last witness that this node has made for each user.
 type witnesses struct {
 	mu     sync.Mutex
-	byUser recent[metadata.Actor, witness]
+	byUser recent[schema.Actor, witness]
 }
 
-func (w *witnesses) last(user metadata.Actor) witness {
+func (w *witnesses) last(user schema.Actor) witness {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last, _ := w.byUser.get(user)
 	return last
 }
 
-func (w *witnesses) put(user metadata.Actor, last witness) {
+func (w *witnesses) put(user schema.Actor, last witness) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.byUser.put(user, last)
@@ -66,7 +66,7 @@ func (a Authenticator) Witness(ctx context.Context, who *Identity, nonce string)
 	return nonce
 }
 
-func witnessID(user metadata.Actor, name string) galgo.ClientID {
+func witnessID(user schema.Actor, name string) galgo.ClientID {
 	return markID(user, "witness: "+name)
 }
 

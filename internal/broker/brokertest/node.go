@@ -15,7 +15,9 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/segment"
@@ -366,7 +368,7 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}
-	body, code := metadata.WholePermissions(n.View(), op, body)
+	body, code := n.View().WholePermissions(op, body)
 	if code != galgo.CodeOK {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
 	}
@@ -605,14 +607,14 @@ func (n *Node) Corruption(done func(adminapi.NodeDamage)) {
 
 // RaiseToLevel5 raises the feature level. Create topics before, because this node does not place partitions.
 func (n *Node) RaiseToLevel5() {
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: metadata.DiskID{1}}}}
+	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
 	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 }
 
 // UserWith adds a user with global permissions and ACLs, whose password is "secret".
-func (n *Node) UserWith(t testing.TB, name string, global galgo.GlobalPermissions, acls ...metadata.ACL) metadata.Actor {
+func (n *Node) UserWith(t testing.TB, name string, global galgo.GlobalPermissions, acls ...policy.ACL) schema.Actor {
 	n.AddUser(t, name, "secret", true, &galgo.Permissions{Global: global})
-	n.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: name, Add: acls})
+	n.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: name, Add: acls})
 	u, _ := n.View().User(galgo.NamedID(name))
 	return u.Actor()
 }

@@ -19,7 +19,7 @@ import (
 // notice that a purge restarts the offsets at 0, so all offsets of a Log, including those in Stats, are shifted by Base.
 type Log struct {
 	partition *metadata.Partition
-	actor     metadata.Actor
+	actor     schema.Actor
 	// Stats are this node's statistics at the time of OpenLog. They may be out of date, unlike the result of a read.
 	Stats partition.Snapshot
 	// PassThrough holds the codecs that the client decompresses itself; see partition.Decompression.
@@ -31,7 +31,7 @@ type Log struct {
 }
 
 // OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
-func (f *Fetcher) OpenLog(who metadata.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
+func (f *Fetcher) OpenLog(who schema.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
 	if !f.backend.Current() {
 		return Log{}, galgo.CodeTransientNotAccepted
 	}

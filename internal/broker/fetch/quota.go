@@ -4,23 +4,24 @@ import (
 	"context"
 
 	"galgo/internal/broker/quota"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // IsThrottled reports whether AwaitQuota would wait.
-func (f *Fetcher) IsThrottled(who metadata.Actor) bool {
-	return f.service.cfg.Quotas.Delay(quota.Client{Actor: who}, metadata.Consume) > 0
+func (f *Fetcher) IsThrottled(who schema.Actor) bool {
+	return f.service.cfg.Quotas.Delay(quota.Client{Actor: who}, policy.Consume) > 0
 }
 
 // AwaitQuota waits until a user may consume again, and lowers the size limit of the response to its quota. It returns
 // false if the wait is too long. The caller must hold no memory.
-func (f *Fetcher) AwaitQuota(ctx context.Context, who metadata.Actor, bytes int) (_ int, ok bool) {
+func (f *Fetcher) AwaitQuota(ctx context.Context, who schema.Actor, bytes int) (_ int, ok bool) {
 	quotas := f.service.cfg.Quotas
 	f.overQuota = nil
 	if f.IsThrottled(who) {
 		f.waiter.Flush()
 		f.DropReadAhead()
-		if f.overQuota = quotas.Wait(ctx, quota.Client{Actor: who}, metadata.Consume); f.overQuota != nil {
+		if f.overQuota = quotas.Wait(ctx, quota.Client{Actor: who}, policy.Consume); f.overQuota != nil {
 			return 0, false
 		}
 		f.waiter.Begin()
@@ -32,6 +33,6 @@ func (f *Fetcher) AwaitQuota(ctx context.Context, who metadata.Actor, bytes int)
 func (f *Fetcher) OverQuota() error { return f.overQuota }
 
 // Charge counts messages towards the quota of the user who gets them.
-func (f *Fetcher) Charge(who metadata.Actor, bytes int) {
-	f.service.cfg.Quotas.Charge(quota.Client{Actor: who}, metadata.Consume, float64(bytes))
+func (f *Fetcher) Charge(who schema.Actor, bytes int) {
+	f.service.cfg.Quotas.Charge(quota.Client{Actor: who}, policy.Consume, float64(bytes))
 }

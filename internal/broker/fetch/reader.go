@@ -11,6 +11,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -60,7 +61,7 @@ type Reader struct {
 	reading Reading
 	all     *Readers
 	fetcher *Fetcher
-	actor   metadata.Actor
+	actor   schema.Actor
 
 	cursors []*cursor
 	op      uint64 // of the metadata that the cursors reflect
@@ -92,7 +93,7 @@ type cursor struct {
 
 // Open returns a Reader, which the caller must close. It returns CodeTooManyPartitions beyond
 // ReaderPartitionsMax, and CodeInvalidOffset if the marks belong to another topic.
-func (rs *Readers) Open(ctx context.Context, f *Fetcher, who metadata.Actor, reading Reading) (*Reader, galgo.Code) {
+func (rs *Readers) Open(ctx context.Context, f *Fetcher, who schema.Actor, reading Reading) (*Reader, galgo.Code) {
 	if !await.True(ctx, f.waiter, f.backend.Fresh) { // The marks may come from a node that is ahead of this one.
 		return nil, galgo.CodeTransientNotAccepted
 	}

@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
@@ -19,7 +20,7 @@ type Route struct {
 }
 
 // Route finds the primary of a partition for a user who may send to it or poll it. It waits for the end of a view change.
-func (f *Fetcher) Route(ctx context.Context, who metadata.Actor, stream, topic galgo.Identifier, id uint32) (r Route, code galgo.Code) {
+func (f *Fetcher) Route(ctx context.Context, who schema.Actor, stream, topic galgo.Identifier, id uint32) (r Route, code galgo.Code) {
 	code = f.waiter.Retry(ctx, func() galgo.Code {
 		if !f.backend.Current() {
 			return galgo.CodeTransientNotAccepted

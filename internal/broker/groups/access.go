@@ -3,16 +3,18 @@ package groups
 import (
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // IsForbidden reports whether a user may not use or create the group with the given name in a topic through a coordinator.
-func IsForbidden(view *metadata.View, who metadata.Actor, t *metadata.Topic, name string) bool {
-	return !view.AllowsCoordinatedGroupIn(who, metadata.ACLRead, t, name)
+func IsForbidden(view *metadata.View, who schema.Actor, t *metadata.Topic, name string) bool {
+	return !view.AllowsCoordinatedGroupIn(who, policy.ACLRead, t, name)
 }
 
 // mayConsume checks the rights on the consumer of a poll or a fetch, whose topic the user may read. g is nil for a single
 // consumer, which needs none unless it commits.
-func mayConsume(view *metadata.View, who metadata.Actor, t *metadata.Topic, c galgo.Consumer, g *metadata.ConsumerGroup, commits bool) bool {
+func mayConsume(view *metadata.View, who schema.Actor, t *metadata.Topic, c galgo.Consumer, g *metadata.ConsumerGroup, commits bool) bool {
 	return g == nil && !commits || view.MayStoreOffset(who, t, c, g)
 }
 
@@ -25,11 +27,11 @@ func HasNativeMembers(view *metadata.View, t *metadata.Topic, name string) bool 
 
 // IsSeek reports whether a commit by a non-member is worth an audit record: it moves the offset back, is the first commit
 // in the topic, or comes from a user who does not own the group.
-func IsSeek(view *metadata.View, who metadata.Actor, t *metadata.Topic, name string, c metadata.Commit) bool {
+func IsSeek(view *metadata.View, who schema.Actor, t *metadata.Topic, name string, c metadata.Commit) bool {
 	g, ok := view.ConsumerGroup(t, galgo.NamedID(name))
 	if !ok || !g.KeepsOffsets() {
 		return true
 	}
 	stored, _ := g.Subscription.Offset(c.Partition)
-	return c.Next < stored.Next || g.Subscription.Owner != metadata.Actor{} && g.Subscription.Owner != who
+	return c.Next < stored.Next || g.Subscription.Owner != schema.Actor{} && g.Subscription.Owner != who
 }

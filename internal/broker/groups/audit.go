@@ -6,7 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/audit"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -48,7 +48,7 @@ func (c *Consumer) SetCommandLine(is bool) { c.seeks.commandLine.Store(is) }
 // NotePoll records that the connection has sent a poll. Any goroutine may call it.
 func (c *Consumer) NotePoll() { c.seeks.polled.Store(true) }
 
-func (c *Consumer) audit(who metadata.Actor, action string, about ...slog.Attr) audit.Record {
+func (c *Consumer) audit(who schema.Actor, action string, about ...slog.Attr) audit.Record {
 	return c.cfg.Audit.Begin(c.cfg.Backend.View(), who, c.address, action, about...)
 }
 
@@ -56,7 +56,7 @@ func (c *Consumer) audit(who metadata.Actor, action string, about ...slog.Attr) 
 func (c *Consumer) audited(action string, to *OffsetTarget, done func(partition.OffsetReply), more ...slog.Attr) func(partition.OffsetReply) {
 	p := to.Partition
 	about := audit.Offset(c.cfg.Backend.View(), to.consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID)
-	record := c.audit(metadata.Actor{User: to.request.User, Born: to.request.Born}, action, append(about, more...)...)
+	record := c.audit(schema.Actor{User: to.request.User, Born: to.request.Born}, action, append(about, more...)...)
 	return func(reply partition.OffsetReply) {
 		record.Write(reply.Code)
 		if reply.Code != galgo.CodeOK || !c.cfg.Audit.Replicates() {

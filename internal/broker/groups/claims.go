@@ -60,7 +60,7 @@ func (cs *claims) propose(c metadata.ConsumerClaim, done func()) {
 }
 
 // release frees a single consumer after the deletion of an offset. If it has just had one, its claim may still be on the way.
-func (cs *claims) release(who metadata.Actor, r *partition.OffsetRequest, hadOffset bool) {
+func (cs *claims) release(who schema.Actor, r *partition.OffsetRequest, hadOffset bool) {
 	c := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who, Release: true}
 	view := cs.backend.View()
 	if t, _ := c.Due(view); t != nil && r.Kind == galgo.ConsumerSingle && (hadOffset || c.HasOwner(view, t)) {
@@ -69,7 +69,7 @@ func (cs *claims) release(who metadata.Actor, r *partition.OffsetRequest, hadOff
 }
 
 // storeAs stores an offset, and makes the user the owner of a single consumer that has none.
-func (c *Consumer) storeAs(who metadata.Actor, r partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (c *Consumer) storeAs(who schema.Actor, r partition.OffsetRequest, done func(partition.OffsetReply)) {
 	claim := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who}
 	key, isNew, code := c.checkClaim(r.Kind, claim)
 	if code != galgo.CodeOK {

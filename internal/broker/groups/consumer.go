@@ -24,6 +24,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -93,7 +94,7 @@ func (c *Config) newWaiter() *await.Waiter {
 
 // Caller identifies the sender of a poll or of an offset write.
 type Caller struct {
-	Actor metadata.Actor
+	Actor schema.Actor
 	// Client and Epoch identify the session that is served: the session of the connection, or another session of the
 	// same user that the connection is attached to.
 	Client galgo.ClientID

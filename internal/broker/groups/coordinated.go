@@ -8,6 +8,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -21,10 +22,10 @@ func Stored(view *metadata.View, name string) *metadata.CoordinatedGroup {
 
 // Committed returns the next offset that the named group reads in a partition of the metadata view, whether the
 // partition or the metadata stores the offset.
-func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ metadata.CommittedOffset, found bool, _ galgo.Code) {
+func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name string, p *metadata.Partition) (_ schema.CommittedOffset, found bool, _ galgo.Code) {
 	g := groupNamed(view, p, name)
 	if g == nil {
-		return metadata.CommittedOffset{}, false, galgo.CodeOK
+		return schema.CommittedOffset{}, false, galgo.CodeOK
 	}
 	if !g.KeepsOffsets() {
 		o, found, code := c.readAsCommit(ctx, g, p)
@@ -45,7 +46,7 @@ func (c *Consumer) Committed(ctx context.Context, view *metadata.View, name stri
 }
 
 // adoptions reads the offsets of the groupsToMove, so that the write of the commits moves them to the metadata.
-func (c *Consumer) adoptions(ctx context.Context, view *metadata.View, by metadata.Actor, native []*metadata.ConsumerGroup) (list []metadata.Adoption) {
+func (c *Consumer) adoptions(ctx context.Context, view *metadata.View, by schema.Actor, native []*metadata.ConsumerGroup) (list []metadata.Adoption) {
 	for _, g := range native {
 		if a, ok := c.readForMove(ctx, view, by, g); ok {
 			list = append(list, a)
@@ -58,7 +59,7 @@ func (c *Consumer) adoptions(ctx context.Context, view *metadata.View, by metada
 const commitAttemptsMax = 16
 
 // CommitWithoutMembers commits the offset of an empty group, or adds it to an open transaction. The caller has checked the permission.
-func (c *Consumer) CommitWithoutMembers(ctx context.Context, by metadata.Actor, name string, commit metadata.Commit) galgo.Code {
+func (c *Consumer) CommitWithoutMembers(ctx context.Context, by schema.Actor, name string, commit metadata.Commit) galgo.Code {
 	for range commitAttemptsMax {
 		view := c.cfg.Backend.View()
 		stored := Stored(view, name)
@@ -102,7 +103,7 @@ func groupNamed(view *metadata.View, p *metadata.Partition, name string) *metada
 
 // readForMove reads the offsets of a native group from its partitions. It fences each partition first: a late commit of
 // a former member could otherwise be acknowledged after the read, and would be lost in the move.
-func (c *Consumer) readForMove(ctx context.Context, view *metadata.View, by metadata.Actor, g *metadata.ConsumerGroup) (metadata.Adoption, bool) {
+func (c *Consumer) readForMove(ctx context.Context, view *metadata.View, by schema.Actor, g *metadata.ConsumerGroup) (metadata.Adoption, bool) {
 	a := metadata.Adoption{Group: g.ID, Generation: g.Generation}
 	for p := range view.Partitions(view.TopicOfGroup(g)) {
 		if p.ID == 0 {
@@ -125,11 +126,11 @@ func (c *Consumer) readForMove(ctx context.Context, view *metadata.View, by meta
 }
 
 // readAsCommit reads a native group's offset and converts it to the next offset to read.
-func (c *Consumer) readAsCommit(ctx context.Context, g *metadata.ConsumerGroup, p *metadata.Partition) (metadata.CommittedOffset, bool, galgo.Code) {
+func (c *Consumer) readAsCommit(ctx context.Context, g *metadata.ConsumerGroup, p *metadata.Partition) (schema.CommittedOffset, bool, galgo.Code) {
 	// Peek fails until the partition has applied the last purge, which drops its offsets.
 	if _, _, code := c.fetcher.Peek(ctx, p, galgo.FromLast(), false); code != galgo.CodeOK {
-		return metadata.CommittedOffset{}, false, code
+		return schema.CommittedOffset{}, false, code
 	}
 	r := c.readGroupOffset(ctx, p, g.ID)
-	return metadata.CommittedOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, r.Code
+	return schema.CommittedOffset{Partition: p.ID, Next: int64(r.Stored) + 1, Epoch: metadata.NoEpoch}, r.Found, r.Code
 }

@@ -28,7 +28,7 @@ type Membership interface {
 	// Subscribers lists the members and their partitions by topic, for lag and for the tools of other protocols.
 	Subscribers() []metadata.TopicSubscribers
 	// Size returns the number of members, and the user of the first one if there is any.
-	Size() (members int, first metadata.Actor)
+	Size() (members int, first schema.Actor)
 	// Idle reports whether the group has no members and has handed out no member ids.
 	Idle() bool
 	// Rebalancing reports whether the group is collecting joins, which needs more frequent ticks.

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/access"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -59,7 +60,7 @@ type Host[M Membership] struct {
 	// The current batch.
 	commits   []metadata.Commit
 	reports   []func(metadata.CommitResult) // one for each commit
-	by        metadata.Actor
+	by        schema.Actor
 	address   string // of the current request
 	responses []*call
 }
@@ -233,14 +234,14 @@ func (h *Host[M]) endOnError(code galgo.Code) {
 
 // Admit checks a join again if the members belong to another user, because they may have joined after the caller's
 // check. If the joining user owns the group, those members are removed, and evicted is true.
-func (h *Host[M]) Admit(who metadata.Actor, address string) (ok, evicted bool) {
+func (h *Host[M]) Admit(who schema.Actor, address string) (ok, evicted bool) {
 	if members, first := h.group.Size(); members == 0 || first == who {
 		return true, false
 	}
 	h.flush()
 	h.refreshView()
 	switch view := h.ViewFrom(address); {
-	case view.AllowsCoordinatedGroup(who, metadata.ACLRead, h.name):
+	case view.AllowsCoordinatedGroup(who, policy.ACLRead, h.name):
 		return true, false
 	case view.MayReclaimGroup(who, h.name):
 		h.group.RemoveAll()
@@ -251,7 +252,7 @@ func (h *Host[M]) Admit(who metadata.Actor, address string) (ok, evicted bool) {
 
 // BeginCommits must precede the commits of a request. One write holds the commits of only one user, who becomes the
 // owner of the groups that they create, so the commits of another user are flushed first.
-func (h *Host[M]) BeginCommits(by metadata.Actor, address string) {
+func (h *Host[M]) BeginCommits(by schema.Actor, address string) {
 	if by != h.by && len(h.commits) > 0 {
 		h.flush()
 		h.refreshView()
@@ -262,9 +263,9 @@ func (h *Host[M]) BeginCommits(by metadata.Actor, address string) {
 // Commit adds a commit in a topic that the user may poll to the batch. report gets its outcome before the response is
 // released. Commit returns false, and does not call report, if the user may not use the group in that topic.
 func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metadata.CommitResult)) bool {
-	op := metadata.ACLRead
+	op := policy.ACLRead
 	if c.Forget {
-		op = metadata.ACLDelete
+		op = policy.ACLDelete
 	}
 	switch {
 	case !h.ViewFrom(h.address).AllowsCoordinatedGroupIn(h.by, op, t, h.name):
@@ -279,14 +280,14 @@ func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metad
 
 // Delete flushes the batch and deletes the group. In topics where the group belongs to other users its offsets remain,
 // and the user no longer sees the group.
-func (h *Host[M]) Delete(by metadata.Actor, address string) Refusal {
+func (h *Host[M]) Delete(by schema.Actor, address string) Refusal {
 	h.flush()
 	h.refreshView()
 	view := h.ViewFrom(address)
 	all := view.Subscriptions(h.name)
 	own := slices.DeleteFunc(slices.Clone(all), func(g *metadata.ConsumerGroup) bool {
 		// An owner may clean up after losing the permission.
-		return !view.AllowsCoordinatedGroupIn(by, metadata.ACLDelete, view.TopicOfGroup(g), h.name) && !view.OwnsGroup(by, g)
+		return !view.AllowsCoordinatedGroupIn(by, policy.ACLDelete, view.TopicOfGroup(g), h.name) && !view.OwnsGroup(by, g)
 	})
 	switch {
 	case h.refusal != 0:

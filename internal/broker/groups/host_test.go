@@ -3,7 +3,7 @@ package groups
 import (
 	"testing"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // expectant is a group that has handed out a member id, and has no members.
@@ -12,9 +12,9 @@ type expectant struct {
 	forgotten bool
 }
 
-func (e *expectant) Size() (int, metadata.Actor) { return 0, metadata.Actor{} }
-func (e *expectant) Idle() bool                  { return e.forgotten }
-func (e *expectant) ForgetNewIDs()               { e.forgotten = true }
+func (e *expectant) Size() (int, schema.Actor) { return 0, schema.Actor{} }
+func (e *expectant) Idle() bool                { return e.forgotten }
+func (e *expectant) ForgetNewIDs()             { e.forgotten = true }
 
 // A client that asks for member ids in ever new groups, and never joins, does not make the node keep them all.
 func TestHostsThatOnlyExpectAMemberAreBounded(t *testing.T) {

@@ -28,7 +28,7 @@ type OffsetTarget struct {
 
 	request    partition.OffsetRequest
 	consumer   galgo.Consumer // for the audit log
-	by         metadata.Actor
+	by         schema.Actor
 	hasSession bool
 	positioned bool // the offset comes from a position that was read
 }
@@ -164,7 +164,7 @@ type Offset struct {
 }
 
 // Offset reads the stored offset of a consumer or a group. An absent partition means 0.
-func (c *Consumer) Offset(ctx context.Context, who metadata.Actor, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (Offset, galgo.Code) {
+func (c *Consumer) Offset(ctx context.Context, who schema.Actor, consumer galgo.Consumer, stream, topic galgo.Identifier, id codec.OptionalPartition) (Offset, galgo.Code) {
 	view := c.fetcher.View()
 	t, code := fetch.FindServedTopic(view, stream, topic)
 	if code != galgo.CodeOK {

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -97,7 +98,7 @@ func (c *Consumer) read(ctx context.Context, who *Caller, view *metadata.View, f
 }
 
 // CanPoll makes the lookups and the permission check of Poll, and reads nothing.
-func (c *Consumer) CanPoll(who metadata.Actor, p *Poll) galgo.Code {
+func (c *Consumer) CanPoll(who schema.Actor, p *Poll) galgo.Code {
 	if !c.cfg.Backend.Current() {
 		return galgo.CodeTransientNotAccepted
 	}
@@ -106,7 +107,7 @@ func (c *Consumer) CanPoll(who metadata.Actor, p *Poll) galgo.Code {
 }
 
 // findSource makes its checks in a different order for groups and for single consumers; clients depend on both orders.
-func findSource(view *metadata.View, who metadata.Actor, p *Poll) (pollSource, galgo.Code) {
+func findSource(view *metadata.View, who schema.Actor, p *Poll) (pollSource, galgo.Code) {
 	t, code := fetch.FindServedTopic(view, p.Stream, p.Topic)
 	if code != galgo.CodeOK {
 		return pollSource{}, code

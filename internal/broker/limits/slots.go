@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 const (
@@ -42,7 +42,7 @@ type Slots struct {
 
 // slotHolder is a user at one source address, or at all addresses if source is zero.
 type slotHolder struct {
-	user   metadata.Actor
+	user   schema.Actor
 	source netip.Addr
 }
 
@@ -85,7 +85,7 @@ func (slot *Slot) MarkHTTP() {
 type HTTPClient struct {
 	Address string
 	Since   time.Time
-	User    metadata.Actor // of its first authenticated request
+	User    schema.Actor // of its first authenticated request
 }
 
 // HTTPClients lists the HTTP connections that have signed in.
@@ -111,7 +111,7 @@ func (slot *Slot) Release() {
 
 // SignIn records the user of the connection from an address. If the connection has only a spare slot, either it or
 // another connection is closed.
-func (s *Slots) SignIn(address string, user metadata.Actor) {
+func (s *Slots) SignIn(address string, user schema.Actor) {
 	s.evict(s.assign(address, user), "its user has the most connections")
 }
 
@@ -194,7 +194,7 @@ func (s *Slots) isDominated() bool {
 }
 
 // assign records the user of a slot, and returns the slot that has to be closed, if any.
-func (s *Slots) assign(address string, user metadata.Actor) (victim *Slot) {
+func (s *Slots) assign(address string, user schema.Actor) (victim *Slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	waiting := s.anonymous[address]

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
 )
 
@@ -38,7 +38,7 @@ func (l *dialer) connect(count int, host string, user uint32) {
 		}
 		l.open[client]++
 		if user != 0 {
-			l.slots.SignIn(address, metadata.Actor{User: user})
+			l.slots.SignIn(address, schema.Actor{User: user})
 		}
 	}
 }

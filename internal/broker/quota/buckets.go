@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 const (
@@ -22,19 +24,19 @@ const (
 
 // key identifies the clients that share a bucket.
 type key struct {
-	user     metadata.Actor // zero with anyUser
+	user     schema.Actor // zero with anyUser
 	anyUser  bool
 	overflow bool // for the client ids beyond clientIDsMax
 	clientID string
-	kind     metadata.QuotaKind
+	kind     policy.QuotaKind
 }
 
-func keyOf(who Client, q *metadata.AppliedQuota) key {
-	k := key{anyUser: q.Principal == metadata.AnyUser, kind: q.Kind}
+func keyOf(who Client, q *policy.AppliedQuota) key {
+	k := key{anyUser: q.Principal == policy.AnyUser, kind: q.Kind}
 	if !k.anyUser {
 		k.user = who.Actor
 	}
-	if q.Scope != metadata.AllClients {
+	if q.Scope != policy.AllClients {
 		k.clientID = who.ID[:min(len(who.ID), ClientIDMax)]
 	}
 	return k
@@ -44,13 +46,13 @@ func keyOf(who Client, q *metadata.AppliedQuota) key {
 type bucket struct {
 	used, rate float64
 	at         time.Time
-	chosenBy   *metadata.Actor // the user towards whose clientIDsMax it counts, or nil
+	chosenBy   *schema.Actor // the user towards whose clientIDsMax it counts, or nil
 }
 
 func (b *bucket) usedAt(now time.Time) float64 { return max(b.used-b.rate*now.Sub(b.at).Seconds(), 0) }
 
 // charge returns the seconds of debt without and with the amount.
-func (b *bucket) charge(q *metadata.Quota, amount float64, now time.Time) (before, after float64) {
+func (b *bucket) charge(q *policy.Quota, amount float64, now time.Time) (before, after float64) {
 	rule := rules[q.Kind]
 	b.rate = q.Value
 	used := b.usedAt(now)
@@ -61,23 +63,23 @@ func (b *bucket) charge(q *metadata.Quota, amount float64, now time.Time) (befor
 // buckets holds only those that were used recently, because a new one is as good as one that has filled up.
 type buckets struct {
 	byKey  map[key]*bucket
-	chosen map[metadata.Actor]int
+	chosen map[schema.Actor]int
 }
 
 // find returns the bucket of a client, or nil, and its key.
-func (bs *buckets) find(who Client, q *metadata.AppliedQuota) (*bucket, key) {
+func (bs *buckets) find(who Client, q *policy.AppliedQuota) (*bucket, key) {
 	k := keyOf(who, q)
 	b := bs.byKey[k]
-	if b == nil && q.Scope == metadata.EachClientID && bs.chosen[who.Actor] >= clientIDsMax {
+	if b == nil && q.Scope == policy.EachClientID && bs.chosen[who.Actor] >= clientIDsMax {
 		k = key{user: who.Actor, overflow: true, kind: q.Kind}
 		b = bs.byKey[k]
 	}
 	return b, k
 }
 
-func (bs *buckets) add(k key, by metadata.Actor, scope metadata.QuotaScope) *bucket {
+func (bs *buckets) add(k key, by schema.Actor, scope policy.QuotaScope) *bucket {
 	b := new(bucket)
-	if scope == metadata.EachClientID && !k.overflow {
+	if scope == policy.EachClientID && !k.overflow {
 		b.chosenBy = new(by)
 		bs.chosen[by]++
 	}

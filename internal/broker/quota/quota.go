@@ -14,6 +14,8 @@ import (
 
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
 )
 
@@ -26,17 +28,17 @@ const (
 
 // rules has, for each kind, the seconds of unused quota that a client can save up, and the seconds of debt that it can incur.
 var rules = [...]struct{ burst, debtMax float64 }{
-	metadata.Produce:     {1, year},
-	metadata.Consume:     {1, year},
-	metadata.RequestTime: {1, 1},     // The time of a request may include a stall of the node, which is not the client's fault.
-	metadata.Mutations:   {11, year}, // as in Kafka, so that an application can create its topics at once
+	policy.Produce:     {1, year},
+	policy.Consume:     {1, year},
+	policy.RequestTime: {1, 1},     // The time of a request may include a stall of the node, which is not the client's fault.
+	policy.Mutations:   {11, year}, // as in Kafka, so that an application can create its topics at once
 }
 
 const year = 365 * 24 * 3600
 
 // Client is whom a request is charged to. Only Kafka's clients have an ID.
 type Client struct {
-	metadata.Actor
+	schema.Actor
 	ID string
 }
 
@@ -50,39 +52,39 @@ type Meter struct {
 	mu      sync.Mutex
 	buckets buckets
 	totals  map[Throttled]*total
-	sums    map[metadata.QuotaKind]float64
+	sums    map[policy.QuotaKind]float64
 	sweptAt time.Time
 }
 
 func NewMeter(view func() *metadata.View, c clock.Clock, l *limits.Registry, log *slog.Logger) *Meter {
-	m := &Meter{view: view, clock: c, limits: l, log: log, buckets: buckets{map[key]*bucket{}, map[metadata.Actor]int{}}, totals: map[Throttled]*total{}}
-	m.sums = map[metadata.QuotaKind]float64{}
+	m := &Meter{view: view, clock: c, limits: l, log: log, buckets: buckets{map[key]*bucket{}, map[schema.Actor]int{}}, totals: map[Throttled]*total{}}
+	m.sums = map[policy.QuotaKind]float64{}
 	l.Watch(m.usage)
 	return m
 }
 
 // InUse reports whether anybody has a quota of the kind.
-func (m *Meter) InUse(kind metadata.QuotaKind) bool { return m.view().HasQuotas(kind) }
+func (m *Meter) InUse(kind policy.QuotaKind) bool { return m.view().HasQuotas(kind) }
 
 // Charge counts an amount in the unit of the kind, and returns how long the client's next request has to wait, at most WaitMax.
-func (m *Meter) Charge(who Client, kind metadata.QuotaKind, amount float64) time.Duration {
+func (m *Meter) Charge(who Client, kind policy.QuotaKind, amount float64) time.Duration {
 	return min(m.charge(who, kind, amount).Delay, WaitMax)
 }
 
 // Delay returns how long the client's next request has to wait, at most WaitMax.
-func (m *Meter) Delay(who Client, kind metadata.QuotaKind) time.Duration {
+func (m *Meter) Delay(who Client, kind policy.QuotaKind) time.Duration {
 	return m.Charge(who, kind, 0)
 }
 
 // Check returns why the client's next request has to wait, or nil.
-func (m *Meter) Check(who Client, kind metadata.QuotaKind) *Exceeded {
+func (m *Meter) Check(who Client, kind policy.QuotaKind) *Exceeded {
 	if e := m.charge(who, kind, 0); e.Delay > 0 {
 		return new(e)
 	}
 	return nil
 }
 
-func (m *Meter) charge(who Client, kind metadata.QuotaKind, amount float64) (e Exceeded) {
+func (m *Meter) charge(who Client, kind policy.QuotaKind, amount float64) (e Exceeded) {
 	if e.AppliedQuota = m.view().Quota(who.User, who.ID, kind); e.Value == 0 {
 		return e
 	}
@@ -110,7 +112,7 @@ func (m *Meter) charge(who Client, kind metadata.QuotaKind, amount float64) (e E
 }
 
 // Wait waits until the client may send another request. It returns an *Exceeded after WaitMax, or the error of ctx.
-func (m *Meter) Wait(ctx context.Context, who Client, kind metadata.QuotaKind) error {
+func (m *Meter) Wait(ctx context.Context, who Client, kind policy.QuotaKind) error {
 	e := m.Check(who, kind)
 	if e == nil {
 		return nil
@@ -130,7 +132,7 @@ func (m *Meter) Wait(ctx context.Context, who Client, kind metadata.QuotaKind) e
 }
 
 // Pause sleeps for the client's current delay, and returns it. Unlike Wait it ignores what is charged meanwhile.
-func (m *Meter) Pause(ctx context.Context, who Client, kind metadata.QuotaKind) time.Duration {
+func (m *Meter) Pause(ctx context.Context, who Client, kind policy.QuotaKind) time.Duration {
 	delay := m.Delay(who, kind)
 	if delay > 0 {
 		clock.Sleep(ctx, m.clock, delay)
@@ -140,7 +142,7 @@ func (m *Meter) Pause(ctx context.Context, who Client, kind metadata.QuotaKind) 
 
 // ResponseMax lowers the size limit of a response to what the client may consume in a burst, so that the wait after it is short.
 func (m *Meter) ResponseMax(who Client, bytes int) int {
-	if rate := m.view().Quota(who.User, who.ID, metadata.Consume).Value; rate > 0 && rate < float64(bytes) {
+	if rate := m.view().Quota(who.User, who.ID, policy.Consume).Value; rate > 0 && rate < float64(bytes) {
 		return int(rate)
 	}
 	return bytes

@@ -13,48 +13,50 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 )
 
 // setQuota gives a principal a quota.
-type setQuota func(principal string, q metadata.Quota)
+type setQuota func(principal string, q policy.Quota)
 
-func (set setQuota) rate(bytes float64) { set(metadata.Wildcard, metadata.Quota{Value: bytes}) }
+func (set setQuota) rate(bytes float64) { set(policy.Wildcard, policy.Quota{Value: bytes}) }
 
 func withMeter(t *testing.T, test func(t *testing.T, m *Meter, set setQuota)) {
 	synctest.Test(t, func(t *testing.T) {
 		node, log := brokertest.NewNode(t), slog.New(slog.DiscardHandler)
-		raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []metadata.NodeInfo{{Name: "a", Disk: metadata.DiskID{1}}}}
+		raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
 		node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-		test(t, NewMeter(node.View, clock.System{}, limits.New(log, clock.System{}), log), func(principal string, q metadata.Quota) {
-			c := metadata.PrincipalChange{Name: principal}
+		test(t, NewMeter(node.View, clock.System{}, limits.New(log, clock.System{}), log), func(principal string, q policy.Quota) {
+			c := policy.PrincipalChange{Name: principal}
 			c.SetQuota(q)
 			node.AsRoot(t, schema.OperationAlterPrincipal, c)
 		})
 	})
 }
 
-var ann, bob = Client{metadata.Actor{User: 1, Born: 1}, "a"}, Client{metadata.Actor{User: 2, Born: 2}, "a"}
+var ann, bob = Client{schema.Actor{User: 1, Born: 1}, "a"}, Client{schema.Actor{User: 2, Born: 2}, "a"}
 
 func TestWhoSharesAQuota(t *testing.T) {
-	one, each := metadata.Quota{Scope: metadata.OneClientID, ClientID: "a", Value: 1}, metadata.Quota{Scope: metadata.EachClientID, Value: 1}
+	one, each := policy.Quota{Scope: policy.OneClientID, ClientID: "a", Value: 1}, policy.Quota{Scope: policy.EachClientID, Value: 1}
 	for _, c := range []struct {
 		principal string
-		quota     metadata.Quota
+		quota     policy.Quota
 		want      [4]bool // whether the client waits, its user with another id and without one, and another user with its id
 	}{
-		{metadata.Wildcard, one, [4]bool{true}},
-		{metadata.Wildcard, each, [4]bool{true}},
-		{metadata.Wildcard, metadata.Quota{Value: 1}, [4]bool{true, true, true}},
-		{metadata.AnyUser, one, [4]bool{true, false, false, true}},
-		{metadata.AnyUser, each, [4]bool{true, false, false, true}},
+		{policy.Wildcard, one, [4]bool{true}},
+		{policy.Wildcard, each, [4]bool{true}},
+		{policy.Wildcard, policy.Quota{Value: 1}, [4]bool{true, true, true}},
+		{policy.AnyUser, one, [4]bool{true, false, false, true}},
+		{policy.AnyUser, each, [4]bool{true, false, false, true}},
 	} {
 		withMeter(t, func(t *testing.T, m *Meter, set setQuota) {
 			set(c.principal, c.quota)
-			m.Charge(ann, metadata.Produce, 100)
+			m.Charge(ann, policy.Produce, 100)
 			for i, who := range []Client{ann, {ann.Actor, "b"}, {ann.Actor, ""}, bob} {
-				if got := m.Check(who, metadata.Produce); (got != nil) != c.want[i] {
+				if got := m.Check(who, policy.Produce); (got != nil) != c.want[i] {
 					t.Errorf("with %v of %q, %v gets %v", c.quota, c.principal, who, got)
 				}
 			}
@@ -64,14 +66,14 @@ func TestWhoSharesAQuota(t *testing.T) {
 
 func TestInventedClientIDsTakeBoundedMemory(t *testing.T) {
 	withMeter(t, func(t *testing.T, m *Meter, set setQuota) {
-		set(metadata.AnyUser, metadata.Quota{Scope: metadata.EachClientID, Value: 100})
+		set(policy.AnyUser, policy.Quota{Scope: policy.EachClientID, Value: 100})
 		for i := range clientIDsMax + 100 {
-			m.Charge(Client{ann.Actor, fmt.Sprint(i)}, metadata.Produce, 200)
+			m.Charge(Client{ann.Actor, fmt.Sprint(i)}, policy.Produce, 200)
 		}
 		if len(m.buckets.byKey) != clientIDsMax+1 || len(m.Totals()) != 1 || m.usage()[0].Used != clientIDsMax {
 			t.Errorf("%d buckets, %d totals, usage %v", len(m.buckets.byKey), len(m.Totals()), m.usage())
 		}
-		if m.Delay(ann, metadata.Produce) == 0 || m.Charge(bob, metadata.Produce, 1) > 0 {
+		if m.Delay(ann, policy.Produce) == 0 || m.Charge(bob, policy.Produce, 1) > 0 {
 			t.Error("a further id escapes the quota, or another user waits")
 		}
 		time.Sleep(10 * time.Minute)
@@ -87,10 +89,10 @@ func TestThrottlingIsReported(t *testing.T) {
 		m.log = slog.New(slog.NewTextHandler(&log, nil))
 		set.rate(1000)
 		root := Client{ID: "app"}
-		m.Charge(root, metadata.Produce, 91_000)
-		name := m.Check(root, metadata.Produce).User
+		m.Charge(root, policy.Produce, 91_000)
+		name := m.Check(root, policy.Produce).User
 		want := fmt.Sprintf("user %q has exceeded the default quota producer_byte_rate=1000, and has to wait 1m20s at this node", name)
-		if err := m.Wait(t.Context(), root, metadata.Produce); fmt.Sprint(err) != want {
+		if err := m.Wait(t.Context(), root, policy.Produce); fmt.Sprint(err) != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
 		if got := m.Totals(); got[Throttled{User: name}] != 90 {
@@ -111,8 +113,8 @@ func TestManyConnectionsShareOneRate(t *testing.T) {
 		for range 20 {
 			clients.Go(func() {
 				for time.Now().Before(end) {
-					if m.Wait(t.Context(), ann, metadata.Produce) == nil && time.Now().Before(end) {
-						m.Charge(ann, metadata.Produce, 100)
+					if m.Wait(t.Context(), ann, policy.Produce) == nil && time.Now().Before(end) {
+						m.Charge(ann, policy.Produce, 100)
 						sent.Add(100)
 					}
 				}
@@ -128,17 +130,17 @@ func TestManyConnectionsShareOneRate(t *testing.T) {
 func TestADebt(t *testing.T) {
 	withMeter(t, func(t *testing.T, m *Meter, set setQuota) {
 		set.rate(1000)
-		if got := m.Charge(ann, metadata.Produce, 1_000_000); got != WaitMax || m.Wait(t.Context(), ann, metadata.Produce) == nil {
+		if got := m.Charge(ann, policy.Produce, 1_000_000); got != WaitMax || m.Wait(t.Context(), ann, policy.Produce) == nil {
 			t.Errorf("the delay is %v, or the wait succeeds", got)
 		}
-		if m.Delay(bob, metadata.Produce)+m.Delay(ann, metadata.Consume) > 0 {
+		if m.Delay(bob, policy.Produce)+m.Delay(ann, policy.Consume) > 0 {
 			t.Error("the debt delays another user, or polls")
 		}
 		time.AfterFunc(time.Second, func() { set.rate(1_000_000) })
-		if m.Wait(t.Context(), ann, metadata.Produce) != nil {
+		if m.Wait(t.Context(), ann, policy.Produce) != nil {
 			t.Error("a higher quota does not end the wait")
 		}
-		if m.Charge(ann, metadata.Produce, 1<<30); m.Delay(Client{Actor: metadata.Actor{User: ann.User, Born: 9}}, metadata.Produce) > 0 {
+		if m.Charge(ann, policy.Produce, 1<<30); m.Delay(Client{Actor: schema.Actor{User: ann.User, Born: 9}}, policy.Produce) > 0 {
 			t.Error("the next user with the id inherits the debt")
 		}
 	})

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"time"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 const (
@@ -18,16 +18,16 @@ const (
 
 // Exceeded is the error of a client that has to wait for its quota.
 type Exceeded struct {
-	metadata.AppliedQuota
+	policy.AppliedQuota
 	Delay time.Duration // until the debt is paid; it may be above WaitMax
 }
 
 func (e *Exceeded) Error() string {
 	whose := "its"
 	switch e.Principal {
-	case metadata.Wildcard:
+	case policy.Wildcard:
 		whose = "the default"
-	case metadata.AnyUser:
+	case policy.AnyUser:
 		whose = "the shared"
 	}
 	return fmt.Sprintf("user %q has exceeded %s quota %v, and has to wait %v at this node", e.User, whose, e.Quota, (e.Delay + time.Second - 1).Truncate(time.Second))
@@ -37,7 +37,7 @@ func (e *Exceeded) Error() string {
 // clients cannot flood the metrics or the log.
 type Throttled struct {
 	User, ClientID string
-	Kind           metadata.QuotaKind
+	Kind           policy.QuotaKind
 }
 
 type total struct {
@@ -58,14 +58,14 @@ func (m *Meter) Totals() map[Throttled]float64 {
 }
 
 // Sums returns the delay of all clients together. It includes those that Totals has forgotten, so it never falls.
-func (m *Meter) Sums() map[metadata.QuotaKind]float64 {
+func (m *Meter) Sums() map[policy.QuotaKind]float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.sums)
 }
 
 // countLocked adds to the delay of a client, and reports whether a log record is due.
-func (m *Meter) countLocked(q *metadata.AppliedQuota, seconds float64, now time.Time) (due bool) {
+func (m *Meter) countLocked(q *policy.AppliedQuota, seconds float64, now time.Time) (due bool) {
 	m.sums[q.Kind] += seconds
 	who := Throttled{q.User, q.ClientID, q.Kind}
 	if m.totals[who] == nil && len(m.totals) >= totalsMax {

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 )
 
 const (
@@ -27,24 +29,24 @@ type expiry struct {
 }
 
 // due returns the ids to forget now. The last early of them have not reached idRetention. It looks only every expiryInterval.
-func (e *expiry) due(view *metadata.View, now time.Time) (forget []metadata.IdleID, early int) {
+func (e *expiry) due(view *metadata.View, now time.Time) (forget []txn.IdleID, early int) {
 	if !e.at.IsZero() && now.Sub(e.at) < expiryInterval {
 		return nil, 0
 	}
-	byUser := map[metadata.Actor][]*metadata.TransactionalID{}
+	byUser := map[schema.Actor][]*txn.TransactionalID{}
 	for id := range view.TransactionalIDs() {
 		switch {
-		case id.State == metadata.TransactionOpen || id.Version > e.op:
+		case id.State == txn.TransactionOpen || id.Version > e.op:
 		case now.Sub(time.UnixMicro(int64(id.Used))) >= idRetention:
-			forget = append(forget, metadata.IdleID{Name: id.Name, Version: id.Version})
+			forget = append(forget, txn.IdleID{Name: id.Name, Version: id.Version})
 		default:
 			byUser[id.Owner] = append(byUser[id.Owner], id)
 		}
 	}
-	for _, owner := range slices.SortedFunc(maps.Keys(byUser), func(a, b metadata.Actor) int { return cmp.Compare(a.Born, b.Born) }) {
+	for _, owner := range slices.SortedFunc(maps.Keys(byUser), func(a, b schema.Actor) int { return cmp.Compare(a.Born, b.Born) }) {
 		_, most := view.TransactionBytes(owner)
 		for _, id := range surplus(byUser[owner], min(idsKept, most/2/idBytes)) {
-			forget, early = append(forget, metadata.IdleID{Name: id.Name, Version: id.Version}), early+1
+			forget, early = append(forget, txn.IdleID{Name: id.Name, Version: id.Version}), early+1
 		}
 	}
 	e.at, e.op = now, view.Op()
@@ -55,17 +57,17 @@ func (e *expiry) due(view *metadata.View, now time.Time) (forget []metadata.Idle
 // its trailing digits. So the first to go are the ids with the most successors of that kind, and then the oldest. A job thus
 // loses only its own history, and the last ids of a stopped job stay. A numbered pool of ids looks the same, so it needs a
 // user of its own if it has hundreds of idle ids.
-func surplus(ids []*metadata.TransactionalID, kept int) []*metadata.TransactionalID {
+func surplus(ids []*txn.TransactionalID, kept int) []*txn.TransactionalID {
 	if len(ids) <= kept {
 		return nil
 	}
-	slices.SortFunc(ids, func(a, b *metadata.TransactionalID) int { return cmp.Compare(a.Version, b.Version) })
-	counts, successors := map[string]int{}, make(map[*metadata.TransactionalID]int, len(ids))
+	slices.SortFunc(ids, func(a, b *txn.TransactionalID) int { return cmp.Compare(a.Version, b.Version) })
+	counts, successors := map[string]int{}, make(map[*txn.TransactionalID]int, len(ids))
 	for _, id := range slices.Backward(ids) {
 		stem := strings.TrimRight(id.Name, "0123456789")
 		successors[id] = counts[stem]
 		counts[stem]++
 	}
-	slices.SortStableFunc(ids, func(a, b *metadata.TransactionalID) int { return cmp.Compare(successors[b], successors[a]) })
+	slices.SortStableFunc(ids, func(a, b *txn.TransactionalID) int { return cmp.Compare(successors[b], successors[a]) })
 	return ids[:len(ids)-kept]
 }

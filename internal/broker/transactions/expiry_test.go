@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -16,18 +17,18 @@ type cluster struct {
 	now time.Time
 }
 
-func (c *cluster) apply(op metadata.TransactionOp) {
+func (c *cluster) apply(op txn.TransactionOp) {
 	c.Apply(metadata.Input{Op: c.View().Op() + 1, Timestamp: uint64(c.now.UnixMicro()), Operation: schema.OperationTransaction, Body: op.Encode()})
 }
 
 func (c *cluster) create(name string) {
-	c.apply(metadata.TransactionOp{Kind: metadata.TransactionInit, Name: name, Producer: metadata.NoProducer, Timeout: 1})
+	c.apply(txn.TransactionOp{Kind: txn.TransactionInit, Name: name, Producer: txn.NoProducer, Timeout: 1})
 }
 
 func (c *cluster) expire(e *expiry) {
 	forget, _ := e.due(c.View(), c.now)
-	for idle := range slices.Chunk(forget, metadata.TransactionListMax) {
-		c.apply(metadata.TransactionOp{Kind: metadata.TransactionForget, Idle: idle})
+	for idle := range slices.Chunk(forget, txn.TransactionListMax) {
+		c.apply(txn.TransactionOp{Kind: txn.TransactionForget, Idle: idle})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -41,12 +42,12 @@ func newFinisher(b backend.Backend, c clock.Clock) *finisher {
 	return &finisher{backend: b, clock: c, running: map[uint64]*finishing{}}
 }
 
-func endOf(t *metadata.Transaction) partition.TransactionEnd {
+func endOf(t *txn.Transaction) partition.TransactionEnd {
 	return partition.TransactionEnd{Begun: t.Begun, Decided: t.Decided, Committed: t.Committed}
 }
 
 // start sends the end of a decided transaction to its partitions, unless that is under way. The channel is closed when all have it.
-func (f *finisher) start(t *metadata.Transaction) <-chan struct{} {
+func (f *finisher) start(t *txn.Transaction) <-chan struct{} {
 	f.mu.Lock()
 	job, running := f.running[t.Begun]
 	if !running {
@@ -118,8 +119,8 @@ func (f *finisher) record() {
 	finished := f.finished
 	f.finished = nil
 	f.mu.Unlock()
-	for some := range slices.Chunk(finished, metadata.TransactionListMax) {
-		propose(f.backend, &metadata.TransactionOp{Kind: metadata.TransactionFinish, Finished: some}, func(metadata.Response) {
+	for some := range slices.Chunk(finished, txn.TransactionListMax) {
+		propose(f.backend, &txn.TransactionOp{Kind: txn.TransactionFinish, Finished: some}, func(metadata.Response) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			for _, begun := range some {

@@ -3,6 +3,7 @@ package transactions
 import (
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/txn"
 )
 
 // Refusal is the reason why a request failed. The zero value means success.
@@ -26,9 +27,9 @@ const (
 	Full
 )
 
-var refusals = map[metadata.TransactionOutcome]Refusal{
-	metadata.TransactionUnknownProducer: UnknownProducer, metadata.TransactionFenced: Fenced, metadata.TransactionWrongState: WrongState,
-	metadata.TransactionTooLarge: TooManyPartitions, metadata.TransactionsFull: Full,
+var refusals = map[txn.TransactionOutcome]Refusal{
+	txn.TransactionUnknownProducer: UnknownProducer, txn.TransactionFenced: Fenced, txn.TransactionWrongState: WrongState,
+	txn.TransactionTooLarge: TooManyPartitions, txn.TransactionsFull: Full,
 }
 
 var reasons = map[Refusal]string{

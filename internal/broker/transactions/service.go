@@ -21,6 +21,7 @@ import (
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -62,7 +63,7 @@ type Call struct {
 	service *Service
 	ctx     context.Context
 	waiter  *await.Waiter
-	by      metadata.Actor
+	by      schema.Actor
 	name    string
 	checked bool // the caller has checked the right to the id
 	views   Views
@@ -75,7 +76,7 @@ type Views interface{ View() *metadata.View }
 const ReservedPrefix = "galgo-transform-"
 
 // NewCall returns a request of a user, which has the timeout of the waiter.
-func (s *Service) NewCall(ctx context.Context, w *await.Waiter, by metadata.Actor, name string) Call {
+func (s *Service) NewCall(ctx context.Context, w *await.Waiter, by schema.Actor, name string) Call {
 	return Call{s, ctx, w, by, name, false, s.cfg.Backend}
 }
 
@@ -91,22 +92,22 @@ func (c Call) Reserved() Call {
 	return c
 }
 
-func (c Call) isAllowed(view *metadata.View, kind metadata.TransactionOpKind) bool {
-	if c.checked || kind != metadata.TransactionAbort && strings.HasPrefix(c.name, ReservedPrefix) {
+func (c Call) isAllowed(view *metadata.View, kind txn.TransactionOpKind) bool {
+	if c.checked || kind != txn.TransactionAbort && strings.HasPrefix(c.name, ReservedPrefix) {
 		return c.checked
 	}
-	return kind == metadata.TransactionAbort && view.MayAbortAnyTransaction(c.by) ||
-		view.MayUseTransactionalID(c.by, c.name, kind == metadata.TransactionInit || kind == metadata.TransactionAbort)
+	return kind == txn.TransactionAbort && view.MayAbortAnyTransaction(c.by) ||
+		view.MayUseTransactionalID(c.by, c.name, kind == txn.TransactionInit || kind == txn.TransactionAbort)
 }
 
 // Authorize checks only that the user may produce under the id.
 func (c Call) Authorize() Refusal {
-	_, refusal := c.view(metadata.TransactionAdd)
+	_, refusal := c.view(txn.TransactionAdd)
 	return refusal
 }
 
 // view returns metadata in which the user may make a request of a kind about the id.
-func (c Call) view(kind metadata.TransactionOpKind) (*metadata.View, Refusal) {
+func (c Call) view(kind txn.TransactionOpKind) (*metadata.View, Refusal) {
 	b := c.service.cfg.Backend
 	if galgo.ValidateName(c.name) != nil {
 		return nil, InvalidID
@@ -128,8 +129,8 @@ func (c Call) view(kind metadata.TransactionOpKind) (*metadata.View, Refusal) {
 }
 
 // run commits an op about the id. complete fills it in from the metadata on which it is based, and may refuse it.
-func (c Call) run(op metadata.TransactionOp, complete func(*metadata.TransactionOp, *metadata.View) Refusal) (_ metadata.TransactionResult, at uint64, _ Refusal) {
-	var none metadata.TransactionResult
+func (c Call) run(op txn.TransactionOp, complete func(*txn.TransactionOp, *metadata.View) Refusal) (_ txn.TransactionResult, at uint64, _ Refusal) {
+	var none txn.TransactionResult
 	if op.Producer.Epoch == math.MaxInt16 { // No producer ever gets this epoch.
 		return none, 0, Fenced
 	}
@@ -147,13 +148,13 @@ func (c Call) run(op metadata.TransactionOp, complete func(*metadata.Transaction
 		if !ok || !decoded {
 			return none, 0, Unavailable
 		}
-		if result.Outcome == metadata.TransactionsFull {
+		if result.Outcome == txn.TransactionsFull {
 			c.service.cfg.Limits.Refused(metadata.LimitTransactionBytes, slog.String("transactional_id", c.name), slog.String("advice", Full.String()))
 		}
-		if result.Outcome != metadata.TransactionOutdated {
+		if result.Outcome != txn.TransactionOutdated {
 			return result, a.Op, refusals[result.Outcome]
 		}
-		if op.Kind == metadata.TransactionInit { // Its client may have given up and succeeded elsewhere, and would be fenced.
+		if op.Kind == txn.TransactionInit { // Its client may have given up and succeeded elsewhere, and would be fenced.
 			break
 		}
 	}
@@ -161,7 +162,7 @@ func (c Call) run(op metadata.TransactionOp, complete func(*metadata.Transaction
 }
 
 // baseOn makes an op apply only to the version that an id has in a view.
-func (s *Service) baseOn(op *metadata.TransactionOp, name string, view *metadata.View) {
+func (s *Service) baseOn(op *txn.TransactionOp, name string, view *metadata.View) {
 	id := view.TransactionalID(name)
 	op.Name, op.After, op.Begun, op.Spare = name, 0, id.OpenTransaction(), int64(s.cfg.Random()>>1)
 	if id != nil {
@@ -169,13 +170,13 @@ func (s *Service) baseOn(op *metadata.TransactionOp, name string, view *metadata
 	}
 }
 
-func propose(b backend.Backend, op *metadata.TransactionOp, done func(metadata.Response)) {
+func propose(b backend.Backend, op *txn.TransactionOp, done func(metadata.Response)) {
 	b.Metadata(metadata.Request{Operation: schema.OperationTransaction, Body: op.Encode()}, done)
 }
 
-func resultOf(a metadata.Response) (_ metadata.TransactionResult, ok bool) {
+func resultOf(a metadata.Response) (_ txn.TransactionResult, ok bool) {
 	payload, code := backend.Result(a, galgo.CodeError, galgo.CodeError)
-	result, err := metadata.DecodeTransactionResult(payload)
+	result, err := txn.DecodeTransactionResult(payload)
 	return result, code == galgo.CodeOK && err == nil
 }
 
@@ -190,31 +191,31 @@ func (c Call) finish(begun uint64) bool {
 }
 
 // Init starts an instance of a producer, which fences all earlier ones and aborts their transaction. An instance that only
-// wants a new epoch names its current one as resumed, and any other metadata.NoProducer.
-func (c Call) Init(resumed metadata.Producer, timeout time.Duration) (metadata.Producer, Refusal) {
-	if timeout < time.Millisecond || timeout > metadata.TransactionTimeoutMax*time.Millisecond {
-		return metadata.NoProducer, InvalidTimeout
+// wants a new epoch names its current one as resumed, and any other txn.NoProducer.
+func (c Call) Init(resumed txn.Producer, timeout time.Duration) (txn.Producer, Refusal) {
+	if timeout < time.Millisecond || timeout > txn.TransactionTimeoutMax*time.Millisecond {
+		return txn.NoProducer, InvalidTimeout
 	}
-	result, _, refusal := c.run(metadata.TransactionOp{Kind: metadata.TransactionInit, Producer: resumed, By: c.by, Timeout: uint32(timeout.Milliseconds())}, nil)
+	result, _, refusal := c.run(txn.TransactionOp{Kind: txn.TransactionInit, Producer: resumed, By: c.by, Timeout: uint32(timeout.Milliseconds())}, nil)
 	if refusal != 0 {
-		return metadata.NoProducer, refusal
+		return txn.NoProducer, refusal
 	}
 	c.finish(result.Begun)
 	return result.Producer, 0
 }
 
 // Add begins a transaction unless one is open, and adds partitions to it. The caller has checked that the user may send to them.
-func (c Call) Add(p metadata.Producer, partitions []uint64) (partition.TransactionProof, Refusal) {
-	return c.add(metadata.TransactionAdd, p, partitions)
+func (c Call) Add(p txn.Producer, partitions []uint64) (partition.TransactionProof, Refusal) {
+	return c.add(txn.TransactionAdd, p, partitions)
 }
 
-func (c Call) add(kind metadata.TransactionOpKind, p metadata.Producer, partitions []uint64) (partition.TransactionProof, Refusal) {
-	if partitions = slices.Compact(slices.Sorted(slices.Values(partitions))); len(partitions) > metadata.TransactionPartitionsMax {
+func (c Call) add(kind txn.TransactionOpKind, p txn.Producer, partitions []uint64) (partition.TransactionProof, Refusal) {
+	if partitions = slices.Compact(slices.Sorted(slices.Values(partitions))); len(partitions) > txn.TransactionPartitionsMax {
 		return partition.TransactionProof{}, TooManyPartitions
 	}
-	result, at, refusal := c.run(metadata.TransactionOp{Kind: kind, Producer: p, Partitions: partitions}, func(op *metadata.TransactionOp, view *metadata.View) Refusal {
+	result, at, refusal := c.run(txn.TransactionOp{Kind: kind, Producer: p, Partitions: partitions}, func(op *txn.TransactionOp, view *metadata.View) Refusal {
 		id := view.TransactionalID(c.name)
-		if id == nil || kind == metadata.TransactionVerify {
+		if id == nil || kind == txn.TransactionVerify {
 			return 0
 		}
 		if last, ok := view.Unfinished(id.Begun); ok && last.Decided > 0 && last.Producer == p {
@@ -229,8 +230,8 @@ func (c Call) add(kind metadata.TransactionOpKind, p metadata.Producer, partitio
 
 // Join returns the proof for batches to some partitions, or for offsets if there are none. With adds it is Add, and without
 // it the producer must have called Add. It needs no op if this node knows that the transaction has the partitions.
-func (c Call) Join(p metadata.Producer, partitions []uint64, adds bool) (partition.TransactionProof, Refusal) {
-	view, refusal := c.view(metadata.TransactionVerify)
+func (c Call) Join(p txn.Producer, partitions []uint64, adds bool) (partition.TransactionProof, Refusal) {
+	view, refusal := c.view(txn.TransactionVerify)
 	if refusal != 0 {
 		return partition.TransactionProof{}, refusal
 	}
@@ -241,16 +242,16 @@ func (c Call) Join(p metadata.Producer, partitions []uint64, adds bool) (partiti
 	case adds:
 		return c.Add(p, partitions)
 	}
-	return c.add(metadata.TransactionVerify, p, partitions)
+	return c.add(txn.TransactionVerify, p, partitions)
 }
 
 // End commits or aborts, and returns the producer of the next transaction.
 //
 // With a nil connection the end raises the epoch, so that it can only apply to the transaction for which it was sent.
 // Without a new epoch, its connection has to show that.
-func (c Call) End(p metadata.Producer, commit bool, on *Connection) (metadata.Producer, Refusal) {
+func (c Call) End(p txn.Producer, commit bool, on *Connection) (txn.Producer, Refusal) {
 	open := false
-	result, _, refusal := c.run(metadata.TransactionOp{Kind: metadata.TransactionEnd, Producer: p, Commit: commit, Raise: on == nil}, func(_ *metadata.TransactionOp, view *metadata.View) Refusal {
+	result, _, refusal := c.run(txn.TransactionOp{Kind: txn.TransactionEnd, Producer: p, Commit: commit, Raise: on == nil}, func(_ *txn.TransactionOp, view *metadata.View) Refusal {
 		id := view.TransactionalID(c.name)
 		if open = id.OpenTransaction() > 0; open && on != nil && id.Producer == p {
 			return on.mayEnd(id.Begun)
@@ -258,7 +259,7 @@ func (c Call) End(p metadata.Producer, commit bool, on *Connection) (metadata.Pr
 		return 0
 	})
 	if refusal != 0 {
-		return metadata.NoProducer, refusal
+		return txn.NoProducer, refusal
 	}
 	if open {
 		c.service.counters.ended(commit)
@@ -270,7 +271,7 @@ func (c Call) End(p metadata.Producer, commit bool, on *Connection) (metadata.Pr
 // Abort aborts an open transaction for an operator. Its producer loses its epoch, as after a timeout. Unless begun is 0, it
 // must be that transaction.
 func (c Call) Abort(begun uint64) Refusal {
-	result, _, refusal := c.run(metadata.TransactionOp{Kind: metadata.TransactionAbort}, func(_ *metadata.TransactionOp, view *metadata.View) Refusal {
+	result, _, refusal := c.run(txn.TransactionOp{Kind: txn.TransactionAbort}, func(_ *txn.TransactionOp, view *metadata.View) Refusal {
 		open := view.TransactionalID(c.name).OpenTransaction()
 		if begun > 0 && open > 0 && open != begun {
 			return WrongState

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -52,7 +53,7 @@ func newSlowPartitions(t *testing.T) (_ *slowPartitions, _ Call, partitions []ui
 
 func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
 	n, c, partitions := newSlowPartitions(t)
-	producer, _ := c.Init(metadata.NoProducer, time.Hour)
+	producer, _ := c.Init(txn.NoProducer, time.Hour)
 	first, _ := c.Add(producer, partitions)
 	connection := new(Connection)
 	connection.Added(first.Begun)
@@ -76,7 +77,7 @@ func TestTheNextTransactionOfAnEpochWaitsForTheLastEnd(t *testing.T) {
 func TestAwaitCommitsWaitsOnlyForCommitsInItsPartition(t *testing.T) {
 	n, c, partitions := newSlowPartitions(t)
 	await := func(group uint64) galgo.Code { return c.service.AwaitCommits(t.Context(), c.waiter, group) }
-	producer, _ := c.Init(metadata.NoProducer, time.Hour)
+	producer, _ := c.Init(txn.NoProducer, time.Hour)
 	c.Add(producer, partitions)
 	if code := await(partitions[0]); code != galgo.CodeOK {
 		t.Fatalf("with an open transaction: %v", code)

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/sys/clock"
 )
 
@@ -81,14 +82,14 @@ func (w *supervisor) look(view *metadata.View, now time.Time) {
 		w.cfg.Warn("a user has too many unused transactional ids, so the oldest are forgotten early; that is harmless if each id is used once, as in Flink",
 			slog.String("example", forget[len(forget)-1].Name), slog.Int("ids", early), slog.Int("limit", idsKept))
 	}
-	for idle := range slices.Chunk(forget, metadata.TransactionListMax) {
-		propose(w.cfg.Backend, &metadata.TransactionOp{Kind: metadata.TransactionForget, Idle: idle}, func(metadata.Response) {})
+	for idle := range slices.Chunk(forget, txn.TransactionListMax) {
+		propose(w.cfg.Backend, &txn.TransactionOp{Kind: txn.TransactionForget, Idle: idle}, func(metadata.Response) {})
 	}
 }
 
 // checkTimeout aborts an open transaction if it is due, and returns when it is due next. The time before the first look is
 // taken from the wall clock. Otherwise a transaction would never time out in a cluster that often changes its primary.
-func (w *supervisor) checkTimeout(view *metadata.View, t *metadata.Transaction, now time.Time) time.Time {
+func (w *supervisor) checkTimeout(view *metadata.View, t *txn.Transaction, now time.Time) time.Time {
 	timeout := time.Duration(view.TransactionalID(t.Name).Timeout) * time.Millisecond
 	deadline, known := w.deadlines[t.Begun]
 	if !known {
@@ -97,10 +98,10 @@ func (w *supervisor) checkTimeout(view *metadata.View, t *metadata.Transaction, 
 	if now.Before(deadline) {
 		return deadline
 	}
-	op := metadata.TransactionOp{Kind: metadata.TransactionAbort}
+	op := txn.TransactionOp{Kind: txn.TransactionAbort}
 	w.baseOn(&op, t.Name, view)
 	propose(w.cfg.Backend, &op, func(a metadata.Response) {
-		if result, ok := resultOf(a); ok && result.Outcome == metadata.TransactionOK {
+		if result, ok := resultOf(a); ok && result.Outcome == txn.TransactionOK {
 			w.counters.TimedOut.Add(1)
 			w.cfg.Warn("a transaction has timed out and is aborted; if its program is still running, raise its transaction.timeout.ms",
 				slog.String("transactional_id", t.Name), slog.Duration("timeout", timeout))
@@ -116,7 +117,7 @@ func (s *Service) Barrier(ctx context.Context, w *await.Waiter) bool {
 		return true
 	}
 	a, ok := await.Call(ctx, w, func(done func(metadata.Response)) {
-		propose(s.cfg.Backend, &metadata.TransactionOp{Kind: metadata.TransactionFinish}, done)
+		propose(s.cfg.Backend, &txn.TransactionOp{Kind: txn.TransactionFinish}, done)
 	}, nil)
 	_, committed := resultOf(a)
 	return ok && committed && s.cfg.Backend.View().Op() >= a.Op

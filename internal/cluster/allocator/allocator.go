@@ -22,6 +22,7 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -134,9 +135,9 @@ const (
 
 // Request is a reassignment that should begin.
 type Request struct {
-	metadata.ReassignEntry
+	topology.ReassignEntry
 	Cause Cause
-	step  metadata.ReassignStep
+	step  topology.ReassignStep
 }
 
 // WaitingGroup is a group that needs other members, and gets no request now. It may have a reassignment.
@@ -155,9 +156,9 @@ type WaitingNode struct {
 // Decision is what should happen next. Requests and Cancellations each fit into one op.
 type Decision struct {
 	Requests      []Request
-	Cancellations []metadata.ReassignEntry
+	Cancellations []topology.ReassignEntry
 	// NodeOps activate the nodes that have joined, and remove those that are drained.
-	NodeOps []metadata.NodeOp
+	NodeOps []topology.NodeOp
 
 	WaitingGroups []WaitingGroup
 	WaitingNodes  []WaitingNode
@@ -183,7 +184,7 @@ func (d *Decision) Ops() (ops []metadata.Request) {
 	for _, o := range d.NodeOps {
 		ops = append(ops, metadata.Request{Operation: schema.OperationNode, Body: o.Encode()})
 	}
-	requests, unpinned := metadata.ReassignOp{Step: metadata.ReassignRequest}, metadata.ReassignOp{Step: metadata.ReassignUnlessPinned}
+	requests, unpinned := topology.ReassignOp{Step: topology.ReassignRequest}, topology.ReassignOp{Step: topology.ReassignUnlessPinned}
 	for _, r := range d.Requests {
 		o := &requests
 		if r.step == unpinned.Step {
@@ -191,7 +192,7 @@ func (d *Decision) Ops() (ops []metadata.Request) {
 		}
 		o.Groups = append(o.Groups, r.ReassignEntry)
 	}
-	for _, o := range []metadata.ReassignOp{{Step: metadata.ReassignCancel, Groups: d.Cancellations}, requests, unpinned} {
+	for _, o := range []topology.ReassignOp{{Step: topology.ReassignCancel, Groups: d.Cancellations}, requests, unpinned} {
 		if len(o.Groups) > 0 {
 			ops = append(ops, metadata.Request{Operation: schema.OperationReassign, Body: o.Encode()})
 		}

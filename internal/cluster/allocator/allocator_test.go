@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr/membership"
 )
@@ -31,7 +32,7 @@ func TestGrowAndShrink(t *testing.T) {
 		{0, []membership.NodeID{0, 2, 4}, 3, 3, 3}, {0, []membership.NodeID{1, 3}, 1, 1, 1},
 	} {
 		w.join(unzoned(step.join)...)
-		w.setState(metadata.NodeDraining, step.drain...)
+		w.setState(topology.NodeDraining, step.drain...)
 		w.converge()
 		w.wantAtRest(step.nodes, step.voters, step.size)
 		w.wantEven(0.1)
@@ -69,7 +70,7 @@ func TestDeadNodeLosesItsReplicasAfterADelay(t *testing.T) {
 	w.wantRequests(0)
 	w.wantNodeWait(1, WaitReturn)
 	w.converge()
-	if c := w.m.View().ReplicasOn(1); c != (metadata.ReplicaCounts{}) {
+	if c := w.m.View().ReplicasOn(1); c != (topology.ReplicaCounts{}) {
 		t.Errorf("the dead node has %+v", c)
 	}
 	w.setUp(true, 1)
@@ -89,12 +90,12 @@ func TestNoRepairDuringAnOutage(t *testing.T) {
 			w.requests = 0
 			w.setUp(false, c.down...)
 			w.join("d")
-			w.setState(metadata.NodeDraining, membership.NodeID(len(c.zones)))
+			w.setState(topology.NodeDraining, membership.NodeID(len(c.zones)))
 			w.converge()
 			w.wantRequests(0)
 			w.wantNodeWait(0, WaitOutage)
 
-			w.setState(metadata.NodeDraining, 0) // The operator gives the node up.
+			w.setState(topology.NodeDraining, 0) // The operator gives the node up.
 			if w.converge(); w.requests == 0 {
 				t.Error("no replica has left the draining node")
 			}
@@ -116,7 +117,7 @@ func TestWhatAGroupWaitsFor(t *testing.T) {
 			w.join("")
 			w.converge()
 			prepare(w)
-			w.setState(metadata.NodeDraining, 0)
+			w.setState(topology.NodeDraining, 0)
 			w.decide()
 			w.wantRequests(0)
 			w.wantGroupWait(1, want)
@@ -134,7 +135,7 @@ func TestLostReplicasComeFirst(t *testing.T) {
 	w.converge()
 	w.setUp(false, 0)
 	w.pass(time.Hour)
-	w.setState(metadata.NodeDraining, 1)
+	w.setState(topology.NodeDraining, 1)
 	for _, r := range w.decide().Requests {
 		if r.Cause != CauseLost {
 			t.Errorf("%+v is requested while lost replicas wait", r)
@@ -146,7 +147,7 @@ func TestLostReplicasComeFirst(t *testing.T) {
 func TestRepairDoesNotWaitForWhatIsImpossible(t *testing.T) {
 	for name, impossible := range map[string]func(*world){
 		"five replicas": func(w *world) { w.in.Replicas = always(5) },
-		"a drain":       func(w *world) { w.in.Replicas = always(3); w.setState(metadata.NodeDraining, 0) },
+		"a drain":       func(w *world) { w.in.Replicas = always(3); w.setState(topology.NodeDraining, 0) },
 	} {
 		w := newWorld(t, unzoned(3)...)
 		w.create(1, each(gib))
@@ -164,7 +165,7 @@ func TestCopiesAreLimitedByTheirBytes(t *testing.T) {
 	for size, want := range map[uint64]int{gib: 2, 0: 500} { // Each group needs two copies from the only source.
 		w := newWorld(t, "")
 		w.create(1000, each(size/2))
-		w.setState(metadata.NodeActive, w.join(""), w.join(""))
+		w.setState(topology.NodeActive, w.join(""), w.join(""))
 		w.pass(time.Minute)
 		w.decide()
 		w.decide()
@@ -178,7 +179,7 @@ func TestRequestsFitIntoOneOp(t *testing.T) {
 	last := w.create(1, each(gib))[0]
 	w.in.Replicas = always(1)
 	w.decide()
-	w.wantRequests(metadata.ReassignGroupsMax)
+	w.wantRequests(topology.ReassignGroupsMax)
 	w.wantGroupWait(last, WaitCopies)
 }
 
@@ -188,7 +189,7 @@ func TestReassignmentsThatCannotEnd(t *testing.T) {
 		w.create(1, each(gib))
 		w.join("")
 		w.converge()
-		w.setState(metadata.NodeDraining, 0)
+		w.setState(topology.NodeDraining, 0)
 		w.decide()
 		return w
 	}
@@ -202,7 +203,7 @@ func TestReassignmentsThatCannotEnd(t *testing.T) {
 		"dead member":         {func(w *world) { w.setUp(false, 1) }, WaitMember, false},
 		"dead wanted quorum":  {func(w *world) { w.setUp(false, 1, 2) }, WaitQuorum, true},
 		"the target restarts": {func(w *world) { w.pass(time.Hour); w.setUp(false, 3); w.pass(-time.Second) }, WaitMember, false},
-		"the target drains":   {func(w *world) { w.setState(metadata.NodeDraining, 3) }, WaitCopy, true},
+		"the target drains":   {func(w *world) { w.setState(topology.NodeDraining, 3) }, WaitCopy, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := begin(t)
@@ -286,7 +287,7 @@ func TestGroupRestsBetweenMovesForEvenness(t *testing.T) {
 	for _, group := range w.create(20, each(gib)) {
 		w.groups[group] = GroupReport{Bytes: gib, Moved: w.in.Now, MovedTo: membership.SetOf(0, 1, 2)}
 	}
-	w.setState(metadata.NodeActive, w.join(""))
+	w.setState(topology.NodeActive, w.join(""))
 	w.pass(w.in.Limits.Rest - time.Second)
 	w.decide()
 	w.wantRequests(0)
@@ -373,10 +374,10 @@ func TestRandomHistories(t *testing.T) {
 					w.setUp(rng.IntN(3) > 0, n.ID)
 				case 3:
 					if CheckDrain(w.m.View(), w.in, true, n.ID) == nil {
-						w.setState(metadata.NodeDraining, n.ID)
+						w.setState(topology.NodeDraining, n.ID)
 					}
 				case 4:
-					w.setState(metadata.NodeActive, n.ID)
+					w.setState(topology.NodeActive, n.ID)
 				case 5:
 					if w.survivesLossOf(n.ID) {
 						w.replaceDisk(n.ID)
@@ -390,7 +391,7 @@ func TestRandomHistories(t *testing.T) {
 			}
 			staying := 0
 			for n := range w.m.View().Nodes() {
-				if w.setUp(true, n.ID); n.State != metadata.NodeDraining {
+				if w.setUp(true, n.ID); n.State != topology.NodeDraining {
 					staying++
 				}
 			}
@@ -426,7 +427,7 @@ func TestChooseNodes(t *testing.T) {
 		"not down":             {"aaaa", func(w *world) { w.foreign[0] = gib; w.setUp(false, 2) }, "[0 1 3]"},
 		"zones before down":    {"aabc", func(w *world) { w.foreign[0] = gib; w.setUp(false, 2) }, "[1 2 3]"},
 		"down if it must be":   {"aaa", func(w *world) { w.setUp(false, 2) }, "[0 1 2]"},
-		"not draining":         {"aaaa", func(w *world) { w.foreign[0] = gib; w.setState(metadata.NodeDraining, 3) }, "[0 1 2]"},
+		"not draining":         {"aaaa", func(w *world) { w.foreign[0] = gib; w.setState(topology.NodeDraining, 3) }, "[0 1 2]"},
 		"never fewer replicas": {"aaa", func(w *world) { w.in.Replicas = always(4) }, ""},
 	} {
 		w := newWorld(t, strings.Split(c.zones, "")...)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -68,7 +69,7 @@ func (in Input) ChooseNodes(v *metadata.View, topics []metadata.NewPartitions) (
 }
 
 // topicCounts says how many replicas and preferred primaries of one topic each node has.
-type topicCounts struct{ replicas, primaries [metadata.NodesMax]int }
+type topicCounts struct{ replicas, primaries [topology.NodesMax]int }
 
 // topicOf returns the topic with its future options, and its counts.
 func topicOf(v *metadata.View, t metadata.NewPartitions) (topic *metadata.Topic, counts topicCounts) {
@@ -88,7 +89,7 @@ func topicOf(v *metadata.View, t metadata.NewPartitions) (topic *metadata.Topic,
 	return topic, counts
 }
 
-func futureMembers(a metadata.Assignment) membership.List {
+func futureMembers(a topology.Assignment) membership.List {
 	if a.Reassigning() && !a.Cancelled {
 		return a.Wanted
 	}

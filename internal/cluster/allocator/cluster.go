@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -16,7 +17,7 @@ const bytes, replicas = 0, 1
 
 // node is a node as it will be once all reassignments are done.
 type node struct {
-	*metadata.Node
+	*topology.Node
 	NodeReport
 	downFor time.Duration
 	stable  bool    // It has been up for Limits.Up.
@@ -31,10 +32,10 @@ type node struct {
 	partitions          []*group // that have a member on its disk, and had no reassignment
 }
 
-func (n *node) draining() bool { return n.State == metadata.NodeDraining }
+func (n *node) draining() bool { return n.State == topology.NodeDraining }
 
 // ready reports whether the node may get replicas.
-func (n *node) ready() bool { return n.stable && n.State == metadata.NodeActive }
+func (n *node) ready() bool { return n.stable && n.State == topology.NodeActive }
 
 // fits reports whether the disk stays within a fraction of its capacity with so many more bytes.
 func (n *node) fits(size uint64, fraction float64) bool {
@@ -46,7 +47,7 @@ type cluster struct {
 	*Input
 	view    *metadata.View
 	nodes   []*node // by id, without gaps
-	byID    [metadata.NodesMax]*node
+	byID    [topology.NodesMax]*node
 	staying []*node // those that are not draining
 	// zoneMax has, for each number of members, how many of them may be in one zone.
 	zoneMax [6]int

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -74,7 +75,7 @@ func (m *Manual) checkNode(g *group, n *node, wanted []*node, isNew bool) error 
 	switch count, most := inZone(wanted, n.Zone), m.r.zoneMax[len(wanted)]; {
 	case !n.Up && (isNew || m.r.isLost(n)):
 		return fmt.Errorf("node %q does not respond; start it, or choose another", n.Name)
-	case n.State != metadata.NodeActive:
+	case n.State != topology.NodeActive:
 		return fmt.Errorf("node %q is %v; choose an active one", n.Name, n.State)
 	case count > most:
 		return fmt.Errorf("zone %q would have %d replicas, and the zones allow for at most %d in one; choose nodes in other zones", n.Zone, count, most)

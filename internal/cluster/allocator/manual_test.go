@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -15,11 +15,11 @@ func TestManualMovesKeepTheGuards(t *testing.T) {
 	group := w.create(1, each(gib))[0]
 	w.join("a", "b", "c", "c")
 	w.converge()
-	w.apply(schema.OperationReassign, metadata.ReassignOp{Step: metadata.ReassignPin, Groups: []metadata.ReassignEntry{w.assignment(group).Entry(0, 1, 2)}}.Encode())
+	w.apply(schema.OperationReassign, topology.ReassignOp{Step: topology.ReassignPin, Groups: []topology.ReassignEntry{w.assignment(group).Entry(0, 1, 2)}}.Encode())
 	w.foreign[4] = 900 * gib
 	w.converge()
 	w.setUp(false, 5)
-	w.setState(metadata.NodeDraining, 6)
+	w.setState(topology.NodeDraining, 6)
 	for _, c := range []struct {
 		nodes []membership.NodeID
 		want  string
@@ -37,7 +37,7 @@ func TestManualMovesKeepTheGuards(t *testing.T) {
 func TestPinnedPartitionsMoveOnlyForRepairs(t *testing.T) {
 	w := newWorld(t, unzoned(3)...)
 	groups := w.create(12, each(gib))
-	pins := metadata.ReassignOp{Step: metadata.ReassignPin}
+	pins := topology.ReassignOp{Step: topology.ReassignPin}
 	for _, group := range groups {
 		pins.Groups = append(pins.Groups, w.assignment(group).Entry(0, 1, 2))
 	}
@@ -45,7 +45,7 @@ func TestPinnedPartitionsMoveOnlyForRepairs(t *testing.T) {
 	w.join("")
 	w.converge()
 	w.wantRequests(0)
-	w.setState(metadata.NodeDraining, 0)
+	w.setState(topology.NodeDraining, 0)
 	w.converge()
 	w.wantAtRest(3, 3, 3)
 }

@@ -4,18 +4,18 @@ import (
 	"cmp"
 	"slices"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
 // matching chooses the primaries of the new partitions of one topic among their members. Taking the member with the fewest
 // each time would leave some nodes without a primary of a small topic, and others with two. So it uses augmenting paths.
 type matching struct {
-	byID    *[metadata.NodesMax]*node
+	byID    *[topology.NodesMax]*node
 	holders []*node                  // the nodes that are members so far
 	members [][]membership.NodeID    // by partition; the first wins a tie
-	led     [metadata.NodesMax][]int // the partitions of each node
-	ofTopic [metadata.NodesMax]int   // including those that the topic had before
+	led     [topology.NodesMax][]int // the partitions of each node
+	ofTopic [topology.NodesMax]int   // including those that the topic had before
 }
 
 func (m *matching) compare(a, b *node) int {
@@ -29,7 +29,7 @@ func (m *matching) add(partition int) {
 		partition int
 		from      *node // nil for the new partition
 	}
-	var steps [metadata.NodesMax]step
+	var steps [topology.NodesMax]step
 	var reached []*node
 	var seen membership.NodeSet
 	var best *node

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -20,7 +21,7 @@ func withPreferredPrimary(primary membership.NodeID, nodes []membership.NodeID, 
 
 // choosePrimaries returns the order for the members of new partitions of one topic, whose groups count up from first. The nodes
 // get primaries of the topic as evenly as the members allow, and the rest goes to those with the fewest of all topics.
-func (c *cluster) choosePrimaries(first vsr.GroupID, members [][]membership.NodeID, ofTopic [metadata.NodesMax]int) [][]membership.NodeID {
+func (c *cluster) choosePrimaries(first vsr.GroupID, members [][]membership.NodeID, ofTopic [topology.NodesMax]int) [][]membership.NodeID {
 	m := matching{byID: &c.byID, members: members, ofTopic: ofTopic}
 	for p, nodes := range members {
 		// Ties keep the order of the ids. If every node has every partition, that shares out the primaries of a failed node best.

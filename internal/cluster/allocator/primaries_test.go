@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -16,7 +17,7 @@ import (
 
 // primaries returns how many of some partitions prefer each node, or of all if none is given.
 func (w *world) primaries(groups ...uint64) (counts []int) {
-	var byNode [metadata.NodesMax]int
+	var byNode [topology.NodesMax]int
 	for a := range w.m.View().Assignments() {
 		if a.Group != 0 && (len(groups) == 0 || slices.Contains(groups, a.Group)) {
 			byNode[slices.Collect(a.Recorded.Ranking(vsr.GroupID(a.Group)))[0]]++
@@ -75,7 +76,7 @@ func TestMovesSpreadThePrimaries(t *testing.T) {
 				w.join(string(zone))
 				check("a join")
 			}
-			w.setState(metadata.NodeDraining, membership.NodeID(1))
+			w.setState(topology.NodeDraining, membership.NodeID(1))
 			check("a removal")
 		})
 	}
@@ -120,7 +121,7 @@ func TestEveningTheTotalsKeepsATopicEven(t *testing.T) {
 func TestTopicsEvenOutWhileTheTotalsAreEven(t *testing.T) {
 	w := newWorld(t, unzoned(3)...)
 	topics := [][]uint64{w.create(12, each(gib)), w.create(12, each(gib)), w.create(12, each(gib))}
-	op := metadata.ReassignOp{Step: metadata.ReassignRequest}
+	op := topology.ReassignOp{Step: topology.ReassignRequest}
 	for i, groups := range topics {
 		for _, group := range groups {
 			nodes := []membership.NodeID{membership.NodeID(i), membership.NodeID(i+1) % 3, membership.NodeID(i+2) % 3}
@@ -162,7 +163,7 @@ func TestWhenUnevenPrimariesStay(t *testing.T) {
 		"a member is down":           func(w *world, _ uint64) { w.setUp(false, 1) },
 		"a member has just returned": func(w *world, _ uint64) { w.setUp(true, 1) },
 		"pinned": func(w *world, group uint64) {
-			pin := metadata.ReassignOp{Step: metadata.ReassignPin, Groups: []metadata.ReassignEntry{w.assignment(group).Entry(0, 1, 2)}}
+			pin := topology.ReassignOp{Step: topology.ReassignPin, Groups: []topology.ReassignEntry{w.assignment(group).Entry(0, 1, 2)}}
 			w.apply(schema.OperationReassign, pin.Encode())
 		},
 	} {

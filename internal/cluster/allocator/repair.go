@@ -3,7 +3,7 @@ package allocator
 import (
 	"slices"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 )
 
 // repair reassigns the groups whose members are not as they should be, the most urgent first.
@@ -96,7 +96,7 @@ func (r *round) membersOfSize(g *group, holders []*node, size int, cause Cause) 
 	})
 	fixed := r.extend(kept, size, replaced, r.byLevel)
 	if slices.ContainsFunc(kept, func(n *node) bool { return !n.Up }) ||
-		slices.ContainsFunc(fixed[len(kept):], func(n *node) bool { return !n.Up || n.State != metadata.NodeActive }) {
+		slices.ContainsFunc(fixed[len(kept):], func(n *node) bool { return !n.Up || n.State != topology.NodeActive }) {
 		return nil, WaitMember
 	}
 

@@ -5,12 +5,13 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
 type group struct {
-	metadata.Assignment
+	topology.Assignment
 	GroupReport
 	topic     *metadata.Topic // nil for the metadata
 	size      int             // the number of members that it should have, before it is rounded
@@ -92,7 +93,7 @@ func isQuorum(count int, of membership.List) bool {
 func (r *round) account(g *group, wanted []*node) {
 	holders := r.holders(g.Recorded)
 	sources := filter(holders, isUp)
-	least := float64(r.Limits.Copies) / metadata.ReassignGroupsMax
+	least := float64(r.Limits.Copies) / topology.ReassignGroupsMax
 	copies := min(max(float64(g.Bytes)/float64(r.Limits.CopyBytes), least), 1)
 	for _, n := range wanted {
 		if slices.Contains(holders, n) {
@@ -117,7 +118,7 @@ func (r *round) account(g *group, wanted []*node) {
 
 func (r *round) mayReceive(n *node) bool  { return n.copiesIn < float64(r.Limits.Copies) }
 func (r *round) isSaturated(n *node) bool { return n.copiesOut >= float64(r.Limits.Copies) }
-func (r *round) opIsFull() bool           { return len(r.Requests) == metadata.ReassignGroupsMax }
+func (r *round) opIsFull() bool           { return len(r.Requests) == topology.ReassignGroupsMax }
 
 func (r *round) request(g *group, wanted []*node, cause Cause) {
 	g.requested = true
@@ -137,7 +138,7 @@ func (r *round) reviewReassignments() {
 		if !g.Reassigning() {
 			continue
 		}
-		if !g.Cancelled && r.isHopeless(g) && len(r.Cancellations) < metadata.ReassignGroupsMax {
+		if !g.Cancelled && r.isHopeless(g) && len(r.Cancellations) < topology.ReassignGroupsMax {
 			r.Cancellations = append(r.Cancellations, g.Entry())
 		}
 		wait := WaitCopy
@@ -189,11 +190,11 @@ func (r *round) reviewNodes() {
 	for _, n := range r.nodes {
 		var wait Wait
 		switch counts := r.view.ReplicasOn(n.ID); {
-		case n.draining() && counts == metadata.ReplicaCounts{}:
-			r.changeNode(n, metadata.NodeRemove, 0)
-		case n.State == metadata.NodeJoining && (n.stable || n.Up && r.view.MembersOnFormerDisks(n.ID, n.FirstMemberID) > 0):
-			r.changeNode(n, metadata.NodeSetState, metadata.NodeActive)
-		case n.State == metadata.NodeJoining:
+		case n.draining() && counts == topology.ReplicaCounts{}:
+			r.changeNode(n, topology.NodeRemove, 0)
+		case n.State == topology.NodeJoining && (n.stable || n.Up && r.view.MembersOnFormerDisks(n.ID, n.FirstMemberID) > 0):
+			r.changeNode(n, topology.NodeSetState, topology.NodeActive)
+		case n.State == topology.NodeJoining:
 			wait = WaitUp
 		case n.draining() || r.isLost(n) && counts.Recorded > 0:
 			wait = WaitDrained
@@ -212,6 +213,6 @@ func (r *round) reviewNodes() {
 	}
 }
 
-func (r *round) changeNode(n *node, step metadata.NodeStep, to metadata.NodeState) {
-	r.NodeOps = append(r.NodeOps, metadata.NodeOp{Step: step, From: n.State, State: to, NodeInfo: metadata.NodeInfo{Disk: n.Disk}})
+func (r *round) changeNode(n *node, step topology.NodeStep, to topology.NodeState) {
+	r.NodeOps = append(r.NodeOps, topology.NodeOp{Step: step, From: n.State, State: to, NodeInfo: topology.NodeInfo{Disk: n.Disk}})
 }

@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -60,9 +61,9 @@ func newWorld(t testing.TB, zones ...string) *world {
 
 func unzoned(nodes int) []string { return make([]string, nodes) }
 
-func (w *world) newDisk(name, zone string) metadata.NodeInfo {
+func (w *world) newDisk(name, zone string) topology.NodeInfo {
 	w.disks++
-	return metadata.NodeInfo{Name: name, Zone: zone, Disk: metadata.DiskID{1, byte(w.disks), byte(w.disks >> 8)}}
+	return topology.NodeInfo{Name: name, Zone: zone, Disk: topology.DiskID{1, byte(w.disks), byte(w.disks >> 8)}}
 }
 
 func (w *world) apply(op schema.Operation, body []byte) []metadata.Change {
@@ -109,7 +110,7 @@ func skewed(seed uint64, mean float64) func() uint64 {
 }
 
 func (w *world) admit(name, zone string) membership.NodeID {
-	w.apply(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeAdmit, Replace: true, NodeInfo: w.newDisk(name, zone)}.Encode())
+	w.apply(schema.OperationNode, topology.NodeOp{Step: topology.NodeAdmit, Replace: true, NodeInfo: w.newDisk(name, zone)}.Encode())
 	n, _ := w.m.View().NodeNamed(name)
 	w.in.Nodes[n.ID] = NodeReport{Up: true, Since: w.in.Now, Capacity: w.capacity}
 	return n.ID
@@ -122,16 +123,16 @@ func (w *world) join(zones ...string) (last membership.NodeID) {
 	return last
 }
 
-func (w *world) node(id membership.NodeID) *metadata.Node {
+func (w *world) node(id membership.NodeID) *topology.Node {
 	n, _ := w.m.View().Node(id)
 	return n
 }
 
 func (w *world) replaceDisk(id membership.NodeID) { w.admit(w.node(id).Name, w.node(id).Zone) }
 
-func (w *world) setState(state metadata.NodeState, ids ...membership.NodeID) {
+func (w *world) setState(state topology.NodeState, ids ...membership.NodeID) {
 	for _, id := range ids {
-		w.apply(schema.OperationNode, metadata.NodeOp{Step: metadata.NodeSetState, State: state, NodeInfo: w.node(id).NodeInfo}.Encode())
+		w.apply(schema.OperationNode, topology.NodeOp{Step: topology.NodeSetState, State: state, NodeInfo: w.node(id).NodeInfo}.Encode())
 	}
 }
 
@@ -153,7 +154,7 @@ func (w *world) differSlightly() {
 
 func (w *world) pass(d time.Duration) { w.in.Now = w.in.Now.Add(d) }
 
-func (w *world) assignment(group uint64) metadata.Assignment {
+func (w *world) assignment(group uint64) topology.Assignment {
 	a, _ := w.m.View().Assignment(group)
 	return a
 }
@@ -171,12 +172,12 @@ func (w *world) hasQuorum(l membership.List) bool {
 	return 2*len(slices.DeleteFunc(l.Slice(), func(m vsr.Member) bool { return !w.responds(m) })) > l.Len()
 }
 
-func added(a metadata.Assignment) []vsr.Member {
+func added(a topology.Assignment) []vsr.Member {
 	return slices.DeleteFunc(a.Wanted.Slice(), func(m vsr.Member) bool { return slices.Contains(a.Recorded.Slice(), m) })
 }
 
 // loads returns the bytes and the replicas of the partitions on each node.
-func (w *world) loads() (sizes, counts [metadata.NodesMax]uint64) {
+func (w *world) loads() (sizes, counts [topology.NodesMax]uint64) {
 	for a := range w.m.View().Assignments() {
 		for m := range a.Recorded.All() {
 			if a.Group != 0 && w.exists(m) {
@@ -213,7 +214,7 @@ func (w *world) decide() Decision {
 	return w.last
 }
 
-func (w *world) checkRequest(a metadata.Assignment, cause Cause) {
+func (w *world) checkRequest(a topology.Assignment, cause Cause) {
 	report := w.groups[a.Group]
 	resting := w.in.Now.Sub(report.Moved) < w.in.Limits.Rest && !report.MovedTo.Minus(a.Wanted.Set()).Empty()
 	if report.Disputed || !w.hasQuorum(a.Recorded) || cause == CauseUneven && resting {
@@ -223,7 +224,7 @@ func (w *world) checkRequest(a metadata.Assignment, cause Cause) {
 		w.t.Fatalf("%+v wants a member that is down", a)
 	}
 	for _, m := range added(a) {
-		if n := w.node(membership.NodeID(m.Node)); n.State != metadata.NodeActive {
+		if n := w.node(membership.NodeID(m.Node)); n.State != topology.NodeActive {
 			w.t.Fatalf("%+v wants a new member on %+v", a, n)
 		}
 		w.copied += report.Bytes
@@ -232,7 +233,7 @@ func (w *world) checkRequest(a metadata.Assignment, cause Cause) {
 
 // checkTargets checks the nodes to which the last decision has sent something.
 func (w *world) checkTargets() {
-	var arriving, copies [metadata.NodesMax]uint64
+	var arriving, copies [topology.NodesMax]uint64
 	for a := range w.m.View().Reassignments() {
 		for _, m := range added(a) {
 			if !a.Cancelled {
@@ -253,7 +254,7 @@ func (w *world) checkTargets() {
 
 // finish records the reassignments that can end, and returns how many those are.
 func (w *world) finish() (count int) {
-	var entries []metadata.ReassignEntry
+	var entries []topology.ReassignEntry
 	for a := range w.m.View().Reassignments() {
 		members := futureMembers(a)
 		lacksTarget := !a.Cancelled && slices.ContainsFunc(added(a), func(m vsr.Member) bool { return !w.responds(m) })
@@ -263,13 +264,13 @@ func (w *world) finish() (count int) {
 		if count++; w.rng != nil && w.rng.IntN(2) == 0 {
 			continue
 		}
-		entries = append(entries, metadata.ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()})
+		entries = append(entries, topology.ReassignEntry{Group: a.Group, Incarnation: a.Incarnation, Epoch: a.Epoch + 1, Members: members.Slice()})
 		report := w.groups[a.Group]
 		report.Moved, report.MovedTo = w.in.Now, members.Set().Minus(a.Recorded.Set())
 		w.groups[a.Group] = report
 	}
-	for chunk := range slices.Chunk(entries, metadata.ReassignGroupsMax) {
-		w.apply(schema.OperationReassign, metadata.ReassignOp{Step: metadata.ReassignRecord, Groups: chunk}.Encode())
+	for chunk := range slices.Chunk(entries, topology.ReassignGroupsMax) {
+		w.apply(schema.OperationReassign, topology.ReassignOp{Step: topology.ReassignRecord, Groups: chunk}.Encode())
 	}
 	return count
 }
@@ -314,7 +315,7 @@ func (w *world) wantEven(fraction float64) {
 	w.t.Helper()
 	sizes, counts := w.loads()
 	nodes := slices.Collect(w.m.View().Nodes())
-	for _, loads := range [][metadata.NodesMax]uint64{sizes, counts} {
+	for _, loads := range [][topology.NodesMax]uint64{sizes, counts} {
 		var mean float64
 		for _, n := range nodes {
 			mean += float64(loads[n.ID]) / float64(len(nodes))

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
 	"galgo/internal/vsr"
@@ -257,7 +258,7 @@ func (p *planner) planPartition(q *metadata.Partition, all copies) {
 }
 
 // withUncreated adds the members of epoch 0 whose nodes have not applied the creation of the partition yet.
-func (p *planner) withUncreated(a metadata.Assignment, all copies) copies {
+func (p *planner) withUncreated(a topology.Assignment, all copies) copies {
 	for _, s := range p.survivors {
 		id, named := p.view.MemberID(a.Group, s.Node)
 		c := replica.Copy{Group: vsr.GroupID(a.Group), MemberID: id, InDoubt: s.Replaced && id == 0, Members: a.Initial(), Identities: []vsr.Identity{{}}}

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -34,7 +35,7 @@ type Request struct {
 	// Addresses are those of survivors. The metadata has those of the others.
 	Addresses []string
 	// Configured are the nodes of the settings. Below level 4 they must be the founders, in the order of their ids.
-	Configured []metadata.NodeInfo
+	Configured []topology.NodeInfo
 	// Dial is peer.DialRecovery.
 	Dial func(context.Context, peer.Node) (conn net.Conn, name string, err error)
 	Now  uint64 // µs
@@ -249,8 +250,8 @@ func (c *command) discover(ctx context.Context) error {
 }
 
 // addressOf prefers a configured address, as the links do.
-func (c *command) addressOf(n *metadata.Node) string {
-	if i := slices.IndexFunc(c.Configured, func(o metadata.NodeInfo) bool { return o.Name == n.Name }); i >= 0 {
+func (c *command) addressOf(n *topology.Node) string {
+	if i := slices.IndexFunc(c.Configured, func(o topology.NodeInfo) bool { return o.Name == n.Name }); i >= 0 {
 		return resize.PeerAddress(&c.Configured[i])
 	}
 	return resize.PeerAddress(&n.NodeInfo)

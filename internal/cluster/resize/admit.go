@@ -12,17 +12,18 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
-// PeerListener is the metadata.Address.Listener at which the other nodes dial a node.
+// PeerListener is the topology.Address.Listener at which the other nodes dial a node.
 const PeerListener = "peer"
 
 // PeerAddress returns the stored address of that listener.
-func PeerAddress(n *metadata.NodeInfo) string {
-	if i := slices.IndexFunc(n.Addresses, func(a metadata.Address) bool { return a.Listener == PeerListener }); i >= 0 {
+func PeerAddress(n *topology.NodeInfo) string {
+	if i := slices.IndexFunc(n.Addresses, func(a topology.Address) bool { return a.Listener == PeerListener }); i >= 0 {
 		return n.Addresses[i].HostPort
 	}
 	return ""
@@ -66,17 +67,17 @@ func withoutCode(err error) error {
 }
 
 // JoinRequest returns the request with which a node asks to be admitted.
-func JoinRequest(self metadata.NodeInfo, replace bool) []byte {
+func JoinRequest(self topology.NodeInfo, replace bool) []byte {
 	self.ID = 0
-	return metadata.NodeOp{Step: metadata.NodeAdmit, Replace: replace, NodeInfo: self}.Encode()
+	return topology.NodeOp{Step: topology.NodeAdmit, Replace: replace, NodeInfo: self}.Encode()
 }
 
 var errBelowLevel = galgo.Errorf(galgo.CodeFeatureUnavailable, "nodes can join and leave only from level %d on; run galgo cluster upgrade", schema.Level4)
 
 // Admit implements peer.Options.Admit.
 func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, error) {
-	o, err := metadata.DecodeNodeOp(request)
-	if err != nil || o.Step != metadata.NodeAdmit {
+	o, err := topology.DecodeNodeOp(request)
+	if err != nil || o.Step != topology.NodeAdmit {
 		return peer.Admission{}, peer.Deny(fmt.Errorf("the request admits no node: %v", err))
 	}
 	current, v := s.o.Engine.Current(), s.o.Engine.View()
@@ -103,7 +104,7 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		}
 	}
 	if err := s.changeNode(ctx, o); err != nil {
-		if code, _ := galgo.CodeOf(err); code == metadata.CodeNodeConflict || code == metadata.CodeNodeOutdated {
+		if code, _ := galgo.CodeOf(err); code == topology.CodeNodeConflict || code == topology.CodeNodeOutdated {
 			return peer.Admission{}, peer.Deny(withoutCode(err))
 		}
 		return peer.Admission{}, err
@@ -128,7 +129,7 @@ const noticeTime = 1500 * time.Millisecond
 
 // checkReplacement refuses to give up a disk that may still be needed, because it could never return. The refusal is final:
 // a new disk that kept asking would be admitted at the next restart of a healthy node.
-func (s *Service) checkReplacement(ctx context.Context, v *metadata.View, former *metadata.Node) error {
+func (s *Service) checkReplacement(ctx context.Context, v *metadata.View, former *topology.Node) error {
 	if s.responds(former.ID) && (!clock.Sleep(ctx, s.o.Clock, noticeTime) || s.responds(former.ID)) {
 		return fmt.Errorf("node %q still runs with its former data directory; stop it, or choose another name", former.Name)
 	}

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -15,9 +16,9 @@ import (
 const groupsListed = 1000
 
 // codeRefused is the code of a request that the state of the cluster does not allow now.
-const codeRefused = metadata.CodeNodeInUse
+const codeRefused = topology.CodeNodeInUse
 
-func named(v *metadata.View, name string) (*metadata.Node, error) {
+func named(v *metadata.View, name string) (*topology.Node, error) {
 	n, ok := v.NodeNamed(name)
 	switch {
 	case v.Level() < schema.Level4:
@@ -37,7 +38,7 @@ func (s *Service) Remove(ctx context.Context, r adminapi.NodeRemoval) error {
 	for {
 		staying := s.o.Engine.View().Staying()
 		err := s.remove(ctx, r)
-		if code, _ := galgo.CodeOf(err); code != metadata.CodeNodeOutdated || s.o.Engine.View().Staying() >= staying {
+		if code, _ := galgo.CodeOf(err); code != topology.CodeNodeOutdated || s.o.Engine.View().Staying() >= staying {
 			return err
 		}
 		// Another removal has come first, so this one is checked again.
@@ -48,7 +49,7 @@ func (s *Service) remove(ctx context.Context, r adminapi.NodeRemoval) error {
 	v, in, _ := s.survey(ctx)
 	n, err := named(v, r.Name)
 	switch {
-	case err != nil || n.State == metadata.NodeDraining:
+	case err != nil || n.State == topology.NodeDraining:
 		return err
 	case r.Dead && s.responds(n.ID):
 		return galgo.Errorf(codeRefused, "node %q responds; stop it, or remove it without --dead", n.Name)
@@ -62,22 +63,22 @@ func (s *Service) remove(ctx context.Context, r adminapi.NodeRemoval) error {
 		}
 		return galgo.Errorf(codeRefused, "node %q cannot be removed: %v%s", n.Name, err, hint)
 	}
-	return s.setState(ctx, n, metadata.NodeDraining, v.Staying())
+	return s.setState(ctx, n, topology.NodeDraining, v.Staying())
 }
 
 // Keep ends the draining of a node. The replicas that have left it return only as far as the load is uneven.
 func (s *Service) Keep(ctx context.Context, name string) error {
 	n, err := named(s.o.Engine.View(), name)
-	if err != nil || n.State != metadata.NodeDraining {
+	if err != nil || n.State != topology.NodeDraining {
 		return err
 	}
-	return s.setState(ctx, n, metadata.NodeActive, 0)
+	return s.setState(ctx, n, topology.NodeActive, 0)
 }
 
 // setState does not expect a joining node to stay so, because the allocator may activate it at any time.
-func (s *Service) setState(ctx context.Context, n *metadata.Node, state metadata.NodeState, staying int) error {
-	o := metadata.NodeOp{Step: metadata.NodeSetState, State: state, Staying: uint8(staying), NodeInfo: metadata.NodeInfo{Disk: n.Disk}}
-	if n.State != metadata.NodeJoining {
+func (s *Service) setState(ctx context.Context, n *topology.Node, state topology.NodeState, staying int) error {
+	o := topology.NodeOp{Step: topology.NodeSetState, State: state, Staying: uint8(staying), NodeInfo: topology.NodeInfo{Disk: n.Disk}}
+	if n.State != topology.NodeJoining {
 		o.From = n.State
 	}
 	return s.changeNode(ctx, o)
@@ -98,7 +99,7 @@ func (s *Service) surveyNodes(ctx context.Context) adminapi.NodeList {
 	all, voters := s.o.Engine.Replicas().Nodes()
 	for id := range all.Nodes() {
 		l := adminapi.ListedNode{
-			ID: int(id), Name: s.o.Name(id), State: metadata.NodeActive.String(), Voter: voters.Has(id), Replicas: int(v.Counts().Partitions), WaitsFor: string(waits[id]),
+			ID: int(id), Name: s.o.Name(id), State: topology.NodeActive.String(), Voter: voters.Has(id), Replicas: int(v.Counts().Partitions), WaitsFor: string(waits[id]),
 		}
 		if r := reports[id]; r != nil {
 			l.Up, l.Zone, l.PeerAddress, l.DiskUsedBytes, l.DiskBytes = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity

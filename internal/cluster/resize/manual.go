@@ -13,6 +13,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -65,24 +66,24 @@ func (s *Service) cancelAutomatic(ctx context.Context, moves []backend.Partition
 	v := s.o.Engine.View()
 	isBlocked := func(m backend.PartitionMove) bool {
 		a, _ := v.Assignment(m.Group)
-		return m.Step == metadata.ReassignPin && a.Reassigning() && !v.IsPinned(m.Group)
+		return m.Step == topology.ReassignPin && a.Reassigning() && !v.IsPinned(m.Group)
 	}
 	if !slices.ContainsFunc(moves, isBlocked) {
 		return
 	}
 	v, in, _ := s.survey(ctx)
 	manual := allocator.NewManual(v, in)
-	var cancelled []metadata.ReassignEntry
+	var cancelled []topology.ReassignEntry
 	for _, m := range moves {
 		if _, err := entryOf(v, manual, m); errors.Is(err, errMoving) && isBlocked(m) {
 			a, _ := v.Assignment(m.Group)
 			cancelled = append(cancelled, a.Entry())
 		}
 	}
-	for part := range slices.Chunk(cancelled, metadata.ReassignGroupsMax) {
-		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: metadata.ReassignOp{Step: metadata.ReassignCancel, Groups: part}.Encode()})
+	for part := range slices.Chunk(cancelled, topology.ReassignGroupsMax) {
+		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: topology.ReassignOp{Step: topology.ReassignCancel, Groups: part}.Encode()})
 	}
-	isEnding := func(e metadata.ReassignEntry) bool {
+	isEnding := func(e topology.ReassignEntry) bool {
 		a, _ := s.o.Engine.View().Assignment(e.Group)
 		return a.Cancelled
 	}
@@ -101,17 +102,17 @@ func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) [
 	if v.Level() < schema.Level4 {
 		return slices.Repeat([]error{galgo.Errorf(galgo.CodeFeatureUnavailable, "partitions move only from level %d on; run galgo cluster upgrade", schema.Level4)}, len(moves))
 	}
-	errs, entries, manual := make([]error, len(moves)), make([]metadata.ReassignEntry, len(moves)), allocator.NewManual(v, in)
-	byStep := map[metadata.ReassignStep][]int{}
+	errs, entries, manual := make([]error, len(moves)), make([]topology.ReassignEntry, len(moves)), allocator.NewManual(v, in)
+	byStep := map[topology.ReassignStep][]int{}
 	for i, m := range moves {
 		entries[i], errs[i] = entryOf(v, manual, m)
 		if errs[i] == nil {
 			byStep[m.Step] = append(byStep[m.Step], i)
 		}
 	}
-	for _, step := range []metadata.ReassignStep{metadata.ReassignCancel, metadata.ReassignUnpin, metadata.ReassignPin, metadata.ReassignUnlessPinned} {
-		for part := range slices.Chunk(byStep[step], metadata.ReassignGroupsMax) {
-			op := metadata.ReassignOp{Step: step}
+	for _, step := range []topology.ReassignStep{topology.ReassignCancel, topology.ReassignUnpin, topology.ReassignPin, topology.ReassignUnlessPinned} {
+		for part := range slices.Chunk(byStep[step], topology.ReassignGroupsMax) {
+			op := topology.ReassignOp{Step: step}
 			for _, i := range part {
 				op.Groups = append(op.Groups, entries[i])
 			}
@@ -127,39 +128,39 @@ func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) [
 	return errs
 }
 
-func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove) (metadata.ReassignEntry, error) {
+func entryOf(v *metadata.View, manual *allocator.Manual, m backend.PartitionMove) (topology.ReassignEntry, error) {
 	a, ok := v.Assignment(m.Group)
 	group := vsr.GroupID(m.Group)
 	switch {
 	case !ok:
-		return metadata.ReassignEntry{}, errDeleted
-	case m.Step == metadata.ReassignCancel && !a.Reassigning():
-		return metadata.ReassignEntry{}, errNotMoving
-	case m.Step == metadata.ReassignUnlessPinned:
+		return topology.ReassignEntry{}, errDeleted
+	case m.Step == topology.ReassignCancel && !a.Reassigning():
+		return topology.ReassignEntry{}, errNotMoving
+	case m.Step == topology.ReassignUnlessPinned:
 		return reordering(a, m.Nodes)
-	case m.Step != metadata.ReassignPin:
+	case m.Step != topology.ReassignPin:
 		return a.Entry(), nil
 	case a.Reassigning() && isHeadedFor(v, m): // a repeated request, whose entry changes nothing
 		return a.Entry(membership.ByReplicaIndex(a.Wanted.PreferredFirst(group), group)...), nil
 	case a.Reassigning() && v.IsPinned(m.Group):
-		return metadata.ReassignEntry{}, errMoving
+		return topology.ReassignEntry{}, errMoving
 	}
 	nodes, err := manual.Check(m.Group, m.Nodes, m.Replicas)
 	if err != nil {
-		return metadata.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
+		return topology.ReassignEntry{}, galgo.Errorf(galgo.CodeInvalidConfiguration, "the partition cannot be moved there: %v", err)
 	}
 	if a.Reassigning() {
-		return metadata.ReassignEntry{}, errMoving
+		return topology.ReassignEntry{}, errMoving
 	}
 	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
 }
 
 // reordering returns the entry that puts some members of a partition first.
-func reordering(a metadata.Assignment, first []membership.NodeID) (metadata.ReassignEntry, error) {
+func reordering(a topology.Assignment, first []membership.NodeID) (topology.ReassignEntry, error) {
 	group := vsr.GroupID(a.Group)
 	nodes := slices.Concat(first, slices.DeleteFunc(a.Recorded.PreferredFirst(group), membership.SetOf(first...).Has))
 	if a.Reassigning() || len(nodes) != a.Recorded.Len() || len(nodes)%2 == 0 || len(nodes) > schema.TopicReplicasMax { // The allocator is about to resize such a group.
-		return metadata.ReassignEntry{}, errMoving
+		return topology.ReassignEntry{}, errMoving
 	}
 	return a.Entry(membership.ByReplicaIndex(nodes, group)...), nil
 }
@@ -172,12 +173,12 @@ func isHeadedFor(v *metadata.View, m backend.PartitionMove) bool {
 		members = a.Wanted
 	}
 	nodes := members.PreferredFirst(vsr.GroupID(m.Group))
-	return (v.IsPinned(m.Group) || m.Step != metadata.ReassignPin) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
+	return (v.IsPinned(m.Group) || m.Step != topology.ReassignPin) && len(m.Nodes) > 0 && slices.Equal(nodes[:min(len(m.Nodes), len(nodes))], m.Nodes)
 }
 
 // Elect implements backend.Mover. It tells every member, because this node may not know the primary.
 func (s *Service) Elect(groups []uint64) {
-	var bodies [metadata.NodesMax][]byte
+	var bodies [topology.NodesMax][]byte
 	v := s.o.Engine.View()
 	for _, group := range groups {
 		a, _ := v.Assignment(group)

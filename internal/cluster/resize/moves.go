@@ -15,6 +15,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -65,7 +66,7 @@ func balanceOf(v *metadata.View) adminapi.Balance {
 	if v.Level() >= schema.Level4 && stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
-	if throttle := metadata.ThrottleIn(v); throttle != galgo.Never && hasRequestedMove(v) {
+	if throttle := v.Throttle(); throttle != galgo.Never && hasRequestedMove(v) {
 		b.RateLimit = min(max(throttle, rateMin), rateMax)
 	}
 	return b
@@ -95,7 +96,7 @@ func (s *Service) SetBalance(ctx context.Context, c adminapi.BalanceChange) (adm
 		if *rate > rateMax || *rate > 0 && *rate < rateMin {
 			return adminapi.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "the rate limit is %d bytes per second; want %d to %d, or 0 for none", *rate, rateMin, uint64(rateMax))
 		}
-		if v := s.o.Engine.View(); metadata.ThrottleIn(v) != galgo.Never && hasRequestedMove(v) {
+		if v := s.o.Engine.View(); v.Throttle() != galgo.Never && hasRequestedMove(v) {
 			return adminapi.Balance{}, galgo.Errorf(galgo.CodeInvalidOptionValue, "a Kafka client has set a throttle, which takes the place of the rate limit during the current moves; "+
 				"delete the broker configs %s and %s first", metadata.ConfigLeaderThrottle, metadata.ConfigFollowerThrottle)
 		}
@@ -114,7 +115,7 @@ type progress struct {
 }
 
 // next takes new reports into account. A learner that only keeps pace with the producers makes no progress.
-func (p progress) next(c *replicaStates, a metadata.Assignment, size uint64, now time.Time) progress {
+func (p progress) next(c *replicaStates, a topology.Assignment, size uint64, now time.Time) progress {
 	n := progress{at: p.at, epoch: a.Epoch, entered: c.hasEntered(a)}
 	left, fetching := c.bytesLeft(a, size)
 	n.left, n.least = left, min(left, p.least)
@@ -127,7 +128,7 @@ func (p progress) next(c *replicaStates, a metadata.Assignment, size uint64, now
 }
 
 // bytesLeft returns what the new members of a group still lack, and whether one of them is fetching a checkpoint.
-func (c *replicaStates) bytesLeft(a metadata.Assignment, size uint64) (left uint64, fetching bool) {
+func (c *replicaStates) bytesLeft(a topology.Assignment, size uint64) (left uint64, fetching bool) {
 	for m := range a.Wanted.All() {
 		switch g := c.of(a.Group, m); {
 		case a.Cancelled || a.Recorded.Has(m):
@@ -141,7 +142,7 @@ func (c *replicaStates) bytesLeft(a metadata.Assignment, size uint64) (left uint
 }
 
 // obstacle says what a reassignment waits for whose members are all up.
-func (c *replicaStates) obstacle(a metadata.Assignment, report allocator.GroupReport) string {
+func (c *replicaStates) obstacle(a topology.Assignment, report allocator.GroupReport) string {
 	switch {
 	case a.Cancelled:
 		return "its cancellation to finish"
@@ -234,7 +235,7 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 }
 
 // running describes a reassignment. wait is what the allocator says about it.
-func (c *replicaStates) running(a metadata.Assignment, in *allocator.Input, wait allocator.WaitingGroup) adminapi.Move {
+func (c *replicaStates) running(a topology.Assignment, in *allocator.Input, wait allocator.WaitingGroup) adminapi.Move {
 	report := in.Group(a.Group)
 	idle := in.Now.Sub(report.Progress)
 	m := adminapi.Move{

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -53,13 +54,13 @@ func (s *Service) nameOf(v *metadata.View, id membership.NodeID) string {
 }
 
 // assignments also has those below schema.Level4, where all nodes are members of all groups.
-func (s *Service) assignments(v *metadata.View) iter.Seq[metadata.Assignment] {
+func (s *Service) assignments(v *metadata.View) iter.Seq[topology.Assignment] {
 	if v.Level() >= schema.Level4 {
 		return v.Assignments()
 	}
-	return func(yield func(metadata.Assignment) bool) {
+	return func(yield func(topology.Assignment) bool) {
 		all, _ := s.o.Engine.Replicas().Nodes()
-		a := metadata.Assignment{Assignment: membership.Assignment{Recorded: membership.All(all.Len())}}
+		a := topology.Assignment{Assignment: membership.Assignment{Recorded: membership.All(all.Len())}}
 		if !yield(a) {
 			return
 		}
@@ -93,7 +94,7 @@ func (c *replicaStates) memberNames(members membership.List, group uint64) []str
 }
 
 // hasEntered reports whether a group is in the epoch after the recorded one.
-func (c *replicaStates) hasEntered(a metadata.Assignment) bool {
+func (c *replicaStates) hasEntered(a topology.Assignment) bool {
 	for id := range a.Nodes().Nodes() {
 		if a.Reassigning() && c.reported[replicaKey{a.Group, id}].Epoch > a.Epoch {
 			return true
@@ -103,7 +104,7 @@ func (c *replicaStates) hasEntered(a metadata.Assignment) bool {
 }
 
 // memberLists returns the members that a group has, and then those that it may have at any moment.
-func (c *replicaStates) memberLists(a metadata.Assignment) []membership.List {
+func (c *replicaStates) memberLists(a topology.Assignment) []membership.List {
 	switch {
 	case !a.Reassigning():
 		return []membership.List{a.Recorded}
@@ -115,7 +116,7 @@ func (c *replicaStates) memberLists(a metadata.Assignment) []membership.List {
 
 // caughtUp returns the nodes of those members that are up and caught up. Until the group enters the next epoch, its new
 // members only have to be up, because it does not enter before they have caught up.
-func (c *replicaStates) caughtUp(a metadata.Assignment, members membership.List) (nodes membership.NodeSet) {
+func (c *replicaStates) caughtUp(a topology.Assignment, members membership.List) (nodes membership.NodeSet) {
 	entered := c.hasEntered(a)
 	for m := range members.All() {
 		id, g := membership.NodeID(m.Node), c.of(a.Group, m)
@@ -129,13 +130,13 @@ func (c *replicaStates) caughtUp(a metadata.Assignment, members membership.List)
 	return nodes
 }
 
-func (c *replicaStates) isUnderReplicated(a metadata.Assignment) bool {
+func (c *replicaStates) isUnderReplicated(a topology.Assignment) bool {
 	members := c.memberLists(a)[0]
 	return c.caughtUp(a, members).Len() < members.Len()
 }
 
 // riskWithout returns false if a group does not depend on a node.
-func (c *replicaStates) riskWithout(a metadata.Assignment, node membership.NodeID) (adminapi.GroupAtRisk, bool) {
+func (c *replicaStates) riskWithout(a topology.Assignment, node membership.NodeID) (adminapi.GroupAtRisk, bool) {
 	if !a.Nodes().Has(node) {
 		return adminapi.GroupAtRisk{}, false
 	}

@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -26,8 +27,8 @@ func testReplicaStates(of reports, down ...membership.NodeID) *replicaStates {
 	return c
 }
 
-func assignment(recorded, wanted membership.List) metadata.Assignment {
-	return metadata.Assignment{Group: 1, Assignment: membership.Assignment{Recorded: recorded, Wanted: wanted}}
+func assignment(recorded, wanted membership.List) topology.Assignment {
+	return topology.Assignment{Group: 1, Assignment: membership.Assignment{Recorded: recorded, Wanted: wanted}}
 }
 
 var (
@@ -39,7 +40,7 @@ var (
 func TestNodesThatCannotStop(t *testing.T) {
 	entered, resting := groupReport{Epoch: 1}, assignment(three, membership.List{})
 	for name, c := range map[string]struct {
-		a             metadata.Assignment
+		a             topology.Assignment
 		replicaStates *replicaStates
 		want          string
 		under         bool

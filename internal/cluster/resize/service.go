@@ -22,6 +22,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -36,7 +37,7 @@ const (
 
 // Options connect a service to its node. All are required unless they say otherwise.
 type Options struct {
-	Self metadata.NodeInfo
+	Self topology.NodeInfo
 	// Level is the highest that this node allows.
 	Level schema.Level
 	// Obstacle says why this node does not allow schema.Level4. It is empty if the node does.
@@ -132,7 +133,7 @@ func (s *Service) leads() bool {
 
 func isChanging(v *metadata.View) bool {
 	for n := range v.Nodes() {
-		if n.State != metadata.NodeActive {
+		if n.State != topology.NodeActive {
 			return true
 		}
 	}
@@ -142,8 +143,8 @@ func isChanging(v *metadata.View) bool {
 // record ends the reassignments whose new epoch has its primary on this node.
 func (s *Service) record(ctx context.Context) {
 	entries, _ := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(opTimeout), s.o.Engine.Replicas().Recordable)
-	for part := range slices.Chunk(entries, metadata.ReassignGroupsMax) {
-		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: metadata.ReassignOp{Step: metadata.ReassignRecord, Groups: part}.Encode()})
+	for part := range slices.Chunk(entries, topology.ReassignGroupsMax) {
+		s.try(ctx, metadata.Request{Operation: schema.OperationReassign, Body: topology.ReassignOp{Step: topology.ReassignRecord, Groups: part}.Encode()})
 	}
 }
 
@@ -151,7 +152,7 @@ func (s *Service) record(ctx context.Context) {
 func (s *Service) Announce(ctx context.Context) {
 	self, v := s.o.Self, s.o.Engine.View()
 	if n, ok := v.NodeWithDisk(self.Disk); ok && (n.Zone != self.Zone || !slices.Equal(n.Addresses, self.Addresses)) {
-		s.try(ctx, requestOf(metadata.NodeOp{Step: metadata.NodeUpdate, NodeInfo: self}))
+		s.try(ctx, requestOf(topology.NodeOp{Step: topology.NodeUpdate, NodeInfo: self}))
 	}
 }
 
@@ -165,7 +166,7 @@ func (s *Service) plan(ctx context.Context) (unsettled bool) {
 		d.Requests = nil
 	}
 	for _, o := range d.NodeOps {
-		if n, ok := v.NodeWithDisk(o.Disk); ok && o.Step == metadata.NodeRemove {
+		if n, ok := v.NodeWithDisk(o.Disk); ok && o.Step == topology.NodeRemove {
 			s.o.Log.Info("removing a drained node from the cluster", "node", n.Name)
 		}
 	}
@@ -220,7 +221,7 @@ func (s *Service) input(nodes map[membership.NodeID]allocator.NodeReport, groups
 	}
 }
 
-func requestOf(o metadata.NodeOp) metadata.Request {
+func requestOf(o topology.NodeOp) metadata.Request {
 	return metadata.Request{Operation: schema.OperationNode, Body: o.Encode()}
 }
 
@@ -248,7 +249,7 @@ func (s *Service) submit(ctx context.Context, req metadata.Request) error {
 }
 
 // changeNode submits an op, and explains its refusal.
-func (s *Service) changeNode(ctx context.Context, o metadata.NodeOp) error {
+func (s *Service) changeNode(ctx context.Context, o topology.NodeOp) error {
 	if err := s.o.Engine.View().CheckNodeOp(o); err != nil {
 		return err
 	}

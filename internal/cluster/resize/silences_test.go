@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"galgo/internal/cluster/allocator"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
 func TestNewPrimaryKnowsHowLongANodeHasBeenDown(t *testing.T) {
 	var s silences
-	now, node := time.Unix(1e9, 0), &metadata.Node{NodeInfo: metadata.NodeInfo{ID: 1, Disk: metadata.DiskID{1}}}
+	now, node := time.Unix(1e9, 0), &topology.Node{NodeInfo: topology.NodeInfo{ID: 1, Disk: topology.DiskID{1}}}
 	for _, step := range []struct {
 		what                string
 		after               time.Duration
@@ -28,7 +28,7 @@ func TestNewPrimaryKnowsHowLongANodeHasBeenDown(t *testing.T) {
 		{"a response", time.Second, true, true, 0},
 	} {
 		now = now.Add(step.after)
-		s.update(slices.Values([]*metadata.Node{node}), func(membership.NodeID) bool { return step.responds }, step.inContact, now)
+		s.update(slices.Values([]*topology.Node{node}), func(membership.NodeID) bool { return step.responds }, step.inContact, now)
 		if got := now.Sub(since(&report{}, allocator.NodeReport{}, false, s.byDisk[node.Disk], now)); got != step.want {
 			t.Errorf("%s: down for %v, want %v", step.what, got, step.want)
 		}

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
@@ -28,7 +29,7 @@ const (
 
 // report is the response to peer.SubjectUsage, as JSON.
 type report struct {
-	Node metadata.NodeInfo `json:"node"`
+	Node topology.NodeInfo `json:"node"`
 	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
 	Obstacle string `json:"obstacle,omitempty"`
 	// Level is Options.Level. The release that introduced schema.Level4 reports none.

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -66,7 +67,7 @@ func (s *Service) raise(ctx context.Context, target schema.Level, reports [membe
 	case len(obstacles) > 0:
 		return galgo.Errorf(codeRefused, "the cluster cannot be raised to level %d now; %s", raise.Level, strings.Join(obstacles, "; "))
 	case v.Level() >= schema.Level4: // The op needs a valid list, and ignores it once the nodes are stored.
-		raise.Founders = []metadata.NodeInfo{{Name: s.o.Self.Name, Disk: s.o.Self.Disk}}
+		raise.Founders = []topology.NodeInfo{{Name: s.o.Self.Name, Disk: s.o.Self.Disk}}
 	}
 	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	if err != nil && s.o.Engine.View().Level() < raise.Level {

@@ -11,7 +11,7 @@ import (
 )
 
 // onePartition is metadata with one partition, and a user who may write to it.
-func onePartition(t *testing.T) (view *metadata.View, group uint64, who metadata.Actor) {
+func onePartition(t *testing.T) (view *metadata.View, group uint64, who schema.Actor) {
 	t.Helper()
 	m := metadata.New()
 	op := uint64(0)
@@ -54,14 +54,14 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 	view, group, user := onePartition(t)
 	for _, c := range []struct {
 		name  string
-		who   metadata.Actor
+		who   schema.Actor
 		stale bool
 		seen  uint64
 		want  permission
 	}{
 		{"who may", user, false, view.Op(), allowed},
-		{"who is gone", metadata.Actor{User: 9, Born: 1}, false, 0, denied},
-		{"who had the number before", metadata.Actor{User: user.User, Born: user.Born + 1}, false, 0, denied},
+		{"who is gone", schema.Actor{User: 9, Born: 1}, false, 0, denied},
+		{"who had the number before", schema.Actor{User: user.User, Born: user.Born + 1}, false, 0, denied},
 		{"by a node that is of the past", user, true, 0, unknown},
 		{"by a node that has not seen as much", user, false, view.Op() + 1, unknown},
 	} {

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
@@ -138,7 +139,7 @@ func ruleOf(op backend.Op) metadata.Rule {
 // ifAllowed calls do if the user may write, and deny if not. It sends a retriable refusal if the
 // metadata of this node is too old to decide.
 func (r *Router) ifAllowed(w *remoteWrite, user uint32, born uint64, rule metadata.Rule, seen uint64, respond func([]byte), do, deny func()) {
-	switch r.authorize(w.key.group, metadata.Actor{User: user, Born: born}, rule, seen) {
+	switch r.authorize(w.key.group, schema.Actor{User: user, Born: born}, rule, seen) {
 	case allowed:
 		do()
 	case denied:
@@ -162,7 +163,7 @@ const (
 // applied their revocation yet. This node must have applied the metadata ops up to and including
 // seen, as the forwarding node had, because those ops may have granted the permission. If the
 // partition does not exist, the engine refuses the write.
-func (r *Router) authorize(group uint64, who metadata.Actor, rule metadata.Rule, seen uint64) permission {
+func (r *Router) authorize(group uint64, who schema.Actor, rule metadata.Rule, seen uint64) permission {
 	view := r.View()
 	if !r.Current() || view.Op() < seen {
 		return unknown

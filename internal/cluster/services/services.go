@@ -16,6 +16,7 @@ import (
 	"galgo/internal/cluster/router"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -100,7 +101,7 @@ func (s *Services) Watch(ctx context.Context) {
 
 func (s *Services) draining() (nodes membership.NodeSet) {
 	for n := range s.o.Engine.View().Nodes() {
-		if n.State == metadata.NodeDraining {
+		if n.State == topology.NodeDraining {
 			nodes = nodes.With(n.ID)
 		}
 	}

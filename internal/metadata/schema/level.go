@@ -1,5 +1,7 @@
 package schema
 
+import "galgo"
+
 // Level is the cluster's feature level, like Kafka's metadata.version: it numbers the sets of
 // operations and formats that releases support. A cluster writes only what its level includes, so
 // that every node can apply it. The level is never lowered.
@@ -27,3 +29,8 @@ const (
 	// LevelKnown is the highest level that the state machine can apply. It takes galgo cluster upgrade to go beyond LevelMax.
 	LevelKnown = Level5
 )
+
+// NeedsLevel3 returns the refusal of a feature in a cluster below Level3.
+func NeedsLevel3(what string) error {
+	return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs a cluster at level %d; galgo cluster status shows what holds the level back", what, Level3)
+}

@@ -12,6 +12,8 @@ import (
 	"galgo"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -57,9 +59,9 @@ func (m *Metrics) Route(path string) httpapi.Route {
 	}}
 }
 
-func (s sample) isShownTo(view *metadata.View, who metadata.Actor) bool {
+func (s sample) isShownTo(view *metadata.View, who schema.Actor) bool {
 	return view.Allows(who, metadata.RuleGetTopic, s.topic.Stream, s.topic.ID) &&
-		(s.group == "" || !view.Denies(who, metadata.ACLDescribe.On(metadata.ACLOnGroup, s.group)))
+		(s.group == "" || !view.Denies(who, policy.ACLDescribe.On(policy.ACLOnGroup, s.group)))
 }
 
 // authorize checks the user's permission. If the local metadata grants it, no other node is

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -52,9 +53,9 @@ func (c *Cluster) Problems() (l List) {
 	}
 	for n := range c.View.Nodes() {
 		switch n.State {
-		case metadata.NodeJoining:
+		case topology.NodeJoining:
 			l.Add(NodeWaits, n.Name, "node %q is joining, and waits until it has been up for long enough to get replicas", n.Name)
-		case metadata.NodeDraining:
+		case topology.NodeDraining:
 			l.Add(NodeWaits, n.Name, "node %q is being removed, and waits for its replicas to move away", n.Name)
 		}
 	}

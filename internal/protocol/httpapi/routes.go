@@ -15,7 +15,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/quota"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/transport"
 )
 
@@ -198,9 +198,9 @@ func (r *Request) run(route *Route) (err error) {
 
 // awaitQuota runs before the body is read.
 func (r *Request) awaitQuota(kind broker.Kind) error {
-	d := metadata.Produce
+	d := policy.Produce
 	if kind == broker.KindPoll {
-		d = metadata.Consume
+		d = policy.Consume
 	}
 	if r.Session == nil || kind != broker.KindSend && kind != broker.KindPoll {
 		return nil

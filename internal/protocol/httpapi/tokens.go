@@ -210,7 +210,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	user, err := strconv.ParseUint(c.Subject, 10, 32)
 	digest := sha512.Sum512_256([]byte(c.text))
 	c.verified = authn.Claims{
-		ID: c.ID, Actor: metadata.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
+		ID: c.ID, Actor: schema.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
 		TokenExpiresAt: c.Login.TokenExpiresAt, Witness: c.Login.Witness,
 	}
 	if c.Login.Cluster == "" {

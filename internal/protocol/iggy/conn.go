@@ -8,7 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
@@ -110,13 +110,13 @@ func (c *conn) readRequest(ctx context.Context) error {
 		return c.serve(ctx, r)
 	}
 	if r.Operation == wire.OperationSendMessages {
-		announceThrottle(c, r, metadata.Produce)
+		announceThrottle(c, r, policy.Produce)
 		if err := c.AwaitSendQuota(ctx, r.session, ""); err != nil {
 			return err
 		}
 	}
 	if r.Command == wire.Command(adminapi.Transform.Command) {
-		announceThrottle(c, r, metadata.Produce)
+		announceThrottle(c, r, policy.Produce)
 	}
 	if !c.reserve(ctx, r, size) {
 		return errStopped

@@ -8,6 +8,8 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -38,7 +40,7 @@ type failoverList struct {
 
 // newFailoverList returns nil for a client that is not known to behave in that way. The nodes at the login count: the SDK reads
 // them just before or after it, and does not keep a list that its program asks for.
-func newFailoverList(c *conn, v wire.ClientVersion, who metadata.Actor) *failoverList {
+func newFailoverList(c *conn, v wire.ClientVersion, who schema.Actor) *failoverList {
 	if v.SDKName != rustSDK || !v.IsStable() || c.Transport != broker.TransportTCP {
 		return nil
 	}
@@ -108,7 +110,7 @@ func isWorthReading(m *backend.Membership) bool {
 func keepsMembership(view *metadata.View, s *broker.Session, m *backend.Membership) bool {
 	for range view.Memberships(s.Client) {
 		self, ok := view.Node(m.Nodes[m.Self].Replica)
-		return !ok || self.State != metadata.NodeDraining
+		return !ok || self.State != topology.NodeDraining
 	}
 	return false
 }

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -101,7 +102,7 @@ func (c *conn) runFetch(ctx context.Context, r *request, f *groups.Fetch, wait w
 		f.Cancel, cancel = context.WithDeadline(f.Cancel, r.worker.Begun().Add(time.Duration(wait.TimeLeft)*time.Microsecond))
 		defer cancel()
 	}
-	announceThrottle(c, r, metadata.Consume)
+	announceThrottle(c, r, policy.Consume)
 	return r.worker.Consumer().Fetch(ctx, r.session.Caller(r.Request), f)
 }
 

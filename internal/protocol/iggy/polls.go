@@ -7,7 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
 )
@@ -21,7 +21,7 @@ func (c *conn) poll(ctx context.Context, r *request, who groups.Caller) {
 		return
 	}
 	p := c.pollOf(&m)
-	announceThrottle(c, r, metadata.Consume)
+	announceThrottle(c, r, policy.Consume)
 	messages, code := c.Consumer().Poll(ctx, who, &p)
 	c.suggestRoute(r, m.Consumer, m.Stream, m.Topic, m.Partition.ID)
 	code = refusedAutoCommit(code, p.Strategy, c.stable)

@@ -2,7 +2,7 @@ package iggy
 
 import (
 	"galgo/internal/broker/quota"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -14,7 +14,7 @@ func wantsThrottleNotices(credentials []byte) bool {
 
 // announceThrottle tells the client if its request is about to wait for a quota. The client could not ask, because its
 // question would wait behind the request, and it may give up before any reply.
-func announceThrottle(c *conn, r *request, kind metadata.QuotaKind) {
+func announceThrottle(c *conn, r *request, kind policy.QuotaKind) {
 	if !c.throttleNotices || r.session == nil {
 		return
 	}

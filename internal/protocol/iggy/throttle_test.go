@@ -11,12 +11,12 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
 func setByteRates(t *testing.T, r *rig, rate uint64) {
-	r.node.AsRoot(t, schema.OperationAlterPrincipal, metadata.PrincipalChange{Name: "iggy", SetRate: [2]bool{true, true}, Rates: metadata.Rates{rate, rate}})
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "iggy", SetRate: [2]bool{true, true}, Rates: policy.Rates{rate, rate}})
 }
 
 func TestTheGoClientNamesTheQuota(t *testing.T) {
@@ -37,11 +37,11 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 			}
 			producer, consumer := dial(), dial()
 			calls := []func(context.Context) error{
-				metadata.Produce: func(ctx context.Context) error {
+				policy.Produce: func(ctx context.Context) error {
 					_, err := producer.SendMessages(ctx, id, id, galgo.ToPartition(0), []galgo.Message{{Payload: make([]byte, 900_000)}}) // more than the window of a QUIC stream
 					return err
 				},
-				metadata.Consume: func(ctx context.Context) error {
+				policy.Consume: func(ctx context.Context) error {
 					_, err := consumer.Poll(ctx, client.PollRequest{Stream: id, Topic: id, Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: id}, Strategy: galgo.FromFirst(), Count: 1})
 					return err
 				},
@@ -53,7 +53,7 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 					err = call(ctx)
 					cancel()
 				}
-				if want := fmt.Sprintf(`user "iggy" has exceeded its quota %v=10,`, metadata.QuotaKind(kind)); !strings.Contains(fmt.Sprint(err), want) {
+				if want := fmt.Sprintf(`user "iggy" has exceeded its quota %v=10,`, policy.QuotaKind(kind)); !strings.Contains(fmt.Sprint(err), want) {
 					t.Errorf("got %v, want %s", err, want)
 				}
 			}
@@ -61,7 +61,7 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 				t.Errorf("located %d of %d: %v", offset, end, err)
 			}
 			setByteRates(t, r.rig, 0)
-			if err := errors.Join(calls[metadata.Produce](t.Context()), calls[metadata.Consume](t.Context())); err != nil {
+			if err := errors.Join(calls[policy.Produce](t.Context()), calls[policy.Consume](t.Context())); err != nil {
 				t.Errorf("without the quota: %v", err)
 			}
 		})

@@ -110,14 +110,14 @@ func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
 		view, pin := conn.View(), pinOf(first.Issuer, first.UserID)
 		if born, ok := view.PinnedUser(pin); view.Level() >= schema.Level5 && (!ok || first.Born < born) {
 			conn.Begin()
-			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: metadata.Actor{User: first.UserID, Born: first.Born}, ID: pin})
+			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: schema.Actor{User: first.UserID, Born: first.Born}, ID: pin})
 		}
 	}
 }
 
 // isFirst reports whether actor is the first user seen under its id for this issuer, and saves it to the file if it is
 // new.
-func (u *firstUsers) isFirst(issuer string, actor metadata.Actor) bool {
+func (u *firstUsers) isFirst(issuer string, actor schema.Actor) bool {
 	if u.view != nil {
 		if born, ok := u.view().PinnedUser(pinOf(issuer, actor.User)); ok {
 			return born == actor.Born

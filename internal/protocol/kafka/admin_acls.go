@@ -12,22 +12,23 @@ import (
 
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
 // aclFiltersMax limits the filters of a request, each of which may be compared with every binding.
 const aclFiltersMax = 1000
 
-func hostOf(b *metadata.Binding) string { return cmp.Or(b.Host, metadata.Wildcard) }
+func hostOf(b *policy.Binding) string { return cmp.Or(b.Host, policy.Wildcard) }
 
-func permissionOf(b *metadata.Binding) kmsg.ACLPermissionType {
+func permissionOf(b *policy.Binding) kmsg.ACLPermissionType {
 	if b.Deny {
 		return kmsg.ACLPermissionTypeDeny
 	}
 	return kmsg.ACLPermissionTypeAllow
 }
 
-func patternOf(b *metadata.Binding) kmsg.ACLResourcePatternType {
+func patternOf(b *policy.Binding) kmsg.ACLResourcePatternType {
 	if b.Prefixed {
 		return kmsg.ACLResourcePatternTypePrefixed
 	}
@@ -37,7 +38,7 @@ func patternOf(b *metadata.Binding) kmsg.ACLResourcePatternType {
 // aclFilter selects bindings. Version 0 has no pattern type, and kmsg then gives it the literal one.
 type aclFilter kmsg.DeleteACLsRequestFilter
 
-func (f *aclFilter) selects(b *metadata.Binding) bool {
+func (f *aclFilter) selects(b *policy.Binding) bool {
 	byName := f.ResourceName == nil || *f.ResourceName == b.Name
 	switch f.ResourcePatternType {
 	case kmsg.ACLResourcePatternTypeAny:
@@ -54,8 +55,8 @@ func (f *aclFilter) selects(b *metadata.Binding) bool {
 }
 
 // bindings returns what the filter selects: first the stored ACLs, then the permissions. It fails if they are too many for a response.
-func (f *aclFilter) bindings(view *metadata.View, most int) (found []metadata.Binding, _ apiError) {
-	for b := range metadata.Bindings(view, textOf(f.Principal)) {
+func (f *aclFilter) bindings(view *metadata.View, most int) (found []policy.Binding, _ apiError) {
+	for b := range view.Bindings(textOf(f.Principal)) {
 		if !f.selects(&b) {
 			continue
 		}
@@ -71,18 +72,18 @@ func describeACLs(r *request, q *kmsg.DescribeACLsRequest) kmsg.Response {
 		ResourceType: q.ResourceType, ResourceName: q.ResourceName, ResourcePatternType: q.ResourcePatternType,
 		Principal: q.Principal, Host: q.Host, Operation: q.Operation, PermissionType: q.PermissionType,
 	}
-	var found []metadata.Binding
+	var found []policy.Binding
 	view, d := usersAdmin{r}.view(metadata.RuleReadUsers, permission.ReadUsers)
 	if !d.failed() {
 		found, d = filter.bindings(view, entriesMax)
 	}
 	response := &kmsg.DescribeACLsResponse{ErrorCode: d.code, ErrorMessage: d.text}
-	slices.SortStableFunc(found, func(a, b metadata.Binding) int {
-		return cmp.Or(metadata.CompareACLs(a.ACL, b.ACL), strings.Compare(a.Principal, b.Principal))
+	slices.SortStableFunc(found, func(a, b policy.Binding) int {
+		return cmp.Or(policy.CompareACLs(a.ACL, b.ACL), strings.Compare(a.Principal, b.Principal))
 	})
-	var pattern metadata.ACL
-	for _, b := range slices.CompactFunc(found, func(a, b metadata.Binding) bool { return a.ACL == b.ACL && a.Principal == b.Principal }) {
-		if next := (metadata.ACL{Resource: b.Resource, Prefixed: b.Prefixed, Name: b.Name}); next != pattern {
+	var pattern policy.ACL
+	for _, b := range slices.CompactFunc(found, func(a, b policy.Binding) bool { return a.ACL == b.ACL && a.Principal == b.Principal }) {
+		if next := (policy.ACL{Resource: b.Resource, Prefixed: b.Prefixed, Name: b.Name}); next != pattern {
 			pattern = next
 			response.Resources = append(response.Resources, kmsg.DescribeACLsResponseResource{
 				ResourceType: kmsg.ACLResourceType(b.Resource), ResourceName: b.Name, ResourcePatternType: patternOf(&b),
@@ -111,7 +112,7 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 		}
 		if changes.add(b, &outcomes[i]); b.Warning() != "" {
 			r.conn.Warn("a new ACL has no effect", slog.String("acl", b.String()), slog.String("reason", b.Warning()))
-		} else if strings.HasPrefix(b.Principal, metadata.UserPrefix+"CN=") && r.server.cfg.Kafka.TLS.Clients.Username != "subject" {
+		} else if strings.HasPrefix(b.Principal, policy.UserPrefix+"CN=") && r.server.cfg.Kafka.TLS.Clients.Username != "subject" {
 			r.conn.Warn("a new ACL applies to no client certificate; set kafka.tls.client_username=subject, or name the user", slog.String("acl", b.String()))
 		}
 	}
@@ -121,12 +122,12 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 	})}
 }
 
-func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (metadata.Binding, apiError) {
-	b := metadata.Binding{Principal: c.Principal, ACL: metadata.ACL{
-		Resource: metadata.ACLResource(c.ResourceType), Prefixed: c.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
-		Name: c.ResourceName, Operation: metadata.ACLOperation(c.Operation), Deny: c.PermissionType == kmsg.ACLPermissionTypeDeny,
+func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (policy.Binding, apiError) {
+	b := policy.Binding{Principal: c.Principal, ACL: policy.ACL{
+		Resource: policy.ACLResource(c.ResourceType), Prefixed: c.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
+		Name: c.ResourceName, Operation: policy.ACLOperation(c.Operation), Deny: c.PermissionType == kmsg.ACLPermissionTypeDeny,
 	}}
-	if c.Host != metadata.Wildcard {
+	if c.Host != policy.Wildcard {
 		b.Host = c.Host
 	}
 	err := b.Check(level)
@@ -154,7 +155,7 @@ func deleteACLs(r *request, q *kmsg.DeleteACLsRequest) kmsg.Response {
 	}
 	var changes aclChanges
 	response, room := &kmsg.DeleteACLsResponse{Results: make([]kmsg.DeleteACLsResponseResult, len(q.Filters))}, entriesMax
-	found, outcomes := make([][]metadata.Binding, len(q.Filters)), make([][]apiError, len(q.Filters))
+	found, outcomes := make([][]policy.Binding, len(q.Filters)), make([][]apiError, len(q.Filters))
 	for i := range q.Filters {
 		d := refusal
 		if !d.failed() {
@@ -186,7 +187,7 @@ var permissionStays = newAPIError(kerr.PolicyViolation, "this binding shows a pe
 
 // aclChanges collects the bindings that a request creates or deletes.
 type aclChanges struct {
-	bindings []metadata.Binding
+	bindings []policy.Binding
 	outcomes []*apiError
 	// narrowingFailed means that a part of the request which takes rights away has failed. The rest would grant what that forbids.
 	narrowingFailed bool
@@ -194,12 +195,12 @@ type aclChanges struct {
 
 var unlimitedGrant = newAPIError(kerr.InvalidRequest, "this binding is left as it is, because another one of the request, which takes rights away, has failed")
 
-func (all *aclChanges) add(b metadata.Binding, outcome *apiError) {
+func (all *aclChanges) add(b policy.Binding, outcome *apiError) {
 	all.bindings, all.outcomes = append(all.bindings, b), append(all.outcomes, outcome)
 }
 
 func (all *aclChanges) commit(admin usersAdmin, remove bool) {
-	for _, c := range metadata.ChangesOfBindings(all.bindings, remove) {
+	for _, c := range policy.ChangesOfBindings(all.bindings, remove) {
 		d := unlimitedGrant
 		if c.Narrows || !all.narrowingFailed {
 			d = admin.retry(func() apiError { return admin.change(schema.OperationAlterPrincipal, c.PrincipalChange) })

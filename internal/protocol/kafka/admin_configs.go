@@ -13,6 +13,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -66,20 +67,20 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return describeGroupConfigs(r, storedName(name))
 	}
-	return nil, cmp.Or(checkOtherConfigs(r, metadata.ACLDescribeConfigs, kind, name), noSuchConfigs)
+	return nil, cmp.Or(checkOtherConfigs(r, policy.ACLDescribeConfigs, kind, name), noSuchConfigs)
 }
 
 var noSuchConfigs = newAPIError(kerr.InvalidRequest, "only topics, groups and brokers have configs")
 
 // checkOtherConfigs checks the ACLs for the configs of anything but a topic.
-func checkOtherConfigs(r *request, op metadata.ACLOperation, kind kmsg.ConfigResourceType, name string) apiError {
+func checkOtherConfigs(r *request, op policy.ACLOperation, kind kmsg.ConfigResourceType, name string) apiError {
 	if kind == kmsg.ConfigResourceTypeBrokerLogger && kmsg.Key(r.api.key) == kmsg.AlterConfigs { // It is invalid for everybody.
 		return apiError{}
 	}
 	if kind != kmsg.ConfigResourceTypeGroupConfig {
 		return checkCluster(r, op)
 	}
-	if x := op.On(metadata.ACLOnGroup, name); refuses(r, x) {
+	if x := op.On(policy.ACLOnGroup, name); refuses(r, x) {
 		return newAPIError(kerr.GroupAuthorizationFailed, "%s", whyRefused(r, x, "the user is inactive"))
 	}
 	return apiError{}
@@ -169,7 +170,7 @@ func (s *Server) describeTopic(view *metadata.View, t *metadata.Topic) []describ
 // listConfigResources lists only subscriptions to client metrics in version 0, of which there are none.
 func listConfigResources(r *request, q *kmsg.ListConfigResourcesRequest) kmsg.Response {
 	r.refresh()
-	if !r.mayReadServer(metadata.ACLDescribeConfigs) {
+	if !r.mayReadServer(policy.ACLDescribeConfigs) {
 		return &kmsg.ListConfigResourcesResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}
 	}
 	known := []kmsg.ConfigResourceType{
@@ -184,7 +185,7 @@ func listConfigResources(r *request, q *kmsg.ListConfigResourcesRequest) kmsg.Re
 	}
 	view, response := r.conn.View(), new(kmsg.ListConfigResourcesResponse)
 	topics := broker.AccessibleTopics(view, lookupSession(r))
-	if !r.reserve(len(topics) + metadata.ConfigsIn(view).Len()) {
+	if !r.reserve(len(topics) + view.Configs().Len()) {
 		return nil
 	}
 	add := func(kind kmsg.ConfigResourceType, name string) {
@@ -198,7 +199,7 @@ func listConfigResources(r *request, q *kmsg.ListConfigResourcesRequest) kmsg.Re
 	for _, n := range r.cluster().live {
 		add(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(n.id)))
 	}
-	for c := range metadata.ConfigsIn(view).All() {
+	for c := range view.Configs().All() {
 		if c.Scope == metadata.ConfigsOfGroup {
 			add(kmsg.ConfigResourceTypeGroupConfig, c.Name)
 		}

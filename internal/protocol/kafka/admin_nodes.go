@@ -8,6 +8,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -17,7 +18,7 @@ const brokerEndpoints, controllerEndpoints = 1, 2
 // replicas returns the replication factor of a topic with these options.
 func (s *Server) replicas(o *schema.TopicOptions) int { return s.broker.ReplicaRules().Of(o) }
 
-func (r *request) mayReadServer(op metadata.ACLOperation) bool {
+func (r *request) mayReadServer(op policy.ACLOperation) bool {
 	if r.conn.View().May(r.session.Actor, op.OnCluster()) {
 		return true
 	}
@@ -36,7 +37,7 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 	}
 	c := r.cluster()
 	response.ClusterID, response.ControllerID = c.id, c.orSelf(c.primary)
-	response.ClusterAuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, metadata.ACLOnCluster, metadata.ACLCluster)
+	response.ClusterAuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, policy.ACLOnCluster, policy.ACLCluster)
 	for _, n := range c.live {
 		response.Brokers = append(response.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: n.id, Host: n.host, Port: n.port, Rack: n.rack()})
 	}
@@ -45,7 +46,7 @@ func describeCluster(r *request, q *kmsg.DescribeClusterRequest) kmsg.Response {
 
 func describeLogDirs(r *request, q *kmsg.DescribeLogDirsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeLogDirsResponse()
-	if !r.mayReadServer(metadata.ACLDescribe) {
+	if !r.mayReadServer(policy.ACLDescribe) {
 		response.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 		return response
 	}

@@ -12,6 +12,7 @@ import (
 
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -83,16 +84,16 @@ func selectQuotas(view *metadata.View, filter *kmsg.DescribeClientQuotasRequest)
 	}
 }
 
-func entityOf(principal string, q metadata.Quota) (parts []entityPart) {
-	if principal == metadata.Wildcard {
+func entityOf(principal string, q policy.Quota) (parts []entityPart) {
+	if principal == policy.Wildcard {
 		parts = append(parts, entityPart{Type: userEntity})
-	} else if principal != metadata.AnyUser {
+	} else if principal != policy.AnyUser {
 		parts = append(parts, entityPart{Type: userEntity, Name: new(principal)})
 	}
 	switch q.Scope {
-	case metadata.EachClientID:
+	case policy.EachClientID:
 		parts = append(parts, entityPart{Type: clientEntity})
-	case metadata.OneClientID:
+	case policy.OneClientID:
 		parts = append(parts, entityPart{Type: clientEntity, Name: new(q.ClientID)})
 	}
 	return parts
@@ -124,8 +125,8 @@ func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 			case q.ValidateOnly:
 				return apiError{}
 			}
-			if d = admin.change(schema.OperationAlterPrincipal, change); r.outcome == metadata.CodeTooManyQuotas {
-				return newAPIError(kerr.PolicyViolation, "the change would exceed the limit %s, which is %d; nothing of this entry was stored", metadata.LimitQuotasPerUser, metadata.QuotasMax)
+			if d = admin.change(schema.OperationAlterPrincipal, change); r.outcome == policy.CodeTooManyQuotas {
+				return newAPIError(kerr.PolicyViolation, "the change would exceed the limit %s, which is %d; nothing of this entry was stored", metadata.LimitQuotasPerUser, policy.QuotasMax)
 			}
 			return d
 		})
@@ -137,21 +138,21 @@ func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 	return response
 }
 
-func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (metadata.PrincipalChange, error) {
+func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (policy.PrincipalChange, error) {
 	name, q, err := parseEntity(e.Entity)
-	c := metadata.PrincipalChange{Name: name}
+	c := policy.PrincipalChange{Name: name}
 	if err != nil {
 		return c, err
 	}
-	var seen [len(metadata.QuotaNames)]bool
+	var seen [len(policy.QuotaNames)]bool
 	for _, op := range e.Ops {
-		kind := slices.Index(metadata.QuotaNames[:], op.Key)
-		q.Kind, q.Value = metadata.QuotaKind(kind), op.Value
+		kind := slices.Index(policy.QuotaNames[:], op.Key)
+		q.Kind, q.Value = policy.QuotaKind(kind), op.Value
 		switch {
-		case op.Remove && (kind < 0 || q.Kind > metadata.Consume && level < schema.Level5): // It is not set, and tools remove all keys that they know.
+		case op.Remove && (kind < 0 || q.Kind > policy.Consume && level < schema.Level5): // It is not set, and tools remove all keys that they know.
 			continue
 		case kind < 0:
-			return c, fmt.Errorf("the quota %.100q is not supported; want one of %s", op.Key, strings.Join(metadata.QuotaNames[:], ", "))
+			return c, fmt.Errorf("the quota %.100q is not supported; want one of %s", op.Key, strings.Join(policy.QuotaNames[:], ", "))
 		case seen[kind]:
 			return c, fmt.Errorf("the request changes %s twice", op.Key)
 		case op.Remove:
@@ -169,21 +170,21 @@ func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (m
 }
 
 // parseEntity is the inverse of entityOf.
-func parseEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (principal string, q metadata.Quota, err error) {
+func parseEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (principal string, q policy.Quota, err error) {
 	if len(parts) == 0 || len(parts) > 2 || len(parts) == 2 && parts[0].Type == parts[1].Type {
 		return "", q, errors.New("want an entity of one user, one client id, or one of each")
 	}
-	principal = metadata.AnyUser
+	principal = policy.AnyUser
 	for _, p := range parts {
 		switch {
 		case p.Type == userEntity && p.Name == nil:
-			principal = metadata.Wildcard
+			principal = policy.Wildcard
 		case p.Type == userEntity:
 			principal, err = *p.Name, schema.ValidateUsername(*p.Name)
 		case p.Type == clientEntity && p.Name == nil:
-			q.Scope = metadata.EachClientID
+			q.Scope = policy.EachClientID
 		case p.Type == clientEntity:
-			q.Scope, q.ClientID = metadata.OneClientID, *p.Name
+			q.Scope, q.ClientID = policy.OneClientID, *p.Name
 		default:
 			return "", q, fmt.Errorf("quotas of the entity type %.100q are not supported; want %s or %s", p.Type, userEntity, clientEntity)
 		}

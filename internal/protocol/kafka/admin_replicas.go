@@ -16,7 +16,9 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/admin"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -70,7 +72,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = q.Version < 1 || q.AllowReplicationFactorChange
-	if d := checkCluster(r, metadata.ACLAlter); d.failed() {
+	if d := checkCluster(r, policy.ACLAlter); d.failed() {
 		response.ErrorCode, response.ErrorMessage = d.code, d.text
 		return response
 	}
@@ -84,7 +86,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 		defer query.Done()
 		for i, err := range (admin.Caller{Query: query}).Move(all.moves) {
 			if err == nil {
-				noteUse(r, metadata.ACLAlter.OnCluster())
+				noteUse(r, policy.ACLAlter.OnCluster())
 			}
 			d := r.moveError(err)
 			all.results[i].ErrorCode, all.results[i].ErrorMessage = d.code, d.text
@@ -114,7 +116,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 		}
 		t.Partitions[i] = kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: requested.Partition, ErrorCode: d.code, ErrorMessage: d.text}
 	}
-	if all.mayMove && slices.ContainsFunc(all.moves[topic.first:], func(m backend.PartitionMove) bool { return m.Step == metadata.ReassignPin }) {
+	if all.mayMove && slices.ContainsFunc(all.moves[topic.first:], func(m backend.PartitionMove) bool { return m.Step == topology.ReassignPin }) {
 		all.pinUnchanged(e, topic.unchanged)
 	}
 	if topic.ignored {
@@ -160,7 +162,7 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	case !placed:
 		return fixedOrder
 	case shorter && !all.mayMove && !view.IsPinned(p.Group):
-		all.add(backend.PartitionMove{Group: p.Group, Step: metadata.ReassignUnlessPinned, Nodes: nodes}, result)
+		all.add(backend.PartitionMove{Group: p.Group, Step: topology.ReassignUnlessPinned, Nodes: nodes}, result)
 	default:
 		return all.addMove(t.Entry, p, nodes, result)
 	}
@@ -241,9 +243,9 @@ func (all *reassignments) keepsReplicas(e broker.Entry, factor int) bool {
 
 // addMove adds a move to some nodes or, without any, a cancellation.
 func (all *reassignments) addMove(e broker.Entry, p *metadata.Partition, nodes []membership.NodeID, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
-	move := backend.PartitionMove{Group: p.Group, Step: metadata.ReassignPin, Nodes: nodes}
+	move := backend.PartitionMove{Group: p.Group, Step: topology.ReassignPin, Nodes: nodes}
 	if nodes == nil {
-		move.Step = metadata.ReassignCancel
+		move.Step = topology.ReassignCancel
 	}
 	if all.anyFactor && len(nodes) > all.rules.Of(&e.Topic.Options) {
 		if _, err := all.rules.Complete(schema.DefaultTopicOptions().WithReplicationFactor(len(nodes))); err != nil {
@@ -340,7 +342,7 @@ func partitionOf(view *metadata.View, e broker.Entry, index int32, refusal apiEr
 func listReassignments(r *request, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
 	r.refresh()
 	response, view := kmsg.NewPtrListPartitionReassignmentsResponse(), r.conn.View()
-	if d := checkCluster(r, metadata.ACLDescribe); d.failed() {
+	if d := checkCluster(r, policy.ACLDescribe); d.failed() {
 		response.ErrorCode, response.ErrorMessage = d.code, d.text
 		return response
 	}
@@ -415,7 +417,7 @@ func (e *election) end(d apiError) { e.result.ErrorCode, e.result.ErrorMessage =
 // they are there. It never starts an unclean election.
 func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	r.refresh()
-	if d := checkCluster(r, metadata.ACLAlter); d.failed() {
+	if d := checkCluster(r, policy.ACLAlter); d.failed() {
 		return refusedElections(q, d.code)
 	}
 	all := q.Topics == nil
@@ -428,7 +430,7 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 		return nil
 	}
 	if len(elections) > 0 {
-		noteUse(r, metadata.ACLAlter.OnCluster())
+		noteUse(r, policy.ACLAlter.OnCluster())
 	}
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
 	var due []election
@@ -554,7 +556,7 @@ const quorumTopic = "__cluster_metadata"
 func describeQuorum(r *request, q *kmsg.DescribeQuorumRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeQuorumResponse()
 	switch {
-	case !r.mayReadServer(metadata.ACLDescribe):
+	case !r.mayReadServer(policy.ACLDescribe):
 		response.ErrorCode, response.ErrorMessage = kerr.ClusterAuthorizationFailed.Code, new(permission.Lacking(permission.ReadServers))
 		return response
 	case len(q.Topics) != 1 || q.Topics[0].Topic != quorumTopic || len(q.Topics[0].Partitions) != 1 || q.Topics[0].Partitions[0].Partition != 0:

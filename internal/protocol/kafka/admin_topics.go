@@ -12,6 +12,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -63,7 +64,7 @@ func (r *request) describeCreated(t *kmsg.CreateTopicsResponseTopic, plan topicP
 	if created, err := r.conn.View().Topic(galgo.NamedID(path.Stream), galgo.NamedID(path.Topic)); err == nil {
 		t.TopicID = topicID(created)
 	}
-	if !r.conn.View().Decide(r.session.Actor, metadata.ACLDescribeConfigs.On(metadata.ACLOnTopic, plan.name), true) {
+	if !r.conn.View().Decide(r.session.Actor, policy.ACLDescribeConfigs.On(policy.ACLOnTopic, plan.name), true) {
 		t.ConfigErrorCode = kerr.TopicAuthorizationFailed.Code
 		return
 	}
@@ -212,7 +213,7 @@ func (r *request) autoCreate(name string) (broker.Entry, int16) {
 		return broker.Entry{}, kerr.LeaderNotAvailable.Code
 	case kerr.TopicAuthorizationFailed.Code:
 		if path, _ := pathOf(name); !r.conn.View().WouldAllow(r.session.Actor, metadata.RuleSend, path.Stream, path.Topic) &&
-			!r.conn.View().Forbids(r.session.Actor, metadata.ACLCreate.On(metadata.ACLOnTopic, name)) {
+			!r.conn.View().Forbids(r.session.Actor, policy.ACLCreate.On(policy.ACLOnTopic, name)) {
 			return broker.Entry{}, kerr.UnknownTopicOrPartition.Code // a consumer may start before another client creates its topic
 		}
 		r.conn.Warn("topic not created for a Kafka client: create it, or give the user manage_topics on its stream, and manage_streams if that is missing too",

@@ -14,6 +14,8 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -21,7 +23,7 @@ import (
 var transactionStates = []string{"Empty", "Ongoing", "CompleteCommit", "CompleteAbort", "PrepareCommit", "PrepareAbort", "Dead", "PrepareEpochFence"}
 
 // stateOf returns Kafka's name for the state of an id, and its transaction if that is unfinished.
-func stateOf(view *metadata.View, id *metadata.TransactionalID) (string, *metadata.Transaction) {
+func stateOf(view *metadata.View, id *txn.TransactionalID) (string, *txn.Transaction) {
 	switch t, unfinished := view.Unfinished(id.Begun); {
 	case !unfinished || t.Decided == 0:
 		return transactionStates[id.State], t
@@ -122,13 +124,13 @@ func describeProducers(r *request, q *kmsg.DescribeProducersRequest) kmsg.Respon
 			}
 			l, code := r.openLog(partitionName{topic: t.Topic, index: p}, metadata.RulePoll)
 			a := kmsg.DescribeProducersResponseTopicPartition{Partition: p, ErrorCode: code}
-			var open []*metadata.Transaction
+			var open []*txn.Transaction
 			if code == 0 && s.spend(len(all)) { // The search costs too.
-				open = slices.DeleteFunc(slices.Clone(all), func(t *metadata.Transaction) bool { return !t.Includes(l.Group()) })
+				open = slices.DeleteFunc(slices.Clone(all), func(t *txn.Transaction) bool { return !t.Includes(l.Group()) })
 			}
 			if code == 0 && s.spend(groupEntrySize*len(open)) {
 				stats, _ := r.conn.Fetcher().Stats(r.ctx, l.Group())
-				a.ActiveProducers = mapped(open, func(t *metadata.Transaction) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
+				a.ActiveProducers = mapped(open, func(t *txn.Transaction) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
 					producer := kmsg.DescribeProducersResponseTopicPartitionActiveProducer{
 						ProducerID: t.Producer.ID, ProducerEpoch: int32(t.Producer.Epoch), LastSequence: -1, LastTimestamp: int64(t.BegunAt / 1000), CurrentTxnStartOffset: -1,
 					}
@@ -178,15 +180,15 @@ func addSequences(s *groupReader, l *partitionLog, a *kmsg.DescribeProducersResp
 // writeTxnMarkers serves kafka-transactions.sh abort. It aborts the whole transaction of the producer, and not only its part
 // in the named partitions, which would tear it.
 func writeTxnMarkers(r *request, q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
-	allowed := r.conn.View().MayAbortAnyTransaction(r.session.Actor) || !refuses(r, metadata.ACLAlter.OnCluster())
-	open := map[metadata.Producer]*metadata.Transaction{}
+	allowed := r.conn.View().MayAbortAnyTransaction(r.session.Actor) || !refuses(r, policy.ACLAlter.OnCluster())
+	open := map[txn.Producer]*txn.Transaction{}
 	for t := range r.readGroups().view.AllUnfinished() {
 		if t.Decided == 0 {
 			open[t.Producer] = t
 		}
 	}
 	return &kmsg.WriteTxnMarkersResponse{Markers: mapped(q.Markers, func(m kmsg.WriteTxnMarkersRequestMarker) kmsg.WriteTxnMarkersResponseMarker {
-		p, err := metadata.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, kerr.InvalidProducerEpoch
+		p, err := txn.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}, kerr.InvalidProducerEpoch
 		if t := open[p]; m.Committed || !allowed {
 			r.outcome, err = galgo.CodeUnauthorized, kerr.ClusterAuthorizationFailed
 		} else if t != nil {
@@ -195,7 +197,7 @@ func writeTxnMarkers(r *request, q *kmsg.WriteTxnMarkersRequest) kmsg.Response {
 			if err = transactionError(r, t.Name, refusal, false); refusal == transactions.Unauthorized {
 				err = kerr.ClusterAuthorizationFailed
 			} else if err == nil && !r.conn.View().MayAbortAnyTransaction(r.session.Actor) {
-				noteUse(r, metadata.ACLAlter.OnCluster())
+				noteUse(r, policy.ACLAlter.OnCluster())
 			}
 		}
 		return kmsg.WriteTxnMarkersResponseMarker{ProducerID: m.ProducerID, Topics: mapped(m.Topics, func(t kmsg.WriteTxnMarkersRequestMarkerTopic) kmsg.WriteTxnMarkersResponseMarkerTopic {

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -58,7 +59,7 @@ func (a usersAdmin) change(op schema.Operation, fields schema.Body) apiError {
 	case galgo.CodeTransientNotCommitted:
 		return newAPIError(kerr.RequestTimedOut, "the change has an unknown outcome, and may be repeated")
 	case galgo.CodeInvalidOptionValue:
-		return newAPIError(kerr.PolicyViolation, "the change would exceed the limit %s, which is %d, or %s; use prefixed patterns", metadata.LimitACLsPerUser, metadata.ACLsMax, metadata.LimitStateBytes)
+		return newAPIError(kerr.PolicyViolation, "the change would exceed the limit %s, which is %d, or %s; use prefixed patterns", metadata.LimitACLsPerUser, policy.ACLsMax, metadata.LimitStateBytes)
 	case galgo.CodeUnauthorized:
 		return newAPIError(kerr.ClusterAuthorizationFailed, "%s; see galgo user grant", permission.Lacking(permission.ManageUsers))
 	}

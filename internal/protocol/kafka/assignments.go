@@ -10,6 +10,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
 
@@ -127,7 +128,7 @@ func requestedNodes(r *request, topic string, lists [][]int32, factor int) (all 
 			return nil, newAPIError(kerr.InvalidReplicaAssignment, "the assignment %d has %d replicas, want %d for each partition", ids, len(ids), factor)
 		}
 		for _, id := range nodes {
-			if n, known := view.Node(id); known && n.State != metadata.NodeActive {
+			if n, known := view.Node(id); known && n.State != topology.NodeActive {
 				return nil, newAPIError(kerr.InvalidReplicaAssignment, "broker %d is joining or leaving; see galgo node list", id)
 			}
 		}

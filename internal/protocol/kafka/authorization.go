@@ -11,50 +11,52 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 )
 
 // needs has the operations that Kafka asks of an API on the resources that a request names. Zero means none.
 type needs struct {
-	topic, group metadata.ACLOperation
+	topic, group policy.ACLOperation
 	// cluster allows the API on all topics.
-	cluster metadata.ACLOperation
+	cluster policy.ACLOperation
 }
 
 var apiNeeds = map[kmsg.Key]needs{
-	kmsg.Produce:                 {topic: metadata.ACLWrite},
-	kmsg.AddPartitionsToTxn:      {topic: metadata.ACLWrite},
-	kmsg.Fetch:                   {topic: metadata.ACLRead},
-	kmsg.DescribeProducers:       {topic: metadata.ACLRead},
-	kmsg.Metadata:                {topic: metadata.ACLDescribe},
-	kmsg.ListOffsets:             {topic: metadata.ACLDescribe},
-	kmsg.OffsetForLeaderEpoch:    {topic: metadata.ACLDescribe, cluster: metadata.ACLClusterAction},
-	kmsg.DeleteTopics:            {topic: metadata.ACLDescribe, cluster: metadata.ACLDelete},
-	kmsg.DeleteRecords:           {topic: metadata.ACLDelete},
-	kmsg.CreatePartitions:        {topic: metadata.ACLAlter},
-	kmsg.DescribeConfigs:         {topic: metadata.ACLDescribeConfigs},
-	kmsg.AlterConfigs:            {topic: metadata.ACLAlterConfigs},
-	kmsg.IncrementalAlterConfigs: {topic: metadata.ACLAlterConfigs},
+	kmsg.Produce:                 {topic: policy.ACLWrite},
+	kmsg.AddPartitionsToTxn:      {topic: policy.ACLWrite},
+	kmsg.Fetch:                   {topic: policy.ACLRead},
+	kmsg.DescribeProducers:       {topic: policy.ACLRead},
+	kmsg.Metadata:                {topic: policy.ACLDescribe},
+	kmsg.ListOffsets:             {topic: policy.ACLDescribe},
+	kmsg.OffsetForLeaderEpoch:    {topic: policy.ACLDescribe, cluster: policy.ACLClusterAction},
+	kmsg.DeleteTopics:            {topic: policy.ACLDescribe, cluster: policy.ACLDelete},
+	kmsg.DeleteRecords:           {topic: policy.ACLDelete},
+	kmsg.CreatePartitions:        {topic: policy.ACLAlter},
+	kmsg.DescribeConfigs:         {topic: policy.ACLDescribeConfigs},
+	kmsg.AlterConfigs:            {topic: policy.ACLAlterConfigs},
+	kmsg.IncrementalAlterConfigs: {topic: policy.ACLAlterConfigs},
 
-	kmsg.JoinGroup:              {group: metadata.ACLRead},
-	kmsg.SyncGroup:              {group: metadata.ACLRead},
-	kmsg.Heartbeat:              {group: metadata.ACLRead},
-	kmsg.LeaveGroup:             {group: metadata.ACLRead},
-	kmsg.AddOffsetsToTxn:        {group: metadata.ACLRead},
-	kmsg.ConsumerGroupHeartbeat: {group: metadata.ACLRead, topic: metadata.ACLDescribe},
-	kmsg.OffsetCommit:           {group: metadata.ACLRead, topic: metadata.ACLRead},
-	kmsg.TxnOffsetCommit:        {group: metadata.ACLRead, topic: metadata.ACLRead},
-	kmsg.OffsetFetch:            {group: metadata.ACLDescribe, topic: metadata.ACLDescribe},
-	kmsg.DescribeGroups:         {group: metadata.ACLDescribe},
-	kmsg.ConsumerGroupDescribe:  {group: metadata.ACLDescribe, topic: metadata.ACLDescribe},
-	kmsg.ListGroups:             {group: metadata.ACLDescribe, cluster: metadata.ACLDescribe},
-	kmsg.OffsetDelete:           {group: metadata.ACLDelete, topic: metadata.ACLRead},
-	kmsg.DeleteGroups:           {group: metadata.ACLDelete},
+	kmsg.JoinGroup:              {group: policy.ACLRead},
+	kmsg.SyncGroup:              {group: policy.ACLRead},
+	kmsg.Heartbeat:              {group: policy.ACLRead},
+	kmsg.LeaveGroup:             {group: policy.ACLRead},
+	kmsg.AddOffsetsToTxn:        {group: policy.ACLRead},
+	kmsg.ConsumerGroupHeartbeat: {group: policy.ACLRead, topic: policy.ACLDescribe},
+	kmsg.OffsetCommit:           {group: policy.ACLRead, topic: policy.ACLRead},
+	kmsg.TxnOffsetCommit:        {group: policy.ACLRead, topic: policy.ACLRead},
+	kmsg.OffsetFetch:            {group: policy.ACLDescribe, topic: policy.ACLDescribe},
+	kmsg.DescribeGroups:         {group: policy.ACLDescribe},
+	kmsg.ConsumerGroupDescribe:  {group: policy.ACLDescribe, topic: policy.ACLDescribe},
+	kmsg.ListGroups:             {group: policy.ACLDescribe, cluster: policy.ACLDescribe},
+	kmsg.OffsetDelete:           {group: policy.ACLDelete, topic: policy.ACLRead},
+	kmsg.DeleteGroups:           {group: policy.ACLDelete},
 
-	kmsg.ListConfigResources:        {cluster: metadata.ACLDescribeConfigs},
-	kmsg.DescribeLogDirs:            {cluster: metadata.ACLDescribe},
-	kmsg.ListPartitionReassignments: {cluster: metadata.ACLDescribe},
-	kmsg.AlterPartitionAssignments:  {cluster: metadata.ACLAlter},
-	kmsg.ElectLeaders:               {cluster: metadata.ACLAlter},
+	kmsg.ListConfigResources:        {cluster: policy.ACLDescribeConfigs},
+	kmsg.DescribeLogDirs:            {cluster: policy.ACLDescribe},
+	kmsg.ListPartitionReassignments: {cluster: policy.ACLDescribe},
+	kmsg.AlterPartitionAssignments:  {cluster: policy.ACLAlter},
+	kmsg.ElectLeaders:               {cluster: policy.ACLAlter},
 }
 
 func needsOf(r *request) needs {
@@ -65,7 +67,7 @@ func needsOf(r *request) needs {
 }
 
 // everyTopic has the rights of the root user.
-var everyTopic = &broker.Session{Actor: metadata.Actor{User: metadata.RootUser}}
+var everyTopic = &broker.Session{Actor: schema.Actor{User: metadata.RootUser}}
 
 // lookupSession returns the session with whose rights a request finds topics and groups.
 func lookupSession(r *request) *broker.Session {
@@ -77,10 +79,10 @@ func lookupSession(r *request) *broker.Session {
 
 // refuses checks an action that needs no permission, so that only ACLs can refuse it. It logs the reason, because few
 // responses carry a text.
-func refuses(r *request, x metadata.Action) bool {
+func refuses(r *request, x policy.Action) bool {
 	allowed := func() bool { return !r.conn.View().Forbids(r.session.Actor, x) }
 	if allowed() || r.refresh() && allowed() { // The ACL may have just been created through another node.
-		if x.Operation != metadata.ACLAlter && x.Operation != metadata.ACLAlterConfigs { // Most such requests fail a later check.
+		if x.Operation != policy.ACLAlter && x.Operation != policy.ACLAlterConfigs { // Most such requests fail a later check.
 			noteUse(r, x)
 		}
 		return false
@@ -91,10 +93,10 @@ func refuses(r *request, x metadata.Action) bool {
 }
 
 // noteUse reports the action of an accepted request, if enforced ACLs would refuse it.
-func noteUse(r *request, x metadata.Action) { r.conn.View().Decide(r.session.Actor, x, true) }
+func noteUse(r *request, x policy.Action) { r.conn.View().Decide(r.session.Actor, x, true) }
 
 // whyRefused explains the refusal of an action by ACLs. For other refusals it returns otherwise.
-func whyRefused(r *request, x metadata.Action, otherwise string) string {
+func whyRefused(r *request, x policy.Action, otherwise string) string {
 	view, who := r.conn.View(), r.session.Actor
 	switch {
 	case view.Denies(who, x):
@@ -106,7 +108,7 @@ func whyRefused(r *request, x metadata.Action, otherwise string) string {
 }
 
 // checkCluster is refuses for an operation on the cluster.
-func checkCluster(r *request, op metadata.ACLOperation) apiError {
+func checkCluster(r *request, op policy.ACLOperation) apiError {
 	if refuses(r, op.OnCluster()) {
 		return newAPIError(kerr.ClusterAuthorizationFailed, "%s", whyRefused(r, op.OnCluster(), "the user is inactive"))
 	}
@@ -116,20 +118,20 @@ func checkCluster(r *request, op metadata.ACLOperation) apiError {
 // hidesTopic reports whether a user who has some right on a name lacks the one for this API.
 func hidesTopic(r *request, name string) bool {
 	op := needsOf(r).topic
-	return op != 0 && r.conn.View().Forbids(lookupSession(r).Actor, op.On(metadata.ACLOnTopic, name))
+	return op != 0 && r.conn.View().Forbids(lookupSession(r).Actor, op.On(policy.ACLOnTopic, name))
 }
 
 // mayOnGroup reports whether the user may send this request about a group.
 func mayOnGroup(r *request, view *metadata.View, name string) bool {
 	who, op := lookupSession(r).Actor, needsOf(r).group
 	if kmsg.Key(r.api.key) == kmsg.OffsetFetch { // In every protocol, a user who may poll a topic may read its stored offsets.
-		return view.Decide(who, op.On(metadata.ACLOnGroup, name), view.AllowsSomewhere(who, metadata.RulePoll))
+		return view.Decide(who, op.On(policy.ACLOnGroup, name), view.AllowsSomewhere(who, metadata.RulePoll))
 	}
 	return lookupSession(r) == everyTopic || view.AllowsCoordinatedGroup(who, op, name) || r.joins() && view.MayReclaimGroup(who, name)
 }
 
 // seesOffsets reports whether a user who may describe a group may see its offsets in a topic.
-func seesOffsets(view *metadata.View, who metadata.Actor, t *metadata.Topic) bool {
+func seesOffsets(view *metadata.View, who schema.Actor, t *metadata.Topic) bool {
 	return (view.Allows(who, metadata.RulePoll, t.Stream, t.ID) || view.Allows(who, metadata.RuleDescribeTopic, t.Stream, t.ID)) && view.MayDescribeTopic(who, t)
 }
 

@@ -118,7 +118,7 @@ func (r *request) managed(name string, id [16]byte, rule metadata.Rule) (broker.
 // lacking is the refusal of a user who lacks a permission for a topic, or is denied it. name is as the client wrote it, or empty.
 func lacking(r *request, right permission.Name, name string) apiError {
 	stream, topic, _ := topicname.Split(name)
-	if denial, ok := metadata.DenialOf(r.conn.View(), r.session.Actor, right, []string{stream, topic}); ok {
+	if denial, ok := r.conn.View().DenialOf(r.session.Actor, right, []string{stream, topic}); ok {
 		return newAPIError(kerr.TopicAuthorizationFailed, "topic %.249q: the ACL %v applies; see galgo acl list", name, denial)
 	}
 	return newAPIError(kerr.TopicAuthorizationFailed, "topic %.249q: %s; see galgo user grant", name, permission.Lacking(right))

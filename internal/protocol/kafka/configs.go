@@ -197,7 +197,7 @@ func (s *Server) syncs(o *schema.TopicOptions) bool {
 // defaults returns what topics inherit. A topic stores kafka.retention, so a later change of the setting deletes no
 // messages, and nodes with different settings agree.
 func (s *Server) defaults(view *metadata.View) schema.Defaults {
-	d := schema.Defaults{Cluster: metadata.ConfigsIn(view).TopicDefaults()}
+	d := schema.Defaults{Cluster: view.Configs().TopicDefaults()}
 	if s.cfg.Kafka.Retention > 0 {
 		d.Static = schema.NewTopicConfigs(map[string]string{retentionMs: strconv.FormatInt(max(s.cfg.Kafka.Retention.Milliseconds(), 1), 10)})
 	}

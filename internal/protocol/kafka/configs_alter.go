@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -64,7 +65,7 @@ func (a *configAlteration) run(r *request) apiError {
 	if a.kind == kmsg.ConfigResourceTypeTopic {
 		return a.alterTopic(r)
 	}
-	switch d := checkOtherConfigs(r, metadata.ACLAlterConfigs, a.kind, storedName(a.name)); {
+	switch d := checkOtherConfigs(r, policy.ACLAlterConfigs, a.kind, storedName(a.name)); {
 	case d.failed():
 		return d
 	case a.kind == kmsg.ConfigResourceTypeBroker:
@@ -150,7 +151,7 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 	view := r.conn.View()
 	if change.Values == change.From { // Kafka's tool deletes the throttles after each reassignment, at every level.
 		if change.Scope == metadata.ConfigsOfNode {
-			noteUse(r, metadata.ACLAlterConfigs.OnCluster())
+			noteUse(r, policy.ACLAlterConfigs.OnCluster())
 		}
 		return apiError{}
 	}
@@ -168,7 +169,7 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 	case a.validateOnly:
 		return apiError{}
 	}
-	if owned, limit := metadata.ConfigsIn(view).Share(r.session.Actor); change.Scope == metadata.ConfigsOfGroup && owned >= limit*8/10 {
+	if owned, limit := view.Configs().Share(r.session.Actor); change.Scope == metadata.ConfigsOfGroup && owned >= limit*8/10 {
 		r.conn.Warn("a user's groups with configs are near their limit; delete the configs of unused groups", slog.Uint64("user", uint64(r.session.Actor.User)), slog.Int("limit", limit))
 	}
 	d := usersAdmin{r}.change(schema.OperationAlterConfigs, change)

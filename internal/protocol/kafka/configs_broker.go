@@ -14,7 +14,9 @@ import (
 
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/vsr/membership"
 )
@@ -48,12 +50,12 @@ var throttleConfigs = configSpecs{
 func describeNode(r *request, name string) (all []describedConfig, _ apiError) {
 	s, self, view := r.server, r.cluster().self, r.conn.View()
 	switch {
-	case !r.mayReadServer(metadata.ACLDescribeConfigs):
+	case !r.mayReadServer(policy.ACLDescribeConfigs):
 		return nil, newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ReadServers))
 	case name != "" && name != fmt.Sprint(self.id):
 		return nil, newAPIError(kerr.InvalidRequest, "this is broker %d: send the request to broker %.20q", self.id, name)
 	}
-	table, static, topic := metadata.ConfigsIn(view), s.defaults(view).Static, plannedTopic(view, schema.DefaultTopicOptions(), 1)
+	table, static, topic := view.Configs(), s.defaults(view).Static, plannedTopic(view, schema.DefaultTopicOptions(), 1)
 	ofAll := table.Of(metadata.ConfigsOfNode, "")
 	for key, config := range brokerNames {
 		values := synonyms{}.orFrom(ofAll, key, config, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
@@ -110,10 +112,10 @@ func (s *Server) fixedConfigs(self node) (all []describedConfig) {
 	add("log.retention.hours", number, hours, "the setting kafka.retention, rounded up; log.retention.ms has precedence")
 	add("node.id", number, self.id, "the id of the node")
 	add("num.partitions", number, s.cfg.Kafka.Partitions, "the setting kafka.partitions")
-	add("offset.metadata.max.bytes", number, metadata.CommitTextMax, "the longest text of a commit")
+	add("offset.metadata.max.bytes", number, schema.CommitTextMax, "the longest text of a commit")
 	add("offsets.retention.minutes", number, int(metadata.OffsetsRetention/60e6), "the least time for which an unused group keeps its offsets")
 	add("socket.request.max.bytes", number, int(s.cfg.MessageBus.MaxMessageSize), "the setting message_bus.max_message_size")
-	add("transaction.max.timeout.ms", number, metadata.TransactionTimeoutMax, "the longest timeout of a transaction")
+	add("transaction.max.timeout.ms", number, txn.TransactionTimeoutMax, "the longest timeout of a transaction")
 	add("unclean.leader.election.enable", flag, false, "a replica that lacks acknowledged records never leads")
 	return all
 }
@@ -134,7 +136,7 @@ func (s *Server) securityProtocol() string {
 // alterNodeConfigs stores defaults under the names that they have in a topic.
 func alterNodeConfigs(r *request, a *configAlteration) apiError {
 	view, specs, storedNames := r.conn.View(), maps.Clone(throttleConfigs), map[string]string{}
-	from := metadata.ConfigsIn(view).Of(metadata.ConfigsOfNode, a.name)
+	from := view.Configs().Of(metadata.ConfigsOfNode, a.name)
 	if a.name == "" {
 		for key, config := range brokerNames {
 			specs[config], storedNames[config] = topicConfigs[key], key

@@ -12,6 +12,7 @@ import (
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -48,14 +49,14 @@ func timingOf(configs schema.TopicConfigs) coordinator.Timing {
 var noGroupName = newAPIError(kerr.InvalidRequest, "want the name of a group")
 
 func describeGroupConfigs(r *request, group string) (all []describedConfig, _ apiError) {
-	switch x := metadata.ACLDescribeConfigs.On(metadata.ACLOnGroup, group); {
+	switch x := policy.ACLDescribeConfigs.On(policy.ACLOnGroup, group); {
 	case !r.conn.View().May(r.session.Actor, x):
 		r.outcome = galgo.CodeUnauthorized
 		return nil, newAPIError(kerr.GroupAuthorizationFailed, "%s", whyRefused(r, x, permission.Lacking(permission.ReadServers)))
 	case galgo.ValidateName(group) != nil:
 		return nil, noGroupName
 	}
-	own := metadata.ConfigsIn(r.conn.View()).Of(metadata.ConfigsOfGroup, group)
+	own := r.conn.View().Configs().Of(metadata.ConfigsOfGroup, group)
 	for _, name := range slices.Sorted(maps.Keys(groupConfigs)) {
 		values := synonyms{}.orFrom(own, name, name, kmsg.ConfigSourceGroupConfig).or("group."+name, groupConfigs[name].defaultValue, kmsg.ConfigSourceDefaultConfig)
 		all = append(all, values.describe(name, groupConfigs[name].kind, groupDocumentation[name]))
@@ -68,7 +69,7 @@ func alterGroupConfigs(r *request, a *configAlteration) apiError {
 	if galgo.ValidateName(set.Name) != nil {
 		return noGroupName
 	}
-	from := metadata.ConfigsIn(r.conn.View()).Of(set.Scope, set.Name)
+	from := r.conn.View().Configs().Of(set.Scope, set.Name)
 	configs := maps.Collect(from.All)
 	if d := a.apply(groupConfigs, configs, ""); d.failed() {
 		return d

@@ -14,7 +14,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/transport"
 )
@@ -127,7 +127,7 @@ func (c *connection) admit(r *request) {
 	r.serve = c.gate(r)
 	if r.session != nil {
 		r.quotas.client = quota.Client{Actor: r.session.Actor, ID: r.clientID}
-		r.quotas.timed = r.quotas.timed || !signedIn && r.quotas.meter.InUse(metadata.RequestTime) // The login may be from this request.
+		r.quotas.timed = r.quotas.timed || !signedIn && r.quotas.meter.InUse(policy.RequestTime) // The login may be from this request.
 	}
 	if r.quotas.timed {
 		r.quotas.waits = broker.MeasureWaits(r.conn)

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/kafka/records"
 )
 
@@ -106,9 +107,9 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		return response
 	}
 	quotas, who := r.quotas.meter, r.quotas.client
-	if quotas.Wait(r.ctx, who, metadata.Consume) != nil {
+	if quotas.Wait(r.ctx, who, policy.Consume) != nil {
 		response.SessionID = session.id
-		r.quotas.charge(metadata.Consume, 0)
+		r.quotas.charge(policy.Consume, 0)
 		return response
 	}
 	r.conn.Begin()
@@ -122,7 +123,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
-	r.quotas.charge(metadata.Consume, float64(f.stored))
+	r.quotas.charge(policy.Consume, float64(f.stored))
 	for i := range f.parts {
 		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
 			f.appendPartition(response, p, q.IsFlexible())

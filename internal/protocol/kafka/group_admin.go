@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -88,7 +88,7 @@ func clientHost(m *coordinator.Member) string {
 }
 
 func groupOperations(r *request, name string, requested bool, err *kerr.Error) int32 {
-	return authorizedOperations(r, requested && (err == nil || err == kerr.GroupIDNotFound), metadata.ACLOnGroup, name)
+	return authorizedOperations(r, requested && (err == nil || err == kerr.GroupIDNotFound), policy.ACLOnGroup, name)
 }
 
 // hidesAssignment reports whether the user may not describe a topic that a member has or will get.

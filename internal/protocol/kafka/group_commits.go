@@ -10,6 +10,8 @@ import (
 	"galgo"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -39,7 +41,7 @@ func (r *request) offsetTopic(view *metadata.View, name string, id [16]byte) (*m
 	switch {
 	case code == galgo.CodeTopicIDNotFound && id != [16]byte{}:
 		return nil, kerr.UnknownTopicID.Code
-	case code == galgo.CodeOK && !r.mayPoll(view, e.Topic) && (needsOf(r).topic != metadata.ACLDescribe || !seesOffsets(view, r.session.Actor, e.Topic)):
+	case code == galgo.CodeOK && !r.mayPoll(view, e.Topic) && (needsOf(r).topic != policy.ACLDescribe || !seesOffsets(view, r.session.Actor, e.Topic)):
 		code = galgo.CodeUnauthorized
 	}
 	return e.Topic, r.code(code)
@@ -56,7 +58,7 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 		return commit{code: commitErrors[metadata.CommitRestoring].Code}
 	case !ok:
 		return commit{code: kerr.UnknownTopicOrPartition.Code}
-	case len(text) > metadata.CommitTextMax:
+	case len(text) > schema.CommitTextMax:
 		return commit{code: kerr.OffsetMetadataTooLarge.Code}
 	default:
 		return commit{Commit: metadata.CommitIn(p, p.FromMonotonicOffset(q.Offset), q.LeaderEpoch, text), topic: t}

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -33,7 +34,7 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, MayMix: g.mayMix, Refused: g.logRefusal,
 		InitialDelay: s.cfg.Kafka.InitialRebalanceDelay,
 		Timing: func() coordinator.Timing {
-			return timingOf(metadata.ConfigsIn(h.View()).Of(metadata.ConfigsOfGroup, h.Name()))
+			return timingOf(h.View().Configs().Of(metadata.ConfigsOfGroup, h.Name()))
 		},
 	}
 	if s.adjustGroup != nil {
@@ -55,7 +56,7 @@ func (g *hostedGroup) Tick() {
 	if op := g.host.View().PermissionsOp(); op != g.authorizedAt {
 		g.authorizedAt = op
 		g.Remove(func(m *coordinator.Member) bool {
-			return !g.host.ViewFrom(m.Address).AllowsCoordinatedGroup(m.Actor(), metadata.ACLRead, g.host.Name())
+			return !g.host.ViewFrom(m.Address).AllowsCoordinatedGroup(m.Actor(), policy.ACLRead, g.host.Name())
 		})
 	}
 	g.Group.Tick()
@@ -64,7 +65,7 @@ func (g *hostedGroup) Tick() {
 func (g *hostedGroup) Snapshot() (uint32, []byte) { return uint32(g.Generation), g.Encode() }
 func (g *hostedGroup) Rebalancing() bool          { return g.State == coordinator.Preparing }
 
-func (g *hostedGroup) Size() (members int, first metadata.Actor) {
+func (g *hostedGroup) Size() (members int, first schema.Actor) {
 	if len(g.Members) > 0 {
 		first = g.Members[0].Actor()
 	}
@@ -113,7 +114,7 @@ func (r *request) refuseGroup(name string) {
 	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RulePoll) {
 		reason = "the user may poll no topic"
 	}
-	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", whyRefused(r, needsOf(r).group.On(metadata.ACLOnGroup, name), reason)))
+	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", whyRefused(r, needsOf(r).group.On(policy.ACLOnGroup, name), reason)))
 }
 
 // callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.

@@ -13,7 +13,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -47,16 +47,16 @@ func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 	if err == nil {
 		n, err, why = r.correctFormerAddress(q, n, time.Now())
 	}
-	resource, refusal := metadata.ACLOnGroup, kerr.GroupAuthorizationFailed
+	resource, refusal := policy.ACLOnGroup, kerr.GroupAuthorizationFailed
 	if q.CoordinatorType == ofTransaction {
-		resource, refusal = metadata.ACLOnTransactionalID, kerr.TransactionalIDAuthorizationFailed
+		resource, refusal = policy.ACLOnTransactionalID, kerr.TransactionalIDAuthorizationFailed
 	}
 	find := func(key string) kmsg.FindCoordinatorResponseCoordinator {
 		switch {
 		case err != nil:
 			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: err.Code, ErrorMessage: &why, NodeID: -1, Port: -1}
-		case refuses(r, metadata.ACLDescribe.On(resource, key)):
-			if resource == metadata.ACLOnGroup { // The client never gets to send the change that it has in mind.
+		case refuses(r, policy.ACLDescribe.On(resource, key)):
+			if resource == policy.ACLOnGroup { // The client never gets to send the change that it has in mind.
 				r.auditGroup(key, refusal.Code)
 			}
 			return kmsg.FindCoordinatorResponseCoordinator{Key: key, ErrorCode: refusal.Code, NodeID: -1, Port: -1}
@@ -205,7 +205,7 @@ func consumerGroupHeartbeat(r *request, q *kmsg.ConsumerGroupHeartbeatRequest) k
 		respond(h.Group().ConsumerHeartbeat(r.groupClient(), q))
 	})
 	if err == kerr.GroupAuthorizationFailed {
-		return coordinator.RefusedHeartbeat(err, whyRefused(r, metadata.ACLRead.On(metadata.ACLOnGroup, q.Group), groupOfAnotherUser))
+		return coordinator.RefusedHeartbeat(err, whyRefused(r, policy.ACLRead.On(policy.ACLOnGroup, q.Group), groupOfAnotherUser))
 	}
 	if err != nil {
 		return coordinator.RefusedHeartbeat(err, refusalTexts[err])

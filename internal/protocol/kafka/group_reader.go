@@ -13,6 +13,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -117,7 +118,7 @@ func (s *groupReader) group(name string, assigns bool) (*coordinator.Group, *ker
 	g.Summary = summary
 	if k.Members == 0 {
 		for _, part := range s.parts(name) {
-			if s.view.AllowsCoordinatedGroupIn(s.session.Actor, metadata.ACLDescribe, s.view.TopicOfGroup(part), name) {
+			if s.view.AllowsCoordinatedGroupIn(s.session.Actor, policy.ACLDescribe, s.view.TopicOfGroup(part), name) {
 				g.Members = append(g.Members, s.nativeMembers(part)...)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
@@ -25,13 +26,13 @@ func awaitsOffsets(view *metadata.View, t *metadata.Topic, group string) bool {
 // repeatsRestoredCommit reports whether a commit in a topic that is being restored equals the stored one. The Java client
 // commits its position also in the partitions of which it has read nothing. A user who may not use the group there
 // must not learn its offsets by guessing.
-func repeatsRestoredCommit(view *metadata.View, who metadata.Actor, t *metadata.Topic, group string, q kmsg.OffsetCommitRequestTopicPartition) bool {
+func repeatsRestoredCommit(view *metadata.View, who schema.Actor, t *metadata.Topic, group string, q kmsg.OffsetCommitRequestTopicPartition) bool {
 	if !view.IsImporting(t) {
 		return false
 	}
 	g, exists := view.ConsumerGroup(t, galgo.NamedID(group))
 	p, ok := partitionIn(view, t, q.Partition)
-	if !exists || !ok || !g.KeepsOffsets() || !view.AllowsCoordinatedGroupIn(who, metadata.ACLRead, t, group) {
+	if !exists || !ok || !g.KeepsOffsets() || !view.AllowsCoordinatedGroupIn(who, policy.ACLRead, t, group) {
 		return false
 	}
 	o, stored := g.Subscription.Offset(p.ID)

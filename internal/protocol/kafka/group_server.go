@@ -8,7 +8,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -27,7 +27,7 @@ func StartGroupServer(b *broker.Broker, cfg *config.Config, adjust func(*coordin
 }
 
 // Serve responds to one of the groupAPIs, as if it were the only request of a connection.
-func (g GroupServer) Serve(ctx context.Context, conn *broker.Conn, who metadata.Actor, clientID string, q kmsg.Request) kmsg.Response {
+func (g GroupServer) Serve(ctx context.Context, conn *broker.Conn, who schema.Actor, clientID string, q kmsg.Request) kmsg.Response {
 	r := &request{
 		ctx: ctx, server: g.server, link: &connection{server: g.server, conn: conn}, conn: conn, session: &broker.Session{Actor: who},
 		clientID: clientID, api: g.server.apis[q.Key()], version: q.GetVersion(), body: q,

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/vsr/membership"
 )
 
@@ -51,13 +52,13 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	}
 	for i, e := range found {
 		t := c.describe(r.conn.View(), e, leaders[i])
-		t.AuthorizedOperations = authorizedOperations(r, q.IncludeTopicAuthorizedOperations, metadata.ACLOnTopic, *t.Topic)
+		t.AuthorizedOperations = authorizedOperations(r, q.IncludeTopicAuthorizedOperations, policy.ACLOnTopic, *t.Topic)
 		response.Topics = append(response.Topics, t)
 	}
 	if wantsAllTopics(q) && listsOffsetsTopic(r) {
 		response.Topics = append(response.Topics, describeOffsetsTopic(r))
 	}
-	response.AuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, metadata.ACLOnCluster, metadata.ACLCluster)
+	response.AuthorizedOperations = authorizedOperations(r, q.IncludeClusterAuthorizedOperations, policy.ACLOnCluster, policy.ACLCluster)
 	return response
 }
 

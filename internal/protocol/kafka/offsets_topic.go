@@ -15,6 +15,7 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -55,8 +56,8 @@ func isOffsetsTopic(r *request, name string, id [16]byte) bool {
 func offsetsEnd(view *metadata.View) int64 { return int64(view.Op()) * offsetsPerOp }
 
 func mayUseOffsetsTopic(r *request) bool {
-	view, who, op := r.conn.View(), r.session.Actor, cmp.Or(needsOf(r).topic, metadata.ACLDescribe)
-	return lookupSession(r) == everyTopic || view.Decide(who, op.On(metadata.ACLOnTopic, metadata.OffsetsTopic), view.AllowsSomewhere(who, metadata.RulePoll))
+	view, who, op := r.conn.View(), r.session.Actor, cmp.Or(needsOf(r).topic, policy.ACLDescribe)
+	return lookupSession(r) == everyTopic || view.Decide(who, op.On(policy.ACLOnTopic, metadata.OffsetsTopic), view.AllowsSomewhere(who, metadata.RulePoll))
 }
 
 // checkOffsetsTopic returns a Kafka error code. The groups and topics in the records are checked one by one.
@@ -201,7 +202,7 @@ type offsetsCursor struct {
 // readerRights differs after any change of what a user may see.
 type readerRights struct {
 	user        *metadata.User
-	own, shared *metadata.Principal
+	own, shared *policy.Principal
 	enforced    bool
 	host        netip.Addr
 }
@@ -209,7 +210,7 @@ type readerRights struct {
 func rightsOf(r *request) (rights readerRights) {
 	view := r.conn.View()
 	if u, ok := view.User(galgo.NumericID(r.session.Actor.User)); ok {
-		rights = readerRights{u, view.Principal(u.Name), view.Principal(metadata.Wildcard), view.ACLsEnforced(), r.conn.Fetcher().Host}
+		rights = readerRights{u, view.Principal(u.Name), view.Principal(policy.Wildcard), view.ACLsEnforced(), r.conn.Fetcher().Host}
 	}
 	return rights
 }

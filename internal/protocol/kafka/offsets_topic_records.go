@@ -13,6 +13,8 @@ import (
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -38,7 +40,7 @@ type groupPosition struct {
 // beginning at start. from may be nil.
 //
 // An offset is yielded only if it has changed. Monitors take an offset that repeats for a consumer that is stuck.
-func groupChanges(who metadata.Actor, from, to *metadata.View, start groupPosition) iter.Seq2[groupPosition, groupChange] {
+func groupChanges(who schema.Actor, from, to *metadata.View, start groupPosition) iter.Seq2[groupPosition, groupChange] {
 	return func(yield func(groupPosition, groupChange) bool) {
 		visit := func(name string, deleted bool) bool {
 			at := groupPosition{deleted, name, 0}
@@ -78,13 +80,13 @@ type visibleGroup struct {
 	topics map[string]*metadata.ConsumerGroup // those with commits that the user may read, by Kafka name
 }
 
-func visibleGroupIn(view *metadata.View, who metadata.Actor, name string) visibleGroup {
+func visibleGroupIn(view *metadata.View, who schema.Actor, name string) visibleGroup {
 	g := visibleGroup{name: name, view: view}
 	if view == nil {
 		return g
 	}
-	all := view.Grants(who, metadata.ACLRead.On(metadata.ACLOnTopic, metadata.OffsetsTopic))
-	if k, ok := view.CoordinatedGroup(name); ok && (all || view.AllowsCoordinatedGroup(who, metadata.ACLDescribe, name)) {
+	all := view.Grants(who, policy.ACLRead.On(policy.ACLOnTopic, metadata.OffsetsTopic))
+	if k, ok := view.CoordinatedGroup(name); ok && (all || view.AllowsCoordinatedGroup(who, policy.ACLDescribe, name)) {
 		g.stored, g.topics = k, map[string]*metadata.ConsumerGroup{}
 		for _, part := range view.Subscriptions(name) {
 			if part.KeepsOffsets() && (all || seesOffsets(view, who, view.TopicOfGroup(part))) {
@@ -101,8 +103,8 @@ func kafkaNameIn(view *metadata.View, t *metadata.Topic) string {
 }
 
 // offsets yields the commits in a topic, as Kafka clients see them.
-func (g visibleGroup) offsets(topic string) iter.Seq[metadata.CommittedOffset] {
-	return func(yield func(metadata.CommittedOffset) bool) {
+func (g visibleGroup) offsets(topic string) iter.Seq[schema.CommittedOffset] {
+	return func(yield func(schema.CommittedOffset) bool) {
 		if part := g.topics[topic]; part != nil {
 			for _, stored := range part.Subscription.Offsets {
 				if o, ok := g.offset(topic, stored.Partition); ok && !yield(o) {
@@ -113,7 +115,7 @@ func (g visibleGroup) offsets(topic string) iter.Seq[metadata.CommittedOffset] {
 	}
 }
 
-func (g visibleGroup) offset(topic string, partition uint32) (o metadata.CommittedOffset, found bool) {
+func (g visibleGroup) offset(topic string, partition uint32) (o schema.CommittedOffset, found bool) {
 	if part := g.topics[topic]; part != nil {
 		if p, ok := g.view.PartitionAt(part.Stream, part.Topic, partition); ok {
 			o, found = part.Subscription.Offset(partition)
@@ -167,7 +169,7 @@ func tombstone(key []byte) records.Plain {
 func noChange() records.Plain { return tombstone(offsetKey("", "", 0)) }
 
 // offsetRecord has the time at which the group last used the topic, because commits have no time of their own.
-func (g visibleGroup) offsetRecord(topic string, o metadata.CommittedOffset) records.Plain {
+func (g visibleGroup) offsetRecord(topic string, o schema.CommittedOffset) records.Plain {
 	used := int64(g.topics[topic].Subscription.Used / 1000)
 	value := kmsg.OffsetCommitValue{Version: offsetValueVersion, Offset: o.Next, LeaderEpoch: o.Epoch, Metadata: o.Text, CommitTimestamp: used}
 	return records.Plain{Key: offsetKey(g.name, topic, o.Partition), Value: value.AppendTo(nil), Time: used}

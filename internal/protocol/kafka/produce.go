@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 const (
@@ -147,7 +147,7 @@ func finishProduce(r *request) kmsg.Response {
 	if p.query.Acks == 0 {
 		return nil
 	}
-	r.quotas.charge(metadata.Produce, 0)
+	r.quotas.charge(policy.Produce, 0)
 	if p.query.Version < produceBatchesFrom {
 		r.hangUp(errors.New(oldProduce))
 	}

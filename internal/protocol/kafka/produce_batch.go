@@ -17,6 +17,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -138,7 +139,7 @@ func (d *delivery) open(to *destination, b *broker.Batch) bool {
 	}
 	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
-		if x := metadata.ACLWrite.On(metadata.ACLOnTopic, nameOfTarget(r, to.name)); r.conn.View().Denies(r.session.Actor, x) {
+		if x := policy.ACLWrite.On(policy.ACLOnTopic, nameOfTarget(r, to.name)); r.conn.View().Denies(r.session.Actor, x) {
 			d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
 		}
 	}

@@ -6,13 +6,14 @@ import (
 
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
 )
 
 // producedTransaction is the transaction of the batches in a Produce request, or the reason why they are refused.
 type producedTransaction struct {
-	producer metadata.Producer
+	producer txn.Producer
 	proof    partition.TransactionProof
 	groups   map[uint64]bool // for which the proof holds
 	refusal  *kerr.Error
@@ -35,7 +36,7 @@ func joinTransaction(r *request, q *kmsg.ProduceRequest) *producedTransaction {
 		for _, p := range t.Partitions {
 			id, epoch, ok := records.TransactionalProducer(p.Records)
 			if l, code := r.openLog(partitionName{t.Topic, t.TopicID, p.Partition}, metadata.RuleSend); ok && code == 0 {
-				x.producer, groups, x.groups[l.Group()] = metadata.Producer{ID: id, Epoch: epoch}, append(groups, l.Group()), true
+				x.producer, groups, x.groups[l.Group()] = txn.Producer{ID: id, Epoch: epoch}, append(groups, l.Group()), true
 			}
 		}
 	}
@@ -65,7 +66,7 @@ func (x *producedTransaction) check(p *records.Produced, group uint64) (_ *kerr.
 		return x.refusal, x.why
 	case !x.groups[group]:
 		return retryBatch, "the partition has just changed; retry"
-	case x.producer != metadata.Producer{ID: p.Producer, Epoch: p.Epoch}:
+	case x.producer != txn.Producer{ID: p.Producer, Epoch: p.Epoch}:
 		return kerr.InvalidRecord, "the batches of one request must have the same producer id and epoch"
 	}
 	return nil, ""

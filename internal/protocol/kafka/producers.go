@@ -12,6 +12,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
@@ -23,7 +24,7 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	if q.TransactionalID != nil && *q.TransactionalID != "" {
 		return initTransactions(r, q)
 	}
-	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RuleSend) && refuses(r, metadata.ACLIdempotentWrite.OnCluster()) {
+	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RuleSend) && refuses(r, policy.ACLIdempotentWrite.OnCluster()) {
 		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code, ProducerID: -1, ProducerEpoch: -1}
 	}
 	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 { // those nodes would not check sequence numbers; clients retry

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/quota"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // requestQuotas is the account of one request with the quotas of its client.
@@ -40,7 +40,7 @@ func (c *connection) awaitQuotas(r *request, size int) error {
 	if c.login.session == nil || r.bare {
 		return nil
 	}
-	if q.timed = q.meter.InUse(metadata.RequestTime); !q.timed && !(produces && q.meter.InUse(metadata.Produce)) {
+	if q.timed = q.meter.InUse(policy.RequestTime); !q.timed && !(produces && q.meter.InUse(policy.Produce)) {
 		return nil
 	}
 	id, err := c.peekClientID(size)
@@ -49,7 +49,7 @@ func (c *connection) awaitQuotas(r *request, size int) error {
 	}
 	q.client = quota.Client{Actor: c.login.session.Actor, ID: id}
 	// One short pause, however busy the client's other connections are, so that its heartbeats stay in time.
-	paused := q.meter.Pause(r.ctx, q.client, metadata.RequestTime)
+	paused := q.meter.Pause(r.ctx, q.client, policy.RequestTime)
 	c.login.noteThrottled(paused, time.Now())
 	if produces {
 		return c.awaitSendQuota(r)
@@ -73,7 +73,7 @@ func (c *connection) peekClientID(size int) (string, error) {
 // awaitSendQuota waits for as long as it takes, as Kafka does. Closing the connection would lose records with acks=0.
 func (c *connection) awaitSendQuota(r *request) (err error) {
 	q := &r.quotas
-	if q.exceeded = q.meter.Check(q.client, metadata.Produce); q.exceeded == nil {
+	if q.exceeded = q.meter.Check(q.client, policy.Produce); q.exceeded == nil {
 		return nil
 	}
 	began := time.Now()
@@ -86,7 +86,7 @@ func (c *connection) awaitSendQuota(r *request) (err error) {
 }
 
 // charge counts an amount, and has the response tell the client how long to wait.
-func (q *requestQuotas) charge(kind metadata.QuotaKind, amount float64) {
+func (q *requestQuotas) charge(kind policy.QuotaKind, amount float64) {
 	q.delay = max(q.delay, q.meter.Charge(q.client, kind, amount))
 }
 
@@ -100,7 +100,7 @@ func (q *requestQuotas) beginWork() (began time.Time) {
 
 func (q *requestQuotas) endWork(began time.Time) {
 	if q.timed {
-		q.charge(metadata.RequestTime, 100*max(q.workClock().Sub(began), 0).Seconds())
+		q.charge(policy.RequestTime, 100*max(q.workClock().Sub(began), 0).Seconds())
 	}
 }
 
@@ -131,9 +131,9 @@ var refusesMutationsFrom = map[kmsg.Key]int16{kmsg.CreateTopics: 6, kmsg.DeleteT
 // mutate runs a change that creates or deletes partitions, if the client's controller_mutation_rate allows it.
 func mutate(r *request, partitions uint32, change func() apiError) apiError {
 	q := &r.quotas
-	if exceeded := q.meter.Check(q.client, metadata.Mutations); exceeded != nil && partitions > 0 {
+	if exceeded := q.meter.Check(q.client, policy.Mutations); exceeded != nil && partitions > 0 {
 		if r.version >= refusesMutationsFrom[kmsg.Key(r.api.key)] {
-			q.charge(metadata.Mutations, 0)
+			q.charge(policy.Mutations, 0)
 			return newAPIError(kerr.ThrottlingQuotaExceeded, "%v", exceeded)
 		}
 		if !awaitMutationQuota(r) {
@@ -144,7 +144,7 @@ func mutate(r *request, partitions uint32, change func() apiError) apiError {
 	}
 	d := change()
 	if !d.failed() && partitions > 0 {
-		q.charge(metadata.Mutations, float64(partitions))
+		q.charge(policy.Mutations, float64(partitions))
 	}
 	return d
 }
@@ -161,5 +161,5 @@ func awaitMutationQuota(r *request) bool {
 	}
 	ctx, cancel := context.WithDeadline(r.ctx, q.mutationDeadline)
 	defer cancel()
-	return q.meter.Wait(ctx, q.client, metadata.Mutations) == nil
+	return q.meter.Wait(ctx, q.client, policy.Mutations) == nil
 }

@@ -7,7 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // topic finds a topic by id, or by name if the id is zero, and returns a Kafka error code. It checks that the user has
@@ -72,7 +72,7 @@ func (r *request) lookUpID(id [16]byte) (broker.Entry, galgo.Code) {
 func findTopic(r *request, stream, topic galgo.Identifier) (broker.Entry, galgo.Code) {
 	view, as := r.conn.View(), lookupSession(r)
 	e, code := broker.FindTopic(view, as, stream, topic)
-	if code == galgo.CodeOK && needsOf(r).topic == metadata.ACLDescribe && !view.MayDescribeTopic(as.Actor, e.Topic) {
+	if code == galgo.CodeOK && needsOf(r).topic == policy.ACLDescribe && !view.MayDescribeTopic(as.Actor, e.Topic) {
 		return broker.Entry{}, galgo.CodeUnauthorized
 	}
 	return e, code

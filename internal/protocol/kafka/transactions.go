@@ -12,6 +12,8 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -86,9 +88,9 @@ func refusesTransactionalID(r *request, id string) bool {
 }
 
 func initTransactions(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
-	resumed := metadata.NoProducer
+	resumed := txn.NoProducer
 	if q.Version >= 3 && q.ProducerID >= 0 {
-		resumed = metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
+		resumed = txn.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}
 	}
 	p, refusal := transactionOf(r, *q.TransactionalID).Init(resumed, time.Duration(q.TransactionTimeoutMillis)*time.Millisecond)
 	code := coordinator.Code(transactionError(r, *q.TransactionalID, refusal, q.Version >= 4))
@@ -96,7 +98,7 @@ func initTransactions(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 }
 
 // addToTransaction serves the requests with which producers of version 1 begin a transaction.
-func addToTransaction(r *request, id string, p metadata.Producer, partitions []uint64) *kerr.Error {
+func addToTransaction(r *request, id string, p txn.Producer, partitions []uint64) *kerr.Error {
 	proof, refusal := transactionOf(r, id).Add(p, partitions)
 	if refusal == 0 {
 		r.link.transactions.Added(proof.Begun)
@@ -131,7 +133,7 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 		response.Topics = append(response.Topics, kmsg.AddPartitionsToTxnResponseTopic{Topic: t.Topic, Partitions: partitions})
 	}
 	if err == nil {
-		err = addToTransaction(r, q.TransactionalID, metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, groups)
+		err = addToTransaction(r, q.TransactionalID, txn.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, groups)
 	}
 	for _, t := range response.Topics {
 		for i, p := range t.Partitions {
@@ -148,7 +150,7 @@ func addOffsetsToTxn(r *request, q *kmsg.AddOffsetsToTxnRequest) kmsg.Response {
 	if err := checkIDAndGroup(r, q.TransactionalID, q.Group); err != nil {
 		return &kmsg.AddOffsetsToTxnResponse{ErrorCode: err.Code}
 	}
-	err := addToTransaction(r, q.TransactionalID, metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil)
+	err := addToTransaction(r, q.TransactionalID, txn.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil)
 	if err == nil {
 		r.link.awaitOffsets(q.TransactionalID)
 	}
@@ -160,7 +162,7 @@ func checkIDAndGroup(r *request, id, group string) *kerr.Error {
 	switch {
 	case refusesTransactionalID(r, id):
 		return kerr.TransactionalIDAuthorizationFailed
-	case refuses(r, needsOf(r).group.On(metadata.ACLOnGroup, group)):
+	case refuses(r, needsOf(r).group.On(policy.ACLOnGroup, group)):
 		return kerr.GroupAuthorizationFailed
 	}
 	return nil
@@ -195,7 +197,7 @@ func commitInTransaction(r *request, q *kmsg.TxnOffsetCommitRequest, list []comm
 	if err := checkIDAndGroup(r, q.TransactionalID, q.Group); err != nil {
 		return err
 	}
-	proof, refusal := transactionOf(r, q.TransactionalID).Join(metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, q.Version >= commitAddsFrom)
+	proof, refusal := transactionOf(r, q.TransactionalID).Join(txn.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, nil, q.Version >= commitAddsFrom)
 	if refusal == transactions.Busy { // The Java client before 4 does not expect CONCURRENT_TRANSACTIONS here.
 		return kerr.CoordinatorLoadInProgress
 	}
@@ -214,7 +216,7 @@ func endTxn(r *request, q *kmsg.EndTxnRequest) kmsg.Response {
 	if q.Version >= endRaisesFrom {
 		on = nil
 	}
-	p, refusal := transactionOf(r, q.TransactionalID).End(metadata.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, q.Commit, on)
+	p, refusal := transactionOf(r, q.TransactionalID).End(txn.Producer{ID: q.ProducerID, Epoch: q.ProducerEpoch}, q.Commit, on)
 	if refusal == transactions.Reconnect {
 		r.link.Close()
 		return nil

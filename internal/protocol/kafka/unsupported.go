@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 )
 
 // unsupportedAPIs are about features that galgo does not have: their lists are empty, and their changes are refused. They
@@ -42,7 +42,7 @@ func mapped[T, R any](items []T, f func(T) R) []R {
 }
 
 func alterReplicaLogDirs(r *request, q *kmsg.AlterReplicaLogDirsRequest) kmsg.Response {
-	code := cmp.Or(checkCluster(r, metadata.ACLAlter).code, kerr.PolicyViolation.Code)
+	code := cmp.Or(checkCluster(r, policy.ACLAlter).code, kerr.PolicyViolation.Code)
 	response := new(kmsg.AlterReplicaLogDirsResponse)
 	for _, dir := range q.Dirs {
 		for _, t := range dir.Topics {

@@ -7,6 +7,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/layout"
@@ -175,7 +176,7 @@ func (m *Shard) replay(base position, state superblock.State, promised *vsr.Memb
 		return r, err
 	}
 	if level := m.View().Level(); !m.cfg.supports(level) {
-		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", metadata.ErrVersion, level, schema.LevelMax)
+		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", stored.ErrVersion, level, schema.LevelMax)
 	}
 	if m.cfg.Single && m.View().NeedsLinks() {
 		return r, datadir.ErrNeedsLinks

@@ -6,6 +6,8 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
+	"galgo/internal/metadata/txn"
 	"galgo/internal/vsr"
 )
 
@@ -90,7 +92,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
 	case schema.OperationTransaction:
-		_, err := metadata.DecodeTransactionOp(req.Body)
+		_, err := txn.DecodeTransactionOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
 	case schema.OperationBalance:
 		_, err := metadata.DecodeBalanceOp(req.Body)
@@ -99,10 +101,10 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		o, err := metadata.DecodeAuditOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || o.Operation != 0 || view.Level() < schema.Level5
 	case schema.OperationNode:
-		_, err := metadata.DecodeNodeOp(req.Body)
+		_, err := topology.DecodeNodeOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
 	case schema.OperationReassign:
-		_, err := metadata.DecodeReassignOp(req.Body)
+		_, err := topology.DecodeReassignOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
 	case schema.OperationClaimConsumer:
 		_, err := metadata.DecodeConsumerClaim(req.Body)
@@ -127,7 +129,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	}
 	reply, final := responseOf(view.CheckRequest(req.Client, req.Session, req.Request, req.RequestSum), req.Operation)
 	if op == schema.OperationJoinConsumerGroup && !final && m.cfg.Busy != nil {
-		body = metadata.JoinWithBusy(view, req.Client, body, m.cfg.Busy)
+		body = view.JoinWithBusy(req.Client, body, m.cfg.Busy)
 	}
 	req.Operation, req.Body = op, body
 	return req, m.refused.recall(view, &req, reply), final
@@ -195,7 +197,7 @@ func (m *Shard) propose() {
 			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, galgo.CodeTooManyPartitions)))
 			continue
 		}
-		body, code := metadata.WholePermissions(m.machine.View(), call.req.Operation, call.req.Body)
+		body, code := m.machine.View().WholePermissions(call.req.Operation, call.req.Body)
 		if code != galgo.CodeOK {
 			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, code)))
 			continue

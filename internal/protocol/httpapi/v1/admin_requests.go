@@ -10,7 +10,7 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
-	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -44,7 +44,7 @@ func (r *request) readAdminRequest(request any) (err error) {
 		*in = r.pageRequest(pageMax)
 	case *adminapi.ACLsRequest:
 		if user := r.name("user"); user != "" {
-			in.Principal = metadata.PrincipalOf(user)
+			in.Principal = policy.PrincipalOf(user)
 		}
 		in.PageRequest = r.pageRequest(pageMax)
 	case *adminapi.ConnectionsRequest:

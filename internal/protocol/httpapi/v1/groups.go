@@ -16,6 +16,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/httpapi"
 )
@@ -53,7 +54,7 @@ func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), Backlog: q.ReportLag(&l),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
-		Can: rights{"seek": q.MayOnGroup(metadata.ACLRead, e), "delete": q.MayOnGroup(metadata.ACLDelete, e)},
+		Can: rights{"seek": q.MayOnGroup(policy.ACLRead, e), "delete": q.MayOnGroup(policy.ACLDelete, e)},
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // State is the state of a group, as Kafka names it.
@@ -95,7 +96,7 @@ type Client struct {
 }
 
 // Actor is the client's user.
-func (c *Client) Actor() metadata.Actor { return metadata.Actor{User: c.User, Born: c.Born} }
+func (c *Client) Actor() schema.Actor { return schema.Actor{User: c.User, Born: c.Born} }
 
 // Member is a member of either protocol.
 type Member struct {

@@ -1,4 +1,4 @@
-package metadata
+package policy
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
-	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
 )
 
 const (
@@ -78,8 +78,8 @@ func (q Quota) Check() error {
 	switch {
 	case q.Scope > OneClientID || q.Kind > Mutations:
 		return fmt.Errorf("a quota has the unknown scope %d or kind %d", q.Scope, q.Kind)
-	case (q.Scope == OneClientID) != (q.ClientID != "") || len(q.ClientID) > NameMax || !utf8.ValidString(q.ClientID):
-		return fmt.Errorf("the client id is %.100q, want 1 to %d bytes of UTF-8", q.ClientID, NameMax)
+	case (q.Scope == OneClientID) != (q.ClientID != "") || len(q.ClientID) > galgo.NameMax || !utf8.ValidString(q.ClientID):
+		return fmt.Errorf("the client id is %.100q, want 1 to %d bytes of UTF-8", q.ClientID, galgo.NameMax)
 	case math.IsNaN(q.Value) || math.IsInf(q.Value, 0) || q.Value < 0:
 		return fmt.Errorf("%v is %v, want a finite number above 0", q.Kind, q.Value)
 	case q.Kind <= Consume && (q.Value > math.MaxInt64 || q.Value != math.Trunc(q.Value)):
@@ -105,7 +105,7 @@ func (c *PrincipalChange) SetQuota(q Quota) {
 	}
 }
 
-func (c PrincipalChange) changesQuotas() bool { return c.SetRate != [2]bool{} || len(c.Quotas) > 0 }
+func (c PrincipalChange) ChangesQuotas() bool { return c.SetRate != [2]bool{} || len(c.Quotas) > 0 }
 
 // changedQuotas returns a sorted list. The last change of a quota counts.
 func changedQuotas(stored, changes []Quota) []Quota {
@@ -144,7 +144,7 @@ func (p *Principal) valueOf(q Quota) float64 {
 }
 
 // HasQuotas reports whether anybody has a quota of the kind.
-func (pt *principalTable) HasQuotas(kind QuotaKind) bool { return pt.quotas[kind] > 0 }
+func (pt *View) HasQuotas(kind QuotaKind) bool { return pt.quotas[kind] > 0 }
 
 // AppliedQuota is the quota that binds a client. Its Value is 0 if there is none.
 type AppliedQuota struct {
@@ -153,21 +153,14 @@ type AppliedQuota struct {
 	Principal string // that has the quota: User, Wildcard or AnyUser
 }
 
-// Quota returns the most specific quota of a client, in Kafka's order. No quota of client ids binds a client without one.
-func (v *View) Quota(user uint32, clientID string, kind QuotaKind) AppliedQuota {
-	if !v.HasQuotas(kind) {
-		return AppliedQuota{}
-	}
-	name := Wildcard
-	if u, ok := cow.Get(v.s.users.records, user); ok {
-		name = u.Name
-	}
+// QuotaOf returns the most specific quota of a user's client, in Kafka's order. No quota of client ids binds a client without one.
+func (pt *View) QuotaOf(name, clientID string, kind QuotaKind) AppliedQuota {
 	candidates := []Quota{{OneClientID, clientID, kind, 0}, {EachClientID, "", kind, 0}, {AllClients, "", kind, 0}}
 	if clientID == "" {
 		candidates = candidates[2:]
 	}
 	for _, principal := range [...]string{name, Wildcard, AnyUser} {
-		p := v.Principal(principal)
+		p := pt.Principal(principal)
 		for _, q := range candidates {
 			if q.Value = p.valueOf(q); q.Value > 0 {
 				return AppliedQuota{q, name, principal}
@@ -177,7 +170,7 @@ func (v *View) Quota(user uint32, clientID string, kind QuotaKind) AppliedQuota 
 	return AppliedQuota{}
 }
 
-func (pt *principalTable) mostQuotas() (most int) {
+func (pt *View) MostQuotas() (most int) {
 	for p := range pt.Principals() {
 		most = max(most, len(p.Quotas))
 	}
@@ -199,28 +192,28 @@ func appendQuotas(b []byte, quotas []Quota) []byte {
 	if len(quotas) == 0 {
 		return b
 	}
-	return appendList(le.AppendUint32(b, quotasMark), quotas, func(b []byte, q Quota) []byte {
-		return le.AppendUint64(append(appendName(append(b, uint8(q.Scope)), q.ClientID), uint8(q.Kind)), math.Float64bits(q.Value))
+	return stored.AppendList(le.AppendUint32(b, quotasMark), quotas, func(b []byte, q Quota) []byte {
+		return le.AppendUint64(append(stored.AppendName(append(b, uint8(q.Scope)), q.ClientID), uint8(q.Kind)), math.Float64bits(q.Value))
 	})
 }
 
-func readQuotas(r *reader, most uint64) []Quota {
+func readQuotas(r *stored.Reader, most uint64) []Quota {
 	ahead := *r
-	if ahead.u32() != quotasMark {
+	if ahead.Uint32() != quotasMark {
 		return nil
 	}
 	*r = ahead
-	quotas := readList(r, most, quotaSizeMin, func() Quota {
-		q := Quota{QuotaScope(r.u8()), r.name(0, NameMax), QuotaKind(r.u8()), math.Float64frombits(r.u64())}
+	quotas := stored.ReadList(r, most, quotaSizeMin, func() Quota {
+		q := Quota{QuotaScope(r.Uint8()), r.Name(0, galgo.NameMax), QuotaKind(r.Uint8()), math.Float64frombits(r.Uint64())}
 		if err := q.Check(); err != nil {
-			r.fail(ErrCorrupt, "%v", err)
+			r.Fail(stored.ErrCorrupt, "%v", err)
 		} else if q.isRate() {
-			r.fail(ErrCorrupt, "the quota %v belongs to the rates", q)
+			r.Fail(stored.ErrCorrupt, "the quota %v belongs to the rates", q)
 		}
 		return q
 	})
 	if len(quotas) == 0 {
-		r.fail(ErrCorrupt, "the list of quotas is empty")
+		r.Fail(stored.ErrCorrupt, "the list of quotas is empty")
 	}
 	return quotas
 }

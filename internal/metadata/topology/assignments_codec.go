@@ -1,14 +1,18 @@
-package metadata
+package topology
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
+
+var le = binary.LittleEndian
 
 // ReassignGroupsMax limits the groups of a ReassignOp.
 const ReassignGroupsMax = 1000
@@ -32,7 +36,7 @@ const (
 	ReassignUnlessPinned
 )
 
-func (s ReassignStep) hasNodes() bool {
+func (s ReassignStep) HasNodes() bool {
 	return s == ReassignRequest || s == ReassignPin || s == ReassignUnlessPinned
 }
 
@@ -67,11 +71,11 @@ func (a Assignment) Entry(nodes ...membership.NodeID) ReassignEntry {
 
 // Encode returns the body.
 func (o ReassignOp) Encode() []byte {
-	return appendList([]byte{internalVersion, uint8(o.Step)}, o.Groups, func(b []byte, e ReassignEntry) []byte {
-		b = le.AppendUint32(appendUint64s(b, e.Group, e.Incarnation), uint32(e.Epoch))
+	return stored.AppendList([]byte{stored.BodyVersion, uint8(o.Step)}, o.Groups, func(b []byte, e ReassignEntry) []byte {
+		b = le.AppendUint32(stored.AppendUint64s(b, e.Group, e.Incarnation), uint32(e.Epoch))
 		switch o.Step {
 		case ReassignRequest, ReassignPin, ReassignUnlessPinned:
-			return appendNodeIDs(b, e.Nodes)
+			return AppendNodeIDs(b, e.Nodes)
 		case ReassignRecord:
 			return appendMembers(b, membership.ListOf(e.Members...))
 		}
@@ -81,27 +85,27 @@ func (o ReassignOp) Encode() []byte {
 
 // DecodeReassignOp reads the body of schema.OperationReassign.
 func DecodeReassignOp(body []byte) (ReassignOp, error) {
-	r := reader{part: "reassign body", b: body}
-	r.version(internalVersion)
-	o := ReassignOp{Step: ReassignStep(r.u8())}
+	r := stored.NewReader("reassign body", body)
+	r.Version(stored.BodyVersion)
+	o := ReassignOp{Step: ReassignStep(r.Uint8())}
 	if o.Step < ReassignRequest || o.Step > ReassignUnlessPinned {
-		r.fail(ErrVersion, "step %d is unknown", o.Step)
+		r.Fail(stored.ErrVersion, "step %d is unknown", o.Step)
 	}
-	o.Groups = readList(&r, ReassignGroupsMax, 8+8+4, func() ReassignEntry {
-		e := ReassignEntry{Group: r.u64(), Incarnation: r.u64(), Epoch: vsr.Epoch(r.u32())}
+	o.Groups = stored.ReadList(r, ReassignGroupsMax, 8+8+4, func() ReassignEntry {
+		e := ReassignEntry{Group: r.Uint64(), Incarnation: r.Uint64(), Epoch: vsr.Epoch(r.Uint32())}
 		switch o.Step {
 		case ReassignRequest, ReassignPin, ReassignUnlessPinned:
-			e.Nodes = r.nodeIDs()
-			r.checkOdd(len(e.Nodes))
+			e.Nodes = ReadNodeIDs(r)
+			checkOdd(r, len(e.Nodes))
 		case ReassignRecord:
-			e.Members = r.memberList().Slice()
+			e.Members = readMemberList(r).Slice()
 		}
 		return e
 	})
-	return o, r.end()
+	return o, r.End()
 }
 
-func appendNodeIDs(b []byte, nodes []membership.NodeID) []byte {
+func AppendNodeIDs(b []byte, nodes []membership.NodeID) []byte {
 	b = append(b, uint8(len(nodes)))
 	for _, id := range nodes {
 		b = append(b, uint8(id))
@@ -109,46 +113,53 @@ func appendNodeIDs(b []byte, nodes []membership.NodeID) []byte {
 	return b
 }
 
-// nodeIDs reads the nodes of a list of members that an epoch may have.
-func (r *reader) nodeIDs() []membership.NodeID {
-	nodes := make([]membership.NodeID, r.u8())
+// ReadNodeIDs reads the nodes of a list of members that an epoch may have.
+func ReadNodeIDs(r *stored.Reader) []membership.NodeID {
+	nodes := make([]membership.NodeID, r.Uint8())
 	members := make([]vsr.Member, len(nodes))
 	for i := range nodes {
-		nodes[i] = r.nodeID()
+		nodes[i] = readNodeID(r)
 		members[i].Node = uint8(nodes[i])
 	}
 	if err := vsr.CheckMembers(members); err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+		r.Fail(stored.ErrCorrupt, "%v", err)
 	}
 	return nodes
 }
 
-func (r *reader) checkOdd(members int) {
+// ReadPlacedNodes reads the nodes of a new partition.
+func ReadPlacedNodes(r *stored.Reader) []membership.NodeID {
+	nodes := ReadNodeIDs(r)
+	checkPlaced(r, len(nodes))
+	return nodes
+}
+
+func checkOdd(r *stored.Reader, members int) {
 	if members != 1 && members != 3 && members != 5 {
-		r.fail(ErrCorrupt, "%d members, want 1, 3 or 5", members)
+		r.Fail(stored.ErrCorrupt, "%d members, want 1, 3 or 5", members)
 	}
 }
 
 // checkPlaced also allows the two members of schema.ReplicaRules.TwoFounders.
-func (r *reader) checkPlaced(members int) {
+func checkPlaced(r *stored.Reader, members int) {
 	if members != 2 {
-		r.checkOdd(members)
+		checkOdd(r, members)
 	}
 }
 
 func appendMembers(b []byte, l membership.List) []byte { return l.Append(append(b, uint8(l.Len()))) }
 
-// memberList allows as many members as there can be founders, because a cancellation keeps those for another epoch.
-func (r *reader) memberList() membership.List {
-	n := r.u8()
+// readMemberList allows as many members as there can be founders, because a cancellation keeps those for another epoch.
+func readMemberList(r *stored.Reader) membership.List {
+	n := r.Uint8()
 	if n < 1 || n > vsr.ReplicasMax {
-		r.fail(ErrCorrupt, "%d members, want 1..%d", n, vsr.ReplicasMax)
+		r.Fail(stored.ErrCorrupt, "%d members, want 1..%d", n, vsr.ReplicasMax)
 	}
 	var members []vsr.Member
-	for ; n > 0 && r.err == nil; n-- {
-		m := vsr.Member{Node: uint8(r.nodeID()), ID: r.u64()}
+	for ; n > 0 && r.Err() == nil; n-- {
+		m := vsr.Member{Node: uint8(readNodeID(r)), ID: r.Uint64()}
 		if slices.ContainsFunc(members, func(o vsr.Member) bool { return o.Node == m.Node }) {
-			r.fail(ErrCorrupt, "node %d has two members", m.Node)
+			r.Fail(stored.ErrCorrupt, "node %d has two members", m.Node)
 		}
 		members = append(members, m)
 	}
@@ -158,15 +169,15 @@ func (r *reader) memberList() membership.List {
 func (r recordedEpoch) size() int { return 8 + 1 + len(r) }
 func (r reassignment) size() int  { return 8 + 1 + 1 + r.wanted.Len()*membership.MemberSize }
 
-// membershipSize is the number of bytes that the section of appendMembership adds to a snapshot without sections.
-func membershipSize(s *state) int {
-	if !s.assignments.used() {
+// Size is the number of bytes that the section of AppendSection adds to a snapshot without sections.
+func (t *Table) Size() int {
+	if !t.HasFounders() {
 		return 0
 	}
-	return 2 + 4*4 + 1 + 8 + s.nodes.byID.Bytes + s.nodes.removed.Bytes + s.assignments.recorded.Bytes + s.assignments.open.Bytes + s.assignments.pinsSize()
+	return 2 + 4*4 + 1 + 8 + t.byID.Bytes + t.removed.Bytes + t.recorded.Bytes + t.open.Bytes + t.pinsSize()
 }
 
-// appendMembership appends
+// AppendSection appends
 //
 //	size  field
 //	   n  nodes           see appendNodes
@@ -180,43 +191,43 @@ func membershipSize(s *state) int {
 //	   8    group
 //	   1    cancelled     0 or 1
 //	1+9n    wanted        count, 1, 3 or 5; a node id and a member id each
-func appendMembership(s *state, b []byte) []byte {
-	at := &s.assignments
-	b = le.AppendUint64(append(s.nodes.appendNodes(b), uint8(at.founders.Len())), at.lastMemberID)
-	b = le.AppendUint32(b, uint32(cow.Len(at.recorded)))
-	cow.Each(at.recorded, func(group uint64, r recordedEpoch) bool {
+func (t *Table) AppendSection(b []byte) []byte {
+	b = le.AppendUint64(append(t.appendNodes(b), uint8(t.founders.Len())), t.lastMemberID)
+	b = le.AppendUint32(b, uint32(cow.Len(t.recorded)))
+	cow.Each(t.recorded, func(group uint64, r recordedEpoch) bool {
 		b = appendMembers(le.AppendUint32(le.AppendUint64(b, group), uint32(r.epoch())), r.members())
 		return true
 	})
-	b = le.AppendUint32(b, uint32(cow.Len(at.open)))
-	cow.Each(at.open, func(group uint64, r reassignment) bool {
-		b = appendMembers(appendBool(le.AppendUint64(b, group), r.cancelled), r.wanted)
+	b = le.AppendUint32(b, uint32(cow.Len(t.open)))
+	cow.Each(t.open, func(group uint64, r reassignment) bool {
+		b = appendMembers(stored.AppendBool(le.AppendUint64(b, group), r.cancelled), r.wanted)
 		return true
 	})
 	return b
 }
 
-func decodeMembership(s *state, r *reader) {
-	s.nodes.decodeNodes(r, s.applied)
-	at, founders := &s.assignments, int(r.u8())
-	if founders < 1 || founders > vsr.ReplicasMax || s.level < schema.Level4 {
-		r.fail(ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, s.level, vsr.ReplicasMax, schema.Level4)
+// DecodeSection fills an empty table. level and applied are those of the snapshot.
+func (t *Table) DecodeSection(c Catalog, level schema.Level, applied uint64, r *stored.Reader) {
+	t.decodeNodes(r, applied)
+	founders := int(r.Uint8())
+	if founders < 1 || founders > vsr.ReplicasMax || level < schema.Level4 {
+		r.Fail(stored.ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, level, vsr.ReplicasMax, schema.Level4)
 	}
-	if r.err != nil {
+	if r.Err() != nil {
 		return
 	}
-	at.found(founders, &s.catalog)
-	at.lastMemberID = r.u64()
+	t.setFounders(c, founders)
+	t.lastMemberID = r.Uint64()
 
-	d := membershipDecoder{s, r, map[uint64]replicaKey{}}
-	for n := range s.nodes.Nodes() {
+	d := membershipDecoder{t, c, r, map[uint64]replicaKey{}}
+	for n := range t.Nodes() {
 		d.checkMembers(metadataGroup, membership.ListOf(vsr.Member{Node: uint8(n.ID), ID: n.FirstMemberID}))
 	}
 	d.eachGroup(d.recorded)
 	d.eachGroup(d.reassignment)
-	for m := range at.founders.All() {
-		if at.ReplicasOn(membership.NodeID(m.Node)).Recorded > 0 && !cow.Has(s.nodes.byID, uint32(m.Node)) {
-			r.fail(ErrCorrupt, "the founder %d is a member, but no node", m.Node)
+	for m := range t.founders.All() {
+		if t.ReplicasOn(membership.NodeID(m.Node)).Recorded > 0 && !cow.Has(t.byID, uint32(m.Node)) {
+			r.Fail(stored.ErrCorrupt, "the founder %d is a member, but no node", m.Node)
 		}
 	}
 }
@@ -227,21 +238,22 @@ type replicaKey struct {
 }
 
 type membershipDecoder struct {
-	s      *state
-	r      *reader
-	owners map[uint64]replicaKey // by member id
+	t       *Table
+	catalog Catalog
+	r       *stored.Reader
+	owners  map[uint64]replicaKey // by member id
 }
 
 // eachGroup reads a list whose entries begin with a group.
 func (d membershipDecoder) eachGroup(rest func(Assignment)) {
 	var before uint64
-	for i := range d.r.count(math.MaxUint32, 8+1+1+membership.MemberSize) {
-		group := d.r.u64()
-		a, ok := reassigner{d.s}.find(group)
+	for i := range d.r.Count(math.MaxUint32, 8+1+1+membership.MemberSize) {
+		group := d.r.Uint64()
+		a, ok := d.t.Find(d.catalog, group)
 		if !ok || i > 0 && group <= before {
-			d.r.fail(ErrCorrupt, "group %d has members, but is missing or out of order", group)
+			d.r.Fail(stored.ErrCorrupt, "group %d has members, but is missing or out of order", group)
 		}
-		if d.r.err != nil {
+		if d.r.Err() != nil {
 			return
 		}
 		rest(a)
@@ -250,41 +262,40 @@ func (d membershipDecoder) eachGroup(rest func(Assignment)) {
 }
 
 func (d membershipDecoder) recorded(a Assignment) {
-	epoch, members := vsr.Epoch(d.r.u32()), d.r.memberList()
-	if epoch == 0 || members != d.s.assignments.founders {
-		d.r.checkPlaced(members.Len())
+	epoch, members := vsr.Epoch(d.r.Uint32()), readMemberList(d.r)
+	if epoch == 0 || members != d.t.founders {
+		checkPlaced(d.r, members.Len())
 	}
 	if epoch == 0 && (a.Group == metadataGroup || slices.ContainsFunc(members.Slice(), func(m vsr.Member) bool { return m.ID == 0 })) {
-		d.r.fail(ErrCorrupt, "group %d is older than the level, but has stored members in epoch 0", a.Group)
+		d.r.Fail(stored.ErrCorrupt, "group %d is older than the level, but has stored members in epoch 0", a.Group)
 	}
-	if d.checkMembers(a.Group, members); d.r.err != nil {
+	if d.checkMembers(a.Group, members); d.r.Err() != nil {
 		return
 	}
-	d.s.assignments.dropGroup(a.Group)
-	d.s.assignments.addGroup(a.Group, epoch, members)
+	d.t.dropGroup(a.Group)
+	d.t.addGroup(a.Group, epoch, members)
 }
 
 func (d membershipDecoder) reassignment(a Assignment) {
-	cancelled, wanted := d.r.bool(), d.r.memberList()
-	d.r.checkOdd(wanted.Len())
+	cancelled, wanted := d.r.Bool(), readMemberList(d.r)
+	checkOdd(d.r, wanted.Len())
 	if wanted == a.Recorded || a.Epoch == math.MaxUint32 {
-		d.r.fail(ErrCorrupt, "group %d cannot go from epoch %d to the members %v", a.Group, a.Epoch, wanted)
+		d.r.Fail(stored.ErrCorrupt, "group %d cannot go from epoch %d to the members %v", a.Group, a.Epoch, wanted)
 	}
 	d.checkMembers(a.Group, wanted)
-	d.s.assignments.setReassignment(a.Group, reassignment{wanted, cancelled})
+	d.t.setReassignment(a.Group, reassignment{wanted, cancelled})
 }
 
 // checkMembers checks that each member is on a node, and has an id that was given to it alone.
 func (d membershipDecoder) checkMembers(group uint64, members membership.List) {
-	at := &d.s.assignments
 	for m := range members.All() {
 		key := replicaKey{group, m.Node}
 		owner, taken := d.owners[m.ID]
 		switch {
-		case !cow.Has(d.s.nodes.byID, uint32(m.Node)):
-			d.r.fail(ErrCorrupt, "group %d has a member on the unknown node %d", group, m.Node)
-		case m.ID > at.lastMemberID || m.ID == 0 && int(m.Node) >= at.founders.Len() || m.ID > 0 && taken && owner != key:
-			d.r.fail(ErrCorrupt, "the member id %d was not given to node %d in group %d", m.ID, m.Node, group)
+		case !cow.Has(d.t.byID, uint32(m.Node)):
+			d.r.Fail(stored.ErrCorrupt, "group %d has a member on the unknown node %d", group, m.Node)
+		case m.ID > d.t.lastMemberID || m.ID == 0 && int(m.Node) >= d.t.founders.Len() || m.ID > 0 && taken && owner != key:
+			d.r.Fail(stored.ErrCorrupt, "the member id %d was not given to node %d in group %d", m.ID, m.Node, group)
 		}
 		d.owners[m.ID] = key
 	}

@@ -1,11 +1,17 @@
-package metadata
+package txn
 
 import (
+	"encoding/binary"
 	"math"
 	"slices"
 
+	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
+
+var le = binary.LittleEndian
 
 // TransactionOpKind is the type of a TransactionOp. Its numbers are stored.
 type TransactionOpKind uint8
@@ -53,8 +59,8 @@ type TransactionOp struct {
 	// transaction that an end or an abort is meant for, or 0 if the broker has seen none.
 	After, Begun uint64
 	Producer     Producer
-	Spare        int64 // a random producer id, in case the epochs are used up
-	By           Actor // of an init
+	Spare        int64        // a random producer id, in case the epochs are used up
+	By           schema.Actor // of an init
 	Timeout      uint32
 	Commit       bool
 	Raise        bool // The end raises the epoch, as in version 2 of Kafka's transactions.
@@ -73,37 +79,32 @@ func appendProducer(b []byte, p Producer) []byte {
 	return le.AppendUint16(le.AppendUint64(b, uint64(p.ID)), uint16(p.Epoch))
 }
 
-func readProducer(r *reader) Producer { return Producer{int64(r.u64()), int16(r.u16())} }
-
-func appendOwner(b []byte, a Actor) []byte {
-	return le.AppendUint64(le.AppendUint32(b, a.User), a.Born)
-}
-func readOwner(r *reader) Actor { return Actor{User: r.u32(), Born: r.u64()} }
+func readProducer(r *stored.Reader) Producer { return Producer{int64(r.Uint64()), int16(r.Uint16())} }
 
 func (o *TransactionOp) Encode() []byte {
-	b := appendUint64s(appendName([]byte{internalVersion, uint8(o.Kind)}, o.Name), o.After, o.Begun)
-	b = le.AppendUint32(appendOwner(le.AppendUint64(appendProducer(b, o.Producer), uint64(o.Spare)), o.By), o.Timeout)
-	b = appendList(appendList(appendBool(appendBool(b, o.Commit), o.Raise), o.Partitions, le.AppendUint64), o.Finished, le.AppendUint64)
-	return appendList(b, o.Idle, func(b []byte, id IdleID) []byte { return le.AppendUint64(appendName(b, id.Name), id.Version) })
+	b := stored.AppendUint64s(stored.AppendName([]byte{stored.BodyVersion, uint8(o.Kind)}, o.Name), o.After, o.Begun)
+	b = le.AppendUint32(stored.AppendActor(le.AppendUint64(appendProducer(b, o.Producer), uint64(o.Spare)), o.By), o.Timeout)
+	b = stored.AppendList(stored.AppendList(stored.AppendBool(stored.AppendBool(b, o.Commit), o.Raise), o.Partitions, le.AppendUint64), o.Finished, le.AppendUint64)
+	return stored.AppendList(b, o.Idle, func(b []byte, id IdleID) []byte { return le.AppendUint64(stored.AppendName(b, id.Name), id.Version) })
 }
 
 // DecodeTransactionOp reads the body of schema.OperationTransaction.
 func DecodeTransactionOp(body []byte) (TransactionOp, error) {
-	r := &reader{part: "transaction body", b: body}
-	r.version(internalVersion)
+	r := stored.NewReader("transaction body", body)
+	r.Version(stored.BodyVersion)
 	o := TransactionOp{
-		Kind: TransactionOpKind(r.u8()), Name: r.name(0, NameMax), After: r.u64(), Begun: r.u64(), Producer: readProducer(r), Spare: int64(r.u64()),
-		By: readOwner(r), Timeout: r.u32(), Commit: r.bool(), Raise: r.bool(),
-		Partitions: readList(r, TransactionPartitionsMax, 8, r.u64), Finished: readList(r, TransactionListMax, 8, r.u64),
-		Idle: readList(r, TransactionListMax, 1+1+8, func() IdleID { return IdleID{r.name(1, NameMax), r.u64()} }),
+		Kind: TransactionOpKind(r.Uint8()), Name: r.Name(0, galgo.NameMax), After: r.Uint64(), Begun: r.Uint64(), Producer: readProducer(r), Spare: int64(r.Uint64()),
+		By: stored.ReadActor(r), Timeout: r.Uint32(), Commit: r.Bool(), Raise: r.Bool(),
+		Partitions: stored.ReadList(r, TransactionPartitionsMax, 8, r.Uint64), Finished: stored.ReadList(r, TransactionListMax, 8, r.Uint64),
+		Idle: stored.ReadList(r, TransactionListMax, 1+1+8, func() IdleID { return IdleID{r.Name(1, galgo.NameMax), r.Uint64()} }),
 	}
 	switch {
 	case o.Kind < TransactionInit || o.Kind > TransactionForget:
-		r.fail(ErrVersion, "kind %d", o.Kind)
+		r.Fail(stored.ErrVersion, "kind %d", o.Kind)
 	case (o.Name == "") != (o.Kind >= TransactionFinish), o.Spare < 0, o.Producer.Epoch > epochMax, o.Timeout > TransactionTimeoutMax:
-		r.fail(ErrCorrupt, "the name, a producer or the timeout is out of range")
+		r.Fail(stored.ErrCorrupt, "the name, a producer or the timeout is out of range")
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
 // TransactionOutcome says whether a TransactionOp has had its effect. Its numbers are sent between nodes.
@@ -116,7 +117,7 @@ const (
 	TransactionFenced
 	TransactionWrongState // The transaction is not open, lacks a partition, or has ended the other way.
 	TransactionTooLarge   // see TransactionPartitionsMax
-	TransactionsFull      // see LimitTransactionBytes
+	TransactionsFull      // see metadata.LimitTransactionBytes
 )
 
 // TransactionResult is the payload of the response to a TransactionOp: the outcome u8, the producer, and begun u64. With
@@ -127,37 +128,37 @@ type TransactionResult struct {
 	Begun    uint64
 }
 
-func (t TransactionResult) append(b []byte) []byte {
+func (t TransactionResult) Append(b []byte) []byte {
 	return le.AppendUint64(appendProducer(append(b, uint8(t.Outcome)), t.Producer), t.Begun)
 }
 
 // DecodeTransactionResult reads the payload of a response.
 func DecodeTransactionResult(payload []byte) (TransactionResult, error) {
-	r := &reader{part: "result of a transaction op", b: payload}
-	return TransactionResult{TransactionOutcome(r.u8()), readProducer(r), r.u64()}, r.end()
+	r := stored.NewReader("result of a transaction op", payload)
+	return TransactionResult{TransactionOutcome(r.Uint8()), readProducer(r), r.Uint64()}, r.End()
 }
 
 const (
 	transactionalIDSizeMin = 2 + 12 + 10 + 4 + 1 + 3*8 + 10 + 1
 	transactionSizeMin     = 3*8 + 2 + 12 + 10 + 1 + 4
-	pendingOffsetSizeMin   = 4*8 + 2 + committedOffsetSizeMin
+	pendingOffsetSizeMin   = 4*8 + 2 + stored.CommittedOffsetSizeMin
 )
 
 func (id *TransactionalID) size() int { return transactionalIDSizeMin - 1 + len(id.Name) }
 func (t *Transaction) size() int      { return transactionSizeMin - 1 + len(t.Name) + 8*len(t.Partitions) }
-func (p *pendingOffset) size() int {
-	return pendingOffsetSizeMin - 1 + len(p.group) + len(p.offset.Text)
+func (p *PendingOffset) size() int {
+	return pendingOffsetSizeMin - 1 + len(p.Group) + len(p.Offset.Text)
 }
 
-// transactionsSize is the number of bytes that the section of appendTransactions adds to a snapshot.
-func transactionsSize(s *state) int {
-	if n := s.transactions.totalBytes(); n > 0 {
+// Size is the number of bytes that the section of AppendSection adds to a snapshot.
+func (tt *Table) Size() int {
+	if n := tt.totalBytes(); n > 0 {
 		return 1 + 1 + 3*4 + n
 	}
 	return 0
 }
 
-// appendTransactions appends
+// AppendSection appends
 //
 //	size  field
 //	   4  ids            count; each, ascending by name:
@@ -178,48 +179,48 @@ func transactionsSize(s *state) int {
 //	   4  offsets        count; each, ascending by transaction, partition, length of the group's name, and name:
 //	  32    begun, op, partition, purges
 //	 1+n    group
-//	18+n    offset       as appendCommittedOffset says
-func appendTransactions(s *state, b []byte) []byte {
-	tt := &s.transactions
-	b = appendList(b, slices.Collect(tt.TransactionalIDs()), func(b []byte, id *TransactionalID) []byte {
-		b = le.AppendUint32(appendProducer(appendOwner(appendName(b, id.Name), id.Owner), id.Producer), id.Timeout)
-		return append(appendProducer(appendUint64s(append(b, uint8(id.State)), id.Begun, id.Version, id.Used), id.previous), uint8(id.cause))
+//	18+n    offset       as AppendCommittedOffset says
+func (tt *Table) AppendSection(b []byte) []byte {
+	b = stored.AppendList(b, slices.Collect(tt.TransactionalIDs()), func(b []byte, id *TransactionalID) []byte {
+		b = le.AppendUint32(appendProducer(stored.AppendActor(stored.AppendName(b, id.Name), id.Owner), id.Producer), id.Timeout)
+		return append(appendProducer(stored.AppendUint64s(append(b, uint8(id.State)), id.Begun, id.Version, id.Used), id.previous), uint8(id.cause))
 	})
-	b = appendList(b, slices.Collect(tt.AllUnfinished()), func(b []byte, t *Transaction) []byte {
-		b = appendProducer(appendOwner(appendName(appendUint64s(b, t.Begun, t.BegunAt, t.Decided), t.Name), t.Owner), t.Producer)
-		return appendList(appendBool(b, t.Committed), t.Partitions, le.AppendUint64)
+	b = stored.AppendList(b, slices.Collect(tt.AllUnfinished()), func(b []byte, t *Transaction) []byte {
+		b = appendProducer(stored.AppendActor(stored.AppendName(stored.AppendUint64s(b, t.Begun, t.BegunAt, t.Decided), t.Name), t.Owner), t.Producer)
+		return stored.AppendList(stored.AppendBool(b, t.Committed), t.Partitions, le.AppendUint64)
 	})
-	return appendList(b, slices.Collect(cow.Values(tt.pending, "", orderedKey(math.MaxUint64))), func(b []byte, p *pendingOffset) []byte {
-		return appendCommittedOffset(appendName(appendUint64s(b, p.begun, p.op, p.partition, p.purges), p.group), p.offset)
+	return stored.AppendList(b, slices.Collect(cow.Values(tt.pending, "", orderedKey(math.MaxUint64))), func(b []byte, p *PendingOffset) []byte {
+		return stored.AppendCommittedOffset(stored.AppendName(stored.AppendUint64s(b, p.begun, p.op, p.Partition, p.Purges), p.Group), p.Offset)
 	})
 }
 
-func decodeTransactions(s *state, r *reader) {
-	open := decodeTransactionalIDs(&s.transactions, r)
-	if open != decodeUnfinished(s, r) {
-		r.fail(ErrCorrupt, "a transactional id lacks its open transaction")
+// DecodeSection fills an empty table.
+func (tt *Table) DecodeSection(env Env, r *stored.Reader) {
+	open := tt.decodeTransactionalIDs(r)
+	if open != tt.decodeUnfinished(env, r) {
+		r.Fail(stored.ErrCorrupt, "a transactional id lacks its open transaction")
 	}
 	before := ""
-	for range r.count(transactionBytes, pendingOffsetSizeMin) {
-		p := &pendingOffset{begun: r.u64(), op: r.u64(), partition: r.u64(), purges: r.u64(), group: r.name(1, NameMax), offset: r.committedOffset()}
-		if t, ok := cow.Get(s.transactions.unfinished, p.begun); r.err != nil || !ok || t.Decided > 0 || p.key() <= before {
-			r.fail(ErrCorrupt, "a pending offset is out of order, or has no open transaction")
+	for range r.Count(transactionBytes, pendingOffsetSizeMin) {
+		p := &PendingOffset{begun: r.Uint64(), op: r.Uint64(), Partition: r.Uint64(), Purges: r.Uint64(), Group: r.Name(1, galgo.NameMax), Offset: stored.ReadCommittedOffset(r)}
+		if t, ok := cow.Get(tt.unfinished, p.begun); r.Err() != nil || !ok || t.Decided > 0 || p.key() <= before {
+			r.Fail(stored.ErrCorrupt, "a pending offset is out of order, or has no open transaction")
 			return
 		}
-		s.transactions.putPending(p)
+		tt.putPending(p)
 		before = p.key()
 	}
 }
 
 // decodeTransactionalIDs returns the number of those with an open transaction.
-func decodeTransactionalIDs(tt *transactionTable, r *reader) (open int) {
+func (tt *Table) decodeTransactionalIDs(r *stored.Reader) (open int) {
 	before := ""
-	for range r.count(transactionBytes, transactionalIDSizeMin) {
+	for range r.Count(transactionBytes, transactionalIDSizeMin) {
 		id := &TransactionalID{
-			r.name(1, NameMax), readOwner(r), readProducer(r), r.u32(), TransactionState(r.u8()), r.u64(), r.u64(), r.u64(), readProducer(r), epochCause(r.u8()),
+			r.Name(1, galgo.NameMax), stored.ReadActor(r), readProducer(r), r.Uint32(), TransactionState(r.Uint8()), r.Uint64(), r.Uint64(), r.Uint64(), readProducer(r), epochCause(r.Uint8()),
 		}
 		if id.Name <= before || id.State > TransactionAborted || id.cause > raisedByAbort || id.Version == 0 {
-			r.fail(ErrCorrupt, "the transactional id %q is out of order, or has an unknown state", id.Name)
+			r.Fail(stored.ErrCorrupt, "the transactional id %q is out of order, or has an unknown state", id.Name)
 			break
 		}
 		if tt.putID(id); id.State == TransactionOpen {
@@ -231,19 +232,20 @@ func decodeTransactionalIDs(tt *transactionTable, r *reader) (open int) {
 }
 
 // decodeUnfinished returns the number of open transactions.
-func decodeUnfinished(s *state, r *reader) (open int) {
+func (tt *Table) decodeUnfinished(env Env, r *stored.Reader) (open int) {
+	applied, _ := env.Now()
 	before := uint64(0)
-	for range r.count(transactionBytes, transactionSizeMin) {
+	for range r.Count(transactionBytes, transactionSizeMin) {
 		t := &Transaction{
-			Begun: r.u64(), BegunAt: r.u64(), Decided: r.u64(), Name: r.name(1, NameMax), Owner: readOwner(r), Producer: readProducer(r), Committed: r.bool(),
-			Partitions: readList(r, TransactionPartitionsMax, 8, r.u64),
+			Begun: r.Uint64(), BegunAt: r.Uint64(), Decided: r.Uint64(), Name: r.Name(1, galgo.NameMax), Owner: stored.ReadActor(r), Producer: readProducer(r), Committed: r.Bool(),
+			Partitions: stored.ReadList(r, TransactionPartitionsMax, 8, r.Uint64),
 		}
-		isOpen := s.transactions.TransactionalID(t.Name).OpenTransaction() == t.Begun
-		if t.Begun <= before || t.Begun > s.applied || isOpen != (t.Decided == 0) || !slices.IsSorted(t.Partitions) {
-			r.fail(ErrCorrupt, "the transaction of op %d is out of order, or does not match its id", t.Begun)
+		isOpen := tt.TransactionalID(t.Name).OpenTransaction() == t.Begun
+		if t.Begun <= before || t.Begun > applied || isOpen != (t.Decided == 0) || !slices.IsSorted(t.Partitions) {
+			r.Fail(stored.ErrCorrupt, "the transaction of op %d is out of order, or does not match its id", t.Begun)
 			break
 		}
-		if s.transactions.putTransaction(t); isOpen {
+		if tt.putTransaction(t); isOpen {
 			open++
 		}
 		before = t.Begun

@@ -1,4 +1,4 @@
-package metadata
+package txn
 
 import (
 	"encoding/binary"
@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
 )
 
 // Limits of transactions. They affect the result of Apply.
@@ -55,7 +57,7 @@ const (
 // program fences the old one.
 type TransactionalID struct {
 	Name     string
-	Owner    Actor
+	Owner    schema.Actor
 	Producer Producer
 	Timeout  uint32 // ms
 	State    TransactionState
@@ -81,7 +83,7 @@ type Transaction struct {
 	Begun      uint64 // the op that began it
 	BegunAt    uint64 // µs
 	Name       string // of its id, which may have gone on to later transactions
-	Owner      Actor
+	Owner      schema.Actor
 	Producer   Producer
 	Decided    uint64 // the op that decided it; 0 while it is open
 	Committed  bool
@@ -94,53 +96,63 @@ func (t *Transaction) Includes(group uint64) bool {
 	return found
 }
 
-// pendingOffset is an offset of a coordinated group that an open transaction will commit.
-type pendingOffset struct {
+// PendingOffset is an offset of a coordinated group that an open transaction will commit.
+type PendingOffset struct {
+	Group     string
+	Partition uint64 // its consensus group
+	Purges    uint64
+	Offset    schema.CommittedOffset
+
 	begun, op uint64
-	group     string
-	partition uint64 // its consensus group
-	purges    uint64
-	offset    CommittedOffset
 }
 
 func orderedKey(n uint64) string { return string(binary.BigEndian.AppendUint64(nil, n)) }
 
 // pendingPrefix begins the keys of pendingIndex for a partition and a group.
 func pendingPrefix(partition uint64, group string) string {
-	return orderedKey(partition) + string(appendName(nil, group))
+	return orderedKey(partition) + string(stored.AppendName(nil, group))
 }
 
-func (p *pendingOffset) key() string {
-	return orderedKey(p.begun) + pendingPrefix(p.partition, p.group)
+func (p *PendingOffset) key() string {
+	return orderedKey(p.begun) + pendingPrefix(p.Partition, p.Group)
 }
-func (p *pendingOffset) indexKey() string {
-	return pendingPrefix(p.partition, p.group) + orderedKey(p.begun)
+func (p *PendingOffset) indexKey() string {
+	return pendingPrefix(p.Partition, p.Group) + orderedKey(p.begun)
 }
 
-// transactionTable holds the transactional ids, the unfinished transactions, and their offsets.
-type transactionTable struct {
+// View holds the transactional ids, the unfinished transactions, and their offsets.
+type View struct {
 	ids          cow.Map[string, *TransactionalID]
 	unfinished   cow.Map[uint64, *Transaction] // by Begun
-	pending      cow.Map[string, *pendingOffset]
-	pendingIndex cow.Map[string, *pendingOffset]
+	pending      cow.Map[string, *PendingOffset]
+	pendingIndex cow.Map[string, *PendingOffset]
 	charged      cow.Map[uint64, int] // bytes, by the Born of the owner
 }
 
-func newTransactionTable() transactionTable {
-	return transactionTable{
-		newTable[string, *TransactionalID](), newTable[uint64, *Transaction](), newTable[string, *pendingOffset](), cow.New[string, *pendingOffset](), cow.New[uint64, int](),
-	}
+// Table is a View with the methods that change and store it. Only the state machine has one.
+type Table struct{ View }
+
+// New returns an empty table.
+func New() Table {
+	return Table{View{
+		ids:          cow.NewSized[string]((*TransactionalID).size),
+		unfinished:   cow.NewSized[uint64]((*Transaction).size),
+		pending:      cow.NewSized[string]((*PendingOffset).size),
+		pendingIndex: cow.New[string, *PendingOffset](),
+		charged:      cow.New[uint64, int](),
+	}}
 }
 
-func (tt *transactionTable) copied() transactionTable {
-	return transactionTable{cow.Clone(tt.ids), cow.Clone(tt.unfinished), cow.Clone(tt.pending), cow.Clone(tt.pendingIndex), cow.Clone(tt.charged)}
+// Clone copies the table in O(1); see cow.Clone.
+func (tt *Table) Clone() Table {
+	return Table{View{cow.Clone(tt.ids), cow.Clone(tt.unfinished), cow.Clone(tt.pending), cow.Clone(tt.pendingIndex), cow.Clone(tt.charged)}}
 }
 
-func (tt *transactionTable) totalBytes() int {
+func (tt *View) totalBytes() int {
 	return tt.ids.Bytes + tt.unfinished.Bytes + tt.pending.Bytes
 }
 
-func (tt *transactionTable) charge(owner Actor, bytes int) {
+func (tt *Table) charge(owner schema.Actor, bytes int) {
 	if before, _ := cow.Get(tt.charged, owner.Born); before+bytes > 0 {
 		cow.Set(&tt.charged, owner.Born, before+bytes)
 	} else {
@@ -150,25 +162,24 @@ func (tt *transactionTable) charge(owner Actor, bytes int) {
 
 // TransactionBytes returns the bytes that the ids, transactions and pending offsets of a user take, and at how many that
 // user is refused more.
-func (tt *transactionTable) TransactionBytes(owner Actor) (used, most int) {
+func (tt *View) TransactionBytes(owner schema.Actor) (used, most int) {
 	used, _ = cow.Get(tt.charged, owner.Born)
 	return used, (used + max(transactionBytes-tt.totalBytes(), 0)) / 2
 }
 
-func (tt *transactionTable) highestCharge() Limit {
-	var highest Actor
-	used := 0
+// MostTransactionBytes is TransactionBytes for the user who has the most.
+func (tt *View) MostTransactionBytes() (used, most int) {
+	var highest schema.Actor
 	cow.Each(tt.charged, func(born uint64, bytes int) bool {
 		if bytes > used {
 			highest.Born, used = born, bytes
 		}
 		return true
 	})
-	used, most := tt.TransactionBytes(highest)
-	return Limit{LimitTransactionBytes, uint64(used), uint64(most)}
+	return tt.TransactionBytes(highest)
 }
 
-func (tt *transactionTable) putID(id *TransactionalID) {
+func (tt *Table) putID(id *TransactionalID) {
 	if old, ok := cow.Get(tt.ids, id.Name); !ok || old.Owner != id.Owner {
 		tt.removeID(id.Name)
 		tt.charge(id.Owner, id.size())
@@ -176,21 +187,21 @@ func (tt *transactionTable) putID(id *TransactionalID) {
 	cow.Set(&tt.ids, id.Name, id)
 }
 
-func (tt *transactionTable) removeID(name string) {
+func (tt *Table) removeID(name string) {
 	if old, ok := cow.Get(tt.ids, name); ok {
 		tt.charge(old.Owner, -old.size())
 		cow.Delete(&tt.ids, name)
 	}
 }
 
-func (tt *transactionTable) putTransaction(t *Transaction) {
+func (tt *Table) putTransaction(t *Transaction) {
 	before := tt.unfinished.Bytes
 	cow.Set(&tt.unfinished, t.Begun, t)
 	tt.charge(t.Owner, tt.unfinished.Bytes-before)
 }
 
 // finish removes a decided transaction.
-func (tt *transactionTable) finish(begun uint64) {
+func (tt *Table) finish(begun uint64) {
 	if t, ok := cow.Get(tt.unfinished, begun); ok && t.Decided > 0 {
 		tt.charge(t.Owner, -t.size())
 		cow.Delete(&tt.unfinished, begun)
@@ -198,7 +209,7 @@ func (tt *transactionTable) finish(begun uint64) {
 }
 
 // putPending stores an offset of an open transaction.
-func (tt *transactionTable) putPending(p *pendingOffset) {
+func (tt *Table) putPending(p *PendingOffset) {
 	t, _ := cow.Get(tt.unfinished, p.begun)
 	before := tt.pending.Bytes
 	cow.Set(&tt.pending, p.key(), p)
@@ -206,22 +217,22 @@ func (tt *transactionTable) putPending(p *pendingOffset) {
 	tt.charge(t.Owner, tt.pending.Bytes-before)
 }
 
-func (tt *transactionTable) removePending(p *pendingOffset) {
+func (tt *Table) removePending(p *PendingOffset) {
 	t, _ := cow.Get(tt.unfinished, p.begun)
 	cow.Delete(&tt.pending, p.key())
 	cow.Delete(&tt.pendingIndex, p.indexKey())
 	tt.charge(t.Owner, -p.size())
 }
 
-func (tt *transactionTable) pendingIn(partition uint64, group string) iter.Seq[*pendingOffset] {
+func (tt *View) pendingIn(partition uint64, group string) iter.Seq[*PendingOffset] {
 	prefix := pendingPrefix(partition, group)
 	return cow.Values(tt.pendingIndex, prefix, prefix+orderedKey(math.MaxUint64))
 }
 
-// supersede drops the pending offsets of a group in a partition that were written up to an op. As in Kafka, the offset that
+// Supersede drops the pending offsets of a group in a partition that were written up to an op. As in Kafka, the offset that
 // was written last wins, and not the one that was committed last.
-func (tt *transactionTable) supersede(partition uint64, group string, op uint64) {
-	if cow.Len(tt.pending) == 0 {
+func (tt *Table) Supersede(partition uint64, group string, op uint64) {
+	if !tt.HasPendingOffsets() {
 		return
 	}
 	for _, p := range slices.Collect(tt.pendingIn(partition, group)) {
@@ -231,8 +242,11 @@ func (tt *transactionTable) supersede(partition uint64, group string, op uint64)
 	}
 }
 
+// HasPendingOffsets reports whether any open transaction would commit an offset.
+func (tt *View) HasPendingOffsets() bool { return cow.Len(tt.pending) > 0 }
+
 // HasPendingOffset reports whether an open transaction would commit an offset of a coordinated group in a partition.
-func (tt *transactionTable) HasPendingOffset(partition uint64, group string) bool {
+func (tt *View) HasPendingOffset(partition uint64, group string) bool {
 	for range tt.pendingIn(partition, group) {
 		return true
 	}
@@ -240,12 +254,12 @@ func (tt *transactionTable) HasPendingOffset(partition uint64, group string) boo
 }
 
 // pendingOf yields the offsets that an open transaction would commit.
-func (tt *transactionTable) pendingOf(begun uint64) iter.Seq[*pendingOffset] {
+func (tt *View) pendingOf(begun uint64) iter.Seq[*PendingOffset] {
 	return cow.Values(tt.pending, orderedKey(begun), orderedKey(begun+1))
 }
 
 // HasOffsetsAfter reports whether an open transaction has got an offset after an op.
-func (tt *transactionTable) HasOffsetsAfter(begun, op uint64) bool {
+func (tt *View) HasOffsetsAfter(begun, op uint64) bool {
 	for p := range tt.pendingOf(begun) {
 		if p.op > op {
 			return true
@@ -255,37 +269,37 @@ func (tt *transactionTable) HasOffsetsAfter(begun, op uint64) bool {
 }
 
 // PendingGroups returns the groups whose offsets an open transaction would commit, by name.
-func (tt *transactionTable) PendingGroups(begun uint64) []string {
+func (tt *View) PendingGroups(begun uint64) []string {
 	groups := []string{}
 	for p := range tt.pendingOf(begun) {
-		groups = append(groups, p.group)
+		groups = append(groups, p.Group)
 	}
 	slices.Sort(groups)
 	return slices.Compact(groups)
 }
 
 // TransactionalID returns nil if there is no id of that name.
-func (tt *transactionTable) TransactionalID(name string) *TransactionalID {
+func (tt *View) TransactionalID(name string) *TransactionalID {
 	id, _ := cow.Get(tt.ids, name)
 	return id
 }
 
 // CountTransactionalIDs returns the number of ids.
-func (tt *transactionTable) CountTransactionalIDs() int { return cow.Len(tt.ids) }
+func (tt *View) CountTransactionalIDs() int { return cow.Len(tt.ids) }
 
 // TransactionalIDs yields the ids by name.
-func (tt *transactionTable) TransactionalIDs() iter.Seq[*TransactionalID] {
+func (tt *View) TransactionalIDs() iter.Seq[*TransactionalID] {
 	return func(yield func(*TransactionalID) bool) {
 		cow.Each(tt.ids, func(_ string, id *TransactionalID) bool { return yield(id) })
 	}
 }
 
 // Unfinished finds a transaction by the op that began it.
-func (tt *transactionTable) Unfinished(begun uint64) (*Transaction, bool) {
+func (tt *View) Unfinished(begun uint64) (*Transaction, bool) {
 	return cow.Get(tt.unfinished, begun)
 }
 
 // AllUnfinished yields the unfinished transactions, oldest first.
-func (tt *transactionTable) AllUnfinished() iter.Seq[*Transaction] {
+func (tt *View) AllUnfinished() iter.Seq[*Transaction] {
 	return cow.Values(tt.unfinished, 0, math.MaxUint64)
 }

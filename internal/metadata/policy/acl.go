@@ -1,4 +1,4 @@
-package metadata
+package policy
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"galgo"
 	"galgo/internal/api/topicname"
 )
 
@@ -59,8 +60,8 @@ const (
 	ACLTwoPhaseCommit
 )
 
-// aclOperations is a set with a bit for each ACLOperation.
-type aclOperations uint16
+// ACLOperations is a set with a bit for each ACLOperation.
+type ACLOperations uint16
 
 var (
 	aclResourceNames = map[ACLResource]string{
@@ -103,8 +104,8 @@ func parseACLWord[T ~uint8](text, what string, first T, names map[T]string) (T, 
 	return 0, fmt.Errorf("%.100q is no %s; want one of %s", text, what, strings.Join(known, ", "))
 }
 
-// operations returns what the ACL allows or denies. A denial implies no other operation.
-func (a ACL) operations() aclOperations {
+// Operations returns what the ACL allows or denies. A denial implies no other operation.
+func (a ACL) Operations() ACLOperations {
 	if a.Deny && a.Operation != ACLAll {
 		return 1 << a.Operation
 	}
@@ -112,10 +113,10 @@ func (a ACL) operations() aclOperations {
 }
 
 // implied returns the operations that an ACL with this one allows, by Kafka's rules.
-func (o ACLOperation) implied() aclOperations {
+func (o ACLOperation) implied() ACLOperations {
 	switch o {
 	case ACLAll:
-		return ^aclOperations(0)
+		return ^ACLOperations(0)
 	case ACLRead, ACLWrite, ACLDelete, ACLAlter:
 		return 1<<o | 1<<ACLDescribe
 	case ACLAlterConfigs:
@@ -153,19 +154,6 @@ func (a ACL) network() netip.Prefix {
 	return netip.PrefixFrom(address.Unmap(), address.Unmap().BitLen())
 }
 
-// appliesTo reports whether the ACL counts for a request. An unknown host gets the fewest rights.
-func (a ACL) appliesTo(o *RequestOrigin, index *aclIndex) bool {
-	switch {
-	case a.Host == "":
-		return true
-	case o.hostChecked:
-		return !a.Deny
-	case !o.Host.IsValid():
-		return a.Deny
-	}
-	return index.network(a.Host).Contains(o.Host)
-}
-
 // Check says why an ACL cannot be stored.
 func (a ACL) Check() error {
 	switch {
@@ -173,11 +161,11 @@ func (a ACL) Check() error {
 		return fmt.Errorf("resources of %v are not supported; want a topic, a group, the cluster or a transactional id", a.Resource)
 	case aclOperationNames[a.Operation] == "":
 		return fmt.Errorf("%v cannot be allowed or denied", a.Operation)
-	case len(a.Name) < 1 || len(a.Name) > NameMax || !utf8.ValidString(a.Name):
-		return fmt.Errorf("the name of the %v has %d bytes, want 1 to %d of UTF-8", a.Resource, len(a.Name), NameMax)
+	case len(a.Name) < 1 || len(a.Name) > galgo.NameMax || !utf8.ValidString(a.Name):
+		return fmt.Errorf("the name of the %v has %d bytes, want 1 to %d of UTF-8", a.Resource, len(a.Name), galgo.NameMax)
 	case a.Resource == ACLOnCluster && a.Name != ACLCluster:
 		return fmt.Errorf("the name of the cluster is %q, want %s", a.Name, ACLCluster)
-	case len(a.Host) > NameMax || !utf8.ValidString(a.Host) || a.Host == Wildcard, strings.Contains(a.Host, "/") && (!a.network().IsValid() || a.network().Addr().Is4In6()):
+	case len(a.Host) > galgo.NameMax || !utf8.ValidString(a.Host) || a.Host == Wildcard, strings.Contains(a.Host, "/") && (!a.network().IsValid() || a.network().Addr().Is4In6()):
 		return fmt.Errorf("the host is %.100q, want an IP address, or a network such as 10.0.0.0/8", a.Host)
 	}
 	return nil
@@ -191,8 +179,8 @@ func (a ACL) Matches(name string) bool {
 	return a.Name == name || a.Name == Wildcard
 }
 
-// reachesInto reports whether the ACL applies to some topic that a stream could have.
-func (a ACL) reachesInto(stream string) bool {
+// ReachesInto reports whether the ACL applies to some topic that a stream could have.
+func (a ACL) ReachesInto(stream string) bool {
 	name := a.Name
 	if a.Prefixed {
 		name += "x"
@@ -201,13 +189,13 @@ func (a ACL) reachesInto(stream string) bool {
 	return of == stream || !strings.Contains(stream, ".") && a.Matches(stream+".x")
 }
 
-func (a ACL) isForAllNames() bool { return !a.Prefixed && a.Name == Wildcard }
+func (a ACL) IsForAllNames() bool { return !a.Prefixed && a.Name == Wildcard }
 
 // reserves reports whether the ACL gives its user some groups or transactional ids. One for all names reserves none, because
 // it would stop the new programs of all other users.
-func (a ACL) reserves() bool { return a.allowsUseOfName() && !a.isForAllNames() }
+func (a ACL) reserves() bool { return a.AllowsUseOfName() && !a.IsForAllNames() }
 
-func (a ACL) allowsUseOfName() bool {
+func (a ACL) AllowsUseOfName() bool {
 	uses := a.Resource == ACLOnGroup && a.Operation.implied()&(1<<ACLRead) != 0 || a.Resource == ACLOnTransactionalID && a.Operation.implied()&(1<<ACLWrite) != 0
 	return uses && !a.Deny
 }
@@ -236,11 +224,11 @@ func (a ACL) flags() (flags uint8) {
 	return flags
 }
 
-// aclList is sorted by CompareACLs. It is searched for each batch, and for each topic of a listing, so no lookup scans it.
-type aclList []ACL
+// ACLList is sorted by CompareACLs. It is searched for each batch, and for each topic of a listing, so no lookup scans it.
+type ACLList []ACL
 
-// each visits the ACLs whose pattern matches a resource.
-func (l aclList) each(resource ACLResource, name string, visit func(ACL)) {
+// Each visits the ACLs whose pattern matches a resource.
+func (l ACLList) Each(resource ACLResource, name string, visit func(ACL)) {
 	if l.exactly(ACL{Resource: resource, Name: name}, visit); name != Wildcard {
 		l.exactly(ACL{Resource: resource, Name: Wildcard}, visit)
 	}
@@ -261,9 +249,14 @@ func (l aclList) each(resource ACLResource, name string, visit func(ACL)) {
 }
 
 // exactly visits the ACLs that have the pattern of key, whose operation is 0.
-func (l aclList) exactly(key ACL, visit func(ACL)) {
+func (l ACLList) exactly(key ACL, visit func(ACL)) {
 	i, _ := slices.BinarySearchFunc(l, key, CompareACLs)
 	for ; i < len(l) && l[i].Resource == key.Resource && l[i].Prefixed == key.Prefixed && l[i].Name == key.Name; i++ {
 		visit(l[i])
 	}
+}
+
+// DeniesUnescaped reports whether the ACL denies a prefix that the full name of a topic would have if it were not escaped.
+func (a ACL) DeniesUnescaped(stream, topic string) bool {
+	return a.Deny && a.Prefixed && a.Matches(topicname.Unescaped(stream, topic))
 }

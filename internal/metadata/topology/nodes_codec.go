@@ -1,4 +1,4 @@
-package metadata
+package topology
 
 import (
 	"errors"
@@ -6,7 +6,9 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -34,7 +36,7 @@ const (
 //	   1  from     the state that the node must have; 0: any
 //	   1  state    1 joining, 2 active, 3 draining; 0: none
 //	   1  staying  so many nodes must not be draining before the op
-//	   n  node     see appendNodeInfo
+//	   n  node     see AppendNodeInfo
 type NodeOp struct {
 	Step    NodeStep
 	Replace bool
@@ -47,19 +49,19 @@ type NodeOp struct {
 
 // Encode returns the body.
 func (o NodeOp) Encode() []byte {
-	b := appendBool([]byte{internalVersion, uint8(o.Step)}, o.Replace)
-	return appendNodeInfo(append(b, uint8(o.From), uint8(o.State), o.Staying), o.NodeInfo)
+	b := stored.AppendBool([]byte{stored.BodyVersion, uint8(o.Step)}, o.Replace)
+	return AppendNodeInfo(append(b, uint8(o.From), uint8(o.State), o.Staying), o.NodeInfo)
 }
 
 // DecodeNodeOp reads the body of schema.OperationNode.
 func DecodeNodeOp(body []byte) (NodeOp, error) {
-	r := reader{part: "node body", b: body}
-	r.version(internalVersion)
-	o := NodeOp{NodeStep(r.u8()), r.bool(), NodeState(r.u8()), NodeState(r.u8()), r.u8(), r.nodeInfo()}
+	r := stored.NewReader("node body", body)
+	r.Version(stored.BodyVersion)
+	o := NodeOp{NodeStep(r.Uint8()), r.Bool(), NodeState(r.Uint8()), NodeState(r.Uint8()), r.Uint8(), readNodeInfo(r)}
 	if err := o.validate(); err != nil {
-		r.fail(ErrCorrupt, "%v", err)
+		r.Fail(stored.ErrCorrupt, "%v", err)
 	}
-	return o, r.end()
+	return o, r.End()
 }
 
 func (o *NodeOp) validate() error {
@@ -80,14 +82,14 @@ func (o *NodeOp) validate() error {
 		texts = append(texts, a.Listener, a.HostPort)
 	}
 	for _, text := range texts {
-		if len(text) > NameMax || !utf8.ValidString(text) {
-			return fmt.Errorf("the name, zone or address %q must be UTF-8 of at most %d bytes", text, NameMax)
+		if len(text) > galgo.NameMax || !utf8.ValidString(text) {
+			return fmt.Errorf("the name, zone or address %q must be UTF-8 of at most %d bytes", text, galgo.NameMax)
 		}
 	}
 	return nil
 }
 
-// appendNodeInfo appends
+// AppendNodeInfo appends
 //
 //	size  field
 //	   1  id         0..127
@@ -97,45 +99,45 @@ func (o *NodeOp) validate() error {
 //	   4  addresses  count, at most 16; each:
 //	 1+n    listener
 //	 1+n    host and port
-func appendNodeInfo(b []byte, n NodeInfo) []byte {
-	b = appendName(append(appendName(append(b, uint8(n.ID)), n.Name), n.Disk[:]...), n.Zone)
-	return appendList(b, n.Addresses, func(b []byte, a Address) []byte { return appendNames(b, a.Listener, a.HostPort) })
+func AppendNodeInfo(b []byte, n NodeInfo) []byte {
+	b = stored.AppendName(append(stored.AppendName(append(b, uint8(n.ID)), n.Name), n.Disk[:]...), n.Zone)
+	return stored.AppendList(b, n.Addresses, func(b []byte, a Address) []byte { return stored.AppendNames(b, a.Listener, a.HostPort) })
 }
 
 const nodeInfoSizeMin = 1 + 1 + 16 + 1 + 4
 
-func (r *reader) nodeInfo() NodeInfo {
-	address := func() Address { return Address{r.name(0, NameMax), r.name(0, NameMax)} }
-	return NodeInfo{r.nodeID(), r.name(0, NameMax), r.array16(), r.name(0, NameMax), readList(r, AddressesMax, 2, address)}
+func readNodeInfo(r *stored.Reader) NodeInfo {
+	address := func() Address { return Address{r.Name(0, galgo.NameMax), r.Name(0, galgo.NameMax)} }
+	return NodeInfo{readNodeID(r), r.Name(0, galgo.NameMax), r.Array16(), r.Name(0, galgo.NameMax), stored.ReadList(r, AddressesMax, 2, address)}
 }
 
-func (r *reader) nodeID() membership.NodeID {
-	id := r.u8()
+func readNodeID(r *stored.Reader) membership.NodeID {
+	id := r.Uint8()
 	if id >= NodesMax {
-		r.fail(ErrCorrupt, "node id %d, at most %d", id, NodesMax-1)
+		r.Fail(stored.ErrCorrupt, "node id %d, at most %d", id, NodesMax-1)
 	}
 	return membership.NodeID(id)
 }
 
-// founders reads the nodes of a cluster below schema.Level4, in which a node's id is its replica index in every group.
-func (r *reader) founders() []NodeInfo {
-	founders := readList(r, vsr.ReplicasMax, nodeInfoSizeMin, r.nodeInfo)
+// ReadFounders reads the nodes of a cluster below schema.Level4, in which a node's id is its replica index in every group.
+func ReadFounders(r *stored.Reader) []NodeInfo {
+	founders := stored.ReadList(r, vsr.ReplicasMax, nodeInfoSizeMin, func() NodeInfo { return readNodeInfo(r) })
 	if len(founders) == 0 {
-		r.fail(ErrCorrupt, "the cluster has no founder")
+		r.Fail(stored.ErrCorrupt, "the cluster has no founder")
 	}
 	for i, n := range founders {
 		if int(n.ID) != i {
-			r.fail(ErrCorrupt, "founder %d has the node id %d", i, n.ID)
+			r.Fail(stored.ErrCorrupt, "founder %d has the node id %d", i, n.ID)
 		}
-		r.checkDistinct(n, founders[:i])
+		checkDistinct(r, n, founders[:i])
 	}
 	return founders
 }
 
-func (r *reader) checkDistinct(n NodeInfo, others []NodeInfo) {
+func checkDistinct(r *stored.Reader, n NodeInfo, others []NodeInfo) {
 	taken := slices.ContainsFunc(others, func(o NodeInfo) bool { return o.Name == n.Name || o.Disk == n.Disk })
 	if taken || n.Name == "" || n.Disk == (DiskID{}) {
-		r.fail(ErrCorrupt, "the name %q or the disk %x of node %d is empty, or belongs to another node", n.Name, n.Disk[:], n.ID)
+		r.Fail(stored.ErrCorrupt, "the name %q or the disk %x of node %d is empty, or belongs to another node", n.Name, n.Disk[:], n.ID)
 	}
 }
 
@@ -146,7 +148,7 @@ func (d RemovedDisk) size() int { return removedDiskSizeMin + len(d.Name) }
 //
 //	size  field
 //	   4  nodes              count; each, ascending by id:
-//	   n    node             see appendNodeInfo
+//	   n    node             see AppendNodeInfo
 //	   1    state            1 joining, 2 active, 3 draining
 //	   8    admitted_op
 //	   8    first_member_id  0 for a founder's first disk
@@ -156,16 +158,16 @@ func (d RemovedDisk) size() int { return removedDiskSizeMin + len(d.Name) }
 //	   8    op
 //	   1    reason           0 removed, 1 replaced, 2 lost
 func (nt *nodeTable) appendNodes(b []byte) []byte {
-	b = le.AppendUint32(appendList(b, slices.Collect(nt.Nodes()), appendNode), uint32(cow.Len(nt.removed)))
+	b = le.AppendUint32(stored.AppendList(b, slices.Collect(nt.Nodes()), appendNode), uint32(cow.Len(nt.removed)))
 	cow.Each(nt.removed, func(_ uint64, d RemovedDisk) bool {
-		b = append(le.AppendUint64(appendName(append(b, d.Disk[:]...), d.Name), d.Op), d.reason())
+		b = append(le.AppendUint64(stored.AppendName(append(b, d.Disk[:]...), d.Name), d.Op), d.reason())
 		return true
 	})
 	return b
 }
 
 func appendNode(b []byte, n *Node) []byte {
-	return appendUint64s(append(appendNodeInfo(b, n.NodeInfo), uint8(n.State)), n.AdmittedOp, n.FirstMemberID)
+	return stored.AppendUint64s(append(AppendNodeInfo(b, n.NodeInfo), uint8(n.State)), n.AdmittedOp, n.FirstMemberID)
 }
 
 const reasonReplaced, reasonLost = 1, 2
@@ -182,30 +184,30 @@ func (d RemovedDisk) reason() uint8 {
 
 const removedDiskSizeMin = 16 + 1 + 8 + 1
 
-func (nt *nodeTable) decodeNodes(r *reader, applied uint64) {
+func (nt *nodeTable) decodeNodes(r *stored.Reader, applied uint64) {
 	var earlier []NodeInfo
-	for range r.count(NodesMax, nodeInfoSizeMin) {
-		n := Node{r.nodeInfo(), NodeState(r.u8()), r.u64(), r.u64()}
-		r.checkDistinct(n.NodeInfo, earlier)
+	for range r.Count(NodesMax, nodeInfoSizeMin) {
+		n := Node{readNodeInfo(r), NodeState(r.Uint8()), r.Uint64(), r.Uint64()}
+		checkDistinct(r, n.NodeInfo, earlier)
 		switch {
 		case len(earlier) > 0 && n.ID <= earlier[len(earlier)-1].ID:
-			r.fail(ErrCorrupt, "node %d is out of order", n.ID)
+			r.Fail(stored.ErrCorrupt, "node %d is out of order", n.ID)
 		case n.State < NodeJoining || n.State > NodeDraining:
-			r.fail(ErrCorrupt, "node %d has the unknown state %d", n.ID, n.State)
+			r.Fail(stored.ErrCorrupt, "node %d has the unknown state %d", n.ID, n.State)
 		case n.AdmittedOp == 0 || n.AdmittedOp > applied:
-			r.fail(ErrCorrupt, "node %d was admitted at op %d; the last applied op is %d", n.ID, n.AdmittedOp, applied)
+			r.Fail(stored.ErrCorrupt, "node %d was admitted at op %d; the last applied op is %d", n.ID, n.AdmittedOp, applied)
 		}
 		nt.putNode(n)
 		earlier = append(earlier, n.NodeInfo)
 	}
 	var before uint64
-	for range r.count(removedDisksMax, removedDiskSizeMin) {
-		d, reason := RemovedDisk{Disk: r.array16(), Name: r.name(1, NameMax), Op: r.u64()}, r.u8()
+	for range r.Count(RemovedDisksMax, removedDiskSizeMin) {
+		d, reason := RemovedDisk{Disk: r.Array16(), Name: r.Name(1, galgo.NameMax), Op: r.Uint64()}, r.Uint8()
 		if d.Replaced, d.Lost = reason == reasonReplaced, reason == reasonLost; reason != d.reason() {
-			r.fail(ErrCorrupt, "the disk %x was removed for the unknown reason %d", d.Disk[:], reason)
+			r.Fail(stored.ErrCorrupt, "the disk %x was removed for the unknown reason %d", d.Disk[:], reason)
 		}
 		if _, inUse := nt.NodeWithDisk(d.Disk); inUse || d.Op <= before || d.Op > applied {
-			r.fail(ErrCorrupt, "the disk %x, removed at op %d, is in use or out of order", d.Disk[:], d.Op)
+			r.Fail(stored.ErrCorrupt, "the disk %x, removed at op %d, is in use or out of order", d.Disk[:], d.Op)
 		}
 		nt.rememberRemoved(d)
 		before = d.Op

@@ -1,4 +1,4 @@
-package metadata
+package topology
 
 import (
 	"slices"
@@ -22,10 +22,4 @@ func SingleNode(disk DiskID) NodeInfo {
 func (nt *nodeTable) IsSingle() bool {
 	n, ok := nt.Node(0)
 	return ok && cow.Len(nt.byID) == 1 && slices.Contains(n.Addresses, noLinks)
-}
-
-// NeedsLinks reports whether the state belongs to a cluster, so that its node must not run as a single one.
-func (v *View) NeedsLinks() bool {
-	s := &v.s
-	return s.level >= schema.Level4 && (s.level < SingleLevel || cow.Len(s.nodes.byID)+cow.Len(s.nodes.removed) > 1)
 }

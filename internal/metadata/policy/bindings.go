@@ -1,9 +1,8 @@
-package metadata
+package policy
 
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -27,8 +26,8 @@ func PrincipalOf(name string) string {
 	return UserPrefix + name
 }
 
-// storedName is the inverse of PrincipalOf.
-func storedName(principal string) string {
+// StoredName is the inverse of PrincipalOf.
+func StoredName(principal string) string {
 	if name, ok := strings.CutPrefix(principal, UserPrefix); ok {
 		return name
 	}
@@ -50,9 +49,9 @@ const deniedPrefixMax = 219
 
 // Check says why a cluster at a level cannot store a binding.
 func (b Binding) Check(level schema.Level) error {
-	name := storedName(b.Principal)
-	if !strings.Contains(b.Principal, ":") || name == "" || len(name) > NameMax || !utf8.ValidString(b.Principal) {
-		return fmt.Errorf("the principal is %.100q; want User:* or User: and a name of 1 to %d bytes", b.Principal, NameMax)
+	name := StoredName(b.Principal)
+	if !strings.Contains(b.Principal, ":") || name == "" || len(name) > galgo.NameMax || !utf8.ValidString(b.Principal) {
+		return fmt.Errorf("the principal is %.100q; want User:* or User: and a name of 1 to %d bytes", b.Principal, galgo.NameMax)
 	}
 	if b.Deny && b.Prefixed && b.Resource != ACLOnTopic && len(b.Name) > deniedPrefixMax {
 		return fmt.Errorf("the prefix of a denial has %d bytes; want at most %d, because a long name keeps no more of its start", len(b.Name), deniedPrefixMax)
@@ -69,40 +68,10 @@ func (b Binding) Warning() string {
 		return "its host is compared with the IP addresses of clients, and names are not resolved"
 	case b.Resource > ACLOnTransactionalID:
 		return "there are no delegation tokens"
-	case b.Operation != ACLAll && !slices.Contains(b.Resource.Operations(), b.Operation) && b.operations()&(1<<ACLDescribe) == 0:
+	case b.Operation != ACLAll && !slices.Contains(b.Resource.Operations(), b.Operation) && b.Operations()&(1<<ACLDescribe) == 0:
 		return fmt.Sprintf("no request needs %v on a %v", b.Operation, b.Resource)
 	}
 	return ""
-}
-
-// Bindings yields the stored bindings, and then the permissions as the closest bindings. principal selects those of one
-// principal, unless it is empty.
-func Bindings(v *View, principal string) iter.Seq[Binding] {
-	principals, users := v.Principals(), v.Users()
-	if name := storedName(principal); principal != "" {
-		principals = slices.Values([]*Principal{v.Principal(name)})
-		users = func(yield func(*User) bool) {
-			if u, known := v.User(galgo.NamedID(name)); known {
-				yield(u)
-			}
-		}
-	}
-	return func(yield func(Binding) bool) {
-		ends := func(name string, acls []ACL, isPermission bool) bool {
-			of := PrincipalOf(name)
-			return slices.ContainsFunc(acls, func(a ACL) bool { return !yield(Binding{of, a, isPermission}) })
-		}
-		for p := range principals {
-			if ends(p.Name, p.ListedACLs(), false) {
-				return
-			}
-		}
-		for u := range users {
-			if u.ID != RootUser && ends(u.Name, permissionsAsACLs(v, u), true) { // Like one of Kafka's super users, root needs no ACL.
-				return
-			}
-		}
-	}
 }
 
 // BindingsChange is one of the ops that add or remove some bindings.
@@ -124,7 +93,7 @@ func ChangesOfBindings(bindings []Binding, remove bool) (changes []BindingsChang
 			}
 			if at, ok := open[b.Principal]; !ok || len(changes[at].Indexes) == ACLsPerChangeMax {
 				open[b.Principal] = len(changes)
-				changes = append(changes, BindingsChange{PrincipalChange: PrincipalChange{Name: storedName(b.Principal)}, Narrows: narrows})
+				changes = append(changes, BindingsChange{PrincipalChange: PrincipalChange{Name: StoredName(b.Principal)}, Narrows: narrows})
 			}
 			c := &changes[open[b.Principal]]
 			if c.Indexes = append(c.Indexes, i); remove {
@@ -135,4 +104,10 @@ func ChangesOfBindings(bindings []Binding, remove bool) (changes []BindingsChang
 		}
 	}
 	return changes
+}
+
+// HasBinding reports whether exactly this binding is stored.
+func (pt *View) HasBinding(b Binding) bool {
+	_, found := slices.BinarySearchFunc(pt.Principal(StoredName(b.Principal)).ACLs, b.ACL, CompareACLs)
+	return found
 }

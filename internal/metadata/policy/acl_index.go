@@ -1,4 +1,4 @@
-package metadata
+package policy
 
 import (
 	"maps"
@@ -39,7 +39,7 @@ func (x *aclIndex) count(a ACL, sign int) {
 	} else {
 		cow.Delete(&x.hosts, a.Host)
 	}
-	if a.Resource != ACLOnGroup || a.Prefixed || a.isForAllNames() {
+	if a.Resource != ACLOnGroup || a.Prefixed || a.IsForAllNames() {
 		return
 	}
 	key, names := galgo.HashKey([]byte(a.Name)), map[string]int{}
@@ -53,7 +53,17 @@ func (x *aclIndex) count(a ACL, sign int) {
 	}
 }
 
-func (x *aclIndex) network(host string) netip.Prefix {
-	parsed, _ := cow.Get(x.hosts, host)
+// NetworkOf returns the addresses of the Host of a stored ACL, without parsing it again.
+func (pt *View) NetworkOf(a ACL) netip.Prefix {
+	parsed, _ := cow.Get(pt.index.hosts, a.Host)
 	return parsed.network
+}
+
+// HasDenials reports whether any ACL denies something.
+func (pt *View) HasDenials() bool { return pt.index.denials > 0 }
+
+// GroupsWithKey counts the literal ACLs on each group whose name has a galgo.HashKey. The map must not be changed.
+func (pt *View) GroupsWithKey(key uint32) map[string]int {
+	names, _ := cow.Get(pt.index.groupsByKey, key)
+	return names
 }
