@@ -42,7 +42,7 @@ type Backend interface {
 	Send(req partition.SendRequest, done func(partition.SendReply))
 	// Write runs an operation other than storing a batch, such as an offset commit, through the partition's replicated
 	// log.
-	Write(op Op, req partition.OffsetRequest, done func(partition.OffsetReply))
+	Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply))
 	// Poll finds the committed batches that a poll returns, and describes them in req.Plan. The
 	// caller reads the plan on its own goroutine, so that no shard waits for the disk.
 	//
@@ -53,7 +53,7 @@ type Backend interface {
 	// if delivered is false. It reports whether the member still owns the partition.
 	Polled(req PollRequest, last uint64, delivered bool) bool
 	// Stored reports a consumer group's offset that was stored by another path than this node's Write.
-	Stored(req partition.OffsetRequest)
+	Stored(group uint64, o partition.StoreOffset)
 	// Watch calls wake once, on a goroutine of the node: when the count of appended bytes in the
 	// partition's Stats reaches arrived, or when this node can no longer observe the partition.
 	// wake may still be called after stop.

@@ -19,10 +19,10 @@ type Members interface {
 	// Poll, Polled and Stored implement the methods of Backend for a consumer group.
 	Poll(req PollRequest, done func(PollReply))
 	Polled(req PollRequest, last uint64, delivered bool) bool
-	Stored(req partition.OffsetRequest)
+	Stored(group uint64, o partition.StoreOffset)
 	// OwnerCheck returns the check that a shard makes just before it proposes a write; nil if
 	// there is none.
-	OwnerCheck(op Op, req *partition.OffsetRequest) func() galgo.Code
+	OwnerCheck(req partition.WriteHeader, body partition.WriteBody) func() galgo.Code
 	// OffsetsObsolete reports whether a partition must drop the offsets of a consumer group.
 	OffsetsObsolete(partition uint64, group uint32) bool
 	// ForgetPartition is called when a partition is deleted or purged, and ForgetGroup for each

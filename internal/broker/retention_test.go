@@ -21,8 +21,8 @@ func TestAutoCommitNamesWhatWasRead(t *testing.T) {
 	s, poll := r.signedIn(c, galgo.ClientID{1}), first(0, 1)
 	r.node.AsRoot(t, schema.OperationPurgeTopic, schema.TopicRequest{Stream: poll.Stream, Topic: poll.Topic})
 	r.send(s, galgo.ToPartition(0), 1, "m")
-	var stored partition.OffsetRequest
-	r.node.OnStore = func(req partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+	var stored partition.WriteHeader
+	r.node.OnStore = func(req partition.WriteHeader, _ partition.StoreOffset, done func(partition.OffsetReply)) bool {
 		stored = req
 		done(partition.OffsetReply{Code: galgo.CodeTooManyConsumerOffsets})
 		return true

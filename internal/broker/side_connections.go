@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
@@ -73,7 +72,7 @@ func (q *Query) Barrier(stream, topic galgo.Identifier, partitions []uint32) (ok
 	return len(q.passBarriers(e.Topic, partitions)) == 0, galgo.CodeOK
 }
 
-// passBarriers runs a backend.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
+// passBarriers runs a partition.ReadBarrier in each partition, and returns those in which it has not succeeded in time.
 func (q *Query) passBarriers(t *metadata.Topic, partitions []uint32) (failed []uint32) {
 	var pending atomic.Int64
 	b, passed, done := q.conn.broker, make([]atomic.Bool, len(partitions)), clock.NewSignal()
@@ -86,7 +85,7 @@ func (q *Query) passBarriers(t *metadata.Topic, partitions []uint32) (failed []u
 			}
 		}
 		if p, ok := q.view.Partition(t, id); ok {
-			b.backend.Write(backend.ReadBarrier, partition.OffsetRequest{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, finish)
+			b.backend.Write(partition.WriteHeader{Group: p.Group, User: q.by.Actor.User, Born: q.by.Actor.Born}, partition.ReadBarrier{}, finish)
 		} else {
 			finish(partition.OffsetReply{})
 		}

@@ -32,7 +32,7 @@ func TestANodeThatMayBeBehindClearsNoPartition(t *testing.T) { synctest.Test(t, 
 func failBarriers(t *testing.T) {
 	r := newCompactedRig(t)
 	barriers, failUntil := 0, 4
-	r.node.OnBarrier = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+	r.node.OnBarrier = func(_ partition.WriteHeader, done func(partition.OffsetReply)) bool {
 		barriers++
 		fails := barriers >= 3 && barriers <= failUntil
 		if fails {
@@ -64,7 +64,7 @@ func TestASearchGoesOnAfterAPartitionHasUsedUpItsBytes(t *testing.T) {
 	s := r.signedIn(r.conn, galgo.ClientID{1})
 	r.send(s, galgo.ToPartition(0), 0, strings.Repeat("x", 16<<20)) // One check reads 16 MiB.
 	r.send(s, galgo.ToPartition(1), 0, "a")
-	r.node.OnBarrier = func(partition.OffsetRequest, func(partition.OffsetReply)) bool { barriers++; return false }
+	r.node.OnBarrier = func(partition.WriteHeader, func(partition.OffsetReply)) bool { barriers++; return false }
 	q := r.conn.QueryNode(t.Context(), s)
 	check, code := q.FindSuspects(stream, topic, fetch.KeySearch{Ends: []uint64{1, 1, 0}})
 	if !check.More || !slices.Equal(check.Ends, []uint64{0, 1, 0}) {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -77,8 +76,8 @@ func TestDeleteWhileTheLogIsWriting(t *testing.T) {
 			})
 		},
 		"offset": func(w *world, _ *scriptClient, done func()) {
-			req := partition.OffsetRequest{Group: w.group("s", "t", 0), Kind: galgo.ConsumerSingle, Key: 1}
-			w.engine.Write(backend.StoreOffset, req, func(partition.OffsetReply) { done() })
+			req, store := partition.WriteHeader{Group: w.group("s", "t", 0)}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}
+			w.engine.Write(req, store, func(partition.OffsetReply) { done() })
 		},
 		"purge": func(w *world, c *scriptClient, done func()) {
 			other, ok := w.login(galgo.ClientID{2})

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"fmt"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -348,38 +349,45 @@ func isAboveLevel(client galgo.ClientID, view *metadata.View) bool {
 }
 
 // Write implements backend.Backend.
-func (e *Engine) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (e *Engine) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	if view := e.View(); isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) {
 		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}
-	reply := done
-	if op == backend.StoreOffset {
-		reply = func(r partition.OffsetReply) {
-			if r.Code == galgo.CodeOK {
-				e.Stored(req)
-			}
-			done(r)
-		}
-	}
-	e.onData(req.Group, func(d *data.Shard) { writes[op](d, req, e.members.OwnerCheck(op, &req), reply) },
+	e.onData(req.Group, func(d *data.Shard) { e.writeOn(d, req, body, done) },
 		func() { done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}) })
 }
 
-// writes maps each offset operation to the shard method that runs it.
-var writes = [...]func(*data.Shard, partition.OffsetRequest, data.Allowed, func(partition.OffsetReply)){
-	backend.StoreOffset:    (*data.Shard).StoreOffset,
-	backend.DeleteOffset:   (*data.Shard).DeleteOffset,
-	backend.Fence:          (*data.Shard).Fence,
-	backend.DeleteRecords:  (*data.Shard).DeleteRecords,
-	backend.ReadBarrier:    (*data.Shard).Confirm,
-	backend.EndTransaction: data.EndTransaction,
+// writeOn runs on the event loop of the shard.
+func (e *Engine) writeOn(d *data.Shard, req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
+	allowed := e.members.OwnerCheck(req, body)
+	switch b := body.(type) {
+	case partition.StoreOffset:
+		d.StoreOffset(req, b, allowed, func(r partition.OffsetReply) {
+			if r.Code == galgo.CodeOK {
+				e.Stored(req.Group, b)
+			}
+			done(r)
+		})
+	case partition.DeleteOffset:
+		d.DeleteOffset(req, b, allowed, done)
+	case partition.Fence:
+		d.Fence(req, b, allowed, done)
+	case partition.DeleteRecords:
+		d.DeleteRecords(req, b, allowed, done)
+	case partition.ReadBarrier:
+		d.Confirm(req, allowed, done)
+	case partition.TransactionEnd:
+		d.EndTransaction(req.Group, b, done)
+	default:
+		panic(fmt.Sprintf("engine: bug: a write has a body of type %T", body))
+	}
 }
 
 // Stored reports that a consumer offset was committed, on this node or on the partition's primary.
 // A group member that is connected to this node may now have committed all messages that it has
 // received.
-func (e *Engine) Stored(req partition.OffsetRequest) { e.members.Stored(req) }
+func (e *Engine) Stored(group uint64, o partition.StoreOffset) { e.members.Stored(group, o) }
 
 // Poll implements backend.Backend.
 func (e *Engine) Poll(req backend.PollRequest, done func(backend.PollReply)) {

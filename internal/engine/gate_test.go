@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/partition"
 )
 
@@ -32,7 +31,7 @@ func TestWritesPassTheirGate(t *testing.T) {
 	}
 	store := func() galgo.Code {
 		reply := partition.OffsetReply{Code: unanswered}
-		c.nodes[at].engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerSingle, Key: 1, Client: galgo.ClientID{7}, Gate: shut},
+		c.nodes[at].engine.Write(partition.WriteHeader{Group: g, Client: galgo.ClientID{7}, Gate: shut}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 1},
 			func(r partition.OffsetReply) { reply = r })
 		c.until("the offset is answered", func() bool { return reply.Code != unanswered })
 		return reply.Code

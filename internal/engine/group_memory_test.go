@@ -82,7 +82,7 @@ func commitAround(w *world, rounds int) (sent int) {
 			for range 4 {
 				w.step()
 			}
-			w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: s.id, Offset: uint64(sent)}, func(partition.OffsetReply) {})
+			w.engine.Write(partition.WriteHeader{Group: group, Member: s.id}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Offset: uint64(sent)}, func(partition.OffsetReply) {})
 			sent++
 			for range 4 {
 				w.step()

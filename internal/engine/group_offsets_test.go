@@ -57,7 +57,7 @@ func TestStoreMeetsTheDeletionOfItsGroup(t *testing.T) {
 	group := g.group("s", "t", 0)
 	answered := 0
 	for range 3 {
-		g.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: g.members[0].id, Offset: 1}, func(partition.OffsetReply) { answered++ })
+		g.engine.Write(partition.WriteHeader{Group: group, Member: g.members[0].id}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Offset: 1}, func(partition.OffsetReply) { answered++ })
 	}
 	g.members[0].request++
 	g.engine.Metadata(metadata.Request{
@@ -89,7 +89,7 @@ func TestOffsetOfADeletedGroupIsSwept(t *testing.T) {
 		before := g.committed(group)
 		g.run(func(done func()) {
 			g.loops[1].Post(func() {
-				g.engine.data[0].Fence(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: uint32(key), OwnerEpoch: 3}, nil, func(partition.OffsetReply) { done() })
+				g.engine.data[0].Fence(partition.WriteHeader{Group: group}, partition.Fence{Key: uint32(key), OwnerEpoch: 3}, nil, func(partition.OffsetReply) { done() })
 			})
 		})
 		g.settle()
@@ -123,7 +123,7 @@ func (g *grouped) unfenced(group uint64, key uint32, offset uint64) {
 	code := galgo.CodeError
 	g.run(func(done func()) {
 		g.loops[1].Post(func() {
-			g.engine.data[0].StoreOffset(partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset}, nil,
+			g.engine.data[0].StoreOffset(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: key, Offset: offset}, nil,
 				func(r partition.OffsetReply) { code = r.Code; done() })
 		})
 	})
@@ -170,7 +170,7 @@ func TestDeletedOffsetIsNoCommit(t *testing.T) {
 	g.begin(&req)
 	g.engine.Polled(req, 0, true)
 	code := galgo.CodeError
-	g.engine.Write(backend.DeleteOffset, partition.OffsetRequest{Group: req.Group, Kind: galgo.ConsumerGroup, Member: g.members[0].id}, func(r partition.OffsetReply) { code = r.Code })
+	g.engine.Write(partition.WriteHeader{Group: req.Group, Member: g.members[0].id}, partition.DeleteOffset{Kind: galgo.ConsumerGroup}, func(r partition.OffsetReply) { code = r.Code })
 	g.settle()
 	if code != galgo.CodeOK {
 		t.Fatalf("delete: %v", code)

@@ -92,7 +92,7 @@ func TestGroupsOverManyPrimaries(t *testing.T) {
 func (c *cluster) commitAs(group uint64, member galgo.ClientID, offset uint64) {
 	c.t.Helper()
 	c.asking("a commit is answered", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Member: member, Offset: offset}, func(r partition.OffsetReply) {
+		w.engine.Write(partition.WriteHeader{Group: group, Member: member}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Offset: offset}, func(r partition.OffsetReply) {
 			done(r.Code == galgo.CodeOK)
 		})
 	})
@@ -209,7 +209,7 @@ func TestHandOversBetweenNodes(t *testing.T) {
 		c.round()
 	}
 	has(second)
-	c.nodes[away].engine.Stored(partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Offset: 0}) // as the router does
+	c.nodes[away].engine.Stored(g, partition.StoreOffset{Kind: galgo.ConsumerGroup, Offset: 0}) // as the router does
 	for i := range c.nodes {
 		if list := done[i](); (len(list) == 1) != (i == away) {
 			t.Fatalf("node %d finds done: %+v", i, list)

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -30,7 +29,7 @@ func TestDeletionOfAGroupThatComesWithASnapshot(t *testing.T) {
 	member := c.signInAt(20, decides)
 	c.call(member, schema.OperationJoinConsumerGroup, namedGroup())
 	c.asking("an offset is stored", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Member: member.id, OwnerEpoch: 1}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
+		w.engine.Write(partition.WriteHeader{Group: g, Member: member.id}, partition.StoreOffset{Kind: galgo.ConsumerGroup, OwnerEpoch: 1}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
 	})
 	c.until("it is known where the deletion is decided", func() (found bool) {
 		c.nodes[decides].engine.Offset(g, galgo.ConsumerGroup, 0, func(r partition.OffsetReply) { found = r.Found })

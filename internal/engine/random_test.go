@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/config"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
@@ -329,7 +328,7 @@ func (l *lives) store() {
 	l.open++
 	s.busy, s.doubt = true, append(s.doubt, value)
 	done := l.once("store")
-	l.w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g.id, Kind: galgo.ConsumerSingle, Key: key, Offset: value}, func(r partition.OffsetReply) {
+	l.w.engine.Write(partition.WriteHeader{Group: g.id}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: value}, func(r partition.OffsetReply) {
 		done()
 		s.busy = false
 		switch r.Code {

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -18,7 +17,7 @@ import (
 func (c *cluster) storeOffset(group uint64, key uint32, offset uint64) {
 	c.t.Helper()
 	c.asking("an offset is stored", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: key, Offset: offset, Monotone: true},
+		w.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: offset, Monotone: true},
 			func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
 	})
 }

@@ -171,7 +171,7 @@ func TestNothingShowsBeforeItIsDurable(t *testing.T) {
 	w.engine.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: galgo.ClientID{7}, Body: rootPassword()}, func(metadata.Response) { note("login") })
 	created := w.submit(c.admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "late"}.Append(nil))
 	w.engine.Send(partition.SendRequest{Group: group, Batch: batchOf("late")}, func(partition.SendReply) { note("send") })
-	w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: 2, Offset: 1}, func(partition.OffsetReply) { note("offset") })
+	w.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 2, Offset: 1}, func(partition.OffsetReply) { note("offset") })
 	var release []func()
 	for i := range w.loops {
 		w.turn(i)

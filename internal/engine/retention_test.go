@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/config"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
@@ -249,7 +248,7 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 func TestRewindMeetsADeletion(t *testing.T) {
 	back := func(g *grouped, group uint64) {
 		code := galgo.CodeError
-		g.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
+		g.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
 		g.retain(false)
 		g.settle()
 		if code != galgo.CodeOK {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -123,7 +122,7 @@ func TestDeletedFilesGoOnAQuietNode(t *testing.T) {
 	s, topic := galgo.NamedID("s"), galgo.NamedID("r")
 	trim := func(below uint64) func(*grouped, uint64) {
 		return func(g *grouped, group uint64) {
-			g.engine.Write(backend.DeleteRecords, partition.OffsetRequest{Group: group, Offset: below}, func(partition.OffsetReply) {})
+			g.engine.Write(partition.WriteHeader{Group: group}, partition.DeleteRecords{Below: below}, func(partition.OffsetReply) {})
 		}
 	}
 	for name, tt := range map[string]struct {

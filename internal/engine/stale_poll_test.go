@@ -53,7 +53,7 @@ func TestPollAsOfAnEarlierTenure(t *testing.T) {
 	})
 	c.lost = func(m vsr.Message) bool { return uint64(m.Group) == g && int(m.To) == away }
 	c.asking("the other commits the message", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerGroup, Member: other.id, OwnerEpoch: tenure(c.leader(g), other)}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
+		w.engine.Write(partition.WriteHeader{Group: g, Member: other.id}, partition.StoreOffset{Kind: galgo.ConsumerGroup, OwnerEpoch: tenure(c.leader(g), other)}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
 	})
 	c.call(other, schema.OperationLeaveConsumerGroup, namedGroup())
 	c.until("it has it again", func() bool { return tenure(away, slow) != 0 })

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -100,7 +99,7 @@ func (c *cluster) sendNumbered(g, number uint64) {
 func (c *cluster) offset(g uint64, key uint32, offset uint64) {
 	c.t.Helper()
 	c.asking("an offset is stored", func(w *world, done func(bool)) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: g, Kind: galgo.ConsumerSingle, Key: key, Offset: offset}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
+		w.engine.Write(partition.WriteHeader{Group: g}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: offset}, func(r partition.OffsetReply) { done(r.Code == galgo.CodeOK) })
 	})
 }
 

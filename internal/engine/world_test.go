@@ -195,7 +195,7 @@ func (w *world) send(group uint64, client galgo.ClientID, number uint64, payload
 
 func (w *world) storeOffset(group uint64, key uint32, offset uint64) (r partition.OffsetReply, ok bool) {
 	ok = w.run(func(done func()) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerSingle, Key: key, Offset: offset},
+		w.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: key, Offset: offset},
 			func(got partition.OffsetReply) { r = got; done() })
 	})
 	return r, ok
@@ -204,7 +204,7 @@ func (w *world) storeOffset(group uint64, key uint32, offset uint64) (r partitio
 // storeForGroup commits an offset as a member of a consumer group.
 func (w *world) storeForGroup(group uint64, member galgo.ClientID, key uint32, offset uint64) (r partition.OffsetReply, ok bool) {
 	ok = w.run(func(done func()) {
-		w.engine.Write(backend.StoreOffset, partition.OffsetRequest{Group: group, Kind: galgo.ConsumerGroup, Key: key, Offset: offset, Member: member},
+		w.engine.Write(partition.WriteHeader{Group: group, Member: member}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: key, Offset: offset},
 			func(got partition.OffsetReply) { r = got; done() })
 	})
 	return r, ok

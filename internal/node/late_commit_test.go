@@ -23,11 +23,11 @@ type slowStores struct {
 	meanwhile func()
 }
 
-func (b slowStores) Write(op backend.Op, r partition.OffsetRequest, done func(partition.OffsetReply)) {
-	if op == backend.StoreOffset {
+func (b slowStores) Write(r partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
+	if _, isStore := body.(partition.StoreOffset); isStore {
 		b.meanwhile()
 	}
-	b.Backend.Write(op, r, done)
+	b.Backend.Write(r, body, done)
 }
 
 type idleLink struct{}

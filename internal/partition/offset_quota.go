@@ -58,11 +58,11 @@ func (c *consumers) usage(payer uint64) (used, quota int) {
 }
 
 // Payer returns StoreOffset.Payer for the request in a cluster at level 5.
-func (r *OffsetRequest) Payer(m *Machine) uint64 {
+func (h *WriteHeader) Payer(m *Machine) uint64 {
 	if len(m.consumers.sorted) < OffsetsUncharged {
 		return 0
 	}
-	return r.Born
+	return h.Born
 }
 
 func (c *Checkpoint) hasPayers() bool {

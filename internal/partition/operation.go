@@ -66,7 +66,7 @@ type StoreOffset struct {
 	Key        uint32
 	Offset     uint64
 	OwnerEpoch uint64
-	Payer      uint64
+	Payer      uint64 // The primary sets it.
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
@@ -136,7 +136,8 @@ func DecodeDeleteOffset(b []byte) (DeleteOffset, error) {
 }
 
 // Fence is the body of OpFence: a member of a consumer group takes over the partition. From then
-// on, the partition rejects offset commits of earlier owners.
+// on, the partition rejects offset commits of earlier owners. After CodeOK, reads of this node include every offset that
+// was accepted before. CodeResourceNotFound means that another member owns the partition.
 //
 //	off  size  field
 //	  0     4  key          of the group

@@ -42,33 +42,7 @@ type SendReply struct {
 	Op   uint64
 }
 
-// OffsetRequest holds the arguments of the writes other than SendRequest: storing or deleting a
-// consumer's offset, fencing, deleting records, and ending a transaction.
-type OffsetRequest struct {
-	Group      uint64
-	Kind       galgo.ConsumerKind
-	Key        uint32
-	Offset     uint64
-	Monotone   bool           // never move the offset back; set for auto-commit
-	Member     galgo.ClientID // the member of a consumer group that owns the partition
-	OwnerEpoch uint64         // of that member; see Fence
-	Client     galgo.ClientID
-	Request    uint64
-	User       uint32
-	Born       uint64 // of the user, see schema.Actor
-	Gate       Gate   // see SendRequest
-	// Seen is the metadata op as of which the client's node has checked the permission and the session. It is 0 if no
-	// client has asked for the write.
-	Seen uint64
-	// If HasGeneration is set, Generation is the purge generation to which Offset refers. After a
-	// later purge, storing the offset or deleting records fails with CodeInvalidOffset, because it
-	// would skip new messages that no consumer has read.
-	Generation    uint64
-	HasGeneration bool
-	End           TransactionEnd
-}
-
-// OffsetReply is the response to a read or a write of a consumer's offset.
+// OffsetReply is the response to a read of a consumer's offset, and to a write with a WriteBody.
 type OffsetReply struct {
 	Code    galgo.Code
 	Found   bool

@@ -145,7 +145,7 @@ func (t *Transactions) add(begun uint64, r segment.Range) {
 
 // NoteCommit records that the metadata has committed a transaction whose end this replica has not applied. That outcome is
 // final, and the applied messages are durable, so a poll with PollRequest.EarlyCommits need not wait for the end to be replicated.
-func NoteCommit(m *Machine, begun uint64) {
+func (m *Machine) NoteCommit(begun uint64) {
 	if o := m.Transactions.byBegun[begun]; o != nil && !o.committed {
 		o.committed = true
 		m.arrived++ // This wakes the readers that wait at the stable offset.

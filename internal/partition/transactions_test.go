@@ -159,9 +159,9 @@ func TestACommitIsReadBeforeItsEnd(t *testing.T) {
 		}
 	}
 	before, arrived := r.m.State(), r.m.Stats().Snapshot().Arrived
-	NoteCommit(r.m, 3)
+	r.m.NoteCommit(3)
 	want("behind an open transaction", "[]", 0)
-	NoteCommit(r.m, 1)
+	r.m.NoteCommit(1)
 	want("around an aborted transaction", "[0 2]", 3)
 	if got := r.polledOffsets(galgo.FromFirst(), 10); got != "[]" {
 		t.Errorf("a poll without EarlyCommits has %s", got)

@@ -87,19 +87,19 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 
 // Write implements backend.Backend. It holds back some writes of shared sessions, so that a purge or a rebalance can
 // come between the broker's checks and the partition.
-func (b *checkedBackend) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (b *checkedBackend) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	b.open++
 	if w := b.n.w; partition.ProducerOf(req.Client).Shared() && !w.loadEnded && oneIn(b.rng, 8) {
-		b.holdBack(2*w.plan.work.replyTimeout, func() { b.write(op, req, done) })
+		b.holdBack(2*w.plan.work.replyTimeout, func() { b.write(req, body, done) })
 		return
 	}
-	b.write(op, req, done)
+	b.write(req, body, done)
 }
 
-func (b *checkedBackend) write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (b *checkedBackend) write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	shared := b.n.w.model.sessions.writes[requestKey{req.Client, req.Request, vsr.GroupID(req.Group)}]
 	repeated := shared != nil && shared.op != 0
-	b.Backend.Write(op, req, func(r partition.OffsetReply) {
+	b.Backend.Write(req, body, func(r partition.OffsetReply) {
 		b.open--
 		if r.Code == galgo.CodeOK {
 			b.n.show(vsr.GroupID(req.Group), vsr.Op(r.Op))
@@ -107,24 +107,25 @@ func (b *checkedBackend) write(op backend.Op, req partition.OffsetRequest, done 
 		if shared != nil {
 			shared.checkResponse(b.n.w, r, repeated)
 		} else {
-			b.checkWrite(op, req, r)
+			b.checkWrite(req, body, r)
 		}
 		done(r)
 	})
 }
 
-func (b *checkedBackend) checkWrite(op backend.Op, req partition.OffsetRequest, r partition.OffsetReply) {
+func (b *checkedBackend) checkWrite(req partition.WriteHeader, body partition.WriteBody, r partition.OffsetReply) {
 	w := b.n.w
 	g := w.model.group(vsr.GroupID(req.Group))
+	op := body.Operation()
 	switch {
-	case r.Code.Retriable(), r.Code == galgo.CodeResourceNotFound, r.Code == galgo.CodeInvalidOffset && op == backend.StoreOffset:
+	case r.Code.Retriable(), r.Code == galgo.CodeResourceNotFound, r.Code == galgo.CodeInvalidOffset && op == partition.OpStoreOffset:
 	case r.Code != galgo.CodeOK:
 		w.fail("offsets", "write %d of group %d at node %d fails with %v", op, g.id, b.n.id, r.Code)
-	case op == backend.StoreOffset:
-		g.checkOffsetResponse(w, consumerKey{req.Kind, req.Key}, req, false, r)
+	case op == partition.OpStoreOffset:
+		g.checkOffsetResponse(w, req, body, r)
 	case !g.hasApplied(vsr.Op(r.Op)):
 		w.fail("acknowledged", "write %d of group %d at node %d is acknowledged at op %d, which no replica has applied", op, g.id, b.n.id, r.Op)
-	case op == backend.Fence:
+	case op == partition.OpFence:
 		w.cover.Claims++
 	}
 }

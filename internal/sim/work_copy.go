@@ -2,7 +2,6 @@ package sim
 
 import (
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/engine"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -94,9 +93,7 @@ func (c *copier) write(last copiedMessage, to vsr.GroupID) {
 
 func (c *copier) commit(last copiedMessage) {
 	copyStep(c, last.group, func(e *engine.Engine, done func(partition.OffsetReply)) {
-		e.Write(backend.StoreOffset, partition.OffsetRequest{
-			Group: uint64(last.group), Kind: copierConsumer.kind, Key: copierConsumer.key, Offset: last.offset,
-			Generation: last.generation, HasGeneration: true, Client: c.id,
-		}, done)
+		e.Write(partition.WriteHeader{Group: uint64(last.group), Generation: last.generation, HasGeneration: true, Client: c.id},
+			partition.StoreOffset{Kind: copierConsumer.kind, Key: copierConsumer.key, Offset: last.offset}, done)
 	}, func(partition.OffsetReply) bool { return false })
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/engine"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
@@ -201,7 +200,7 @@ func (p *producer) deleteRecords() {
 	g := p.w.model.group(p.group)
 	below := min(g.lowAt(g.head())+p.rng.Uint64N(40), g.next+1)
 	try(p.client, "trim", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		e.Write(backend.DeleteRecords, partition.OffsetRequest{Group: uint64(g.id), Offset: below}, done)
+		e.Write(partition.WriteHeader{Group: uint64(g.id)}, partition.DeleteRecords{Below: below}, done)
 	}, func(r partition.OffsetReply, f attemptResult) {
 		if f == responded && r.Code == galgo.CodeOK && !g.forgot {
 			if low := g.lowAt(vsr.Op(r.Op)); low < below {
@@ -229,7 +228,7 @@ func (p *producer) confirm() {
 	g, n := p.w.model.group(p.group), p.node
 	shown := g.head()
 	try(p.client, "confirm", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		e.Write(backend.ReadBarrier, partition.OffsetRequest{Group: uint64(g.id)}, func(r partition.OffsetReply) {
+		e.Write(partition.WriteHeader{Group: uint64(g.id)}, partition.ReadBarrier{}, func(r partition.OffsetReply) {
 			if r.Code == galgo.CodeOK && p.w.plan.replicas > 1 && vsr.Op(r.Op) < shown {
 				p.w.fail("reads", "node %d completes a read barrier of group %d at op %d, but op %d was applied before the request", n.id, g.id, r.Op, shown)
 			}

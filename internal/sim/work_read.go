@@ -295,15 +295,14 @@ func (c *client) writeOffset(remove bool) {
 	k := consumerKey{galgo.ConsumerSingle, uint32(c.rng.IntN(3))}
 	value := uint64(c.rng.IntN(int(m.next) + 2))
 	c.begun()
-	req := partition.OffsetRequest{Group: g.Group, Kind: k.kind, Key: k.key, Offset: value, Monotone: oneIn(c.rng, 3), Client: c.id}
-	req.Generation, req.HasGeneration = m.generation(), true
+	req := partition.WriteHeader{Group: g.Group, Client: c.id, Generation: m.generation(), HasGeneration: true}
+	var body partition.WriteBody = partition.StoreOffset{Kind: k.kind, Key: k.key, Offset: value, Monotone: oneIn(c.rng, 3)}
+	if remove {
+		body = partition.DeleteOffset{Kind: k.kind, Key: k.key}
+	}
 	c.aimAt(group)
 	try(c, "offset", func(e *engine.Engine, done func(partition.OffsetReply)) {
-		if remove {
-			e.Write(backend.DeleteOffset, req, done)
-		} else {
-			e.Write(backend.StoreOffset, req, done)
-		}
+		e.Write(req, body, done)
 	}, func(r partition.OffsetReply, f attemptResult) {
 		c.done()
 		if f != responded {
@@ -313,7 +312,7 @@ func (c *client) writeOffset(remove bool) {
 		switch r.Code {
 		case galgo.CodeOK:
 			c.w.cover.Offsets++
-			m.checkOffsetResponse(c.w, k, req, remove, r)
+			m.checkOffsetResponse(c.w, req, body, r)
 		case galgo.CodeTransientNotAccepted:
 			c.w.cover.NotAccepted++
 			c.move()
@@ -325,16 +324,18 @@ func (c *client) writeOffset(remove bool) {
 }
 
 // checkOffsetResponse compares the response to a store or a deletion of an offset with the log.
-func (g *groupModel) checkOffsetResponse(w *world, k consumerKey, req partition.OffsetRequest, remove bool, r partition.OffsetReply) {
+func (g *groupModel) checkOffsetResponse(w *world, req partition.WriteHeader, body partition.WriteBody, r partition.OffsetReply) {
 	if g.forgot {
 		return
 	}
-	if !remove && req.HasGeneration && g.generationAt(vsr.Op(r.Op)) > req.Generation {
+	kind, key := partition.ConsumerOf(body)
+	store, isStore := body.(partition.StoreOffset)
+	if isStore && req.HasGeneration && g.generationAt(vsr.Op(r.Op)) > req.Generation {
 		w.fail("offsets", "op %d of group %d stores an offset from before the last purge", r.Op, g.id)
 	}
-	o := g.offsetAt(k, vsr.Op(r.Op))
-	if remove && o.set || !remove && !o.set || !remove && !req.Monotone && (o.value != req.Offset || uint64(o.op) != r.Op) {
-		w.fail("offsets", "group %d responds at op %d that consumer %d is at %d (removed: %v); the model has %+v", g.id, r.Op, k.key, req.Offset, remove, o)
+	o := g.offsetAt(consumerKey{kind, key}, vsr.Op(r.Op))
+	if o.set != isStore || isStore && !store.Monotone && (o.value != store.Offset || uint64(o.op) != r.Op) {
+		w.fail("offsets", "group %d responds at op %d that consumer %d is at %d (removed: %v); the model has %+v", g.id, r.Op, key, store.Offset, !isStore, o)
 	}
 	g.acknowledge(vsr.Op(r.Op), w.now)
 }

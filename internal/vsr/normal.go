@@ -19,6 +19,9 @@ type Request struct {
 	Body       []byte
 }
 
+// SetTransaction marks a batch as part of a transaction; see Header.Transaction.
+func (r *Request) SetTransaction(begun uint64) { r.Session = begun }
+
 // retransmitMax limits the prepares that are retransmitted to a backup at once.
 const retransmitMax = 8
 

@@ -88,6 +88,9 @@ type Header struct {
 	Operation   uint8
 }
 
+// Transaction returns the id of the transaction of a batch, or 0. The log of a partition has no sessions, so that field holds it.
+func (h *Header) Transaction() uint64 { return h.Session }
+
 // Prepare is a log entry: a header and its body. Neither changes after Finalize, so the log, peers,
 // cache and segment may share the body.
 type Prepare struct {

@@ -42,9 +42,9 @@ type Node struct {
 
 	OnMetadata func(metadata.Request, func(metadata.Response)) bool
 	OnSend     func(partition.SendRequest, func(partition.SendReply)) bool
-	OnStore    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
-	OnClaim    func(partition.OffsetRequest, func(partition.OffsetReply)) bool
-	OnBarrier  func(partition.OffsetRequest, func(partition.OffsetReply)) bool
+	OnStore    func(partition.WriteHeader, partition.StoreOffset, func(partition.OffsetReply)) bool
+	OnClaim    func(partition.WriteHeader, partition.Fence, func(partition.OffsetReply)) bool
+	OnBarrier  func(partition.WriteHeader, func(partition.OffsetReply)) bool
 	OnPoll     func(backend.PollRequest, func(backend.PollReply)) bool
 	OnDelete   func(func(partition.OffsetReply)) func(partition.OffsetReply) // wraps the callback, and may change the reply
 	OnOffset   func(func(partition.OffsetReply)) bool
@@ -308,7 +308,7 @@ func (n *Node) Metadata(req metadata.Request, done func(metadata.Response)) {
 }
 
 // Stored implements backend.Backend. The node hands over no partitions.
-func (n *Node) Stored(partition.OffsetRequest) {}
+func (n *Node) Stored(group uint64, o partition.StoreOffset) {}
 
 // Decide runs an operation as a node with one replica does.
 func (n *Node) Decide(req metadata.Request) metadata.Response {
@@ -409,45 +409,42 @@ func (n *Node) Store(req partition.SendRequest) partition.SendReply {
 	return partition.SendReply{Code: r.Code, Base: r.Base, Op: p.op}
 }
 
-func (n *Node) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (n *Node) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	n.Post(func() {
-		switch {
-		case op == backend.ReadBarrier:
+		switch b := body.(type) {
+		case partition.ReadBarrier:
 			if n.OnBarrier == nil || !n.OnBarrier(req, done) {
 				done(partition.OffsetReply{})
 			}
 			return
-		case op == backend.StoreOffset && n.OnStore != nil && n.OnStore(req, done),
-			op == backend.Fence && n.OnClaim != nil && n.OnClaim(req, done):
-			return
-		case op == backend.DeleteOffset && n.OnDelete != nil:
-			done = n.OnDelete(done)
+		case partition.StoreOffset:
+			if n.OnStore != nil && n.OnStore(req, b, done) {
+				return
+			}
+		case partition.Fence:
+			if n.OnClaim != nil && n.OnClaim(req, b, done) {
+				return
+			}
+		case partition.DeleteOffset:
+			if n.OnDelete != nil {
+				done = n.OnDelete(done)
+			}
 		}
-		done(n.offsets(req, func(p *fakePartition) galgo.Code { return p.write(n, op, req) }))
+		done(n.write(req, body))
 	})
 }
 
-func (p *fakePartition) write(n *Node, op backend.Op, req partition.OffsetRequest) (code galgo.Code) {
-	var e partition.Entry
-	switch op {
-	case backend.StoreOffset:
-		code = p.CheckStore(req.Kind, req.Key, req.Offset, 0)
-		body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch}.Append(nil)
-		e = partition.Entry{Operation: partition.OpStoreOffset, Body: body}
-	case backend.DeleteOffset:
-		code = p.CheckDelete(req.Kind, req.Key)
-		e = partition.Entry{Operation: partition.OpDeleteOffset, Body: partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
-	case backend.Fence:
-		e = partition.Entry{Operation: partition.OpFence, Body: partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil)}
-	case backend.EndTransaction:
-		e = partition.Entry{Operation: partition.OpEndTransaction, Body: req.End.Append(nil)}
-	case backend.DeleteRecords:
-		e = partition.Entry{Operation: partition.OpDeleteRecords, Body: partition.AppendDeleteRecords(nil, req.Offset)}
+func (p *fakePartition) write(n *Node, body partition.WriteBody) (code galgo.Code) {
+	switch b := body.(type) {
+	case partition.StoreOffset:
+		code = p.CheckStore(b.Kind, b.Key, b.Offset, 0)
+	case partition.DeleteOffset:
+		code = p.CheckDelete(b.Kind, b.Key)
 	}
 	if code != galgo.CodeOK {
 		return code
 	}
-	return p.apply(n, e).Code
+	return p.apply(n, partition.Entry{Operation: body.Operation(), Body: body.Append(nil)}).Code
 }
 
 func (n *Node) Consumers(group uint64, done func([]partition.Consumer, bool)) {
@@ -488,8 +485,8 @@ func (n *Node) Polled(req backend.PollRequest, _ uint64, any bool) bool {
 	return (n.OnPolled == nil || n.OnPolled(req, any)) && n.isMember(req.Group, req.Kind, req.Key, req.Member, (*metadata.ConsumerGroup).MayPoll)
 }
 
-func (n *Node) offsets(req partition.OffsetRequest, f func(*fakePartition) galgo.Code) partition.OffsetReply {
-	if !n.isMember(req.Group, req.Kind, req.Key, req.Member, (*metadata.ConsumerGroup).Owns) {
+func (n *Node) write(req partition.WriteHeader, body partition.WriteBody) partition.OffsetReply {
+	if kind, key := partition.ConsumerOf(body); !n.isMember(req.Group, kind, key, req.Member, (*metadata.ConsumerGroup).Owns) {
 		return partition.OffsetReply{Code: galgo.CodeResourceNotFound}
 	}
 	n.mu.Lock()
@@ -498,7 +495,7 @@ func (n *Node) offsets(req partition.OffsetRequest, f func(*fakePartition) galgo
 	if !ok {
 		return partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
 	}
-	return partition.OffsetReply{Code: f(p), Op: p.op}
+	return partition.OffsetReply{Code: p.write(n, body), Op: p.op}
 }
 
 func (n *Node) Poll(req backend.PollRequest, done func(backend.PollReply)) {

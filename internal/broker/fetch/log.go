@@ -127,10 +127,10 @@ func (f *Fetcher) IsPrimary(ctx context.Context, l *Log) bool {
 	})
 }
 
-// ReadBarrier makes the next read include every message that any node has returned from the partition; see backend.ReadBarrier.
+// ReadBarrier makes the next read include every message that any node has returned from the partition; see partition.ReadBarrier.
 // gapDue says that the partition may have lost its last messages, and has had no send since.
 func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) (gapDue bool, _ galgo.Code) {
-	reply := f.writeLog(ctx, backend.ReadBarrier, l, 0)
+	reply := f.writeLog(ctx, l, partition.ReadBarrier{})
 	return reply.Found, reply.Code
 }
 
@@ -144,13 +144,13 @@ func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo
 	if below != partition.DeleteAllRecords {
 		below -= min(below, l.Base())
 	}
-	return f.writeLog(ctx, backend.DeleteRecords, l, below).Code
+	return f.writeLog(ctx, l, partition.DeleteRecords{Below: below}).Code
 }
 
-func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset uint64) partition.OffsetReply {
-	request := partition.OffsetRequest{Group: l.Group(), Offset: offset, User: l.actor.User, Born: l.actor.Born}
+func (f *Fetcher) writeLog(ctx context.Context, l *Log, body partition.WriteBody) partition.OffsetReply {
+	request := partition.WriteHeader{Group: l.Group(), User: l.actor.User, Born: l.actor.Born}
 	GuardAgainstPurge(&request, f.View(), l.partition.PurgeGeneration)
-	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(op, request, done) }, nil)
+	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(request, body, done) }, nil)
 	if !ok {
 		return partition.OffsetReply{Code: galgo.CodeTransientNotCommitted}
 	}
@@ -159,7 +159,7 @@ func (f *Fetcher) writeLog(ctx context.Context, op backend.Op, l *Log, offset ui
 
 // GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset
 // was read. Below feature level schema.Level3 it does nothing, because older nodes cannot decode such a request.
-func GuardAgainstPurge(r *partition.OffsetRequest, view *metadata.View, generation uint64) {
+func GuardAgainstPurge(r *partition.WriteHeader, view *metadata.View, generation uint64) {
 	if view.Level() >= schema.Level3 {
 		r.Generation, r.HasGeneration = generation, true
 	}

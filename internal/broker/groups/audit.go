@@ -29,8 +29,8 @@ type storedKey struct {
 
 // isSeek reports whether a write comes from the command line, moves an offset back, or is the first write of a
 // connection that has not polled. The command line also consumes, and its writes then name a position.
-func (d *seekDetector) isSeek(r *partition.OffsetRequest, positioned bool) bool {
-	key := storedKey{r.Group, r.Kind, r.Key}
+func (d *seekDetector) isSeek(group uint64, r partition.StoreOffset, positioned bool) bool {
+	key := storedKey{group, r.Kind, r.Key}
 	last, known := d.stored[key]
 	if d.stored == nil || !known && len(d.stored) == storedOffsetsMax {
 		d.stored = map[storedKey]uint64{}

@@ -60,8 +60,8 @@ func (cs *claims) propose(c metadata.ConsumerClaim, done func()) {
 }
 
 // release frees a single consumer after the deletion of an offset. If it has just had one, its claim may still be on the way.
-func (cs *claims) release(who schema.Actor, r *partition.OffsetRequest, hadOffset bool) {
-	c := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who, Release: true}
+func (cs *claims) release(who schema.Actor, group uint64, r partition.DeleteOffset, hadOffset bool) {
+	c := metadata.ConsumerClaim{Partition: group, Key: r.Key, User: who, Release: true}
 	view := cs.backend.View()
 	if t, _ := c.Due(view); t != nil && r.Kind == galgo.ConsumerSingle && (hadOffset || c.HasOwner(view, t)) {
 		cs.propose(c, func() {})
@@ -69,14 +69,14 @@ func (cs *claims) release(who schema.Actor, r *partition.OffsetRequest, hadOffse
 }
 
 // storeAs stores an offset, and makes the user the owner of a single consumer that has none.
-func (c *Consumer) storeAs(who schema.Actor, r partition.OffsetRequest, done func(partition.OffsetReply)) {
-	claim := metadata.ConsumerClaim{Partition: r.Group, Key: r.Key, User: who}
-	key, isNew, code := c.checkClaim(r.Kind, claim)
+func (c *Consumer) storeAs(who schema.Actor, r partition.WriteHeader, store partition.StoreOffset, done func(partition.OffsetReply)) {
+	claim := metadata.ConsumerClaim{Partition: r.Group, Key: store.Key, User: who}
+	key, isNew, code := c.checkClaim(store.Kind, claim)
 	if code != galgo.CodeOK {
 		done(partition.OffsetReply{Code: code})
 		return
 	}
-	c.offsets.write(backend.StoreOffset, r, func(reply partition.OffsetReply) {
+	c.offsets.write(r, store, func(reply partition.OffsetReply) {
 		switch {
 		case reply.Code == galgo.CodeTooManyConsumerOffsets:
 			c.reportOffsetLimit(claim.Partition, who.User)

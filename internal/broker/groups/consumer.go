@@ -122,11 +122,9 @@ func (who *Caller) isSuperseded(view *metadata.View) bool {
 	return who.Member == who.Client && !view.IsLatest(who.Client, who.Epoch)
 }
 
-// offsetRequest numbers the write under the served session, so its writes keep their order across connections.
-func (who *Caller) offsetRequest(group uint64, kind galgo.ConsumerKind, key uint32) partition.OffsetRequest {
-	return partition.OffsetRequest{
-		Group: group, Kind: kind, Key: key, Client: who.Client, Request: who.Number, User: who.Actor.User, Born: who.Actor.Born,
-	}
+// writeHeader numbers the write under the served session, so its writes keep their order across connections.
+func (who *Caller) writeHeader(group uint64) partition.WriteHeader {
+	return partition.WriteHeader{Group: group, Client: who.Client, Request: who.Number, Member: who.Member, User: who.Actor.User, Born: who.Actor.Born}
 }
 
 // Assignment is the part of a native group that one member owns.
@@ -184,8 +182,8 @@ func (c *Consumer) awaitOffset(ctx context.Context, start func(done func(partiti
 	return reply
 }
 
-func (c *Consumer) write(ctx context.Context, op backend.Op, request partition.OffsetRequest) galgo.Code {
-	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.write(op, request, done) }).Code
+func (c *Consumer) write(ctx context.Context, request partition.WriteHeader, body partition.WriteBody) galgo.Code {
+	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.offsets.write(request, body, done) }).Code
 }
 
 func (c *Consumer) readGroupOffset(ctx context.Context, p *metadata.Partition, group uint32) partition.OffsetReply {

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -110,8 +109,8 @@ func (c *Consumer) readForMove(ctx context.Context, view *metadata.View, by sche
 			a.Topic, a.Purges = p.Group, p.PurgeGeneration
 		}
 		c.waiter.Begin()
-		fence := partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, OwnerEpoch: g.Generation, User: by.User, Born: by.Born}
-		if c.write(ctx, backend.Fence, fence) != galgo.CodeOK {
+		header := partition.WriteHeader{Group: p.Group, User: by.User, Born: by.Born}
+		if c.write(ctx, header, partition.Fence{Key: g.ID, OwnerEpoch: g.Generation}) != galgo.CodeOK {
 			return a, false
 		}
 		o, found, code := c.readAsCommit(ctx, g, p)

@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -55,7 +54,7 @@ func (f *fetching) fenceTogether(ctx context.Context) {
 	}
 	codes := f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
 		if from := &f.cursors[i]; needed[i] {
-			f.c.offsets.write(backend.Fence, f.who.fenceRequest(from.group, from.partition, epochs[i]), done)
+			f.c.offsets.write(f.who.writeHeader(from.partition.Group), partition.Fence{Key: from.group.ID, OwnerEpoch: epochs[i]}, done)
 		} else {
 			done(partition.OffsetReply{})
 		}
@@ -124,7 +123,7 @@ func (c *Consumer) Release(who Caller, request *Fetch) galgo.Code {
 	}
 	for i := range f.cursors {
 		if g, p := f.cursors[i].group, f.cursors[i].partition; g != nil && g.Owns(who.Member, p.ID) && !g.MayPoll(who.Member, p.ID) {
-			c.cfg.Backend.Stored(partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Key: g.ID, Offset: math.MaxUint64})
+			c.cfg.Backend.Stored(p.Group, partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: g.ID, Offset: math.MaxUint64})
 		}
 	}
 	return galgo.CodeOK

@@ -192,23 +192,24 @@ func (m *Members) Polled(req backend.PollRequest, last uint64, delivered bool) b
 }
 
 // Stored implements backend.Members.
-func (m *Members) Stored(req partition.OffsetRequest) {
-	if req.Kind == galgo.ConsumerGroup {
-		m.deliveries.commit(partitionKey{req.Group, req.Key}, req.Offset)
+func (m *Members) Stored(group uint64, o partition.StoreOffset) {
+	if o.Kind == galgo.ConsumerGroup {
+		m.deliveries.commit(partitionKey{group, o.Key}, o.Offset)
 	}
 }
 
 // OwnerCheck implements backend.Members. Only the owner of a partition may write a group's offset there. A fence that
 // names no member needs no owner: it shuts out all former members before their offsets move to the metadata.
 // The offset of a single consumer has no owner, but only the latest login of a client may write it.
-func (m *Members) OwnerCheck(op backend.Op, req *partition.OffsetRequest) func() galgo.Code {
-	if (op == backend.StoreOffset || op == backend.DeleteOffset) && isFencedByLogin(req) {
+func (m *Members) OwnerCheck(req partition.WriteHeader, body partition.WriteBody) func() galgo.Code {
+	if isFencedByLogin(&req, body) {
 		return m.loginCheck(req.Client, req.Seen)
 	}
-	if req.Kind != galgo.ConsumerGroup || op == backend.Fence && req.Member.IsZero() {
+	kind, group := partition.ConsumerOf(body)
+	if _, isFence := body.(partition.Fence); kind != galgo.ConsumerGroup || isFence && req.Member.IsZero() {
 		return nil
 	}
-	partition, group, member := req.Group, req.Key, req.Member
+	partition, member := req.Group, req.Member
 	return func() galgo.Code {
 		if g, p := groupAt(m.view(), partition, group); g == nil || !g.Owns(member, p.ID) {
 			return galgo.CodeResourceNotFound

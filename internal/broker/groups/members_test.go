@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -116,20 +115,23 @@ func TestPrimaryFencesTheWritesOfAnEarlierLogin(t *testing.T) {
 	members := NewMembers(metadata.Home{}, 0)
 	members.Attach(m.View, nil, nil)
 	for name, c := range map[string]struct {
-		partition.OffsetRequest
-		fenced bool
+		partition.WriteHeader
+		monotone, fenced bool
 	}{
-		"latest login":  {partition.OffsetRequest{Client: id, Seen: 3}, false},
-		"earlier login": {partition.OffsetRequest{Client: id, Seen: 2}, true},
-		"logged out":    {partition.OffsetRequest{Client: galgo.ClientID{2}, Seen: 2}, true},
-		"auto-commit":   {partition.OffsetRequest{Client: id, Seen: 2, Monotone: true}, false},
-		"sessionless":   {partition.OffsetRequest{Client: partition.NewProducer(partition.SessionlessProducer, nil).ID, Seen: 2}, false},
+		"latest login":  {partition.WriteHeader{Client: id, Seen: 3}, false, false},
+		"earlier login": {partition.WriteHeader{Client: id, Seen: 2}, false, true},
+		"logged out":    {partition.WriteHeader{Client: galgo.ClientID{2}, Seen: 2}, false, true},
+		"auto-commit":   {partition.WriteHeader{Client: id, Seen: 2}, true, false},
+		"sessionless":   {partition.WriteHeader{Client: partition.NewProducer(partition.SessionlessProducer, nil).ID, Seen: 2}, false, false},
 	} {
-		c.Kind = galgo.ConsumerSingle
-		for _, op := range []backend.Op{backend.StoreOffset, backend.DeleteOffset} {
-			check := members.OwnerCheck(op, &c.OffsetRequest)
+		bodies := []partition.WriteBody{partition.StoreOffset{Kind: galgo.ConsumerSingle, Monotone: c.monotone}}
+		if !c.monotone {
+			bodies = append(bodies, partition.DeleteOffset{Kind: galgo.ConsumerSingle})
+		}
+		for _, body := range bodies {
+			check := members.OwnerCheck(c.WriteHeader, body)
 			if fenced := check != nil && check() == galgo.CodeStaleClient; fenced != c.fenced {
-				t.Errorf("%s, op %d: fenced is %v", name, op, fenced)
+				t.Errorf("%s, %T: fenced is %v", name, body, fenced)
 			}
 		}
 	}

@@ -29,7 +29,8 @@ type queueKey struct {
 
 // metadataWrite is the commit of a native member whose group has its offsets in the metadata.
 type metadataWrite struct {
-	partition.OffsetRequest
+	partition.WriteHeader
+	partition.StoreOffset
 	purges uint64
 	next   int64 // the offset to read next
 	done   func(partition.OffsetReply)
@@ -89,23 +90,31 @@ func (s *offsetStore) Resolve(r backend.PollRequest) (galgo.PollingStrategy, gal
 	return position.After(lastRead(g, p)), galgo.CodeOK
 }
 
-// write runs backend.StoreOffset, backend.DeleteOffset or backend.Fence.
-func (s *offsetStore) write(op backend.Op, r partition.OffsetRequest, done func(partition.OffsetReply)) {
-	g, p := s.inMetadata(r.Group, r.Kind, r.Key)
-	switch {
-	case g == nil:
-		s.backend.Write(op, r, done)
-	case op == backend.Fence: // The metadata log orders both owners and offsets, so there is nothing to fence.
+// write runs a partition.StoreOffset, DeleteOffset or Fence.
+func (s *offsetStore) write(r partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
+	kind, key := partition.ConsumerOf(body)
+	g, p := s.inMetadata(r.Group, kind, key)
+	if g == nil {
+		s.backend.Write(r, body, done)
+		return
+	}
+	w := metadataWrite{WriteHeader: r, purges: p.PurgeGeneration, done: done}
+	switch b := body.(type) {
+	case partition.Fence: // The metadata log orders both owners and offsets, so there is nothing to fence.
 		done(partition.OffsetReply{})
-	case r.HasGeneration && r.Generation < p.PurgeGeneration:
-		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
-	case op == backend.DeleteOffset:
+		return
+	case partition.DeleteOffset:
 		// A deletion means "start at the first message", but a Kafka client without a commit may start at the end. So
 		// the deletion is stored as a commit of offset 0.
-		s.enqueue(metadataWrite{r, p.PurgeGeneration, 0, done})
-	default:
-		s.enqueue(metadataWrite{r, p.PurgeGeneration, int64(min(r.Offset, 1<<62)) + 1, done})
+		w.Kind, w.Key, w.OwnerEpoch = b.Kind, b.Key, b.OwnerEpoch
+	case partition.StoreOffset:
+		w.StoreOffset, w.next = b, int64(min(b.Offset, 1<<62))+1
 	}
+	if r.HasGeneration && r.Generation < p.PurgeGeneration {
+		done(partition.OffsetReply{Code: galgo.CodeInvalidOffset})
+		return
+	}
+	s.enqueue(w)
 }
 
 func (s *offsetStore) enqueue(w metadataWrite) {
@@ -153,7 +162,7 @@ func (s *offsetStore) propose(w *metadataWrite, g *metadata.ConsumerGroup) {
 		case code == metadata.GroupOutdated:
 			code = galgo.CodeTransientNotAccepted
 		case code == galgo.CodeOK && w.next > 0:
-			s.backend.Stored(w.OffsetRequest) // The handover of the partition may be waiting for this commit.
+			s.backend.Stored(w.Group, w.StoreOffset) // The handover of the partition may be waiting for this commit.
 		}
 		s.finish(w, code)
 	})

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
@@ -26,8 +25,9 @@ const (
 type OffsetTarget struct {
 	Partition *metadata.Partition
 
-	request    partition.OffsetRequest
-	consumer   galgo.Consumer // for the audit log
+	request    partition.WriteHeader
+	store      partition.StoreOffset // without its offset
+	consumer   galgo.Consumer        // for the audit log
 	by         schema.Actor
 	hasSession bool
 	positioned bool // the offset comes from a position that was read
@@ -63,20 +63,20 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	if consumer.Kind == galgo.ConsumerExternal && view.Level() < schema.Level3 {
 		return OffsetTarget{}, galgo.CodeFeatureUnavailable
 	}
-	request := who.offsetRequest(p.Group, consumer.Kind, key)
+	request, store := who.writeHeader(p.Group), partition.StoreOffset{Kind: consumer.Kind, Key: key}
 	request.Client = cmp.Or(who.Producer, who.Client)
-	request.Member, request.Seen = who.Member, view.Op()
+	request.Seen = view.Op()
 	stats, _ := c.cfg.Backend.Stats(p.Group) // The partition can apply a purge before the local metadata does.
 	fetch.GuardAgainstPurge(&request, view, max(p.PurgeGeneration, stats.Generation))
 	if group != nil {
 		if who.isSuperseded(view) {
 			return OffsetTarget{}, galgo.CodeResourceNotFound
 		}
-		request.OwnerEpoch = who.Fences.Epoch(group, who.Member, p)
-	} else if isFencedByLogin(&request) && !view.IsLatest(who.Client, who.Epoch) {
+		store.OwnerEpoch = who.Fences.Epoch(group, who.Member, p)
+	} else if isFencedByLogin(&request, store) && !view.IsLatest(who.Client, who.Epoch) {
 		return OffsetTarget{}, galgo.CodeStaleClient
 	}
-	return OffsetTarget{p, request, consumer, who.Actor, who.Login.IsBound(), false}, galgo.CodeOK
+	return OffsetTarget{p, request, store, consumer, who.Actor, who.Login.IsBound(), false}, galgo.CodeOK
 }
 
 // isFencedByLogin reports whether a write of an offset is refused once its session is replaced or ended. A client that
@@ -84,8 +84,15 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 //
 // Other writes need no such fence: groups have owner epochs, the writes of shared sessions are deduplicated, and an
 // auto-commit never moves an offset back.
-func isFencedByLogin(r *partition.OffsetRequest) bool {
-	return r.Kind != galgo.ConsumerGroup && !r.Monotone && r.Seen != 0 && partition.ProducerOf(r.Client).Kind == partition.SessionProducer
+func isFencedByLogin(r *partition.WriteHeader, body partition.WriteBody) bool {
+	needsFence := false
+	switch b := body.(type) {
+	case partition.StoreOffset:
+		needsFence = b.Kind != galgo.ConsumerGroup && !b.Monotone
+	case partition.DeleteOffset:
+		needsFence = b.Kind != galgo.ConsumerGroup
+	}
+	return needsFence && r.Seen != 0 && partition.ProducerOf(r.Client).Kind == partition.SessionProducer
 }
 
 // Expect checks the position from which the caller has taken an offset. The write then fails if the partition is purged
@@ -93,7 +100,7 @@ func isFencedByLogin(r *partition.OffsetRequest) bool {
 func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 	var g *metadata.ConsumerGroup
 	if to.consumer.Kind == galgo.ConsumerGroup {
-		g, _ = groupAt(view, to.request.Group, to.request.Key)
+		g, _ = groupAt(view, to.request.Group, to.store.Key)
 	}
 	epoch, owns := uint64(0), to.consumer.Kind != galgo.ConsumerGroup
 	if g != nil {
@@ -103,26 +110,28 @@ func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 		to.request.Generation, to.positioned = to.Partition.PurgeGeneration, true
 	}
 	if want.OwnerEpoch != 0 {
-		to.request.OwnerEpoch = want.OwnerEpoch
+		to.store.OwnerEpoch = want.OwnerEpoch
 	}
 	return want.check(Position{to.Partition.Incarnation(), epoch}, owns)
 }
 
 // StoreOffset writes an offset. done is called once, on a goroutine of the node, and must not block.
 func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
-	to.request.Offset = offset
-	if c.seeks.expected || to.hasSession && c.seeks.isSeek(&to.request, to.positioned) {
+	store := to.store
+	store.Offset = offset
+	if c.seeks.expected || to.hasSession && c.seeks.isSeek(to.request.Group, store, to.positioned) {
 		done = c.audited("store offset", to, done, slog.Uint64("offset", offset))
 	}
-	c.storeAs(to.by, to.request, done)
+	c.storeAs(to.by, to.request, store, done)
 }
 
 // DeleteOffset deletes an offset. done is called as for StoreOffset.
 func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
-	by, request := to.by, to.request
-	c.offsets.write(backend.DeleteOffset, request, c.audited("delete offset", to, func(r partition.OffsetReply) {
+	by, group := to.by, to.request.Group
+	deletion := partition.DeleteOffset{Kind: to.store.Kind, Key: to.store.Key, OwnerEpoch: to.store.OwnerEpoch}
+	c.offsets.write(to.request, deletion, c.audited("delete offset", to, func(r partition.OffsetReply) {
 		if r.Code == galgo.CodeOK || r.Code == galgo.CodeConsumerOffsetNotFound {
-			c.claims.release(by, &request, r.Code == galgo.CodeOK)
+			c.claims.release(by, group, deletion, r.Code == galgo.CodeOK)
 		}
 		done(r)
 	}))

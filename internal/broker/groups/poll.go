@@ -143,7 +143,7 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 	if !needed {
 		return epoch, galgo.CodeOK
 	}
-	code = c.write(ctx, backend.Fence, who.fenceRequest(g, p, epoch))
+	code = c.write(ctx, who.writeHeader(p.Group), partition.Fence{Key: g.ID, OwnerEpoch: epoch})
 	switch code {
 	case galgo.CodeTransientNotCommitted:
 		return 0, galgo.CodeTransientNotAccepted // A fence is idempotent, so the client may retry.
@@ -153,12 +153,6 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 		who.Fences.Record(view, g, who.Member, p, epoch)
 	}
 	return epoch, code
-}
-
-func (who *Caller) fenceRequest(g *metadata.ConsumerGroup, p *metadata.Partition, epoch uint64) partition.OffsetRequest {
-	request := who.offsetRequest(p.Group, galgo.ConsumerGroup, g.ID)
-	request.Member, request.OwnerEpoch = who.Member, epoch
-	return request
 }
 
 // autoCommit stores the offset of the last message, and waits for the result.
@@ -182,11 +176,11 @@ func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch
 		done(partition.OffsetReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
 		return
 	}
-	request := who.offsetRequest(group, poll.Kind, poll.Key)
-	request.Offset, request.Monotone = m.Last, true
-	request.Member, request.OwnerEpoch = poll.Member, poll.OwnerEpoch
+	request := who.writeHeader(group)
+	request.Member = poll.Member
 	fetch.GuardAgainstPurge(&request, view, m.Generation())
-	c.storeAs(who.Actor, request, func(r partition.OffsetReply) {
+	store := partition.StoreOffset{Kind: poll.Kind, Monotone: true, Key: poll.Key, Offset: m.Last, OwnerEpoch: poll.OwnerEpoch}
+	c.storeAs(who.Actor, request, store, func(r partition.OffsetReply) {
 		if isMember && r.Code == galgo.CodeResourceNotFound {
 			r.Code = galgo.CodeConsumerGroupPartitionNotOwned
 		}

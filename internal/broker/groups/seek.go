@@ -60,7 +60,7 @@ func (c *Consumer) Move(ctx context.Context, who Caller, g schema.GroupRequest, 
 	target, code := c.OffsetTarget(who, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: g.Group}, g.Stream, g.Topic, codec.Partition(m.Partition))
 	if code == galgo.CodeOK {
 		p, exists := c.cfg.Backend.View().PartitionOf(target.Partition.Group)
-		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.request.Key != m.consumerGroup {
+		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.store.Key != m.consumerGroup {
 			return galgo.CodeInvalidOffset
 		}
 		code = c.awaitOffset(ctx, func(done func(partition.OffsetReply)) {

@@ -84,7 +84,7 @@ func (f *finisher) send(job *finishing, group uint64) {
 		f.confirmed(job)
 		return
 	}
-	f.backend.Write(backend.EndTransaction, partition.OffsetRequest{Group: group, End: job.end}, func(r partition.OffsetReply) {
+	f.backend.Write(partition.WriteHeader{Group: group}, job.end, func(r partition.OffsetReply) {
 		if r.Code == galgo.CodeOK {
 			f.confirmed(job)
 		} else {

@@ -312,7 +312,7 @@ func writeEnds(b backend.Backend, group uint64, ends []partition.TransactionEnd,
 	var replies atomic.Int64
 	var failed atomic.Bool
 	for _, end := range ends {
-		b.Write(backend.EndTransaction, partition.OffsetRequest{Group: group, End: end}, func(r partition.OffsetReply) {
+		b.Write(partition.WriteHeader{Group: group}, end, func(r partition.OffsetReply) {
 			if r.Code != galgo.CodeOK {
 				failed.Store(true)
 			}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
@@ -29,7 +28,7 @@ func (n *slowPartitions) Metadata(req metadata.Request, done func(metadata.Respo
 	})
 }
 
-func (n *slowPartitions) Write(_ backend.Op, _ partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (n *slowPartitions) Write(_ partition.WriteHeader, _ partition.WriteBody, done func(partition.OffsetReply)) {
 	reply := partition.OffsetReply{Code: galgo.CodeTransientNotAccepted}
 	if n.available.Load() {
 		reply.Code = galgo.CodeOK

@@ -3,9 +3,9 @@ package router
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -14,14 +14,14 @@ import (
 
 // All integers are little-endian, and the encodings are part of the version of the peer protocol (internal/cluster/peer).
 
-// writeSubjects has the subject under which each operation of backend.Write is forwarded.
-var writeSubjects = [...]uint8{
-	backend.StoreOffset:    peer.SubjectStoreOffset,
-	backend.DeleteOffset:   peer.SubjectDeleteOffset,
-	backend.Fence:          peer.SubjectFence,
-	backend.DeleteRecords:  peer.SubjectDeleteRecords,
-	backend.ReadBarrier:    peer.SubjectReadBarrier,
-	backend.EndTransaction: peer.SubjectEndTransaction,
+// isWrite reports whether a subject is that of a write to a partition.
+func isWrite(subject uint8) bool {
+	switch subject {
+	case peer.SubjectSend, peer.SubjectStoreOffset, peer.SubjectDeleteOffset, peer.SubjectFence,
+		peer.SubjectDeleteRecords, peer.SubjectReadBarrier, peer.SubjectEndTransaction:
+		return true
+	}
+	return false
 }
 
 // errMalformed means that a request or response from another node has an impossible length or
@@ -64,7 +64,7 @@ const (
 	metadataReplySize = 31
 	sendSize          = 57
 	sendReplySize     = 20
-	offsetSize        = 90
+	writeSize         = 90
 	offsetReplySize   = 29
 	freshnessSize     = 8
 )
@@ -199,17 +199,38 @@ func decodeSendReply(b []byte) (r partition.SendReply, err error) {
 	return partition.SendReply{Code: galgo.Code(le.Uint32(b)), Base: le.Uint64(b[4:]), Op: le.Uint64(b[12:])}, nil
 }
 
-// appendOffset encodes an offset write. The fields and their bytes: 8 group, 1 kind, 4 key, 8
+// wireFormOf returns the subject of a write, and its body as it is sent. All these subjects share the layout of a stored offset,
+// in which the fields that a body lacks are zero.
+func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.StoreOffset) {
+	switch b := body.(type) {
+	case partition.StoreOffset:
+		return peer.SubjectStoreOffset, b
+	case partition.DeleteOffset:
+		return peer.SubjectDeleteOffset, partition.StoreOffset{Kind: b.Kind, Key: b.Key, OwnerEpoch: b.OwnerEpoch}
+	case partition.Fence:
+		return peer.SubjectFence, partition.StoreOffset{Kind: galgo.ConsumerGroup, Key: b.Key, OwnerEpoch: b.OwnerEpoch}
+	case partition.DeleteRecords:
+		return peer.SubjectDeleteRecords, partition.StoreOffset{Offset: b.Below}
+	case partition.ReadBarrier:
+		return peer.SubjectReadBarrier, fields
+	case partition.TransactionEnd:
+		return peer.SubjectEndTransaction, fields
+	}
+	panic(fmt.Sprintf("router: bug: a write has a body of type %T", body))
+}
+
+// appendWrite encodes a write other than a send. The fields and their bytes: 8 group, 1 kind, 4 key, 8
 // offset, 1 flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last
 // metadata op applied by the forwarding node, 8 owner epoch. From feature level 3 on, 8 bytes of
 // purge generation may follow, or the 17 bytes of the end of a transaction.
-func appendOffset(b []byte, r *partition.OffsetRequest) []byte {
+func appendWrite(b []byte, r *partition.WriteHeader, body partition.WriteBody) []byte {
+	_, f := wireFormOf(body)
 	le := binary.LittleEndian
-	b = append(le.AppendUint64(b, r.Group), byte(r.Kind))
-	b = le.AppendUint32(b, r.Key)
-	b = le.AppendUint64(b, r.Offset)
+	b = append(le.AppendUint64(b, r.Group), byte(f.Kind))
+	b = le.AppendUint32(b, f.Key)
+	b = le.AppendUint64(b, f.Offset)
 	var flags byte
-	if r.Monotone {
+	if f.Monotone {
 		flags |= flagMonotone
 	}
 	b = append(b, flags)
@@ -219,9 +240,9 @@ func appendOffset(b []byte, r *partition.OffsetRequest) []byte {
 	b = le.AppendUint64(b, r.Born)
 	b = append(b, r.Member[:]...)
 	b = le.AppendUint64(b, r.Seen)
-	b = le.AppendUint64(b, r.OwnerEpoch)
-	if r.End.Begun > 0 {
-		return r.End.Append(b)
+	b = le.AppendUint64(b, f.OwnerEpoch)
+	if end, _ := body.(partition.TransactionEnd); end.Begun > 0 {
+		return end.Append(b)
 	}
 	if r.HasGeneration {
 		b = le.AppendUint64(b, r.Generation)
@@ -229,29 +250,40 @@ func appendOffset(b []byte, r *partition.OffsetRequest) []byte {
 	return b
 }
 
-func decodeOffset(b []byte) (r partition.OffsetRequest, err error) {
+func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.WriteBody, err error) {
 	var end partition.TransactionEnd
-	if len(b) == offsetSize+partition.TransactionEndSize {
-		if end, err = partition.DecodeTransactionEnd(b[offsetSize:]); err != nil || end.Begun == 0 {
-			return r, errMalformed
+	if subject == peer.SubjectEndTransaction && len(b) == writeSize+partition.TransactionEndSize {
+		if end, err = partition.DecodeTransactionEnd(b[writeSize:]); err != nil || end.Begun == 0 {
+			return r, nil, errMalformed
 		}
-		b = b[:offsetSize]
+		b = b[:writeSize]
 	}
-	if len(b) != offsetSize && len(b) != offsetSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
-		return r, errMalformed
+	if len(b) != writeSize && len(b) != writeSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
+		return r, nil, errMalformed
 	}
 	le := binary.LittleEndian
-	r = partition.OffsetRequest{
-		End: end, Group: le.Uint64(b), Kind: galgo.ConsumerKind(b[8]), Key: le.Uint32(b[9:]), Offset: le.Uint64(b[13:]),
-		Monotone: b[21]&flagMonotone != 0, Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]),
-		Seen: le.Uint64(b[74:]), OwnerEpoch: le.Uint64(b[82:]),
-	}
+	r = partition.WriteHeader{Group: le.Uint64(b), Request: le.Uint64(b[38:]), User: le.Uint32(b[46:]), Born: le.Uint64(b[50:]), Seen: le.Uint64(b[74:])}
 	copy(r.Client[:], b[22:])
 	copy(r.Member[:], b[58:])
-	if len(b) > offsetSize {
-		r.Generation, r.HasGeneration = le.Uint64(b[offsetSize:]), true
+	if len(b) > writeSize {
+		r.Generation, r.HasGeneration = le.Uint64(b[writeSize:]), true
 	}
-	return r, nil
+	kind, key, offset, ownerEpoch := galgo.ConsumerKind(b[8]), le.Uint32(b[9:]), le.Uint64(b[13:]), le.Uint64(b[82:])
+	switch subject {
+	case peer.SubjectStoreOffset:
+		return r, partition.StoreOffset{Kind: kind, Monotone: b[21]&flagMonotone != 0, Key: key, Offset: offset, OwnerEpoch: ownerEpoch}, nil
+	case peer.SubjectDeleteOffset:
+		return r, partition.DeleteOffset{Kind: kind, Key: key, OwnerEpoch: ownerEpoch}, nil
+	case peer.SubjectFence:
+		return r, partition.Fence{Key: key, OwnerEpoch: ownerEpoch}, nil
+	case peer.SubjectDeleteRecords:
+		return r, partition.DeleteRecords{Below: offset}, nil
+	case peer.SubjectReadBarrier:
+		return r, partition.ReadBarrier{}, nil
+	case peer.SubjectEndTransaction:
+		return r, end, nil
+	}
+	return r, nil, errMalformed
 }
 
 // appendOffsetReply: 4 code, 1 found, 8 stored, 8 current, 8 op.

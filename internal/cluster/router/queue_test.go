@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -39,7 +38,7 @@ func (p *heldPeers) Call(to membership.NodeID, channel peer.Channel, subject uin
 		req, _, _ := decodeSend(rest)
 		h.request = req.Request
 	} else {
-		req, _ := decodeOffset(rest)
+		req, _, _ := decodeWrite(peer.SubjectStoreOffset, rest)
 		h.request = req.Request
 	}
 	p.asked <- h
@@ -68,7 +67,7 @@ func TestWritesOfAClientKeepTheirOrder(t *testing.T) {
 		}
 		send(1, 5, 1)
 		send(1, 5, 2)
-		r.Write(backend.StoreOffset, partition.OffsetRequest{Client: galgo.ClientID{1}, Group: 5, Request: 3}, func(partition.OffsetReply) { onResponse <- 3 })
+		r.Write(partition.WriteHeader{Client: galgo.ClientID{1}, Group: 5, Request: 3}, partition.StoreOffset{}, func(partition.OffsetReply) { onResponse <- 3 })
 		first, second, third := <-p.asked, <-p.asked, <-p.asked
 		for i, h := range []held{first, second, third} {
 			if h.request != uint64(i+1) || h.attempt != first.attempt || h.channel != peer.Bulk {
@@ -171,7 +170,7 @@ func TestRefusalsSayWhy(t *testing.T) {
 		var got []outcome
 		answer := func(a []byte) { got = append(got, refusalOf(a)) }
 		b.HandleCall(0, peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{Group: 5}, 0), oneMessage()...), answer)
-		b.HandleCall(0, peer.SubjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &partition.OffsetRequest{Group: 5}), answer)
+		b.HandleCall(0, peer.SubjectStoreOffset, appendWrite(appendAttempt(nil, 1, 1), &partition.WriteHeader{Group: 5}, partition.StoreOffset{}), answer)
 		b.HandleCall(0, peer.SubjectMetadata, appendMetadata(nil, &metadata.Request{}), answer)
 		if !slices.Equal(got, []outcome{want, want, want}) {
 			t.Errorf("the leader is %d: refused with %v, want %d", leader, got, want)

@@ -68,7 +68,7 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 		n := &fakeNode{view: view, stale: c.stale, codes: []galgo.Code{accepted}}
 		r := newRouter(n, 1, nil)
 		send := partition.SendRequest{Group: group, Batch: oneMessage(), User: c.who.User, Born: c.who.Born}
-		offset := partition.OffsetRequest{Group: group, User: c.who.User, Born: c.who.Born}
+		offset := partition.WriteHeader{Group: group, User: c.who.User, Born: c.who.Born}
 		got := map[uint8]permission{}
 		judged := func(subject uint8, code func([]byte) (galgo.Code, error)) func([]byte) {
 			return func(b []byte) {
@@ -87,7 +87,7 @@ func TestRightsAreJudgedByWhoDecides(t *testing.T) {
 			return v.Code, err
 		}))
 		offset.Seen = c.seen
-		r.HandleCall(0, peer.SubjectStoreOffset, appendOffset(appendAttempt(nil, 1, 1), &offset), judged(peer.SubjectStoreOffset, func(b []byte) (galgo.Code, error) {
+		r.HandleCall(0, peer.SubjectStoreOffset, appendWrite(appendAttempt(nil, 1, 1), &offset, partition.StoreOffset{}), judged(peer.SubjectStoreOffset, func(b []byte) (galgo.Code, error) {
 			v, err := decodeOffsetReply(b)
 			return v.Code, err
 		}))

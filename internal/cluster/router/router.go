@@ -60,7 +60,7 @@ type Local interface {
 	// node that forwarded a request delays its response until it has applied the op.
 	AnnounceCommit()
 	// Stored reports an offset that another node has committed for a client of this node.
-	Stored(partition.OffsetRequest)
+	Stored(group uint64, o partition.StoreOffset)
 }
 
 // Peers sends requests to other nodes. See peer.Links.
@@ -211,18 +211,19 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 }
 
 // Write implements backend.Backend.
-func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
+func (r *Router) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	req.Seen = cmp.Or(req.Seen, r.View().Op())
+	subject, _ := wireFormOf(body)
 	fwd := &request[partition.OffsetReply]{
-		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: writeSubjects[op], idempotent: op.Idempotent(),
-		direct: op == backend.EndTransaction,
-		encode: func(attempt uint64) (head, body []byte) {
-			return appendOffset(appendAttempt(nil, r.process, attempt), &req), nil
+		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subject,
+		idempotent: subject == peer.SubjectFence || subject == peer.SubjectEndTransaction, direct: subject == peer.SubjectEndTransaction,
+		encode: func(attempt uint64) (head, _ []byte) {
+			return appendWrite(appendAttempt(nil, r.process, attempt), &req, body), nil
 		},
 		execute: func(gate partition.Gate, done func(partition.OffsetReply)) {
 			req := req
 			req.Gate = gate
-			r.Local.Write(op, req, done)
+			r.Local.Write(req, body, done)
 		},
 		decode:  decodeOffsetReply,
 		refused: func(v *partition.OffsetReply) bool { return v.Code == galgo.CodeTransientNotAccepted },
@@ -230,8 +231,8 @@ func (r *Router) Write(op backend.Op, req partition.OffsetRequest, done func(par
 		failure: func(code galgo.Code) partition.OffsetReply { return partition.OffsetReply{Code: code} },
 		beforeResponse: func(v partition.OffsetReply, respond func(partition.OffsetReply)) {
 			r.recordAcknowledged(req.Group, v.Code, v.Op)
-			if op == backend.StoreOffset && v.Code == galgo.CodeOK {
-				r.Stored(req)
+			if store, ok := body.(partition.StoreOffset); ok && v.Code == galgo.CodeOK {
+				r.Stored(req.Group, store)
 			}
 			respond(v)
 		},

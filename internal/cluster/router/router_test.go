@@ -69,13 +69,15 @@ func (n *fakeNode) Send(req partition.SendRequest, done func(partition.SendReply
 	done(partition.SendReply{Code: code, Base: 70, Op: 7})
 }
 
-func (n *fakeNode) Write(op backend.Op, req partition.OffsetRequest, done func(partition.OffsetReply)) {
-	switch op {
-	case backend.DeleteOffset:
-	case backend.StoreOffset:
-		done(partition.OffsetReply{Code: next(&n.codes), Op: req.Offset})
+func (n *fakeNode) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
+	switch b := body.(type) {
+	case partition.DeleteOffset:
+	case partition.StoreOffset:
+		done(partition.OffsetReply{Code: next(&n.codes), Op: b.Offset})
+	case partition.Fence:
+		done(partition.OffsetReply{Code: next(&n.codes), Op: b.OwnerEpoch})
 	default:
-		done(partition.OffsetReply{Code: next(&n.codes), Op: req.OwnerEpoch})
+		done(partition.OffsetReply{Code: next(&n.codes)})
 	}
 }
 
@@ -102,7 +104,9 @@ func (n *fakeNode) Reached(op uint64, done func(bool)) {
 
 func (n *fakeNode) Acknowledged(group, op uint64) { n.told[group] = op }
 
-func (n *fakeNode) Stored(req partition.OffsetRequest) { n.stored = append(n.stored, req.Offset) }
+func (n *fakeNode) Stored(group uint64, o partition.StoreOffset) {
+	n.stored = append(n.stored, o.Offset)
+}
 
 // fakePeers asks the router of another node, or fails.
 type fakePeers struct {
@@ -257,11 +261,11 @@ func TestOffsetOnAnotherNode(t *testing.T) {
 	here, there := &fakeNode{codes: []galgo.Code{refused}, leader: []int{1}}, &fakeNode{codes: []galgo.Code{accepted}, leader: []int{-1}}
 	r, _ := twoNodes(here, there)
 	got := make(chan partition.OffsetReply, 1)
-	r.Write(backend.StoreOffset, partition.OffsetRequest{Group: 5, Offset: 44}, func(v partition.OffsetReply) { got <- v })
+	r.Write(partition.WriteHeader{Group: 5}, partition.StoreOffset{Offset: 44}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 44 || v.Code != accepted || here.told[5] != 44 || !slices.Equal(here.stored, []uint64{44}) {
 		t.Errorf("answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
-	r.Write(backend.Fence, partition.OffsetRequest{Group: 6, Kind: galgo.ConsumerGroup, OwnerEpoch: 9}, func(v partition.OffsetReply) { got <- v })
+	r.Write(partition.WriteHeader{Group: 6}, partition.Fence{OwnerEpoch: 9}, func(v partition.OffsetReply) { got <- v })
 	if v := <-got; v.Op != 9 || v.Code != accepted || here.told[6] != 9 || len(here.stored) > 1 {
 		t.Errorf("claim: answered %+v, told %v, stored %v", v, here.told, here.stored)
 	}
@@ -283,7 +287,7 @@ func TestTheEndOfATransactionGoesToTheKnownPrimary(t *testing.T) {
 		r, peers, n := withHeldPeers(1)
 		n.stats = c.stats
 		r.connectivity.(*fakeConnectivity).silent.Store(c.silent)
-		r.Write(backend.EndTransaction, partition.OffsetRequest{Group: 5}, func(partition.OffsetReply) {})
+		r.Write(partition.WriteHeader{Group: 5}, partition.TransactionEnd{}, func(partition.OffsetReply) {})
 		h := <-peers.asked
 		if h.to != c.want {
 			t.Errorf("%s: the end goes to node %d, want %d", c.name, h.to, c.want)
@@ -316,7 +320,7 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 		question []byte
 	}{
 		{0, nil}, {99, make([]byte, 100)}, {peer.SubjectMetadata, make([]byte, metadataSize-1)}, {peer.SubjectSend, make([]byte, attemptSize-1)}, {peer.SubjectSend, make([]byte, attemptSize+sendSize)},
-		{peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{}, 0), damaged...)}, {peer.SubjectStoreOffset, make([]byte, attemptSize+offsetSize+1)}, {peer.SubjectFresh, []byte{1}},
+		{peer.SubjectSend, append(appendSend(appendAttempt(nil, 1, 1), &partition.SendRequest{}, 0), damaged...)}, {peer.SubjectStoreOffset, make([]byte, attemptSize+writeSize+1)}, {peer.SubjectFresh, []byte{1}},
 	} {
 		answers := 0
 		r.HandleCall(0, q.subject, q.question, func(b []byte) {
@@ -337,7 +341,7 @@ func TestQuestionsThatMakeNoSense(t *testing.T) {
 func FuzzQuestions(f *testing.F) {
 	f.Add(peer.SubjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
 	f.Add(peer.SubjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Idempotent: true}, 9), oneMessage()...))
-	f.Add(peer.SubjectStoreOffset, appendOffset(nil, &partition.OffsetRequest{Group: 1, Monotone: true, Member: galgo.ClientID{5}, OwnerEpoch: 6, Born: 4, Seen: 9}))
+	f.Add(peer.SubjectStoreOffset, appendWrite(nil, &partition.WriteHeader{Group: 1, Member: galgo.ClientID{5}, Born: 4, Seen: 9}, partition.StoreOffset{Monotone: true, OwnerEpoch: 6}))
 	f.Fuzz(func(t *testing.T, subject uint8, b []byte) {
 		var again []byte
 		switch subject {
@@ -351,8 +355,8 @@ func FuzzQuestions(f *testing.F) {
 				again = append(appendSend(nil, &r, seen), r.Batch...)
 			}
 		case peer.SubjectStoreOffset:
-			if r, err := decodeOffset(b); err == nil {
-				again = appendOffset(nil, &r)
+			if r, body, err := decodeWrite(subject, b); err == nil {
+				again = appendWrite(nil, &r, body)
 				again[21] |= b[21] & flagNoAck
 			}
 		}

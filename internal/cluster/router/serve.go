@@ -1,10 +1,7 @@
 package router
 
 import (
-	"slices"
-
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
@@ -41,7 +38,7 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 			return
 		}
 	default:
-		if subject != peer.SubjectSend && !slices.Contains(writeSubjects[:], subject) {
+		if !isWrite(subject) {
 			break
 		}
 		if process, attempt, rest, err := cutAttempt(body); err == nil && from < membership.NodesMax {
@@ -103,13 +100,12 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 			func() { reply(partition.SendReply{Code: galgo.CodeUnauthorized}) })
 		return
 	}
-	req, err := decodeOffset(body)
+	req, write, err := decodeWrite(subject, body)
 	if err != nil {
 		respond(nil)
 		return
 	}
 	w.key, req.Gate = queueKey{req.Client, req.Group}, w
-	op := backend.Op(slices.Index(writeSubjects[:], subject))
 	reply := func(v partition.OffsetReply) {
 		if v.Code == galgo.CodeTransientNotAccepted {
 			r.refuseWrite(w, respond)
@@ -117,20 +113,20 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 			respond(appendOffsetReply(nil, &v))
 		}
 	}
-	if op == backend.EndTransaction {
-		r.Local.Write(op, req, reply)
+	if subject == peer.SubjectEndTransaction { // It has no user, because a decided transaction must end whatever the permissions are.
+		r.Local.Write(req, write, reply)
 		return
 	}
-	r.ifAllowed(w, req.User, req.Born, ruleOf(op), req.Seen, respond, func() { r.Local.Write(op, req, reply) },
+	r.ifAllowed(w, req.User, req.Born, ruleOf(write), req.Seen, respond, func() { r.Local.Write(req, write, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
 }
 
 // ruleOf returns the permission that a user needs for a write.
-func ruleOf(op backend.Op) metadata.Rule {
-	switch op {
-	case backend.DeleteRecords:
+func ruleOf(write partition.WriteBody) metadata.Rule {
+	switch write.(type) {
+	case partition.DeleteRecords:
 		return metadata.RuleDeleteTopic
-	case backend.ReadBarrier:
+	case partition.ReadBarrier:
 		return metadata.RuleDescribeTopic
 	}
 	return metadata.RulePoll

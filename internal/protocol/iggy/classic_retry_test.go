@@ -89,7 +89,7 @@ func disturb(r *rig, how []int) {
 			}
 			return any
 		}
-		r.node.OnStore = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+		r.node.OnStore = func(_ partition.WriteHeader, _ partition.StoreOffset, done func(partition.OffsetReply)) bool {
 			way, any := next()
 			if any {
 				done(partition.OffsetReply{Code: code(way)})

@@ -17,7 +17,7 @@ func TestCodesOfReleases(t *testing.T) {
 	earlier.loginAs("rust-sdk", "0.11.0-edge.4", "iggy", "iggy")
 	stable.makeTopic(1)
 	stable.sendTo(0, "a")
-	full := func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+	full := func(_ partition.WriteHeader, _ partition.StoreOffset, done func(partition.OffsetReply)) bool {
 		done(partition.OffsetReply{Code: galgo.CodeTooManyConsumerOffsets})
 		return true
 	}

@@ -319,7 +319,7 @@ func TestOffsetKeepsTheGenerationOfItsPosition(t *testing.T) {
 	old.makeTopic(1)
 	at := p.route(0)
 	r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return partition.Snapshot{Generation: 1}, true, true }
-	r.node.OnStore = func(req partition.OffsetRequest, _ func(partition.OffsetReply)) bool {
+	r.node.OnStore = func(req partition.WriteHeader, _ partition.StoreOffset, _ func(partition.OffsetReply)) bool {
 		if !req.HasGeneration || req.Generation != 0 {
 			t.Errorf("the offset is stored for generation %d", req.Generation)
 		}

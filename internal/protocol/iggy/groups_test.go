@@ -315,12 +315,16 @@ func TestMembersFenceWhatTheyPoll(t *testing.T) {
 	a.makeGroup(1)
 	a.sendTo(0, "x", "y", "z")
 	var mu sync.Mutex // claims are taken on the node's goroutine
-	var claims []partition.OffsetRequest
+	type claim struct {
+		partition.WriteHeader
+		partition.Fence
+	}
+	var claims []claim
 	refusal := galgo.CodeOK
-	r.node.OnClaim = func(req partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+	r.node.OnClaim = func(req partition.WriteHeader, fence partition.Fence, done func(partition.OffsetReply)) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		claims = append(claims, req)
+		claims = append(claims, claim{req, fence})
 		if refusal != galgo.CodeOK {
 			done(partition.OffsetReply{Code: refusal})
 		}
@@ -460,7 +464,7 @@ func TestAutoCommitThatIsOvertaken(t *testing.T) {
 			a.sendTo(0, "x")
 			a.join()
 			r.node.OnPolled = func(backend.PollRequest, bool) bool { tt.overtake(r); return true }
-			r.node.OnStore = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+			r.node.OnStore = func(_ partition.WriteHeader, _ partition.StoreOffset, done func(partition.OffsetReply)) bool {
 				done(partition.OffsetReply{Code: tt.refusal})
 				return true
 			}
@@ -506,7 +510,7 @@ func TestLateRequestsOfAFormerSession(t *testing.T) {
 		t.Fatal("it is no member elsewhere")
 	}
 	stored := make(chan partition.OffsetReply, 1)
-	r.node.Write(backend.StoreOffset, partition.OffsetRequest{Group: p.Group, Kind: galgo.ConsumerGroup, Member: a.client, Offset: 1, OwnerEpoch: since}, func(o partition.OffsetReply) { stored <- o })
+	r.node.Write(partition.WriteHeader{Group: p.Group, Member: a.client}, partition.StoreOffset{Kind: galgo.ConsumerGroup, Offset: 1, OwnerEpoch: since}, func(o partition.OffsetReply) { stored <- o })
 	if o := <-stored; o.Code != galgo.CodeOK {
 		t.Fatal(o.Code)
 	}

@@ -385,8 +385,8 @@ func TestAutoCommit(t *testing.T) {
 		t.Fatalf("a commit moved the offset back: %+v", got.PollPrefix)
 	}
 	// A commit that fails does not keep the messages back: they will be served again.
-	var stored []partition.OffsetRequest
-	r.node.OnStore = func(req partition.OffsetRequest, done func(partition.OffsetReply)) bool {
+	var stored []partition.StoreOffset
+	r.node.OnStore = func(_ partition.WriteHeader, req partition.StoreOffset, done func(partition.OffsetReply)) bool {
 		stored = append(stored, req)
 		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		return true

@@ -115,7 +115,7 @@ func TestEveryAckLevelReachesTheLog(t *testing.T) {
 	p.makeTopic(1)
 	p.sendTo(0, "a")
 	stores := 0
-	r.node.OnStore = func(partition.OffsetRequest, func(partition.OffsetReply)) bool {
+	r.node.OnStore = func(partition.WriteHeader, partition.StoreOffset, func(partition.OffsetReply)) bool {
 		stores++
 		return false
 	}
@@ -154,7 +154,9 @@ func TestOffsetTroubles(t *testing.T) {
 		return true
 	}
 	r.node.OnOffset = refuse
-	r.node.OnStore = func(_ partition.OffsetRequest, done func(partition.OffsetReply)) bool { return refuse(done) }
+	r.node.OnStore = func(_ partition.WriteHeader, _ partition.StoreOffset, done func(partition.OffsetReply)) bool {
+		return refuse(done)
+	}
 	get, store, _ := offsetBodies(consumer7, s0, t0, codec.Partition(0), 0)
 	p.wantStatus(p.ask(p.commandHeader(wire.CommandGetConsumerOffset), get), galgo.CodeTransientNotAccepted)
 	p.wantStatus(p.ask(p.header(wire.OperationStoreConsumerOffset), store), galgo.CodeTransientNotAccepted)

@@ -52,7 +52,7 @@ func TestMemberOverASecondConnection(t *testing.T) {
 	own.sendTo(0, "x", "y")
 	own.join()
 	claims := 0
-	r.node.OnClaim = func(req partition.OffsetRequest, _ func(partition.OffsetReply)) bool {
+	r.node.OnClaim = func(req partition.WriteHeader, _ partition.Fence, _ func(partition.OffsetReply)) bool {
 		claims++ // on the node's goroutine, and read when it has answered
 		return req.Member != own.client
 	}
@@ -259,7 +259,7 @@ func TestOffsetsOfASessionHaveOneOrder(t *testing.T) {
 	own.sendTo(0, "x", "y")
 	own.join()
 	var by []galgo.ClientID // on the node's goroutine, and read when it has answered
-	r.node.OnStore = func(req partition.OffsetRequest, _ func(partition.OffsetReply)) bool {
+	r.node.OnStore = func(req partition.WriteHeader, _ partition.StoreOffset, _ func(partition.OffsetReply)) bool {
 		by = append(by, req.Client)
 		return false
 	}

@@ -112,7 +112,7 @@ func TestPartitionThatGoesAwayEndsItsPass(t *testing.T) {
 	for name, remove := range map[string]func(*compactedShard){
 		"purge": func(s *compactedShard) { s.Purge(1, 1, func() {}) },
 		"deleted records": func(s *compactedShard) {
-			s.DeleteRecords(partition.OffsetRequest{Group: 1, Offset: partition.DeleteAllRecords}, nil, func(partition.OffsetReply) {})
+			s.DeleteRecords(partition.WriteHeader{Group: 1}, partition.DeleteRecords{Below: partition.DeleteAllRecords}, nil, func(partition.OffsetReply) {})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -224,7 +224,7 @@ func TestPassRemovesDeletedRecords(t *testing.T) {
 	stored(t, s.Shard, s.exec, 1, 9000) // It seals the segment.
 	s.retain()
 	s.wantMessages(22, 1)
-	s.DeleteRecords(partition.OffsetRequest{Group: 1, Offset: 44}, nil, func(partition.OffsetReply) {})
+	s.DeleteRecords(partition.WriteHeader{Group: 1}, partition.DeleteRecords{Below: 44}, nil, func(partition.OffsetReply) {})
 	stored(t, s.Shard, s.exec, 1, 9000)
 	s.retain()
 	s.wantMessages(22-2+1, 1)

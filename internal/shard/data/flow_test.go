@@ -31,8 +31,8 @@ func TestOnlySendsAreHeldBack(t *testing.T) {
 	c, d := slowedCluster(t)
 	var committed []byte
 	commit := func(client byte) {
-		req := partition.OffsetRequest{Group: 1, Client: galgo.ClientID{client}, Kind: galgo.ConsumerSingle, Key: uint32(client)}
-		d.StoreOffset(req, nil, func(r partition.OffsetReply) {
+		req, store := partition.WriteHeader{Group: 1, Client: galgo.ClientID{client}}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: uint32(client)}
+		d.StoreOffset(req, store, nil, func(r partition.OffsetReply) {
 			if committed = append(committed, client); r.Code != galgo.CodeOK && client < 3 {
 				t.Errorf("the commit of client %d: %v", client, r.Code)
 			}

@@ -6,7 +6,7 @@ import (
 )
 
 // payerOf returns partition.StoreOffset.Payer for a request.
-func (rt *retention) payerOf(req *partition.OffsetRequest) uint64 {
+func (rt *retention) payerOf(req *partition.WriteHeader) uint64 {
 	g := rt.groups.byID[vsr.GroupID(req.Group)]
 	if g == nil || g.gone {
 		return 0

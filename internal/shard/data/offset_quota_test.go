@@ -26,7 +26,7 @@ func TestOffsetsAreChargedOnlyAtLevel5(t *testing.T) {
 		d.Create(spec(1))
 		stored(t, d, exec, 1, 10)
 		for key := range uint32(partition.OffsetsUncharged + 3) {
-			d.StoreOffset(partition.OffsetRequest{Group: 1, Kind: kinds[key%3], Key: key, Born: 7}, nil, func(partition.OffsetReply) {})
+			d.StoreOffset(partition.WriteHeader{Group: 1, Born: 7}, partition.StoreOffset{Kind: kinds[key%3], Key: key}, nil, func(partition.OffsetReply) {})
 			drive(d, exec)
 		}
 		if got := d.groups.byID[1].machine.Stats().Snapshot(); got.OffsetsOfUser != want {

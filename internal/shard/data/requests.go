@@ -59,8 +59,8 @@ func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(part
 type Allowed func() galgo.Code
 
 // StoreOffset commits a consumer's offset through the group's log.
-func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
-	payer := d.retention.payerOf(&req)
+func (d *Shard) StoreOffset(req partition.WriteHeader, body partition.StoreOffset, allowed Allowed, done func(partition.OffsetReply)) {
+	body.Payer = d.retention.payerOf(&req)
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
@@ -68,24 +68,23 @@ func (d *Shard) StoreOffset(req partition.OffsetRequest, allowed Allowed, done f
 		if g.awaitsPurge(&req) {
 			return galgo.CodeTransientNotAccepted
 		}
-		return g.machine.CheckStore(req.Kind, req.Key, req.Offset, payer)
+		return g.machine.CheckStore(body.Kind, body.Key, body.Offset, body.Payer)
 	}
-	body := partition.StoreOffset{Kind: req.Kind, Monotone: req.Monotone, Key: req.Key, Offset: req.Offset, OwnerEpoch: req.OwnerEpoch, Payer: payer}.Append(nil)
-	d.writeOffset(req, allowed, partition.OpStoreOffset, body, check, done)
+	d.write(req, body, allowed, check, done)
 }
 
 // purgedSince reports whether the request's offset is from before a purge that is in the WAL.
-func (g *dataGroup) purgedSince(req *partition.OffsetRequest) bool {
+func (g *dataGroup) purgedSince(req *partition.WriteHeader) bool {
 	return req.HasGeneration && req.Generation < g.machine.Frontier().Generation()
 }
 
 // awaitsPurge reports whether the request is for the time after a purge that is not in the WAL yet, and would undo it.
-func (g *dataGroup) awaitsPurge(req *partition.OffsetRequest) bool {
+func (g *dataGroup) awaitsPurge(req *partition.WriteHeader) bool {
 	return req.HasGeneration && req.Generation > g.machine.Frontier().Generation()
 }
 
 // DeleteOffset removes a consumer's offset through the group's log.
-func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+func (d *Shard) DeleteOffset(req partition.WriteHeader, body partition.DeleteOffset, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) { // The purge has deleted the offset that the client means.
 			return galgo.CodeConsumerOffsetNotFound
@@ -93,28 +92,27 @@ func (d *Shard) DeleteOffset(req partition.OffsetRequest, allowed Allowed, done 
 		if g.awaitsPurge(&req) {
 			return galgo.CodeTransientNotAccepted
 		}
-		return g.machine.CheckDelete(req.Kind, req.Key)
+		return g.machine.CheckDelete(body.Kind, body.Key)
 	}
-	d.writeOffset(req, allowed, partition.OpDeleteOffset, partition.DeleteOffset{Kind: req.Kind, Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
+	d.write(req, body, allowed, check, done)
 }
 
 // Fence records that a partition has a new owner within a consumer group. After that op, offset
 // commits from the previous owner are refused.
-func (d *Shard) Fence(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+func (d *Shard) Fence(req partition.WriteHeader, body partition.Fence, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(*dataGroup) galgo.Code { return galgo.CodeOK }
-	d.writeOffset(req, allowed, partition.OpFence, partition.Fence{Key: req.Key, OwnerEpoch: req.OwnerEpoch}.Append(nil), check, done)
+	d.write(req, body, allowed, check, done)
 }
 
-func (d *Shard) writeOffset(
-	req partition.OffsetRequest, allowed Allowed, op uint8, body []byte, check func(*dataGroup) galgo.Code, done func(partition.OffsetReply),
-) {
+func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allowed Allowed, check func(*dataGroup) galgo.Code, done func(partition.OffsetReply)) {
 	refuse := func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }
 	g, ok := d.ready(vsr.GroupID(req.Group), refuse)
 	if !ok {
 		return
 	}
 	idempotent := partition.ProducerOf(req.Client).Shared()
-	hasPayer := op == partition.OpStoreOffset && len(body) > partition.StoreOffsetSize
+	store, isStore := body.(partition.StoreOffset)
+	kind, _ := partition.ConsumerOf(body)
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if idempotent && g.respondIfDuplicate(partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
@@ -143,10 +141,10 @@ func (d *Shard) writeOffset(
 				refuse(code)
 				return vsr.Request{}, false
 			}
-			if op == partition.OpStoreOffset {
-				g.machine.Frontier().NoteStore(req.Offset)
+			if isStore {
+				g.machine.Frontier().NoteStore(store.Offset)
 			}
-			r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: op, Timestamp: ts, Body: body}
+			r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: body.Operation(), Timestamp: ts, Body: body.Append(nil)}
 			if idempotent {
 				g.markIdempotent(&r)
 			}
@@ -155,7 +153,7 @@ func (d *Shard) writeOffset(
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: idempotent || req.Kind == galgo.ConsumerExternal || hasPayer, client: req.Client,
+		refuse: refuse, needsRaise: idempotent || kind == galgo.ConsumerExternal || store.Payer != 0, client: req.Client,
 	})
 }
 
@@ -236,20 +234,20 @@ func (g *dataGroup) refuseQueue(code galgo.Code) {
 	}
 }
 
-// DeleteRecords deletes the messages below req.Offset through the group's log.
-func (d *Shard) DeleteRecords(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+// DeleteRecords deletes the messages below an offset through the group's log.
+func (d *Shard) DeleteRecords(req partition.WriteHeader, body partition.DeleteRecords, allowed Allowed, done func(partition.OffsetReply)) {
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
 		}
 		return galgo.CodeOK
 	}
-	d.writeOffset(req, allowed, partition.OpDeleteRecords, partition.AppendDeleteRecords(nil, req.Offset), check, done)
+	d.write(req, body, allowed, check, done)
 }
 
 // Confirm commits a no-op as a read barrier. A replica that has applied the no-op has everything
 // that any replica had served before. A single node needs none.
-func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(partition.OffsetReply)) {
+func (d *Shard) Confirm(req partition.WriteHeader, allowed Allowed, done func(partition.OffsetReply)) {
 	if !d.cfg.InCluster() {
 		g := d.groups.byID[vsr.GroupID(req.Group)]
 		done(partition.OffsetReply{Found: g != nil && g.readable() && d.cfg.Histories.gapDue(g)})
@@ -261,7 +259,7 @@ func (d *Shard) Confirm(req partition.OffsetRequest, allowed Allowed, done func(
 		gapDue = d.cfg.Histories.gapDue(g)
 		return galgo.CodeOK
 	}
-	d.writeOffset(req, allowed, partition.OpNone, nil, check, func(r partition.OffsetReply) {
+	d.write(req, partition.ReadBarrier{}, allowed, check, func(r partition.OffsetReply) {
 		r.Found = gapDue
 		done(r)
 	})

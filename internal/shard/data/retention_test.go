@@ -107,14 +107,14 @@ func TestStoreFromBeforeAPurgeIsRefused(t *testing.T) {
 	p.drive()
 	for generation, want := range []galgo.Code{galgo.CodeInvalidOffset, galgo.CodeOK} {
 		got := galgo.CodeError
-		req := partition.OffsetRequest{Group: 1, Kind: galgo.ConsumerSingle, Generation: uint64(generation), HasGeneration: true}
-		p.StoreOffset(req, nil, func(r partition.OffsetReply) { got = r.Code })
+		req, store := partition.WriteHeader{Group: 1, Generation: uint64(generation), HasGeneration: true}, partition.StoreOffset{Kind: galgo.ConsumerSingle}
+		p.StoreOffset(req, store, nil, func(r partition.OffsetReply) { got = r.Code })
 		if p.drive(); got != want {
 			t.Errorf("generation %d: %v, want %v", generation, got, want)
 		}
 	}
 	got := galgo.CodeOK
-	p.DeleteOffset(partition.OffsetRequest{Group: 1, Kind: galgo.ConsumerSingle, HasGeneration: true}, nil, func(r partition.OffsetReply) { got = r.Code })
+	p.DeleteOffset(partition.WriteHeader{Group: 1, HasGeneration: true}, partition.DeleteOffset{Kind: galgo.ConsumerSingle}, nil, func(r partition.OffsetReply) { got = r.Code })
 	if p.drive(); got == galgo.CodeOK {
 		t.Error("a deletion from before the purge has removed the offset that was stored after it")
 	}

@@ -138,7 +138,7 @@ func sendNeedsRaise(req *partition.SendRequest) bool {
 func (g *dataGroup) stamp(req *partition.SendRequest, ts uint64) vsr.Request {
 	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
 	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
-	r.Session = req.Transaction.Begun // Partitions have no other use for this field of the header.
+	r.SetTransaction(req.Transaction.Begun)
 	if req.Idempotent {
 		g.markIdempotent(&r)
 	}

@@ -64,17 +64,17 @@ func (t *transactions) abortedMax() int {
 	return t.limits.Aborted
 }
 
-// EndTransaction commits req.End through the group's log. It ignores the limit of the queue, because readers wait for it.
-func EndTransaction(d *Shard, req partition.OffsetRequest, _ Allowed, done func(partition.OffsetReply)) {
+// EndTransaction commits an end through the group's log. It ignores the limit of the queue, because readers wait for it.
+func (d *Shard) EndTransaction(group uint64, end partition.TransactionEnd, done func(partition.OffsetReply)) {
 	refuse := func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }
-	if g, ok := d.ready(vsr.GroupID(req.Group), refuse); ok {
-		d.transactions.enqueueEnd(g, req.End, func(p *vsr.Prepare, _ partition.Result) { done(partition.OffsetReply{Op: uint64(p.Op)}) }, refuse)
+	if g, ok := d.ready(vsr.GroupID(group), refuse); ok {
+		d.transactions.enqueueEnd(g, end, func(p *vsr.Prepare, _ partition.Result) { done(partition.OffsetReply{Op: uint64(p.Op)}) }, refuse)
 	}
 }
 
 func (t *transactions) enqueueEnd(g *dataGroup, end partition.TransactionEnd, done func(*vsr.Prepare, partition.Result), refuse func(galgo.Code)) {
 	if end.Committed {
-		partition.NoteCommit(g.machine, end.Begun)
+		g.machine.NoteCommit(end.Begun)
 	}
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
@@ -103,5 +103,5 @@ func (t *transactions) abortOrphans(g *dataGroup) {
 // belongsToTransaction reports whether an op must be durable before it is acknowledged, even in a topic that waits for no
 // sync. A power loss would otherwise take a part of a committed transaction.
 func belongsToTransaction(p *vsr.Prepare) bool {
-	return p.Operation == partition.OpEndTransaction || p.Operation == partition.OpSend && p.Session > 0
+	return p.Operation == partition.OpEndTransaction || p.Operation == partition.OpSend && p.Transaction() > 0
 }

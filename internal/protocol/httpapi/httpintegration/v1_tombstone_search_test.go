@@ -17,7 +17,7 @@ func TestTombstonesWaitForTheirSearch(t *testing.T) {
 		compacted := schema.AppendOption(nil, galgo.OptionCompaction, galgo.StringValue("true"))
 		r.node.AsRoot(r.T, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "table", Partitions: 3, Options: compacted})
 		var lost atomic.Int64
-		r.node.OnBarrier = func(partition.OffsetRequest, func(partition.OffsetReply)) bool { return lost.Add(-1) >= 0 }
+		r.node.OnBarrier = func(partition.WriteHeader, func(partition.OffsetReply)) bool { return lost.Add(-1) >= 0 }
 		send := func(topic, want string) {
 			r.Helper()
 			if got := r.do("POST /v1/streams/s/topics/"+topic+"/messages", `{"messages":[{"key":"k","tombstone":true}]}`, want); strings.Contains(got, "also went") {
