@@ -34,10 +34,6 @@ type WriterConfig struct {
 	// it so, unless the topic has a compression.type of its own. It needs feature level 5. The limits above count the
 	// bytes before compression.
 	Compression Compressor
-	// OnUnsearched is called once for a topic whose tombstones go only to the partition of their hash, and so may miss
-	// misplaced keys. That happens at a server of an earlier release, if the user may only send. It must not call the
-	// writer. Without it, the default logger of log/slog gets a warning.
-	OnUnsearched func(topic string)
 }
 
 // Stored is where a record was stored.
@@ -62,7 +58,8 @@ type Stored struct {
 // Without ManualPartitions, a tombstone follows its key as in [Admin.DeleteKeys]: it covers every record of the key that was
 // acknowledged before the writer accepted it, or its batch fails. So a batch with tombstones waits for a check of the
 // topic, and for a read of what is new in the partitions with misplaced keys. The writer keeps those keys in memory.
-// For the exception at older servers, see [WriterConfig.OnUnsearched].
+// An older server does not tell a user who may only send whether a topic is compacted. Tombstones then go only to the
+// partition of their hash, and the default logger of log/slog gets one warning for the topic.
 type Writer struct {
 	client      *Client
 	cfg         WriterConfig

@@ -72,7 +72,7 @@ func (w *Writer) remember(name string, ref *TopicRef) *writerTopic {
 	if t == nil {
 		t = &writerTopic{name: ref.Name, key: ref.key(), turn: rand.Uint32N(1 << 16)}
 		t.overhead = wire.HeaderSize + len(t.appendTarget(nil, 0, 0)) + batch.HeaderSize
-		t.strays.index = strayKeys{client: w.client, name: t.name, topic: t.key, unsearched: sync.OnceFunc(func() { w.warnUnsearched(t.name) })}
+		t.strays.index = strayKeys{client: w.client, name: t.name, topic: t.key, unsearched: sync.OnceFunc(func() { warnUnsearched(t.name) })}
 		w.topics[name] = t
 	}
 	if t.count != ref.Partitions || t.keyHash != ref.KeyHash {
@@ -127,13 +127,7 @@ func (t *writerTopic) batchClosed(partition uint32) {
 	}
 }
 
-func (w *Writer) warnUnsearched(topic string) {
-	if w.cfg.OnUnsearched == nil {
-		slog.Warn("galgo: tombstones may miss keys in other partitions, because the server does not tell this user whether the topic is compacted; "+
-			"upgrade the server, grant read_topic, or use Admin.DeleteKeys", "topic", topic)
-		return
-	}
-	w.callback.Lock()
-	defer w.callback.Unlock()
-	w.cfg.OnUnsearched(topic)
+func warnUnsearched(topic string) {
+	slog.Warn("galgo: tombstones may miss keys in other partitions, because the server does not tell this user whether the topic is compacted; "+
+		"upgrade the server, grant read_topic, or use Admin.DeleteKeys", "topic", topic)
 }

@@ -3,8 +3,10 @@ package galgotest_test
 import (
 	"context"
 	"fmt"
+	"log"
 	"net"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -151,7 +153,6 @@ func TestTombstonesShareASearchOfWhatIsNew(t *testing.T) {
 }
 
 func TestOnlyDeleteKeysAssumesCompactionAtAnOlderServer(t *testing.T) {
-	t.Parallel()
 	s := newShop(t, 3)
 	_, err := s.admin.CreateUser(t.Context(), client.UserSpec{Name: "sender", Password: "secret", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{SendMessages: true}}})
 	s.must(err)
@@ -163,14 +164,16 @@ func TestOnlyDeleteKeysAssumesCompactionAtAnOlderServer(t *testing.T) {
 		})
 	}))
 	s.everywhere(1, "a")
-	var warned []string
-	w := client.NewWriter(c, client.WriterConfig{Topic: orders, OnUnsearched: func(topic string) { warned = append(warned, topic) }})
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+	w := client.NewWriter(c, client.WriterConfig{Topic: orders})
 	for range 2 {
 		s.must(w.Write(t.Context(), tombstone("a")))
 	}
 	s.must(w.Close(t.Context()))
-	if !slices.Equal(warned, []string{orders}) {
-		t.Errorf("the writer has warned of %q", warned)
+	if text := logged.String(); strings.Count(text, "tombstones may miss keys") != 1 || !strings.Contains(text, orders) {
+		t.Errorf("the writer has logged %q", text)
 	}
 	s.wantHolders("a", 2)
 	_, err = c.Admin().DeleteKeys(t.Context(), orders, tombstone("a"))
