@@ -11,8 +11,8 @@ sampled=(kafka-clients iggy-clients mutations)
 # A change further down could fail them too. The tests cover that code in each run, and --all runs everything.
 declare -A inputs=(
 	[bench]='bench client/*.go'
-	[openapi]='test/openapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
-	[console]='test/console internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
+	[openapi]='test/openapi internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
+	[console]='test/console internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
 	[chart]='dist/helm dist/kubernetes dist/image docs/operate/kubernetes.md test/kubernetes_* test/process_test.go test/network_test.go
 		internal/config internal/node internal/testutil/subprocess'
 	[upgrade]='test/upgrade_* test/growth_test.go test/go_client_test.go test/kubernetes_* test/process_test.go test/cluster_test.go
