@@ -115,6 +115,9 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 			return "", fmt.Errorf("node %q is %s again, because galgo node keep has run", n.Name, escape.Text(n.State))
 		default:
 			d.empty = n.Replicas == 0 && !n.Voter
+			if n.Replicas == 0 {
+				return fmt.Sprintf("%s has no replicas, and is leaving.", escape.Text(n.Name)), nil
+			}
 			return fmt.Sprintf("%s still has %s.", escape.Text(n.Name), human.Count(uint64(n.Replicas), "replica")), nil
 		}
 	}

@@ -80,7 +80,7 @@ func queryProblems(ctx context.Context, c *client.Client) problemList {
 }
 
 // unanswered is a request of the command that has failed.
-var unanswered = problem.Kind{Class: problem.Unknown.Class, Next: "check that this machine reaches the node, and that the user has read_servers; galgo health there shows what it waits for"}
+var unanswered = problem.Kind{Class: problem.Unknown.Class, Next: "check that this machine reaches the node, with TLS if the node has it, and that the user has read_servers; galgo health there shows what it waits for"}
 
 // addUnanswered adds the nodes that the command could not query, unless the list says why.
 func (l *problemList) addUnanswered(statuses []nodeStatus) {
