@@ -7,11 +7,14 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
+	"galgo/internal/sys/clock"
 )
+
+// burstSeconds is how much unused time under the rate limit is saved up.
+const burstSeconds = 0.1
 
 // Intervals of a TransferMeter, in µs.
 const (
-	burstTime   = uint64(100 * time.Millisecond / time.Microsecond) // unused time under the rate limit is saved up to this
 	sampleEvery = uint64(time.Second / time.Microsecond)
 	reportEvery = 10 * sampleEvery
 )
@@ -23,12 +26,12 @@ type TransferMeter struct {
 
 	mu     sync.Mutex
 	status partition.TransferStatus
-	credit float64 // bytes that may be requested now; negative after a request that exceeded it
+	bucket clock.Bucket // of requested bytes
 
 	own, shared uint64 // limits; status.Limit is the lower one
 
-	refilled, sampled, reported uint64 // times in µs
-	sampledTotal                uint64
+	sampled, reported uint64 // times in µs
+	sampledTotal      uint64
 }
 
 // TransferCounts is one partition's part of a partition.TransferStatus, or a change of that.
@@ -41,7 +44,9 @@ type TransferCounts struct {
 
 // NewTransferMeter returns a meter with a rate limit; see SetLimit.
 func NewTransferMeter(clock sched.Clock, limit uint64) *TransferMeter {
-	return &TransferMeter{clock: clock, own: limit, status: partition.TransferStatus{Limit: limit}}
+	m := &TransferMeter{clock: clock}
+	m.setLimits(limit, 0)
+	return m
 }
 
 // SetLimit sets this node's own rate limit in bytes per second. 0 means none.
@@ -61,8 +66,10 @@ func (m *TransferMeter) SetClusterLimit(limit uint64) {
 }
 
 func (m *TransferMeter) setLimits(own, shared uint64) {
-	m.own, m.shared, m.credit = own, shared, 0
+	m.own, m.shared = own, shared
 	m.status.Limit = min(cmp.Or(own, shared), cmp.Or(shared, own))
+	m.bucket.Rate = float64(m.status.Limit)
+	m.bucket.Used = m.bucket.Rate * burstSeconds
 }
 
 // Allow reports whether the rate limit permits a request for n bytes now, and if so counts it.
@@ -72,13 +79,14 @@ func (m *TransferMeter) Allow(n int) bool {
 	if m.status.Limit == 0 {
 		return true
 	}
-	now, perMicro := m.clock.Now(), float64(m.status.Limit)/1e6
-	m.credit = min(m.credit+perMicro*float64(now-min(now, m.refilled)), perMicro*float64(burstTime))
-	m.refilled = now
-	if m.credit <= 0 {
+	now := time.UnixMicro(int64(m.clock.Now()))
+	if now.Before(m.bucket.At) { // A clock that is set back must not stop the transfers.
+		m.bucket.At = now
+	}
+	if m.bucket.Add(0, now) >= m.bucket.Rate*burstSeconds {
 		return false
 	}
-	m.credit -= float64(n)
+	m.bucket.Add(float64(n), now)
 	return true
 }
 

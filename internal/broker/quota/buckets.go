@@ -7,6 +7,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -42,22 +43,19 @@ func keyOf(who Client, q *policy.AppliedQuota) key {
 	return k
 }
 
-// bucket is a token bucket. It counts what was used and not the time to pay for it, so that a new rate also applies to a debt.
+// bucket is what the clients of one key have used.
 type bucket struct {
-	used, rate float64
-	at         time.Time
-	chosenBy   *schema.Actor // the user towards whose clientIDsMax it counts, or nil
+	clock.Bucket
+	chosenBy *schema.Actor // the user towards whose clientIDsMax it counts, or nil
 }
-
-func (b *bucket) usedAt(now time.Time) float64 { return max(b.used-b.rate*now.Sub(b.at).Seconds(), 0) }
 
 // charge returns the seconds of debt without and with the amount.
 func (b *bucket) charge(q *policy.Quota, amount float64, now time.Time) (before, after float64) {
 	rule := rules[q.Kind]
-	b.rate = q.Value
-	used := b.usedAt(now)
-	b.used, b.at = min(used+amount, b.rate*(rule.burst+rule.debtMax)), now
-	return max(used/b.rate-rule.burst, 0), max(b.used/b.rate-rule.burst, 0)
+	b.Rate = q.Value
+	used := b.Add(amount, now)
+	b.Used = min(b.Used, b.Rate*(rule.burst+rule.debtMax))
+	return max(used/b.Rate-rule.burst, 0), max(b.Used/b.Rate-rule.burst, 0)
 }
 
 // buckets holds only those that were used recently, because a new one is as good as one that has filled up.
@@ -91,7 +89,7 @@ func (bs *buckets) add(k key, by schema.Actor, scope policy.QuotaScope) *bucket 
 func (bs *buckets) sweep(now time.Time) {
 	clear(bs.chosen)
 	for k, b := range bs.byKey {
-		if b.usedAt(now) == 0 || now.Sub(b.at) > forgetAfter {
+		if b.UsedAt(now) == 0 || now.Sub(b.At) > forgetAfter {
 			delete(bs.byKey, k)
 		} else if b.chosenBy != nil {
 			bs.chosen[*b.chosenBy]++
