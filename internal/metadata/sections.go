@@ -32,7 +32,7 @@ var sections = []section{
 		func(s *state, r *stored.Reader) { s.topology.DecodePins(&s.catalog, r) }},
 	{7, func(s *state) bool { return s.principals.Size(s.level) > 0 },
 		func(s *state, b []byte) []byte { return s.principals.AppendSection(b) },
-		func(s *state, r *stored.Reader) { s.principals.DecodeSection(r) }},
+		func(s *state, r *stored.Reader) { s.principals.DecodeSection(r, StateMax) }},
 	{8, func(s *state) bool { return s.transactions.Size() > 0 },
 		func(s *state, b []byte) []byte { return s.transactions.AppendSection(b) },
 		func(s *state, r *stored.Reader) { s.transactions.DecodeSection(s, r) }},

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"encoding/binary"
-	"math"
 	"slices"
 
 	"galgo"
@@ -75,10 +74,10 @@ func readACLs(r *stored.Reader, most uint64) []ACL {
 	})
 }
 
-// DecodeSection fills an empty table.
-func (pt *Table) DecodeSection(r *stored.Reader) {
+// DecodeSection fills an empty table with at most principalsMax entries.
+func (pt *Table) DecodeSection(r *stored.Reader, principalsMax uint64) {
 	before := ""
-	for i := range r.Count(math.MaxUint32, principalSizeMin-1) {
+	for i := range r.Count(principalsMax, principalSizeMin-1) {
 		p := &Principal{readPrincipalName(r), Rates{r.Uint64(), r.Uint64()}, readQuotas(r, QuotasMax), readACLs(r, ACLsMax), r.Uint64()}
 		if i == 0 && p.Name == enforcedMark && p.isEmpty() && p.restore == 0 {
 			pt.Enforce(true)
