@@ -49,6 +49,25 @@ for topic in shop.orders shop.returns shop.copy orders.events; do galgo topic cr
 	)
 }
 
+// The commands that need a registry or a Kafka client are left to the tests of those features.
+func TestGuidesOfOtherTools(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const schemas = `galgo dev --data data 2> server.log & until galgo ping; do sleep 0.1; done
+galgo topic create shop.orders
+echo '{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}' > order.avsc
+mkdir shop; echo 'syntax = "proto3"; message Order { int64 id = 1; }' > shop/order.proto
+printf 'id\n2\n' > orders.csv`
+	runTaskPages(t, strings.NewReplacer(
+		"galgo consume shop.orders --schema-registry", "true", `galgo produce shop.orders '{"id": 1}'`, "true", "galgo transaction abort", "true",
+		"galgo consume ", "galgo consume --to end ", "create assistant", "create assistant secret-1"),
+		taskPage{name: "guides/schemas", before: schemas},
+		taskPage{name: "guides/mcp"},
+		taskPage{name: "guides/transactions"},
+		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"Kafka clients", "Signing in"}},
+	)
+}
+
 // Each machine of the pages becomes a loopback address and a directory.
 func TestTaskPagesOfACluster(t *testing.T) {
 	testenv.Long(t)

@@ -149,6 +149,9 @@ func TestREADMEHasTheFiguresOfTheBenchmarks(t *testing.T) {
 		t.Fatal("README.md has no section Speed")
 	}
 	speed, _, _ = strings.Cut(speed, "\n## ")
+	if len(tableRows(speed)) == 0 {
+		t.Error("README.md: the section Speed has no figures")
+	}
 	for _, row := range misquoted(speed, read("docs/performance.md")) {
 		t.Errorf("README.md: no row of docs/performance.md has %q", row)
 	}

@@ -102,7 +102,7 @@ var (
 	transferSeconds    = define(gauge, "galgo_transfer_left_seconds", "Time that they take at the current rate; 0 without a rate.")
 	transferLimit      = define(gauge, "galgo_transfer_rate_limit_bytes", "Limit of the bytes that this node copies in a second; 0 for none.")
 
-	underReplicated = define(gauge, "galgo_under_replicated_partitions", "Partitions with a member that is down or not caught up. Like the metrics of moves, only the primary of the metadata reports it, from level 4 on.")
+	underReplicated = define(gauge, "galgo_under_replicated_partitions", "Partitions with a member that is down or not caught up. Like the metrics of moves, only the primary of the metadata reports it.")
 	moves           = define(gauge, "galgo_moves", "Groups that change their members, or wait to.")
 	movesStalled    = define(gauge, "galgo_moves_stalled", "Of those, the moves that have begun and have made no progress for 10 minutes.")
 	movesLeft       = define(gauge, "galgo_moves_left_bytes", "Bytes that the moves which have begun have yet to copy.")
