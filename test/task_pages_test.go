@@ -64,7 +64,7 @@ printf 'id\n2\n' > orders.csv`
 		taskPage{name: "guides/schemas", before: schemas},
 		taskPage{name: "guides/mcp"},
 		taskPage{name: "guides/transactions"},
-		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"Kafka clients", "Signing in"}},
+		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"Kafka clients", "SCRAM"}},
 	)
 }
 
