@@ -72,7 +72,7 @@ var table = map[string]row{
 		why: "a codec knows bytes and values, not connections"},
 	"internal/protocol/iggy/classic": {internal: own(". message/batch message/codec metadata/schema protocol/iggy/wire"), external: []string{xxh3},
 		why: "a codec knows bytes and values; wire has what both versions share"},
-	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/..."), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
+	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/... sys/clock"), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
 	"internal/protocol/kafka/coordinator": {internal: own("metadata metadata/schema"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "it decides the membership of a Kafka group, without I/O"},

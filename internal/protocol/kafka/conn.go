@@ -43,12 +43,12 @@ type connection struct {
 	exclusive sync.WaitGroup      // counts the exclusive request in progress
 	login     login               // changed by exclusive requests, and by the reader between them
 
-	unchecked uncheckedBatches
-	fetches   fetchSession
-	starved   *partitionName // see fetching.noteStarved
-	gaps      dueGaps
-	stalls    stalls
-	refusals  refusals
+	unconfirmed unconfirmedSequences
+	fetches     fetchSession
+	starved     *partitionName // see fetching.noteStarved
+	gaps        dueGaps
+	stalls      stalls
+	refusals    refusals
 
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
@@ -81,6 +81,8 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	defer c.forgetOffsets()
+	s.data.unconfirmed.Store(&c.unconfirmed, nil)
+	defer s.data.unconfirmed.Delete(&c.unconfirmed)
 	if c.serveProbe() {
 		return
 	}

@@ -1,12 +1,14 @@
 package kafka
 
 import (
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/limits"
 	"galgo/internal/config"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
@@ -27,21 +29,29 @@ func dataAPIs() []api {
 
 // dataState is the state of the produce, fetch and offset APIs that all connections share.
 type dataState struct {
-	rules    rulesCache
-	decoders *compression.Slots[records.Decoder]
-	// windows limit the batches in flight to a partition to the depth of its prepare queue. They
-	// are indexed by consensus group. Producers then wait instead of getting an error, which would
-	// cost them a backoff or, with acks=0, their records.
-	windows           [windowCount]chan struct{}
+	rules             rulesCache
+	decoders          *compression.Slots[records.Decoder]
+	windows           *windows
 	sessionPartitions atomic.Int64 // partitions in fetch sessions
+	unconfirmed       sync.Map     // Its keys are the *unconfirmedSequences of all connections.
 }
 
 func newDataState(cfg *config.Config, b *broker.Broker) *dataState {
-	s := &dataState{decoders: compression.NewSlots[records.Decoder](func() func() { return b.Limits().Wait("kafka_decompression") })}
-	for i := range s.windows {
-		s.windows[i] = make(chan struct{}, cfg.Partition.PrepareQueueDepth)
+	return &dataState{
+		decoders: compression.NewSlots[records.Decoder](func() func() { return b.Limits().Wait("kafka_decompression") }),
+		windows:  newWindows(cfg.Partition.PrepareQueueDepth),
 	}
-	return s
+}
+
+func (d *dataState) limits() []limits.Limit {
+	most := 0
+	for u := range d.unconfirmed.Range {
+		most = max(most, u.(*unconfirmedSequences).count())
+	}
+	return []limits.Limit{
+		{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax},
+		{Name: limitUnconfirmed, Used: uint64(most), Max: unconfirmedMax},
+	}
 }
 
 // partitionName identifies a partition as a request does: by topic name or topic id, and index.

@@ -9,8 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"galgo/internal/broker/limits"
 )
 
 const (
@@ -20,10 +18,6 @@ const (
 	limitFetchSessions   = "kafka_fetch_session_partitions"
 	fetchIDsFrom         = 13
 )
-
-func (d *dataState) limits() []limits.Limit {
-	return []limits.Limit{{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax}}
-}
 
 // fetchSession is an incremental fetch session (KIP-227): requests and responses list only the
 // partitions that changed. A connection has at most one, which ends with the connection; clients

@@ -60,8 +60,8 @@ func TestReaderWaitsAtTheLimitOfRequests(t *testing.T) {
 	})
 }
 
-func TestBatchFollowsOnlyAnUncheckedOne(t *testing.T) {
-	var u uncheckedBatches
+func TestBatchFollowsOnlyAnUnconfirmedOne(t *testing.T) {
+	var u unconfirmedSequences
 	add := func(producer int64, first int32, want bool) batchTicket {
 		t.Helper()
 		ticket, follows, err := u.add(producerKey{producer: producer}, partition.NewSequence(0, first, 1))
@@ -80,13 +80,13 @@ func TestBatchFollowsOnlyAnUncheckedOne(t *testing.T) {
 }
 
 func TestNoBatchOvertakesOneThatWasNotNoted(t *testing.T) {
-	var u uncheckedBatches
+	var u unconfirmedSequences
 	var last batchTicket
-	for producer := range int64(uncheckedMax) {
+	for producer := range int64(unconfirmedMax) {
 		last, _, _ = u.add(producerKey{producer: producer}, partition.NewSequence(0, 0, 1))
 	}
 	for first := range int32(2) {
-		if _, _, err := u.add(producerKey{producer: uncheckedMax}, partition.NewSequence(0, first, 1)); err == nil {
+		if _, _, err := u.add(producerKey{producer: unconfirmedMax}, partition.NewSequence(0, first, 1)); err == nil {
 			t.Errorf("batch %d is accepted", first)
 		}
 		u.remove(last)

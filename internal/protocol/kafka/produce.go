@@ -32,7 +32,7 @@ type production struct {
 
 	begun       time.Time
 	redirects   redirector
-	backlog     backlog
+	waiting     waitingBatches
 	transaction *producedTransaction // may be nil
 	limited     context.Context      // see untilDeadline
 }
@@ -113,7 +113,7 @@ func (p *production) start() {
 			}
 		}
 	}
-	p.backlog.drain(timeout)
+	p.waiting.drain(timeout)
 	p.countDown()
 }
 

@@ -49,6 +49,7 @@ type deliveryState struct {
 	sent               bool // If not, the response has the error.
 	group, base, first uint64
 	charge             int64
+	window             *window // valid from enterWindow to leaveWindow
 	ticket             batchTicket
 	timed              *fetch.Log // nil unless the topic has LogAppendTime
 
@@ -64,7 +65,8 @@ func (d *delivery) start(to *destination, raw []byte) {
 		sequence := partition.NewSequence(p.Epoch, p.Sequence, p.Count)
 		b.Number, b.Idempotent = uint64(sequence), true
 		var full error
-		if d.ticket, b.Follows, full = r.link.unchecked.add(producerKey{to.name, p.Producer}, sequence); full != nil {
+		if d.ticket, b.Follows, full = r.link.unconfirmed.add(producerKey{to.name, p.Producer}, sequence); full != nil {
+			r.server.broker.Limits().Refused(limitUnconfirmed, slog.Any("address", r.link.socket.RemoteAddr()))
 			d.refuse(kerr.RequestTimedOut, full.Error())
 			r.hangUp(full)
 			return
@@ -91,38 +93,35 @@ func (d *delivery) start(to *destination, raw []byte) {
 		d.refuseRecords(err)
 		return
 	}
-	d.of.backlog.offer(&checkedBatch{d, b, p}, 0)
+	d.of.waiting.offer(&parsedBatch{d, b, p}, 0)
 }
 
-// checkedBatch is a batch that its partition may take, before its records are converted.
-type checkedBatch struct {
+// parsedBatch is a batch that its partition may take, before its records are converted.
+type parsedBatch struct {
 	*delivery
 	batch    broker.Batch
 	produced records.Produced
 }
 
 // submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as maxWait.
-func (c *checkedBatch) submit(maxWait time.Duration) bool {
-	d, b := c.delivery, c.batch
+func (p *parsedBatch) submit(maxWait time.Duration) bool {
+	d, b := p.delivery, p.batch
 	if waits := d.of.limited; waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
 		d.refuseRecords(errNoCapacity)
 		return true
 	}
-	if window := d.window(); maxWait == 0 && len(window) == cap(window) { // This only saves the conversion.
+	if !d.enterWindow(maxWait) { // before the conversion, so that the batches of a stuck partition take neither CPU nor memory
 		return false
 	}
 	var err error
-	if b.Records, d.charge, err = d.of.convert(&c.produced); err != nil {
+	if b.Records, d.charge, err = d.of.convert(&p.produced); err != nil {
+		d.leaveWindow()
 		d.refuseRecords(err)
 		return true
 	}
-	if !d.enterWindow(maxWait) {
-		d.of.conn.Release(d.charge)
-		return false
-	}
 	session := d.of.session
 	if b.Idempotent {
-		session = &broker.Session{Client: clientOf(&c.produced), Actor: session.Actor}
+		session = &broker.Session{Client: clientOf(&p.produced), Actor: session.Actor}
 	}
 	d.sent = true
 	d.of.awaited.Add(1)
@@ -192,9 +191,9 @@ func errorOfRecords(err error) *kerr.Error {
 // because the reader may be waiting for them with the next batch of the same request.
 func (d *delivery) takeReply(reply partition.SendReply) {
 	if reply.Code == galgo.CodeOK || reply.Code == partition.CodeGap {
-		d.of.link.unchecked.remove(d.ticket)
+		d.of.link.unconfirmed.remove(d.ticket)
 	}
-	<-d.window()
+	d.leaveWindow()
 	d.of.server.broker.Memory().Release(d.charge)
 	d.reply = reply
 	d.replied.Store(true)

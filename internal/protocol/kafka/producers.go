@@ -43,16 +43,18 @@ func clientOf(p *records.Produced) galgo.ClientID {
 	return partition.NewSequencedProducer(uint64(p.Producer)).ID
 }
 
-// uncheckedMax limits the entries of uncheckedBatches.
-const uncheckedMax = 1 << 14
+const (
+	unconfirmedMax   = 1 << 14 // entries of unconfirmedSequences
+	limitUnconfirmed = "kafka_sequences_per_connection"
+)
 
-// errTooManyUnchecked ends a connection. Its producers then send their batches again in order, which makes it safe to forget them.
-var errTooManyUnchecked = fmt.Errorf("the batches of %d pairs of producer and partition are in flight or have failed, which is the limit of a connection; send them again", uncheckedMax)
+// errTooManyUnconfirmed ends a connection. Its producers then send their batches again in order, which makes it safe to forget them.
+var errTooManyUnconfirmed = fmt.Errorf("the limit %s is reached: the batches of %d pairs of producer and partition are in flight or have failed; send them again", limitUnconfirmed, unconfirmedMax)
 
-// uncheckedBatches holds a connection's last batch for each producer and partition, until the partition has stored it or found
-// a gap before it. A partition accepts any first sequence number from an unknown producer. So if a producer's first batch fails,
-// only the connection can tell that the second would overtake it.
-type uncheckedBatches struct {
+// unconfirmedSequences holds the sequence of a connection's last batch for each producer and partition, until the partition has
+// stored it or found a gap before it. A partition accepts any first sequence number from an unknown producer.
+// So if a producer's first batch fails, only the connection can tell that the second would overtake it.
+type unconfirmedSequences struct {
 	mu   sync.Mutex
 	last map[uint64]partition.Sequence // by the hash of a producerKey
 	full bool                          // It stays set, because later batches could overtake the one that found no room.
@@ -63,7 +65,7 @@ type producerKey struct {
 	producer int64
 }
 
-// batchTicket identifies an entry of uncheckedBatches. That of a batch without a producer is zero.
+// batchTicket identifies an entry of unconfirmedSequences. That of a batch without a producer is zero.
 type batchTicket struct {
 	key      uint64
 	sequence partition.Sequence
@@ -72,23 +74,23 @@ type batchTicket struct {
 var producerSeed = maphash.MakeSeed()
 
 // add notes a batch, and returns its partition.SendRequest.Follows.
-func (u *uncheckedBatches) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool, _ error) {
+func (u *unconfirmedSequences) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool, _ error) {
 	key := maphash.Comparable(producerSeed, of)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	last, unchecked := u.last[key]
-	if u.full || !unchecked && len(u.last) >= uncheckedMax {
+	last, unconfirmed := u.last[key]
+	if u.full || !unconfirmed && len(u.last) >= unconfirmedMax {
 		u.full = true
-		return batchTicket{}, false, errTooManyUnchecked
+		return batchTicket{}, false, errTooManyUnconfirmed
 	}
 	if u.last == nil {
 		u.last = map[uint64]partition.Sequence{}
 	}
 	u.last[key] = sequence
-	return batchTicket{key, sequence}, unchecked && sequence.After(last), nil
+	return batchTicket{key, sequence}, unconfirmed && sequence.After(last), nil
 }
 
-func (u *uncheckedBatches) remove(t batchTicket) {
+func (u *unconfirmedSequences) remove(t batchTicket) {
 	if t == (batchTicket{}) {
 		return
 	}
@@ -97,4 +99,10 @@ func (u *uncheckedBatches) remove(t batchTicket) {
 	if u.last[t.key] == t.sequence {
 		delete(u.last, t.key)
 	}
+}
+
+func (u *unconfirmedSequences) count() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.last)
 }

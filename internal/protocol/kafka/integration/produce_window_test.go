@@ -38,3 +38,22 @@ func TestStuckPartitionStarvesNoOtherOfItsRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitOfSequencesIsWatchedAndNamed(t *testing.T) {
+	t.Parallel()
+	n := withTopic(kafkatest.Start(t), 1)
+	c, batch := n.Dial(), rawBatch(7, 0, 0, 1)
+	for missing := int32(1); missing <= 16384; missing += 1024 {
+		q := produceOf(missing, batch)
+		for i := range int32(1023) {
+			q.Topics[0].Partitions = append(q.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: missing + 1 + i, Records: batch})
+		}
+		c.Ask(q)
+	}
+	const label = `{limit="kafka_sequences_per_connection"} `
+	n.Do("GET /metrics", "").Want(200, "galgo_limit_used"+label+"16384", "galgo_limit_max"+label+"16384")
+	crew := crewAt(t, n)
+	crew.conn = c
+	crew.answers(produceOf(0, batch), "REQUEST_TIMED_OUT")
+	n.Do("GET /metrics", "").Want(200, "galgo_limit_refusals_total"+label+"1")
+}
