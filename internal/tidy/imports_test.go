@@ -51,7 +51,7 @@ var table = map[string]row{
 	"internal/message/messageline": {internal: own(". message/codec message/jsonscan message/payload message/record api/when"), external: []string{jx},
 		why: "it is the JSON form of a message, for commands and for HTTP"},
 	"internal/message/payload": {internal: own("message/jsonscan"),
-		external: []string{jx, "github.com/twmb/avro", franz + "/pkg/sr", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "google.golang.org/genproto", "golang.org/x/time"},
+		external: []string{jx, "github.com/twmb/avro", "github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text", franz + "/pkg/sr", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "google.golang.org/genproto", "golang.org/x/time"},
 		why:      "it decodes values, for commands and for HTTP, and hides the libraries of Avro, Protobuf and the schema registry"},
 	"internal/message/search": {internal: own(". message/jsonscan api/when"), external: []string{jx, "github.com/expr-lang/expr"}, why: "it selects records, for commands and for HTTP"},
 	"internal/api/permission": {internal: own(". api/topicname"), why: "it names permissions, for servers and clients"},

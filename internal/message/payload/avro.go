@@ -23,11 +23,11 @@ func (s *avroSchema) decode(value []byte, _ bool) Decoded {
 		_, o.err = s.parsed.Decode(value, &tree, avro.TaggedUnions(), avro.AliasInput())
 	}
 	o.avro(s.root, tree)
-	return o.result(Avro, s.root.name)
+	return o.result(Avro, s.root.Name)
 }
 
 // avro writes what the library has decoded. The type gives the order of fields, and the meaning of times.
-func (o *output) avro(t *avroType, value any) {
+func (o *output) avro(t *AvroType, value any) {
 	if !o.proceeds(0) {
 		return
 	}
@@ -37,7 +37,7 @@ func (o *output) avro(t *avroType, value any) {
 	case []any:
 		o.ArrStart()
 		for _, element := range value {
-			o.avro(t.parts[0], element)
+			o.avro(t.Parts[0], element)
 			o.Comma()
 		}
 		o.end(']')
@@ -46,10 +46,10 @@ func (o *output) avro(t *avroType, value any) {
 	}
 }
 
-func (o *output) avroObject(t *avroType, members map[string]any) {
-	if t.kind == atype.Union {
-		for _, branch := range t.parts {
-			if value, ok := members[branch.name]; ok {
+func (o *output) avroObject(t *AvroType, members map[string]any) {
+	if t.Kind == atype.Union {
+		for _, branch := range t.Parts {
+			if value, ok := members[branch.Name]; ok {
 				o.avro(branch, value)
 				return
 			}
@@ -57,20 +57,20 @@ func (o *output) avroObject(t *avroType, members map[string]any) {
 		o.fail(errMalformed)
 		return
 	}
-	names := t.fields
-	if t.kind == atype.Map {
+	names := t.Fields
+	if t.Kind == atype.Map {
 		names = slices.Sorted(maps.Keys(members))
 	}
 	o.ObjStart()
 	for i, name := range names {
 		o.member(name)
-		o.avro(t.parts[min(i, len(t.parts)-1)], members[name])
+		o.avro(t.Parts[min(i, len(t.Parts)-1)], members[name])
 		o.Comma()
 	}
 	o.end('}')
 }
 
-func (o *output) avroScalar(t *avroType, value any) {
+func (o *output) avroScalar(t *AvroType, value any) {
 	const clock = "15:04:05.999999999"
 	switch value := value.(type) {
 	case nil:
@@ -106,6 +106,6 @@ func (o *output) avroScalar(t *avroType, value any) {
 		}
 		o.Str(value.UTC().Format(layout))
 	default:
-		o.fail(fmt.Errorf("galgo cannot show the Avro type %s %s", t.kind, t.logical))
+		o.fail(fmt.Errorf("galgo cannot show the Avro type %s %s", t.Kind, t.logical))
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,7 +25,7 @@ func (s *avroSchema) withDefaults() *avroSchema {
 	var parsed *avro.Schema
 	for _, each := range s.sources {
 		var err error
-		if parsed, err = cache.Parse(each.text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal}); err != nil {
+		if parsed, err = cache.Parse(each.Text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal}); err != nil {
 			return s
 		}
 	}
@@ -37,9 +36,9 @@ func (s *avroSchema) encode(to, text []byte) ([]byte, error) {
 	var tree any
 	d := json.NewDecoder(bytes.NewReader(text))
 	if d.UseNumber(); !utf8.Valid(text) || !json.Valid(text) || jsonscan.HasHalfPair(text) || d.Decode(&tree) != nil {
-		return nil, errors.New("the value is not valid JSON, which a schema needs")
+		return nil, errNotJSON
 	}
-	tree, err := new(avroInput).value(s.root, tree, 0)
+	tree, err := (&avroInput{lacksDefaults: s.lacksDefaults}).value(s.root, tree, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -48,52 +47,26 @@ func (s *avroSchema) encode(to, text []byte) ([]byte, error) {
 
 // avroInput converts JSON, in the form that decoding writes, to what the library encodes. The library's own reader of
 // JSON has another form for bytes and times.
-type avroInput struct{ budget }
-
-// misfit is a value that its type does not take. It is put into words late, because unions discard most.
-type misfit struct {
-	steps  []any // names and indexes, from the value outwards
-	reason func() string
+type avroInput struct {
+	budget
+	lacksDefaults bool
 }
 
-func (m *misfit) Error() string {
-	if len(m.steps) == 0 {
-		return "the value " + m.reason()
-	}
-	var path []byte
-	for _, step := range slices.Backward(m.steps) {
-		if name, ok := step.(string); ok {
-			path = append(append(path, '.'), name...)
-		} else {
-			path = fmt.Appendf(path, "[%d]", step)
-		}
-	}
-	return fmt.Sprintf("field %q %s", bytes.TrimPrefix(path, []byte(".")), m.reason())
-}
-
-// within adds a step to the path of a misfit.
-func within(step any, err error) error {
-	if m, ok := err.(*misfit); ok {
-		m.steps = append(m.steps, step)
-	}
-	return err
-}
-
-func (in *avroInput) value(t *avroType, v any, depth int) (_ any, err error) {
+func (in *avroInput) value(t *AvroType, v any, depth int) (_ any, err error) {
 	if err := in.spend(1, depth); err != nil {
 		return nil, err
 	}
 	members, isObject := v.(map[string]any)
 	elements, isArray := v.([]any)
 	switch {
-	case t.kind == atype.Union:
+	case t.Kind == atype.Union:
 		return in.union(t, v, depth)
 	case isObject && t.isObject():
 		return in.object(t, members, depth)
-	case isArray && t.kind == atype.Array:
+	case isArray && t.Kind == atype.Array:
 		out := make([]any, len(elements))
 		for i := range out {
-			if out[i], err = in.value(t.parts[0], elements[i], depth+1); err != nil {
+			if out[i], err = in.value(t.Parts[0], elements[i], depth+1); err != nil {
 				return nil, within(i, err)
 			}
 		}
@@ -108,33 +81,33 @@ func (in *avroInput) value(t *avroType, v any, depth int) (_ any, err error) {
 	}}
 }
 
-func (t *avroType) isObject() bool {
-	return t.kind == atype.Record || t.kind == atype.Error || t.kind == atype.Map
+func (t *AvroType) isObject() bool {
+	return t.Kind == atype.Record || t.Kind == atype.Error || t.Kind == atype.Map
 }
 
-func (t *avroType) wanted() string {
+func (t *AvroType) wanted() string {
 	switch {
-	case t.kind == atype.Enum:
-		return "one of " + strings.Join(t.symbols, ", ")
-	case t.logical == "" && (t.kind == atype.Bytes || t.kind == atype.Fixed):
-		return t.name + " in base64"
+	case t.Kind == atype.Enum:
+		return "one of " + strings.Join(t.Symbols, ", ")
+	case t.logical == "" && (t.Kind == atype.Bytes || t.Kind == atype.Fixed):
+		return t.Name + " in base64"
 	}
-	return cmp.Or(t.logical, t.name)
+	return cmp.Or(t.logical, t.Name)
 }
 
-func (in *avroInput) object(t *avroType, members map[string]any, depth int) (_ any, err error) {
+func (in *avroInput) object(t *AvroType, members map[string]any, depth int) (_ any, err error) {
 	out := make(map[string]any, len(members))
 	for _, name := range slices.Sorted(maps.Keys(members)) {
-		i, known := t.fieldIndex[name]
-		if !known && t.kind != atype.Map {
-			return nil, &misfit{[]any{name}, func() string { return "is not in the schema, which has " + strings.Join(t.fields, ", ") }}
+		i, known := t.FieldIndex[name]
+		if !known && t.Kind != atype.Map {
+			return nil, &misfit{[]any{name}, func() string { return "is not in the schema, which has " + strings.Join(t.Fields, ", ") }}
 		}
-		if out[name], err = in.value(t.parts[i], members[name], depth+1); err != nil {
+		if out[name], err = in.value(t.Parts[i], members[name], depth+1); err != nil {
 			return nil, within(name, err)
 		}
 	}
-	for i, name := range t.fields {
-		if _, given := members[name]; !given && !t.hasDefault[i] {
+	for i, name := range t.Fields {
+		if _, given := members[name]; !given && (in.lacksDefaults || !t.HasDefault[i]) {
 			return nil, &misfit{[]any{name}, func() string { return "is missing, and has no usable default" }}
 		}
 	}
@@ -142,9 +115,9 @@ func (in *avroInput) object(t *avroType, members map[string]any, depth int) (_ a
 }
 
 // union takes the first branch that fits, or the one that Avro's own JSON names, as in {"string": "a"}.
-func (in *avroInput) union(t *avroType, v any, depth int) (_ any, first error) {
+func (in *avroInput) union(t *AvroType, v any, depth int) (_ any, first error) {
 	has := func(kind string) bool {
-		return slices.ContainsFunc(t.parts, func(b *avroType) bool { return b.kind == kind })
+		return slices.ContainsFunc(t.Parts, func(b *AvroType) bool { return b.Kind == kind })
 	}
 	if has(atype.Null) && (v == nil || v == "" && !has(atype.String) && !has(atype.Bytes)) { // CSV has only an empty cell for null.
 		return nil, nil
@@ -152,16 +125,16 @@ func (in *avroInput) union(t *avroType, v any, depth int) (_ any, first error) {
 	members, _ := v.(map[string]any)
 	_, isText := v.(string)
 	staysText := isText && has(atype.String)
-	for _, branch := range t.parts {
-		if branch.kind == atype.Null || staysText && branch.kind != atype.String && branch.kind != atype.Enum {
+	for _, branch := range t.Parts {
+		if branch.Kind == atype.Null || staysText && branch.Kind != atype.String && branch.Kind != atype.Enum {
 			continue
 		}
 		out, err := in.value(branch, v, depth)
-		if inner, tagged := members[branch.name]; err != nil && tagged && len(members) == 1 {
+		if inner, tagged := members[branch.Name]; err != nil && tagged && len(members) == 1 {
 			out, err = in.value(branch, inner, depth)
 		}
 		if err == nil {
-			return map[string]any{branch.name: out}, nil
+			return map[string]any{branch.Name: out}, nil
 		}
 		first = cmp.Or(first, err)
 	}
@@ -169,11 +142,11 @@ func (in *avroInput) union(t *avroType, v any, depth int) (_ any, first error) {
 }
 
 // scalar also takes numbers and booleans in quotes, as CSV and long integers have them.
-func (t *avroType) scalar(v any) (out any, ok bool) {
+func (t *AvroType) scalar(v any) (out any, ok bool) {
 	text, isText := v.(string)
 	switch v.(type) {
 	case nil:
-		return nil, t.kind == atype.Null
+		return nil, t.Kind == atype.Null
 	case json.Number, bool:
 		text = fmt.Sprint(v)
 	}
@@ -182,30 +155,30 @@ func (t *avroType) scalar(v any) (out any, ok bool) {
 	case t.logical == atype.Decimal:
 		_, err = strconv.ParseFloat(text, 64)
 		out = json.Number(text)
-	case t.kind == atype.String, t.logical == atype.UUID:
+	case t.Kind == atype.String, t.logical == atype.UUID:
 		return text, isText
-	case t.kind == atype.Enum:
-		return text, isText && slices.Contains(t.symbols, text)
-	case t.kind == atype.Boolean:
+	case t.Kind == atype.Enum:
+		return text, isText && slices.Contains(t.Symbols, text)
+	case t.Kind == atype.Boolean:
 		return strings.EqualFold(text, "true"), strings.EqualFold(text, "true") || strings.EqualFold(text, "false")
-	case t.kind == atype.Int, t.kind == atype.Long:
+	case t.Kind == atype.Int, t.Kind == atype.Long:
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
 			return t.time(text)
 		}
-		return n, t.kind == atype.Long || n == int64(int32(n))
-	case t.kind == atype.Float:
+		return n, t.Kind == atype.Long || n == int64(int32(n))
+	case t.Kind == atype.Float:
 		out, err = strconv.ParseFloat(text, 32)
-	case t.kind == atype.Double:
+	case t.Kind == atype.Double:
 		out, err = strconv.ParseFloat(text, 64)
-	case t.kind == atype.Bytes, t.kind == atype.Fixed:
+	case t.Kind == atype.Bytes, t.Kind == atype.Fixed:
 		b, err := base64.StdEncoding.DecodeString(text)
-		return b, isText && err == nil && (t.kind == atype.Bytes || len(b) == t.size)
+		return b, isText && err == nil && (t.Kind == atype.Bytes || len(b) == t.Size)
 	}
 	return out, out != nil && err == nil
 }
 
-func (t *avroType) time(text string) (_ any, ok bool) {
+func (t *AvroType) time(text string) (_ any, ok bool) {
 	kind, _, _ := strings.Cut(t.logical, "-")
 	layout, isTime := timeLayouts[kind]
 	at, err := time.Parse(layout, text)

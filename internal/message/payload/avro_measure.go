@@ -2,6 +2,7 @@ package payload
 
 import (
 	"encoding/binary"
+	"unicode/utf8"
 
 	"github.com/twmb/avro/atype"
 )
@@ -11,13 +12,46 @@ import (
 type avroMeasure struct {
 	budget
 	rest []byte
+	// validates says that no decoding follows. Then the pass checks all that a reader would, and only its own time is limited.
+	validates bool
+	steps     int // that are left, if it validates
 }
 
-func (m *avroMeasure) value(t *avroType, depth int) error {
-	if err := m.spend(1, depth); err != nil {
+var avroMapKey = &AvroType{Kind: atype.String, Name: atype.String}
+
+func (s *avroSchema) validate(body []byte) error {
+	m := avroMeasure{rest: body, validates: true, steps: stepsFor(body)}
+	err := m.value(s.root, 0)
+	if err == nil && len(m.rest) > 0 {
+		return misfitf("has %d bytes after the end of %s", len(m.rest), s.root.Name)
+	}
+	return err
+}
+
+func (m *avroMeasure) step(depth int) error {
+	switch m.steps--; {
+	case !m.validates:
+		return m.spend(1, depth)
+	case m.steps < 0:
+		return errManySteps
+	case depth > NestingMax:
+		return errDeepValue
+	}
+	return nil
+}
+
+func (m *avroMeasure) malformed(t *AvroType) error {
+	if !m.validates {
+		return errMalformed
+	}
+	return misfitf("is truncated, or is no valid %s", t.Name)
+}
+
+func (m *avroMeasure) value(t *AvroType, depth int) error {
+	if err := m.step(depth); err != nil {
 		return err
 	}
-	switch t.kind {
+	switch t.Kind {
 	case atype.Null:
 		return nil
 	case atype.Boolean:
@@ -27,68 +61,77 @@ func (m *avroMeasure) value(t *avroType, depth int) error {
 	case atype.Double:
 		return m.skip(t, 8)
 	case atype.Fixed:
-		return m.skip(t, int64(t.size))
+		return m.skip(t, int64(t.Size))
 	case atype.Record, atype.Error:
-		for _, field := range t.parts {
+		for i, field := range t.Parts {
 			if err := m.value(field, depth+1); err != nil {
-				return err
+				return within(t.Fields[i], err)
 			}
 		}
 		return nil
 	case atype.Array, atype.Map:
 		return m.blocks(t, depth+1)
 	}
-	n, err := m.long()
+	n, err := m.long(t)
 	switch {
-	case err != nil, t.kind == atype.Int, t.kind == atype.Long, t.kind == atype.Enum:
+	case err != nil, t.Kind == atype.Long, t.Kind == atype.Int && n == int64(int32(n)), t.Kind == atype.Enum && n >= 0 && n < int64(len(t.Symbols)):
 		return err
-	case t.kind == atype.String, t.kind == atype.Bytes:
+	case t.Kind == atype.String, t.Kind == atype.Bytes:
 		return m.skip(t, n)
-	case t.kind == atype.Union && n >= 0 && n < int64(len(t.parts)):
-		return m.value(t.parts[n], depth)
+	case t.Kind == atype.Union && n >= 0 && n < int64(len(t.Parts)):
+		return m.value(t.Parts[n], depth)
 	}
-	return errMalformed
+	return m.malformed(t)
 }
 
-func (m *avroMeasure) blocks(t *avroType, depth int) error {
-	for {
-		count, err := m.long()
+func (m *avroMeasure) blocks(t *AvroType, depth int) error {
+	for index := 0; ; {
+		count, err := m.long(t)
+		var size int64
+		hasSize := count < 0
+		if hasSize {
+			count = -count
+			size, err = m.long(t)
+		}
 		if err != nil || count == 0 {
 			return err
 		}
-		if count < 0 { // The length of the block in bytes follows.
-			count = -count
-			_, err = m.long()
-		}
-		for ; count != 0 && err == nil; count-- {
-			if t.kind == atype.Map {
-				err = m.value(&avroType{kind: atype.String}, depth)
+		before := len(m.rest)
+		for ; count != 0; count, index = count-1, index+1 {
+			if t.Kind == atype.Map {
+				err = m.value(avroMapKey, depth)
 			}
 			if err == nil {
-				err = m.value(t.parts[0], depth)
+				err = m.value(t.Parts[0], depth)
+			}
+			if err != nil {
+				return within(index, err)
 			}
 		}
-		if err != nil {
-			return err
+		if m.validates && hasSize && size != int64(before-len(m.rest)) { // A reader that lacks the field skips by the size.
+			return m.malformed(t)
 		}
 	}
 }
 
-func (m *avroMeasure) long() (int64, error) {
+func (m *avroMeasure) long(t *AvroType) (int64, error) {
 	n, size := binary.Varint(m.rest)
-	if size <= 0 {
-		return 0, errMalformed
+	if size <= 0 || size > binary.MaxVarintLen32 && t.Kind == atype.Int {
+		return 0, m.malformed(t)
 	}
 	m.rest = m.rest[size:]
 	return n, nil
 }
 
-func (m *avroMeasure) skip(t *avroType, size int64) error {
+func (m *avroMeasure) skip(t *AvroType, size int64) error {
 	if size < 0 || size > int64(len(m.rest)) {
-		return errMalformed
+		return m.malformed(t)
+	}
+	if m.validates && (t.Kind == atype.String && !utf8.Valid(m.rest[:size]) || t.Kind == atype.Boolean && m.rest[0] > 1) {
+		return m.malformed(t)
 	}
 	m.rest = m.rest[size:]
-	if t.logical == atype.Decimal { // The time to convert a decimal grows with its digits.
+	if !m.validates && t.logical == atype.Decimal { // The time to convert a decimal grows with its digits.
 		return m.spend((int(size)+t.scale)/4, 0)
 	}
 	return nil

@@ -5,36 +5,46 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
 )
 
 // avroSchema is a schema for the library, and its types for measuring and writing values.
 type avroSchema struct {
-	parsed  *avro.Schema
-	root    *avroType
-	sources []source // with the defaults, which only encoding needs
+	parsed        *avro.Schema
+	root          *AvroType
+	lacksDefaults bool     // parsed has none, whatever root says
+	sources       []Source // with the defaults, which only encoding needs
 }
 
-// avroType is a type whose references are resolved, so types can form cycles.
-type avroType struct {
-	kind, logical string
-	name          string // the full name, or else the kind: the library's tag in a union
-	size, scale   int
-	fields        []string
-	fieldIndex    map[string]int
-	hasDefault    []bool // of each field
-	symbols       []string
-	parts         []*avroType // of fields, of branches, or of all elements
+// AvroType is a type whose references are resolved, so types can form cycles.
+type AvroType struct {
+	Kind             string
+	Name             string   // the full name, or else the kind: the library's tag in a union
+	Aliases          []string // full names
+	Size             int
+	Fields           []string
+	FieldIndex       map[string]int
+	FieldAliases     [][]string
+	HasDefault       []bool // of each field
+	Symbols          []string
+	HasDefaultSymbol bool
+	Parts            []*AvroType // of fields, of branches, or of all elements
+
+	logical string
+	scale   int
 }
+
+// hadDefault is the property that marks where dropUnusable has removed a default. It says whether that was a string.
+const hadDefault = "galgo.default"
 
 // parseAvro parses the last of the sources. The earlier ones define the types that it refers to.
-func parseAvro(sources []source) (schema, error) {
+func parseAvro(sources []Source) (schema, error) {
 	var cache avro.SchemaCache
-	s := &avroSchema{sources: sources}
+	s := &avroSchema{sources: sources, lacksDefaults: true}
 	for _, each := range sources {
-		var tree any
-		err := json.Unmarshal([]byte(each.text), &tree)
+		tree, err := jsonschema.UnmarshalJSON(strings.NewReader(each.Text)) // It keeps numbers of any size.
 		var text []byte
 		if err == nil && hasLongName(tree) {
 			err = errLongName
@@ -48,7 +58,7 @@ func parseAvro(sources []source) (schema, error) {
 			s.parsed, err = cache.Parse(string(text), avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal})
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%s is not a usable Avro schema: %w", each.name, brief(err))
+			return nil, fmt.Errorf("%s is not a usable Avro schema: %w", each.Name, brief(err))
 		}
 	}
 	types := avroTypes{}
@@ -65,15 +75,25 @@ func dropUnusable(tree any) {
 			dropUnusable(element)
 		}
 	case map[string]any:
+		delete(tree, hadDefault)
+		if value, ok := tree["default"]; ok {
+			_, tree[hadDefault] = value.(string)
+		}
 		delete(tree, "default")
-		precision, _ := tree["precision"].(float64)
-		if scale, _ := tree["scale"].(float64); tree["logicalType"] == atype.Decimal && (precision < 1 || scale < 0 || scale > precision) {
+		if precision, scale := floatOf(tree["precision"]), floatOf(tree["scale"]); tree["logicalType"] == atype.Decimal && (precision < 1 || scale < 0 || scale > precision) {
 			delete(tree, "logicalType")
 		}
 		for _, value := range tree {
 			dropUnusable(value)
 		}
 	}
+}
+
+// floatOf returns 0 for what is no number.
+func floatOf(value any) float64 {
+	text, _ := value.(json.Number)
+	f, _ := text.Float64()
+	return f
 }
 
 func hasLongName(tree any) bool {
@@ -86,7 +106,7 @@ func hasLongName(tree any) bool {
 		}
 	case map[string]any:
 		for key, value := range tree {
-			if text, _ := value.(string); len(text) > nameMax && (key == "name" || key == "namespace") || hasLongName(value) {
+			if text, _ := value.(string); len(text) > NameSizeMax && (key == "name" || key == "namespace") || hasLongName(value) {
 				return true
 			}
 		}
@@ -95,10 +115,10 @@ func hasLongName(tree any) bool {
 }
 
 // avroTypes holds the named types by their full names.
-type avroTypes map[string]*avroType
+type avroTypes map[string]*AvroType
 
-func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
-	t := &avroType{kind: n.Type, name: n.Type, size: n.Size, scale: n.Scale, symbols: n.Symbols}
+func (named avroTypes) of(n *avro.SchemaNode, namespace string) *AvroType {
+	t := &AvroType{Kind: n.Type, Name: n.Type, Size: n.Size, scale: n.Scale, Symbols: n.Symbols, HasDefaultSymbol: n.Props[hadDefault] == true}
 	if n.OkLogicalType() {
 		t.logical = n.LogicalType
 	}
@@ -107,28 +127,32 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
 		return t
 	case atype.Array, atype.Map, atype.Union:
 		for i := range n.Branches {
-			t.parts = append(t.parts, named.of(&n.Branches[i], namespace))
+			t.Parts = append(t.Parts, named.of(&n.Branches[i], namespace))
 		}
 		if n.Type == atype.Array && n.Items != nil {
-			t.parts = []*avroType{named.of(n.Items, namespace)}
+			t.Parts = []*AvroType{named.of(n.Items, namespace)}
 		} else if n.Type == atype.Map && n.Values != nil {
-			t.parts = []*avroType{named.of(n.Values, namespace)}
+			t.Parts = []*AvroType{named.of(n.Values, namespace)}
 		}
 	case atype.Record, atype.Error, atype.Enum, atype.Fixed:
 		if n.Name == "" {
 			break
 		}
-		t.name = fullName(n.Name, n.Namespace)
-		named[t.name] = t
-		t.fieldIndex = make(map[string]int, len(n.Fields))
+		t.Name = fullName(n.Name, n.Namespace)
+		named[t.Name] = t
+		for _, alias := range n.Aliases {
+			t.Aliases = append(t.Aliases, fullName(alias, namespaceOf(t.Name)))
+		}
+		t.FieldIndex = make(map[string]int, len(n.Fields))
 		for i := range n.Fields {
-			t.fieldIndex[n.Fields[i].Name] = i
-			t.fields, t.hasDefault = append(t.fields, n.Fields[i].Name), append(t.hasDefault, n.Fields[i].HasDefault)
-			t.parts = append(t.parts, named.of(&n.Fields[i].Type, t.name[:max(0, strings.LastIndexByte(t.name, '.'))]))
+			t.FieldIndex[n.Fields[i].Name] = i
+			t.Fields, t.HasDefault = append(t.Fields, n.Fields[i].Name), append(t.HasDefault, n.Fields[i].HasDefault || n.Fields[i].Props[hadDefault] != nil)
+			t.FieldAliases = append(t.FieldAliases, n.Fields[i].Aliases)
+			t.Parts = append(t.Parts, named.of(&n.Fields[i].Type, namespaceOf(t.Name)))
 		}
 		return t
 	}
-	if t.parts != nil {
+	if t.Parts != nil {
 		return t
 	}
 	for _, name := range []string{fullName(n.Type, namespace), n.Type} {
@@ -136,8 +160,10 @@ func (named avroTypes) of(n *avro.SchemaNode, namespace string) *avroType {
 			return defined
 		}
 	}
-	return &avroType{} // No value has this type, as with an empty union.
+	return &AvroType{} // No value has this type, as with an empty union.
 }
+
+func namespaceOf(name string) string { return name[:max(0, strings.LastIndexByte(name, '.'))] }
 
 func fullName(name, namespace string) string {
 	if namespace == "" || strings.Contains(name, ".") {

@@ -51,7 +51,7 @@ func RegistryEncoder(ctx context.Context, r Registry, subject string, id int, me
 			return nil, fmt.Errorf("subject %q: %w", subject, explain(err))
 		}
 	}
-	s, _, err := c.load(ctx, id)
+	s, _, err := c.load(ctx, id, true)
 	if err != nil {
 		return nil, fmt.Errorf("schema id %d: %w", id, err)
 	}
@@ -68,6 +68,7 @@ func newEncoder(s schema, id int, messageType string) (_ *Encoder, err error) {
 		}
 		e.encode = s.withDefaults().encode
 	case *protobufSchema:
+		s = new(*s) // Others share the schema.
 		if err := s.choose(messageType); err != nil {
 			return nil, err
 		}
@@ -78,8 +79,11 @@ func newEncoder(s schema, id int, messageType string) (_ *Encoder, err error) {
 			indexes = slices.Insert(indexes, 0, d.Index())
 		}
 		e.encode = s.encode
-	default:
-		return nil, fmt.Errorf("schema id %d is a JSON Schema, which galgo cannot check values against; want Avro or Protobuf", id)
+	case *jsonValidator:
+		if messageType != "" {
+			return nil, errors.New("a message type is only for Protobuf, and this schema is a JSON Schema")
+		}
+		e.encode = s.encode
 	}
 	if id != 0 {
 		e.header, err = new(sr.ConfluentHeader).AppendEncode(nil, id, indexes)

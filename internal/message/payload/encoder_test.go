@@ -28,7 +28,7 @@ func TestAvroTakesTheJSONThatItPrints(t *testing.T) {
 		{kind: `{"type":"array","items":"int"}`, in: `[1,4294967296]`, refusal: `"amount[1]"`},
 		{kind: `{"type":"enum","name":"E","symbols":["A"]}`, in: `"B"`, refusal: "one of A"},
 	} {
-		s, err := parseAvro([]source{{"s", `{"type":"record","name":"R","fields":[{"name":"amount","type":` + c.kind + `}]}`}})
+		s, err := parseAvro([]Source{{"s", `{"type":"record","name":"R","fields":[{"name":"amount","type":` + c.kind + `}]}`}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -44,7 +44,7 @@ func TestAvroTakesTheJSONThatItPrints(t *testing.T) {
 }
 
 func TestALongNameIsNotCopiedForEachElement(t *testing.T) {
-	s, err := parseAvro([]source{{"s", `{"type":"map","values":{"type":"array","items":["boolean","int"]}}`}})
+	s, err := parseAvro([]Source{{"s", `{"type":"map","values":{"type":"array","items":["boolean","int"]}}`}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,8 @@ import (
 
 func loadFile(path, messageType string) (schema, error) {
 	extension := strings.ToLower(filepath.Ext(path))
-	if !slices.Contains([]string{".avsc", ".proto", ".binpb", ".desc", ".pb", ".protoset"}, extension) {
-		return nil, errors.New("want a file that ends in .avsc or .proto, or a descriptor set that ends in .binpb, .desc, .pb or .protoset")
+	if !slices.Contains([]string{".avsc", ".json", ".proto", ".binpb", ".desc", ".pb", ".protoset"}, extension) {
+		return nil, errors.New("want a file that ends in .avsc, .proto or .json (JSON Schema), or a descriptor set that ends in .binpb, .desc, .pb or .protoset")
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -27,11 +27,15 @@ func loadFile(path, messageType string) (schema, error) {
 	}
 	var s *protobufSchema
 	switch extension {
-	case ".avsc":
+	case ".avsc", ".json":
 		if messageType != "" {
-			return nil, errors.New("a message type is only for Protobuf, and this file is Avro")
+			return nil, fmt.Errorf("a message type is only for Protobuf, and this file ends in %s", extension)
 		}
-		return parseAvro([]source{{filepath.Base(path), strings.TrimPrefix(string(data), "\uFEFF")}})
+		sources := []Source{{filepath.Base(path), strings.TrimPrefix(string(data), "\uFEFF")}}
+		if extension == ".json" {
+			return compileJSONSchema(sources)
+		}
+		return parseAvro(sources)
 	case ".proto":
 		s, err = compileProtobuf(context.Background(), importsNear(path), filepath.Base(path))
 	default:

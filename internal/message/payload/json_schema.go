@@ -8,23 +8,24 @@ import (
 	"galgo/internal/message/jsonscan"
 )
 
-// jsonSchema only names a value, which is JSON already. Values are not validated, so the schema's references are
-// never followed.
+// jsonSchema only names a value, which is JSON already. Reading validates nothing.
 type jsonSchema struct{ title string }
 
 func parseJSONSchema(text string) jsonSchema {
 	var s struct{ Title string }
-	if json.Unmarshal([]byte(text), &s) != nil || len(s.Title) > nameMax { // true is a schema too.
+	if json.Unmarshal([]byte(text), &s) != nil || len(s.Title) > NameSizeMax { // true is a schema too.
 		return jsonSchema{}
 	}
 	return jsonSchema{s.Title}
 }
 
-func (s jsonSchema) decode(value []byte, _ bool) Decoded {
+func (s jsonSchema) decode(value []byte, framed bool) Decoded {
 	d := Decoded{Format: JSONSchema, Schema: s.title}
 	switch {
 	case !utf8.Valid(value) || !json.Valid(value):
-		d.Err = errors.New("the bytes after the schema id are not JSON")
+		if d.Err = errNotJSON; framed {
+			d.Err = errors.New("the bytes after the schema id are not JSON")
+		}
 	case !jsonscan.IsPortable(value):
 		d.Err = errors.New("the JSON is nested too deeply, or has a number or an escape that usual parsers refuse")
 	default:

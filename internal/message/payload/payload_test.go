@@ -121,7 +121,7 @@ func TestProtobufWithoutSchema(t *testing.T) {
 }
 
 func TestBadFilesAreRefused(t *testing.T) {
-	long := strings.Repeat("a", nameMax+1)
+	long := strings.Repeat("a", NameSizeMax+1)
 	for _, c := range []struct{ path, messageType, want string }{
 		{"testdata/generate.py", "", "ends in .avsc"},
 		{"testdata/none.avsc", "", "no such file"},
@@ -211,10 +211,10 @@ func FuzzSchema(f *testing.F) {
 	f.Add(`syntax="proto3"; message M { repeated AEntry a=1 [(b)=1]; message AEntry { option map_entry=true; string key=1; M value=2; } }`,
 		[]byte("\x00\x0a\x05\x0a\x01a\x12\x00"))
 	f.Fuzz(func(t *testing.T, text string, value []byte) {
-		if s, err := parseAvro([]source{{"s", text}}); err == nil {
+		if s, err := parseAvro([]Source{{"s", text}}); err == nil {
 			checkDecoded(t, s.decode(value, true))
 		}
-		if s, err := parseProtobuf(t.Context(), []source{{"s", text}}); err == nil {
+		if s, err := parseProtobuf(t.Context(), []Source{{"s", text}}); err == nil {
 			checkDecoded(t, s.decode(value, true))
 		}
 	})

@@ -2,13 +2,13 @@ package payload
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/big"
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -22,7 +22,7 @@ import (
 func (s *protobufSchema) decode(value []byte, framed bool) Decoded {
 	o, message := protobufOutput{schema: s}, s.message
 	if framed {
-		var indexes []int
+		var indexes []byte
 		if indexes, value, o.err = cutIndexes(value); o.err == nil && message == nil {
 			message, o.err = s.messageAt(indexes)
 		}
@@ -36,25 +36,48 @@ func (s *protobufSchema) decode(value []byte, framed bool) Decoded {
 	return o.result(Protobuf, string(message.FullName()))
 }
 
-// cutIndexes returns the path to a message in its file, which follows the schema id, and the rest.
-func cutIndexes(value []byte) (indexes []int, rest []byte, err error) {
-	if len(value) > 0 && value[0]&0x80 == 0 { // A longer count is beyond any nesting, and would be allocated.
-		if indexes, rest, err = new(sr.ConfluentHeader).DecodeIndex(value, depthMax); err == nil {
-			return indexes, rest, nil
-		}
+var errIndexes = errors.New("the message indexes after the schema id are malformed")
+
+// cutIndexes returns the path to a message in its file, which follows the schema id as varints, and the rest.
+func cutIndexes(value []byte) (indexes, rest []byte, err error) {
+	count, start := binary.Varint(value)
+	switch {
+	case start != 1 || count < 0 || count > depthMax:
+		return nil, nil, errIndexes
+	case count == 0: // short for the single index 0
+		return value[:1], value[1:], nil
 	}
-	return nil, nil, errors.New("the message indexes after the schema id are malformed")
+	end := start
+	for range count {
+		index, size := binary.Varint(value[end:])
+		if size <= 0 || index != int64(int32(index)) {
+			return nil, nil, errIndexes
+		}
+		end += size
+	}
+	return value[start:end], value[end:], nil
 }
 
-func (s *protobufSchema) messageAt(indexes []int) (message protoreflect.MessageDescriptor, _ error) {
+func listIndexes(indexes []byte) (list []int64) {
+	for len(indexes) > 0 {
+		index, size := binary.Varint(indexes)
+		list, indexes = append(list, index), indexes[size:]
+	}
+	return list
+}
+
+func (s *protobufSchema) messageAt(indexes []byte) (message protoreflect.MessageDescriptor, _ error) {
 	among := s.files[0].Messages()
-	for _, i := range indexes {
+	for rest := indexes; len(rest) > 0; {
+		index, size := binary.Varint(rest)
+		i := int(index)
+		rest = rest[size:]
 		// Serializers differ in whether they count the entries of maps. No value is an entry, so this one did not.
 		if i >= 0 && i < among.Len() && among.Get(i).IsMapEntry() {
 			i = skipEntries(among, i)
 		}
 		if i < 0 || i >= among.Len() {
-			return nil, fmt.Errorf("the schema has no message at the indexes %v", indexes)
+			return nil, fmt.Errorf("the schema has no message at the indexes %v", listIndexes(indexes))
 		}
 		message = among.Get(i)
 		among = message.Messages()
@@ -111,12 +134,12 @@ func (o *protobufOutput) measure(d protoreflect.MessageDescriptor, data []byte, 
 }
 
 func packedCount(kind protoreflect.Kind, data []byte) (count int) {
-	switch kind {
-	case protoreflect.StringKind, protoreflect.BytesKind:
+	switch wireType(kind) {
+	case protowire.BytesType:
 		return 0
-	case protoreflect.FloatKind, protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
+	case protowire.Fixed32Type:
 		return len(data) / 4
-	case protoreflect.DoubleKind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
+	case protowire.Fixed64Type:
 		return len(data) / 8
 	}
 	for _, b := range data {

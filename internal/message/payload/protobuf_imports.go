@@ -27,9 +27,15 @@ import (
 
 const confluentDecimal = "confluent/type/decimal.proto"
 
-// confluentFiles declare what decoding needs of Confluent's files.
+// confluentFiles declare what galgo needs of Confluent's files.
 var confluentFiles = map[string]string{
-	"confluent/meta.proto":          ``, // It has only custom options, which are dropped.
+	"confluent/meta.proto": `package confluent; import "google/protobuf/descriptor.proto";
+		message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; }
+		extend google.protobuf.FileOptions { Meta file_meta = 1088; }
+		extend google.protobuf.MessageOptions { Meta message_meta = 1088; }
+		extend google.protobuf.FieldOptions { Meta field_meta = 1088; }
+		extend google.protobuf.EnumOptions { Meta enum_meta = 1088; }
+		extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`,
 	confluentDecimal:                `package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`,
 	"confluent/types/decimal.proto": `import public "confluent/type/decimal.proto";`,
 	"confluent/type/variant.proto":  `package confluent.type; message Variant { bytes metadata = 1; bytes value = 2; }`,

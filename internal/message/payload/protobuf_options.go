@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// tolerateOptions prepares a file for the compiler, which refuses two things that registries serve: custom options
-// whose file is not imported, and maps that are written as messages with the option map_entry.
-func tolerateOptions(file *ast.FileNode) (protocompile.SearchResult, error) {
+// tolerateEntries prepares a file for the compiler, which refuses something that registries serve: maps that are
+// written as messages with the option map_entry.
+func tolerateEntries(file *ast.FileNode) (protocompile.SearchResult, error) {
 	entries := map[ast.Node]bool{}
 	_ = ast.Walk(file, &ast.SimpleVisitor{DoVisitMessageNode: func(m *ast.MessageNode) error { // The visitor returns no error.
 		m.Decls = slices.DeleteFunc(m.Decls, func(element ast.MessageElement) bool {
@@ -34,7 +34,6 @@ func tolerateOptions(file *ast.FileNode) (protocompile.SearchResult, error) {
 		if m, ok := part.Interface().(*descriptorpb.DescriptorProto); ok && entries[parsed.MessageNode(m)] && isKeyAndValue(m) {
 			m.Options = &descriptorpb.MessageOptions{MapEntry: proto.Bool(true)}
 		}
-		dropCustomOptions(part)
 	})
 	if len(entries) > 0 { // The compiler accepts such a map only without its source, and then its errors have no line numbers.
 		return protocompile.SearchResult{Proto: parsed.FileDescriptorProto()}, nil
@@ -47,7 +46,7 @@ func eachPart(m protoreflect.Message, visit func(protoreflect.Message)) {
 	visit(m)
 	for field, value := range m.Range {
 		switch {
-		case field.Message() == nil:
+		case field.Message() == nil, field.IsExtension():
 		case field.IsList():
 			for i := range value.List().Len() {
 				eachPart(value.List().Get(i).Message(), visit)
@@ -58,7 +57,8 @@ func eachPart(m protoreflect.Message, visit func(protoreflect.Message)) {
 	}
 }
 
-// dropCustomOptions removes options in parentheses, none of which changes how values are encoded.
+// dropCustomOptions removes options in parentheses, none of which changes how values are encoded. Registries
+// hold schemas that do not import the files of their options.
 func dropCustomOptions(options protoreflect.Message) {
 	field := options.Descriptor().Fields().ByName("uninterpreted_option")
 	if field == nil || !options.Has(field) {

@@ -11,10 +11,8 @@ import (
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 )
-
-// syntaxDepthMax is the deepest syntax tree of a .proto file. Option values can nest without end, and the compiler recurses.
-const syntaxDepthMax = 100
 
 // protobufSchema is compiled files. A value names its message in the first of them, unless message is set.
 type protobufSchema struct {
@@ -57,19 +55,43 @@ func (s *protobufSchema) addMessages(all protoreflect.MessageDescriptors) {
 }
 
 // parseProtobuf compiles the last of the sources. The earlier ones are its imports.
-func parseProtobuf(ctx context.Context, sources []source) (schema, error) {
-	return compileProtobuf(ctx, func(name string) (protocompile.SearchResult, error) {
+func parseProtobuf(ctx context.Context, sources []Source) (schema, error) {
+	return compileProtobuf(ctx, importsAmong(sources), sources[len(sources)-1].Name)
+}
+
+func importsAmong(sources []Source) protocompile.ResolverFunc {
+	return func(name string) (protocompile.SearchResult, error) {
 		for _, each := range sources {
-			if each.name == name {
-				return parseProtoFile(name, each.text)
+			if each.Name == name {
+				return parseProtoFile(name, each.Text)
 			}
 		}
 		return protocompile.SearchResult{}, fmt.Errorf("the import %q is not among the references of the schema", name)
-	}, sources[len(sources)-1].name)
+	}
 }
 
-// parseProtoFile parses a file, and refuses what would cost the compiler far more than the length of the file.
+// parseProtoFile parses a file without its custom options.
 func parseProtoFile(name, text string) (protocompile.SearchResult, error) {
+	found, err := parseWithOptions(name, text)
+	if err == nil {
+		eachPart(descriptorOf(found).ProtoReflect(), dropCustomOptions)
+	}
+	return found, err
+}
+
+func descriptorOf(found protocompile.SearchResult) *descriptorpb.FileDescriptorProto {
+	if found.Proto != nil {
+		return found.Proto
+	}
+	return found.ParseResult.FileDescriptorProto()
+}
+
+// parseWithOptions parses a file, and refuses what would cost the compiler far more than the length of the file.
+func parseWithOptions(name, text string) (protocompile.SearchResult, error) {
+	if data := serializedFile(text); data != nil {
+		file, err := parseDescriptor(name, data)
+		return protocompile.SearchResult{Proto: file}, err
+	}
 	file, err := parser.Parse(name, strings.NewReader(text), reporter.NewHandler(nil))
 	if err != nil {
 		return protocompile.SearchResult{}, err
@@ -77,11 +99,11 @@ func parseProtoFile(name, text string) (protocompile.SearchResult, error) {
 	depth, scope := 0, 0
 	enter := func(n ast.Node) error {
 		depth, scope = depth+1, scope+scopeLength(n)
-		if identifier, ok := n.(ast.IdentValueNode); scope > nameMax || ok && len(identifier.AsIdentifier()) > nameMax {
+		if identifier, ok := n.(ast.IdentValueNode); scope > NameSizeMax || ok && len(identifier.AsIdentifier()) > NameSizeMax {
 			return errLongName
 		}
-		if depth > syntaxDepthMax {
-			return fmt.Errorf("%s is nested too deeply", name)
+		if depth > NestingMax { // Option values can nest without end, and the compiler recurses.
+			return fmt.Errorf("%s is nested too deeply: the limit is %d levels", name, NestingMax)
 		}
 		return nil
 	}
@@ -92,7 +114,7 @@ func parseProtoFile(name, text string) (protocompile.SearchResult, error) {
 	if err := ast.Walk(file, new(ast.SimpleVisitor), ast.WithBefore(enter), ast.WithAfter(leave)); err != nil {
 		return protocompile.SearchResult{}, err
 	}
-	return tolerateOptions(file)
+	return tolerateEntries(file)
 }
 
 // scopeLength returns what a node adds to the full names of all that it contains.

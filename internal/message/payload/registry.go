@@ -137,7 +137,7 @@ func (r *registry) run(id int, l *lookup) {
 	}()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
 	defer cancel()
-	l.schema, l.size, l.err = r.client.load(ctx, id)
+	l.schema, l.size, l.err = r.client.load(ctx, id, false)
 }
 
 func (r *registry) finish(id int, l *lookup) {

@@ -16,18 +16,8 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Limits of one schema with its references, and of the requests for all schemas.
-const (
-	schemaMax         = 1 << 20 // bytes
-	referencesMax     = 100
-	nameMax           = 512 // bytes. Parsers copy a namespace into each name within it.
-	requestsPerSecond = 50
-)
-
-var (
-	errLongSchema = fmt.Errorf("the schema with its references is longer than the limit of %d MiB", schemaMax>>20)
-	errLongName   = fmt.Errorf("a name is longer than the limit of %d bytes", nameMax)
-)
+// requestsPerSecond limits the requests for all schemas.
+const requestsPerSecond = 50
 
 // outageError is a failure that other ids would have too.
 type outageError struct{ error }
@@ -37,9 +27,6 @@ func IsOutage(err error) bool {
 	_, ok := errors.AsType[outageError](err)
 	return ok
 }
-
-// source is the text of a schema, under the name by which others refer to it.
-type source struct{ name, text string }
 
 // registryClient fetches and parses schemas.
 type registryClient struct {
@@ -78,7 +65,7 @@ func newRegistryClient(settings Registry) (*registryClient, error) {
 		options = append(options, sr.BasicAuth(settings.Username, settings.Password))
 	}
 	api, err := sr.NewClient(options...)
-	return &registryClient{api, rate.NewLimiter(requestsPerSecond, referencesMax), make(chan struct{}, 1)}, err
+	return &registryClient{api, rate.NewLimiter(requestsPerSecond, ReferencesMax), make(chan struct{}, 1)}, err
 }
 
 // boundedTransport limits the length of responses, which the registry's client reads whole.
@@ -87,13 +74,13 @@ type boundedTransport struct{ http.RoundTripper }
 func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(request)
 	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, 2*schemaMax) // The schema is escaped in it.
+		response.Body = http.MaxBytesReader(nil, response.Body, 2*SchemaSizeMax) // The schema is escaped in it.
 	}
 	return response, err
 }
 
-// load returns the schema with an id, and the length of its text.
-func (c *registryClient) load(ctx context.Context, id int) (_ schema, size int, err error) {
+// load returns the schema with an id, and the length of its text. Only encoding needs more of a JSON Schema than its title.
+func (c *registryClient) load(ctx context.Context, id int, toEncode bool) (_ schema, size int, err error) {
 	if c.pace.Wait(ctx) != nil {
 		return nil, 0, errBusy
 	}
@@ -101,7 +88,7 @@ func (c *registryClient) load(ctx context.Context, id int) (_ schema, size int, 
 	if err != nil {
 		return nil, 0, explain(err)
 	}
-	if root.Type == sr.TypeJSON {
+	if root.Type == sr.TypeJSON && !toEncode {
 		return parseJSONSchema(root.Schema), 0, nil
 	}
 	all := sources{client: c, seen: map[string]bool{}}
@@ -111,9 +98,12 @@ func (c *registryClient) load(ctx context.Context, id int) (_ schema, size int, 
 	c.parsing <- struct{}{}
 	defer func() { <-c.parsing }()
 	var parsed schema
-	if root.Type == sr.TypeProtobuf {
+	switch root.Type {
+	case sr.TypeProtobuf:
 		parsed, err = parseProtobuf(ctx, all.list)
-	} else {
+	case sr.TypeJSON:
+		parsed, err = compileJSONSchema(all.list)
+	default:
 		parsed, err = parseAvro(all.list)
 	}
 	return parsed, all.size, err
@@ -122,23 +112,23 @@ func (c *registryClient) load(ctx context.Context, id int) (_ schema, size int, 
 // sources collects a schema with its references, each after those that it refers to.
 type sources struct {
 	client *registryClient
-	list   []source
+	list   []Source
 	seen   map[string]bool
 	size   int
 }
 
 func (s *sources) add(ctx context.Context, name string, fetched sr.Schema) error {
-	if s.size += len(fetched.Schema); s.size > schemaMax {
+	if s.size += len(fetched.Schema); s.size > SchemaSizeMax {
 		return errLongSchema
 	}
 	for _, reference := range fetched.References {
 		if s.seen[reference.Name] {
 			continue
 		}
-		if s.seen[reference.Name] = true; len(s.seen) > referencesMax {
-			return fmt.Errorf("the schema has more than the limit of %d references", referencesMax)
+		if s.seen[reference.Name] = true; len(s.seen) > ReferencesMax {
+			return errManyReferences
 		}
-		if len(reference.Name) > nameMax || len(reference.Subject) > nameMax {
+		if len(reference.Name) > NameSizeMax || len(reference.Subject) > NameSizeMax {
 			return errLongName
 		}
 		if s.client.pace.Wait(ctx) != nil {
@@ -153,7 +143,7 @@ func (s *sources) add(ctx context.Context, name string, fetched sr.Schema) error
 			return err
 		}
 	}
-	s.list = append(s.list, source{name, fetched.Schema})
+	s.list = append(s.list, Source{name, fetched.Schema})
 	return nil
 }
 
