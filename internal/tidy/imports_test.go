@@ -53,6 +53,8 @@ var table = map[string]row{
 	"internal/message/payload": {internal: own("message/jsonscan"),
 		external: []string{jx, "github.com/twmb/avro", "github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text", franz + "/pkg/sr", "github.com/bufbuild/protocompile", "google.golang.org/protobuf", "google.golang.org/genproto", "golang.org/x/time"},
 		why:      "it decodes values, for commands and for HTTP, and hides the libraries of Avro, Protobuf and the schema registry"},
+	"internal/message/evolution": {internal: own("message/payload"), external: []string{"github.com/twmb/avro", "github.com/santhosh-tekuri/jsonschema/v6", "google.golang.org/protobuf"},
+		why: "it compares parsed schemas, for the registry and for commands"},
 	"internal/message/search": {internal: own(". message/jsonscan api/when"), external: []string{jx, "github.com/expr-lang/expr"}, why: "it selects records, for commands and for HTTP"},
 	"internal/api/permission": {internal: own(". api/topicname"), why: "it names permissions, for servers and clients"},
 	"internal/api/adminapi":   {internal: own(". api/permission"), why: "it defines the admin calls, for servers and clients"},
