@@ -17,6 +17,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/broker/quota"
+	"galgo/internal/broker/schemas"
 	"galgo/internal/broker/transactions"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata/schema"
@@ -42,6 +43,7 @@ type Broker struct {
 	groups *groups.Service
 
 	transactions *transactions.Service
+	schemas      *schemas.Service
 
 	registry    *registry
 	roundRobin  *roundRobin
@@ -88,6 +90,7 @@ func New(o Options, node backend.Backend) *Broker {
 		Polls: o.Polls, Home: o.Home,
 	})
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
+	b.schemas = schemas.New(b.limits)
 	return b
 }
 

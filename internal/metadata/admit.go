@@ -8,6 +8,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 )
 
 // Admit turns a client's metadata request into the operation and body for the log. It rejects an
@@ -76,6 +77,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, decodeTopicAlteration, func(a TopicAlteration) ([]byte, error) { return a.Append(nil), a.Nodes.checkLevel(v.s.level) })
 	case schema.OperationAlterConfigs:
 		return admitted(op, body, decodeConfigChange, func(c ConfigChange) ([]byte, error) { return c.Append(nil), CheckConfigsLevel(v.s.level) })
+	case schema.OperationAlterSubject:
+		return admitted(op, body, subjects.DecodeChange, func(subjects.Change) ([]byte, error) { return body, CheckRegistryLevel(v.s.level) })
 	case schema.OperationDeleteTopicByID:
 		return admitted(op, body, decodeTopicDeletion, v.admitTopicDeletion)
 	case schema.OperationUpdateTopic:

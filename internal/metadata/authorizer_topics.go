@@ -147,3 +147,17 @@ func (a authorizer) mayRaiseReplicas(user uint32, c *TopicAlteration) bool {
 	onlyFactor := c.To == raised || c.To == raised.WithDeclaredFactor(factor) || c.To == c.From.WithDeclaredFactor(factor)
 	return !a.keepsOldRules() && c.Added == 0 && onlyFactor && a.grants(user, policy.ACLAlter.OnCluster())
 }
+
+// allowsByName is Allows for the full name of a topic, which need not exist.
+func (a authorizer) allowsByName(who schema.Actor, rule Rule, name string) bool {
+	stream, topic, _ := topicname.Split(name)
+	t, code := a.s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(topic))
+	if id, ok := topicname.IDIn(name); ok {
+		streamID, topicID := topicname.Numbers(id)
+		t, code = a.s.catalog.topic(galgo.NumericID(streamID), galgo.NumericID(topicID))
+	}
+	if code == galgo.CodeOK {
+		return a.Allows(who, rule, t.Stream, t.ID)
+	}
+	return a.WouldAllow(who, rule, stream, topic)
+}

@@ -5,10 +5,10 @@ import (
 	"net/netip"
 	"slices"
 
-	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 )
 
 // May reports whether a user may take an action, by the checks of the requests that need it.
@@ -28,6 +28,8 @@ func (a authorizer) May(who schema.Actor, x policy.Action) bool {
 		return a.MayUseTransactionalID(who, x.Name, true)
 	case x.Resource == policy.ACLOnTransactionalID && op == policy.ACLDescribe:
 		return a.MayDescribeTransactionalID(who, x.Name)
+	case x.Resource == policy.ACLOnSubject:
+		return a.MayUseSubject(who, op, subjects.ParseName(x.Name))
 	}
 	return a.Grants(who, x)
 }
@@ -47,17 +49,7 @@ func (a authorizer) hasOnCluster(who schema.Actor, op policy.ACLOperation) bool 
 
 func (a authorizer) mayOnTopic(who schema.Actor, x policy.Action) bool {
 	stream, topic, _ := topicname.Split(x.Name)
-	t, code := a.s.catalog.topic(galgo.NamedID(stream), galgo.NamedID(topic))
-	if id, ok := topicname.IDIn(x.Name); ok {
-		streamID, topicID := topicname.Numbers(id)
-		t, code = a.s.catalog.topic(galgo.NumericID(streamID), galgo.NumericID(topicID))
-	}
-	passes := func(rule Rule) bool {
-		if code == galgo.CodeOK {
-			return a.Allows(who, rule, t.Stream, t.ID)
-		}
-		return a.WouldAllow(who, rule, stream, topic)
-	}
+	passes := func(rule Rule) bool { return a.allowsByName(who, rule, x.Name) }
 	switch x.Operation {
 	case policy.ACLCreate:
 		return a.MayCreateTopic(who, stream, topic)
@@ -116,6 +108,8 @@ func (e *Explanation) reason(a authorizer, u *User, x policy.Action) string {
 		return fmt.Sprint("ACLs are not enforced; once they are, the user needs the ACL ", x.ACL())
 	case e.Allowed && isName:
 		return "the user's permissions allow it, for all names or because this one is free or its own"
+	case e.Allowed && x.Resource == policy.ACLOnSubject:
+		return "the user's rights on topics allow it, or its right to write the subject"
 	case e.Allowed:
 		return "the user's permissions allow it"
 	case a.IsConfined(u.Actor()):

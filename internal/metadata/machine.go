@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/vsr"
 )
 
@@ -334,6 +335,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.deleteTopic(c, decoded(in, schema.DecodeTopicRequest)) }
 	case schema.OperationAlterConfigs:
 		return func(c call) result { return m.s.alterConfigs(c, decoded(in, decodeConfigChange)) }
+	case schema.OperationAlterSubject:
+		return func(c call) result { return m.s.alterSubject(c, decoded(in, subjects.DecodeChange)) }
 	case schema.OperationDeleteTopicByID:
 		return func(c call) result { return m.deleteTopicByID(c, decoded(in, decodeTopicDeletion)) }
 	case schema.OperationPurgeTopic:

@@ -42,6 +42,8 @@ var sections = []section{
 	{14, func(s *state) bool { return cow.Len(s.consumers.owners) > 0 }, (*state).appendConsumerOwners, (*state).decodeConsumerOwners},
 	{15, func(s *state) bool { return s.coordinated.quota.sharesSize > 0 }, (*state).appendGroupShares, (*state).decodeGroupShares},
 	{16, func(s *state) bool { return s.configs.Len() > 0 }, (*state).appendConfigs, (*state).decodeConfigs},
+	{17, func(s *state) bool { return s.registry.Size() > 0 },
+		func(s *state, b []byte) []byte { return s.registry.AppendSection(b) }, (*state).decodeRegistry},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

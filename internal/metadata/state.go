@@ -4,6 +4,7 @@ import (
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/metadata/txn"
 )
@@ -36,6 +37,7 @@ type state struct {
 	configs     ConfigTable
 
 	transactions txn.Table
+	registry     subjects.Table
 
 	backups Backups
 	restore restoreTable
@@ -64,6 +66,7 @@ func newState() state {
 		topology:    topology.New(),
 
 		transactions: txn.New(),
+		registry:     subjects.New(),
 	}
 }
 
@@ -78,6 +81,7 @@ func (s *state) copied() state {
 	c.consumers = s.consumers.copied()
 	c.configs = ConfigTable{cow.Clone(s.configs.sets), cow.Clone(s.configs.owned)}
 	c.transactions = s.transactions.Clone()
+	c.registry = s.registry.Clone()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()
 	c.topology = s.topology.Clone()

@@ -28,7 +28,7 @@ const stateSize = 1 + 4*8 + 1 + 4 + 4 + 4 + 4
 func (s *state) size() int {
 	return stateSize + s.users.size() + s.catalog.size(s.level) + s.groups.records.Bytes + s.coordinatedSize() + s.levelSize() + s.restore.size() +
 		groupKeySize*cow.Len(s.groups.unused) + s.topology.Size() + s.balance.sectionSize() + s.principals.Size(s.level) + s.transactions.Size() +
-		listSectionSize(s.configs.sets.Bytes) + s.audit.sectionSize() + s.consumers.size()
+		listSectionSize(s.configs.sets.Bytes) + s.audit.sectionSize() + s.consumers.size() + s.registry.Size()
 }
 
 func (u *User) size() int {
@@ -94,10 +94,11 @@ func (s *state) ownsTooMuch(before *state) bool {
 }
 
 // growsWith reports whether an operation can add more than growthMax to the state, because each
-// partition takes space in every consumer group that has members, or because it concerns very many topics or partitions.
+// partition takes space in every consumer group that has members, or because it concerns very many topics or partitions,
+// or a long schema.
 func growsWith(op schema.Operation) bool {
 	return op == schema.OperationJoinConsumerGroup || op == schema.OperationCreatePartitionsWithAssignments || op == schema.OperationAlterTopic ||
-		op == schema.OperationAlterConfigs || op == schema.OperationCreateConfiguredTopic
+		op == schema.OperationAlterConfigs || op == schema.OperationAlterSubject || op == schema.OperationCreateConfiguredTopic
 }
 
 // fullCode returns the error code for an operation that exceeds a limit of the state.

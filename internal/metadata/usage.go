@@ -5,6 +5,7 @@ import (
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/metadata/topology"
 )
 
@@ -49,6 +50,7 @@ func (v *View) Limits() []Limit {
 		quota.Used, quota.Max = uint64(cow.Len(s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	charged, chargedMax := v.MostTransactionBytes()
+	schemas, schemasMax := s.registry.MostBytes()
 	return []Limit{
 		{LimitStreams, uint64(cow.Len(s.catalog.streams)), StreamsMax},
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
@@ -61,6 +63,7 @@ func (v *View) Limits() []Limit {
 		{LimitACLsPerUser, uint64(s.principals.MostACLs()), policy.ACLsMax},
 		{LimitQuotasPerUser, uint64(s.principals.MostQuotas()), policy.QuotasMax},
 		{LimitTransactionBytes, uint64(charged), uint64(chargedMax)},
+		{subjects.LimitBytes, uint64(schemas), uint64(schemasMax)},
 		{LimitLogoutsPerUser, uint64(s.users.logouts.highestCount(s.timestamp)), LogoutsMax},
 		{LimitConsumersPerUser, uint64(s.consumers.highestCount()), ConsumersPerUserMax},
 	}

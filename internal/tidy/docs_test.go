@@ -248,6 +248,8 @@ var documented = []struct {
 	{formats, "metadata.appendRestoredDenials", layout("metadata.appendRestoredDenials")},
 	{formats, "metadata.appendConsumerOwners", layout("metadata.appendConsumerOwners")},
 	{formats, "metadata.appendGroupShares", layout("metadata.appendGroupShares")},
+	{formats, "subjects.AppendSection", layout("subjects.AppendSection")},
+	{formats, "subjects.DecodeChange", layout("subjects.DecodeChange")},
 	{formats, "metadata.appendConfigs", layout("metadata.appendConfigs")},
 	{formats, "metadata.ConfigChange", layout("metadata.ConfigChange")},
 	{formats, "metadata.ConsumerClaim", layout("metadata.ConsumerClaim")},

@@ -99,7 +99,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -141,9 +141,10 @@ var table = map[string]row{
 		why: "a replica knows its state machine only through an interface"},
 	"internal/vsr":            {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/vsr/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},
-	"internal/metadata": {internal: own(". message/codec vsr/membership metadata/cow metadata/policy metadata/schema metadata/stored metadata/topology metadata/txn api/permission api/topicname vsr"),
+	"internal/metadata": {internal: own(". message/codec vsr/membership metadata/cow metadata/policy metadata/schema metadata/stored metadata/subjects metadata/topology metadata/txn api/permission api/topicname vsr"),
 		why: "a state machine knows its operations, its state and the members of groups; snapshots are copy-on-write trees"},
 	"internal/metadata/policy":   {internal: own(belowTables + "api/topicname"), why: tablesAreApart},
+	"internal/metadata/subjects": {internal: own(belowTables + "api/topicname"), why: tablesAreApart},
 	"internal/metadata/topology": {internal: own(belowTables + "vsr vsr/membership"), why: tablesAreApart},
 	"internal/metadata/txn":      {internal: own(belowTables), why: tablesAreApart},
 	"internal/metadata/stored":   {internal: own(". message/codec metadata/schema"), why: "it encodes fields, and knows no table"},

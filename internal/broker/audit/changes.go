@@ -14,6 +14,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 )
 
 // textMax bounds the lists of options and permissions in a record, in characters.
@@ -100,6 +101,9 @@ func (c *Change) describe() (records []Record) {
 		}
 		op = cmp.Or(sameActions[op], op)
 		record.action, record.about = op.String(), names{c.view}.of(fields)
+		if change, ok := fields.(subjects.Change); ok {
+			record.action, record.about = DescribeSubjectChange(change)
+		}
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))
 		}

@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -41,6 +42,9 @@ const (
 	ACLOnTransactionalID
 	ACLOnDelegationToken
 	ACLOnUser
+
+	// ACLOnSubject is galgo's own. Kafka's protocol neither shows nor changes such ACLs, because its clients fail at an unknown number.
+	ACLOnSubject ACLResource = 128
 )
 
 const (
@@ -66,7 +70,7 @@ type ACLOperations uint16
 var (
 	aclResourceNames = map[ACLResource]string{
 		ACLOnTopic: "topic", ACLOnGroup: "group", ACLOnCluster: "cluster", ACLOnTransactionalID: "transactional id",
-		ACLOnDelegationToken: "delegation token", ACLOnUser: "user",
+		ACLOnDelegationToken: "delegation token", ACLOnUser: "user", ACLOnSubject: "subject",
 	}
 	aclOperationNames = map[ACLOperation]string{
 		ACLAll: "All", ACLRead: "Read", ACLWrite: "Write", ACLCreate: "Create", ACLDelete: "Delete", ACLAlter: "Alter", ACLDescribe: "Describe",
@@ -84,18 +88,18 @@ func (o ACLOperation) String() string {
 
 // ParseACLResource ignores case, spaces, hyphens and underscores.
 func ParseACLResource(text string) (ACLResource, error) {
-	return parseACLWord(text, "kind of resource", ACLOnTopic, aclResourceNames)
+	return parseACLWord(text, "kind of resource", aclResourceNames)
 }
 
 // ParseACLOperation ignores case, spaces, hyphens and underscores.
 func ParseACLOperation(text string) (ACLOperation, error) {
-	return parseACLWord(text, "operation", ACLAll, aclOperationNames)
+	return parseACLWord(text, "operation", aclOperationNames)
 }
 
-func parseACLWord[T ~uint8](text, what string, first T, names map[T]string) (T, error) {
+func parseACLWord[T ~uint8](text, what string, names map[T]string) (T, error) {
 	bare := strings.NewReplacer(" ", "", "-", "", "_", "").Replace
 	var known []string
-	for word := first; names[word] != ""; word++ {
+	for _, word := range slices.Sorted(maps.Keys(names)) {
 		if strings.EqualFold(bare(text), bare(names[word])) {
 			return word, nil
 		}

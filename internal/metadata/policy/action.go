@@ -27,6 +27,8 @@ func (r ACLResource) Operations() []ACLOperation {
 		return []ACLOperation{ACLCreate, ACLAlter, ACLDescribe, ACLClusterAction, ACLDescribeConfigs, ACLAlterConfigs, ACLIdempotentWrite}
 	case ACLOnTransactionalID:
 		return []ACLOperation{ACLWrite, ACLDescribe}
+	case ACLOnSubject:
+		return []ACLOperation{ACLRead, ACLWrite, ACLDelete, ACLAlterConfigs}
 	}
 	return nil
 }

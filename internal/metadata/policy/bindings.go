@@ -66,9 +66,9 @@ func (b Binding) Warning() string {
 		return "every client is a principal that begins with " + UserPrefix
 	case b.Host != "" && !b.network().IsValid():
 		return "its host is compared with the IP addresses of clients, and names are not resolved"
-	case b.Resource > ACLOnTransactionalID:
+	case b.Resource == ACLOnDelegationToken || b.Resource == ACLOnUser:
 		return "there are no delegation tokens"
-	case b.Operation != ACLAll && !slices.Contains(b.Resource.Operations(), b.Operation) && b.Operations()&(1<<ACLDescribe) == 0:
+	case b.Operation != ACLAll && !slices.Contains(b.Resource.Operations(), b.Operation) && (b.Resource == ACLOnSubject || b.Operations()&(1<<ACLDescribe) == 0):
 		return fmt.Sprintf("no request needs %v on a %v", b.Operation, b.Resource)
 	}
 	return ""

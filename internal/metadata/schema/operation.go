@@ -92,7 +92,7 @@ const (
 	OperationGroupBatch Operation = 117
 )
 
-// The changes that only Kafka's protocol requests, within a session.
+// The changes within a session that Iggy's protocol has no command for.
 const (
 	OperationCreateConfiguredTopic Operation = 120
 	OperationAlterTopic            Operation = 121
@@ -102,6 +102,8 @@ const (
 	OperationDeleteTopicByID Operation = 123
 	// OperationAlterConfigs replaces the configs of a consumer group or of nodes. It needs Level5.
 	OperationAlterConfigs Operation = 124
+	// OperationAlterSubject changes the schema registry. It needs Level5.
+	OperationAlterSubject Operation = 125
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
@@ -116,10 +118,10 @@ const (
 
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
-	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterConfigs
+	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterSubject
 }
 
-// IsChange is InSession without the operations that only Kafka's protocol has.
+// IsChange is InSession without the operations that Iggy's protocol has no command for.
 func (o Operation) IsChange() bool {
 	return o >= OperationCreateStream && o <= OperationUpdateResource || o >= OperationBundle && o <= OperationDeleteUserToken
 }
@@ -172,6 +174,7 @@ var operationNames = map[Operation]string{
 	OperationAlterPrincipal:                  "alter ACLs and quotas",
 	OperationDeleteTopicByID:                 "delete topic by id",
 	OperationAlterConfigs:                    "alter configs",
+	OperationAlterSubject:                    "alter subject",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

@@ -47,7 +47,7 @@ func (f *aclFilter) selects(b *policy.Binding) bool {
 	default:
 		byName = byName && f.ResourcePatternType == patternOf(b)
 	}
-	return byName &&
+	return byName && b.Resource != policy.ACLOnSubject &&
 		(f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == kmsg.ACLResourceType(b.Resource)) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == kmsg.ACLOperation(b.Operation)) &&
 		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == permissionOf(b)) &&
@@ -134,6 +134,8 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (policy.Bi
 	switch {
 	case c.PermissionType != permissionOf(&b) || c.ResourcePatternType != patternOf(&b):
 		err = errors.New("want an allow or a deny binding with a literal or a prefixed pattern")
+	case b.Resource == policy.ACLOnSubject:
+		err = errors.New("the resource type is unknown; galgo acl makes ACLs on subjects")
 	case c.Host == "":
 		err = errors.New("the host is empty; want *, an IP address or a network")
 	}

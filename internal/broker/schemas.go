@@ -1,0 +1,43 @@
+package broker
+
+import (
+	"context"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/broker/audit"
+	"galgo/internal/broker/authn"
+	"galgo/internal/broker/schemas"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
+)
+
+// Schemas returns the schema registry for one request of a user.
+func (c *Conn) Schemas(ctx context.Context, who *authn.Identity) *schemas.Caller {
+	return c.broker.schemas.For(ctx, registryConn{c, who}, who.Actor)
+}
+
+// registryConn implements schemas.Conn.
+type registryConn struct {
+	*Conn
+	who *authn.Identity
+}
+
+func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]byte, galgo.Code) {
+	proposed := false
+	response := c.ChangeOnce(ctx, c.who, "", [16]byte{}, func(s *Session, once RequestID) metadata.Response {
+		proposed = true
+		return c.Change(ctx, s, once, ChangeOf(schema.OperationAlterSubject, change))
+	})
+	payload, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeError)
+	if !proposed && code.Retriable() { // Only the outcome of the session is unknown.
+		code = galgo.CodeTransientNotAccepted
+	}
+	return payload, code
+}
+
+func (c registryConn) AuditRefusal(change subjects.Change) {
+	action, about := audit.DescribeSubjectChange(change)
+	c.Audit(c.who.Actor, action, galgo.CodeUnauthorized, about...)
+}

@@ -1,0 +1,110 @@
+// Package schemas is the schema registry, for every protocol. The replicated table is package metadata/subjects. This package
+// adds what must stay outside the state machine: it parses schemas, checks their compatibility, and decides who may read them.
+package schemas
+
+import (
+	"crypto/sha256"
+	"sync"
+
+	"galgo/internal/broker/limits"
+	"galgo/internal/message/payload"
+	"galgo/internal/metadata/subjects"
+)
+
+// cacheMax limits the memory of parsed schemas, by their own estimates.
+const cacheMax = 64 << 20
+
+// Service has what the requests of a node share. It is safe for concurrent use.
+type Service struct {
+	limits *limits.Registry
+	// turns lets each user parse and compare on one CPU at a time, so that large schemas delay only their own user.
+	turns *limits.PerUser
+
+	mu     sync.Mutex
+	parsed map[subjects.Hash]*payload.Schema // A sum covers the references too, so no entry is ever stale.
+	size   int
+}
+
+// New returns a Service that reports refusals to the limits of its node.
+func New(l *limits.Registry) *Service {
+	return &Service{limits: l, turns: limits.NewPerUser(1), parsed: map[subjects.Hash]*payload.Schema{}}
+}
+
+// FormatOf returns the format of the values that a type of schema describes.
+func FormatOf(t subjects.Type) payload.Format {
+	return [...]payload.Format{subjects.Avro: payload.Avro, subjects.Protobuf: payload.Protobuf, subjects.JSON: payload.JSONSchema}[t]
+}
+
+// Parse returns a stored schema with its references resolved. It checks no permission.
+func (s *Service) Parse(view *subjects.View, schema *subjects.Schema) (*payload.Schema, error) {
+	s.mu.Lock()
+	parsed := s.parsed[schema.Sum]
+	s.mu.Unlock()
+	if parsed != nil {
+		return parsed, nil
+	}
+	parsed, err := parse(view, schema)
+	if err == nil {
+		s.remember(schema.Sum, parsed)
+	}
+	return parsed, err
+}
+
+func (s *Service) remember(sum subjects.Hash, parsed *payload.Schema) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.parsed[sum] != nil {
+		return
+	}
+	s.size += parsed.Size()
+	for other, evicted := range s.parsed { // in random order
+		if s.size <= cacheMax {
+			break
+		}
+		s.size -= evicted.Size()
+		delete(s.parsed, other)
+	}
+	s.parsed[sum] = parsed
+}
+
+func parse(view *subjects.View, schema *subjects.Schema) (*payload.Schema, error) {
+	sources, err := Sources(view, schema)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := payload.Parse(FormatOf(schema.Type), sources)
+	if err != nil {
+		return nil, subjects.Errorf(subjects.InvalidSchema, "invalid %v schema: %v", schema.Type, err)
+	}
+	return parsed, nil
+}
+
+// Sources returns the texts that a schema needs, each after those that it refers to, and its own last. If two references have
+// one name, the first counts. The schema need not be stored, but what it refers to must be.
+func Sources(view *subjects.View, schema *subjects.Schema) (sources []payload.Source, _ error) {
+	named, size := map[string]bool{}, 0
+	var add func(name string, s *subjects.Schema)
+	add = func(name string, s *subjects.Schema) {
+		for _, r := range s.References {
+			if !named[r.Name] && len(named) <= subjects.ReferencesMax {
+				named[r.Name] = true
+				add(r.Name, view.SchemaOf(view.Target(s, r)))
+			}
+		}
+		sources, size = append(sources, payload.Source{Name: name, Text: s.Text}), size+len(s.Text)
+	}
+	if add("", schema); len(named) > subjects.ReferencesMax || size > subjects.TextMax {
+		return nil, subjects.Errorf(subjects.TooLarge, "with all that it refers to, the schema exceeds the limit of %d references or that of %d MiB", subjects.ReferencesMax, subjects.TextMax>>20)
+	}
+	return sources, nil
+}
+
+// sumOf computes subjects.Schema.Sum. Sums are stored, so it must never change.
+func sumOf(view *subjects.View, s *subjects.Schema) subjects.Hash {
+	b := subjects.AppendDefinition(nil, &s.Definition)
+	for _, r := range s.References {
+		b = append(b, view.SchemaOf(view.Target(s, r)).Sum[:]...)
+	}
+	sum := sha256.Sum256(b)
+	return subjects.Hash(sum[:])
+}

@@ -1,0 +1,82 @@
+package metadata
+
+import (
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
+)
+
+// subjectRules are the rules on a topic of which one allows an operation on the subjects of that topic. They let serializers
+// work with the rights that their producers and consumers have anyway.
+var subjectRules = map[policy.ACLOperation][]Rule{
+	policy.ACLRead:         {RulePoll, RuleSend, RuleDescribeConfigs},
+	policy.ACLWrite:        {RuleSend},
+	policy.ACLDelete:       {RuleDeleteTopic},
+	policy.ACLAlterConfigs: {RuleConfigureTopic},
+}
+
+// MayUseSubject reports whether a user may Read, Write, Delete or AlterConfigs a subject. Unless an ACL on the subject decides,
+// the rights on its topic do. For a subject of no topic, and for changes outside the default context, they must hold on all topics.
+func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
+	allowed, denied := a.match(who.User, policy.ACLOnSubject, n.String())
+	switch {
+	case !a.s.users.exists(who), denied&(1<<op) != 0:
+		return false
+	case allowed&(1<<op) != 0, op == policy.ACLRead && allowed&(1<<policy.ACLWrite) != 0: // A serializer reads what it registers.
+		return true
+	case n.Context != "" && a.denies(who.User, op.On(policy.ACLOnSubject, n.Subject)): // A restore may have copied it there.
+		return false
+	}
+	topic, hasTopic := n.Topic()
+	for _, rule := range subjectRules[op] {
+		everywhere := a.passes(who.User, rule, policy.Wildcard, a.AllowsEverywhere(who, rule))
+		if !hasTopic && everywhere || hasTopic && a.allowsByName(who, rule, topic) && (everywhere || n.Context == "" || op == policy.ACLRead) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckSubject is MayUseSubject with a *subjects.Error that says what the user lacks.
+func (a authorizer) CheckSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) error {
+	if a.MayUseSubject(who, op, n) {
+		return nil
+	}
+	if a.Denies(who, op.On(policy.ACLOnSubject, n.String())) {
+		return subjects.Errorf(subjects.Forbidden, "an ACL denies the user %v on %s; see galgo acl list", op, n.Describe())
+	}
+	right, on := "manage", "all topics"
+	switch op {
+	case policy.ACLRead:
+		right = "read or send to"
+	case policy.ACLWrite:
+		right = "send to"
+	}
+	if _, hasTopic := n.Topic(); hasTopic && (n.Context == "" || op == policy.ACLRead) {
+		on = "its topic"
+	}
+	return subjects.Errorf(subjects.Forbidden, "the user needs the ACL %v on %s, or the right to %s %s; see galgo acl --help", op, n.Describe(), right, on)
+}
+
+// CheckSubjectChange returns a *subjects.Error if a user may not make a change. An import chooses ids, which all subjects of a
+// context share, so like the settings of a context it is for administrators.
+func (a authorizer) CheckSubjectChange(who schema.Actor, change subjects.Change) error {
+	var op policy.ACLOperation
+	var name subjects.Name
+	var shared bool
+	switch c := change.(type) {
+	case *subjects.Registration:
+		op, name, shared = policy.ACLWrite, c.Name, c.ID != 0
+	case *subjects.Deletion:
+		op, name = policy.ACLDelete, c.Name
+	case *subjects.Configuration:
+		op, name, shared = policy.ACLAlterConfigs, c.Name, c.Name.Subject == "" || c.To.Mode == subjects.Import && c.From.Mode != subjects.Import
+	}
+	switch {
+	case shared && !a.Allows(who, RuleManageServer, 0, 0):
+		return subjects.Errorf(subjects.Forbidden, "imports, and the settings of a whole context, need the permission manage_servers")
+	case name.Subject == "" && shared:
+		return nil
+	}
+	return a.CheckSubject(who, op, name)
+}

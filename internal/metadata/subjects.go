@@ -1,0 +1,42 @@
+package metadata
+
+import (
+	"galgo"
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/subjects"
+)
+
+// Registry returns the table of the schema registry.
+func (v *View) Registry() *subjects.View { return &v.s.registry.View }
+
+// CheckRegistryLevel returns a *galgo.Error if a cluster at a level cannot store schemas.
+func CheckRegistryLevel(level schema.Level) error {
+	if level < schema.Level5 {
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "the schema registry needs a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
+	}
+	return nil
+}
+
+// alterSubject reports every refusal as outdated. The proposer has made the same checks on its view, so the state has changed
+// since. It then checks again, and so finds the text of the refusal.
+func (s *state) alterSubject(c call, change subjects.Change) result {
+	u, ok := cow.Get(s.users.records, c.user)
+	if !ok || s.level < schema.Level5 || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
+		return outdated()
+	}
+	switch version, err := s.registry.Apply(change, subjects.Stamp{Op: c.op, Timestamp: c.timestamp, Owner: subjects.Owner(u.Born)}); {
+	case err != nil:
+		return outdated()
+	case version != nil:
+		return result{payload: subjects.AppendResult(nil, version)}
+	}
+	return result{}
+}
+
+func (s *state) decodeRegistry(r *stored.Reader) {
+	if s.registry.DecodeSection(r); s.level < schema.Level5 {
+		r.Fail(stored.ErrCorrupt, "the snapshot has schemas below level %d", schema.Level5)
+	}
+}
