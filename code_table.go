@@ -185,7 +185,7 @@ var codeTable = []codeInfo{
 	{CodeInvalidHeaderKey, "InvalidHeaderKey", "user header key invalid"},
 	{CodeInvalidHeaderValue, "InvalidHeaderValue", "user header value invalid"},
 	{CodeCannotReadMessageLength, "CannotReadMessageLength", "message length could not be read"},
-	{CodeCannotReadMessagePayload, "CannotReadMessagePayload", "message payload could not be read"},
+	{CodeCannotReadMessagePayload, "CannotReadMessagePayload", "a message does not have the schema that its topic demands"},
 	{CodeTooBigMessagePayload, "TooBigMessagePayload", "message payload too large"},
 	{CodeTooManyMessages, "TooManyMessages", "too many messages"},
 	{CodeEmptyMessagePayload, "EmptyMessagePayload", "message payload empty"},

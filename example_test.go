@@ -57,6 +57,8 @@ func ExampleTopicOptionCatalogue() {
 	// compaction_dirty_ratio
 	// tombstone_retention
 	// segment_age
+	// value_schema_validation
+	// key_schema_validation
 }
 
 // A user header of a message has a typed key and a typed value.

@@ -47,6 +47,23 @@ const (
 	OptionTombstoneRetention   = "tombstone_retention"
 )
 
+// The keys of the topic options that make a topic refuse records which lack its schema. They need feature level 5.
+const (
+	OptionKeySchemaValidation   = "key_schema_validation"
+	OptionValueSchemaValidation = "value_schema_validation"
+)
+
+// The values of OptionKeySchemaValidation and OptionValueSchemaValidation.
+const (
+	ValidationOff  = "off"
+	ValidationID   = "id"   // the record must name a schema of the topic's subject
+	ValidationFull = "full" // it must also fit that schema
+)
+
+// CodeSchemaMismatch refuses a batch with a record that fails the schema validation of its topic. It has the number of a code
+// that Iggy's SDKs know, and that galgo sends for nothing else.
+const CodeSchemaMismatch = CodeCannotReadMessagePayload
+
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
 	DurabilityReplicated = "replicated" // the server's partition.durability applies
@@ -134,5 +151,9 @@ func TopicOptionCatalogue() []TopicOption {
 			"with compaction: microseconds for which a tombstone stays after it has removed its key; a duration, or unlimited"},
 		{OptionSegmentAge, Uint64Value(7 * day), true,
 			"with compaction: age in microseconds at which the open segment is sealed, so that it can be compacted; a duration, or unlimited"},
+		{OptionValueSchemaValidation, StringValue(ValidationOff), true,
+			"id: refuse a value that names no schema of the topic's subject; full: also one that does not fit its schema; needs level 5"},
+		{OptionKeySchemaValidation, StringValue(ValidationOff), true,
+			"the same for keys; needs level 5"},
 	}
 }

@@ -98,13 +98,19 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 func explainByState(err error, options []galgo.Header) error {
 	code, _ := galgo.CodeOf(err)
 	compaction := slices.IndexFunc(options, func(o galgo.Header) bool { return schema.IsCompactionOption(o.Key.String()) })
+	newest := ""
+	for _, o := range options {
+		if schema.OptionLevel(o.Key.String()) > schema.OptionLevel(newest) {
+			newest = o.Key.String()
+		}
+	}
 	switch {
 	case code == galgo.CodeInvalidTopicSize:
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
+	case code == galgo.CodeUnsupportedOptionKey && newest != "":
+		return fmt.Errorf("%w: %s needs a cluster at level %d; galgo cluster status shows what holds the level back", err, newest, schema.OptionLevel(newest))
 	case compaction < 0:
 		return err
-	case code == galgo.CodeUnsupportedOptionKey:
-		return fmt.Errorf("%w: %s needs a cluster at level 3; galgo cluster status shows what holds the level back", err, options[compaction].Key)
 	}
 	return fmt.Errorf("%w: %s: want a topic with %s=true, whose %s is not above its %s; see galgo topic get", err, options[compaction].Key,
 		galgo.OptionCompaction, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
@@ -132,6 +138,8 @@ var optionForms = map[string]string{
 	galgo.OptionEnforceFsync:                 "true or false",
 	galgo.OptionPartitionResizePolicy:        "mutable or fixed",
 	galgo.OptionKeyHash:                      "iggy or kafka",
+	galgo.OptionKeySchemaValidation:          "off, id or full",
+	galgo.OptionValueSchemaValidation:        "off, id or full",
 	galgo.OptionReplicas:                     "1, 3, 5 or auto",
 	galgo.OptionReplicationFactor:            "a number from 1 to the number of nodes",
 	galgo.OptionCompaction:                   "true or false",

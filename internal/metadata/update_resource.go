@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"cmp"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 )
@@ -11,7 +13,7 @@ func (v *View) admitUpdateResource(req schema.UpdateResourceRequest) ([]byte, er
 	if v.s.level < schema.Level3 {
 		return nil, schema.NeedsLevel3(schema.OperationUpdateResource.String())
 	}
-	if err := req.Check(); err != nil {
+	if err := cmp.Or(req.Check(), req.CheckLevel(v.s.level)); err != nil {
 		return nil, withCode(err)
 	}
 	return canonical(req)

@@ -38,21 +38,9 @@ func tuningIndex(key string) int {
 	return slices.IndexFunc(tuningOptions[:], func(t tuningOption) bool { return t.key == key })
 }
 
-// IsCompactionOption reports whether an option is stored as a Kafka config.
+// IsCompactionOption reports whether an option is one of compaction.
 func IsCompactionOption(key string) bool {
 	return key == galgo.OptionCompaction || tuningIndex(key) >= 0
-}
-
-// CheckOptionsLevel refuses the options that a feature level does not include, with the code with which
-// the release of that level refuses them. It leaves a malformed block to the other checks.
-func CheckOptionsLevel(block codec.Options, level Level) error {
-	entries, _ := block.Entries()
-	for _, e := range entries {
-		if key := string(e.Key.Data); level < Level3 && (IsCompactionOption(key) || isPartitioningOption(key)) {
-			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q needs a cluster at level %d; galgo cluster status shows what holds the level back", e.Key.Data, Level3)
-		}
-	}
-	return nil
 }
 
 // compactionChange holds the compaction options of one request.
@@ -135,10 +123,14 @@ func setPolicy(configs map[string]string, compacted, limited bool) {
 // give them. The state machine caches such responses, and replicas compare their states.
 func (o *TopicOptions) ShownExplicit() codec.Options {
 	block := codec.Options(o.AppendExplicit(nil))
-	if !o.Configs.Compacted() {
+	if !o.Configs.Compacted() && !o.Configs.MayValidate() {
 		return block
 	}
 	entries, _ := block.Entries() // AppendExplicit writes a well-formed block.
+	entries = append(entries, o.Configs.shownValidation()...)
+	if !o.Configs.Compacted() {
+		return encodeSorted(entries)
+	}
 	entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.BoolValue(true)})
 	for _, t := range tuningOptions {
 		if o.Configs.Get(t.config) != "" {

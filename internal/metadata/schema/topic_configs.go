@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -91,7 +92,7 @@ var configEffects = map[string]string{
 
 // ConfigEffect describes what galgo does with a config. It is empty for a config that is only
 // stored.
-func ConfigEffect(name string) string { return configEffects[name] }
+func ConfigEffect(name string) string { return cmp.Or(configEffects[name], validationEffect(name)) }
 
 // HasEffect reports whether galgo honors the topic's value of a config at a feature level.
 func (k TopicConfigs) HasEffect(name string, level Level) bool {
@@ -103,5 +104,5 @@ func (k TopicConfigs) HasEffect(name string, level Level) bool {
 	case ConfigRetentionBytes, ConfigRetentionMs:
 		return !k.DeletesNothing()
 	}
-	return ConfigEffect(name) != ""
+	return ConfigEffect(name) != "" && (level >= Level5 || !IsValidationConfig(name))
 }

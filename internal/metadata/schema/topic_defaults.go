@@ -135,6 +135,10 @@ func (o TopicOptions) Reconfigured(old TopicConfigs, partitions uint32, keepExpi
 	if err := o.Configs.CheckSize(); err != nil {
 		return o, err
 	}
+	var err error
+	if o.Configs, err = o.Configs.settleValidation(old); err != nil {
+		return o, err
+	}
 	if o.Configs.LagsConflict(old) {
 		return o, galgo.Errorf(galgo.CodeInvalidOptionValue, "%s=%s is above %s=%s",
 			ConfigMinCompactionLag, o.Configs.Get(ConfigMinCompactionLag), ConfigMaxCompactionLag, o.Configs.Get(ConfigMaxCompactionLag))

@@ -103,6 +103,12 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 			persisted = persisted || asked
 			continue
 		}
+		if part := partOfOption(string(e.Key.Data)); part != nil {
+			if err := part.set(&o, e); err != nil {
+				return TopicOptions{}, err
+			}
+			continue
+		}
 		i, ok := optionIndex(string(e.Key.Data))
 		if !ok {
 			return TopicOptions{}, unsupportedKey(e.Key)
@@ -200,6 +206,12 @@ func (o *TopicOptions) updateBesideCompaction(block codec.Options) (compactionCh
 
 func (o *TopicOptions) update(entries []galgo.Header) error {
 	for _, e := range entries {
+		if part := partOfOption(string(e.Key.Data)); part != nil {
+			if err := part.set(o, e); err != nil {
+				return err
+			}
+			continue
+		}
 		i, ok := optionIndex(string(e.Key.Data))
 		if !ok || !optionSpecs[i].updatable {
 			return unsupportedKey(e.Key)
@@ -246,7 +258,7 @@ func (o *TopicOptions) AppendExplicit(b []byte) []byte {
 // order of keys, without a length. TopicInfo.ResolveOptions adds those of Level3.
 func (o *TopicOptions) AppendDerived(b []byte) []byte {
 	for i, s := range o.sent {
-		if s.kind == 0 && !isPartitioningOption(optionSpecs[i].key) {
+		if s.kind == 0 && !optionSpecs[i].isSparse() {
 			b = AppendOption(b, optionSpecs[i].key, optionSpecs[i].get(o))
 		}
 	}
@@ -273,6 +285,7 @@ func invalidValue(e galgo.Header, err error) error {
 // optionSpec defines how an option is parsed and reported.
 type optionSpec struct {
 	key       string
+	level     Level // the first that has the option
 	updatable bool
 	// set parses a value into the field. If the value means "server default", it returns isDefault
 	// and leaves the field unchanged.
@@ -281,33 +294,37 @@ type optionSpec struct {
 	get func(o *TopicOptions) galgo.Value
 }
 
+// isSparse reports whether a topic stores the option only if a client has set it. All other topics thus keep the bytes that
+// earlier releases give them, in snapshots and in cached responses.
+func (s *optionSpec) isSparse() bool { return s.level > Level1 }
+
 const optionCount = 12
 
 // optionSpecs is sorted by key, which is the order in which replies list the options.
 var optionSpecs = [optionCount]optionSpec{
-	{galgo.OptionCompressionAlgorithm, true, setCompression,
+	{galgo.OptionCompressionAlgorithm, Level1, true, setCompression,
 		func(o *TopicOptions) galgo.Value { return galgo.StringValue(o.Compression.String()) }},
-	{galgo.OptionEnforceFsync, false,
+	{galgo.OptionEnforceFsync, Level1, false,
 		func(o *TopicOptions, v galgo.Value) (bool, error) { return setBool(&o.EnforceFsync, v) },
 		func(o *TopicOptions) galgo.Value { return galgo.BoolValue(o.EnforceFsync) }},
-	{galgo.OptionKeyHash, true, setKeyHash,
+	{galgo.OptionKeyHash, Level3, true, setKeyHash,
 		func(o *TopicOptions) galgo.Value { return galgo.StringValue(o.KeyHash.String()) }},
-	{galgo.OptionMaxTopicSize, true, setMaxTopicSize,
+	{galgo.OptionMaxTopicSize, Level1, true, setMaxTopicSize,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MaxTopicSize) }},
-	{galgo.OptionMessageExpiry, true, setMessageExpiry,
+	{galgo.OptionMessageExpiry, Level1, true, setMessageExpiry,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.MessageExpiry) }},
-	{galgo.OptionMessagesRequiredToSave, false, setMessagesRequired,
+	{galgo.OptionMessagesRequiredToSave, Level1, false, setMessagesRequired,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.MessagesRequiredToSave) }},
-	{galgo.OptionPartitionResizePolicy, false, setResizePolicy, getResizePolicy},
-	{galgo.OptionPreallocateSegments, false,
+	{galgo.OptionPartitionResizePolicy, Level3, false, setResizePolicy, getResizePolicy},
+	{galgo.OptionPreallocateSegments, Level1, false,
 		func(o *TopicOptions, v galgo.Value) (bool, error) { return setBool(&o.PreallocateSegments, v) },
 		func(o *TopicOptions) galgo.Value { return galgo.BoolValue(o.PreallocateSegments) }},
-	{galgo.OptionReplicas, true, setReplicas, getReplicas},
-	{galgo.OptionReplicationFactor, false, setReplicationFactor,
+	{galgo.OptionReplicas, Level3, true, setReplicas, getReplicas},
+	{galgo.OptionReplicationFactor, Level3, false, setReplicationFactor,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint32Value(o.ReplicationFactor) }},
-	{galgo.OptionSegmentSize, false, setSegmentSize,
+	{galgo.OptionSegmentSize, Level1, false, setSegmentSize,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.SegmentSize) }},
-	{galgo.OptionSizeOfMessagesRequiredToSave, false, setSizeOfMessagesRequired,
+	{galgo.OptionSizeOfMessagesRequiredToSave, Level1, false, setSizeOfMessagesRequired,
 		func(o *TopicOptions) galgo.Value { return galgo.Uint64Value(o.SizeOfMessagesRequiredToSave) }},
 }
 

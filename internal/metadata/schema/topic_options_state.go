@@ -26,7 +26,7 @@ const topicOptionsConfigsVersion = 2
 //	 24     8  segment size
 //	 32     8  size of messages required to save
 //	 40     4  length of the explicit block
-//	 44        explicit block, in the order of keys; it alone has key_hash, partition_resize_policy, replicas and replication_factor
+//	 44        explicit block, in the order of keys; it alone has the options above level 1
 //	      4+n  Kafka's configs, in version 2: lines of name=value, 1 to 8192 bytes
 func (o *TopicOptions) AppendState(b []byte) []byte {
 	flags := byte(0)
@@ -97,7 +97,7 @@ func readExplicitBlock(c *codec.Reader, o *TopicOptions) {
 			c.Fail("explicit options", "key that is unknown or out of order")
 			return
 		}
-		if spec := &optionSpecs[i]; isPartitioningOption(spec.key) {
+		if spec := &optionSpecs[i]; spec.isSparse() {
 			if _, err := spec.set(o, e.Value); err != nil {
 				c.Fail("explicit options", spec.key+": "+err.Error())
 			}

@@ -37,12 +37,12 @@ func TestGoldenOptions(t *testing.T) {
 // TestCatalogueIsComplete holds the catalogue against what is parsed and derived.
 func TestCatalogueIsComplete(t *testing.T) {
 	catalogue := galgo.TopicOptionCatalogue()
-	if parsed := optionCount + len(laterSpellings) + 1 + len(tuningOptions); len(catalogue) != parsed {
+	if parsed := optionCount + len(laterSpellings) + 1 + len(tuningOptions) + len(RecordParts); len(catalogue) != parsed {
 		t.Fatalf("%d options described, %d parsed", len(catalogue), parsed)
 	}
 	o := DefaultTopicOptions()
 	for _, c := range catalogue {
-		if IsCompactionOption(c.Key) {
+		if IsCompactionOption(c.Key) || IsValidationOption(c.Key) {
 			if err := CheckTopicUpdate(AppendOption(nil, c.Key, c.Default)); err != nil || !c.Updatable || c.Description == "" {
 				t.Errorf("option %+v: %v", c, err)
 			}
@@ -197,7 +197,7 @@ func checkResolved(t *testing.T, name string, o *TopicOptions, key string, want 
 	}
 	explicit, derivedBlock := codec.Options(o.AppendExplicit(nil)), codec.Options(o.AppendDerived(nil))
 	all, err := codec.Options(append(bytes.Clone(explicit), derivedBlock...)).Entries()
-	if err != nil || len(all) != optionCount-4 { // The options of the partitions are shown only if they are set.
+	if err != nil || len(all) != 8 { // The options above Level1 are shown only if they are set.
 		t.Errorf("%s: both blocks have %d keys, %v", name, len(all), err)
 	}
 	if !derived {

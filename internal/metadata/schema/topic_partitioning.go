@@ -11,12 +11,7 @@ import (
 )
 
 // Four options of Level3 concern the partitions of a topic: whether their number is fixed, how keys map to them, and how many
-// copies they have. A topic stores them only if a client has set them, so all other topics keep the bytes that earlier releases
-// give them, in snapshots and in cached responses.
-
-func isPartitioningOption(key string) bool {
-	return key == galgo.OptionPartitionResizePolicy || key == galgo.OptionKeyHash || key == galgo.OptionReplicas || key == galgo.OptionReplicationFactor
-}
+// copies they have.
 
 func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
 	if h, ok := galgo.ParseKeyHash(string(v.Data)); ok && v.Kind == galgo.KindString {
@@ -69,7 +64,7 @@ func (t *TopicInfo) ResolveOptions(replicas int) {
 	effective := TopicOptions{Compression: t.Compression, MessageExpiry: t.MessageExpiry, MaxTopicSize: t.MaxTopicSize, ReplicationFactor: uint32(replicas)}
 	for j, e := range explicit {
 		if i, ok := optionIndex(string(e.Key.Data)); ok && optionSpecs[i].updatable {
-			if isPartitioningOption(optionSpecs[i].key) {
+			if optionSpecs[i].isSparse() {
 				_, _ = optionSpecs[i].set(&effective, e.Value) // The request that set it was checked.
 			}
 			explicit[j].Value = optionSpecs[i].get(&effective)
@@ -79,7 +74,7 @@ func (t *TopicInfo) ResolveOptions(replicas int) {
 	effective.ReplicationFactor = cmp.Or(uint32(effective.Replicas), effective.ReplicationFactor)
 	for _, spec := range optionSpecs {
 		// Iggy has neither key_hash nor replicas, which are the updatable ones, so a topic lists them only if they are set.
-		if isPartitioningOption(spec.key) && !spec.updatable && !slices.Contains(set, spec.key) {
+		if spec.isSparse() && !spec.updatable && !slices.Contains(set, spec.key) {
 			derived = append(derived, galgo.Header{Key: galgo.StringValue(spec.key), Value: spec.get(&effective)})
 		}
 	}

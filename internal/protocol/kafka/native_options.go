@@ -12,7 +12,7 @@ import (
 // nativeOptions are galgo's options in the declaration of a topic. Kafka's clients give none.
 type nativeOptions struct {
 	initial codec.Options
-	// cleanup has those of retention and compaction, which overlap with configs. They apply like an update.
+	// cleanup has those of retention, compaction and schema validation, which overlap with configs. They apply like an update.
 	cleanup codec.Options
 	compact bool
 }
@@ -24,7 +24,7 @@ func parseNativeOptions(block codec.Options, level schema.Level) (n nativeOption
 	}
 	for _, e := range entries {
 		key, to := e.Key.String(), &n.initial
-		if schema.IsCompactionOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
+		if schema.IsCompactionOption(key) || schema.IsValidationOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
 			to = &n.cleanup
 		}
 		*to = schema.AppendOption(*to, key, e.Value)

@@ -1,0 +1,42 @@
+package schema
+
+import (
+	"cmp"
+
+	"galgo"
+	"galgo/internal/message/codec"
+)
+
+// OptionLevel returns the first feature level that has a topic option, or 0 if it needs none.
+func OptionLevel(key string) Level {
+	switch i, ok := optionIndex(key); {
+	case ok && optionSpecs[i].level > Level1:
+		return optionSpecs[i].level
+	case IsCompactionOption(key):
+		return Level3
+	case IsValidationOption(key):
+		return Level5
+	}
+	return 0
+}
+
+// CheckOptionsLevel refuses the options that a feature level does not include, with the code with which
+// the release of that level refuses them. It leaves a malformed block to the other checks.
+func CheckOptionsLevel(block codec.Options, level Level) error {
+	entries, _ := block.Entries()
+	return checkKeysLevel(keysOf(entries), level)
+}
+
+// CheckLevel is CheckOptionsLevel for the options that the request sets or resets.
+func (r UpdateResourceRequest) CheckLevel(level Level) error {
+	return cmp.Or(CheckOptionsLevel(r.Options, level), checkKeysLevel(r.Reset, level))
+}
+
+func checkKeysLevel(keys []string, level Level) error {
+	for _, key := range keys {
+		if needed := OptionLevel(key); level < needed {
+			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q needs a cluster at level %d; galgo cluster status shows what holds the level back", key, needed)
+		}
+	}
+	return nil
+}
