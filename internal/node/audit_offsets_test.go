@@ -48,3 +48,16 @@ func TestAuditOfOffsets(t *testing.T) {
 		`DeleteRecords user=ann address=local partition=0 offset=2 topic=shop.orders outcome=done`,
 	)
 }
+
+// The first seek finds no offset to delete.
+func TestAuditOfASeekToTheStart(t *testing.T) {
+	t.Parallel()
+	n := startAudited(t)
+	for _, to := range []string{"start", "end", "start"} {
+		n.http("POST /v1/streams/shop/topics/orders/groups/billing/seek", `{"to": "`+to+`"}`)
+	}
+	const record = `"seek to start" user=iggy address=local stream=shop topic=orders partition=0 group=billing outcome=done`
+	if log := n.logged(); strings.Count(log, record) != 2 || strings.Contains(log, "delete offset") {
+		t.Errorf("want two seeks to the start, and no deletion:\n%s", log)
+	}
+}

@@ -39,6 +39,17 @@ func (d *seekDetector) isSeek(group uint64, r partition.StoreOffset, positioned 
 	return d.commandLine.Load() && !positioned || known && r.Offset < last || !known && !d.polled.Load()
 }
 
+// actionSeekToStart is a seek to offset 0, which deletes the stored offset; see position.Before.
+const actionSeekToStart = "seek to start"
+
+// actionOfDeletion names the deletion of an offset in the audit log.
+func (d *seekDetector) actionOfDeletion(to *OffsetTarget) string {
+	if to.seek || to.consumer.Kind == galgo.ConsumerGroup && d.commandLine.Load() {
+		return actionSeekToStart
+	}
+	return "delete offset"
+}
+
 // ExpectSeek audits the next stored offsets as seeks. A sessionless request has no history from which to detect one.
 func (c *Consumer) ExpectSeek() { c.seeks.expected = true }
 
@@ -58,8 +69,12 @@ func (c *Consumer) audited(action string, to *OffsetTarget, done func(partition.
 	about := audit.Offset(c.cfg.Backend.View(), to.consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID)
 	record := c.audit(schema.Actor{User: to.request.User, Born: to.request.Born}, action, append(about, more...)...)
 	return func(reply partition.OffsetReply) {
-		record.Write(reply.Code)
-		if reply.Code != galgo.CodeOK || !c.cfg.Audit.Replicates() {
+		outcome := reply.Code
+		if action == actionSeekToStart && outcome == galgo.CodeConsumerOffsetNotFound { // The group is there already.
+			outcome = galgo.CodeOK
+		}
+		record.Write(outcome)
+		if outcome != galgo.CodeOK || !c.cfg.Audit.Replicates() {
 			done(reply)
 			return
 		}

@@ -31,6 +31,7 @@ type OffsetTarget struct {
 	by         schema.Actor
 	hasSession bool
 	positioned bool // the offset comes from a position that was read
+	seek       bool // the write is a step of Consumer.Move
 }
 
 // OffsetTarget looks up a consumer's offset in a partition and checks the permission to write it. The write itself
@@ -76,7 +77,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	} else if isFencedByLogin(&request, store) && !view.IsLatest(who.Client, who.Epoch) {
 		return OffsetTarget{}, galgo.CodeStaleClient
 	}
-	return OffsetTarget{p, request, store, consumer, who.Actor, who.Login.IsBound(), false}, galgo.CodeOK
+	return OffsetTarget{Partition: p, request: request, store: store, consumer: consumer, by: who.Actor, hasSession: who.Login.IsBound()}, galgo.CodeOK
 }
 
 // isFencedByLogin reports whether a write of an offset is refused once its session is replaced or ended. A client that
@@ -129,7 +130,7 @@ func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partit
 func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
 	by, group := to.by, to.request.Group
 	deletion := partition.DeleteOffset{Kind: to.store.Kind, Key: to.store.Key, OwnerEpoch: to.store.OwnerEpoch}
-	c.offsets.write(to.request, deletion, c.audited("delete offset", to, func(r partition.OffsetReply) {
+	c.offsets.write(to.request, deletion, c.audited(c.seeks.actionOfDeletion(to), to, func(r partition.OffsetReply) {
 		if r.Code == galgo.CodeOK || r.Code == galgo.CodeConsumerOffsetNotFound {
 			c.claims.release(by, group, deletion, r.Code == galgo.CodeOK)
 		}

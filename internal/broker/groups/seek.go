@@ -63,6 +63,7 @@ func (c *Consumer) Move(ctx context.Context, who Caller, g schema.GroupRequest, 
 		if !exists || p.Group != m.group || p.PurgeGeneration != m.generation || target.store.Key != m.consumerGroup {
 			return galgo.CodeInvalidOffset
 		}
+		target.seek = true
 		code = c.awaitOffset(ctx, func(done func(partition.OffsetReply)) {
 			if offset, store := position.Before(m.To); store {
 				c.StoreOffset(&target, offset, done)
