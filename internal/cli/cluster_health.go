@@ -74,7 +74,10 @@ func (f *healthFlags) run(ctx context.Context, e *env, args []string) error {
 		verdict = "not " + verdict
 		err = fmt.Errorf("the node at %s is %s", address, verdict)
 	}
-	t := table{{verdict + ": " + s.Phase}}
+	if s.OK || s.Phase != "serving" { // That phase only means that the listeners are open, and explains no failure.
+		verdict += ": " + s.Phase
+	}
+	t := table{{verdict}}
 	for _, what := range s.WaitsFor {
 		t.add("waits for " + what)
 	}

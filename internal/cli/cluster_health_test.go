@@ -45,6 +45,10 @@ func TestHealthSaysWhatTheNodeWaitsFor(t *testing.T) {
 			t.Errorf("exit %d, %q, want 1 and %q", r.status, r.stdout, want)
 		}
 	}
+	isolated := serve(http.StatusServiceUnavailable, `{"ok":false,"phase":"serving","waits_for":["a quorum"]}`)
+	if r := run([]string{"health", isolated}, nil, ""); r.status != 1 || r.stdout != "not ready\nwaits for a quorum\n" {
+		t.Errorf("exit %d, %q", r.status, r.stdout)
+	}
 	if r := must(t, nil, "health "+serve(http.StatusOK, `{"ok":true,"phase":"serving","warnings":["full"]}`)); r.stdout != "ready: serving\nwarning: full\n" {
 		t.Errorf("printed %q", r.stdout)
 	}
