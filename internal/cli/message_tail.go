@@ -14,12 +14,13 @@ import (
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/search"
+	"galgo/internal/sys/clock"
 )
 
 const (
 	tailLastMax      = 100_000 // messages of --lines, which are held in memory
 	tailPollCount    = 1000    // messages read ahead per partition
-	tailPauseMin     = 5 * time.Millisecond
+	tailPauseMin     = 10 * time.Millisecond
 	tailPauseMax     = 250 * time.Millisecond
 	tailRefreshAfter = 5 * time.Second // the topic may have new partitions
 )
@@ -145,7 +146,8 @@ type tailed struct {
 // follow prints messages until ctx ends.
 func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 	refreshed := time.Now()
-	for pause := tailPauseMin; ; pause = min(2*pause, tailPauseMax) {
+	var pause clock.Backoff
+	for {
 		some, err := m.round(ctx, out.print)
 		if err != nil {
 			return err
@@ -157,17 +159,15 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 			refreshed = time.Now()
 		}
 		if some {
-			pause = tailPauseMin
+			pause.Reset()
 			continue
 		}
 		if err := out.out.Flush(); err != nil {
 			return err
 		}
 		out.selector.idle()
-		select {
-		case <-ctx.Done():
+		if !clock.Sleep(ctx, clock.System{}, pause.Next(tailPauseMin, tailPauseMax)) {
 			return ctx.Err()
-		case <-time.After(pause):
 		}
 	}
 }

@@ -79,7 +79,7 @@ func (n *Node) raiseLevel(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, levelTimeout)
 	defer cancel()
 	if c := n.cluster; c != nil {
-		raise.Level = min(raise.Level, c.survey(ctx, c.links))
+		raise.Level = min(raise.Level, c.survey(ctx, c.links.Call))
 	}
 	if raise.Level <= before.Level() {
 		return

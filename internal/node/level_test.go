@@ -91,7 +91,7 @@ func TestSurveyOfTheReleaseBeforeLevels(t *testing.T) {
 	watching(t, 24*time.Hour, func(clock *settable) {
 		c := clusterOfThree(t, &Node{clock: clock.clockWatch})
 		clockOnly := oddPeer(func(done func([]byte, error)) { done(binary.LittleEndian.AppendUint64(nil, fromNow(0)), nil) })
-		if level := c.survey(clock.t.Context(), clockOnly); level != schema.Level2 {
+		if level := c.survey(clock.t.Context(), clockOnly.Call); level != schema.Level2 {
 			clock.t.Errorf("level %d", level)
 		}
 	})

@@ -38,7 +38,7 @@ func (l *loop) Go(index sched.Queue, job func() error, done func(error)) {
 
 // run drives d until ctx ends. The timer runs only while the driver needs ticks, so an idle node
 // does not wake up. Disk jobs run on other goroutines.
-func (l *loop) run(ctx context.Context, d engine.Driver) error {
+func (l *loop) run(ctx context.Context, d engine.Driver) {
 	ticks := newTicker(d)
 	defer ticks.timer.Stop()
 	var spare []func()
@@ -46,7 +46,7 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 		select {
 		case <-ctx.Done():
 			l.inbox.close()
-			return nil
+			return
 		case <-ticks.timer.C:
 			ticks.expired()
 		case <-l.inbox.wake:
@@ -78,14 +78,14 @@ func (l *loop) run(ctx context.Context, d engine.Driver) error {
 const turnInputsMax = 1024
 
 // runQueue runs the jobs of one I/O queue until ctx ends. A job that has begun is finished.
-func (l *loop) runQueue(ctx context.Context, index int) error {
+func (l *loop) runQueue(ctx context.Context, index int) {
 	q := l.queues[index]
 	var spare []func()
 	for {
 		select {
 		case <-ctx.Done():
 			q.close()
-			return nil
+			return
 		case <-q.wake:
 		}
 		if which := sched.Queue(index); which == sched.QueueSegments || which == sched.QueueLog {

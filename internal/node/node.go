@@ -13,8 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
@@ -206,26 +204,26 @@ func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 		n.cluster.wait()
 		return errors.Join(ErrOtherRoot, n.engine.Close())
 	}
-	queues, loops := n.start(work)
+	running := n.start(work)
 	n.watchEngine(work)
 	err = n.serve(ctx, work, o.Ready)
-	return errors.Join(err, n.stop(work, grace, queues, loops))
+	return errors.Join(err, n.stop(work, grace, running))
 }
 
 // start runs the event loops of the shards, their I/O queues and the periodic jobs. When the node
 // stops, a disk job that has begun is finished. The next start recovers from the jobs that did not
 // run.
-func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
-	queues, loops = new(errgroup.Group), new(errgroup.Group)
+func (n *Node) start(work context.Context) *sync.WaitGroup {
+	running := new(sync.WaitGroup)
 	run := func(l *loop, d engine.Driver) {
 		for index := range l.queues {
-			queues.Go(func() error { return l.runQueue(work, index) })
+			running.Go(func() { l.runQueue(work, index) })
 		}
-		loops.Go(func() error { return l.run(work, d) })
+		running.Go(func() { l.run(work, d) })
 	}
 	if n.space != nil {
 		n.space.Tend() // The reserve takes back what the recovery has used, before the partitions can.
-		loops.Go(func() error { every(work, tendInterval, n.engine.Replicas().TendDisk); return nil })
+		running.Go(func() { every(work, tendInterval, n.engine.Replicas().TendDisk) })
 	}
 	for i, d := range n.engine.Drivers() {
 		run(n.loops[i], d)
@@ -238,20 +236,20 @@ func (n *Node) start(work context.Context) (queues, loops *errgroup.Group) {
 	n.broker.SetProblemFinder(n.problems.Load())
 	n.health.running.Store(&loopSet{len(n.loops), n.engine.VisitStatuses})
 	n.engine.Replicas().EraseInheritedLogs()
-	loops.Go(func() error { n.applyRetention(work, func() { n.retain(work) }); return nil })
-	loops.Go(func() error { retainShortLived(work, n.cfg.DataMaintenance, n.engine, n.clock.uptime); return nil })
+	running.Go(func() { n.applyRetention(work, func() { n.retain(work) }) })
+	running.Go(func() { retainShortLived(work, n.cfg.DataMaintenance, n.engine, n.clock.uptime) })
 	if c := n.cluster; c != nil {
-		loops.Go(func() error { c.services.Load().Watch(work); return nil })
-		loops.Go(func() error { c.watchEarlierDisks(work); return nil })
-		loops.Go(func() error { c.services.Load().HandOver(work, c.revoking, n.members.NewScanner()); return nil })
+		running.Go(func() { c.services.Load().Watch(work) })
+		running.Go(func() { c.watchEarlierDisks(work) })
+		running.Go(func() { c.services.Load().HandOver(work, c.revoking, n.members.NewScanner()) })
 	}
-	loops.Go(func() error { n.cluster.followNodes(work); return nil })
-	loops.Go(func() error { n.scrub(work); return nil })
+	running.Go(func() { n.cluster.followNodes(work) })
+	running.Go(func() { n.scrub(work) })
 	n.broker.SampleRates()
-	loops.Go(func() error { every(work, broker.RateInterval, n.broker.SampleRates); return nil })
-	loops.Go(func() error { n.broker.Transactions().Run(work); return nil })
-	loops.Go(func() error { n.certificates.run(work); return nil })
-	return queues, loops
+	running.Go(func() { every(work, broker.RateInterval, n.broker.SampleRates) })
+	running.Go(func() { n.broker.Transactions().Run(work) })
+	running.Go(func() { n.certificates.run(work) })
+	return running
 }
 
 // applyRetention applies message_expiry and max_topic_size at the configured interval. If they are turned off, the
@@ -337,7 +335,7 @@ func (n *Node) note(msg string, args ...any) {
 // stop shuts down the shards after serve has returned. They finish their work, take a checkpoint so
 // that the next start is fast, and close their WALs. The next start recovers whatever the timeout
 // interrupts.
-func (n *Node) stop(work, grace context.Context, queues, loops *errgroup.Group) error {
+func (n *Node) stop(work, grace context.Context, running *sync.WaitGroup) (err error) {
 	failed := context.Cause(work)
 	if failed == nil {
 		ctx, cancel := context.WithTimeout(grace, n.cfg.ShutdownTimeout) // The timeout also applies if a listener has failed.
@@ -348,12 +346,12 @@ func (n *Node) stop(work, grace context.Context, queues, loops *errgroup.Group) 
 		}
 	}
 	n.fatal(nil)
-	err := errors.Join(loops.Wait(), queues.Wait())
+	running.Wait()
 	n.cluster.wait()
 	n.broker.FlushAudit()
 	if failed == nil {
 		failed = notCanceled(context.Cause(work))
-		err = errors.Join(err, n.engine.Close())
+		err = n.engine.Close()
 	}
 	if failed == nil && err == nil {
 		n.logCheckpointed()

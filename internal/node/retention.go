@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
@@ -22,7 +23,7 @@ const firstPassAfter = time.Minute
 // retain runs one pass of retention.
 func (n *Node) retain(work context.Context) {
 	// The record does not say that the clock was ahead of the others, so it counts only once they have all responded.
-	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links) > 0
+	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links.Call) > 0
 	if n.owned != nil && surveyed && n.clock.earliest() == 0 {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
@@ -42,12 +43,11 @@ func retainShortLived(work context.Context, c config.DataMaintenance, e *engine.
 
 // survey compares the clocks of the other nodes with that of this one. It returns the highest
 // feature level that all of them allow; 0 if a node has not responded.
-func (c *cluster) survey(work context.Context, links router.Peers) schema.Level {
+func (c *cluster) survey(work context.Context, call peer.Caller) schema.Level {
 	level := schema.LevelMax
 	for replica := range c.links.Peers().Nodes() {
-		ctx, cancel := context.WithTimeout(work, surveyTimeout)
-		response, ok := router.Survey(ctx, links, replica)
-		cancel()
+		b, _ := call.Ask(work, clock.System{}, time.Now().Add(surveyTimeout), replica, peer.SubjectSurvey, nil) // A failure gives no bytes.
+		response, ok := router.DecodeSurveyResponse(b)
 		if ok {
 			c.node.clock.recordPeer(c.links.Name(replica), response.Clock)
 		}

@@ -32,7 +32,7 @@ func TestSurveyWantsAllNodes(t *testing.T) {
 	} {
 		watching(t, 24*time.Hour, func(clock *settable) {
 			c := clusterOfThree(t, &Node{clock: clock.clockWatch})
-			if c.survey(clock.t.Context(), odd) != 0 {
+			if c.survey(clock.t.Context(), odd.Call) != 0 {
 				clock.t.Errorf("a node that is %s counts", name)
 			}
 			clock.wantTold("clock skew")
@@ -46,7 +46,7 @@ func TestSurveyIsAnswered(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	for range 600 {
-		if a.node.cluster.survey(t.Context(), a.node.cluster.links) == schema.LevelMax {
+		if a.node.cluster.survey(t.Context(), a.node.cluster.links.Call) == schema.LevelMax {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

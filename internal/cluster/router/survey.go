@@ -1,12 +1,9 @@
 package router
 
 import (
-	"context"
 	"encoding/binary"
 
-	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/vsr/membership"
 )
 
 // SurveyResponse is the response to peer.SubjectSurvey. Later releases may append more.
@@ -24,21 +21,8 @@ func (s SurveyResponse) Append(b []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64(b, s.Clock), uint8(s.Level))
 }
 
-// Survey requests the wall clock and the highest allowed feature level of a node. ok is false if
-// the node is unreachable, runs a schema.Level1 release, or has not responded when ctx ends.
-func Survey(ctx context.Context, links Peers, replica membership.NodeID) (_ SurveyResponse, ok bool) {
-	onResponse := make(chan []byte, 1)
-	cancel := links.Call(replica, peer.Control, peer.SubjectSurvey, nil, nil, func(response []byte, _ error) { onResponse <- response })
-	select {
-	case response := <-onResponse:
-		return decodeSurvey(response)
-	case <-ctx.Done():
-		cancel()
-		return SurveyResponse{}, false
-	}
-}
-
-func decodeSurvey(b []byte) (s SurveyResponse, ok bool) {
+// DecodeSurveyResponse returns false for the empty response of a schema.Level1 release.
+func DecodeSurveyResponse(b []byte) (s SurveyResponse, ok bool) {
 	if len(b) < 8 {
 		return s, false
 	}
