@@ -98,18 +98,6 @@ func (a Admin) DeleteToken(ctx context.Context, user galgo.Identifier, name stri
 	return explainAdmin(a.c.change(ctx, call, wire.CommandDeleteUserToken, schema.DeleteUserTokenRequest{User: user, Name: name}))
 }
 
-// Grant is the permissions of a user on the server, a stream or a topic.
-type Grant struct {
-	StreamID *uint32  `json:"stream_id"` // nil for the server
-	TopicID  *uint32  `json:"topic_id"`  // nil for the server or a stream
-	Stream   string   `json:"stream"`    // empty if it does not exist, or the caller may not see it
-	Topic    string   `json:"topic"`     // likewise
-	Rights   []string `json:"rights"`    // such as "send_messages"
-
-	// CallerLacks has those of Rights that keep a caller who manages users from making a password or token for the user.
-	CallerLacks []string `json:"caller_lacks"`
-}
-
 // Grants returns the permissions of a user by name. Every user may read its own.
 func (a Admin) Grants(ctx context.Context, user galgo.Identifier) ([]Grant, error) {
 	call := describe("get permissions of user", user)
@@ -118,13 +106,6 @@ func (a Admin) Grants(ctx context.Context, user galgo.Identifier) ([]Grant, erro
 	}
 	grants, err := query(ctx, a.c, call, wire.CommandGetGrants, schema.UserRequest{User: user}, decodeJSON[[]Grant])
 	return grants, explainAdmin(err)
-}
-
-// Principal is what Kafka's tools have set for a user, or for all users.
-type Principal struct {
-	ACLs             []string `json:"acls,omitempty"`               // such as `Read on topic "orders"`; they add to the permissions
-	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"` // at each node; 0 means no quota
-	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
 }
 
 // Principal returns the ACLs and quotas of a user. Every user may read its own.

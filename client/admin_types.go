@@ -8,6 +8,25 @@ import (
 	"galgo"
 )
 
+// Grant is the permissions of a user on the server, a stream or a topic.
+type Grant struct {
+	StreamID *uint32  `json:"stream_id"` // nil for the server
+	TopicID  *uint32  `json:"topic_id"`  // nil for the server or a stream
+	Stream   string   `json:"stream"`    // empty if it does not exist, or the caller may not see it
+	Topic    string   `json:"topic"`     // likewise
+	Rights   []string `json:"rights"`    // such as "send_messages"
+
+	// CallerLacks has those of Rights that keep a caller who manages users from making a password or token for the user.
+	CallerLacks []string `json:"caller_lacks"`
+}
+
+// Principal is what Kafka's tools have set for a user, or for all users.
+type Principal struct {
+	ACLs             []string `json:"acls,omitempty"`               // such as `Read on topic "orders"`; they add to the permissions
+	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"` // at each node; 0 means no quota
+	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
+}
+
 // AuditRecord is a record of the audit log.
 type AuditRecord struct {
 	Time    time.Time         `json:"time"`
@@ -400,6 +419,39 @@ type RestoreStatus struct {
 	PausedTopics []string `json:"retention_paused_topics"`
 }
 
+// HiddenMessages divides the stored messages of a topic by what transactions do to them.
+type HiddenMessages struct {
+	Readable uint64 `json:"readable_messages"`
+	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
+	Aborted  uint64 `json:"aborted_messages"`
+	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
+}
+
+// Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.
+type Holder struct {
+	Kind      string `json:"kind"` // "consumer" or "group"
+	Name      string `json:"name"` // for a single consumer, its number
+	HeldBytes uint64 `json:"held_bytes"`
+}
+
+// TopicOffsets lists the stored offsets of a topic by partition.
+type TopicOffsets struct {
+	Offsets []TopicOffset `json:"offsets"`
+	Omitted int           `json:"omitted"` // the list has the first 10,000
+}
+
+// TopicOffset is the offset of a consumer or group in a partition.
+type TopicOffset struct {
+	Kind      string `json:"kind"` // as in Holder
+	Name      string `json:"name"`
+	Partition uint32 `json:"partition"`
+	Stored    uint64 `json:"stored_offset"`
+	Lag       uint64 `json:"lag"`
+	AtMost    bool   `json:"lag_at_most,omitempty"` // Lag is an upper bound
+	HeldBytes uint64 `json:"held_bytes"`
+	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
+}
+
 // ACL allows or denies an operation, with the meaning that it has in Kafka. It applies in every protocol.
 type ACL struct {
 	Principal string `json:"principal"`          // such as "User:ann", or "User:*" for all users
@@ -441,6 +493,17 @@ type MissingACL struct {
 	ACL      ACL       `json:"acl"`
 	LastHost string    `json:"last_host"`
 	LastTime time.Time `json:"last_time"`
+}
+
+// TopicRef has the names and ids of a topic, and what decides the partition of a key.
+type TopicRef struct {
+	Name       string        `json:"name"` // the full name, which Kafka's clients use too
+	Stream     string        `json:"stream"`
+	Topic      string        `json:"topic"`
+	StreamID   uint32        `json:"stream_id"`
+	TopicID    uint32        `json:"topic_id"`
+	Partitions uint32        `json:"partitions"`
+	KeyHash    galgo.KeyHash `json:"key_hash"`
 }
 
 // Transaction is a transaction that is open, or whose outcome has not reached all its partitions.

@@ -26,14 +26,6 @@ type TopicRetention struct {
 	Hidden *HiddenMessages `json:"hidden,omitempty"`
 }
 
-// HiddenMessages divides the stored messages of a topic by what transactions do to them.
-type HiddenMessages struct {
-	Readable uint64 `json:"readable_messages"`
-	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
-	Aborted  uint64 `json:"aborted_messages"`
-	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
-}
-
 // TopicCompaction is the progress of compaction in a topic.
 type TopicCompaction struct {
 	Disabled    string                `json:"disabled_reason,omitempty"` // why the node does not compact; empty if it does
@@ -50,36 +42,11 @@ type PartitionCompaction struct {
 	Uncompacted uint64    `json:"uncompacted_messages"`  // messages that no pass has covered yet
 }
 
-// Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.
-type Holder struct {
-	Kind      string `json:"kind"` // "consumer" or "group"
-	Name      string `json:"name"` // for a single consumer, its number
-	HeldBytes uint64 `json:"held_bytes"`
-}
-
 // KafkaConfig is a config that a Kafka client has set for a topic.
 type KafkaConfig struct {
 	Name      string `json:"name"`
 	Value     string `json:"value"`
 	HasEffect bool   `json:"has_effect"`
-}
-
-// TopicOffsets lists the stored offsets of a topic by partition.
-type TopicOffsets struct {
-	Offsets []TopicOffset `json:"offsets"`
-	Omitted int           `json:"omitted"` // the list has the first 10,000
-}
-
-// TopicOffset is the offset of a consumer or group in a partition.
-type TopicOffset struct {
-	Kind      string `json:"kind"` // as in Holder
-	Name      string `json:"name"`
-	Partition uint32 `json:"partition"`
-	Stored    uint64 `json:"stored_offset"`
-	Lag       uint64 `json:"lag"`
-	AtMost    bool   `json:"lag_at_most,omitempty"` // Lag is an upper bound
-	HeldBytes uint64 `json:"held_bytes"`
-	Abandoned bool   `json:"abandoned"` // unused for 7 days, so it holds no messages
 }
 
 // TopicRetention reports which consumers keep messages of a topic beyond its retention, which

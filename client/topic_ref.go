@@ -9,17 +9,6 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// TopicRef has the names and ids of a topic, and what decides the partition of a key.
-type TopicRef struct {
-	Name       string        `json:"name"` // the full name, which Kafka's clients use too
-	Stream     string        `json:"stream"`
-	Topic      string        `json:"topic"`
-	StreamID   uint32        `json:"stream_id"`
-	TopicID    uint32        `json:"topic_id"`
-	Partitions uint32        `json:"partitions"`
-	KeyHash    galgo.KeyHash `json:"key_hash"`
-}
-
 // FindTopic finds a topic by its full name: "shop.orders" is the topic orders of the stream shop, and a name
 // without a dot is in the stream kafka. Any permission on the topic is enough. If the topic or its stream is
 // missing, the error has CodeTopicIDNotFound.

@@ -13,29 +13,10 @@ import (
 // Account is a user with what the caller may do to it.
 type Account struct {
 	*metadata.User
-	Grants []NamedGrant
-	Principal
+	Grants []adminapi.Grant
+	adminapi.Principal
 
 	MayManage, MayResetPassword, MayManageTokens, MayCreateToken bool
-}
-
-// Principal has the ACLs and the quotas of a user, with those that are set for all users. All protocols report it as JSON.
-type Principal struct {
-	ACLs             []string `json:"acls,omitempty"`
-	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"`
-	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
-}
-
-// NamedGrant is the permissions of a user on the server, a stream or a topic. A name is empty if its stream or topic does
-// not exist, or the caller may not see it. All protocols report it as JSON.
-type NamedGrant struct {
-	Stream   string   `json:"stream,omitempty"`
-	Topic    string   `json:"topic,omitempty"`
-	StreamID *uint32  `json:"stream_id,omitempty"`
-	TopicID  *uint32  `json:"topic_id,omitempty"`
-	Rights   []string `json:"rights"`
-	// CallerLacks has those of Rights that keep a caller who manages users from making a password or token for the user.
-	CallerLacks []string `json:"caller_lacks,omitempty"`
 }
 
 // rightsSize estimates how many bytes of a response the permissions and ACLs of a user become.
@@ -111,7 +92,7 @@ func (q *Query) accountOf(u *metadata.User) Account {
 	id := galgo.NumericID(u.ID)
 	_, holder := q.view.TokenHolder(q.by.Actor, id)
 	a := Account{
-		User: u, Grants: []NamedGrant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
+		User: u, Grants: []adminapi.Grant{}, MayManage: q.allows(metadata.RuleManageUsers, 0, 0) && u.ID != metadata.RootUser,
 		MayResetPassword: q.view.MayResetPassword(q.by.Actor, id), MayManageTokens: holder == galgo.CodeOK,
 	}
 	for _, acl := range slices.Concat(q.view.Principal(u.Name).ListedACLs(), q.view.Principal(policy.Wildcard).ListedACLs()) {
@@ -141,8 +122,8 @@ func (q *Query) lackedByCaller(g permission.Grant) []string {
 	})
 }
 
-func (q *Query) namedGrant(g permission.Grant, seesAll bool) NamedGrant {
-	named := NamedGrant{Rights: g.Names}
+func (q *Query) namedGrant(g permission.Grant, seesAll bool) adminapi.Grant {
+	named := adminapi.Grant{Rights: g.Names}
 	if len(g.Target) == 0 {
 		return named
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/position"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
@@ -63,17 +64,9 @@ func answer(ctx context.Context, f *fetch.Fetcher, p *metadata.Partition, q *Que
 	return a, code
 }
 
-// Hidden divides the stored messages of a topic by what transactions do to them.
-type Hidden struct {
-	Readable uint64 `json:"readable_messages"`
-	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
-	Aborted  uint64 `json:"aborted_messages"`
-	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
-}
-
 // hiddenIn returns nil if readers get all messages.
-func (q *Query) hiddenIn(t *metadata.Topic) *Hidden {
-	var h Hidden
+func (q *Query) hiddenIn(t *metadata.Topic) *adminapi.HiddenMessages {
+	var h adminapi.HiddenMessages
 	for p := range q.view.Partitions(t) {
 		stats := q.StatsOf(p)
 		pending := min(stats.Beyond.Unstable, stats.Messages)

@@ -49,7 +49,7 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 		if now, err := view.Topic(galgo.NamedID(t.Stream.Name), galgo.NamedID(t.Topic.Name)); err == nil {
 			if first, ok := view.Partition(now, 0); ok {
 				h := t.Holders[0]
-				p := l.Add(problem.RetentionHeld, "", "%s %q keeps %d bytes of topic %q beyond its retention", h.Kind, h.Name, h.Bytes, t.FullName())
+				p := l.Add(problem.RetentionHeld, "", "%s %q keeps %d bytes of topic %q beyond its retention", h.Kind, h.Name, h.HeldBytes, t.FullName())
 				p.Examples, p.Private = []uint64{first.Group}, true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/message/compression"
@@ -29,22 +30,13 @@ const (
 	storedOffsetSize = 400 // bytes in a response, with a name of full length
 )
 
-// Consumer names a single consumer by its number, or a consumer group.
-type Consumer struct {
-	Kind string `json:"kind"` // "consumer" or "group"
-	Name string `json:"name"`
-}
-
-// Holder is a consumer whose unread messages keep retention from deleting them.
-type Holder struct {
-	Consumer
-	Bytes uint64 `json:"held_bytes"`
-}
+// consumerName names a single consumer by its number, or a consumer group.
+type consumerName struct{ kind, name string }
 
 // Holds describes the messages of a topic that are past retention but unread by consumers.
 type Holds struct {
-	Bytes   uint64   `json:"held_bytes,omitempty"`
-	Holders []Holder `json:"held_by,omitempty"` // the largest first
+	Bytes   uint64            `json:"held_bytes,omitempty"`
+	Holders []adminapi.Holder `json:"held_by,omitempty"` // the largest first
 }
 
 // TopicConfig is a config that a Kafka client has set for a topic.
@@ -59,27 +51,10 @@ type TopicRetention struct {
 	Holds
 	Configs []TopicConfig `json:"kafka_configs,omitempty"`
 	// WithoutEffect lists the options that are set but that the server does not implement.
-	WithoutEffect []string `json:"options_without_effect,omitempty"`
-	Hidden        *Hidden  `json:"hidden,omitempty"`
+	WithoutEffect []string                 `json:"options_without_effect,omitempty"`
+	Hidden        *adminapi.HiddenMessages `json:"hidden,omitempty"`
 	// Compaction is set only by RetentionOf.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
-}
-
-// StoredOffset is the offset of a consumer in a partition.
-type StoredOffset struct {
-	Consumer
-	Partition uint32 `json:"partition"`
-	Offset    uint64 `json:"stored_offset"`
-	Lag       uint64 `json:"lag"`
-	AtMost    bool   `json:"lag_at_most,omitempty"`
-	Held      uint64 `json:"held_bytes"`
-	Abandoned bool   `json:"abandoned"`
-}
-
-// StoredOffsets lists the offsets of a topic by partition.
-type StoredOffsets struct {
-	Offsets []StoredOffset `json:"offsets"`
-	Omitted int            `json:"omitted"` // beyond offsetsListedMax
 }
 
 // Retention explains the retention of a topic that the query has found.
@@ -116,7 +91,7 @@ func (q *Query) RetentionOf(stream, topic galgo.Identifier) (TopicRetention, gal
 // reads only the partitions that were held at the last retention check, and skips those that cannot
 // be read now.
 func (q *Query) Holds(t *metadata.Topic) (h Holds) {
-	backend, byConsumer := q.conn.broker.backend, map[Consumer]uint64{}
+	backend, byConsumer := q.conn.broker.backend, map[consumerName]uint64{}
 	for p := range q.view.Partitions(t) {
 		if q.ownOnly && !q.conn.broker.serves(q.view, p) {
 			continue
@@ -138,11 +113,11 @@ func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 		}
 		h.Bytes += most
 	}
-	names := slices.SortedFunc(maps.Keys(byConsumer), func(a, b Consumer) int {
-		return cmp.Or(cmp.Compare(byConsumer[b], byConsumer[a]), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
+	names := slices.SortedFunc(maps.Keys(byConsumer), func(a, b consumerName) int {
+		return cmp.Or(cmp.Compare(byConsumer[b], byConsumer[a]), cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
 	})
-	for _, name := range names[:min(len(names), holdersMax)] {
-		h.Holders = append(h.Holders, Holder{name, byConsumer[name]})
+	for _, c := range names[:min(len(names), holdersMax)] {
+		h.Holders = append(h.Holders, adminapi.Holder{Kind: c.kind, Name: c.name, HeldBytes: byConsumer[c]})
 	}
 	return h
 }
@@ -168,8 +143,8 @@ func (b *Broker) HeldTopics(ctx context.Context) (all []HeldTopic) {
 }
 
 // StoredOffsets lists the offsets of the consumers and groups of a topic.
-func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, galgo.Code) {
-	list := StoredOffsets{Offsets: []StoredOffset{}}
+func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (adminapi.TopicOffsets, galgo.Code) {
+	list := adminapi.TopicOffsets{Offsets: []adminapi.TopicOffset{}}
 	t, code := q.visibleTopic(stream, topic)
 	if code != galgo.CodeOK {
 		return list, code
@@ -181,13 +156,15 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (StoredOffsets, ga
 		}
 		f := q.StatsOf(p)
 		for _, c := range consumers {
-			switch name, ok := q.nameOf(t, &c); {
+			switch who, ok := q.nameOf(t, &c); {
 			case !ok:
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
 				lag := q.countFrom(p, &f, c.Offset+1)
-				list.Offsets = append(list.Offsets, StoredOffset{name, p.ID, c.Offset, lag.Messages, lag.AtMost, c.Held, c.Abandoned})
+				list.Offsets = append(list.Offsets, adminapi.TopicOffset{
+					Kind: who.kind, Name: who.name, Partition: p.ID, Stored: c.Offset, Lag: lag.Messages, AtMost: lag.AtMost, HeldBytes: c.Held, Abandoned: c.Abandoned,
+				})
 			}
 		}
 	}
@@ -209,15 +186,15 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 }
 
 // nameOf returns false for a deleted group.
-func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (Consumer, bool) {
+func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (consumerName, bool) {
 	if c.Kind != galgo.ConsumerGroup {
-		return Consumer{c.Kind.String(), strconv.FormatUint(uint64(c.Key), 10)}, true
+		return consumerName{c.Kind.String(), strconv.FormatUint(uint64(c.Key), 10)}, true
 	}
 	g, ok := q.view.ConsumerGroupAt(t.Stream, t.ID, c.Key)
 	if !ok {
-		return Consumer{}, false
+		return consumerName{}, false
 	}
-	return Consumer{"group", g.Name}, true
+	return consumerName{"group", g.Name}, true
 }
 
 // partitionLimits reports the partitions and the shards that are nearest to each of their limits.

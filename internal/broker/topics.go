@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
 	"galgo/internal/vsr/membership"
@@ -40,24 +41,16 @@ const (
 	RestoringAdvice = "try again when the restore has ended; galgo restore status shows its progress"
 )
 
-// TopicRef is what a client must know of a topic to send to it or poll it.
-type TopicRef struct {
-	Name       string        `json:"name"` // the full name
-	Stream     string        `json:"stream"`
-	Topic      string        `json:"topic"`
-	StreamID   uint32        `json:"stream_id"`
-	TopicID    uint32        `json:"topic_id"`
-	Partitions uint32        `json:"partitions"`
-	KeyHash    galgo.KeyHash `json:"key_hash"`
-}
-
 // TopicRef describes a topic on which the session has any permission.
-func (q *Query) TopicRef(stream, topic galgo.Identifier) (TopicRef, galgo.Code) {
+func (q *Query) TopicRef(stream, topic galgo.Identifier) (adminapi.TopicRef, galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)
 	if code != galgo.CodeOK {
-		return TopicRef{}, code
+		return adminapi.TopicRef{}, code
 	}
-	return TopicRef{e.FullName(), e.Stream.Name, e.Topic.Name, e.Stream.ID, e.Topic.ID, e.Topic.Partitions, e.Topic.Options.KeyHash}, galgo.CodeOK
+	return adminapi.TopicRef{
+		Name: e.FullName(), Stream: e.Stream.Name, Topic: e.Topic.Name, StreamID: e.Stream.ID, TopicID: e.Topic.ID,
+		Partitions: e.Topic.Partitions, KeyHash: e.Topic.Options.KeyHash,
+	}, galgo.CodeOK
 }
 
 // WouldAccess reports whether the session would have any permission on a topic that is created at a

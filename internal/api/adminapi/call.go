@@ -2,6 +2,9 @@
 // protocol, /v1 and the Go client all work from these rows. The handlers are in package broker/admin, because a client must
 // not link them. CONTRIBUTING.md has the steps for a new call.
 //
+// The commands with binary requests have no rows, because Iggy's protocol and /v1 share no request for them. Package wire lists
+// them, and only types of their responses are here.
+//
 // Package client gets a generated copy of each declaration that is marked with //client:copy. An alias would hide the fields
 // from its documentation, and from the comparison with the released API. In the copy a [Time] is a time.Time, and two tags
 // keep what a release has published:

@@ -1,5 +1,7 @@
 package adminapi
 
+import "galgo"
+
 // These calls do what requests of Kafka's protocol do.
 var (
 	DeclareTopic  = define[TopicDeclaration, None](Call{Command: 9100, Name: "topic.declare", NoRetry: true, Body: BodyConfigs})
@@ -36,4 +38,17 @@ type GroupStart struct {
 	Partition uint32 `json:"partition"`
 	Stream    string `json:"stream"`
 	Topic     string `json:"topic"`
+}
+
+// TopicRef has the names and ids of a topic, and what decides the partition of a key.
+//
+//client:copy
+type TopicRef struct {
+	Name       string        `json:"name"` // the full name, which Kafka's clients use too
+	Stream     string        `json:"stream"`
+	Topic      string        `json:"topic"`
+	StreamID   uint32        `json:"stream_id"`
+	TopicID    uint32        `json:"topic_id"`
+	Partitions uint32        `json:"partitions"`
+	KeyHash    galgo.KeyHash `json:"key_hash"`
 }

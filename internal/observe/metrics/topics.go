@@ -85,7 +85,7 @@ func (t *topics) readHolds(s *samples) {
 		}
 		p := held.Path()
 		for _, h := range held.Holders {
-			s.addOfGroup(held.Topic, h.Name, consumerHeld, float64(h.Bytes), p.Stream, p.Topic, h.Kind, h.Name)
+			s.addOfGroup(held.Topic, h.Name, consumerHeld, float64(h.HeldBytes), p.Stream, p.Topic, h.Kind, h.Name)
 		}
 	}
 	s.add(heldBytes, float64(sum))

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/broker/admin"
@@ -36,7 +37,7 @@ func getRights(r *request) error {
 
 // sentGrant is a grant in a request. It tells an empty name from an absent one, which widens the grant.
 type sentGrant struct {
-	broker.NamedGrant
+	adminapi.Grant
 	Stream *string `json:"stream"`
 	Topic  *string `json:"topic"`
 }

@@ -14,14 +14,14 @@ import (
 )
 
 type user struct {
-	ID        uint32              `json:"id"`
-	Name      string              `json:"name"`
-	CreatedAt timestamp           `json:"created_at"`
-	Active    bool                `json:"active"`
-	Root      bool                `json:"root,omitempty"`
-	Tokens    uint32              `json:"token_count"`
-	Grants    []broker.NamedGrant `json:"grants"`
-	broker.Principal
+	ID        uint32           `json:"id"`
+	Name      string           `json:"name"`
+	CreatedAt timestamp        `json:"created_at"`
+	Active    bool             `json:"active"`
+	Root      bool             `json:"root,omitempty"`
+	Tokens    uint32           `json:"token_count"`
+	Grants    []adminapi.Grant `json:"grants"`
+	adminapi.Principal
 	Can rights `json:"can"`
 }
 
