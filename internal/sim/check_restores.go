@@ -168,7 +168,7 @@ func (c *restoreCheck) checkCommits(v *metadata.View, t *metadata.Topic, r *meta
 	for p := range v.Partitions(t) {
 		g := c.w.model.group(vsr.GroupID(p.Group))
 		var want map[topicCommit]int64
-		if source, partial := g.imports.committed, g.imports.partial; source != nil && (partial == nil || len(partial.Segments) > 0) {
+		if source := g.imports.committed; source != nil {
 			topic, _ := c.earlier.view.TopicOf(source)
 			want = commitsOf(c.earlier.view, topic)
 		}

@@ -56,7 +56,7 @@ const aimedRunsMax = 200
 
 // firstSeeds has the seeds that last reached a counter, as go test -v shows them. They only save time.
 var firstSeeds = map[string]uint64{
-	"Ambushes/install": 108, "Ambushes/overwrite": 113, "Ambushes/staged": 106, "FailoverKills": 102, "MoveScenarios/disk lost": 113, "MoveScenarios/returned": 102,
+	"Ambushes/install": 123, "Ambushes/overwrite": 118, "Ambushes/staged": 110, "FailoverKills": 102, "MoveScenarios/disk lost": 106, "MoveScenarios/returned": 102,
 }
 
 // aimedAt yields the runs for a counter.

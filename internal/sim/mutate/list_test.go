@@ -16,8 +16,14 @@ func TestMutationsApply(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newTree("../../..").mutants(list); err != nil {
-		t.Error(err)
+	mutants, err := newTree("../../..").mutants(list)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range mutants {
+		if m.inexact {
+			t.Logf("%q quotes code that has changed", m.name)
+		}
 	}
 }
 
