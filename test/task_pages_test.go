@@ -17,6 +17,7 @@ type taskPage struct {
 	name    string
 	before  string // commands that bring about the situation which the page assumes
 	without []string
+	prints  []string // what the commands must print, although the page does not show it
 }
 
 const ordersOfThePages = `galgo topic create shop.orders --partitions 3
@@ -26,17 +27,20 @@ galgo consume shop.orders --group billing --from start -n 1`
 func TestTaskPagesOfOneNode(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
+	needOnPath(t, "TEST_PAGES", "kcat")
 	const start = `mkdir store; export GALGO_STORE_URL="file://$PWD/store"
-export GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1
+export GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1 GALGO_ADMIN_ADDRESS=127.0.0.1:9600
 galgo server 2> server.log & until galgo ping; do sleep 0.1; done
 `
 	runTaskPages(t, strings.NewReplacer(
 		"galgo cluster status", "true", // It depends on how full the disk of this machine is.
 		"s3://offsite/galgo", `"file://$PWD/offsite"`, "--backup 17", "", "/etc/galgo/", "", "tail -f access.log", "echo ada /",
+		"90d --user app", "90d --user app | tee token", "$TOKEN", "$(tail -1 token)", "kcat -F", `kcat -o beginning -c 1 -f "kcat reads %s" -F`,
 		" --to end", "", " | jq .id", "", "galgo consume ", "galgo consume --to end "),
 		taskPage{name: "operate/topics", before: start + ordersOfThePages},
 		taskPage{name: "operate/consumer-groups"},
-		taskPage{name: "operate/users"},
+		taskPage{name: "operate/run-a-node", without: []string{"Start and stop"}},
+		taskPage{name: "operate/users", prints: []string{"kcat reads 1"}},
 		taskPage{name: "operate/acls"},
 		taskPage{name: "operate/audit"},
 		taskPage{name: "operate/back-up", before: "mkdir offsite"},
@@ -49,22 +53,27 @@ for topic in shop.orders shop.returns shop.copy orders.events; do galgo topic cr
 	)
 }
 
-// The commands that need a registry or a Kafka client are left to the tests of those features.
+// The commands that need a registry or Kafka's scripts are left to the tests of those features.
 func TestGuidesOfOtherTools(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
+	needOnPath(t, "TEST_PAGES", "kcat")
 	const schemas = `galgo dev --data data 2> server.log & until galgo ping; do sleep 0.1; done
-galgo topic create shop.orders
+galgo topic create shop.orders; galgo topic create shop.protobuf
 echo '{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}]}' > order.avsc
 mkdir shop; echo 'syntax = "proto3"; message Order { int64 id = 1; }' > shop/order.proto
+galgo produce shop.orders '{"id": 41}' --schema-file order.avsc
+galgo produce shop.protobuf '{"id": 42}' --schema-file shop/order.proto
 printf 'id\n2\n' > orders.csv`
 	runTaskPages(t, strings.NewReplacer(
 		"galgo consume shop.orders --schema-registry", "true", `galgo produce shop.orders '{"id": 1}'`, "true", "galgo transaction abort", "true",
-		"galgo consume ", "galgo consume --to end ", "create assistant", "create assistant secret-1"),
-		taskPage{name: "guides/schemas", before: schemas},
+		"shop.orders --schema-file shop/", "shop.protobuf --schema-file shop/", "shop.orders --decode", "shop.protobuf --decode",
+		"galgo dev ", "true ", "-C -e", `-C -e -f "kcat reads %s\n"`, " --from start --to end", "",
+		"galgo consume ", "galgo consume --from start --to end ", "create assistant", "create assistant secret-1"),
+		taskPage{name: "guides/schemas", before: schemas, prints: []string{`{"id":41}`, `{"id":42}`, `{"1":42}`}},
 		taskPage{name: "guides/mcp"},
 		taskPage{name: "guides/transactions"},
-		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"Kafka clients", "SCRAM"}},
+		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"SCRAM"}, prints: []string{"kcat reads hello"}},
 	)
 }
 
@@ -114,10 +123,20 @@ func runTaskPages(t *testing.T, adapt *strings.Replacer, pages ...taskPage) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	byPage := map[string]string{}
 	for _, b := range all {
 		for shown := range strings.Lines(b.Output) {
 			if !patternOfOutput(shown).MatchString(printed[b.Heading]) {
 				t.Errorf("%s shows %q, but the commands print\n%s", b.Heading, shown, printed[b.Heading])
+			}
+		}
+		name, _, _ := strings.Cut(b.Heading, ":")
+		byPage[name] += printed[b.Heading]
+	}
+	for _, p := range pages {
+		for _, text := range p.prints {
+			if got := byPage["docs/"+p.name+".md"]; !strings.Contains(got, text) {
+				t.Errorf("the commands of %s do not print %s, but\n%s", p.name, text, got)
 			}
 		}
 	}
