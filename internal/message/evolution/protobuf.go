@@ -105,13 +105,15 @@ func (c *protobufCheck) field(v *verdict, step string, r, w protoreflect.FieldDe
 		v.addf(step, rule, "the reader has %s and the writer %s; keep the field as it was, and add one with a new number", reader, writer)
 	}
 	switch {
+	case r.Cardinality() == protoreflect.Required && w.Cardinality() != protoreflect.Required:
+		changed("REQUIRED_FIELD_ADDED", r.Cardinality(), w.Cardinality())
 	case r.IsMap() && w.IsMap():
 		c.field(v, step, r.MapKey(), w.MapKey())
 		c.field(v, step+"[]", r.MapValue(), w.MapValue())
 	case r.Message() == nil && w.Message() == nil:
 		if encoding(r.Kind()) != encoding(w.Kind()) {
 			changed("FIELD_SCALAR_KIND_CHANGED", r.Kind(), w.Kind())
-		} else if encoding(r.Kind()) != protoreflect.BytesKind && hasLabel(r) && hasLabel(w) && r.Cardinality() != w.Cardinality() {
+		} else if encoding(r.Kind()) != protoreflect.BytesKind && r.Cardinality() != w.Cardinality() && (hasLabel(r) && hasLabel(w) || w.IsPacked()) {
 			changed("FIELD_NUMERIC_LABEL_CHANGED", r.Cardinality(), w.Cardinality())
 		}
 	case kindName(r) != kindName(w):

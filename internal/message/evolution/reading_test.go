@@ -65,7 +65,7 @@ func TestCompatibleAvroIsRead(t *testing.T) {
 }
 
 func TestCompatibleProtobufIsRead(t *testing.T) {
-	shapes := []string{proto3(`optional %s a=1;`), proto3(`repeated %s a=1;`), proto3(`map<string,%s> a=1;`), proto3(`oneof o {%s b=2;}`)}
+	shapes := []string{`message M {required %s a=1;}`, proto3(`%s a=1;`), proto3(`optional %s a=1;`), proto3(`repeated %s a=1;`), proto3(`map<string,%s> a=1;`), proto3(`oneof o {%s b=2;}`)}
 	checkReading(t, payload.Protobuf, shapes, []string{"bool", "int64", "sint32", "fixed32", "sfixed64", "double", "string", "bytes", "M"}, validates)
 }
 

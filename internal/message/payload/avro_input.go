@@ -21,11 +21,11 @@ import (
 
 // withDefaults returns the schema with the defaults of its fields. If the library refuses those, every field must be given.
 func (s *avroSchema) withDefaults() *avroSchema {
-	var cache avro.SchemaCache
+	parse := avroParser(s.sources)
 	var parsed *avro.Schema
 	for _, each := range s.sources {
 		var err error
-		if parsed, err = cache.Parse(each.Text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal}); err != nil {
+		if parsed, err = parse(each.Text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal}); err != nil {
 			return s
 		}
 	}

@@ -41,7 +41,7 @@ const hadDefault = "galgo.default"
 
 // parseAvro parses the last of the sources. The earlier ones define the types that it refers to.
 func parseAvro(sources []Source) (schema, error) {
-	var cache avro.SchemaCache
+	parse := avroParser(sources)
 	s := &avroSchema{sources: sources, lacksDefaults: true}
 	for _, each := range sources {
 		tree, err := jsonschema.UnmarshalJSON(strings.NewReader(each.Text)) // It keeps numbers of any size.
@@ -55,7 +55,7 @@ func parseAvro(sources []Source) (schema, error) {
 		}
 		if err == nil {
 			// A big-decimal stays bytes, because four bytes of it can ask for a number of 65,536 digits.
-			s.parsed, err = cache.Parse(string(text), avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal})
+			s.parsed, err = parse(string(text), avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal})
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s is not a usable Avro schema: %w", each.Name, brief(err))
@@ -64,6 +64,14 @@ func parseAvro(sources []Source) (schema, error) {
 	types := avroTypes{}
 	s.root = types.of(s.parsed.Root(), "")
 	return s, nil
+}
+
+// avroParser remembers types only if a later source needs them, because that copies each with all that it contains.
+func avroParser(sources []Source) func(string, ...avro.SchemaOpt) (*avro.Schema, error) {
+	if len(sources) == 1 {
+		return avro.Parse
+	}
+	return new(avro.SchemaCache).Parse
 }
 
 // dropUnusable removes what the library would refuse although decoding does not need it. Registries hold schemas with

@@ -17,7 +17,14 @@ func newAvro(sources []Source) (*Schema, error) {
 	}
 	sources = slices.Clone(sources)
 	sources[len(sources)-1].Text = canonical // so that the schema behaves as it will when it is read again
-	parsed, err := parseAvro(sources)
+	// The library copies a reference into each that uses it, which is quadratic for a chain.
+	whole := sources[len(sources)-1]
+	if len(sources) > 1 {
+		if whole.Text, err = (&avroText{resolves: true}).of(sources); err != nil {
+			return nil, err
+		}
+	}
+	parsed, err := parseAvro([]Source{whole})
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +34,7 @@ func newAvro(sources []Source) (*Schema, error) {
 			text, _ := (&avroText{sorts: true}).of(sources) // It did not fail above.
 			return text
 		},
-		formats: map[string]func() (string, error){"resolved": func() (string, error) { return (&avroText{resolves: true}).of(sources) }},
+		formats: map[string]func() (string, error){"resolved": func() (string, error) { return whole.Text, nil }},
 	}, nil
 }
 
@@ -37,6 +44,7 @@ type avroText struct {
 	sorts    bool // properties and aliases
 	resolves bool // A type of a reference is defined where it is first used.
 
+	source  int                       // the position of the one being written
 	defined map[string]avroDefinition // by full name
 	written map[string]bool           // nil unless types are being resolved
 	err     error
@@ -45,6 +53,7 @@ type avroText struct {
 type avroDefinition struct {
 	object    *jsonObject
 	namespace string // around it
+	source    int
 }
 
 func (a *avroText) of(sources []Source) (_ string, err error) {
@@ -60,6 +69,7 @@ func (a *avroText) of(sources []Source) (_ string, err error) {
 		if a.resolves && i == len(sources)-1 {
 			a.written = map[string]bool{}
 		}
+		a.source = i
 		tree = a.schema(tree, "")
 	}
 	return treeText(tree), a.err
@@ -85,7 +95,7 @@ func (a *avroText) schema(tree any, namespace string) any {
 				out.set(part, a.schema(tree.values[part], namespace))
 			}
 		case part != "":
-			return a.named(avroDefinition{tree, namespace}, namespace)
+			return a.named(avroDefinition{tree, namespace, a.source}, namespace)
 		case !isName:
 			a.failf(`want the name of a type as "type" in %.80s`, treeText(tree))
 		case len(tree.names) == 1, a.written != nil && !isAvroPrimitive(kind):
@@ -139,6 +149,9 @@ func (a *avroText) named(d avroDefinition, around string) any {
 	full := fullName(name, namespace)
 	if a.written[full] {
 		return shortAvroName(full, around)
+	}
+	if earlier := a.defined[full]; !a.resolves && earlier.object != nil && earlier.source == d.source {
+		a.failf("the type %q is defined twice; use its name the second time", full)
 	}
 	if a.defined[full] = d; a.written != nil {
 		a.written[full] = true

@@ -46,23 +46,28 @@ type jsonCompiler struct {
 	patterns   patternSet
 	loaded     int // bytes
 	subschemas int
+	targets    map[string]bool // of $ref
+	anchors    map[string]int  // how often each dynamic anchor is declared. $recursiveAnchor has the empty name.
 }
 
 // compileJSONSchema compiles the last of the sources. The earlier ones are what it may refer to.
 func compileJSONSchema(sources []Source) (*jsonValidator, error) {
-	c := &jsonCompiler{library: jsonschema.NewCompiler(), sources: sources}
+	c := &jsonCompiler{library: jsonschema.NewCompiler(), sources: sources, targets: map[string]bool{}, anchors: map[string]int{}}
+	var draft *jsonschema.Draft
 	for _, each := range sources {
 		document, err := jsonschema.UnmarshalJSON(strings.NewReader(each.Text))
 		if err != nil {
 			return nil, fmt.Errorf("%s is not valid JSON: %w", each.Name, err)
 		}
 		members, _ := document.(map[string]any)
-		if draft, ok := members["$schema"].(string); ok && !isDraft(draft) {
+		address, _ := members["$schema"].(string)
+		_, name, _ := strings.Cut(strings.TrimSuffix(address, "#"), "://json-schema.org/")
+		if draft = drafts[name]; draft == nil {
 			delete(members, "$schema")
 		}
 		c.documents = append(c.documents, document)
 	}
-	c.library.DefaultDraft(jsonschema.Draft7) // as in Confluent's registry
+	c.library.DefaultDraft(cmp.Or(draft, jsonschema.Draft7)) // that of the schema itself, or else as in Confluent's registry
 	c.library.UseLoader(c)
 	c.library.UseRegexpEngine(c.patterns.compile)
 	last := sources[len(sources)-1]
@@ -79,9 +84,9 @@ func compileJSONSchema(sources []Source) (*jsonValidator, error) {
 	return v, nil
 }
 
-func isDraft(address string) bool {
-	_, name, _ := strings.Cut(strings.TrimSuffix(address, "#"), "://json-schema.org/")
-	return slices.Contains([]string{"draft-04/schema", "draft-06/schema", "draft-07/schema", "draft/2019-09/schema", "draft/2020-12/schema"}, name)
+var drafts = map[string]*jsonschema.Draft{
+	"draft-04/schema": jsonschema.Draft4, "draft-06/schema": jsonschema.Draft6, "draft-07/schema": jsonschema.Draft7,
+	"draft/2019-09/schema": jsonschema.Draft2019, "draft/2020-12/schema": jsonschema.Draft2020,
 }
 
 func explainCompiler(err error) error {
@@ -143,6 +148,14 @@ func (c *jsonCompiler) measure(tree any, depth, pointerSize int) (err error) {
 		}
 	case map[string]any:
 		c.subschemas++
+		for _, keyword := range []string{"$ref", "$dynamicRef", "$recursiveRef"} {
+			if target, ok := tree[keyword].(string); ok {
+				c.targets[target] = true
+			}
+		}
+		if anchor, ok := tree["$dynamicAnchor"].(string); ok || tree["$recursiveAnchor"] == true {
+			c.anchors[anchor]++
+		}
 		for _, name := range slices.Sorted(maps.Keys(tree)) {
 			if id, _ := tree[name].(string); len(id) > NameSizeMax && (name == "$id" || name == "id") {
 				return errLongName
@@ -155,6 +168,8 @@ func (c *jsonCompiler) measure(tree any, depth, pointerSize int) (err error) {
 	switch {
 	case c.subschemas > SubschemasMax:
 		return errManySubschemas
+	case len(c.targets) > RefTargetsMax:
+		return errManyTargets
 	case depth > NestingMax, pointerSize > pointerSizeMax:
 		return errLongPointer
 	}
@@ -163,23 +178,30 @@ func (c *jsonCompiler) measure(tree any, depth, pointerSize int) (err error) {
 
 var (
 	errManySubschemas = fmt.Errorf("the schema has more than the limit of %d objects and booleans", SubschemasMax)
+	errManyTargets    = fmt.Errorf("the schema has more than the limit of %d different values of $ref", RefTargetsMax)
 	errLongPointer    = fmt.Errorf("the path to a keyword is longer than the limit of %d levels or %d bytes", NestingMax, pointerSizeMax)
 )
 
 // prepare makes the cost of a subschema, and of all that it reaches, known before a validation. So a dynamic reference
-// is bound here: to the anchor of the schema itself if that has one, or else to its own target.
+// is bound here: to the anchor of the schema itself if that has one, or else to the only one.
 func (c *jsonCompiler) prepare(v *jsonValidator, s *jsonschema.Schema) {
 	if s == nil || v.weights[s] > 0 {
 		return
 	}
 	v.weights[s] = schemaWeight(s)
 	v.weight += v.weights[s]
-	if s.RecursiveRef != nil && s.RecursiveRef.RecursiveAnchor && v.root.RecursiveAnchor {
-		s.RecursiveRef = v.root
+	if s.RecursiveRef != nil && s.RecursiveRef.RecursiveAnchor {
+		if v.root.RecursiveAnchor {
+			s.RecursiveRef = v.root
+		} else if c.anchors[""] != 1 {
+			v.isUnbound = true
+		}
 	}
-	if d := s.DynamicRef; d != nil && d.Anchor != "" {
-		if outer, err := c.library.Compile(jsonRoot + "#" + d.Anchor); err == nil && outer.DynamicAnchor == d.Anchor && d.Ref.DynamicAnchor == d.Anchor {
+	if d := s.DynamicRef; d != nil && d.Anchor != "" && d.Anchor == d.Ref.DynamicAnchor {
+		if outer, err := c.library.Compile(jsonRoot + "#" + d.Anchor); err == nil && outer.DynamicAnchor == d.Anchor {
 			d.Ref = outer
+		} else if c.anchors[d.Anchor] != 1 {
+			v.isUnbound = true
 		}
 		d.Anchor = ""
 	}

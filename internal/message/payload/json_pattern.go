@@ -116,7 +116,8 @@ func instructions(r *syntax.Regexp) (size, ranges int) {
 
 // patternTokens splits a pattern into escapes, classes and single bytes, and spells them as RE2 does.
 func patternTokens(text string) (tokens []string) {
-	class := -1 // the first token of the open class
+	const spaces = `\s\v\x{feff}\p{Z}` // RE2's are only those of ASCII.
+	class := -1                        // the first token of the open class
 	for text != "" {
 		token, size := text[:1], 1
 		switch r, escaped := jsonscan.UnescapeRune([]byte(text[:min(len(text), len(`\ud800\udc00`))])); {
@@ -124,6 +125,12 @@ func patternTokens(text string) (tokens []string) {
 			token, size = fmt.Sprintf(`\x{%x}`, r), escaped
 		case strings.HasPrefix(text, `\u{`):
 			token, size = `\x`, 2
+		case strings.HasPrefix(text, `\s`):
+			token, size = wordIf(class < 0, "[")+spaces+wordIf(class < 0, "]"), 2
+		case class < 0 && strings.HasPrefix(text, `\S`):
+			token, size = "[^"+spaces+"]", 2
+		case strings.HasPrefix(text, `\c`) && len(text) > 2:
+			token, size = fmt.Sprintf(`\x{%x}`, text[2]%32), 3
 		case token == `\` && len(text) > 1:
 			token, size = text[:2], 2
 		case class < 0 && strings.HasPrefix(text, "[^]"):

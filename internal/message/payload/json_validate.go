@@ -20,10 +20,11 @@ import (
 // jsonValidator is a compiled JSON Schema.
 type jsonValidator struct {
 	jsonSchema
-	root    *jsonschema.Schema
-	weights map[*jsonschema.Schema]int // of all subschemas
-	weight  int                        // their sum
-	size    int                        // bytes of memory
+	root      *jsonschema.Schema
+	weights   map[*jsonschema.Schema]int // of all subschemas
+	weight    int                        // their sum
+	size      int                        // bytes of memory
+	isUnbound bool                       // The target of a dynamic reference depends on the way to it.
 }
 
 func (v *jsonValidator) encode(to, text []byte) ([]byte, error) {
@@ -39,6 +40,9 @@ func (v *jsonValidator) validate(body []byte) (err error) {
 			err = fmt.Errorf("the validator failed: %v", p)
 		}
 	}()
+	if v.isUnbound {
+		return errors.New("galgo cannot validate with a $dynamicRef or $recursiveRef that has several targets; declare its anchor in the outermost schema, or use $ref")
+	}
 	if len(body) > valueMax {
 		return errLongValue
 	}

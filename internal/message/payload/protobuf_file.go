@@ -62,6 +62,9 @@ func compileFile(references []Source, text string) (*protobufFile, error) {
 		name += "_"
 	}
 	root, err := parseWithOptions(name, text)
+	if err == nil {
+		err = walk.DescriptorProtos(descriptorOf(root), checkOneofs)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the Protobuf schema does not compile: %w", err)
 	}
@@ -82,6 +85,13 @@ func compileFile(references []Source, text string) (*protobufFile, error) {
 		}
 	}
 	return file, checkGroups(file.files[0])
+}
+
+func checkOneofs(name protoreflect.FullName, part proto.Message) error {
+	if m, ok := part.(*descriptorpb.DescriptorProto); ok && len(m.OneofDecl) > OneofsMax {
+		return fmt.Errorf("%s has more than the limit of %d oneofs and optional fields", name, OneofsMax)
+	}
+	return nil
 }
 
 // checkGroups refuses what only a descriptor can say, and whose text would not end: a group that its field does not declare.

@@ -18,6 +18,8 @@ const (
 	NestingMax        = 200     // levels of a schema's syntax, and of a value that is validated
 	NameSizeMax       = 512     // bytes. Parsers copy a namespace into each name within it.
 	SubschemasMax     = 10_000  // objects and booleans in a JSON Schema. The time to compile grows with their square.
+	RefTargetsMax     = 1000    // different values of $ref in a JSON Schema
+	OneofsMax         = 2000    // of a Protobuf message. The compiler passes over all fields for each.
 	RequiredFieldsMax = 1024    // of a Protobuf message
 )
 
@@ -84,7 +86,7 @@ func Parse(f Format, sources []Source) (s *Schema, err error) {
 	if size-len(root.Text)+len(s.canonical) > SchemaSizeMax { // What is stored must parse too.
 		return nil, errLongSchema
 	}
-	const sizeMin, sizePerByte = 4 << 10, 40
+	const sizeMin, sizePerByte = 8 << 10, 56
 	s.format, s.size = f, s.size+sizeMin+sizePerByte*size
 	return s, nil
 }

@@ -118,6 +118,27 @@ func TestAvroReferencesAreResolved(t *testing.T) {
 	wantText(t, "resolved", mustFormat(t, s, "resolved"), `[`+enum+`,{"type":"record","name":"R","namespace":"b","fields":[{"name":"e","type":"a.E"}]}]`)
 }
 
+func numberedTexts(format string, count int) string {
+	var text []byte
+	for i := range count {
+		text = fmt.Appendf(text, format, i+1)
+	}
+	return string(text)
+}
+
+func TestAChainOfAvroReferencesIsLinear(t *testing.T) {
+	allocations := func(count int) float64 {
+		chain := []Source{{"R0", `{"type":"fixed","name":"R0","size":1}`}}
+		for i := 1; i < count; i++ {
+			chain = append(chain, Source{fmt.Sprint("R", i), fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"a","type":["null","R%d"]}]}`, i, i-1)})
+		}
+		return testing.AllocsPerRun(1, func() { mustParse(t, Avro, fmt.Sprintf(`"R%d"`, count-1), chain...) })
+	}
+	if short, long := allocations(ReferencesMax/10), allocations(ReferencesMax); long > 15*short {
+		t.Errorf("ten times the references take %v allocations after %v", long, short)
+	}
+}
+
 func TestBadSchemasAreRefused(t *testing.T) {
 	file := written(t, "s.json", "{}")
 	for _, c := range []struct {
@@ -133,6 +154,10 @@ func TestBadSchemasAreRefused(t *testing.T) {
 		{Avro, `{"type":"enum","name":"E","symbols":["A"],"default":"B"}`, "not one of its symbols"},
 		{Avro, strings.Repeat("[", NestingMax+1) + strings.Repeat("]", NestingMax+1), "nested too deeply"},
 		{Avro, strings.Repeat("1", SchemaSizeMax+1), "1 MiB"},
+		{Avro, `[{"type":"fixed","name":"F","size":1},{"type":"fixed","name":"F","size":2}]`, "defined twice"},
+		{Protobuf, `syntax="proto3"; message M {` + numberedTexts("optional M f%d=%[1]d;", OneofsMax+1) + "}", "oneofs and optional fields"},
+		{Protobuf, "message M {" + numberedTexts("required M f%d=%[1]d;", RequiredFieldsMax+1) + "}", "required fields"},
+		{JSONSchema, `{"allOf":[` + numberedTexts(`{"$ref":"#/%d"},`, RefTargetsMax+1) + `{}]}`, "values of $ref"},
 		{Protobuf, "abcd", "FileDescriptorProto"},
 		{Protobuf, `import "testdata/shop/customer.proto";`, "not among the references"},
 		{JSONSchema, `{"$ref":"file://` + file + `"}`, "not among the references"},
@@ -180,6 +205,9 @@ func TestValidationNamesTheField(t *testing.T) {
 		{json, `{"p":"a"}`, `"p" does not fit`},
 		{json, `{"q":"aa"}`, "cannot match the pattern"},
 		{json, `{} {}`, "not valid JSON"},
+		{mustParse(t, JSONSchema, `{"pattern":"^\\s[\\s-]\\S\\cJ$"}`), `"\u00a0-a\n"`, ""},
+		{mustParse(t, JSONSchema, `{"$schema":"https://json-schema.org/draft/2020-12/schema","$ref":"a"}`,
+			Source{"b", `{"$dynamicAnchor":"n","items":{"$dynamicRef":"#n"}}`}, Source{"a", `{"$dynamicAnchor":"n","$ref":"b"}`}), "[]", "several targets"},
 		{tree, `{"id":1,"c":{}}`, `"c.id" is required`},
 	} {
 		if err := c.schema.Validate([]byte(c.body)); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
