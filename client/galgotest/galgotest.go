@@ -30,6 +30,8 @@ type Addresses struct {
 	Addr      string // host:port for the Go client and Iggy's clients
 	KafkaAddr string // host:port for Kafka's clients, which act as root without SASL
 	HTTPURL   string // of the HTTP API and the console
+	// SchemaRegistryURL is for the clients of Confluent's API, which act as root without credentials.
+	SchemaRegistryURL string
 }
 
 // Node is a running server.
@@ -89,7 +91,7 @@ func run(dir string, log io.Writer, settings []string) (at Addresses, stop func(
 	if err != nil {
 		return at, nil, err
 	}
-	return Addresses{n.Bound.TCP, n.Bound.Kafka, n.HTTPURL}, n.Stop, nil
+	return Addresses{n.Bound.TCP, n.Bound.Kafka, n.HTTPURL, n.SchemaRegistryURL}, n.Stop, nil
 }
 
 // Addr is the host:port that clients connect to.
@@ -100,6 +102,9 @@ func (n *Node) KafkaAddr() string { return n.at.KafkaAddr }
 
 // HTTPURL is the URL of the HTTP API and the console.
 func (n *Node) HTTPURL() string { return n.at.HTTPURL }
+
+// SchemaRegistryURL is for the clients of Confluent's API, which act as root without credentials.
+func (n *Node) SchemaRegistryURL() string { return n.at.SchemaRegistryURL }
 
 // CreateTopic creates a topic with a full name such as "shop.orders", and its stream if that is missing.
 func (n *Node) CreateTopic(name string, partitions uint32, options ...galgo.Header) {

@@ -31,11 +31,12 @@ func devCommand() *command {
 	return &command{
 		use: "dev [-- COMMAND [ARGUMENT...]]", short: "Run a server for development and tests, which Kafka's clients use without a login", args: atLeast(0),
 		long: `Run a local server until it is interrupted, or until COMMAND has ended. Kafka's
-clients need no login at localhost:9092. The data is temporary, unless --data is given.
+clients need no login at localhost:9092, nor at the schema registry at
+http://localhost:8081. The data is temporary, unless --data is given.
 It reads no configuration file and no variable of a server.
 
-COMMAND gets the addresses in KAFKA_BOOTSTRAP_SERVERS, GALGO_ADDRESS and
-GALGO_HTTP_URL, and its exit status is passed on.`,
+COMMAND gets the addresses in KAFKA_BOOTSTRAP_SERVERS, SCHEMA_REGISTRY_URL,
+GALGO_ADDRESS and GALGO_HTTP_URL, and its exit status is passed on.`,
 		example: "  galgo dev\n  galgo dev --topic orders:3 --data ./data\n  galgo dev --free-ports -- pytest\n  galgo dev --nodes 3 --free-ports -o json",
 		flags: func(fs *flagSet) {
 			f.fs = fs
@@ -110,18 +111,19 @@ func (f *devFlags) chooseHost(e *env) {
 	f.Host = cmp.Or(f.Host, "127.0.0.1")
 }
 
-// devAddresses has the addresses of all nodes, separated by commas, and the URL of the first.
+// devAddresses has the addresses of all nodes, separated by commas, and the URLs of the first.
 type devAddresses struct {
-	Kafka string `json:"kafka"`
-	Iggy  string `json:"iggy"`
-	HTTP  string `json:"http"`
+	Kafka   string `json:"kafka"`
+	Iggy    string `json:"iggy"`
+	HTTP    string `json:"http"`
+	Schemas string `json:"schema_registry"`
 }
 
 func devAddressesOf(nodes []*launch.Running) (at devAddresses) {
 	for _, n := range nodes {
 		at.Kafka, at.Iggy = strings.Trim(at.Kafka+","+n.Bound.Kafka, ","), strings.Trim(at.Iggy+","+n.Bound.TCP, ",")
 	}
-	at.HTTP = nodes[0].HTTPURL
+	at.HTTP, at.Schemas = nodes[0].HTTPURL, nodes[0].SchemaRegistryURL
 	return at
 }
 
@@ -136,10 +138,11 @@ func (f *devFlags) announce(e *env, at devAddresses) error {
 	_, err := fmt.Fprintf(e.program.Stdout, `galgo is ready. Ctrl-C stops it.
   Kafka    %s
   Iggy     %s
+  Schemas  %s
   Console  %s (user and password: %s)
   Data     %s
-Try: %s topic create hello && %[6]s produce hello world && %[6]s consume hello --from start
-`, cmp.Or(at.Kafka, "off"), cmp.Or(at.Iggy, "off"), cmp.Or(at.HTTP, "off"), defaultUsername, cmp.Or(f.Data, "deleted at the stop; --data keeps it"), command)
+Try: %s topic create hello && %[7]s produce hello world && %[7]s consume hello --from start
+`, cmp.Or(at.Kafka, "off"), cmp.Or(at.Iggy, "off"), cmp.Or(at.Schemas, "off"), cmp.Or(at.HTTP, "off"), defaultUsername, cmp.Or(f.Data, "deleted at the stop; --data keeps it"), command)
 	return err
 }
 

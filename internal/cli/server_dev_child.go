@@ -41,7 +41,7 @@ func runWithAddresses(ctx context.Context, e *env, args []string, at devAddresse
 		name, _, _ := strings.Cut(v, "=")
 		return slices.Contains(otherEnv, name)
 	})
-	cmd.Env = append(cmd.Env, "KAFKA_BOOTSTRAP_SERVERS="+at.Kafka, "GALGO_ADDRESS="+at.Iggy, "GALGO_HTTP_URL="+at.HTTP,
+	cmd.Env = append(cmd.Env, "KAFKA_BOOTSTRAP_SERVERS="+at.Kafka, "SCHEMA_REGISTRY_URL="+at.Schemas, "GALGO_ADDRESS="+at.Iggy, "GALGO_HTTP_URL="+at.HTTP,
 		"GALGO_USERNAME="+defaultUsername, "GALGO_PASSWORD="+defaultPassword, "GALGO_HOME="+home)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = e.program.Stdin, e.program.Stdout, e.program.Stderr
 	if err = cmd.Start(); err == nil {

@@ -12,6 +12,7 @@ import (
 type Bound struct {
 	TCP, HTTP, QUIC, WebSocket, Kafka string
 	KafkaExternal                     string // see kafka.external_addresses
+	Schemas                           string
 }
 
 // Names of a single node. Apache Iggy's clients expect them.
@@ -46,7 +47,7 @@ func (c Config) Listen() Bound {
 	return Bound{
 		TCP: at(c.TCP.Transport, self.Ports.TCP), HTTP: at(c.HTTP.Transport, self.Ports.HTTP),
 		QUIC: at(c.QUIC.Transport, self.Ports.QUIC), WebSocket: at(c.WebSocket.Transport, self.Ports.WebSocket),
-		Kafka: at(c.Kafka.Transport, self.Ports.Kafka), KafkaExternal: external,
+		Kafka: at(c.Kafka.Transport, self.Ports.Kafka), KafkaExternal: external, Schemas: c.Schemas.Address,
 	}
 }
 
@@ -74,6 +75,7 @@ func (c Config) Listeners() []Listener {
 		{Setting: "quic.address", Network: "udp", Address: at.QUIC},
 		{Setting: "cluster.nodes: ip and ports.tcp_replica", Network: "tcp", Address: peers},
 		{Setting: externalSetting, Network: "tcp", Address: at.KafkaExternal},
+		{Setting: schemasSetting, Network: "tcp", Address: at.Schemas},
 		{Setting: adminSetting, Network: "tcp", Address: c.Admin.Address}, // last, because validation compares it with the earlier ones
 	}, func(l Listener) bool { return l.Address == "" })
 }

@@ -72,6 +72,8 @@ func wantText(t *testing.T, err error, parts ...string) {
 
 // others has a valid value other than the default for each active key.
 var others = map[string]string{
+	"schemas.address":                           "127.0.0.1:18081",
+	"schemas.anonymous_user":                    "guest",
 	"schemas.files":                             "[shop.orders=order.avsc]",
 	"schemas.registry.url":                      "https://registry.example.com",
 	"schemas.registry.username":                 "galgo",

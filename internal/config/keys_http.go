@@ -151,9 +151,6 @@ func (j *JWT) key(secret string) (key []byte, err error) {
 }
 
 func (v *validation) http(h *HTTP) {
-	if !h.Enabled {
-		return
-	}
 	if h.TLS.Enabled && (h.TLS.CertFile == "" || h.TLS.KeyFile == "") {
 		v.add("http.tls.enabled", "true", "want the PEM files http.tls.cert_file and http.tls.key_file")
 	}

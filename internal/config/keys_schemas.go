@@ -6,24 +6,32 @@ import (
 	"strings"
 )
 
-// Schemas says where the schemas come from with which reads over HTTP decode values.
+// Schemas has the listener of galgo's schema registry, and other sources of schemas with which reads over HTTP decode values.
 type Schemas struct {
-	Files    []string // each as ParseSchemaFile takes it
-	Registry SchemaRegistry
+	Address       string // empty: no listener
+	AnonymousUser string
+	Files         []string // each as ParseSchemaFile takes it
+	Registry      SchemaRegistry
 }
 
-// SchemaRegistry is a registry with Confluent's API.
+// SchemaRegistry is an outside registry with Confluent's API.
 type SchemaRegistry struct {
 	URL                string // empty: none
 	Username, Password string
 	CAFile             string
 }
 
+const schemasSetting = "schemas.address"
+
 var schemaKeys = []key{
+	{name: schemasSetting, def: "", check: optional(checkAddress), at: func(c *Config) any { return &c.Schemas.Address },
+		help: "host and port at which galgo's schema registry serves Confluent's API, such as 0.0.0.0:8081, with the TLS, logins and limits of http; empty: none"},
+	{name: "schemas.anonymous_user", def: "", at: func(c *Config) any { return &c.Schemas.AnonymousUser },
+		help: "the user that requests without credentials act as at schemas.address; empty: they are refused. Anyone who can reach the port gets this user's rights on schemas"},
 	{name: "schemas.files", def: "[]", at: func(c *Config) any { return &c.Schemas.Files },
 		help: "schema files by topic, each as TOPIC=FILE or TOPIC=FILE#MESSAGE, such as shop.orders=/etc/galgo/order.avsc; read at the start"},
 	{name: "schemas.registry.url", def: "", at: func(c *Config) any { return &c.Schemas.Registry.URL },
-		help: "URL of a schema registry with Confluent's API, for decoding values in the console, /v1 and MCP; empty: none"},
+		help: "URL of an outside schema registry with Confluent's API, for decoding values in the console, /v1 and MCP; empty: none"},
 	{name: "schemas.registry.username", def: "", at: func(c *Config) any { return &c.Schemas.Registry.Username },
 		help: "user or API key for the registry's basic authentication"},
 	{name: "schemas.registry.password", def: "", secret: true, at: func(c *Config) any { return &c.Schemas.Registry.Password },

@@ -92,6 +92,7 @@ func CurrentTOML(c Config, bound Bound) string {
 	c.TCP.Address = orElse(bound.TCP, c.TCP.Address)
 	c.HTTP.Address = orElse(bound.HTTP, c.HTTP.Address)
 	c.Kafka.Address = orElse(bound.Kafka, c.Kafka.Address)
+	c.Schemas.Address = orElse(bound.Schemas, c.Schemas.Address)
 	c.QUIC.Address = orElse(bound.QUIC, c.QUIC.Address)
 	c.WebSocket.Address = orElse(bound.WebSocket, c.WebSocket.Address)
 	var b strings.Builder

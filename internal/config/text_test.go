@@ -126,7 +126,7 @@ func TestCurrentHasBoundPortsAndNoSecrets(t *testing.T) {
 		t.Errorf("the file tells a secret:\n%s", text)
 	}
 	got, _ := mustLoad(t, LoadInput{File: writeFile(t, text)})
-	if now := (Bound{got.TCP.Address, got.HTTP.Address, got.QUIC.Address, got.WebSocket.Address, "", ""}); now != bound {
+	if now := (Bound{got.TCP.Address, got.HTTP.Address, got.QUIC.Address, got.WebSocket.Address, "", "", ""}); now != bound {
 		t.Errorf("got %+v, want %+v", now, bound)
 	}
 }

@@ -33,8 +33,11 @@ func (c *Config) problems() []*Problem {
 	v.kafkaExternal(c)
 	v.certificates(c)
 	v.clientAuth(c)
-	v.http(&c.HTTP)
-	if c.HTTP.Enabled || c.Kafka.Enabled {
+	servesHTTP := c.HTTP.Enabled || c.Schemas.Address != ""
+	if servesHTTP {
+		v.http(&c.HTTP)
+	}
+	if servesHTTP || c.Kafka.Enabled {
 		v.issuers(&c.HTTP.JWT)
 	}
 	v.schemas(&c.Schemas)
@@ -151,7 +154,7 @@ func (v *validation) listeners(c *Config) {
 	}
 	all := c.Listeners()
 	for i, l := range all {
-		if c.Cluster.Enabled && l.Setting != adminSetting && l.Setting != externalSetting {
+		if c.Cluster.Enabled && l.Setting != adminSetting && l.Setting != externalSetting && l.Setting != schemasSetting {
 			continue // its port is in cluster.nodes, and is checked there
 		}
 		for _, other := range all[:i] {

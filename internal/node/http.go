@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -12,49 +14,101 @@ import (
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
 	"galgo/internal/protocol/httpapi/iggyapi"
+	"galgo/internal/protocol/httpapi/registry"
 	"galgo/internal/protocol/httpapi/v1"
 )
 
 // httpRetry is the delay between attempts to bind http.address while it is in use.
 const httpRetry = time.Second
 
-// httpListener is the node's listener for HTTP.
+// httpListener has the node's listeners for HTTP, at http.address and at schemas.address.
 type httpListener struct {
 	server   *httpapi.Server
 	secure   *tls.Config
-	listener net.Listener // nil if the address was taken at the start
-	awaited  atomic.Bool  // the address is still taken
+	listener net.Listener // nil if http.address is off, or was taken at the start
+	awaited  bool         // it was taken, and is tried again
+	open     atomic.Bool  // it is bound
+	registry net.Listener // nil without schemas.address
 }
 
-// listenHTTP opens the HTTP listener. An address in use does not fail the start: many programs use
-// port 3000, and servers that ran beside them before galgo had HTTP must keep starting.
+// listenHTTP opens both listeners, which share their certificate and their logins.
 func (n *Node) listenHTTP() error {
-	address := n.cfg.Listen().HTTP
-	if address == "" {
+	at := n.cfg.Listen()
+	widest := at.HTTP
+	if widest == "" || isLoopback(widest) {
+		widest = cmp.Or(at.Schemas, widest)
+	}
+	if widest == "" {
 		return nil
 	}
-	secure, err := n.certificates.forListener("http.tls", n.cfg.HTTP.TLS, address)
+	secure, err := n.certificates.forListener("http.tls", n.cfg.HTTP.TLS, widest)
 	if err != nil {
 		return err
 	}
+	if secure == nil && !isLoopback(widest) {
+		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; enable TLS", "setting", "http.tls.enabled")
+	}
+	httpapi.OfferHTTP2(secure)
 	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.issuers, n.log), secure: secure}
+	n.http = h
+	if n.bound.Schemas, err = h.listenRegistry(n.listenStream); err != nil || at.HTTP == "" {
+		return err
+	}
 	if err := n.addRoutes(h.server); err != nil {
 		return err
 	}
-	if secure == nil && !isLoopback(address) {
-		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; enable TLS", "setting", "http.tls.enabled")
-	}
-	switch h.listener, err = n.listenStream(address); {
-	case err == nil:
-		n.http, n.bound.HTTP = h, h.listener.Addr().String()
-	case address == config.Default().HTTP.Address: // A retry would take the port from the other program when that restarts.
-		n.log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
-	default:
-		n.http = h
-		h.awaited.Store(true)
-		n.log.Warn("the server runs without HTTP until http.address is free", "err", err)
-	}
+	n.bound.HTTP = h.listenAt(at.HTTP, n.listenStream)
 	return nil
+}
+
+// listenAt tolerates an address in use: many programs use port 3000, and servers that ran beside them before galgo had
+// HTTP must keep starting.
+func (h *httpListener) listenAt(address string, listen func(string) (net.Listener, error)) (bound string) {
+	switch l, err := listen(address); {
+	case err == nil:
+		h.listener, bound = l, l.Addr().String()
+		h.open.Store(true)
+	case address == config.Default().HTTP.Address: // A retry would take the port from the other program when that restarts.
+		h.server.Log.Warn("the server runs without HTTP: set http.address to a free address, or http.enabled=false", "err", err)
+	default:
+		h.awaited = true
+		h.server.Log.Warn("the server runs without HTTP until http.address is free", "err", err)
+	}
+	return bound
+}
+
+// listenRegistry does not, because the other program is likely a registry too, whose ids mean other schemas.
+func (h *httpListener) listenRegistry(listen func(string) (net.Listener, error)) (bound string, _ error) {
+	s := &h.server.Config.Schemas
+	if s.Address == "" {
+		return "", nil
+	}
+	l, err := listen(s.Address)
+	if err != nil {
+		return "", fmt.Errorf("schemas.address: %w; is another schema registry running?", err)
+	}
+	if s.AnonymousUser != "" && !isLoopback(s.Address) {
+		h.server.Log.Warn("clients of the schema registry on other machines need no password; unset schemas.anonymous_user to require one", "setting", "schemas.anonymous_user", "user", s.AnonymousUser)
+	}
+	h.registry = l
+	return l.Addr().String(), nil
+}
+
+// close is for a start that fails.
+func (h *httpListener) close() {
+	for _, l := range []net.Listener{h.listener, h.registry} {
+		if l != nil {
+			l.Close()
+		}
+	}
+}
+
+// serveRegistry serves until ctx ends or the listener fails. h may be nil.
+func (h *httpListener) serveRegistry(ctx context.Context) error {
+	if h == nil || h.registry == nil {
+		return nil
+	}
+	return registry.New(h.server).Serve(ctx, h.registry, h.secure)
 }
 
 func (n *Node) addRoutes(s *httpapi.Server) error {
@@ -73,7 +127,7 @@ func (n *Node) addRoutes(s *httpapi.Server) error {
 
 // serveHTTP serves until ctx ends or the listener fails.
 func (n *Node) serveHTTP(ctx context.Context) error {
-	if n.http == nil {
+	if n.http == nil || n.http.listener == nil && !n.http.awaited {
 		return nil
 	}
 	l := n.http.listener
@@ -85,7 +139,7 @@ func (n *Node) serveHTTP(ctx context.Context) error {
 		}
 		if free, err := n.listenStream(n.cfg.Listen().HTTP); err == nil {
 			l = free
-			n.http.awaited.Store(false)
+			n.http.open.Store(true)
 			bound := n.bound
 			bound.HTTP = l.Addr().String()
 			n.writeCurrent(bound)

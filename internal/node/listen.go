@@ -26,6 +26,9 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 				l.Stop()
 				l.Close()
 			}
+			if n.http != nil {
+				n.http.close()
+			}
 		}
 	}()
 	if err := n.issuers.CheckFiles(); err != nil {
@@ -65,10 +68,7 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 	if n.http != nil && n.cluster != nil && n.cfg.Cluster.SecretFile != "" {
 		n.http.server.FollowSecrets(func() [2]string { s := n.cluster.secrets.Load(); return [2]string{s.own, s.second} })
 	}
-	if err = n.listenKafka(); err != nil && n.bound.HTTP != "" {
-		n.http.listener.Close()
-	}
-	return all, err
+	return all, n.listenKafka()
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {
@@ -142,13 +142,14 @@ func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) err
 		all.Go(func() error { return n.iggy.Serve(ctx, l) })
 	}
 	all.Go(func() error { return n.serveHTTP(ctx) })
+	all.Go(func() error { return n.http.serveRegistry(ctx) })
 	all.Go(func() error { return n.serveKafka(ctx) })
 	return all.Wait()
 }
 
 // reachable reports whether clients on other machines can connect to any of the addresses.
 func reachable(at config.Bound) bool {
-	for _, address := range []string{at.TCP, at.QUIC, at.WebSocket, at.HTTP, at.Kafka} {
+	for _, address := range []string{at.TCP, at.QUIC, at.WebSocket, at.HTTP, at.Kafka, at.Schemas} {
 		if address != "" && !isLoopback(address) {
 			return true
 		}

@@ -15,7 +15,7 @@ import (
 func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 	bound, servesHTTP := config.Bound{}, false
 	if n.announced.Load() {
-		bound, servesHTTP = n.bound, n.http != nil && !n.http.awaited.Load()
+		bound, servesHTTP = n.bound, n.http != nil && n.http.open.Load()
 	}
 	members.Name, members.ID, members.Levels = n.cfg.ClusterName(), n.engine.View().ClusterID(), n.levels()
 	view := n.engine.View()

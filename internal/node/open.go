@@ -178,6 +178,9 @@ func (n *Node) announce() {
 		"websocket", displayAddress(n.bound.WebSocket, n.cfg.WebSocket.TLS.Enabled), "http", cmp.Or(n.cfg.HTTP.URL(n.bound.HTTP), "off"), "kafka", n.kafkaDisplay(),
 		"data", n.cfg.System.Path, "took", time.Since(host.ProcessStart).Round(time.Millisecond),
 		"version", n.version)
+	if n.bound.Schemas != "" {
+		n.log.Info("serving the schema registry", "url", n.cfg.HTTP.URL(n.bound.Schemas))
+	}
 }
 
 // writeCurrent writes the effective configuration to a file, from which other programs read the

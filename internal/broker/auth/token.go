@@ -22,6 +22,9 @@ func NewToken() string {
 // choose the hash.
 func HashToken(token string) [sha256.Size]byte { return sha256.Sum256([]byte(token)) }
 
+// TokenUsername marks the password that comes with it as an access token. A user may have this name too.
+const TokenUsername = "token"
+
 // CertificateToken takes the place of an access token for a client that signs in with its TLS certificate. The protocols
 // have no other way to ask for that, and no real token is as short.
 const CertificateToken = "certificate"

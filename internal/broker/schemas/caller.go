@@ -51,8 +51,8 @@ var (
 	errOutcomeUnknown = subjects.Errorf(subjects.OutcomeUnknown, "the change has timed out, and may still take effect; read the subject before you try again")
 )
 
-// refresh moves to a fresh view, once.
-func (c *Caller) refresh() error {
+// Refresh moves to a fresh view, once.
+func (c *Caller) Refresh() error {
 	if !c.fresh && c.conn.Retry(c.ctx, c.tryRefresh) != galgo.CodeOK {
 		return errUnavailable
 	}

@@ -58,7 +58,7 @@ func (c *Caller) open(n subjects.Name) error {
 	if err := n.CheckSubject(); err != nil {
 		return err
 	}
-	if err := c.refresh(); err != nil {
+	if err := c.Refresh(); err != nil {
 		return err
 	}
 	return c.view.CheckSubject(c.who, policy.ACLRead, n)
@@ -69,7 +69,7 @@ func (c *Caller) ByID(id uint32, reader subjects.Name) (*subjects.Schema, error)
 	s := c.Table().Resolve(id, reader)
 	isGuess := s != nil && reader.Subject != "" && c.Table().VersionWith(s, reader.Subject, subjects.WithDeleted) == nil
 	if s == nil || isGuess || !c.mayReadSchema(s) { // This node may lack the context in which the subject has the id.
-		if err := c.refresh(); err != nil {
+		if err := c.Refresh(); err != nil {
 			return nil, err
 		}
 		s = c.Table().Resolve(id, reader)
@@ -92,7 +92,7 @@ func (c *Caller) ByGUID(guid subjects.Hash) ([]*subjects.Schema, error) {
 	case c.fresh:
 		return nil, subjects.Errorf(subjects.SchemaNotFound, "no schema that the user may read has the GUID %v", guid)
 	}
-	if err := c.refresh(); err != nil {
+	if err := c.Refresh(); err != nil {
 		return nil, err
 	}
 	return c.ByGUID(guid)
@@ -134,13 +134,13 @@ func (c *Caller) Versions(n subjects.Name, from uint32, f subjects.Filter) (iter
 
 // Subjects yields the subjects of a context that begin with a prefix, as far as the user may read them.
 func (c *Caller) Subjects(prefix subjects.Name, f subjects.Filter) (iter.Seq[*subjects.Subject], error) {
-	err := c.refresh()
+	err := c.Refresh()
 	return c.readableOf(c.Table().Subjects(prefix, f)), err
 }
 
 // SubjectsFrom is Subjects for all contexts, from a name on.
 func (c *Caller) SubjectsFrom(n subjects.Name, f subjects.Filter) (iter.Seq[*subjects.Subject], error) {
-	err := c.refresh()
+	err := c.Refresh()
 	return c.readableOf(c.Table().SubjectsFrom(n, f)), err
 }
 
@@ -152,7 +152,7 @@ func (c *Caller) readableOf(all iter.Seq[*subjects.Subject]) iter.Seq[*subjects.
 
 // Contexts returns the default context, and those with a subject that the user may read.
 func (c *Caller) Contexts() ([]string, error) {
-	err, names := c.refresh(), []string{""}
+	err, names := c.Refresh(), []string{""}
 	for context := range c.Table().Contexts() {
 		for range c.readableOf(c.Table().Subjects(subjects.Name{Context: context.Name}, subjects.WithDeleted)) {
 			names = append(names, context.Name)
@@ -164,7 +164,7 @@ func (c *Caller) Contexts() ([]string, error) {
 
 // Holders returns the versions that have the schema of ByID, as far as the user may read them.
 func (c *Caller) Holders(id uint32, reader subjects.Name, f subjects.Filter) ([]*subjects.Version, error) {
-	if err := c.refresh(); err != nil {
+	if err := c.Refresh(); err != nil {
 		return nil, err
 	}
 	s, err := c.ByID(id, reader)
@@ -174,14 +174,14 @@ func (c *Caller) Holders(id uint32, reader subjects.Name, f subjects.Filter) ([]
 	return slices.DeleteFunc(slices.Collect(c.Table().Holders(s, f)), func(v *subjects.Version) bool { return !c.mayReadVersion(v) }), nil
 }
 
-// Referrers returns the ids of the schemas that refer to a version, and are not deleted.
-func (c *Caller) Referrers(n subjects.Name, number uint32) (ids []uint32, _ error) {
+// Referrers returns the ids of the schemas that refer to a version, and have a version that the filter selects.
+func (c *Caller) Referrers(n subjects.Name, number uint32, f subjects.Filter) (ids []uint32, _ error) {
 	e, err := c.Version(n, number, subjects.WithDeleted)
 	if err != nil {
 		return nil, err
 	}
 	for s := range c.Table().Referrers(e.Version) {
-		for range c.Table().Holders(s, subjects.OnlyLive) {
+		for range c.Table().Holders(s, f) {
 			ids = append(ids, s.ID)
 			break
 		}
@@ -194,7 +194,7 @@ func (c *Caller) Settings(n subjects.Name) (own, effective subjects.Settings, er
 	if n.Subject != "" {
 		err = c.open(n)
 	} else if err = n.Check(); err == nil {
-		err = c.refresh()
+		err = c.Refresh()
 	}
 	if err != nil {
 		return own, effective, err

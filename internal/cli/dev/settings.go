@@ -12,9 +12,9 @@ import (
 )
 
 // ports are those of one node.
-type ports struct{ kafka, iggy, http, peer int }
+type ports struct{ kafka, iggy, http, peer, schemas int }
 
-var usualPorts = ports{kafka: 9092, iggy: 8090, http: 3000}
+var usualPorts = ports{kafka: 9092, iggy: 8090, http: 3000, schemas: 8081}
 
 // healthPort is where the health check of the image asks.
 const healthPort = 9600
@@ -23,12 +23,12 @@ const healthPort = 9600
 func choosePorts(o *Options) ([]ports, error) {
 	all := make([]ports, o.Nodes)
 	if o.Nodes > 1 { // Each must know the ports of the others before it starts.
-		free, err := freeport.Take(4 * o.Nodes)
+		free, err := freeport.Take(5 * o.Nodes)
 		if err != nil {
 			return nil, fmt.Errorf("cannot find free ports: %w", err)
 		}
 		for i := range all {
-			all[i] = ports{free[4*i], free[4*i+1], free[4*i+2], free[4*i+3]}
+			all[i] = ports{free[5*i], free[5*i+1], free[5*i+2], free[5*i+3], free[5*i+4]}
 		}
 	}
 	for i := 0; i < o.Nodes && !o.FreePorts; i++ {
@@ -40,6 +40,7 @@ func choosePorts(o *Options) ([]ports, error) {
 		take(&all[i].kafka, usualPorts.kafka, i == 0)
 		take(&all[i].iggy, usualPorts.iggy, i == 0)
 		take(&all[i].http, usualPorts.http, false) // Many web frameworks use it too, and people get to the console by its printed address.
+		take(&all[i].schemas, usualPorts.schemas, false)
 	}
 	return all, nil
 }
@@ -80,7 +81,8 @@ func settings(o *Options) (all [][]string, _ error) {
 		cluster = clusterSettings(o.Host, chosen)
 	}
 	for i, p := range chosen {
-		own := []string{"kafka.address=" + o.address(p.kafka), "tcp.address=" + o.address(p.iggy), "http.address=" + o.address(p.http), "http.console=on"}
+		own := []string{"kafka.address=" + o.address(p.kafka), "tcp.address=" + o.address(p.iggy), "http.address=" + o.address(p.http), "http.console=on",
+			"schemas.address=" + o.address(p.schemas)}
 		if o.Nodes > 1 {
 			own = append(own, fmt.Sprint("replica_id=", i))
 		}

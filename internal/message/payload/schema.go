@@ -128,10 +128,15 @@ func (s *Schema) Formatted(format string) (string, error) {
 	if text := s.formats[format]; text != nil {
 		return text()
 	}
-	if !slices.Contains([]string{"", "default", "resolved", "serialized", "ignore_extensions"}, format) {
-		return "", fmt.Errorf("the format %.40q is unknown; want resolved, serialized or ignore_extensions", format)
+	return s.canonical, CheckTextFormat(format)
+}
+
+// CheckTextFormat refuses a format that Formatted knows for no type of schema.
+func CheckTextFormat(format string) error {
+	if !slices.Contains([]string{"", "default", "resolved", "serialized", "ignore_extensions"}, strings.ToLower(format)) {
+		return fmt.Errorf("the format %.40q is unknown; want resolved, serialized or ignore_extensions", format)
 	}
-	return s.canonical, nil
+	return nil
 }
 
 // Validate checks the bytes after a value's schema id. Its error names the field. Valid Avro and Protobuf allocate nothing.

@@ -27,7 +27,8 @@ func Quiet() []string {
 // Development adds to Quiet what a laptop or a test wants. None changes what is stored, so a server can go on with the directory.
 func Development() []string {
 	// A start writes the first files of each log in full.
-	return append(Quiet(), "kafka.anonymous_user="+auth.WellKnown, "kafka.initial_rebalance_delay=0s", "wal.file_size=1MiB", "wal.limit=32MiB")
+	return append(Quiet(), "kafka.anonymous_user="+auth.WellKnown, "kafka.initial_rebalance_delay=0s", "wal.file_size=1MiB", "wal.limit=32MiB",
+		"schemas.address=127.0.0.1:0", "schemas.anonymous_user="+auth.WellKnown)
 }
 
 // Load reads the configuration, and starts the log, which the caller must stop unless there is an error. The log goes to w,

@@ -24,9 +24,10 @@ type Spec struct {
 
 // Running is a node inside this process.
 type Running struct {
-	Bound   config.Bound
-	HTTPURL string // empty without HTTP
-	Root    config.Root
+	Bound             config.Bound
+	HTTPURL           string // empty without HTTP
+	SchemaRegistryURL string // empty without schemas.address
+	Root              config.Root
 
 	stop context.CancelFunc
 	done chan struct{}
@@ -57,6 +58,7 @@ func Start(ctx context.Context, s Spec) (*Running, error) {
 		if err = checkBound(o.Config.Listen(), r.Bound); err == nil {
 			r.Bound.TCP, r.Bound.Kafka = config.Dialable(r.Bound.TCP), config.Dialable(r.Bound.Kafka)
 			r.HTTPURL = o.Config.HTTP.URL(config.Dialable(r.Bound.HTTP))
+			r.SchemaRegistryURL = o.Config.HTTP.URL(config.Dialable(r.Bound.Schemas))
 			return r, nil
 		}
 	case <-r.done:

@@ -29,7 +29,7 @@ func (r *Request) authenticate() (err error) {
 		return err
 	}
 	if name, password, ok := r.BasicAuth(); ok {
-		r.Who, err = r.checkPassword(&authn.Password{Name: name, Password: password})
+		r.Who, err = checkBasic(r, name, password)
 	} else {
 		r.Who, err = r.checkBearer()
 	}
@@ -42,6 +42,17 @@ func (r *Request) authenticate() (err error) {
 	r.Conn.ClaimSlot(&r.Who)
 	r.Session = r.Conn.Sessionless(&r.Who, "")
 	return nil
+}
+
+// checkBasic also takes an access token, for clients that have no other kind of authentication.
+func checkBasic(r *Request, name, secret string) (authn.Identity, error) {
+	if name == auth.TokenUsername {
+		who, err := r.checkAccessToken(secret)
+		if _, isUser := r.Conn.View().User(galgo.NamedID(name)); err == nil || !isUser {
+			return who, err
+		}
+	}
+	return r.checkPassword(&authn.Password{Name: name, Password: secret})
 }
 
 // certificateOf returns the user name in the client's certificate. A browser sends its certificate whichever page makes
@@ -133,6 +144,8 @@ func (r *Request) checkBearer() (authn.Identity, error) {
 	switch {
 	case scheme == "" && r.Conn.Certificate != "":
 		return r.checkAccessToken(auth.CertificateToken)
+	case scheme == "" && r.Server.dialect.AnonymousUser != "":
+		return anonymous(r)
 	case token == "" || !strings.EqualFold(scheme, "Bearer"):
 		return authn.Identity{}, noCredentials(r.TLS, r.Server.Config.HTTP.TLS.Clients.Username)
 	case strings.Count(token, ".") == 2: // an access token has no dot

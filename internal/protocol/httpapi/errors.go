@@ -202,8 +202,12 @@ func (e *Error) counted() galgo.Code {
 	return cmp.Or(e.Code, galgo.CodeInvalidCommand)
 }
 
-func writeError(w http.ResponseWriter, e *Error) {
-	text, _ := json.Marshal(e) // strings and numbers always encode
+func (d *Dialect) writeError(w http.ResponseWriter, e *Error) {
+	var body any = e
+	if d.ErrorBody != nil {
+		body = d.ErrorBody(e)
+	}
+	text, _ := json.Marshal(body) // strings and numbers always encode
 	h := w.Header()
 	h.Set("Content-Type", "application/json")
 	h.Set("Content-Length", strconv.Itoa(len(text)+1))

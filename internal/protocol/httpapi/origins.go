@@ -26,7 +26,7 @@ type OriginGuard struct {
 // NewOriginGuard returns the guard for a configuration.
 func NewOriginGuard(c *config.Config) *OriginGuard {
 	g := &OriginGuard{origins: slices.DeleteFunc(allowedOrigins(c), func(origin string) bool { return origin == "*" })}
-	addresses := []string{c.TCP.AdvertisedAddress, c.Kafka.AdvertisedAddress, c.TCP.Address, c.HTTP.Address, c.WebSocket.Address, c.Admin.Address}
+	addresses := []string{c.TCP.AdvertisedAddress, c.Kafka.AdvertisedAddress, c.TCP.Address, c.HTTP.Address, c.WebSocket.Address, c.Admin.Address, c.Schemas.Address}
 	addresses = append(addresses, c.Kafka.ExternalAddresses...)
 	for _, node := range c.Cluster.Nodes {
 		addresses = append(addresses, node.IP, node.AdvertisedAddress)
@@ -147,7 +147,7 @@ func hostName(address string) string {
 func (g *OriginGuard) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if refusal, ok := g.Check(r).(*Error); ok {
-			writeError(w, refusal)
+			new(Dialect).writeError(w, refusal)
 			return
 		}
 		next.ServeHTTP(w, r)

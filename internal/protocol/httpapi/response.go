@@ -28,7 +28,7 @@ func (r *Request) Begin(status int, contentType string) {
 	if r.withheld {
 		open := r.Client.adapt(r.refusal(galgo.CodeTransientNotCommitted, ""))
 		r.status = open.Status
-		writeError(r.w, open)
+		r.Server.dialect.writeError(r.w, open)
 		return
 	}
 	r.w.WriteHeader(status)

@@ -78,7 +78,7 @@ func (s *Server) Handle(routes ...Route) {
 // ServeHTTP implements http.Handler.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !s.serving.TryAcquire(1) {
-		writeError(w, busy())
+		s.dialect.writeError(w, busy())
 		return
 	}
 	defer s.serving.Release(1)
@@ -89,9 +89,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() { _ = control.SetWriteDeadline(time.Now().Add(StallTime)) }() // for what net/http still has to write
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
+	if s.dialect.TrimsSlashes {
+		trimSlashes(r.URL)
+	}
 	// The mux would redirect such a path, and a DELETE of the topic ".." would reach its stream.
 	if p := r.URL.EscapedPath(); p != path.Clean(p) || p[0] != '/' {
-		writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", p).Advise("leave out empty parts and a / at the end; write a dot that is a name as %2E"))
+		s.dialect.writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", p).Advise("leave out empty parts and a / at the end; write a dot that is a name as %2E"))
 		return
 	}
 	s.mux.ServeHTTP(w, r)
@@ -115,11 +118,11 @@ func (s *Server) match(u *url.URL) (methods, patterns []string) {
 func (s *Server) noRoute(w http.ResponseWriter, r *http.Request) {
 	allowed, _ := s.match(r.URL)
 	if len(allowed) == 0 {
-		writeError(w, Refuse(http.StatusNotFound, "no route has the path %q", r.URL.EscapedPath()).Advise("GET /v1/openapi.json lists routes; write a / in a name as %2F"))
+		s.dialect.writeError(w, s.dialect.refusePath(r))
 		return
 	}
 	w.Header().Set("Allow", strings.Join(allowed, ", "))
-	writeError(w, Refuse(http.StatusMethodNotAllowed, "the path %q does not allow %s", r.URL.EscapedPath(), r.Method).Advise("use "+strings.Join(allowed, " or ")))
+	s.dialect.writeError(w, Refuse(http.StatusMethodNotAllowed, "the path %q does not allow %s", r.URL.EscapedPath(), r.Method).Advise("use "+strings.Join(allowed, " or ")))
 }
 
 func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
@@ -139,7 +142,7 @@ func (s *Server) serve(route *Route, w http.ResponseWriter, req *http.Request) {
 		if code.Retriable() && s.Broker.CannotServe() { // A load balancer may pass the next connection to another node.
 			w.Header().Set("Connection", "close")
 		}
-		writeError(w, adapted)
+		s.dialect.writeError(w, adapted)
 	}
 	r.count(route, begun, code)
 	if r.attempt != nil {

@@ -41,6 +41,7 @@ type Server struct {
 	Config *config.Config // read-only
 	Log    *slog.Logger
 
+	dialect   Dialect
 	mux       http.ServeMux
 	tokens    *tokens
 	issuers   *issuer.Set
@@ -59,8 +60,13 @@ type Server struct {
 // New returns a server without routes.
 func New(b *broker.Broker, c *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
 	s := &Server{Broker: b, Config: c, Log: log, tokens: newTokens(c), issuers: issuers, attempts: newAttempts(c, b.Limits())}
-	s.serving = semaphore.NewWeighted(math.MaxInt64)
-	s.guard, s.loopback = NewOriginGuard(c), config.IsLoopbackHost(hostName(c.HTTP.Address))
+	return s.speak(Dialect{Address: c.HTTP.Address, RouteAdvice: "GET /v1/openapi.json lists routes"})
+}
+
+// speak sets up what belongs to one listener.
+func (s *Server) speak(d Dialect) *Server {
+	s.dialect, s.serving = d, semaphore.NewWeighted(math.MaxInt64)
+	s.guard, s.loopback = NewOriginGuard(s.Config), config.IsLoopbackHost(hostName(d.Address))
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.mux.HandleFunc(anyPath, s.noRoute)
 	return s
@@ -79,13 +85,21 @@ func (s *Server) ServesConsole() bool {
 	return h.Console == "on" || h.Console == "auto" && (s.loopback || h.WebUI)
 }
 
+// OfferHTTP2 prepares a configuration, which may be nil, for any number of servers. ServeTLS sets the protocols only in a
+// copy, which GetConfigForClient does not see.
+func OfferHTTP2(secure *tls.Config) {
+	if secure != nil {
+		secure.NextProtos = []string{"h2", "http/1.1"}
+	}
+}
+
 // Serve serves requests until ctx ends or the listener fails, and returns when all routes have
 // returned. It closes the listener. secure is nil for plain HTTP.
 func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) error {
 	defer s.Broker.Serve()()
 	requests, abort := context.WithCancel(context.WithoutCancel(ctx))
 	server := &http.Server{
-		Handler: s.withCORS(), TLSConfig: secure, MaxHeaderBytes: int(s.Config.HTTP.MaxHeaderSize), ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,
+		Handler: s.withCORS(), TLSConfig: secure.Clone(), MaxHeaderBytes: int(s.Config.HTTP.MaxHeaderSize), ReadHeaderTimeout: requestHeaderTime, IdleTimeout: keepAliveTime,
 		HTTP2:       &http.HTTP2Config{MaxConcurrentStreams: streamsMax, WriteByteTimeout: StallTime},
 		ErrorLog:    slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 		BaseContext: func(net.Listener) context.Context { return requests },
@@ -96,7 +110,6 @@ func (s *Server) Serve(ctx context.Context, l net.Listener, secure *tls.Config) 
 	if counted := (&limited{l, s.enter}); secure == nil {
 		err = server.Serve(counted)
 	} else {
-		secure.NextProtos = []string{"h2", "http/1.1"} // ServeTLS sets them only in a copy, which GetConfigForClient does not see.
 		err = server.ServeTLS(counted, "", "")
 	}
 	s.stop()

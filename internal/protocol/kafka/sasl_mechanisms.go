@@ -16,9 +16,6 @@ import (
 	"galgo/internal/protocol/kafka/sasl"
 )
 
-// tokenName is the user name that marks the password of PLAIN as an access token.
-const tokenName = "token"
-
 // saslStep responds to one message of a SASL exchange.
 type saslStep func(r *request, message string) kmsg.Response
 
@@ -39,8 +36,8 @@ func signInByPlain(r *request, message string) kmsg.Response {
 		return refuseLogin(r, kerr.SaslAuthenticationFailed, err.Error())
 	}
 	r.link.login.name = strings.Clone(name) // The message has the password too.
-	result := saslResult{wrong: `wrong user name or password; an access token goes with the user name "` + tokenName + `"`}
-	if name == tokenName { // a user may have this name too
+	result := saslResult{wrong: `wrong user name or password; an access token goes with the user name "` + auth.TokenUsername + `"`}
+	if name == auth.TokenUsername { // a user may have this name too
 		result.who, result.no = r.conn.Auth().Bearer(r.ctx, secret)
 		if result.no.End == 0 || result.no.Cause == galgo.CodePersonalAccessTokenExpired {
 			return result.respond(r)
