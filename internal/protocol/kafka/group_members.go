@@ -81,6 +81,10 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 		return n, nil, ""
 	case kind != ofGroup && kind != ofTransaction:
 		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
+	case c.primary < 0 && kind == ofGroup && r.link.franz:
+		// If a lookup fails after one at a stopped node, a classic member of franz-go gives up its partitions. Kafka names
+		// the former coordinator until it has a new one. This node makes the client ask again too, with NOT_COORDINATOR.
+		return c.self, nil, ""
 	case c.primary < 0:
 		return n, kerr.CoordinatorNotAvailable, "no node leads the metadata at the moment: try again"
 	case why == "" && serves:

@@ -3,14 +3,13 @@ package integration
 import (
 	"context"
 	"fmt"
-	"net"
-	"os"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,17 +26,6 @@ type consumers struct {
 
 func (g *consumers) locked(f func()) { g.mu.Lock(); defer g.mu.Unlock(); f() }
 
-// dialRetriably reports a failed dial as a timeout, which franz-go retries. The client may ask the stopped node for the
-// coordinator. After a refused connection it would ask only once more, and if no coordinator is elected by then, a classic
-// member would give up its partitions although its session is alive.
-func dialRetriably(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, address)
-	if err != nil && ctx.Err() == nil {
-		return nil, &net.OpError{Op: "dial", Net: network, Err: os.ErrDeadlineExceeded}
-	}
-	return conn, err
-}
-
 func (g *consumers) start(t *testing.T, n *kafkatest.Node, i int, options []kgo.Opt) {
 	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, m map[string][]int32) {
@@ -46,8 +34,7 @@ func (g *consumers) start(t *testing.T, n *kafkatest.Node, i int, options []kgo.
 	}
 	client := n.Kafka(slices.Concat(options, []kgo.Opt{
 		kgo.HeartbeatInterval(200 * time.Millisecond), kgo.AutoCommitInterval(100 * time.Millisecond), kgo.FetchMaxWait(200 * time.Millisecond),
-		kgo.AlwaysRetryEOF(), kgo.Dialer(dialRetriably),
-		kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
+		kgo.AlwaysRetryEOF(), kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)), kgo.OnPartitionsLost(count(-1)),
 	})...)
 	go func() {
 		for t.Context().Err() == nil {
@@ -100,4 +87,22 @@ func TestGroupsGoOnWhenTheirCoordinatorStops(t *testing.T) {
 	described, err := kadm.NewClient(c.Kafka()).DescribeConsumerGroups(t.Context(), "consumer")
 	d := described["consumer"]
 	c.is([]any{err, d.State, d.AssignorName, len(d.AssignedPartitions()[crewTopic])}, "[<nil> Stable uniform 2]")
+}
+
+func TestLookupOfFranzGoSucceedsDuringAnElection(t *testing.T) {
+	t.Parallel()
+	nodes := kafkatest.StartCluster(t)
+	was := newCrew(t, nodes[0]).coordinator()
+	c := crewAt(t, nodes[(was+1)%3])
+	nodes[(was+2)%3].Stop()
+	nodes[was].Stop()
+	finds := func(software string, code int16) bool {
+		conn := c.Dial()
+		conn.Ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "1"})
+		found, ok := conn.Ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"}).(*kmsg.FindCoordinatorResponse)
+		return ok && found.ErrorCode == code
+	}
+	c.until("there is no coordinator", func() bool { return finds("other", kerr.CoordinatorNotAvailable.Code) })
+	c.is(finds("kgo", 0), "true")
+	c.code(c.Dial().Ask(&kmsg.HeartbeatRequest{Group: "g", MemberID: "m"}).(*kmsg.HeartbeatResponse).ErrorCode, kerr.NotCoordinator)
 }
