@@ -101,7 +101,9 @@ func TestAssignmentsAreFollowed(t *testing.T) {
 	c.is(stored.Partitions[0].Pinned && stored.Partitions[2].Pinned, "true")
 	c.succeeds(assignedCreationOf("short", []int32{1}, []int32{1}))
 	c.showsReplicas("short", "[[1] [1]]")
-	c.succeeds(reassignmentOf("short", []int32{0}, []int32{2}))
+	again := reassignmentOf("short", []int32{2}, []int32{2}, []int32{0})
+	again.Topics[0].Partitions[2].Partition = 0
+	c.succeeds(again)
 	c.showsReplicas("short", "[[0] [2]]")
 	c.answers(growthOf("short", 3, []int32{0, 1}), "INVALID_REPLICA_ASSIGNMENT")
 	c.answers(assignedCreationOf("uneven", []int32{1}, []int32{1, 2}), "INVALID_REPLICA_ASSIGNMENT")
@@ -179,10 +181,9 @@ func TestSegmentBytesCanBeRaised(t *testing.T) {
 	sendMiB(4)
 	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":4`)
 
-	log := &lineCounter{TB: t, message: "segments never exceed"}
-	old := crewAt(t, withTopic(kafkatest.Start(log, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
-	old.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
-	old.is(log.lines.Load(), "1")
+	old := crewAt(t, withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
+	old.answers(editOf(ofTopic, "t", "segment.bytes=4194304"), "INVALID_CONFIG")
+	old.succeeds(editOf(ofTopic, "t", "segment.bytes=1048576"))
 }
 
 func TestSearchesByTimeArePaced(t *testing.T) {
