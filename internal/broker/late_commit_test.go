@@ -9,7 +9,8 @@ import (
 
 type slowReceiver struct{}
 
-func (slowReceiver) IsBehind() bool { return true }
+func (slowReceiver) IsBehind() bool  { return true }
+func (slowReceiver) HasClosed() bool { return false }
 
 func TestAFetchOfAClientThatIsBehindDeliversOnlyWhatItCommits(t *testing.T) {
 	r := newRig(t)

@@ -371,6 +371,8 @@ func (e *Engine) writeOn(d *data.Shard, req partition.WriteHeader, body partitio
 		})
 	case partition.DeleteOffset:
 		d.DeleteOffset(req, b, allowed, done)
+	case partition.RevertOffset:
+		d.RevertOffset(req, b, allowed, done)
 	case partition.Fence:
 		d.Fence(req, b, allowed, done)
 	case partition.DeleteRecords:

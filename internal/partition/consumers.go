@@ -20,9 +20,10 @@ type storedOffset struct {
 // consumers holds the stored offsets, sorted by kind and key, so that checkpoints of
 // all replicas have them in the same order.
 type consumers struct {
-	sorted  []storedOffset
-	limit   int
-	charges offsetCharges
+	sorted   []storedOffset
+	limit    int
+	charges  offsetCharges
+	replaced map[consumerKey]replacedOffset // of those whose last write was an auto-commit
 }
 
 func newConsumers(sorted []storedOffset, limit int) consumers {
@@ -75,6 +76,7 @@ func (c *consumers) store(s StoreOffset, now uint64) bool {
 func (c *consumers) remove(kind galgo.ConsumerKind, key uint32) bool {
 	i, ok := c.find(kind, key)
 	if ok {
+		delete(c.replaced, consumerKey{kind, key})
 		c.charges.remove(c.sorted[i].payer)
 		c.sorted = slices.Delete(c.sorted, i, i+1)
 	}

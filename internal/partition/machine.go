@@ -189,6 +189,7 @@ func (m *Machine) applyStoreOffset(e *Entry) Result {
 		code = m.CheckStore(s.Kind, s.Key, s.Offset, s.Payer)
 	}
 	if code == galgo.CodeOK {
+		m.consumers.noteReplaced(s, e.Op)
 		m.consumers.store(s, m.storeTime(e))
 	}
 	return Result{Code: code}

@@ -31,6 +31,7 @@ type WriteBody interface {
 
 func (StoreOffset) Operation() uint8    { return OpStoreOffset }
 func (DeleteOffset) Operation() uint8   { return OpDeleteOffset }
+func (RevertOffset) Operation() uint8   { return OpNone }
 func (Fence) Operation() uint8          { return OpFence }
 func (DeleteRecords) Operation() uint8  { return OpDeleteRecords }
 func (ReadBarrier) Operation() uint8    { return OpNone }
@@ -54,6 +55,8 @@ func ConsumerOf(body WriteBody) (kind galgo.ConsumerKind, key uint32) {
 	case StoreOffset:
 		return b.Kind, b.Key
 	case DeleteOffset:
+		return b.Kind, b.Key
+	case RevertOffset:
 		return b.Kind, b.Key
 	case Fence:
 		return galgo.ConsumerGroup, b.Key

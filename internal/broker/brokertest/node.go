@@ -440,6 +440,10 @@ func (p *fakePartition) write(n *Node, body partition.WriteBody) (code galgo.Cod
 		code = p.CheckStore(b.Kind, b.Key, b.Offset, 0)
 	case partition.DeleteOffset:
 		code = p.CheckDelete(b.Kind, b.Key)
+	case partition.RevertOffset:
+		if body = partition.ReversalOf(p.Machine, b); body == nil {
+			code = galgo.CodeInvalidOffset
+		}
 	}
 	if code != galgo.CodeOK {
 		return code

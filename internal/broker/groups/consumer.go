@@ -59,7 +59,10 @@ type Service struct {
 
 func New(cfg Config) *Service {
 	cfg.Polls = cfg.Polls.withDefaults()
-	return &Service{cfg, &offsetStore{backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}}, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits)}
+	offsets := &offsetStore{
+		backend: cfg.Backend, queues: map[queueKey][]metadataWrite{}, running: runningCommits{clock: cfg.Clock, byOffset: map[polledOffset][]*autoCommit{}},
+	}
+	return &Service{cfg, offsets, newWaitingPolls(cfg.Polls, cfg.Limits), newClaims(cfg.Backend), new(earlyCommits)}
 }
 
 // Consumer serves the polls and offsets of one connection. Unless a method says otherwise, only the goroutine that

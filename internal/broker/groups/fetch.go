@@ -3,16 +3,13 @@ package groups
 import (
 	"cmp"
 	"context"
-	"sync/atomic"
 	"time"
 
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
-	"galgo/internal/partition"
 )
 
 // Position says to which offsets and to which owner a request refers. A field of 0 is not checked.
@@ -139,6 +136,8 @@ func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Secti
 	code := f.resolve()
 	switch {
 	case code != galgo.CodeOK:
+	case !f.awaitReverts(ctx):
+		code = galgo.CodeTransientNotAccepted
 	case f.Wait > 0:
 		code = f.wait(ctx)
 	default:
@@ -290,22 +289,30 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 // commit stores the offsets of all sections at once. It withholds the messages of a section whose offset is certainly not
 // stored. If the outcome is unknown they are delivered, since the next fetch might skip them.
 func (f *fetching) commit(ctx context.Context) {
-	codes := f.storeAll(ctx)
-	for i := range codes {
-		if code := refusalOf(galgo.Code(codes[i].Load())); code != galgo.CodeOK {
-			f.sections[i].drop(code)
+	commit := autoCommit{who: f.who, wanted: cmp.Or(f.Cancel, ctx), to: f.Receiver}
+	var sections []*Section
+	for i := range f.sections {
+		if s := &f.sections[i]; s.Messages != nil {
+			sections, commit.partitions = append(sections, s), append(commit.partitions, polledPartition{poll: f.cursors[i].request, messages: s.Messages})
+		}
+	}
+	commit.run(ctx, f.c)
+	for i, s := range sections {
+		if p := &commit.partitions[i]; p.reverted {
+			s.drop(galgo.CodeOK) // as if it had been cancelled before the commit
+		} else if code := refusalOf(p.code); code != galgo.CodeOK {
+			s.drop(code)
 		}
 	}
 }
 
-func (f *fetching) storeAll(ctx context.Context) []atomic.Uint32 {
-	return f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
-		if m := f.sections[i].Messages; m != nil {
-			f.c.commitPolled(&f.who, &f.cursors[i].request, m, done)
-		} else {
-			done(partition.OffsetReply{})
+func (f *fetching) awaitReverts(ctx context.Context) bool {
+	for i := range f.sections {
+		if f.sections[i].Code == galgo.CodeOK && !f.c.awaitRevert(ctx, f.Consumer.Kind, f.cursors[i].pollSource, f.Targets[i].Strategy) {
+			return false
 		}
-	})
+	}
+	return true
 }
 
 // refusalOf returns the error of a section whose commit has ended with a code, or CodeOK if it is delivered.
@@ -317,30 +324,4 @@ func refusalOf(code galgo.Code) galgo.Code {
 		return code
 	}
 	return galgo.CodeOK
-}
-
-// writeAll starts a write for each target, and waits for them together. The code of one that has not ended in time is
-// CodeTransientNotCommitted.
-func (f *fetching) writeAll(ctx context.Context, start func(i int, done func(partition.OffsetReply))) []atomic.Uint32 {
-	codes := make([]atomic.Uint32, len(f.sections))
-	for i := range codes {
-		codes[i].Store(uint32(galgo.CodeTransientNotCommitted))
-	}
-	await.Call(ctx, f.c.waiter, func(done func(struct{})) {
-		pending := new(atomic.Int64)
-		finish := func() {
-			if pending.Add(-1) == 0 {
-				done(struct{}{})
-			}
-		}
-		pending.Add(int64(1 + len(codes)))
-		defer finish()
-		for i := range codes {
-			start(i, func(r partition.OffsetReply) {
-				codes[i].Store(uint32(r.Code))
-				finish()
-			})
-		}
-	}, nil)
-	return codes
 }

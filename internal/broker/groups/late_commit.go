@@ -21,6 +21,8 @@ const lateCommitMin = 256 << 10
 type Receiver interface {
 	// IsBehind reports whether the client may have left, or has not taken its earlier responses. It does not wait.
 	IsBehind() bool
+	// HasClosed reports whether the client has closed at least its own direction. Any goroutine may call it.
+	HasClosed() bool
 }
 
 // LateCommit is the auto-commit of a response that may not arrive. The protocol sends all but its end, calls it, and
@@ -46,10 +48,14 @@ type polledOffset struct {
 	key       uint32
 }
 
+func offsetOf(poll *backend.PollRequest) polledOffset {
+	return polledOffset{poll.Group, poll.Kind, poll.Key}
+}
+
 func (e *earlyCommits) has(poll *backend.PollRequest, now time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return now.Before(e.until[polledOffset{poll.Group, poll.Kind, poll.Key}])
+	return now.Before(e.until[offsetOf(poll)])
 }
 
 func (e *earlyCommits) add(poll *backend.PollRequest, now time.Time) {
@@ -58,7 +64,7 @@ func (e *earlyCommits) add(poll *backend.PollRequest, now time.Time) {
 	if e.until == nil || len(e.until) >= earlyMax {
 		e.until = map[polledOffset]time.Time{}
 	}
-	e.until[polledOffset{poll.Group, poll.Kind, poll.Key}] = now.Add(earlyFor)
+	e.until[offsetOf(poll)] = now.Add(earlyFor)
 }
 
 // restarted returns a copy with a timeout of its own, because the write may have used up that of the request.
@@ -88,14 +94,17 @@ func (c *Consumer) commitsLate(to Receiver, poll *backend.PollRequest, m *fetch.
 
 // lateCommit commits unless the messages have gone to another poll or member meanwhile, or the deadline has passed, which
 // may be zero. refusal says which results of the write withhold the response.
-func (c *Consumer) lateCommit(who Caller, poll backend.PollRequest, m *fetch.Messages, deadline time.Time, refusal func(galgo.Code) galgo.Code) LateCommit {
+func (c *Consumer) lateCommit(who Caller, to Receiver, poll backend.PollRequest, m *fetch.Messages, deadline time.Time, refusal func(galgo.Code) galgo.Code) LateCommit {
 	return func(ctx context.Context) galgo.Code {
-		c := c.restarted()
-		if c.isOvertaken(ctx, &poll, m) || c.hasLost(&poll) || ctx.Err() != nil || !deadline.IsZero() && c.cfg.Clock.Now().After(deadline) {
+		c, commit := c.restarted(), autoCommit{who: who, wanted: ctx, to: to, halfClosed: to.HasClosed(), deadline: deadline}
+		if c.isOvertaken(ctx, &poll, m) || c.hasLost(&poll) || commit.isAbandoned(c.cfg.Clock.Now()) {
 			return galgo.CodeTransientNotAccepted
 		}
-		code := refusal(c.autoCommit(ctx, &who, &poll, m))
-		if code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
+		code, reverted := commit.runOne(c, &poll, m)
+		if reverted {
+			return galgo.CodeTransientNotAccepted
+		}
+		if code = refusal(code); code != galgo.CodeOK && code != galgo.CodeConsumerGroupPartitionNotOwned {
 			c.early.add(&poll, c.cfg.Clock.Now())
 		}
 		return code
@@ -123,7 +132,7 @@ func (f *fetching) lateCommit() LateCommit {
 	if f.Cancel != nil { // A client that has merely cancelled still takes the response.
 		deadline, _ = f.Cancel.Deadline()
 	}
-	return f.c.lateCommit(f.who, *poll, m, deadline, refusalOf)
+	return f.c.lateCommit(f.who, f.Receiver, *poll, m, deadline, refusalOf)
 }
 
 // hasLost reports whether the member no longer owns the partition of a poll.

@@ -52,7 +52,7 @@ func (f *fetching) fenceTogether(ctx context.Context) {
 			epochs[i], needed[i] = f.who.Fences.Needed(from.group, f.who.Member, from.partition)
 		}
 	}
-	codes := f.writeAll(ctx, func(i int, done func(partition.OffsetReply)) {
+	replies := f.c.writeAll(ctx, len(f.sections), func(i int, done func(partition.OffsetReply)) {
 		if from := &f.cursors[i]; needed[i] {
 			f.c.offsets.write(f.who.writeHeader(from.partition.Group), partition.Fence{Key: from.group.ID, OwnerEpoch: epochs[i]}, done)
 		} else {
@@ -60,7 +60,7 @@ func (f *fetching) fenceTogether(ctx context.Context) {
 		}
 	})
 	for i := range f.cursors {
-		if from := &f.cursors[i]; needed[i] && galgo.Code(codes[i].Load()) == galgo.CodeOK {
+		if from := &f.cursors[i]; needed[i] && replies[i].Code == galgo.CodeOK {
 			f.who.Fences.Record(f.view, from.group, f.who.Member, from.partition, epochs[i])
 		}
 	}

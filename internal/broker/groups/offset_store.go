@@ -15,6 +15,7 @@ import (
 // metadata. Its methods do not block, and call done as the backend does.
 type offsetStore struct {
 	backend backend.Backend
+	running runningCommits
 
 	mu sync.Mutex
 	// queues holds the writes to the metadata for each client and partition, oldest first. Only the first is in flight,
@@ -67,7 +68,7 @@ func lastRead(g *metadata.ConsumerGroup, p *metadata.Partition) (offset uint64, 
 // read queries the partition even if the metadata stores the offset, because the reply includes the partition's current
 // offset.
 func (s *offsetStore) read(group uint64, kind galgo.ConsumerKind, key uint32, done func(partition.OffsetReply)) {
-	s.backend.Offset(group, kind, key, func(r partition.OffsetReply) {
+	complete := func(r partition.OffsetReply) {
 		if g, p := s.inMetadata(group, kind, key); g != nil {
 			r.Stored, r.Found = lastRead(g, p)
 			if !s.backend.Current() {
@@ -75,7 +76,8 @@ func (s *offsetStore) read(group uint64, kind galgo.ConsumerKind, key uint32, do
 			}
 		}
 		done(r)
-	})
+	}
+	s.running.afterRevert(polledOffset{group, kind, key}, func() { s.backend.Offset(group, kind, key, complete) })
 }
 
 // Resolve implements fetch.Resolver. It turns "after my stored offset" into an offset if the metadata stores it.
@@ -90,7 +92,7 @@ func (s *offsetStore) Resolve(r backend.PollRequest) (galgo.PollingStrategy, gal
 	return position.After(lastRead(g, p)), galgo.CodeOK
 }
 
-// write runs a partition.StoreOffset, DeleteOffset or Fence.
+// write runs a partition.StoreOffset, DeleteOffset, RevertOffset or Fence.
 func (s *offsetStore) write(r partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	kind, key := partition.ConsumerOf(body)
 	g, p := s.inMetadata(r.Group, kind, key)
@@ -102,6 +104,9 @@ func (s *offsetStore) write(r partition.WriteHeader, body partition.WriteBody, d
 	switch b := body.(type) {
 	case partition.Fence: // The metadata log orders both owners and offsets, so there is nothing to fence.
 		done(partition.OffsetReply{})
+		return
+	case partition.RevertOffset: // The metadata cannot tell whether the offset was written since.
+		done(partition.OffsetReply{Code: galgo.CodeFeatureUnavailable})
 		return
 	case partition.DeleteOffset:
 		// A deletion means "start at the first message", but a Kafka client without a commit may start at the end. So

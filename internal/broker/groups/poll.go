@@ -57,6 +57,9 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 	if throttled && p.Commit { // The client may have left during the wait, and would lose the messages. Its next poll gets them.
 		return c.fetcher.Empty(from.partition), galgo.CodeOK
 	}
+	if !c.awaitRevert(ctx, p.Consumer.Kind, from, p.Strategy) {
+		return nil, galgo.CodeTransientNotAccepted
+	}
 	request := fetch.Request{PollRequest: backend.PollRequest{Kind: p.Consumer.Kind, Strategy: p.Strategy, Count: p.Count, Bytes: bytes}, Copied: p.Copied}
 	m, code := c.read(ctx, &who, view, from, &request)
 	if m == nil || m.Count == 0 {
@@ -68,9 +71,12 @@ func (c *Consumer) Poll(ctx context.Context, who Caller, p *Poll) (*fetch.Messag
 		m.Release()
 		return nil, galgo.CodeTransientNotAccepted
 	case c.commitsLate(p.Receiver, &request.PollRequest, m):
-		p.Late = c.lateCommit(who, request.PollRequest, m, time.Time{}, refusalOfPoll)
+		p.Late = c.lateCommit(who, p.Receiver, request.PollRequest, m, time.Time{}, refusalOfPoll)
 	default:
-		code = refusalOfPoll(c.autoCommit(ctx, &who, &request.PollRequest, m))
+		stored, reverted := (&autoCommit{who: who, wanted: ctx, to: p.Receiver}).runOne(c, &request.PollRequest, m)
+		if code = refusalOfPoll(stored); reverted { // The write shows whether the client has only half-closed its connection.
+			p.Late = c.lateCommit(who, p.Receiver, request.PollRequest, m, time.Time{}, refusalOfPoll)
+		}
 	}
 	if code == galgo.CodeConsumerGroupPartitionNotOwned {
 		m.Release()
@@ -155,11 +161,6 @@ func (c *Consumer) fence(ctx context.Context, who *Caller, view *metadata.View, 
 	return epoch, code
 }
 
-// autoCommit stores the offset of the last message, and waits for the result.
-func (c *Consumer) autoCommit(ctx context.Context, who *Caller, poll *backend.PollRequest, m *fetch.Messages) galgo.Code {
-	return c.awaitOffset(ctx, func(done func(partition.OffsetReply)) { c.commitPolled(who, poll, m, done) }).Code
-}
-
 // refusalOfPoll is refusalOf for Poll. After other failures its messages are delivered anyway, and will be delivered again.
 func refusalOfPoll(code galgo.Code) galgo.Code {
 	if code == galgo.CodeConsumerGroupPartitionNotOwned || code == galgo.CodeTooManyConsumerOffsets {
@@ -170,20 +171,24 @@ func refusalOfPoll(code galgo.Code) galgo.Code {
 
 // commitPolled stores the offset of the last message of a poll. It calls done as the backend does.
 func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch.Messages, done func(partition.OffsetReply)) {
-	isMember, view, group := poll.Kind == galgo.ConsumerGroup, c.cfg.Backend.View(), poll.Group
+	isMember, view := poll.Kind == galgo.ConsumerGroup, c.cfg.Backend.View()
 	if isMember && (!who.Login.IsBound() || who.isSuperseded(view)) {
 		// The client may have joined again over another connection.
 		done(partition.OffsetReply{Code: galgo.CodeConsumerGroupPartitionNotOwned})
 		return
 	}
-	request := who.writeHeader(group)
-	request.Member = poll.Member
-	fetch.GuardAgainstPurge(&request, view, m.Generation())
 	store := partition.StoreOffset{Kind: poll.Kind, Monotone: true, Key: poll.Key, Offset: m.Last, OwnerEpoch: poll.OwnerEpoch}
-	c.storeAs(who.Actor, request, store, func(r partition.OffsetReply) {
+	c.storeAs(who.Actor, polledHeader(view, who, poll, m), store, func(r partition.OffsetReply) {
 		if isMember && r.Code == galgo.CodeResourceNotFound {
 			r.Code = galgo.CodeConsumerGroupPartitionNotOwned
 		}
 		done(r)
 	})
+}
+
+func polledHeader(view *metadata.View, who *Caller, poll *backend.PollRequest, m *fetch.Messages) partition.WriteHeader {
+	request := who.writeHeader(poll.Group)
+	request.Member = poll.Member
+	fetch.GuardAgainstPurge(&request, view, m.Generation())
+	return request
 }

@@ -72,6 +72,7 @@ const (
 const (
 	flagNoAck = 1 << iota // Earlier releases set it. No release acts on it.
 	flagMonotone
+	flagRevert // From level 5 on, it makes a store a partition.RevertOffset, whose op is in the place of the offset.
 )
 
 // appendMetadata encodes a request without its body, which follows on the wire. The fields and
@@ -205,6 +206,8 @@ func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.Store
 	switch b := body.(type) {
 	case partition.StoreOffset:
 		return peer.SubjectStoreOffset, b
+	case partition.RevertOffset:
+		return peer.SubjectStoreOffset, partition.StoreOffset{Kind: b.Kind, Key: b.Key, Offset: b.Op, OwnerEpoch: b.OwnerEpoch}
 	case partition.DeleteOffset:
 		return peer.SubjectDeleteOffset, partition.StoreOffset{Kind: b.Kind, Key: b.Key, OwnerEpoch: b.OwnerEpoch}
 	case partition.Fence:
@@ -233,6 +236,9 @@ func appendWrite(b []byte, r *partition.WriteHeader, body partition.WriteBody) [
 	if f.Monotone {
 		flags |= flagMonotone
 	}
+	if _, ok := body.(partition.RevertOffset); ok {
+		flags |= flagRevert
+	}
 	b = append(b, flags)
 	b = append(b, r.Client[:]...)
 	b = le.AppendUint64(b, r.Request)
@@ -258,7 +264,7 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 		}
 		b = b[:writeSize]
 	}
-	if len(b) != writeSize && len(b) != writeSize+8 || b[21]&^(flagNoAck|flagMonotone) != 0 {
+	if len(b) != writeSize && len(b) != writeSize+8 || b[21]&^(flagNoAck|flagMonotone|flagRevert) != 0 {
 		return r, nil, errMalformed
 	}
 	le := binary.LittleEndian
@@ -271,6 +277,12 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 	kind, key, offset, ownerEpoch := galgo.ConsumerKind(b[8]), le.Uint32(b[9:]), le.Uint64(b[13:]), le.Uint64(b[82:])
 	switch subject {
 	case peer.SubjectStoreOffset:
+		switch b[21] &^ flagNoAck {
+		case flagRevert | flagMonotone:
+			return r, nil, errMalformed
+		case flagRevert:
+			return r, partition.RevertOffset{Kind: kind, Key: key, Op: offset, OwnerEpoch: ownerEpoch}, nil
+		}
 		return r, partition.StoreOffset{Kind: kind, Monotone: b[21]&flagMonotone != 0, Key: key, Offset: offset, OwnerEpoch: ownerEpoch}, nil
 	case peer.SubjectDeleteOffset:
 		return r, partition.DeleteOffset{Kind: kind, Key: key, OwnerEpoch: ownerEpoch}, nil

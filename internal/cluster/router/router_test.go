@@ -342,6 +342,7 @@ func FuzzQuestions(f *testing.F) {
 	f.Add(peer.SubjectMetadata, appendMetadata(nil, &metadata.Request{Operation: 130, User: 3}))
 	f.Add(peer.SubjectSend, append(appendSend(nil, &partition.SendRequest{Group: 3, Idempotent: true}, 9), oneMessage()...))
 	f.Add(peer.SubjectStoreOffset, appendWrite(nil, &partition.WriteHeader{Group: 1, Member: galgo.ClientID{5}, Born: 4, Seen: 9}, partition.StoreOffset{Monotone: true, OwnerEpoch: 6}))
+	f.Add(peer.SubjectStoreOffset, appendWrite(nil, &partition.WriteHeader{Group: 1}, partition.RevertOffset{Op: 6}))
 	f.Fuzz(func(t *testing.T, subject uint8, b []byte) {
 		var again []byte
 		switch subject {

@@ -26,6 +26,7 @@ func TestGoldenWrites(t *testing.T) {
 		{header, store, 3, layout(1, 8, 9, 2, 10)}, // as nodes below level 3 read it
 		{guarded, store, 3, layout(1, 8, 9, 2, 10) + u64(11)},
 		{header, partition.DeleteOffset{Kind: galgo.ConsumerGroup, Key: 8, OwnerEpoch: 10}, 4, layout(2, 8, 0, 0, 10)},
+		{guarded, partition.RevertOffset{Kind: galgo.ConsumerGroup, Key: 8, Op: 9, OwnerEpoch: 10}, 3, layout(2, 8, 9, 4, 10) + u64(11)},
 		{header, partition.Fence{Key: 8, OwnerEpoch: 10}, 6, layout(2, 8, 0, 0, 10)},
 		{guarded, partition.DeleteRecords{Below: 9}, 16, layout(0, 0, 9, 0, 0) + u64(11)},
 		{header, partition.ReadBarrier{}, 17, layout(0, 0, 0, 0, 0)},

@@ -26,6 +26,9 @@ func (r receiver) conn() net.Conn {
 // IsBehind implements groups.Receiver.
 func (r receiver) IsBehind() bool { return socket.BacklogOf(r.conn()).IsBehind() }
 
+// HasClosed implements groups.Receiver.
+func (r receiver) HasClosed() bool { return socket.BacklogOf(r.conn()).Closed }
+
 // drain waits until the flushed messages of a poll are sent. It closes a connection that stalls, because the deadline of an
 // HTTP/2 stream does not reach the socket.
 func (r receiver) drain() error {

@@ -45,13 +45,17 @@ func (in tappedIncoming) Open(ctx context.Context) (transport.Conn, error) {
 	return conn, err
 }
 
+func overTappedCarrier(t *testing.T, over carrier) (*carried, <-chan transport.Conn) {
+	listen, opened := over.listen, make(chan transport.Conn, 2)
+	over.listen = func(t testing.TB, secure *tls.Config) transport.Listener {
+		return tappedListener{listen(t, secure), opened}
+	}
+	return overCarrier(t, over), opened
+}
+
 func TestASmallPollWhoseClientHasLeftCommitsNothing(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, over carrier) {
-		listen, opened := over.listen, make(chan transport.Conn, 2)
-		over.listen = func(t testing.TB, secure *tls.Config) transport.Listener {
-			return tappedListener{listen(t, secure), opened}
-		}
-		c := overCarrier(t, over)
+		c, opened := overTappedCarrier(t, over)
 		staying, leaving := c.signedIn(), c.signedIn()
 		staying.makeTopic(1)
 		staying.sendTo(0, "a")
@@ -62,7 +66,7 @@ func TestASmallPollWhoseClientHasLeftCommitsNothing(t *testing.T) {
 			<-sent
 			leaving.conn.Close()
 			// Over QUIC a close returns before the server knows of it.
-			for begun := time.Now(); over.kind == wire.TransportQUIC && !transport.IsBehind(served) && time.Since(begun) < 10*time.Second; {
+			for begun := time.Now(); over.kind == wire.TransportQUIC && !transport.BacklogOf(served).Closed && time.Since(begun) < 10*time.Second; {
 				time.Sleep(time.Millisecond)
 			}
 		})
@@ -93,4 +97,26 @@ func TestAPollOverAHalfClosedConnectionCommits(t *testing.T) {
 	if got, left := payloads(p.poll(committing)), c.signedIn().unread(); len(got) != 1 || left != 0 {
 		t.Errorf("the poll has %q, and leaves %d", got, left)
 	}
+}
+
+func TestAPollWhoseClientLeavesDuringTheCommitSkipsNothing(t *testing.T) {
+	eachCarrier(t, func(t *testing.T, over carrier) {
+		c, opened := overTappedCarrier(t, over)
+		staying, leaving := c.signedIn(), c.signedIn()
+		_, served := <-opened, <-opened
+		staying.makeTopic(1)
+		c.node.Between(c.node.RaiseToLevel5)
+		staying.sendTo(0, "a")
+		held := c.holdNextStore()
+		leaving.send(leaving.commandHeader(wire.CommandPollMessages), committing)
+		reply := <-held
+		leaving.conn.Close()
+		for begun := time.Now(); !transport.BacklogOf(served).Closed && time.Since(begun) < 10*time.Second; {
+			time.Sleep(time.Millisecond)
+		}
+		reply()
+		if staying.unread() != 1 {
+			t.Error("the message is skipped")
+		}
+	})
 }

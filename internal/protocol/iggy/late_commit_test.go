@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -117,4 +119,41 @@ func TestALargeFetchCommitsOnePartition(t *testing.T) {
 			t.Fatalf("the fetch has the partitions %v, want %v", got, want)
 		}
 	}
+}
+
+// holdNextStore applies the next store of an offset. It passes on a function that sends the reply.
+func (r *rig) holdNextStore() <-chan func() {
+	held := make(chan func(), 1)
+	r.node.Between(func() {
+		r.node.OnStore = func(h partition.WriteHeader, s partition.StoreOffset, done func(partition.OffsetReply)) bool {
+			r.node.OnStore = nil
+			go r.node.Write(h, s, func(reply partition.OffsetReply) { held <- func() { done(reply) } })
+			return true
+		}
+	})
+	return held
+}
+
+func TestNextPollWaitsForTheRevertOfAnAbandonedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		staying := r.signedIn()
+		staying.makeTopic(2)
+		r.node.Between(r.node.RaiseToLevel5)
+		staying.sendTo(0, "a")
+		staying.sendTo(1, "b")
+		leaving := r.root012()
+		f := leaving.fetchRequest(0, 1)
+		f.AutoCommit, f.Targets[0].Strategy, f.Targets[1].Strategy = true, galgo.FromNext(), galgo.FromNext()
+		held := r.holdNextStore()
+		leaving.send(leaving.next(wire.CommandFetchMessages, wire.PartitionContext{}), f.Append(nil))
+		time.AfterFunc(time.Second, <-held)
+		leaving.conn.Close()
+		synctest.Wait()
+		for id := range uint32(2) {
+			if got := payloads(staying.poll(pollBody(id, galgo.FromNext(), 9, true))); len(got) != 1 {
+				t.Errorf("partition %d delivers %q", id, got)
+			}
+		}
+	})
 }

@@ -242,7 +242,10 @@ func (b *frameBatch) done() {
 }
 
 // IsBehind implements groups.Receiver.
-func (o *outbox) IsBehind() bool { return transport.IsBehind(o.conn) }
+func (o *outbox) IsBehind() bool { return transport.BacklogOf(o.conn).IsBehind() }
+
+// HasClosed implements groups.Receiver.
+func (o *outbox) HasClosed() bool { return transport.BacklogOf(o.conn).Closed }
 
 // busy reports whether a write is in progress. The write deadline limits how long that can last.
 func (o *outbox) busy() bool {

@@ -1,6 +1,10 @@
 package transport
 
-import "net"
+import (
+	"net"
+
+	"galgo/internal/sys/socket"
+)
 
 // Gate is called when all of a frame but its last byte is sent. After an error the peer never gets that byte, and the
 // connection must be closed.
@@ -29,8 +33,10 @@ func WriteGated(conn Conn, pieces net.Buffers, gate Gate) error {
 	return conn.WriteFrames(&end)
 }
 
-// IsBehind reports whether the peer may have left, or has not taken what was written. WriteGated finds that out.
-func IsBehind(conn Conn) bool {
-	c, ok := conn.(interface{ IsBehind() bool })
-	return ok && c.IsBehind()
+// BacklogOf shows whether the peer may have left, or has not taken what was written. WriteGated finds that out.
+func BacklogOf(conn Conn) (b socket.Backlog) {
+	if c, ok := conn.(interface{ Backlog() socket.Backlog }); ok {
+		b = c.Backlog()
+	}
+	return b
 }

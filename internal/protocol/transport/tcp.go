@@ -46,7 +46,7 @@ func QuickAck(conn Conn) {
 
 func (s stream) QuickAck() { socket.QuickAck(s.Conn) }
 
-func (s stream) IsBehind() bool { return socket.BacklogOf(s.Conn).IsBehind() }
+func (s stream) Backlog() socket.Backlog { return socket.BacklogOf(s.Conn) }
 
 func (s stream) drain() error { return socket.Drain(s.Conn, func(int) {}) }
 

@@ -14,6 +14,7 @@ import (
 
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/socket"
 )
 
 // Error codes for closing connections and streams. Iggy's protocol defines them.
@@ -199,11 +200,11 @@ func (r *quicServerConn) WriteGated(pieces [][]byte, gate transport.Gate) error 
 	return r.frame.dialect.responses.eachGated(pieces, gate, r.writeResponse)
 }
 
-// isBehind also reports a request whose stream the peer has cancelled.
-func (r *quicServerConn) IsBehind() bool {
+// Backlog also counts as closed while the peer has cancelled the stream of a request.
+func (r *quicServerConn) Backlog() socket.Backlog {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.ContainsFunc(r.waiting, func(w *quicRequest) bool { return w.stream.Context().Err() != nil })
+	return socket.Backlog{Closed: slices.ContainsFunc(r.waiting, func(w *quicRequest) bool { return w.stream.Context().Err() != nil })}
 }
 
 func (r *quicServerConn) writeResponse(frame [][]byte, _ int, gate transport.Gate) error {

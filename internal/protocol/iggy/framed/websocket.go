@@ -113,7 +113,7 @@ func (m *webSocketConn) WriteGated(pieces [][]byte, gate transport.Gate) error {
 	return m.frame.dialect.responses.eachGated(pieces, gate, m.writeMessage)
 }
 
-func (m *webSocketConn) IsBehind() bool { return socket.BacklogOf(m.Conn).IsBehind() }
+func (m *webSocketConn) Backlog() socket.Backlog { return socket.BacklogOf(m.Conn) }
 
 func (m *webSocketConn) drained(gate transport.Gate) transport.Gate {
 	return func() error {
