@@ -13,7 +13,7 @@ import (
 	"galgo/internal/sys/freeport"
 )
 
-func TestTwoFoundersRefuseAnotherOrderAlsoInOlderTopics(t *testing.T) {
+func TestTwoFoundersRefuseAnotherOrderOnlyInNewTopics(t *testing.T) {
 	t.Parallel()
 	cfg, ctx := members(t, 2), t.Context()
 	ports, err := freeport.Take(len(cfg))
@@ -29,8 +29,15 @@ func TestTwoFoundersRefuseAnotherOrderAlsoInOlderTopics(t *testing.T) {
 	d.must(nil, err)
 	defer c.Close()
 	admin := kadm.NewClient(c)
-	d.must(admin.CreateTopic(ctx, 1, 2, nil, "t"))
+	d.must(admin.CreateTopic(ctx, 2, 2, nil, "old"))
 	eventuallyNil(t, func() error { return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(ctx, schema.LevelKnown) })
+	for _, list := range [][]int32{{0, 1}, {1, 0}, {0}, {1}} {
+		all, err := admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"old": {0: list, 1: {0, 1}}})
+		if d.must(nil, err); all["old"][0].Err != nil || all["old"][1].Err != nil {
+			t.Errorf("%d in a topic from before the upgrade: %+v", list, all)
+		}
+	}
+	d.must(admin.CreateTopic(ctx, 1, 2, nil, "t"))
 	topics, err := admin.ListTopics(ctx, "t")
 	d.must(nil, err)
 	ids := topics["t"].Partitions[0].Replicas

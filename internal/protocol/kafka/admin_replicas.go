@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -29,7 +30,6 @@ var (
 	fewerReplicas   = newAPIError(kerr.InvalidReplicationFactor, "a partition cannot have fewer replicas than its topic; galgo topic update --set replicas=N lowers their number")
 	namedAgain      = newAPIError(kerr.InvalidRequest, "the request names the partition more than once")
 	fixedOrder      = newAPIError(kerr.InvalidReplicaAssignment, "two founders cannot reorder the replicas of a partition; keep their order, or add a node first")
-	notPlaced       = newAPIError(kerr.InvalidReplicaAssignment, "below level 4 the replicas of a partition cannot be reordered; keep their order, or run galgo cluster upgrade")
 	mayNotMove      = newAPIError(kerr.ClusterAuthorizationFailed, "%s", permission.Lacking(permission.ManageServers))
 )
 
@@ -54,13 +54,20 @@ type reassignedTopic struct {
 	factor     int
 	results    []kmsg.AlterPartitionAssignmentsResponseTopicPartition
 	unchanged  []unchangedAssignment
+	ignored    bool  // an assignment has succeeded without effect
 	ofFactor   []int // the indexes of the results whose lists have that length
-	showsMore  bool  // than a short list that has succeeded
+	// tolerated are the results that succeed even without effect.
+	tolerated []*kmsg.AlterPartitionAssignmentsResponseTopicPartition
 }
 
-// alterReassignments moves partitions from level 4 on. From level 5 on, an assignment reads back as it was given, or is refused.
-// Below it no declared factor can be stored, yet a short list succeeds if its nodes have the partition: KMinion sends one at
-// every start, and stops if it fails.
+// isStrict reports whether the topic was created from level 5 on, by a client of Kafka or of another protocol.
+func (t *reassignedTopic) isStrict() bool {
+	return t.Topic.Options.Configs.FollowsDefaults() || t.Topic.CreatedAtLevel5
+}
+
+// alterReassignments moves partitions from level 4 on. In a topic from level 5 on, an assignment reads back as it was given, or
+// is refused. In an older one it succeeds if its nodes have the partition, even without effect, because programs that declare a
+// replication factor send one at every start, and stop if it fails.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
@@ -88,6 +95,7 @@ func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) km
 	}
 	for _, topic := range all.topics {
 		all.changeFactor(topic)
+		all.tolerate(topic)
 	}
 	return response
 }
@@ -112,7 +120,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	if all.mayMove && slices.ContainsFunc(all.moves[topic.first:], func(m backend.PartitionMove) bool { return m.Step == topology.ReassignPin }) {
 		all.pinUnchanged(e, topic.unchanged)
 	}
-	if topic.showsMore {
+	if topic.ignored {
 		all.conn.Warn("a reassignment by a Kafka client has no effect: its nodes have the partition already, and to show them as asked takes level 5; see galgo cluster upgrade",
 			slog.String("topic", item.Topic))
 	}
@@ -127,6 +135,10 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level() >= schema.Level5
 	nodes, d := all.nodesOf(t.Entry, p, ids)
 	shorter := len(nodes) < len(current) && membership.SetOf(nodes...).Minus(membership.SetOf(current...)).Empty()
+	satisfied := !placed || shorter && all.keepsReplicas(t.Entry, len(nodes)) || slices.Equal(nodes, current) && len(nodes) <= all.rules.Of(o)
+	if declares && !t.isStrict() && satisfied && ids != nil && !d.failed() && (all.anyFactor || len(nodes) == len(current)) {
+		t.tolerated = append(t.tolerated, result)
+	}
 	switch {
 	case all.named[p.Group]:
 		return namedAgain
@@ -138,7 +150,7 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 		return d
 	case !all.anyFactor && len(ids) != shownCount(len(current), o.DeclaredFactor(), all.nodes.repeats):
 		return otherFactor
-	case all.anyFactor && declares && len(ids) < t.factor:
+	case all.anyFactor && declares && len(ids) < t.factor && (t.isStrict() || satisfied):
 		return mixedFactors
 	case placed && all.anyFactor && len(nodes) > all.rules.Of(o) && view.IsPinned(p.Group):
 		return all.addMove(t.Entry, p, nodes, result) // An earlier attempt may have begun the move, and failed to raise the topic.
@@ -146,10 +158,8 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 		return fewerReplicas
 	case slices.Equal(nodes, current), declares && shorter && slices.Equal(nodes, current[:len(nodes)]):
 		t.unchanged = append(t.unchanged, unchangedAssignment{p, current, result})
-	case !declares && shorter:
-		t.showsMore = true
-	case !all.rules.Placed:
-		return notPlaced
+	case !declares && (shorter || !placed):
+		t.ignored = true
 	case !placed:
 		return fixedOrder
 	case shorter && !all.mayMove && !view.IsPinned(p.Group):
@@ -158,6 +168,32 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 		return all.addMove(t.Entry, p, nodes, result)
 	}
 	return apiError{}
+}
+
+// isTolerable reports whether a code is a definite refusal by a rule that came with level 5. After any other error the
+// assignment may still take effect, or would at a retry, so the client must learn of it.
+func isTolerable(code int16) bool {
+	switch code {
+	case kerr.InvalidReplicationFactor.Code, kerr.InvalidReplicaAssignment.Code, kerr.InvalidConfig.Code,
+		kerr.ReassignmentInProgress.Code, kerr.ClusterAuthorizationFailed.Code, kerr.TopicAuthorizationFailed.Code:
+		return true
+	}
+	return false
+}
+
+// tolerate turns the definite refusals of tolerated assignments into a warning.
+func (all *reassignments) tolerate(t reassignedTopic) {
+	var reason *string
+	for _, result := range t.tolerated {
+		if isTolerable(result.ErrorCode) {
+			reason = cmp.Or(result.ErrorMessage, new(kerr.ErrorForCode(result.ErrorCode).Error()))
+			result.ErrorCode, result.ErrorMessage = 0, nil
+		}
+	}
+	if reason != nil {
+		all.conn.Warn("a reassignment by a Kafka client succeeds without effect: its nodes have the partition already, and the topic is from before level 5",
+			slog.String("topic", t.FullName()), slog.String("reason", *reason))
+	}
 }
 
 // lastOfEach keeps the last assignment of each partition. KMinion may shorten a list, and reorder it later in the same request.

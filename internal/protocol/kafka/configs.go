@@ -173,7 +173,7 @@ func (s *Server) checkGuarantees(configs map[string]string, o *schema.TopicOptio
 		case name == "min.insync.replicas" && n > majority && s.broker.ReplicaRules().Nodes == 1:
 			warn("a single node has the only replica") // Kafka too waits for no more replicas than there are.
 		case name == segmentBytes && min(n, galgo.SegmentSizeMax)-int64(o.SegmentSize) >= galgo.SegmentSizeUnit:
-			if schema.OwnConfigs(configs)[name] != "" { // An inherited value must not block other changes.
+			if schema.OwnConfigs(configs)[name] != "" && schema.NewTopicConfigs(configs).FollowsDefaults() { // Programs rely on success in older topics.
 				return newAPIError(kerr.InvalidConfig, "%s=%d: the topic was created with a %s of %d bytes, which is fixed; ask for at most that, or copy the messages to a new topic",
 					name, n, galgo.OptionSegmentSize, o.SegmentSize)
 			}

@@ -27,15 +27,13 @@ func TestProgramThatDeclaresItsReplicasGoesOn(t *testing.T) {
 	moving, err := admin.ListPartitionReassignments(ctx, kadm.TopicsSet{"t": {0: {}}})
 	c.is([]any{len(moving), err, len(askMetadata(c.conn, false).Topics[0].Partitions[0].Replicas)}, "[0 <nil> 3]")
 
-	ids := c.replicasOf("t")[0]
 	for _, tc := range []struct {
 		topic     string
 		partition int32
 		replicas  []int32
 		want      *kerr.Error
 	}{
-		{"t", 0, ids, nil}, {"t", 0, []int32{ids[1], ids[0], ids[2]}, kerr.InvalidReplicaAssignment},
-		{"t", 0, []int32{1}, kerr.InvalidReplicationFactor}, {"t", 0, nil, kerr.NoReassignmentInProgress},
+		{"t", 0, []int32{2, 1, 0}, nil}, {"t", 0, []int32{1}, kerr.InvalidReplicationFactor}, {"t", 0, nil, kerr.NoReassignmentInProgress},
 		{"t", 0, []int32{}, kerr.InvalidReplicaAssignment}, {"t", 0, []int32{0, 1, 1}, kerr.InvalidReplicaAssignment}, {"t", 0, []int32{0, 1, 3}, kerr.InvalidReplicaAssignment},
 		{"t", 3, []int32{0}, kerr.UnknownTopicOrPartition}, {"t", -1, []int32{0}, kerr.UnknownTopicOrPartition}, {"none", 0, []int32{0}, kerr.UnknownTopicOrPartition},
 	} {

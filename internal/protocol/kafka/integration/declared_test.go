@@ -181,9 +181,10 @@ func TestSegmentBytesCanBeRaised(t *testing.T) {
 	sendMiB(4)
 	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":4`)
 
-	old := crewAt(t, withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
-	old.answers(editOf(ofTopic, "t", "segment.bytes=4194304"), "INVALID_CONFIG")
-	old.succeeds(editOf(ofTopic, "t", "segment.bytes=1048576"))
+	log := &lineCounter{TB: t, message: "segments never exceed"}
+	old := crewAt(t, withTopic(kafkatest.Start(log, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
+	old.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
+	old.is(log.lines.Load(), "1")
 }
 
 func TestSearchesByTimeArePaced(t *testing.T) {
