@@ -91,9 +91,9 @@ func (f *restoreFlags) restore(ctx context.Context, e *env, args []string) error
 	}
 	switch r.Restore.Phase {
 	case client.RestoreFailed:
-		return fmt.Errorf("the restore has failed, and what it had created is removed: %s", r.Restore.Failure)
+		return fmt.Errorf("the restore has failed, and what it had created is removed, except any schemas: %s", r.Restore.Failure)
 	case client.RestoreCancelled:
-		return errors.New("the restore was cancelled, and what it had created is removed")
+		return errors.New("the restore was cancelled, and what it had created is removed, except any schemas")
 	case client.RestoreDone:
 		r.sayDone(e)
 	default:

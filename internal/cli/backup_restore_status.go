@@ -72,7 +72,7 @@ func restoreCancelCommand(f *restoreFlags) *command {
 			if err := work.run(ctx, e); err != nil {
 				return err
 			}
-			e.say("Cancelled the restore of %s, and removed what it had created.", restoredPart(r.Restore))
+			e.say("Cancelled the restore of %s, and removed what it had created, except any schemas.", restoredPart(r.Restore))
 			return printIfJSON(e, r.RestoreStatus)
 		},
 	}

@@ -173,7 +173,7 @@ var storageKeys = []key{
 	{name: "metadata.prepare_queue_depth", def: "64", min: "1", max: "127", at: func(c *Config) any { return &c.Metadata.PrepareQueueDepth },
 		help: "maximum metadata operations in flight"},
 	{name: "metadata.journal_slots", def: "16384", min: "256", max: "1048576", at: func(c *Config) any { return &c.Metadata.JournalSlots },
-		help: "maximum metadata operations in the log since the last checkpoint"},
+		help: "maximum metadata operations in the log since the last checkpoint; more while they take fewer bytes than the schema registry"},
 	{name: "metadata.checkpoint_margin", def: "64", min: "1", at: func(c *Config) any { return &c.Metadata.CheckpointMargin },
 		help: "a checkpoint starts when this many of the journal_slots are left"},
 	{name: "metadata.checkpoint_bytes", def: "32 MiB", min: "64 KiB", max: "64 GiB", at: func(c *Config) any { return &c.Metadata.CheckpointBytes },

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
@@ -79,4 +80,15 @@ func (a authorizer) CheckSubjectChange(who schema.Actor, change subjects.Change)
 		return nil
 	}
 	return a.CheckSubject(who, op, name)
+}
+
+// reachesSubjectsOf reports whether an ACL on subjects may match one of a topic, in any context. An empty topic means any
+// that the stream could have.
+func reachesSubjectsOf(acl policy.ACL, stream, topic string) bool {
+	n, name := subjects.ParseName(acl.Name), topicname.Join(stream, topic)
+	own, _ := n.Topic()
+	if acl.Name = n.Subject; topic == "" {
+		return acl.ReachesInto(stream)
+	}
+	return own == name || acl.Matches(name+"-")
 }

@@ -117,11 +117,14 @@ func (s *state) missNewName(l policy.ACLList, from, to string) (misses bool) {
 	return misses
 }
 
-// DenialOn returns an ACL that denies a user an operation on a topic, from any host. An empty topic means any that the
-// stream could have.
+// DenialOn returns an ACL that denies a user an operation on a topic or its subjects, from any host. An empty topic means
+// any that the stream could have.
 func (a authorizer) DenialOn(who schema.Actor, op policy.ACLOperation, stream, topic string) (policy.ACL, bool) {
 	lists, name := a.acls(who.User), topicname.Join(stream, topic)
 	for _, acl := range slices.Concat(lists[:]...) {
+		if acl.Deny && acl.Resource == policy.ACLOnSubject && acl.Operations()&(1<<op) != 0 && reachesSubjectsOf(acl, stream, topic) {
+			return acl, true
+		}
 		if acl.Deny && acl.Resource == policy.ACLOnTopic && acl.Operations()&(1<<op) != 0 && (acl.Matches(name) || acl.DeniesUnescaped(stream, topic) || topic == "" && acl.ReachesInto(stream)) {
 			return acl, true
 		}

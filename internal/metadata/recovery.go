@@ -66,6 +66,7 @@ func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	}
 	if r.LostOps {
 		s.raiseOffsetEpochs(lastOpAt)
+		s.passLostSchemaIDs(lastOpAt)
 	}
 	lowered = map[uint64]uint64{}
 	for _, f := range r.Forced {

@@ -55,6 +55,8 @@ type RestoreSource struct {
 	Topics, Partitions, Bytes uint64
 	// Encrypted is set if the series was encrypted when the restore began. No node then takes plaintext for it.
 	Encrypted bool
+	// SchemaContext is the new context of the schemas, or empty if they stay in theirs. It needs Level5.
+	SchemaContext string
 }
 
 // Whole reports whether everything is restored, with its ids.
@@ -250,6 +252,9 @@ func (s *state) beginRestore(o *RestoreOp) error {
 		return err
 	}
 	s.restore.last = Restore{Number: o.Number, Token: o.Token, RestoreSource: o.Source, Phase: RestoreCreating, Started: s.timestamp}
+	if o.Source.Whole() { // The lost cluster may have begun its registry after the backup.
+		s.passLostSchemaIDs(o.Source.Time)
+	}
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 )
 
 // RestoreBatchMax limits each list of a RestoreBatch, and its partitions.
@@ -28,6 +29,7 @@ type RestoreBatch struct {
 	Principals []policy.PrincipalChange
 	// Configs count only for groups and nodes that have none. They change no topic.
 	Configs []ConfigSet
+	Schemas *subjects.Batch // may be nil
 }
 
 // RestoredStream is a new stream. The restore of a single topic uses an existing one of that name.
@@ -114,6 +116,9 @@ func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, e
 		if err = CheckConfigsLevel(s.level); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
 			s.configs.put(c)
 		}
+	}
+	if err == nil && b.Schemas != nil {
+		err = s.addRestoredSchemas(b.Schemas)
 	}
 	if err == nil && s.size() > StateMax {
 		err = exceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)

@@ -6,6 +6,7 @@ import (
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/stored"
+	"galgo/internal/metadata/subjects"
 )
 
 // RestoreURLMax limits RestoreSource.URL, in bytes.
@@ -69,17 +70,30 @@ func DecodeRestoreOp(body []byte) (RestoreOp, error) {
 //	 2+n  url
 //	  64  series, backup, earlier, until, time, topics, partitions, bytes: u64 each
 //	 4+n  stream, topic, as_stream, as_topic: 1+n each
+//	 2+n  context  from level 5, and only if the schemas get a new one: the byte 2, and its name as 1+n
 //	   1  encrypted: 0 or 1
 func appendRestoreSource(b []byte, s *RestoreSource) []byte {
 	b = stored.AppendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
-	return stored.AppendBool(stored.AppendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic), s.Encrypted)
+	if b = stored.AppendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic); s.SchemaContext != "" {
+		b = stored.AppendName(append(b, schemaContextFollows), s.SchemaContext)
+	}
+	return stored.AppendBool(b, s.Encrypted)
 }
 
+// schemaContextFollows is no value of the field that comes otherwise.
+const schemaContextFollows = 2
+
 func readRestoreSource(r *stored.Reader) RestoreSource {
-	return RestoreSource{
+	s := RestoreSource{
 		URL: readReason(r), Series: r.Uint64(), Backup: r.Uint64(), Earlier: r.Uint64(), Until: r.Uint64(), Time: r.Uint64(), Topics: r.Uint64(), Partitions: r.Uint64(), Bytes: r.Uint64(),
-		Stream: r.Name(0, NameMax), Topic: r.Name(0, NameMax), AsStream: r.Name(0, NameMax), AsTopic: r.Name(0, NameMax), Encrypted: r.Bool(),
+		Stream: r.Name(0, NameMax), Topic: r.Name(0, NameMax), AsStream: r.Name(0, NameMax), AsTopic: r.Name(0, NameMax),
 	}
+	if ahead := *r; ahead.Uint8() == schemaContextFollows {
+		r.Uint8()
+		s.SchemaContext = r.Name(1, NameMax)
+	}
+	s.Encrypted = r.Bool()
+	return s
 }
 
 // appendRestoreBatch appends these lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
@@ -91,6 +105,7 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as AppendCommittedOffset says)
 //	principals  as PrincipalChange; an empty list at the end has no count either
 //	configs     from level 5, as in the snapshot; the same
+//	schemas     from level 5, and only if there are any: one subjects.Batch, without a count
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = stored.AppendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return stored.AppendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = stored.AppendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
@@ -112,14 +127,17 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 		b = append(stored.AppendBool(le.AppendUint32(stored.AppendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
 		return stored.AppendList(stored.AppendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, stored.AppendCommittedOffset)
 	})
-	if len(batch.Principals)+len(batch.Configs) == 0 {
+	if len(batch.Principals)+len(batch.Configs) == 0 && batch.Schemas == nil {
 		return b
 	}
 	b = stored.AppendList(b, batch.Principals, func(b []byte, c policy.PrincipalChange) []byte { return c.Append(b) })
-	if len(batch.Configs) == 0 {
+	if len(batch.Configs) == 0 && batch.Schemas == nil {
 		return b
 	}
-	return stored.AppendList(b, batch.Configs, appendConfigSet)
+	if b = stored.AppendList(b, batch.Configs, appendConfigSet); batch.Schemas == nil {
+		return b
+	}
+	return subjects.AppendBatch(b, batch.Schemas)
 }
 
 func readRestoreBatch(r *stored.Reader) RestoreBatch {
@@ -131,7 +149,7 @@ func readRestoreBatch(r *stored.Reader) RestoreBatch {
 		}),
 		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredToken { return readRestoredToken(r) }),
 		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredGroup { return readRestoredGroup(r) }),
-		nil, nil,
+		nil, nil, nil,
 	}
 	if r.Err() == nil && r.Left() > 0 {
 		if b.Principals = stored.ReadList(r, 1, 1, func() policy.PrincipalChange { return policy.ReadPrincipalChange(r) }); b.Principals == nil && r.Left() == 0 {
@@ -139,9 +157,12 @@ func readRestoreBatch(r *stored.Reader) RestoreBatch {
 		}
 	}
 	if r.Err() == nil && r.Left() > 0 {
-		if b.Configs = stored.ReadList(r, RestoreBatchMax, configSetSizeMin, func() ConfigSet { return readConfigSet(r) }); b.Configs == nil {
+		if b.Configs = stored.ReadList(r, RestoreBatchMax, configSetSizeMin, func() ConfigSet { return readConfigSet(r) }); b.Configs == nil && r.Left() == 0 {
 			r.Fail(stored.ErrCorrupt, "the list of configs is empty")
 		}
+	}
+	if r.Err() == nil && r.Left() > 0 {
+		b.Schemas = subjects.ReadBatch(r, RestoreBatchMax)
 	}
 	if b.partitions() > RestoreBatchMax {
 		r.Fail(stored.ErrCorrupt, "%d partitions, at most %d", b.partitions(), RestoreBatchMax)

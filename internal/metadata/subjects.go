@@ -11,6 +11,9 @@ import (
 // Registry returns the table of the schema registry.
 func (v *View) Registry() *subjects.View { return &v.s.registry.View }
 
+// RegistrySize returns the bytes that the schema registry adds to a snapshot.
+func (m *Machine) RegistrySize() int { return m.s.registry.Size() }
+
 // CheckRegistryLevel returns a *galgo.Error if a cluster at a level cannot store schemas.
 func CheckRegistryLevel(level schema.Level) error {
 	if level < schema.Level5 {
@@ -26,7 +29,7 @@ func (s *state) alterSubject(c call, change subjects.Change) result {
 	if !ok || s.level < schema.Level5 || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
 		return outdated()
 	}
-	switch version, err := s.registry.Apply(change, subjects.Stamp{Op: c.op, Timestamp: c.timestamp, Owner: subjects.Owner(u.Born)}); {
+	switch version, err := s.registry.Apply(change, subjects.Stamp{Op: c.op, Timestamp: c.timestamp, Owner: subjects.Owner(u.Born), Floor: s.firstSchemaFloor()}); {
 	case err != nil:
 		return outdated()
 	case version != nil:

@@ -249,6 +249,7 @@ var documented = []struct {
 	{formats, "metadata.appendConsumerOwners", layout("metadata.appendConsumerOwners")},
 	{formats, "metadata.appendGroupShares", layout("metadata.appendGroupShares")},
 	{formats, "subjects.AppendSection", layout("subjects.AppendSection")},
+	{formats, "subjects.AppendBatch", layout("subjects.AppendBatch")},
 	{formats, "subjects.DecodeChange", layout("subjects.DecodeChange")},
 	{formats, "metadata.appendConfigs", layout("metadata.appendConfigs")},
 	{formats, "metadata.ConfigChange", layout("metadata.ConfigChange")},

@@ -5,13 +5,13 @@
 //
 //  1. The node that gets the request chooses the backup, checks that the store has all of it and that no name is taken,
 //     and proposes the record.
-//  2. The metadata primary adds streams, topics, users and groups, in ops of bounded size. The topics get new consensus
+//  2. The metadata primary adds schemas, streams, topics, users and groups, in ops of bounded size. The topics get new consensus
 //     groups, and serve no client.
 //  3. Every node imports the partitions that it leads, through their logs.
 //  4. A node that sees all partitions imported opens the topics.
 //
-// If the restore is cancelled, or the backup turns out to be corrupt, the metadata primary removes what was added. A store
-// that is away only delays it.
+// If the restore is cancelled, or the backup turns out to be corrupt, the metadata primary removes what was added, except
+// schemas. A store that is away only delays it.
 //
 // # Rules
 //
@@ -22,4 +22,5 @@
 //   - R5: What the backup's metadata had decided is applied, even if its partitions had not done so yet.
 //   - R6: A restore gives no right on anything but what the right was granted on.
 //   - R7: A point in time brings back no user, password, token or permission that the later backup no longer has.
+//   - R8: The id in a restored record means to the readers of its topic what it meant in the backup.
 package restore

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
@@ -29,6 +30,7 @@ type plan struct {
 	principals []policy.PrincipalChange
 	groups     []metadata.RestoredGroup
 	configs    []metadata.ConfigSet
+	schemas    schemaPlan
 }
 
 // plannedTopic is a topic with all its partitions. The tasks have no Group yet.
@@ -46,13 +48,14 @@ type planner struct {
 	// The streams and topics of either backup that are restored.
 	restoredStreams map[*metadata.Stream]bool
 	restoredTopics  map[*metadata.Topic]bool
+	fullNames       map[*metadata.Topic]string // that the restored topics get
 	usersByBirth    map[uint64]string
 }
 
 func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) (*plan, error) {
 	p := &planner{
 		timeline: t, source: source, target: target,
-		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool),
+		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool), fullNames: make(map[*metadata.Topic]string),
 	}
 	streams := slices.DeleteFunc(t.streams(), func(s versions[metadata.Stream]) bool { return !source.Whole() && !t.hasFinished(s) })
 	streams, err := selectByName(streams, "stream", source.Stream, source)
@@ -73,6 +76,9 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)
 	case source.Topic != "" && len(p.plan.topics) == 0:
 		return nil, fmt.Errorf("%w topic %q in stream %q", errNotInBackup, source.Topic, source.Stream)
+	}
+	if err := p.addSchemas(); err != nil {
+		return nil, err
 	}
 	return &p.plan, nil
 }
@@ -116,6 +122,8 @@ func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 	}
 	p.plan.topics = append(p.plan.topics, topic)
 	p.restoredTopics[t.earlier], p.restoredTopics[t.from] = true, true
+	name := topicname.Join(stream, topic.Name)
+	p.fullNames[t.earlier], p.fullNames[t.from] = name, name
 	for _, g := range p.consumerGroups(t) {
 		p.addGroup(&topic, g)
 	}

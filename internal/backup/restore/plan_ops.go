@@ -13,6 +13,9 @@ func (p *plan) ops(number uint64) (ops []metadata.RestoreOp) {
 	add := func(b metadata.RestoreBatch) {
 		ops = append(ops, metadata.RestoreOp{Step: metadata.RestoreAdd, Number: number, Index: uint64(len(ops)), Batch: b})
 	}
+	for _, schemas := range p.schemas.batches() { // First, so that a producer finds its subject when it finds its topic.
+		add(metadata.RestoreBatch{Schemas: schemas})
+	}
 	for streams := range slices.Chunk(p.streams, most) {
 		add(metadata.RestoreBatch{Streams: streams})
 	}

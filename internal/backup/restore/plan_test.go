@@ -26,10 +26,14 @@ type catalog struct {
 var rootClient = galgo.ClientID{1}
 
 func newCatalog(t *testing.T, root string) *catalog {
+	return newCatalogWithID(t, root, metadata.ClusterID{1})
+}
+
+func newCatalogWithID(t *testing.T, root string, id metadata.ClusterID) *catalog {
 	c := &catalog{t: t, m: metadata.New()}
 	bootstrap, _ := metadata.Bootstrap{Username: root, PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64, TokensMax: 10}}.Encode()
 	c.apply(metadata.Input{Operation: schema.OperationBootstrap, Body: bootstrap})
-	c.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	c.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: id}.Encode()})
 	c.session = c.apply(metadata.Input{Operation: schema.OperationRegister, Client: rootClient, Body: metadata.Credential{Kind: metadata.CredentialPassword, Op: 1}.Append(nil)}).Session
 	return c
 }

@@ -49,7 +49,7 @@ func (a *accounts) checkRoom(o Owner, size int) error {
 
 // MostBytes returns the highest charge of any user, and that user's limit.
 func (v *View) MostBytes() (used, limit int) {
-	for n := range cow.From(v.accounts.byOwner, 0) {
+	for n := range cow.Values(v.accounts.byOwner, 0, uint64(restoreOwners)) {
 		used = max(used, n)
 	}
 	return used, v.accounts.limitWith(used)

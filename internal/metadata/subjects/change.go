@@ -18,6 +18,7 @@ type Change interface {
 type Stamp struct {
 	Op, Timestamp uint64
 	Owner         Owner
+	Floor         uint32 // raises View.Floor before the change
 }
 
 // effect is the writes of a change. Planning is apart from writing, so that a refused change leaves nothing behind, and so
@@ -41,8 +42,9 @@ func (t *Table) Apply(c Change, by Stamp) (*Version, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.RaiseFloor(by.Floor, by.Op)
 	if e.schema != nil {
-		t.raiseLastID(Context{e.schema.Context, e.schema.ID, by.Owner})
+		t.raiseLastID(Context{Name: e.schema.Context, LastID: e.schema.ID, owner: by.Owner})
 		t.addSchema(e.schema)
 	}
 	for _, v := range e.put {

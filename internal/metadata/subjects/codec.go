@@ -81,6 +81,15 @@ func appendText(b []byte, text string) []byte {
 }
 func readText(r *stored.Reader) string { return string(r.Bytes(uint64(r.Uint16()))) }
 
+// readID also takes 0.
+func readID(r *stored.Reader) uint32 {
+	id := r.Uint32()
+	if id > NumberMax {
+		r.Fail(stored.ErrCorrupt, "the id %d of a schema is above %d", id, NumberMax)
+	}
+	return id
+}
+
 func (n Name) size() int { return 2 + len(n.String()) }
 
 func readName(r *stored.Reader) Name {

@@ -89,7 +89,7 @@ func ParseHash(text string) (_ Hash, ok bool) {
 type Schema struct {
 	Context string
 	ID      uint32
-	// Sum is a cryptographic hash of the definition, and of the sums of all that it refers to.
+	// Sum is a cryptographic hash of the definition, and of the sums of all that it refers to. It stays if a restore moves those.
 	Sum Hash
 	// GUID names the schema in the headers of records. It is Sum, unless an import has given another.
 	GUID Hash
@@ -123,7 +123,8 @@ type Context struct {
 	Name   string
 	LastID uint32
 
-	owner Owner
+	removed idRange // includes the ids of all schemas that were deleted permanently
+	owner   Owner
 }
 
 // Filter selects by soft deletion.

@@ -49,7 +49,7 @@ func (r *Registration) plan(v *View, by Stamp) (e effect, _ error) {
 	if err := cmp.Or(r.Name.CheckSubject(), r.Definition.Check(), r.checkMode(v)); err != nil {
 		return e, err
 	}
-	id, err := r.chooseID(v)
+	id, err := r.chooseID(v, by.Floor)
 	if err != nil {
 		return e, err
 	}
@@ -95,15 +95,17 @@ func (r *Registration) checkMode(v *View) error {
 	return v.checkWritable(r.Name)
 }
 
-func (r *Registration) chooseID(v *View) (uint32, error) {
+func (r *Registration) chooseID(v *View, floor uint32) (uint32, error) {
 	context := Name{Context: r.Name.Context}
 	if taken := v.Schema(context.Context, r.ID); taken != nil && taken.Sum != r.Sum {
 		return 0, Errorf(NotPermitted, "the id %d belongs to another schema in %s; import into an empty context", r.ID, context.Describe())
 	}
-	if same := first(v.withSum(context.Context, r.Sum)); same != nil && r.ID == 0 {
-		return same.ID, nil
+	for same := range v.withSum(context.Context, r.Sum) {
+		if r.ID == 0 && !v.hidesRestored(same, r.Name) {
+			return same.ID, nil
+		}
 	}
-	id := cmp.Or(r.ID, v.LastID(context.Context)+1)
+	id := cmp.Or(r.ID, max(v.LastID(context.Context), floor)+1)
 	if id > NumberMax {
 		return 0, Errorf(NotPermitted, "the id %d in %s is above the limit of %d; use another context", id, context.Describe(), NumberMax)
 	}

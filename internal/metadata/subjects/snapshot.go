@@ -8,12 +8,12 @@ import (
 )
 
 const (
-	sectionSizeMin = 1 + 8 + 4*4 // with the tag
+	sectionSizeMin = 1 + 8 + 4 + 4*4 // with the tag
 	versionSize    = 4 + 4 + 1 + 3*8
 	recordSizeMin  = 2 + 3 + 8
 )
 
-func (c *Context) size() int    { return 2 + len(c.Name) + 4 + 8 }
+func (c *Context) size() int    { return 2 + len(c.Name) + 3*4 + 8 }
 func (s *Subject) size() int    { return s.Name.size() + 8 + 4 + (s.Live+s.Deleted)*versionSize }
 func (c *Configured) size() int { return c.Name.size() + 3 + 8 }
 
@@ -37,10 +37,12 @@ func (t *Table) Size() int {
 //
 //	size  field
 //	   8  changed       the op of the last change
+//	   4  floor         every context gives its ids above it
 //	   4  contexts      count; each, ascending by name:
 //	 2+n    name        without the leading dot
 //	   4    last id
-//	   8    owner       born of the user who is charged for the record
+//	   8    removed     the lowest and the highest id that was deleted permanently, or 0
+//	   8    owner       born of the user who is charged for the record, or 2^63 plus the number of a restore
 //	   4  schemas       count; each, ascending by id and context:
 //	   4    id
 //	 2+n    context
@@ -61,10 +63,11 @@ func (t *Table) Size() int {
 //	   3    values      as in the op, not all 0
 //	   8    owner
 func (t *Table) AppendSection(b []byte) []byte {
-	b = le.AppendUint64(slices.Grow(b, t.Size()), t.changedOp)
+	b = le.AppendUint32(le.AppendUint64(slices.Grow(b, t.Size()), t.changedOp), t.floor)
 	b = le.AppendUint32(b, uint32(cow.Len(t.contexts)))
 	for c := range t.Contexts() {
-		b = le.AppendUint64(le.AppendUint32(appendText(b, c.Name), c.LastID), uint64(c.owner))
+		b = le.AppendUint32(appendText(b, c.Name), c.LastID)
+		b = le.AppendUint64(le.AppendUint32(le.AppendUint32(b, c.removed.low), c.removed.high), uint64(c.owner))
 	}
 	b = le.AppendUint32(b, uint32(cow.Len(t.schemas)))
 	for s := range cow.From(t.schemas, "") {
@@ -88,16 +91,17 @@ func (t *Table) AppendSection(b []byte) []byte {
 
 // DecodeSection fills an empty table, and checks the rules of the package.
 func (t *Table) DecodeSection(r *stored.Reader) {
-	t.changedOp = r.Uint64()
+	t.changedOp, t.floor = r.Uint64(), readID(r)
 	readSorted(r, "context", func() (string, bool) {
-		c := Context{readText(r), r.Uint32(), Owner(r.Uint64())}
+		c := Context{readText(r), readID(r), idRange{readID(r), readID(r)}, Owner(r.Uint64())}
 		t.raiseLastID(c)
-		return c.Name + "\x00", Name{Context: c.Name}.Check() == nil && c.LastID <= NumberMax
+		return c.Name + "\x00", Name{Context: c.Name}.Check() == nil
 	})
 	readSorted(r, "schema", func() (string, bool) {
 		s := &Schema{ID: r.Uint32(), Context: readText(r), owner: Owner(r.Uint64()), Sum: r.Array16(), GUID: r.Array16(), Definition: readDefinition(r)}
 		t.addSchema(s)
-		return s.key(), s.ID > 0 && s.ID <= t.LastID(s.Context)
+		c, ok := cow.Get(t.contexts, s.Context)
+		return s.key(), ok && s.ID > 0 && s.ID <= c.LastID
 	})
 	readSorted(r, "subject", func() (string, bool) { return t.readSubject(r) })
 	readSorted(r, "setting", func() (string, bool) {

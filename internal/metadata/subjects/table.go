@@ -34,7 +34,7 @@ func (t *Table) Clone() Table {
 // raiseLastID creates a context, or raises its last id to that of c.
 func (t *Table) raiseLastID(c Context) {
 	if old, ok := cow.Get(t.contexts, c.Name); ok {
-		c.LastID, c.owner = max(c.LastID, old.LastID), old.owner
+		c.LastID, c.removed, c.owner = max(c.LastID, old.LastID), old.removed, old.owner
 	} else {
 		t.accounts.charge(c.owner, c.size(), 1)
 	}
@@ -54,6 +54,7 @@ func (t *Table) addSchema(s *Schema) {
 }
 
 func (t *Table) removeSchema(s *Schema) {
+	t.noteRemoved(s)
 	cow.Delete(&t.schemas, s.key())
 	cow.Delete(&t.byHash, s.hashKey(s.Sum))
 	cow.Delete(&t.byHash, s.hashKey(s.GUID))

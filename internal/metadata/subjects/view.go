@@ -24,6 +24,7 @@ type View struct {
 	accounts  accounts
 
 	changedOp uint64
+	floor     uint32
 }
 
 func withPrefix[V any](m cow.Map[string, V], prefix string) iter.Seq[V] {
@@ -57,12 +58,12 @@ func (v *View) Counts() (subjects, versions int) { return cow.Len(v.subjects), c
 // Contexts yields the contexts that have ever had a schema, by name.
 func (v *View) Contexts() iter.Seq[*Context] { return cow.From(v.contexts, "") }
 
-// LastID returns the highest id that a context has had, or 0.
+// LastID returns the highest id that a context has had or has skipped, or 0.
 func (v *View) LastID(context string) uint32 {
 	if c, ok := cow.Get(v.contexts, context); ok {
-		return c.LastID
+		return max(c.LastID, v.floor)
 	}
-	return 0
+	return v.floor
 }
 
 // AllConfigured yields the names that have settings of their own.
@@ -127,11 +128,18 @@ func (v *View) Schema(context string, id uint32) *Schema {
 func (v *View) SchemaOf(version *Version) *Schema { return v.Schema(version.Name.Context, version.ID) }
 
 // Resolve returns the schema that an id means to a reader of a subject, or nil. Records do not name their context. So unless
-// the reader does, the id is that of the first context in which the subject has it, or else that of the default context.
+// the reader does, the id is that of the first context in which the subject has it, else of one that was restored with the
+// subject's topic, else of the default context.
 func (v *View) Resolve(id uint32, reader Name) *Schema {
 	if reader.Context == "" && reader.Subject != "" {
 		for s := range withPrefix(v.schemas, numberKey(id)) {
 			if v.VersionWith(s, reader.Subject, WithDeleted) != nil {
+				return s
+			}
+		}
+		topic, hasTopic := reader.Topic()
+		for s := range withPrefix(v.schemas, numberKey(id)) {
+			if hasTopic && v.isRestoredWith(s, topic) {
 				return s
 			}
 		}
@@ -144,7 +152,7 @@ func (v *View) WithGUID(guid Hash) iter.Seq[*Schema] {
 	return where(withPrefix(v.byHash, string(guid[:])), func(s *Schema) bool { return s.GUID == guid })
 }
 
-// withSum yields the schemas of a context that have a sum, by id. Only imports make more than one.
+// withSum yields the schemas of a context that have a sum, by id. Only imports and restores make more than one.
 func (v *View) withSum(context string, sum Hash) iter.Seq[*Schema] {
 	return where(withPrefix(v.byHash, string(sum[:])+context+"\x00"), func(s *Schema) bool { return s.Sum == sum })
 }

@@ -57,7 +57,7 @@ func (k *checkpointState) note(p *vsr.Prepare) {
 func (m *Shard) maybeCheckpoint() {
 	k := &m.ckpt
 	ops := uint64(m.group.Core().CommitMin() - k.op)
-	due := ops > 0 && (ops+m.cfg.CheckpointMargin >= m.cfg.CheckpointSlots || k.bytes >= m.cfg.CheckpointBytes ||
+	due := ops > 0 && (ops+m.cfg.CheckpointMargin >= m.cfg.CheckpointSlots && m.logOutweighsSchemas() || k.bytes >= m.cfg.CheckpointBytes ||
 		m.writer.Full() || m.writer.LacksSpare() && k.bytes > m.cfg.WALFileSize)
 	if (due || k.lost) && !k.running && !k.backoff.Waiting() && m.group.Verdict().Sound() {
 		m.Checkpoint(func(error) {})
@@ -67,6 +67,15 @@ func (m *Shard) maybeCheckpoint() {
 		m.release(func(error) {})
 	}
 	m.transfer.ExpireOffers(offerTicks)
+}
+
+// schemaBytesFree is the size up to which the schema registry delays no checkpoint.
+const schemaBytesFree = 256 << 10
+
+// logOutweighsSchemas reports whether the log has grown by about as much as a checkpoint would write, and hash, for the schema
+// registry. Otherwise the cost of each op, such as a commit of offsets, would grow with the number of schemas.
+func (m *Shard) logOutweighsSchemas() bool {
+	return m.ckpt.bytes+schemaBytesFree >= int64(m.machine.RegistrySize())
 }
 
 // offerTicks is how long an offered snapshot stays in memory without a request: a minute.
