@@ -80,6 +80,7 @@ type Writer struct {
 	freed    chan struct{}                 // closed when buffered drops; nil while nobody waits
 	headers  []byte                        // for encoding one record
 	firstErr error                         // since the last Flush
+	sent     uint64                        // calls of Send
 	closed   bool
 }
 
@@ -101,7 +102,8 @@ func (w *Writer) Send(ctx context.Context, r galgo.Record, done func(Stored, err
 	now := time.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.add(ctx, &r, now, recipient{done: done})
+	w.sent++
+	return w.add(ctx, &r, now, recipient{done: done, slot: w.sent})
 }
 
 // Write sends records like [Writer.Send], waits until all are stored, and sets their Topic, Partition and Offset.
@@ -113,7 +115,7 @@ func (w *Writer) Write(ctx context.Context, records ...galgo.Record) error {
 	w.mu.Lock()
 	var err error
 	for i := 0; i < len(records) && err == nil; i++ {
-		err = w.add(ctx, &records[i], now, recipient{call: call, slot: uint32(i)})
+		err = w.add(ctx, &records[i], now, recipient{call: call, slot: uint64(i)})
 	}
 	call.complete(err)
 	w.mu.Unlock()

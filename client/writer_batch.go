@@ -37,7 +37,7 @@ type writerBatch struct {
 type recipient struct {
 	done  func(Stored, error)
 	call  *writeCall
-	slot  uint32 // of the record in the call
+	slot  uint64 // of the record in the call, or the number of its Send
 	index uint32 // of the record in the batch
 }
 
@@ -124,6 +124,7 @@ func (w *Writer) send(p *writerPartition, b *writerBatch) (base uint64, err erro
 	}
 	if err == nil {
 		base, err = w.sendFrame(p.topic, p.id, frame, b.Count())
+		err = b.locateMismatch(err)
 	}
 	if e, ok := err.(*Error); ok && copied {
 		err = &Error{Call: e.Call, Outcome: Unknown, Err: e.Err}

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/schemas"
 	"galgo/internal/broker/transactions"
+	"galgo/internal/broker/validation"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -44,6 +45,8 @@ type Broker struct {
 
 	transactions *transactions.Service
 	schemas      *schemas.Service
+	validation   *validation.Checker
+	schemaRules  schemaRulesCache
 
 	registry    *registry
 	roundRobin  *roundRobin
@@ -91,6 +94,7 @@ func New(o Options, node backend.Backend) *Broker {
 	})
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
 	b.schemas = schemas.New(b.limits)
+	b.validation = validation.NewChecker(b.schemas, b.limits)
 	return b
 }
 

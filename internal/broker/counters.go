@@ -40,6 +40,7 @@ type Counters struct {
 	bytesIn     atomic.Uint64
 	messagesOut atomic.Uint64
 	bytesOut    atomic.Uint64
+	mismatches  atomic.Uint64
 }
 
 type kindCounters struct {
@@ -96,6 +97,7 @@ type Totals struct {
 	Refused               map[galgo.Code]uint64 // responses by code, without CodeOK; unknown codes count as CodeError
 	MessagesIn, BytesIn   uint64                // sent by clients and passed to the backend
 	MessagesOut, BytesOut uint64                // delivered to clients
+	SchemaMismatches      uint64                // batches
 }
 
 // RequestTotals are the counters of one kind of request.
@@ -114,7 +116,7 @@ type RequestTotals struct {
 func (c *Counters) Totals() Totals {
 	t := Totals{
 		MessagesIn: c.messagesIn.Load(), BytesIn: c.bytesIn.Load(), MessagesOut: c.messagesOut.Load(), BytesOut: c.bytesOut.Load(),
-		Refused: map[galgo.Code]uint64{},
+		Refused: map[galgo.Code]uint64{}, SchemaMismatches: c.mismatches.Load(),
 	}
 	for k := range Kinds {
 		n := &c.kinds[k]

@@ -128,6 +128,7 @@ type Batch struct {
 
 	Transaction partition.TransactionProof
 	ClientID    string // see quota.Client
+	Verdict     Verdict
 }
 
 // AsProducer returns the session and the number under which to send a batch of an idempotent producer that names
@@ -144,8 +145,8 @@ func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, num
 	return as, uint64(partition.NewSequence(p.Epoch, p.Sequence, int32(messages))), galgo.CodeOK
 }
 
-// Send passes a batch to the backend without waiting, for protocols that pipeline. done is called
-// once, on a goroutine of the node, and must not block.
+// Send passes a batch to the backend without waiting for the reply, for protocols that pipeline. done is called
+// once, on a goroutine of the node, and must not block. A batch without a Verdict goes through CheckSchemas.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	if c.broker.refusesForSpace(b.To) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
@@ -156,10 +157,19 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	if b.To.purges > 0 && c.broker.backend.View().Level() >= schema.Level3 { // The first release would read it as a message count.
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
-	c.broker.counters.received(b.Records)
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
-	if b.To.codec != compression.None {
-		b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
+	CheckSchemas(context.Background(), c, s, &b)
+	switch code := b.Verdict.code; {
+	case code == galgo.CodeSchemaMismatch && b.Idempotent: // It may be the retry of a batch that was stored under other rules.
+		b.Records, b.Transaction = nil, partition.TransactionProof{}
+	case code != galgo.CodeOK:
+		done(partition.SendReply{Code: code})
+		return
+	default:
+		c.broker.counters.received(b.Records)
+		if b.To.codec != compression.None {
+			b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
+		}
 	}
 	c.broker.backend.Send(partition.SendRequest{
 		Group: b.To.group, Batch: b.Records, Client: client, Request: b.Number, Idempotent: b.Idempotent,
@@ -168,11 +178,13 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 }
 
 // Produce sends batches concurrently, skipping those without records, and waits for their replies. After a timeout all
-// replies have CodeTransientNotCommitted. Retry the call with the same partitions and numbers.
+// replies have CodeTransientNotCommitted. Retry the call with the same partitions and numbers. It sets the Verdict of
+// each batch, and stores none if one fails the schema validation of its topic.
 //
 // charge is the memory that the request holds. After a timeout the node still holds the batches, so Produce takes the
 // charge over, sets it to 0, and releases the memory when the last reply has arrived.
 func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches ...Batch) []partition.SendReply {
+	checkTogether(ctx, c, s, batches)
 	held := *charge
 	replies, ok := Await(ctx, c, func(done func([]partition.SendReply)) {
 		replies := make([]partition.SendReply, len(batches))

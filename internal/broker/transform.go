@@ -154,6 +154,9 @@ func (t *transformation) commit() error {
 	if at, err := t.position(); err != nil || at != t.request.From.TransformPosition || at.Incarnation != t.source.Incarnation() {
 		return err
 	}
+	if err := t.checkSchemas(batches); err != nil { // only now, because the retry of a committed request must succeed
+		return err
+	}
 	proof, refusal := call.Add(producer, partitions)
 	if refusal != 0 {
 		return refusedTransform(refusal)
@@ -164,6 +167,18 @@ func (t *transformation) commit() error {
 	}
 	_, refusal = call.End(producer, true, nil)
 	return refusedTransform(refusal)
+}
+
+func (t *transformation) checkSchemas(batches []Batch) error {
+	checkTogether(t.ctx, t.conn, t.by, batches)
+	code := galgo.CodeOK
+	for i, b := range batches {
+		if code = b.Verdict.code; b.Verdict.Mismatch != nil {
+			to := t.request.Batches[i]
+			return galgo.Errorf(code, "cannot send to partition %d of topic %q in stream %q: %v", to.Partition, to.Topic, to.Stream, b.Verdict.Mismatch)
+		}
+	}
+	return transformError(code)
 }
 
 // write stores the batches and the offset in the transaction.

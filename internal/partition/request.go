@@ -22,6 +22,10 @@ type SendRequest struct {
 	Transaction TransactionProof
 }
 
+// IsProbe reports whether the request stands for an idempotent batch that has failed schema validation, and has no Batch.
+// It gets the reply of a retry if that batch is stored already, and otherwise galgo.CodeSchemaMismatch. It needs level 5.
+func (r *SendRequest) IsProbe() bool { return r.Idempotent && len(r.Batch) == 0 }
+
 // Error codes for the verdicts Gap, Fenced and Unknown.
 const (
 	CodeGap     = galgo.CodeInvalidOffset

@@ -84,7 +84,7 @@ func validateForwarded(b batch.Batch) error {
 func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respond func([]byte)) {
 	if subject == peer.SubjectSend {
 		req, seen, err := decodeSend(body)
-		if err != nil || validateForwarded(req.Batch) != nil {
+		if err != nil || !req.IsProbe() && validateForwarded(req.Batch) != nil {
 			respond(nil)
 			return
 		}

@@ -28,19 +28,20 @@ func define(kind, name, help string, labels ...string) *family {
 
 // Clients.
 var (
-	requests       = define(counter, "galgo_requests_total", "Requests that this node has completed, over all protocols.", "kind")
-	requestErrors  = define(counter, "galgo_request_errors_total", "Requests that failed with an error.", "kind", "code")
-	requestTime    = define(histogram, "galgo_request_duration_seconds", "Time from a request to its response, including the wait of a long poll.", "kind")
-	loginsRefused  = define(counter, "galgo_logins_refused_total", "Logins and HTTP requests whose credentials were refused.")
-	messagesIn     = define(counter, "galgo_received_messages_total", "Messages that clients sent to this node.")
-	bytesIn        = define(counter, "galgo_received_bytes_total", "Size of the batches that clients sent to this node.")
-	messagesOut    = define(counter, "galgo_delivered_messages_total", "Messages that clients read at this node.")
-	bytesOut       = define(counter, "galgo_delivered_bytes_total", "Size of the batches that clients read at this node.")
-	connections    = define(gauge, "galgo_connections", "Open connections of clients.")
-	connectionsMax = define(gauge, "galgo_connections_limit", "Maximum number of client connections.")
-	budgetUsed     = define(gauge, "galgo_memory_budget_used_bytes", "Memory used by requests and responses.")
-	budgetMax      = define(gauge, "galgo_memory_budget_limit_bytes", "Memory limit for requests and responses.")
-	budgetWaits    = define(counter, "galgo_memory_budget_waits_total", "Times that a request waited for the memory budget.")
+	requests         = define(counter, "galgo_requests_total", "Requests that this node has completed, over all protocols.", "kind")
+	requestErrors    = define(counter, "galgo_request_errors_total", "Requests that failed with an error.", "kind", "code")
+	requestTime      = define(histogram, "galgo_request_duration_seconds", "Time from a request to its response, including the wait of a long poll.", "kind")
+	loginsRefused    = define(counter, "galgo_logins_refused_total", "Logins and HTTP requests whose credentials were refused.")
+	messagesIn       = define(counter, "galgo_received_messages_total", "Messages that clients sent to this node.")
+	schemaMismatches = define(counter, "galgo_schema_mismatches_total", "Batches with a record that failed the schema validation of its topic.")
+	bytesIn          = define(counter, "galgo_received_bytes_total", "Size of the batches that clients sent to this node.")
+	messagesOut      = define(counter, "galgo_delivered_messages_total", "Messages that clients read at this node.")
+	bytesOut         = define(counter, "galgo_delivered_bytes_total", "Size of the batches that clients read at this node.")
+	connections      = define(gauge, "galgo_connections", "Open connections of clients.")
+	connectionsMax   = define(gauge, "galgo_connections_limit", "Maximum number of client connections.")
+	budgetUsed       = define(gauge, "galgo_memory_budget_used_bytes", "Memory used by requests and responses.")
+	budgetMax        = define(gauge, "galgo_memory_budget_limit_bytes", "Memory limit for requests and responses.")
+	budgetWaits      = define(counter, "galgo_memory_budget_waits_total", "Times that a request waited for the memory budget.")
 )
 
 // Limits.

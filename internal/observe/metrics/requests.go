@@ -32,6 +32,7 @@ func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
 
 func (s *samples) addTotals(t broker.Totals) {
 	s.add(messagesIn, float64(t.MessagesIn))
+	s.add(schemaMismatches, float64(t.SchemaMismatches))
 	s.add(bytesIn, float64(t.BytesIn))
 	s.add(messagesOut, float64(t.MessagesOut))
 	s.add(bytesOut, float64(t.BytesOut))

@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/validation"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -24,6 +25,8 @@ type Part struct {
 	// Build returns a newly allocated batch that passes ValidateProduced. It is called again for
 	// each retry, because the node keeps and modifies the batch.
 	Build func() (batch.Batch, error)
+	// Position, which may be nil, maps the index of a message in the batch to that in the request.
+	Position func(int) int
 }
 
 // Stored says where a part was stored.
@@ -47,7 +50,8 @@ type sending struct {
 type sentPart struct {
 	Stored
 	done           bool
-	outcomeUnknown bool // a try may have stored it
+	outcomeUnknown bool                 // a try may have stored it
+	mismatch       *validation.Mismatch // of the last try
 }
 
 func (s *sending) storedAny() bool {
@@ -122,7 +126,7 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 	if code == galgo.CodeOK {
 		return stored, nil
 	}
-	return nil, r.sendRefusal(code, stored)
+	return nil, r.sendRefusal(code, parts, stored)
 }
 
 // FindSuspects is broker.FindSuspects for the split function of Send. A retry gets the result of the first try that has sent.
@@ -137,8 +141,11 @@ func FindSuspects(r *Request, stream, topic galgo.Identifier, to broker.Partitio
 }
 
 // sendRefusal returns the error of a produce request, which lists the partitions that stored their part nevertheless.
-func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
+func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *Error {
 	e := r.refusal(code, "")
+	if code == galgo.CodeSchemaMismatch {
+		e = r.refusal(code, r.attempt.send.explainMismatch(parts)).Advise("correct the message, and send the request again")
+	}
 	if code == partition.KeyReused {
 		e = keyReused()
 	}
@@ -152,6 +159,20 @@ func (r *Request) sendRefusal(code galgo.Code, stored []Stored) *Error {
 		}
 	}
 	return e
+}
+
+// explainMismatch names the message that has failed the schema validation of its topic.
+func (s *sending) explainMismatch(parts []Part) string {
+	for i, p := range s.parts {
+		switch m := p.mismatch; {
+		case m == nil:
+		case parts[i].Position != nil:
+			return fmt.Sprintf("message %d of the request, counted from 1: %s", parts[i].Position(m.Record)+1, m.Reason)
+		default:
+			return fmt.Sprintf("message %d for partition %d, counted from 1: %s", m.Record+1, p.Partition, m.Reason)
+		}
+	}
+	return ""
 }
 
 // assignParts checks the permission, and chooses the partitions and request numbers for a new produce request.
@@ -263,6 +284,7 @@ func (r *Request) submit(records []batch.Batch) []partition.SendReply {
 			r.whyFull = r.Conn.WhyFull(batches[i].To.Group())
 		}
 		replies[i].Code = cmp.Or(replies[i].Code, refusals[i])
+		s.parts[i].mismatch = batches[i].Verdict.Mismatch
 	}
 	return replies
 }

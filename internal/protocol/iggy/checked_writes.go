@@ -69,8 +69,10 @@ func (c *conn012) sendChecked(r *request) galgo.Code {
 	case c.redirects(to.Group()):
 		return galgo.CodeNotPrimary
 	}
+	b := broker.Batch{To: to, Records: m.Batch, Number: number, Idempotent: true}
+	topic.CheckSchemas(c.Conn, sender, &b)
 	w := c.sends.begin(r, to, fingerprint{})
-	c.Send(sender, broker.Batch{To: to, Records: m.Batch, Number: number, Idempotent: true}, w.sentChecked)
+	c.Send(sender, b, w.sentChecked)
 	return galgo.CodeOK
 }
 

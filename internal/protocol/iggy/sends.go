@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
+	"galgo/internal/broker/validation"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -47,7 +48,8 @@ type write struct {
 	fingerprint fingerprint // identifies a retry of this send; zero if the connection does not deduplicate it
 	charge      int64       // bytes reserved from the memory budget until the node is done
 	timer       *time.Timer
-	context     uint64 // of the reply
+	context     uint64               // of the reply
+	mismatch    *validation.Mismatch // nil unless the client can read it; see wire.ReplyHeader.Mismatch
 
 	// Guarded by sends.mu.
 	head     wire.RequestHeader // of the request that waits for a response
@@ -265,6 +267,12 @@ func (w *write) forget() {
 
 // respondToWrite responds to a produce request or an offset write.
 func (c *conn) respondToWrite(head *wire.RequestHeader, w *write, o outcome) {
+	if o.code == galgo.CodeSchemaMismatch && w.mismatch != nil {
+		h := wire.ReplyTo(head, o.code)
+		h.Client, h.Op = c.transportID(), uint64(w.mismatch.Record)
+		c.push(&h, []byte(w.mismatch.Reason), nil, nil)
+		return
+	}
 	if o.code != galgo.CodeOK {
 		c.deny(head, o.code)
 		return

@@ -67,8 +67,13 @@ func (c *conn) send(r *request) galgo.Code {
 	if idempotent && c.server.broker.HasBetterRoute(place.Group()) {
 		r.replyContext = wire.ContextSpread
 	}
+	b := broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}
+	to.CheckSchemas(c.Conn, r.session, &b) // while the records are not compressed
 	w := c.sends.begin(r, place, seen)
-	c.Send(r.session, to.KeepCompressed(broker.Batch{To: place, Records: m.Batch, Number: r.Request, Idempotent: idempotent}, sent), w.sent)
+	if c.throttleNotices {
+		w.mismatch = b.Verdict.Mismatch
+	}
+	c.Send(r.session, to.KeepCompressed(b, sent), w.sent)
 	return galgo.CodeOK
 }
 

@@ -157,7 +157,7 @@ func (s *Server) describeTopic(view *metadata.View, t *metadata.Topic) []describ
 			values = values.or(ofBroker, value, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
 		case stored:
 			values = values.or(ofBroker, value, kmsg.ConfigSourceStaticBrokerConfig)
-		case name == schema.ConfigKeepUnread: // Kafka would reject a copy of the configs that has this name
+		case name == schema.ConfigKeepUnread, schema.IsValidationConfig(name): // Kafka would reject a copy of the configs that has this name
 			continue
 		}
 		c := values.or(ofBroker, s.builtInDefault(t, name), kmsg.ConfigSourceDefaultConfig).describe(name, topicConfigs[name].kind, topicDocumentation(name))

@@ -107,6 +107,9 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOptio
 			return plan, d
 		}
 	}
+	if d := checkConfigsLevel(own, "", view.Level()); d.failed() {
+		return plan, d
+	}
 	configs := schema.NewTopicConfigs(r.server.withOwn(view, maps.Collect(r.server.defaults(view).Initial().All), own))
 	options, err := r.server.initialOptions(native.initial, configs, uint32(partitions), view.Level())
 	if err != nil {

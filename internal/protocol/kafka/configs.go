@@ -90,7 +90,7 @@ var topicConfigs = configSpecs{
 	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, defaultValue: "0"},
 	"segment.ms":                              {kind: kmsg.ConfigTypeLong, defaultValue: "604800000", least: 1},
 	"unclean.leader.election.enable":          {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
-}
+}.withValidation()
 
 func (specs configSpecs) unknown(name string) apiError {
 	if _, ofTopic := specs[retentionMs]; ofTopic {

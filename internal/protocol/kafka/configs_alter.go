@@ -134,6 +134,9 @@ func (a *configAlteration) alterTopic(r *request) apiError {
 	if d := a.apply(topicConfigs, own, o.Configs.Inherited()); d.failed() {
 		return d
 	}
+	if d := checkConfigsLevel(own, o.Configs, r.conn.View().Level()); d.failed() {
+		return d
+	}
 	configs := r.server.withOwn(r.conn.View(), shown, own)
 	if d := r.server.checkGuarantees(configs, o); d.failed() {
 		return d

@@ -44,6 +44,7 @@ func (p *production) convertWith(d *records.Decoder, produced *records.Produced,
 	if err != nil {
 		return nil, 0, err
 	}
+	produced.HasUnknown = d.HasUnknown()
 	memory := p.server.broker.Memory()
 	if charge = min(int64(size), memory.Size()); !memory.TryAcquire(charge) {
 		if _, ok := p.conn.Acquire(p.untilDeadline(), charge); !ok {

@@ -29,6 +29,7 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeUnauthenticated:          kerr.TopicAuthorizationFailed,
 	galgo.CodeTransientNotAccepted:     kerr.NotLeaderForPartition,
 	galgo.CodeTransientNotCommitted:    kerr.RequestTimedOut,
+	galgo.CodeSchemaMismatch:           kerr.InvalidRecord,
 	galgo.CodeInvalidOffset:            kerr.OffsetOutOfRange,
 	galgo.CodeTopicNameAlreadyExists:   kerr.TopicAlreadyExists,
 	galgo.CodeInvalidOptionValue:       kerr.InvalidConfig,

@@ -52,6 +52,7 @@ type deliveryState struct {
 	window             *window // valid from enterWindow to leaveWindow
 	ticket             batchTicket
 	timed              *fetch.Log // nil unless the topic has LogAppendTime
+	verdict            broker.Verdict
 
 	replied atomic.Bool // The reply may come while an expired request is finished.
 	reply   partition.SendReply
@@ -113,10 +114,14 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 	if !d.enterWindow(maxWait) { // before the conversion, so that the batches of a stuck partition take neither CPU nor memory
 		return false
 	}
+	p.screenSchemas()
 	var err error
 	if b.Records, d.charge, err = d.of.convert(&p.produced); err != nil {
 		d.leaveWindow()
 		d.refuseRecords(err)
+		return true
+	}
+	if !p.checkSchemas(&b) {
 		return true
 	}
 	session := d.of.session
@@ -222,6 +227,8 @@ func (d *delivery) finish() {
 		if d.timed != nil {
 			d.readAppendTime(d.base + reply.Base)
 		}
+	case galgo.CodeSchemaMismatch:
+		d.refuseMismatch()
 	case partition.CodeGap:
 		d.refuse(kerr.OutOfOrderSequenceNumber, "the batch's sequence number does not follow the producer's previous batch")
 	case partition.CodeFenced:

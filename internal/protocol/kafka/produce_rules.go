@@ -24,6 +24,7 @@ type sendRules struct {
 	batchMax, recordMax int    // bytes; see records.Bounds.Size for the second
 	before, after       uint64 // ms by which a timestamp may differ from the time of arrival
 	appendTime, keyed   bool
+	mayValidate         bool
 	codecs              [compression.Zstd + 1]compression.Codec // with which a batch is stored, by that of its producer
 }
 
@@ -53,7 +54,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 		return otherwise
 	}
 	s := &sendRules{
-		topic: t, level: view.Level(), batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(),
+		topic: t, level: view.Level(), batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(), mayValidate: configs.MayValidate(),
 		before: span("message.timestamp.before.max.ms", math.MaxInt64), after: span("message.timestamp.after.max.ms", defaultTimeAhead(t)),
 	}
 	if size, err := strconv.Atoi(configs.Get("max.message.bytes")); err == nil {
@@ -92,6 +93,7 @@ func (s *sendRules) apply(p *records.Produced, size int, now int64) error {
 	if s.after < uint64(math.MaxInt64-now) {
 		p.Bounds.Latest = now + int64(s.after)
 	}
+	p.MayNeedSchemas = s.mayValidate
 	p.StoredCodec, p.Frames = s.codecs[p.Codec], s.level < schema.Level3
 	return nil
 }

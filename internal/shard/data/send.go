@@ -69,6 +69,8 @@ func (s *send) enqueue() {
 
 func (s *send) admit(ts uint64) (vsr.Request, bool) {
 	switch d, g, req := s.d, s.g, &s.req; {
+	case req.IsProbe():
+		return s.admitProbe(ts)
 	case s.isSequenced():
 		return s.admitSequenced(ts)
 	case req.Idempotent && g.respondIfDuplicate(*req, s.reply):
@@ -115,8 +117,21 @@ func (s *send) admitSequenced(ts uint64) (vsr.Request, bool) {
 	return vsr.Request{}, false
 }
 
+// admitProbe proposes a no-op, because a deposed primary does not know what its successor has stored.
+func (s *send) admitProbe(ts uint64) (vsr.Request, bool) {
+	if !s.mayProceed(ts) {
+		s.refuse(galgo.CodeTransientNotAccepted)
+		return vsr.Request{}, false
+	}
+	return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
+}
+
 func (s *send) applied(p *vsr.Prepare, r partition.Result) {
 	switch verdict := s.verdict; {
+	case s.req.IsProbe():
+		if !s.g.respondIfDuplicate(s.req, s.reply) {
+			s.refuse(galgo.CodeSchemaMismatch)
+		}
 	case verdict == partition.Fresh:
 		s.reply(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 	case verdict == partition.Gap:

@@ -29,6 +29,7 @@ type Decoder struct {
 	oldest, newest int64    // ms: the range of timestamps that this batch's frames store
 	maxTime        int64
 	stored         []byte // the records as they are stored; nil if they become frames
+	unknown        bool
 
 	plain, scratch []byte
 }
@@ -49,7 +50,7 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 		}
 		p.records = d.plain
 	}
-	d.from = p
+	d.from, d.unknown = p, false
 	if err := d.measureRecords(limit); err != nil {
 		return 0, err
 	}
@@ -69,11 +70,17 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 	return size, nil
 }
 
+// HasUnknown reports whether the measured batch has a record that its Screen does not know.
+func (d *Decoder) HasUnknown() bool { return d.unknown }
+
 func (d *Decoder) measureRecords(limit int) error {
 	d.size, d.oldest, d.newest, d.maxTime = batch.HeaderSize, timeMax, 0, math.MinInt64
 	all, earliest := record.NewScanner(d.from.records, d.from.baseTime), int64(math.MaxInt64)
 	for i := range d.from.Count { // also beyond the limit, because a later record may be too large by itself
 		r := all.Next()
+		if d.from.Screen != nil && !d.unknown {
+			d.unknown = !d.from.Screen.Knows(r)
+		}
 		if err := d.measureRecord(&r, i, limit); err != nil {
 			return err
 		}

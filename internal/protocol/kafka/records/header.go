@@ -83,9 +83,14 @@ type Produced struct {
 	Transactional bool
 
 	// The caller sets these for Decoder.Measure.
-	Bounds      Bounds
-	StoredCodec compression.Codec
-	Frames      bool // uncompressed records must become frames, because the cluster's level has no other form
+	Bounds         Bounds
+	StoredCodec    compression.Codec
+	Frames         bool   // uncompressed records must become frames, because the cluster's level has no other form
+	MayNeedSchemas bool   // the topic may have a Screen
+	Screen         Screen // may be nil
+
+	// HasUnknown is where the caller keeps Decoder.HasUnknown.
+	HasUnknown bool
 
 	baseTime int64
 	records  []byte
@@ -98,6 +103,9 @@ type Bounds struct {
 	Earliest, Latest int64 // ms, if Timed
 	Size             int   // maximum for a record in a compressed batch; 0 is unlimited
 }
+
+// Screen recognises the records that need no further check.
+type Screen interface{ Knows(record.Encoded) bool }
 
 // noTime is the timestamp of a record whose producer set none.
 const noTime = -1

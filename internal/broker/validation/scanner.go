@@ -1,0 +1,73 @@
+package validation
+
+import (
+	"sync"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
+)
+
+// scanner finds the keys and values of a valid batch in any of the forms in which it is sent to a partition.
+type scanner struct {
+	record        record.Record
+	plain, joined []byte
+}
+
+var scanners = sync.Pool{New: func() any { return new(scanner) }}
+
+// release keeps the buffers unless the batch was large.
+func (s *scanner) release(b batch.Batch) {
+	if b.PolledSize() <= compression.SmallMax {
+		scanners.Put(s)
+	}
+}
+
+// visitor gets each key or value that needs a schema, with the header that names the schema or nil. False ends the scan.
+type visitor func(index int, p *partRules, data, header []byte) bool
+
+func (s *scanner) scan(r *Rules, b batch.Batch, visit visitor) (err error) {
+	if !b.IsCompressed() {
+		s.frames(r, b.Frames(), visit)
+		return nil
+	}
+	c, body := b.Compressed()
+	if codec := compression.Codec(c.Codec); codec != compression.None {
+		if s.plain, err = codec.Decompress(s.plain[:0], body, int(c.PlainSize)); err != nil {
+			return err
+		}
+		body = s.plain
+	}
+	if c.Encoding == batch.EncodingFrames {
+		s.frames(r, batch.FramesIn(body), visit)
+		return nil
+	}
+	all := record.NewScanner(body, 0)
+	for i := range int(b.MessageCount()) {
+		e := all.Next()
+		passes := func(p *partRules, data []byte) bool {
+			return p.skips(data) || visit(i, p, data, e.LastHeader(p.header))
+		}
+		if !passes(&r.key, e.Key) || !passes(&r.value, e.Value) {
+			break
+		}
+	}
+	return nil
+}
+
+// frames reads messages as Kafka's consumers get them, and reports whether all have passed.
+func (s *scanner) frames(r *Rules, it batch.FrameIterator, visit visitor) bool {
+	passes := func(p *partRules, data []byte) bool {
+		return p.skips(data) || visit(it.Index(), p, data, s.record.LastHeader(p.header))
+	}
+	for it.Next() {
+		value := it.Frame().Payload()
+		if s.record.Read(it.Frame().UserHeaders()); s.record.Null && len(value) == 0 {
+			value = nil
+		}
+		if !passes(&r.key, s.record.Key) || !passes(&r.value, value) {
+			return false
+		}
+	}
+	return true
+}
