@@ -86,7 +86,7 @@ func clientOfNetwork(t *testing.T, network []string, options ...kgo.Opt) *kgo.Cl
 // composeUp starts the services of a file, and returns their Kafka addresses for other services and for the host.
 func composeUp(t *testing.T, text string) (inside, outside []string) {
 	replacements, free := []string{"galgo-", "127.0.0.1"}, map[string]string{} // galgo-0 is 127.0.0.10
-	for _, port := range []string{"19092", "19093", "19094", "9092", "9090", "8090", "3000"} {
+	for _, port := range []string{"19092", "19093", "19094", "9092", "9090", "8090", "3000", "8081"} {
 		_, free[port], _ = strings.Cut(freeAddress(t), ":")
 		replacements = append(replacements, port, free[port])
 	}
@@ -118,6 +118,9 @@ func composeUp(t *testing.T, text string) (inside, outside []string) {
 	for i, s := range all {
 		s.await()
 		until(t, "the service is healthy", func() bool { code, _ := healthOf(probes[i], "/readyz"); return code == 200 })
+	}
+	if code, _ := healthOf("127.0.0.10:"+free["8081"], "/subjects"); code != 401 {
+		t.Errorf("the schema registry responds with %d to a request without a login", code)
 	}
 	return inside, outside
 }

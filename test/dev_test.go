@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"galgo/internal/testutil/testenv"
 )
@@ -64,6 +65,8 @@ func TestDevRunsACommand(t *testing.T) {
 		{[]string{"--topic", "a=3"}, 2, "NAME:PARTITIONS"},
 		{[]string{"--host", "localhost:9092"}, 2, "without a port"},
 		{[]string{"--host", "127.0.0.9", "--", "sh", "-c", "galgo me && echo $KAFKA_BOOTSTRAP_SERVERS"}, 0, "127.0.0.9:"},
+		{[]string{"--host", "127.0.0.9", "--", "sh", "-c", "echo $SCHEMA_REGISTRY_URL"}, 0, "http://127.0.0.9:"},
+		{[]string{"--set", "schemas.address=" + taken.Addr().String(), "--", "true"}, 75, "another schema registry"},
 		{[]string{"--data="}, 2, "want a directory"},
 		{[]string{"--topic", "a:many", "--", "true"}, 2, "NAME:PARTITIONS"},
 		{[]string{"--set", "kafka.partition=2", "--", "true"}, 2, "kafka.partitions"},
@@ -104,7 +107,10 @@ func TestDevServesKafkaWithoutALogin(t *testing.T) {
 			cmd.Stderr = t.Output()
 			stdout, _ := cmd.StdoutPipe()
 			must(cmd.Start())
-			var at struct{ Kafka string }
+			var at struct {
+				Kafka    string
+				Registry string `json:"schema_registry"`
+			}
 			must(json.NewDecoder(stdout).Decode(&at))
 			seeds := strings.Split(at.Kafka, ",")
 			k, err := kgo.NewClient(kgo.SeedBrokers(seeds...), kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(-1), kgo.ConsumeTopics("new"), kgo.ConsumerGroup("g"))
@@ -118,6 +124,10 @@ func TestDevServesKafkaWithoutALogin(t *testing.T) {
 				t.Errorf("a factor of 3 reads back as %d", created.ReplicationFactor)
 			}
 			k.Close()
+			registry, err := sr.NewClient(sr.URLs(at.Registry))
+			must(err)
+			_, err = registry.CreateSchema(t.Context(), "new-value", sr.Schema{Schema: `"string"`})
+			must(err)
 			must(cmd.Process.Signal(syscall.SIGTERM))
 			must(cmd.Wait())
 		})

@@ -23,7 +23,7 @@ const (
 	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/operate/kubernetes.md.\n" +
 		"# Written by: go test ./test -run 'TestChart$' -update-manifests\n"
 
-	securedValues = " --set tls.clientsSecretName=tls,tls.nodesSecretName=tls,encryption.secretName=disk,websocket.enabled=true,quic.enabled=true,kafka.enabled=true"
+	securedValues = " --set tls.clientsSecretName=tls,tls.nodesSecretName=tls,encryption.secretName=disk,websocket.enabled=true,quic.enabled=true,kafka.enabled=true,schemas.enabled=true"
 	placedValues  = " --set nodes=5,antiAffinity=required,storage.className=fast,nodeSelector.disk=ssd,tolerations[0].operator=Exists" +
 		",priorityClassName=high,imagePullSecrets[0].name=pull,podAnnotations.a=b,secretName=other,env[0].name=A,env[0].value=b"
 	addedValues = " --set serviceAccountName=backups,podLabels.team=shop,extraVolumes[0].name=ca,extraVolumes[0].configMap.name=store-ca" +

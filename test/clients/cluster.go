@@ -27,11 +27,12 @@ type cluster struct {
 
 // node is a server whose process is killed and started again.
 type node struct {
-	name  string
-	log   string
-	ports map[string]string // keyed by the name of the port in the configuration
-	env   []string
-	cmd   *subprocess.Process // of the last start
+	name     string
+	log      string
+	ports    map[string]string // keyed by the name of the port in the configuration
+	registry string            // schemas.address
+	env      []string
+	cmd      *subprocess.Process // of the last start
 }
 
 // portOf names the port of each transport.
@@ -51,13 +52,14 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		env = append(env, "GALGO_"+section+"_SELF_SIGNED=false", "GALGO_"+section+"_CERT_FILE="+a.certificate, "GALGO_"+section+"_KEY_FILE="+a.key)
 	}
 	for i := range size {
-		n := &node{name: fmt.Sprint("node-", i), ports: map[string]string{}}
-		for _, port := range []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "KAFKA", "TCP_REPLICA"} {
-			free, err := freeport.Take(1)
-			if err != nil {
-				return nil, err
-			}
-			n.ports[port] = fmt.Sprint(free[0])
+		names := []string{"TCP", "QUIC", "WEBSOCKET", "HTTP", "KAFKA", "TCP_REPLICA"}
+		free, err := freeport.Take(len(names) + 1)
+		if err != nil {
+			return nil, err
+		}
+		n := &node{name: fmt.Sprint("node-", i), ports: map[string]string{}, registry: freeport.Loopback(free[len(names)])}
+		for at, port := range names {
+			n.ports[port] = fmt.Sprint(free[at])
 		}
 		env = append(env, subprocess.Member(i, n.name, "127.0.0.1", n.ports)...)
 		c.nodes = append(c.nodes, n)
@@ -66,7 +68,7 @@ func startCluster(ctx context.Context, program, dir string, size int, transport 
 		n.log = filepath.Join(dir, n.name+".log")
 		n.env = append(env[:len(env):len(env)], fmt.Sprint("GALGO_REPLICA_ID=", i), "GALGO_SYSTEM_PATH="+filepath.Join(dir, n.name),
 			"GALGO_TCP_ADDRESS="+n.address("tcp"), "GALGO_QUIC_ADDRESS="+n.address("quic"), "GALGO_WEBSOCKET_ADDRESS="+n.address("ws"),
-			"GALGO_HTTP_ADDRESS="+n.address("http"), "GALGO_KAFKA_ADDRESS="+n.address("sasl"))
+			"GALGO_HTTP_ADDRESS="+n.address("http"), "GALGO_KAFKA_ADDRESS="+n.address("sasl"), "GALGO_SCHEMAS_ADDRESS="+n.registry)
 		if err := c.start(n); err != nil {
 			c.end()
 			return nil, err

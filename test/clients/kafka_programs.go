@@ -36,6 +36,8 @@ var programScenarios = []programScenario{
 	{"count", 3, true, runCount},
 	{"source", 3, true, runExactSource},
 	{"flink", 3, true, runFlink},
+	{"registry-1", 0, true, func(p *programRun) { runRegistry(p, 1) }},
+	{"registry", 0, true, func(p *programRun) { runRegistry(p, 3) }},
 	{"sign-in", 0, false, runSignIn},
 	{"compare", 0, true, runComparison},
 	{"start", 0, true, runStartBenchmark},

@@ -52,7 +52,7 @@ func containerConfig(t target) v1.Config {
 		Volumes: map[string]struct{}{imageData: {}},
 		// With a mounted configuration that has no system.path, the data still go to the volume.
 		WorkingDir:   imageData,
-		ExposedPorts: map[string]struct{}{"8090/tcp": {}, "8092/tcp": {}, "8080/udp": {}, "3000/tcp": {}, "9092/tcp": {}},
+		ExposedPorts: map[string]struct{}{"8090/tcp": {}, "8092/tcp": {}, "8080/udp": {}, "3000/tcp": {}, "9092/tcp": {}, "8081/tcp": {}},
 		Healthcheck: &v1.HealthConfig{
 			Test:     []string{"CMD", imageBinary, "health"},
 			Interval: 10 * time.Second, Timeout: 10 * time.Second, Retries: 3,

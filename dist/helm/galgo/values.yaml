@@ -41,6 +41,9 @@ quic:
 # In an upgrade from a release without it, enable it once all pods run the new image.
 kafka:
   enabled: false
+# The schema registry with Confluent's API, at port 8081. The same holds for an upgrade.
+schemas:
+  enabled: false
 
 storage:
   size: 20Gi

@@ -19,7 +19,9 @@ show_names = true
 enabled = {{ hasKey $listeners $name }}
 {{- with get $listeners $name }}
 address = "0.0.0.0:{{ .port }}"
-{{- if $.Values.tls.clientsSecretName }}
+{{- end }}
+{{- /* The schema registry has the TLS of [http], also if that is not enabled. */}}
+{{- if and $.Values.tls.clientsSecretName (or (hasKey $listeners $name) (and (eq $name "http") $listeners.schemas)) }}
 {{- if eq $name "quic" }}
 [quic.certificate]
 {{- else }}
@@ -33,6 +35,10 @@ cert_file = "/run/galgo/clients-tls/tls.crt"
 key_file = "/run/galgo/clients-tls/tls.key"
 {{- end }}
 {{- end }}
+{{- with $listeners.schemas }}
+
+[schemas]
+address = "0.0.0.0:{{ .port }}"
 {{- end }}
 
 [cluster]
@@ -53,6 +59,6 @@ tls.self_signed = true
 [[cluster.nodes]]
 name = "{{ include "galgo.name" $ }}-{{ . }}"
 replica_id = {{ . }}
-ports = { {{ range $name, $l := $listeners }}{{ $name }} = {{ $l.port }}, {{ end }}tcp_replica = 9090 }
+ports = { {{ range $name, $l := omit $listeners "schemas" }}{{ $name }} = {{ $l.port }}, {{ end }}tcp_replica = 9090 }
 {{- end }}
 {{- end -}}

@@ -28,6 +28,9 @@ websocket: {port: 8092, protocol: TCP}
 {{- if (.Values.kafka).enabled }}
 kafka: {port: 9092, protocol: TCP}
 {{- end }}
+{{- if (.Values.schemas).enabled }}
+schemas: {port: 8081, protocol: TCP}
+{{- end }}
 {{- if .Values.quic.enabled }}
 quic: {port: 8080, protocol: UDP}
 {{- end }}

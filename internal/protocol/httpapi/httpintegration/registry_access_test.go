@@ -1,9 +1,14 @@
 package httpintegration
 
 import (
+	"crypto/x509"
 	"encoding/base64"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -79,6 +84,27 @@ func TestRegistryWithoutALogin(t *testing.T) {
 	for _, foreign := range []string{"Origin: https://foreign.example", "Origin: null", "Host: foreign.example"} {
 		r.Do("GET /schemas/ids/1", "", foreign).Want(403, "allowed_origins")
 		r.Do("POST /subjects/b-value/versions", proposed(`"int"`), foreign).Want(403, "allowed_origins")
+	}
+}
+
+func TestRegistryHasTheTLSOfHTTP(t *testing.T) {
+	t.Parallel()
+	donor := httptest.NewTLSServer(nil) // of a certificate for 127.0.0.1
+	defer donor.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(donor.TLS.Certificates[0].PrivateKey)
+	must(t, err)
+	file := filepath.Join(t.TempDir(), "both.pem")
+	both := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: donor.Certificate().Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	must(t, os.WriteFile(file, both, 0o600))
+	for _, withHTTP := range []bool{true, false} {
+		bound := apitest.Launch(t, withRegistry, func(c *config.Config) {
+			c.HTTP.Enabled, c.HTTP.TLS.Enabled, c.HTTP.TLS.CertFile, c.HTTP.TLS.KeyFile = withHTTP, true, file, file
+		}).Node.Bound()
+		equal(t, "http.address is bound", bound.HTTP != "", withHTTP)
+		c, err := sr.NewClient(sr.URLs("https://"+bound.Schemas), sr.HTTPClient(donor.Client()), sr.BasicAuth("iggy", "iggy"))
+		must(t, err)
+		_, err = c.CreateSchema(t.Context(), "s", sr.Schema{Schema: `"int"`})
+		must(t, err)
 	}
 }
 
