@@ -120,7 +120,11 @@ func parseDescriptor(name string, data []byte) (*descriptorpb.FileDescriptorProt
 		return nil, errors.New("want .proto text, or a FileDescriptorProto in base64")
 	}
 	file.Name, file.SourceCodeInfo = &name, nil
-	err := walk.DescriptorProtos(file, func(full protoreflect.FullName, _ proto.Message) error {
+	err := walk.DescriptorProtos(file, func(full protoreflect.FullName, part proto.Message) error {
+		// Generated code leaves the usual names out, and the compiler would take them for empty ones, which conflict.
+		if f, ok := part.(*descriptorpb.FieldDescriptorProto); ok && f.JsonName == nil {
+			f.JsonName = new(usualJSONName(f.GetName()))
+		}
 		if len(full) > 3*NameSizeMax { // package, scope and name
 			return errLongName
 		}

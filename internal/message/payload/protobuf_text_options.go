@@ -126,19 +126,23 @@ func quoteProto(text string) string {
 	return string(append(out, '"'))
 }
 
-// pseudoOptions returns the attributes of a field that are written like options.
-func pseudoOptions(f protoreflect.FieldDescriptor) (list []string) {
-	if f.HasDefault() {
-		list = append(list, "default = "+literal(f, f.Default()))
-	}
-	words := strings.Split(string(f.Name()), "_")
+func usualJSONName(field string) string {
+	words := strings.Split(field, "_")
 	for i, word := range words {
 		if i > 0 && word != "" {
 			words[i] = strings.ToUpper(word[:1]) + word[1:]
 		}
 	}
+	return strings.Join(words, "")
+}
+
+// pseudoOptions returns the attributes of a field that are written like options.
+func pseudoOptions(f protoreflect.FieldDescriptor) (list []string) {
+	if f.HasDefault() {
+		list = append(list, "default = "+literal(f, f.Default()))
+	}
 	// Compilers differ in whether they fill in the usual name.
-	if name := protoutil.ProtoFromFieldDescriptor(f).JsonName; name != nil && *name != strings.Join(words, "") && !f.IsExtension() {
+	if name := protoutil.ProtoFromFieldDescriptor(f).JsonName; name != nil && *name != usualJSONName(string(f.Name())) && !f.IsExtension() {
 		list = append(list, "json_name = "+quoteProto(*name))
 	}
 	return list
