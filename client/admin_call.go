@@ -49,13 +49,15 @@ func (r jsonRequest) Append(b []byte) []byte {
 	return append(b, text...)
 }
 
-// listPage is the response to a request for a page. Each call fills one of the first five lists.
+// listPage is the response to a request for a page. Each call fills one of the lists before the cursor.
 type listPage struct {
 	ACLs         []ACL           `json:"acls"`
 	Transactions []Transaction   `json:"transactions"`
 	Clients      []Connection    `json:"clients"`
 	Records      []AuditRecord   `json:"records"`
 	Groups       []WholeGroup    `json:"groups"`
+	Subjects     []Subject       `json:"subjects"`
+	Versions     []SchemaVersion `json:"versions"`
 	Cursor       adminapi.Cursor `json:"cursor"`
 	Nodes        []ReportingNode `json:"nodes"`
 	AuditCoverage
@@ -77,6 +79,7 @@ func pages[Request, Response any](ctx context.Context, c *Client, name string, r
 		all.Clients, all.Records, all.Groups = append(all.Clients, page.Clients...), append(all.Records, page.Records...), append(all.Groups, page.Groups...)
 		all.Transactions, all.Nodes, r.After = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
 		all.ACLs, all.AuditCoverage = append(all.ACLs, page.ACLs...), page.AuditCoverage
+		all.Subjects, all.Versions = append(all.Subjects, page.Subjects...), append(all.Versions, page.Versions...)
 		rows := len(all.Clients) + len(all.Records) + len(all.Groups) + len(all.Transactions)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil

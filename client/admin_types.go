@@ -456,7 +456,7 @@ type TopicOffset struct {
 type ACL struct {
 	Principal string `json:"principal"`          // such as "User:ann", or "User:*" for all users
 	Operation string `json:"operation"`          // such as "Read", "Write" or "All"
-	Resource  string `json:"resource"`           // "topic", "group", "transactional_id" or "cluster"
+	Resource  string `json:"resource"`           // "topic", "group", "transactional_id", "subject" or "cluster"
 	Name      string `json:"name"`               // such as "shop.orders", or "*" for all; may be empty for the cluster
 	Prefixed  bool   `json:"prefixed,omitempty"` // it applies to all names that begin with Name
 	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs; needs feature level 5
@@ -493,6 +493,125 @@ type MissingACL struct {
 	ACL      ACL       `json:"acl"`
 	LastHost string    `json:"last_host"`
 	LastTime time.Time `json:"last_time"`
+}
+
+// SchemaVersion is a version of a subject.
+type SchemaVersion struct {
+	Subject   string    `json:"subject"` // ":.context:subject" outside the default context
+	Version   uint32    `json:"version"`
+	ID        uint32    `json:"id"`
+	GUID      string    `json:"guid"`
+	Type      string    `json:"type"`                // "AVRO", "PROTOBUF" or "JSON"
+	Deleted   bool      `json:"deleted,omitempty"`   // softly: it still decodes records
+	CreatedAt time.Time `json:"created_at,omitzero"` // zero in the result of the registration that has added it
+}
+
+// Schema is a version with its text.
+type Schema struct {
+	SchemaVersion
+	Text       string            `json:"schema"`
+	References []SchemaReference `json:"references,omitempty"`
+	Imports    []SchemaImport    `json:"imports,omitempty"`
+}
+
+// SchemaReference binds a name in the text of a schema to a version of a subject.
+type SchemaReference struct {
+	Name    string `json:"name"`
+	Subject string `json:"subject"`
+	Version uint32 `json:"version"` // 0 in a proposal: the latest
+}
+
+// SchemaImport is the text of a direct or indirect reference. In a list, each comes after those that it needs.
+type SchemaImport struct {
+	Name string `json:"name"`
+	Text string `json:"schema"`
+}
+
+// Subject is the latest version of a subject, with the settings that hold for it.
+type Subject struct {
+	SchemaVersion
+	SubjectSettings
+	VersionCount int `json:"version_count"` // without deleted ones
+}
+
+// SchemaProposal is a schema to register or to check.
+type SchemaProposal struct {
+	Subject    string            `json:"subject"`
+	Type       string            `json:"type"` // "AVRO", "PROTOBUF" or "JSON"
+	Text       string            `json:"schema"`
+	References []SchemaReference `json:"references,omitempty"`
+	Imports    []SchemaImport    `json:"imports,omitempty"` // only in a check: in place of References, if not all are registered
+	Normalize  bool              `json:"normalize,omitempty"`
+
+	// These are for the mode IMPORT.
+	ID      uint32 `json:"id,omitempty"`
+	Version uint32 `json:"version,omitempty"`
+	GUID    string `json:"guid,omitempty"`
+}
+
+// SchemaCheck is the result of [Schemas.Check].
+type SchemaCheck struct {
+	Registered    uint32           `json:"registered,omitempty"`    // the version that has the schema already; then nothing else is set
+	Latest        uint32           `json:"latest,omitempty"`        // 0 if the subject has no version
+	Compatibility string           `json:"compatibility,omitempty"` // of the subject
+	Conflicts     []SchemaConflict `json:"conflicts"`
+}
+
+// SchemaConflict is a reason why a schema cannot follow a version.
+type SchemaConflict struct {
+	Version uint32 `json:"version"`
+	Path    string `json:"path"`
+	Rule    string `json:"rule"`
+	Text    string `json:"text"` // all of it, for people
+}
+
+// SchemaDeletion names what [Schemas.Delete] deletes.
+type SchemaDeletion struct {
+	Subject   string `json:"subject"`
+	Version   uint32 `json:"version"`   // 0 for all
+	Permanent bool   `json:"permanent"` // needs a soft deletion first, and leaves its records undecodable
+}
+
+// SubjectSettings belong to a subject or a context. An empty one is not set.
+type SubjectSettings struct {
+	Compatibility string `json:"compatibility,omitempty"` // such as "BACKWARD" or "FULL_TRANSITIVE"
+	Mode          string `json:"mode,omitempty"`          // "READWRITE", "READONLY", "READONLY_OVERRIDE" or "IMPORT"
+	Normalize     string `json:"normalize,omitempty"`     // "true" or "false"
+}
+
+// SubjectConfig is the result of [Schemas.Config].
+type SubjectConfig struct {
+	Own       SubjectSettings `json:"own"`
+	Effective SubjectSettings `json:"effective"`
+}
+
+// SubjectChange changes the settings that are not empty in it. The value "inherit" removes one.
+type SubjectChange struct {
+	Subject       string `json:"subject"` // or a context, as ":.name:"; empty for the default context
+	Compatibility string `json:"compatibility,omitempty"`
+	Mode          string `json:"mode,omitempty"`
+	Normalize     string `json:"normalize,omitempty"`
+	Force         bool   `json:"force,omitempty"` // allows the mode IMPORT where there are versions
+}
+
+// TopicSchemas has the latest versions of the subjects TOPIC-key and TOPIC-value, where they exist.
+type TopicSchemas struct {
+	Key   *Schema `json:"key,omitempty"`
+	Value *Schema `json:"value,omitempty"`
+}
+
+// RecordSchemaRequest has the id or the GUID that a key or a value carries.
+type RecordSchemaRequest struct {
+	Topic string   `json:"topic"` // its full name
+	IsKey bool     `json:"is_key"`
+	ID    uint32   `json:"id"`
+	GUID  [16]byte `json:"guid,omitzero"`
+}
+
+// RecordSchema is the result of [Schemas.OfRecord].
+type RecordSchema struct {
+	Schema *Schema `json:"schema,omitempty"`  // nil if there is none
+	LastID uint32  `json:"last_id,omitempty"` // without a schema: the highest id of any context
 }
 
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.

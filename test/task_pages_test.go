@@ -53,7 +53,7 @@ for topic in shop.orders shop.returns shop.copy orders.events; do galgo topic cr
 	)
 }
 
-// The commands that need a registry or Kafka's scripts are left to the tests of those features.
+// The commands that need another registry or Kafka's scripts are left to the tests of those features.
 func TestGuidesOfOtherTools(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
@@ -68,6 +68,7 @@ printf 'id\n2\n' > orders.csv`
 	runTaskPages(t, strings.NewReplacer(
 		"galgo consume shop.orders --schema-registry", "true", `galgo produce shop.orders '{"id": 1}'`, "true", "galgo transaction abort", "true",
 		"shop.orders --schema-file shop/", "shop.protobuf --schema-file shop/", "shop.orders --decode", "shop.protobuf --decode",
+		"schema copy https://registry.example.com", "schema copy http://localhost:8081 --into-context old",
 		"galgo dev ", "true ", "-C -e", `-C -e -f "kcat reads %s\n"`, " --from start --to end", "",
 		"galgo consume ", "galgo consume --from start --to end ", "create assistant", "create assistant secret-1"),
 		taskPage{name: "guides/schemas", before: schemas, prints: []string{`{"id":41}`, `{"id":42}`, `{"1":42}`}},

@@ -15,7 +15,7 @@ import (
 
 const aclHelp = `USER is a name, with or without User: before it, or '*' for all users. The operations are
 Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, IdempotentWrite
-and All. The name '*' stands for all names. --deny and --host need feature level 5.`
+and All. The name '*' stands for all names. --deny, --host and --subject need feature level 5.`
 
 func aclCommand() *command {
 	return &command{
@@ -40,7 +40,7 @@ type resourceFlags struct {
 func resourceFlag(kind string) string { return strings.ReplaceAll(kind, "_", "-") }
 
 func (f *resourceFlags) register(fs *flagSet, moreKinds ...string) {
-	f.kinds = append([]string{"topic", "group", "transactional_id"}, moreKinds...)
+	f.kinds = append([]string{"topic", "group", "transactional_id", "subject"}, moreKinds...)
 	f.names = make([][]string, len(f.kinds))
 	for i, kind := range f.kinds {
 		fs.StringArrayVar(&f.names[i], resourceFlag(kind), nil, "on the "+strings.ReplaceAll(kind, "_", " ")+" with this name")
@@ -125,7 +125,7 @@ func aclChangeCommand(verb, short string, change func(context.Context, *env, cli
 				}
 			}
 			if len(acls) == 0 {
-				return usagef("want --topic, --group, --transactional-id or --cluster")
+				return usagef("want --topic, --group, --transactional-id, --subject or --cluster")
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 				return invalidAsUsage(change(ctx, e, c.Admin(), acls))

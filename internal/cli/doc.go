@@ -21,6 +21,7 @@
 //	server   server, config, dev, demo
 //	message  produce, consume, tail, message
 //	topic    streams, topics, partitions, export and import, transactions
+//	schema   the schema registry
 //	group    consumer groups and offsets
 //	access   users, permissions, ACLs, tokens, the audit log
 //	cluster  status, nodes, moves, clients, recovery

@@ -26,7 +26,7 @@ const (
 	ExitUnreachable Exit = 5 // no connection to a server
 	ExitUnknown     Exit = 6 // the outcome of the change is unknown: check before you retry
 	ExitExists      Exit = 7 // the name is taken
-	ExitRefused     Exit = 9 // acl check: the user may not do it
+	ExitRefused     Exit = 9 // acl check: the user may not do it; schema check and register: the schema conflicts
 	ExitInterrupted Exit = 130
 )
 
@@ -80,7 +80,7 @@ func exitOf(err error) Exit {
 	switch {
 	case errors.Is(err, errUsage):
 		return ExitUsage
-	case errors.Is(err, errRefused):
+	case errors.Is(err, errRefused), errors.Is(err, errIncompatible):
 		return ExitRefused
 	case isNodeFailure(err):
 		return ExitFailed

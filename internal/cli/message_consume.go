@@ -103,6 +103,7 @@ func (f *consumeFlags) run(ctx context.Context, e *env, topics []string) error {
 		if f.to == "" && f.count == 0 && isTerminal(e.program.Stderr) {
 			e.say("Reading until Ctrl-C; --to end stops at the last message.")
 		}
+		values.useCluster(c)
 		s := newSelector(e, filter)
 		s.hasExpressions = len(f.search.query.Expressions) > 0
 		return (&consumer{e: e, out: out, values: values, selector: s, left: cmp.Or(f.count, 1<<64-1)}).run(ctx, c, cfg) // without a deadline

@@ -6,18 +6,21 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/schemafile"
 	"galgo/internal/message/payload"
+	"galgo/internal/metadata/subjects"
 )
 
-const decodeHelp = `With a schema registry or a schema file, values in Avro, Protobuf and JSON Schema
-are printed and searched as JSON. A value that cannot be decoded is named on
-standard error and printed as it is, and the command fails at its end.`
+const decodeHelp = `Keys and values in Avro, Protobuf and JSON Schema are printed and searched as JSON,
+by the cluster's registry, another one, or a file. A value that cannot be decoded
+is named on standard error and printed as it is, and the command fails at its end.`
 
 // schemaFlags say where the schema of values is.
 type schemaFlags struct{ registry, caFile, file, messageType string }
 
 func (f *schemaFlags) register(fs *flagSet) {
-	fs.StringVar(&f.registry, "schema-registry", "", "URL of a schema registry, which may have USER:PASSWORD@ (or GALGO_SCHEMA_REGISTRY)")
+	fs.StringVar(&f.registry, "schema-registry", "", "URL of another schema registry, which may have USER:PASSWORD@ (or GALGO_SCHEMA_REGISTRY)")
 	fs.StringVar(&f.caFile, "schema-registry-ca-file", "", "PEM file with the certificates to trust for the registry")
 	fs.StringVar(&f.file, "schema-file", "", "schema of the values: .avsc, .proto or a descriptor set")
 	fs.StringVar(&f.messageType, "message-type", "", "message of a Protobuf --schema-file that has several")
@@ -26,12 +29,13 @@ func (f *schemaFlags) register(fs *flagSet) {
 // decodeFlags say how consume decodes values.
 type decodeFlags struct {
 	schemaFlags
-	guess bool
+	guess, raw bool
 }
 
 func (f *decodeFlags) register(fs *flagSet) {
 	f.schemaFlags.register(fs)
 	fs.BoolVar(&f.guess, "decode", false, "decode Protobuf that has no schema, with field numbers as names")
+	fs.BoolVar(&f.raw, "raw", false, "decode nothing")
 }
 
 // decoder returns nil if nothing is to be decoded.
@@ -42,7 +46,9 @@ func (f *decodeFlags) decoder(e *env) (*valueDecoder, error) {
 		return nil, usagef("--message-type names a message of a file: give --schema-file too")
 	case f.caFile != "" && registry == "":
 		return nil, usagef("--schema-registry-ca-file needs --schema-registry")
-	case registry == "" && f.file == "" && !f.guess:
+	case f.raw && (f.registry+f.file != "" || f.guess):
+		return nil, usagef("--raw excludes --schema-registry, --schema-file and --decode")
+	case f.raw:
 		return nil, nil
 	}
 	schemas := payload.New()
@@ -57,14 +63,38 @@ func (f *decodeFlags) decoder(e *env) (*valueDecoder, error) {
 			return nil, usagef("--schema-file %s: %v", f.file, err)
 		}
 	}
-	return &valueDecoder{e: e, schemas: schemas}, nil
+	return &valueDecoder{e: e, decoder: payload.Decoder{Schemas: schemas}}, nil
 }
 
 // valueDecoder decodes the keys and values of records, and reports each failure. A nil one decodes nothing.
 type valueDecoder struct {
 	e       *env
-	schemas *payload.Schemas
+	decoder payload.Decoder
 	failed  uint64
+}
+
+// useCluster adds the registry of the cluster.
+func (v *valueDecoder) useCluster(c *client.Client) {
+	if v == nil {
+		return
+	}
+	v.decoder.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
+		found, err := c.Admin().Schemas().OfRecord(ctx, client.RecordSchemaRequest(ref))
+		if hasNoRegistry(err) {
+			err = nil
+		}
+		if found.Schema == nil {
+			return payload.Found{LastID: found.LastID}, err
+		}
+		parsed, err := schemafile.Parse(*found.Schema)
+		return payload.Found{Schema: parsed, Subject: subjects.ParseName(found.Schema.Subject).Subject}, err
+	}
+}
+
+// hasNoRegistry recognises the refusal of a server that is older than the registry.
+func hasNoRegistry(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable
 }
 
 // decode returns an error only if the failure is not the fault of the value, so that a later run may decode it.
@@ -72,16 +102,14 @@ func (v *valueDecoder) decode(ctx context.Context, r *galgo.Record) (d payload.R
 	if v == nil {
 		return d, nil
 	}
-	if d.Key = v.schemas.DecodeKey(ctx, r.Topic, r.Key); !r.Tombstone {
-		d.Value = v.schemas.Decode(ctx, r.Topic, r.Value)
-	}
+	d = v.decoder.Decode(ctx, r.Topic, r)
 	cause := cmp.Or(d.Key.Err, d.Value.Err)
 	if cause == nil {
 		return d, nil
 	}
 	err := fmt.Errorf("decode offset %d of partition %d of %s: %w", r.Offset, r.Partition, r.Topic, cause)
 	if ctx.Err() != nil || payload.IsOutage(cause) {
-		return d, err
+		return d, withHint(err, "--raw prints the bytes without decoding them.")
 	}
 	v.failed++
 	v.e.reportError(err)

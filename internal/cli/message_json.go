@@ -1,11 +1,13 @@
 package cli
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 
 	"galgo"
 	"galgo/internal/message/messageline"
+	"galgo/internal/message/payload"
 	"galgo/internal/message/record"
 )
 
@@ -38,6 +40,19 @@ func (e *messageEncoder) printed(m *galgo.Message) any {
 	// Indenting and the escapes for terminals would change the bytes of a value in the member json.
 	e.line.Complete(&e.record, m.ID, messageline.Style{Encoding: messageline.Text})
 	return json.RawMessage(e.line.Buf)
+}
+
+// writeDecoded writes the line of printed, with the members decoded_key and decoded.
+func (e *messageEncoder) writeDecoded(to io.Writer, m *galgo.Message, decoded *payload.Record) error {
+	var plain bytes.Buffer
+	if err := newLineEncoder(&plain).Encode(e.printed(m)); err != nil {
+		return err
+	}
+	e.line.Reset()
+	e.line.Raw(bytes.TrimSpace(plain.Bytes()))
+	e.line.AddDecoded(decoded, messageline.Style{})
+	_, err := to.Write(append(e.line.Buf, '\n'))
+	return err
 }
 
 // exported is printed for an export, which must keep every byte.

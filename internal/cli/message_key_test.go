@@ -64,7 +64,7 @@ func TestTailNamesTheKeyOfATombstoneAtATerminal(t *testing.T) {
 	for humanized, want := range map[bool]string{true: "0/0  (tombstone of zoe)\n", false: "0/0  \n"} {
 		var b strings.Builder
 		p := tailPrinter{humanized: humanized, out: bufio.NewWriter(&b)}
-		if err := errors.Join(p.print(tailed{Message: m}), p.out.Flush()); err != nil || !strings.HasSuffix(b.String(), want) {
+		if err := errors.Join(p.print(t.Context(), tailed{Message: m}), p.out.Flush()); err != nil || !strings.HasSuffix(b.String(), want) {
 			t.Errorf("%q, want %q: %v", b.String(), want, err)
 		}
 	}

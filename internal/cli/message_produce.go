@@ -30,8 +30,8 @@ func produceCommand() *command {
 		use: "produce TOPIC [VALUE...]", aliases: []string{"pub", "publish"}, short: "Send messages to a topic",
 		long: `Send each VALUE as a message, or else each record of --file or of stdin. A
 record is a line, a JSON value, or a row of CSV, which is sent as a JSON object.
-Blank lines are skipped. A file is checked before anything is sent. With a schema,
-JSON is sent as Avro or Protobuf.
+Blank lines are skipped. A file is checked before anything is sent. If the topic has
+schemas, keys and values are encoded by them; see galgo schema.
 
 The first row of a CSV table is its header, and is not sent. For a table without
 a header give --csv-columns.
@@ -54,7 +54,7 @@ it there. That may take a read of the topic, which --partition avoids.`,
 			fs.StringVarP(&f.codec, "compression", "z", "none", "of each batch: none, gzip, snappy, lz4 or zstd")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
-			fs.BoolVar(&f.dryRun, "dry-run", false, "check the input and print its first messages, without a server")
+			fs.BoolVar(&f.dryRun, "dry-run", false, "check the input and print its first messages, without a server; with --schema-id topic also against the topic's schema")
 			aliasFlags(fs, map[string]string{"header": "headers", "partition-id": "partition", "message-key": "key", "input-file": "file"})
 		},
 		run: f.run,
@@ -86,7 +86,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	var common galgo.Record
 	new(record.Decoder).Decode(galgo.Message{UserHeaders: headers}, &common)
 	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
-	if f.dryRun {
+	if f.dryRun && !f.schema.demandsCluster() {
 		return f.preview(ctx, e, common, values)
 	}
 
@@ -97,6 +97,12 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		}
 		if f.partition >= int64(topic.Partitions) {
 			return errNoPartition(topic, uint32(f.partition))
+		}
+		if err := f.schema.useCluster(limited, e, c.Admin().Schemas(), topic.Name, &f.input, &common); err != nil {
+			return err
+		}
+		if f.keys.asJSON = f.schema.keys != nil; f.dryRun {
+			return f.preview(ctx, e, common, values)
 		}
 		var to recordSink
 		if f.checkKeys(limited, e, c, topic) {

@@ -9,21 +9,29 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/client/compress"
+	"galgo/internal/cli/schemafile"
+	"galgo/internal/message/input"
 	"galgo/internal/message/payload"
 )
 
 // produceSchema encodes the JSON values of produce by a schema.
 type produceSchema struct {
 	schemaFlags
-	id string
+	id  string
+	raw bool
 
-	encoder *payload.Encoder // nil without a schema
+	encoder *payload.Encoder // of a file or another registry
 	value   []byte
+
+	// These are for the cluster's registry.
+	keys, values *payload.SubjectEncoder
+	isTable      bool
 }
 
 func (s *produceSchema) register(fs *flagSet) {
 	s.schemaFlags.register(fs)
 	fs.StringVar(&s.id, "schema-id", "", "id of a schema in the registry, or topic for the latest of the subject TOPIC-value, which --schema-registry implies")
+	fs.BoolVar(&s.raw, "raw", false, "send the bytes as they are, although the topic has a schema")
 }
 
 // load ignores a registry that only the environment names: it is set for reading, and must not change what scripts send.
@@ -31,20 +39,20 @@ func (s *produceSchema) load(ctx context.Context, e *env, topic string) (err err
 	registry, usesRegistry := orElse(s.registry, e.getenv("GALGO_SCHEMA_REGISTRY")), s.registry+s.caFile+s.id != ""
 	id, badID := strconv.ParseUint(s.id, 10, 31)
 	switch {
+	case s.raw && (usesRegistry || s.file+s.messageType != ""):
+		return usagef("--raw excludes the flags for schemas")
 	case s.file != "" && usesRegistry:
-		return usagef("give either --schema-file, or a registry that has the schema; galgo registers none")
+		return usagef("give either --schema-file, or a registry that has the schema; see galgo schema register")
 	case s.file != "":
 		if s.encoder, err = payload.FileEncoder(s.file, s.messageType); err != nil {
 			return usagef("--schema-file %s: %v", s.file, err)
 		}
-	case !usesRegistry && s.messageType != "":
-		return usagef("--message-type needs --schema-file, --schema-registry or --schema-id")
 	case !usesRegistry:
-	case registry == "":
+	case registry == "" && s.caFile != "":
 		return usagef("give the registry with --schema-registry or GALGO_SCHEMA_REGISTRY")
 	case s.id != "" && s.id != "topic" && (badID != nil || id == 0):
 		return usagef("--schema-id %q: want a number from 1, or topic", s.id)
-	default:
+	case registry != "":
 		if s.encoder, err = payload.RegistryEncoder(ctx, payload.Registry{URL: registry, CAFile: s.caFile}, topic+"-value", int(id), s.messageType); err != nil {
 			return fmt.Errorf("get the schema from the registry: %w", err)
 		}
@@ -52,11 +60,61 @@ func (s *produceSchema) load(ctx context.Context, e *env, topic string) (err err
 	return nil
 }
 
-// encode replaces the value of r by one that is valid until the next call.
+// demandsCluster reports whether flags ask for a schema that only the cluster can have.
+func (s *produceSchema) demandsCluster() bool { return s.encoder == nil && s.id+s.messageType != "" }
+
+// useCluster gets the schemas of a topic, unless the input is meant as bytes. common has the headers of all records.
+func (s *produceSchema) useCluster(ctx context.Context, e *env, registry client.Schemas, topic string, in *produceInput, common *galgo.Record) error {
+	if s.raw || s.encoder != nil || !s.demandsCluster() && (in.format == formatWhole || in.encoding == input.Binary) {
+		return nil
+	}
+	found, err := registry.OfTopic(ctx, topic)
+	if id, notNumber := strconv.ParseUint(s.id, 10, 31); notNumber == nil && err == nil {
+		found.Value = new(client.Schema)
+		*found.Value, err = registry.ByID(ctx, uint32(id), payload.SubjectOf(topic, false))
+	}
+	switch {
+	case err != nil && !hasNoRegistry(err):
+		return withHint(err, "--raw sends the bytes without a schema.")
+	case found.Value == nil && s.demandsCluster():
+		return usagef("--schema-id and --message-type need a schema: register one for %s-value, or give --schema-file or --schema-registry", topic)
+	}
+	if s.isTable = in.format == formatCSV; common.Header(payload.RefHeader(false)) == nil {
+		s.values, err = subjectEncoder(e, found.Value, s.messageType)
+		if err != nil {
+			return err
+		}
+	}
+	if common.Header(payload.RefHeader(true)) != nil {
+		return nil
+	}
+	s.keys, err = subjectEncoder(e, found.Key, "")
+	return err
+}
+
+func subjectEncoder(e *env, s *client.Schema, messageType string) (*payload.SubjectEncoder, error) {
+	if s == nil {
+		return nil, nil
+	}
+	parsed, err := schemafile.Parse(*s)
+	if err != nil {
+		return nil, fmt.Errorf("version %d of subject %q: %w", s.Version, s.Subject, err)
+	}
+	e.say("Encoding by version %d of %s; --raw sends bytes as they are.", s.Version, s.Subject)
+	return payload.NewSubjectEncoder(parsed, s.Subject, s.Version, s.ID, messageType)
+}
+
+// encode replaces the key and the value of r by ones that are valid until the next call.
 func (s *produceSchema) encode(r *galgo.Record) (err error) {
-	if s.encoder != nil && !r.Tombstone {
+	switch r.Key, err = s.keys.Key(r.Key); {
+	case err != nil, r.Tombstone:
+	case s.encoder != nil:
 		s.value, err = s.encoder.Append(s.value[:0], r.Value)
 		r.Value = s.value
+	case s.isTable:
+		r.Value, err = s.values.Row(r.Value)
+	default:
+		r.Value, err = s.values.Value(r.Value)
 	}
 	return err
 }

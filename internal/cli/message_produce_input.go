@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 )
 
 // The formats of the input of produce.

@@ -18,6 +18,7 @@ type produceKeys struct {
 	field     string
 	separator []byte
 	tombstone bool
+	asJSON    bool // A schema encodes the keys, so a field may be an object.
 
 	parser    jx.Decoder
 	unescaped []byte
@@ -76,7 +77,7 @@ func (k *produceKeys) fieldOf(object []byte) (key []byte, err error) {
 			return []byte{}, err
 		}
 		return k.unescaped, err
-	case raw[0] == '{' || raw[0] == '[' || raw[0] == 'n':
+	case (raw[0] == '{' || raw[0] == '[') && !k.asJSON || raw[0] == 'n':
 		return nil, fmt.Errorf("the field %q is %.40s, and --key-field wants a text or a number", k.field, raw)
 	default:
 		return raw, nil

@@ -12,7 +12,7 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 	"galgo/internal/message/messageline"
 	"galgo/internal/message/record"
 )

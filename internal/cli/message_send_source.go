@@ -6,7 +6,7 @@ import (
 	"os"
 	"strings"
 
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 )
 
 // payloads is the part of an input.Reader that message send needs.

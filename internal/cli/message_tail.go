@@ -10,9 +10,11 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
+	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
+	"galgo/internal/message/payload"
 	"galgo/internal/message/search"
 	"galgo/internal/sys/clock"
 )
@@ -29,6 +31,7 @@ type tailFlags struct {
 	since   string
 	clock   position.Clock
 	last    uint32
+	raw     bool
 	search  searchFlags
 	encoder messageEncoder
 }
@@ -52,6 +55,7 @@ stores no offsets and joins no group, so it does not affect other consumers. Wit
 			registerClock(fs, &f.clock)
 			fs.Uint32VarP(&f.last, "lines", "n", 0, "begin with the last N messages")
 			acceptCommas(fs, "lines")
+			fs.BoolVar(&f.raw, "raw", false, "do not decode by the cluster's schemas")
 			f.search.register(fs)
 			f.encoder.register(fs)
 		},
@@ -78,7 +82,12 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 		return err
 	}
 	out.selector = newSelector(e, filter)
-	return e.inTopic(ctx, args, func(_ context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
+		if !f.raw {
+			if err := out.useSchemas(limited, e, c, stream, topic); err != nil {
+				return err
+			}
+		}
 		return f.follow(ctx, e, partitionRef{client: c, stream: stream, topic: topic}, since, out) // without a deadline
 	})
 }
@@ -101,7 +110,7 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 		err = m.openLast(ctx, uint64(f.last), out)
 	}
 	for err == nil {
-		if err = m.follow(ctx, out); errors.Is(err, client.ErrRetryBudget) {
+		if err = m.follow(ctx, out); errors.Is(err, client.ErrRetryBudget) && !payload.IsOutage(err) { // Going on would skip the undecoded message.
 			sayOutage(e, "tail", err)
 			err = out.out.Flush()
 		}
@@ -109,7 +118,7 @@ func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, sinc
 	if ctx.Err() != nil {
 		err = nil // an interrupt is the normal way to stop
 	}
-	return errors.Join(err, out.out.Flush(), out.selector.finish())
+	return errors.Join(err, out.out.Flush(), out.selector.finish(), out.values.result())
 }
 
 // tailPrinter prints one message per line.
@@ -117,23 +126,48 @@ type tailPrinter struct {
 	json      bool
 	humanized bool
 	selector  selector
+	values    *valueDecoder
+	topic     string
 	encoder   messageEncoder
 	out       *bufio.Writer
 }
 
-func (p *tailPrinter) print(m tailed) error {
+func (p *tailPrinter) useSchemas(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier) error {
+	if p.topic = topicname.Join(stream.Name, topic.Name); stream.Name == "" || topic.Name == "" || len(p.topic) > topicname.Max {
+		ref, err := c.FindTopicIn(ctx, stream, topic)
+		if err != nil && !isDenied(err) && !isMissing(err) { // A server without a registry may let the user only poll.
+			return err
+		}
+		p.topic = ref.Name
+	}
+	p.values = &valueDecoder{e: e, decoder: payload.Decoder{Schemas: payload.New()}}
+	p.values.decoder.RequireSchema = true
+	p.values.useCluster(c)
+	return nil
+}
+
+func (p *tailPrinter) print(ctx context.Context, m tailed) error {
 	r := p.encoder.decode(m.partition, &m.Message)
-	if !p.selector.selects(r, search.Decoded{}) {
-		return nil
+	named := *r // The printed lines have no topic.
+	named.Topic = p.topic
+	decoded, err := p.values.decode(ctx, &named)
+	if err != nil || !p.selector.selects(r, search.Decoded{Key: decoded.Key.JSON, Value: decoded.Value.JSON}) {
+		return err
 	}
 	if p.json {
-		return newLineEncoder(escape.JSON(p.out)).Encode(p.encoder.printed(&m.Message))
+		return p.encoder.writeDecoded(escape.JSON(p.out), &m.Message, &decoded)
+	}
+	if decoded.Key.JSON != nil {
+		r.Key = decoded.Key.JSON
+	}
+	if decoded.Value.JSON != nil {
+		r.Value = decoded.Value.JSON
 	}
 	shown := string(r.Value)
 	if p.humanized && r.Tombstone {
 		shown = fmt.Sprintf("(tombstone of %s)", r.Key)
 	}
-	_, err := fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(shown))
+	_, err = fmt.Fprintf(p.out, "%s  %d/%d  %s\n", when.Timestamp(m.ServerTimestamp), m.partition, m.Offset, escape.Text(shown))
 	return err
 }
 
@@ -148,7 +182,7 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 	refreshed := time.Now()
 	var pause clock.Backoff
 	for {
-		some, err := m.round(ctx, out.print)
+		some, err := m.round(ctx, func(t tailed) error { return out.print(ctx, t) })
 		if err != nil {
 			return err
 		}
@@ -208,7 +242,7 @@ func (m *merger) openLast(ctx context.Context, last uint64, out *tailPrinter) er
 		}
 	}
 	for _, t := range held[uint64(len(held))-min(last, uint64(len(held))):] {
-		if err := out.print(t); err != nil {
+		if err := out.print(ctx, t); err != nil {
 			return err
 		}
 	}

@@ -26,7 +26,7 @@ Exit status: 0 done, 1 failed, 2 wrong usage, 3 not found, 4 denied,
 		subs: slices.Concat(
 			grouped(groupRun, devCommand(), serverCommand(), configCommand(), demoCommand()),
 			grouped(groupMessages, produceCommand(), withTopicPatterns(consumeCommand()), messageCommand(), tailCommand()),
-			grouped(groupTopics, streamCommand(), topicCommand(), partitionCommand(), segmentCommand(), groupCommand(), offsetCommand(), transactionCommand(), optionsCommand()),
+			grouped(groupTopics, streamCommand(), topicCommand(), schemaCommand(), partitionCommand(), segmentCommand(), groupCommand(), offsetCommand(), transactionCommand(), optionsCommand()),
 			grouped(groupAccess, userCommand(), aclCommand(), tokenCommand(), auditCommand(), loginCommand(), logoutCommand(), sessionCommand(), contextCommand(), meCommand()),
 			grouped(groupCluster, healthCommand(), pingCommand(), statsCommand(), clientCommand(), clusterCommand(), nodeCommand(), backupCommand(), restoreCommand(), storeCommand()),
 			grouped(groupRepair, snapshotCommand(), inspectCommand(), verifyCommand(), trustCommand()),

@@ -17,7 +17,7 @@ import (
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 )
 
 const exportPollCount = 1000

@@ -10,7 +10,7 @@ import (
 	"unicode/utf16"
 
 	"galgo"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 	"galgo/internal/message/messageline"
 	"galgo/internal/testutil/testenv"
 )

@@ -9,7 +9,7 @@ import (
 	"io"
 
 	"galgo/internal/cli/human"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 	"galgo/internal/message/messageline"
 )
 

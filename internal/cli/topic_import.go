@@ -13,7 +13,7 @@ import (
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 )
 
 type importFlags struct {

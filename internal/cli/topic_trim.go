@@ -16,7 +16,7 @@ import (
 	"galgo/client"
 	"galgo/internal/api/position"
 	"galgo/internal/cli/human"
-	"galgo/internal/cli/input"
+	"galgo/internal/message/input"
 )
 
 type trimFlags struct {

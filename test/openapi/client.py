@@ -108,6 +108,15 @@ call("addAcls", body=acls)
 assert [acl.name for acl in call("getAcls").acls] == ["x.y"]
 assert call("checkAccess", "a/1", operation="Read", resource="topic", name="x.y").acls[0].deny
 call("removeAcls", body=acls)
+proposal = models.SchemaProposal.from_dict({"schema": '"int"'})
+assert call("getSchema", call("registerSchema", "x.y-value", body=proposal).id).version == 1
+assert call("checkSchema", "x.y-value", body=models.SchemaProposal.from_dict({"schema": '"string"'})).conflicts
+assert call("getTopicSchemas", "x", "y").value == call("getVersion", "x.y-value", "latest")
+call("configureSubject", "x.y-value", body=models.SubjectChange(compatibility="full"))
+assert call("getSubjectConfig", "x.y-value").own.compatibility == call("listSubjects").subjects[0].compatibility == "FULL"
+call("deleteVersion", "x.y-value", "1")
+assert call("getVersions", "x.y-value").versions[0].deleted
+assert call("deleteSubject", "x.y-value", permanent=True).versions == [1]
 call("enforceAcls", body=models.ACLEnforcement(False))
 assert not call("getAclReport").enforced
 call("updateUser", "a/1", body=models.UserUpdate(name="a/2", active=False))

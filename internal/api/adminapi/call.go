@@ -53,9 +53,10 @@ type Body uint8
 
 const (
 	BodyShort    Body = iota // a few names and numbers
-	BodyConfigs              // the configs and options of a topic
+	BodyConfigs              // the configs and options of a topic, or the name of a subject
 	BodyRights               // ACLs or permissions
 	BodyMessages             // as much as a frame holds
+	BodySchema               // the text of a schema
 )
 
 // Typed is a row with the types of its request and its response, so that the compiler checks handlers and callers.

@@ -40,7 +40,7 @@ const seeACLs = "GET /v1/acls lists the ACLs"
 type ACL struct {
 	Principal string `json:"principal"`          // such as "User:ann", or "User:*" for all users
 	Operation string `json:"operation"`          // such as "Read", "Write" or "All"
-	Resource  string `json:"resource"`           // "topic", "group", "transactional_id" or "cluster"
+	Resource  string `json:"resource"`           // "topic", "group", "transactional_id", "subject" or "cluster"
 	Name      string `json:"name"`               // such as "shop.orders", or "*" for all; may be empty for the cluster
 	Prefixed  bool   `json:"prefixed,omitempty"` // it applies to all names that begin with Name
 	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs; needs feature level 5

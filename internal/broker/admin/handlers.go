@@ -47,6 +47,17 @@ var handlers = []Handler{
 	withoutResult(adminapi.AbortTransaction, Caller.abortTransaction),
 	withResult(adminapi.Transform, Caller.Transform),
 
+	withResult(adminapi.ListSubjects, ofRegistry(Caller.listSubjects)),
+	withResult(adminapi.ListVersions, ofRegistry(Caller.listVersions)),
+	withResult(adminapi.GetSchema, ofRegistry(Caller.getSchema)),
+	withResult(adminapi.RegisterSchema, ofRegistry(Caller.registerSchema)),
+	withResult(adminapi.CheckSchema, ofRegistry(Caller.checkSchema)),
+	withResult(adminapi.DeleteSchemas, ofRegistry(Caller.deleteSchemas)),
+	withResult(adminapi.GetSubjectConfig, ofRegistry(Caller.getSubjectConfig)),
+	withResult(adminapi.GetTopicSchemas, ofRegistry(Caller.getTopicSchemas)),
+	withResult(adminapi.FindRecordSchema, ofRegistry(Caller.findRecordSchema)),
+	withoutResult(adminapi.ConfigureSubject, Caller.configureSubject),
+
 	withCode(adminapi.ListConnections, Caller.Connections),
 	withCode(adminapi.ListAudit, Caller.AuditRecords),
 	withCode(adminapi.ListWholeGroups, Caller.listWholeGroups),

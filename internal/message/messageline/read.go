@@ -62,12 +62,19 @@ var (
 	ErrHalfLine      = errors.New("the line ends within an object")
 )
 
+// Encoder encodes a key or a value that is given as text or JSON. isCopy says that the line has an offset, so was read from a topic.
+type Encoder interface {
+	Encode(text, headers []byte, isKey, isCopy bool) ([]byte, error)
+}
+
 // Reader reads lines. Once its buffers have grown, it does not allocate for a valid line.
 type Reader struct {
 	// Buf gets the bytes of each message appended, except for a value in the member json, which stays in the input.
 	Buf []byte
 	// Key, unless it is nil, replaces the key of each message.
 	Key []byte
+	// Encoder may be nil. Its errors are returned as they are.
+	Encoder Encoder
 
 	parser  jx.Decoder
 	d       *jx.Decoder
@@ -101,15 +108,17 @@ func (r *Reader) Read(line []byte) (Line, error) {
 // members is what a line has given so far.
 type members struct {
 	Line
-	json, id       []byte
-	time, micros   time.Time
-	timeErr        error // counts only without micros, which replace a time that is no date
-	length         uint64
-	hasLength      bool
-	tombstone      bool
-	nullKey        bool
-	values, keys   int
-	lists, numbers int // of headers, and of partitions
+	json, id         []byte
+	time, micros     time.Time
+	timeErr          error // counts only without micros, which replace a time that is no date
+	length           uint64
+	hasLength        bool
+	tombstone        bool
+	nullKey          bool
+	rawKey, rawValue bool // given in base64
+	hasOffset        bool
+	values, keys     int
+	lists, numbers   int // of headers, and of partitions
 }
 
 // Decode reads the next value of d, whose input must be valid JSON in UTF-8. Its errors are of the type *Error.
@@ -132,6 +141,9 @@ func (r *Reader) Decode(d *jx.Decoder) (Line, error) {
 		return Line{Marker: true}, nil
 	}
 	if err := m.check(r.scratch[:0]); err != nil {
+		return Line{}, err
+	}
+	if err := r.encode(&m); err != nil {
 		return Line{}, err
 	}
 	if err := r.finish(&m); err != nil {
@@ -175,6 +187,7 @@ func (r *Reader) member(name []byte, m *members) (err error) {
 		m.values++
 	case "base64":
 		m.Payload, err = r.base64(&r.Buf)
+		m.rawValue = true
 		m.values++
 	case "payload":
 		m.Payload, err = r.printedBytes()
@@ -185,6 +198,7 @@ func (r *Reader) member(name []byte, m *members) (err error) {
 		m.keys++
 	case "key_base64":
 		m.Key, err = r.base64(&r.Buf)
+		m.rawKey = true
 		m.keys++
 	case "headers":
 		err = r.headerList(m)
@@ -220,7 +234,7 @@ func (r *Reader) detail(name []byte, m *members) (err error) {
 		m.Partition, m.HasPartition = uint32(n), true
 		m.numbers++
 	case "offset":
-		m.Offset, _ = r.number() // Only an export needs it, and checks it.
+		m.Offset, m.hasOffset = r.number() // Only an export needs it, and checks it.
 	case "length":
 		if m.length, m.hasLength = r.number(); !m.hasLength {
 			return errors.New("want a whole number")
@@ -310,6 +324,19 @@ func (m *members) parseID() error {
 	}
 	m.ID = n.Bytes()
 	return nil
+}
+
+func (r *Reader) encode(m *members) (err error) {
+	if r.Encoder == nil {
+		return nil
+	}
+	if !m.rawKey && r.Key == nil {
+		m.Key, err = r.Encoder.Encode(m.Key, r.headers.Bytes, true, m.hasOffset || m.Printed)
+	}
+	if err == nil && !m.rawValue && !m.tombstone {
+		m.Payload, err = r.Encoder.Encode(m.Payload, r.headers.Bytes, false, m.hasOffset || m.Printed)
+	}
+	return err
 }
 
 // finish adds to the headers what a stored message has no field for.

@@ -1,19 +1,16 @@
 // Package payload turns values in Avro, Protobuf and JSON Schema into JSON that people can read and search, and back.
 //
-// Schemas come from files or from a registry with Confluent's API. Neither values nor the registry's schemas are
+// Schemas come from files, from the cluster's registry, or from one with Confluent's API. Neither values nor the registry's schemas are
 // trusted: the libraries build trees that can be far larger than their input, so each input is measured before a
 // library gets it.
 package payload
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"galgo/internal/message/jsonscan"
 )
@@ -61,9 +58,9 @@ type schema interface {
 	decode(value []byte, framed bool) Decoded
 }
 
-// Schemas decodes values. It is safe for concurrent use. The zero value is not usable.
+// Schemas has the files and the registry that the Decoders of all readers share. It is safe for concurrent use. The zero value is not usable.
 type Schemas struct {
-	// RequireSchema leaves values alone that have neither a schema id nor a schema file.
+	// RequireSchema leaves values alone for which there is no schema, unless a registry that was set lacks it.
 	RequireSchema bool
 
 	registry *registry // nil if there is none
@@ -107,59 +104,8 @@ func (s *Schemas) UseFile(topic, path, messageType string) error {
 	return err
 }
 
-// Decode decodes a value of a topic. It may wait for the registry. The result shares no memory with the value.
-func (s *Schemas) Decode(ctx context.Context, topic string, value []byte) Decoded {
-	id, body, err := new(sr.ConfluentHeader).DecodeID(value)
-	framed := err == nil && id > 0 // Many binary numbers begin with five zeros, and no registry gives out the id 0.
-	file := cmp.Or(s.files[topic], s.files[AllTopics])
-	if file != nil {
-		// Avro without an id can begin with a zero too, so the whole value is tried first.
-		if d := s.run(ctx, file, value, false); d.Err == nil || !framed {
-			return d
-		}
-	}
-	switch {
-	case framed && s.registry != nil:
-		found, err := s.registry.schema(ctx, topic, id)
-		if err != nil {
-			return Decoded{Format: Unknown, Err: fmt.Errorf("schema id %d: %w", id, err)}
-		}
-		return s.run(ctx, found, body, true)
-	case framed && file != nil:
-		return s.run(ctx, file, body, true)
-	case framed:
-		if d := s.run(ctx, numbered{}, body, true); d.JSON != nil {
-			return d
-		}
-		return Decoded{Format: Unknown, Err: fmt.Errorf("the value seems to begin with schema id %d, but neither a schema registry nor a schema file is set", id)}
-	case s.RequireSchema || jsonscan.IsText(value) || !isMessage(value):
-		return Decoded{}
-	}
-	return s.run(ctx, numbered{}, value, false)
-}
-
-// DecodeKey decodes a key that begins with the id of a schema in the registry. Binary numbers can look like that too,
-// so a key that fails is left alone, and only an outage of the registry or the end of ctx is an error.
-func (s *Schemas) DecodeKey(ctx context.Context, topic string, key []byte) Decoded {
-	id, body, err := new(sr.ConfluentHeader).DecodeID(key)
-	if err != nil || id <= 0 || s.registry == nil {
-		return Decoded{}
-	}
-	// The failures of keys are counted apart, so that they do not stop the lookups for the topic's values.
-	found, err := s.registry.schema(ctx, topic+" keys", id)
-	if err == nil {
-		if d := s.run(ctx, found, body, true); d.Err == nil {
-			return d
-		}
-	}
-	if err = cmp.Or(ctx.Err(), err); IsOutage(err) || ctx.Err() != nil {
-		return Decoded{Format: Unknown, Err: fmt.Errorf("schema id %d of the key: %w", id, err)}
-	}
-	return Decoded{}
-}
-
-// Record is the result for the key and the value of a record.
-type Record struct{ Key, Value Decoded }
+// HasRegistry reports whether UseRegistry was called.
+func (s *Schemas) HasRegistry() bool { return s.registry != nil }
 
 func (s *Schemas) run(ctx context.Context, with schema, value []byte, framed bool) (d Decoded) {
 	if len(value) > valueMax {

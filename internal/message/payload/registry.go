@@ -27,18 +27,19 @@ var (
 	errManyFailures = fmt.Errorf("not looked up, because %d lookups for this topic have failed in the last %v", failuresMax, period)
 )
 
-// registry caches the schemas of a registry by id. An id never changes its schema, so entries do not expire.
+// registry caches the schemas of a registry by subject and id, because each context has its own ids. An id
+// never changes its schema, so entries do not expire.
 type registry struct {
 	client  *registryClient
 	timeout time.Duration
 
 	mu        sync.Mutex
-	cached    map[int]*lookup
+	cached    map[Ref]*lookup
 	size      int // of cached
-	running   map[int]*lookup
+	running   map[Ref]*lookup
 	periodEnd time.Time
-	failed    map[int]error  // in this period
-	failures  map[string]int // in this period, by topic
+	failed    map[Ref]error  // in this period
+	failures  map[string]int // in this period, by subject, so that keys do not stop the lookups for values
 	outage    error
 	outageEnd time.Time
 }
@@ -46,7 +47,6 @@ type registry struct {
 // lookup is the search for one schema. It outlives a reader that stops waiting, so that the next one finds the schema.
 type lookup struct {
 	begun  time.Time
-	topic  string
 	done   chan struct{} // closed once the fields below are set
 	schema schema
 	size   int
@@ -58,7 +58,7 @@ func newRegistry(settings Registry) (*registry, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &registry{client: client, timeout: settings.Timeout, cached: map[int]*lookup{}, running: map[int]*lookup{}}, nil
+	return &registry{client: client, timeout: settings.Timeout, cached: map[Ref]*lookup{}, running: map[Ref]*lookup{}}, nil
 }
 
 type beforeWaitKey struct{}
@@ -68,8 +68,14 @@ func WithBeforeWait(ctx context.Context, f func()) context.Context {
 	return context.WithValue(ctx, beforeWaitKey{}, f)
 }
 
-func (r *registry) schema(ctx context.Context, topic string, id int) (schema, error) {
-	l, err := r.find(topic, id)
+func beforeWait(ctx context.Context) {
+	if f, ok := ctx.Value(beforeWaitKey{}).(func()); ok {
+		f()
+	}
+}
+
+func (r *registry) schema(ctx context.Context, ref Ref) (schema, error) {
+	l, err := r.find(ref)
 	if err != nil {
 		return nil, err
 	}
@@ -81,9 +87,7 @@ func (r *registry) schema(ctx context.Context, topic string, id int) (schema, er
 	if r.timeout > 0 && time.Since(l.begun) >= r.timeout {
 		return nil, errPending
 	}
-	if beforeWait, ok := ctx.Value(beforeWaitKey{}).(func()); ok {
-		beforeWait()
-	}
+	beforeWait(ctx)
 	var expired <-chan time.Time
 	if r.timeout > 0 {
 		expired = time.After(r.timeout - time.Since(l.begun))
@@ -99,37 +103,37 @@ func (r *registry) schema(ctx context.Context, topic string, id int) (schema, er
 }
 
 // find returns the lookup of an id, and starts it if the limits allow.
-func (r *registry) find(topic string, id int) (*lookup, error) {
+func (r *registry) find(ref Ref) (*lookup, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if l := r.cached[id]; l != nil {
+	if l := r.cached[ref]; l != nil {
 		return l, nil
 	}
 	now := time.Now()
 	if now.After(r.periodEnd) {
-		r.periodEnd, r.failed, r.failures = now.Add(period), map[int]error{}, map[string]int{}
+		r.periodEnd, r.failed, r.failures = now.Add(period), map[Ref]error{}, map[string]int{}
 	}
 	switch {
-	case r.running[id] != nil:
-		return r.running[id], nil
-	case r.failed[id] != nil:
-		return nil, r.failed[id]
+	case r.running[ref] != nil:
+		return r.running[ref], nil
+	case r.failed[ref] != nil:
+		return nil, r.failed[ref]
 	case now.Before(r.outageEnd):
 		return nil, r.outage
-	case r.failures[topic] >= failuresMax:
+	case r.failures[ref.Subject()] >= failuresMax:
 		return nil, errManyFailures
 	case len(r.running) >= lookupsMax:
 		return nil, errBusy
 	}
-	l := &lookup{begun: now, topic: topic, done: make(chan struct{})}
-	r.running[id] = l
-	go r.run(id, l)
+	l := &lookup{begun: now, done: make(chan struct{})}
+	r.running[ref] = l
+	go r.run(ref, l)
 	return l, nil
 }
 
-func (r *registry) run(id int, l *lookup) {
+func (r *registry) run(ref Ref, l *lookup) {
 	defer close(l.done)
-	defer r.finish(id, l)
+	defer r.finish(ref, l)
 	defer func() {
 		if p := recover(); p != nil { // A parser's bug must not let a schema end the process.
 			l.err = brief(fmt.Errorf("the parser of the schema failed: %v", p))
@@ -137,20 +141,20 @@ func (r *registry) run(id int, l *lookup) {
 	}()
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTime)
 	defer cancel()
-	l.schema, l.size, l.err = r.client.load(ctx, id, false)
+	l.schema, l.size, l.err = r.client.lookUp(ctx, ref, false)
 }
 
-func (r *registry) finish(id int, l *lookup) {
+func (r *registry) finish(ref Ref, l *lookup) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	delete(r.running, id)
-	if IsOutage(l.err) {
+	delete(r.running, ref)
+	if outage, ok := errors.AsType[outageError](l.err); ok && !outage.partial {
 		r.outage, r.outageEnd = l.err, time.Now().Add(outagePause)
 		return
 	}
 	if l.err != nil {
-		r.failed[id] = l.err
-		r.failures[l.topic]++
+		r.failed[ref] = l.err
+		r.failures[ref.Subject()]++
 		return
 	}
 	l.size = max(l.size, entryMin)
@@ -161,5 +165,5 @@ func (r *registry) finish(id int, l *lookup) {
 		r.size -= evicted.size
 		delete(r.cached, other)
 	}
-	r.cached[id], r.size = l, r.size+l.size
+	r.cached[ref], r.size = l, r.size+l.size
 }

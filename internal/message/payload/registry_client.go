@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -19,10 +20,20 @@ import (
 // requestsPerSecond limits the requests for all schemas.
 const requestsPerSecond = 50
 
-// outageError is a failure that other ids would have too.
-type outageError struct{ error }
+// outageError is a failure of the registry, and not of the value.
+type outageError struct {
+	error
+	partial bool // Other ids may work, so lookups go on.
+}
 
-// IsOutage reports whether a value was not decoded because the registry as a whole is unusable.
+func (e outageError) Unwrap() error { return e.error }
+
+var (
+	errNoSuchSchema = errors.New("the schema registry has no such schema")
+	errSchemaDenied = errors.New("the schema registry does not let this user read the schema (status 403)")
+)
+
+// IsOutage reports whether a value was not decoded because of the registry, so that a later read may decode it.
 func IsOutage(err error) bool {
 	_, ok := errors.AsType[outageError](err)
 	return ok
@@ -36,6 +47,11 @@ type registryClient struct {
 }
 
 func newRegistryClient(settings Registry) (*registryClient, error) {
+	api, err := newSRClient(settings, 2*SchemaSizeMax) // The schema is escaped in a response.
+	return &registryClient{api, rate.NewLimiter(requestsPerSecond, ReferencesMax), make(chan struct{}, 1)}, err
+}
+
+func newSRClient(settings Registry, responseMax int64) (*sr.Client, error) {
 	u, err := url.Parse(settings.URL)
 	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" || u.RawQuery != "" || u.Fragment != "" {
 		// The error of Parse would quote a password.
@@ -58,41 +74,86 @@ func newRegistryClient(settings Registry) (*registryClient, error) {
 	}
 	// Neither a proxy nor a redirect is used, so that only the named address is ever dialled.
 	options := []sr.ClientOpt{sr.URLs(u.String()), sr.UserAgent("galgo"), sr.HTTPClient(&http.Client{
-		Transport:     boundedTransport{&http.Transport{TLSClientConfig: secure, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10}},
+		Transport:     boundedTransport{&http.Transport{TLSClientConfig: secure, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10}, responseMax},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	})}
 	if settings.Username != "" {
 		options = append(options, sr.BasicAuth(settings.Username, settings.Password))
 	}
-	api, err := sr.NewClient(options...)
-	return &registryClient{api, rate.NewLimiter(requestsPerSecond, ReferencesMax), make(chan struct{}, 1)}, err
+	return sr.NewClient(options...)
 }
 
 // boundedTransport limits the length of responses, which the registry's client reads whole.
-type boundedTransport struct{ http.RoundTripper }
+type boundedTransport struct {
+	http.RoundTripper
+	responseMax int64
+}
 
 func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	response, err := t.RoundTripper.RoundTrip(request)
 	if err == nil {
-		response.Body = http.MaxBytesReader(nil, response.Body, 2*SchemaSizeMax) // The schema is escaped in it.
+		response.Body = http.MaxBytesReader(nil, response.Body, t.responseMax)
 	}
 	return response, err
 }
 
-// load returns the schema with an id, and the length of its text. Only encoding needs more of a JSON Schema than its title.
-func (c *registryClient) load(ctx context.Context, id int, toEncode bool) (_ schema, size int, err error) {
-	if c.pace.Wait(ctx) != nil {
-		return nil, 0, errBusy
+// contextOf returns the prefix ":.context:" of a subject, if it has one.
+func contextOf(subject string) string {
+	if !strings.HasPrefix(subject, ":.") {
+		return ""
 	}
-	root, err := c.api.SchemaByID(ctx, id)
+	return subject[:strings.Index(subject[1:], ":")+2]
+}
+
+func (c *registryClient) get(ctx context.Context, path string, into any) error {
+	if c.pace.Wait(ctx) != nil {
+		return errBusy
+	}
+	if err := c.api.Do(ctx, http.MethodGet, path, nil, into); err != nil {
+		return explain(err)
+	}
+	return nil
+}
+
+// root asks with the subject, which chooses the context. The result has a subject if its references need that context.
+func (c *registryClient) root(ctx context.Context, ref Ref) (root sr.SubjectSchema, err error) {
+	path := fmt.Sprint("/schemas/ids/", ref.ID)
+	if ref.ID == 0 {
+		path = "/schemas/guids/" + ref.guidText()
+	} else if ref.Topic != "" {
+		ofSubject := sr.WithParams(ctx, sr.Subject(ref.Subject()))
+		if err = c.get(ofSubject, path, &root); err == nil && root.Subject == "" && len(root.References) > 0 {
+			var holders []string
+			if err := c.get(sr.WithParams(ctx, sr.Subject(ref.Subject()), sr.ShowDeleted), path+"/subjects", &holders); err == nil && len(holders) > 0 {
+				root.Subject = holders[0]
+			} else if outage, ok := errors.AsType[outageError](err); ok && !outage.partial { // A registry without contexts may lack the route.
+				return root, err
+			}
+		}
+		if err != errNoSuchSchema && err != errSchemaDenied { // Otherwise the producer may name its subjects in another way.
+			return root, err
+		}
+	}
+	err = c.get(ctx, path, &root)
+	return root, err
+}
+
+// load is lookUp for an id of the default context.
+func (c *registryClient) load(ctx context.Context, id int, toEncode bool) (_ schema, size int, err error) {
+	return c.lookUp(ctx, Ref{ID: uint32(id)}, toEncode)
+}
+
+// lookUp returns a schema, and the length of its text. Only encoding needs more of a JSON Schema than its title.
+func (c *registryClient) lookUp(ctx context.Context, ref Ref, toEncode bool) (_ schema, size int, err error) {
+	root, err := c.root(ctx, ref)
 	if err != nil {
-		return nil, 0, explain(err)
+		return nil, 0, err
 	}
 	if root.Type == sr.TypeJSON && !toEncode {
-		return parseJSONSchema(root.Schema), 0, nil
+		return parseJSONSchema(root.Schema.Schema), 0, nil
 	}
 	all := sources{client: c, seen: map[string]bool{}}
-	if err := all.add(ctx, fmt.Sprintf("schema-%d", id), root); err != nil {
+	if err := all.add(ctx, fmt.Sprintf("schema-%d", ref.ID), contextOf(root.Subject), root.Schema); err != nil {
 		return nil, 0, err
 	}
 	c.parsing <- struct{}{}
@@ -117,7 +178,7 @@ type sources struct {
 	size   int
 }
 
-func (s *sources) add(ctx context.Context, name string, fetched sr.Schema) error {
+func (s *sources) add(ctx context.Context, name, inContext string, fetched sr.Schema) error {
 	if s.size += len(fetched.Schema); s.size > SchemaSizeMax {
 		return errLongSchema
 	}
@@ -134,12 +195,15 @@ func (s *sources) add(ctx context.Context, name string, fetched sr.Schema) error
 		if s.client.pace.Wait(ctx) != nil {
 			return errBusy
 		}
+		if contextOf(reference.Subject) == "" {
+			reference.Subject = inContext + reference.Subject
+		}
 		// A version that was deleted softly is still needed for the values that were written with it.
 		referred, err := s.client.api.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), reference.Subject, reference.Version)
 		if err != nil {
 			return fmt.Errorf("version %d of subject %q: %w", reference.Version, reference.Subject, explain(err))
 		}
-		if err := s.add(ctx, reference.Name, referred.Schema); err != nil {
+		if err := s.add(ctx, reference.Name, contextOf(reference.Subject), referred.Schema); err != nil {
 			return err
 		}
 	}
@@ -156,29 +220,31 @@ func explain(err error) error {
 		return errLongSchema
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return outageError{fmt.Errorf("the schema registry did not answer within %v", lookupTime)}
+		return outageError{error: fmt.Errorf("the schema registry did not answer within %v", lookupTime)}
 	}
 	if cause, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return outageError{brief(fmt.Errorf("the schema registry is not trusted: %w", cause))}
+		return outageError{error: brief(fmt.Errorf("the schema registry is not trusted: %w", cause))}
 	}
 	if cause, ok := errors.AsType[*net.OpError](err); ok {
-		return outageError{fmt.Errorf("the schema registry cannot be reached: %w", cause)}
+		return outageError{error: fmt.Errorf("the schema registry cannot be reached: %w", cause)}
 	}
-	return errors.New("the response is not that of a schema registry; check its URL")
+	return outageError{error: errors.New("the response is not that of a schema registry; check its URL"), partial: true}
 }
 
 func explainStatus(status int) error {
 	switch {
 	case status == http.StatusNotFound:
-		return errors.New("the schema registry has no such schema")
+		return errNoSuchSchema
 	case status == http.StatusUnauthorized:
-		return outageError{errors.New("the schema registry refuses the login (status 401); check the user and the password")}
+		return outageError{error: errors.New("the schema registry refuses the login (status 401); check the user and the password")}
 	case status == http.StatusForbidden:
-		return errors.New("the schema registry does not let this user read the schema (status 403)")
+		return errSchemaDenied
 	case status < http.StatusBadRequest:
-		return outageError{fmt.Errorf("the schema registry redirects (status %d), which is not followed; give the URL that it redirects to", status)}
+		return outageError{error: fmt.Errorf("the schema registry redirects (status %d), which is not followed; give the URL that it redirects to", status)}
+	case status == http.StatusInternalServerError:
+		return outageError{error: errors.New("the schema registry has failed (status 500)"), partial: true}
 	case status == http.StatusTooManyRequests || status > http.StatusNotImplemented:
-		return outageError{fmt.Errorf("the schema registry is unavailable (status %d)", status)}
+		return outageError{error: fmt.Errorf("the schema registry is unavailable (status %d)", status)}
 	}
 	return fmt.Errorf("the schema registry answers with status %d", status)
 }

@@ -77,23 +77,23 @@ func TestRegistry(t *testing.T) {
 		})
 	}
 	readers.Wait()
-	if got := requests.Load(); got != 8 {
-		t.Errorf("%d requests, want one for each of 5 ids and 3 references", got)
+	if got := requests.Load(); got != 11 {
+		t.Errorf("%d requests, want one for each of 5 ids, 3 references and their 2 contexts, and one without the subject", got)
 	}
 }
 
 func TestRandomIDsNeitherFloodTheRegistryNorHurtOtherTopics(t *testing.T) {
 	s, requests := serve(t, answers(onlyInt))
-	s.registry.periodEnd, s.registry.failed, s.registry.failures = time.Now().Add(time.Hour), map[int]error{}, map[string]int{}
+	s.registry.periodEnd, s.registry.failed, s.registry.failures = time.Now().Add(time.Hour), map[Ref]error{}, map[string]int{}
 	for id := range uint32(1000) {
 		s.Decode(t.Context(), "noise", []byte(framed(id+2, "")))
 	}
-	if got := requests.Load(); got != failuresMax {
-		t.Errorf("%d requests, want %d", got, failuresMax)
+	if got := requests.Load(); got != 2*failuresMax { // with the subject, and without
+		t.Errorf("%d requests, want %d", got, 2*failuresMax)
 	}
 	wantJSON(t, s, framed(1, "\x02"), Avro, "int", "1")
 	s.registry.periodEnd = time.Time{}
-	if d := s.Decode(t.Context(), "noise", []byte(framed(2, ""))); requests.Load() != failuresMax+2 {
+	if d := s.Decode(t.Context(), "noise", []byte(framed(2, ""))); requests.Load() != 2*failuresMax+3 {
 		t.Errorf("the next period does not ask again: %v", d.Err)
 	}
 }
@@ -227,6 +227,7 @@ func TestKeysThatOnlyLookFramedAreLeftAlone(t *testing.T) {
 		}
 	}
 	wantJSON(t, s, framed(1, "\x02"), Avro, "int", "1")
+	s.registry.periodEnd = time.Time{}
 	for key, want := range map[string]string{framed(1, "\x02"): "1", framed(1, "abc"): "", "text": "", "": ""} {
 		if d := s.DecodeKey(t.Context(), "t", []byte(key)); string(d.JSON) != want || d.Err != nil {
 			t.Errorf("key %q: got %+v, want %q", key, d, want)

@@ -17,6 +17,8 @@ const (
 	configsBodyMax = 64 << 10
 	// rightsBodyMax has room for the most ACLs of a request, and for the most permissions of a user.
 	rightsBodyMax = 1 << 20
+	// schemaBodyMax has room for the longest schema, escaped, with its references.
+	schemaBodyMax = 3 << 20
 )
 
 // adminCall serves any call of package adminapi.
@@ -33,6 +35,8 @@ func (a *reader) runHandler(h *admin.Handler, body []byte) (any, error) {
 	switch {
 	case h.Body == adminapi.BodyConfigs && len(body) > configsBodyMax:
 		return nil, galgo.Errorf(galgo.CodeInvalidSizeBytes, "the request has %d bytes, want at most %d", len(body), configsBodyMax)
+	case h.Body == adminapi.BodySchema && len(body) > schemaBodyMax:
+		return nil, galgo.Errorf(galgo.CodeInvalidSizeBytes, "the request has %d bytes, want at most %d", len(body), schemaBodyMax)
 	case h.Body == adminapi.BodyRights && len(body) > rightsBodyMax:
 		return nil, galgo.Errorf(galgo.CodeInvalidSizeBytes, "the request has %d bytes, want at most %d; split it", len(body), rightsBodyMax)
 	case h.Body == adminapi.BodyRights && len(body) > localBodyMax && !a.May(metadata.RuleManageUsers, broker.Entry{}):

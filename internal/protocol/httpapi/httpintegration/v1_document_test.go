@@ -30,6 +30,7 @@ var bodies = map[string]string{
 	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
 	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
 	"setBalance": `{}`, "addAcls": `{"acls":[]}`, "removeAcls": `{"acls":[]}`, "enforceAcls": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
+	"registerSchema": `{"schema":"\"int\""}`, "checkSchema": `{"schema":"\"int\""}`, "configureSubject": `{"mode":"readwrite"}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
@@ -42,7 +43,8 @@ func operations(n *apitest.Node) map[string]operation {
 		}
 	}
 	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
-	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1", "{node}", "n")
+	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1", "{node}", "n",
+		"{subject}", "s.t-value", "{version}", "1", "{id}", "1")
 	for at, methods := range d.Paths {
 		for method, o := range methods {
 			pattern := strings.ToUpper(method) + " " + at
@@ -86,6 +88,7 @@ func TestDocumentAndRoutesAgree(t *testing.T) {
 func TestEveryRouteChecksRights(t *testing.T) {
 	n := start(t)
 	send(n, 0, "a")
+	n.Do("POST /v1/subjects/s.t-value/versions", bodies["registerSchema"]).Want(200)
 	user := addUser(t, n, "nobody", nil)
 	for _, o := range operations(n) {
 		id := o.OperationID
@@ -95,6 +98,8 @@ func TestEveryRouteChecksRights(t *testing.T) {
 		n.With("").Do(o.line, bodies[id]).Want(401)
 		switch {
 		case id == "getMe", id == "followChanges", id == "getRights":
+		case id == "getTopicSchemas":
+			user.Do(o.line, "").Want(200, `{}`)
 		case id == "listUsers":
 			user.Do(o.line, "").Want(200, `{"users":[{"id":1,"name":"nobody"`, `"tokens":true}}]}`)
 		case strings.HasPrefix(id, "list"):

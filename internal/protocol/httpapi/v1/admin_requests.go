@@ -54,7 +54,7 @@ func (r *request) readAdminRequest(request any) (err error) {
 	case *adminapi.AuditRequest:
 		*in = r.auditRequest()
 	default:
-		err = r.decode(in)
+		err = readSchemaRequest(r, in)
 	}
 	return err
 }

@@ -100,6 +100,9 @@ func (s *sending) decodeMessage() error {
 	if e, ok := errors.AsType[*messageline.Error](err); ok {
 		return httpapi.Invalid(e.Member, "%v", e).Advise("correct the message; " + toPayloads)
 	}
+	if err != nil {
+		return err
+	}
 	m := outgoing{Message: l.Message, timed: l.HasTime}
 	switch {
 	case l.Marker:

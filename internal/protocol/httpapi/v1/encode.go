@@ -77,10 +77,7 @@ func (e *encoder) selects(ctx context.Context, v *view, partition uint32, m *gal
 		return false
 	}
 	if v.schemas != nil {
-		if e.decoded.Key = v.schemas.DecodeKey(ctx, v.topic, e.record.Key); !e.record.Tombstone {
-			e.decoded.Value = v.schemas.Decode(ctx, v.topic, e.record.Value)
-		}
-		if e.decoded.Value.Err != nil {
+		if e.decoded = v.schemas.Decode(ctx, v.topic, &e.record); e.decoded.Value.Err != nil || e.decoded.Key.Err != nil {
 			e.undecoded++
 		}
 	}

@@ -106,6 +106,10 @@ func (f *messageFeed) Step(r *httpapi.Request) error {
 		f.Wake()
 		return f.send(r, f.out.Buf)
 	}
+	if f.schemas != nil {
+		f.lookUpAs(r)
+		defer f.schemas.Cluster.Forget()
+	}
 	decoding := payload.WithBeforeWait(r.Context(), f.reader.EndTurn)
 	visit := func(partition uint32, m *galgo.Message) bool { return f.visit(decoding, partition, m) }
 	behind := f.reader.Remaining() > 0

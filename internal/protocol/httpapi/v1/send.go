@@ -2,6 +2,7 @@ package v1
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -31,6 +32,8 @@ type sending struct {
 	to       galgo.Partitioning // for all messages; the kind is 0 if each message has its own
 	lines    messageline.Reader
 	parser   jx.Decoder
+	schemas  *sendSchemas // nil if the bytes are stored as they are
+	note     string       // for the response
 }
 
 type outgoing struct {
@@ -59,8 +62,8 @@ func checkKey(key []byte) error {
 }
 
 // beginSend reads the remaining parameters and the body, and reserves memory for the messages, each
-// with headers bytes of user headers.
-func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
+// with these user headers.
+func (r *request) beginSend(headers []byte) (s *sending, body []byte, err error) {
 	s = new(sending)
 	key, keyed := r.value("key")
 	switch p := r.partition(); {
@@ -74,14 +77,24 @@ func (r *request) beginSend(headers int) (s *sending, body []byte, err error) {
 	case p.Present:
 		s.to = galgo.ToPartition(p.ID)
 	}
-	if r.paramErr != nil {
-		return nil, nil, r.paramErr
+	if s.schemas, err = openSendSchemas(r); err != nil { // It also reports the errors of parameters.
+		return nil, nil, err
+	}
+	if s.to.Key, err = s.schemas.Encode(s.to.Key, headers, true, false); err != nil {
+		return nil, nil, err
+	}
+	if keyed && checkKey(s.to.Key) != nil {
+		return nil, nil, httpapi.Invalid("key", "the encoded key %v", checkKey(s.to.Key)).Advise("give it in each message of /messages")
 	}
 	if body, err = r.ReadBody(); err != nil {
 		return nil, nil, err
 	}
 	count := min(mostMessages(body, r.MediaType()), messagesMax)
-	return s, body, r.ReserveGrowth(count*(messageCost+2*len(key)) + min(count*headers, int(r.Server.Config.HTTP.MaxRequestSize)))
+	encoded := 0
+	if s.schemas != nil {
+		encoded = s.schemas.limit(len(body), count)
+	}
+	return s, body, r.ReserveGrowth(encoded + count*(messageCost+2*len(s.to.Key)) + min(count*len(headers), int(r.Server.Config.HTTP.MaxRequestSize)))
 }
 
 // mostMessages returns an upper bound of the messages in a body, without parsing it.
@@ -89,6 +102,8 @@ func mostMessages(body []byte, mediaType string) int {
 	switch {
 	case mediaType == jsonType:
 		return 1 + bytes.Count(body, []byte("{"))
+	case mediaType == csvType:
+		return 1 + max(bytes.Count(body, []byte("\n")), bytes.Count(body, []byte("\r")))
 	case isLines(mediaType):
 		return 1 + bytes.Count(body, []byte("\n"))
 	}
@@ -105,16 +120,25 @@ func isLines(mediaType string) bool {
 func sendPayloads(r *request) error {
 	w := r.headers()
 	headers := len(w.Bytes)
-	s, body, err := r.beginSend(headers)
+	s, body, err := r.beginSend(w.Bytes)
 	if err != nil {
 		return err
 	}
 	w.Key(s.to.Key)
-	add := func(payload []byte) error {
+	addEncoded := func(payload []byte) error {
 		return s.add(outgoing{Message: galgo.Message{ID: randomID(), Payload: payload, UserHeaders: w.Bytes}})
+	}
+	add := func(text []byte) error {
+		payload, err := s.schemas.Encode(text, w.Bytes[:headers], false, false)
+		if err != nil {
+			return err
+		}
+		return addEncoded(payload)
 	}
 	switch kind := r.MediaType(); {
 	case len(body) == 0:
+	case s.schemas.takesRows(kind):
+		s.note, err = s.schemas.eachRow(body, addEncoded)
 	case kind == jsonType || isLines(kind):
 		err = s.eachValue(body, isLines(kind), add)
 	case strings.HasPrefix(kind, "multipart/"):
@@ -150,11 +174,14 @@ func sendMessages(r *request) error {
 	if kind != jsonType && !isLines(kind) {
 		return httpapi.Refuse(http.StatusUnsupportedMediaType, "the body has the type %q, want %s or %s", kind, jsonType, ndjsonType).Advise(toPayloads)
 	}
-	s, body, err := r.beginSend(0)
+	s, body, err := r.beginSend(nil)
 	if err != nil {
 		return err
 	}
 	s.lines = messageline.Reader{Buf: make([]byte, 0, len(body)), Key: s.to.Key}
+	if s.schemas != nil {
+		s.lines.Encoder = s.schemas
+	}
 	if err := s.eachValue(body, isLines(kind), func(value []byte) error {
 		s.parser.ResetBytes(value)
 		if kind == jsonType {
@@ -219,8 +246,8 @@ func (r *request) store(s *sending) error {
 		out[i].Partition, out[i].Offset = at.Partition, at.Base
 	}
 	response := map[string]any{"count": len(s.messages), "partitions": out}
-	if spread.note != "" {
-		response["note"] = spread.note
+	if note := cmp.Or(spread.note, s.note); note != "" {
+		response["note"] = note
 	}
 	return r.JSON(http.StatusOK, response)
 }

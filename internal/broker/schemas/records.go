@@ -1,0 +1,143 @@
+package schemas
+
+import (
+	"galgo/internal/message/payload"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/subjects"
+)
+
+// refreshIfUsed is Refresh for reads and sends, which must not fail because of a registry that nobody has ever used.
+func (c *Caller) refreshIfUsed() error {
+	if c.Table().ChangedOp() != 0 {
+		return c.Refresh()
+	}
+	if !c.fresh && metadata.CheckRegistryLevel(c.view.Level()) == nil {
+		c.tryRefresh()
+	}
+	return nil
+}
+
+// reveal returns no entry to a user without rights, who must not learn what exists. One whom an ACL denies the subject may
+// use the topic, and must not take it for one without a schema.
+func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
+	switch {
+	case v == nil:
+	case c.mayReadVersion(v):
+		return c.entryOf(v), nil
+	case c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.String())), c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.Subject)):
+		return Entry{}, c.view.CheckSubject(c.who, policy.ACLRead, v.Name)
+	}
+	return Entry{}, nil
+}
+
+// LatestOfTopic returns the version that encodes the keys or the values of a topic, or nil.
+func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Version {
+	for v := range table.NewestFirst(subjects.Name{Subject: payload.SubjectOf(topic, isKey)}, subjects.OnlyLive) {
+		return v
+	}
+	return nil
+}
+
+// OfTopic is LatestOfTopic with the user's rights. The entry is zero if there is none.
+func (c *Caller) OfTopic(topic string, isKey bool) (Entry, error) {
+	if err := c.refreshIfUsed(); err != nil {
+		return Entry{}, err
+	}
+	return c.reveal(LatestOfTopic(c.Table(), topic, isKey))
+}
+
+// OfRecord returns the version that a key or a value names, or a zero entry. Unlike ByID it ignores the subjects of other
+// topics, because the id may come from another registry, and this one's schema would then read it as something else.
+func (c *Caller) OfRecord(ref payload.Ref) (Entry, error) {
+	v := c.holderOf(ref)
+	if v == nil || ref.ID != 0 && v.Name.Subject != ref.Subject() || !c.mayReadVersion(v) {
+		if err := c.refreshIfUsed(); err != nil {
+			return Entry{}, err
+		}
+		v = c.holderOf(ref)
+	}
+	return c.reveal(v)
+}
+
+func (c *Caller) holderOf(ref payload.Ref) (found *subjects.Version) {
+	table := c.Table()
+	if ref.ID == 0 {
+		for s := range table.WithGUID(ref.GUID) {
+			for found = range table.Holders(s, subjects.WithDeleted) {
+				if c.mayReadVersion(found) {
+					return found
+				}
+			}
+		}
+		return found
+	}
+	s := table.Resolve(ref.ID, subjects.Name{Subject: ref.Subject()})
+	if s == nil {
+		return nil
+	}
+	if v := table.VersionWith(s, ref.Subject(), subjects.WithDeleted); v != nil {
+		return v
+	}
+	for v := range table.Holders(s, subjects.WithDeleted) {
+		if topic, ok := v.Name.Topic(); ok && topic == ref.Topic {
+			return v
+		} else if !ok && found == nil && c.mayReadVersion(v) { // Some serializers name the subject after the record.
+			found = v
+		}
+	}
+	return found
+}
+
+// LastID returns the highest id of any context in the table that the last call has read.
+func (c *Caller) LastID() uint32 {
+	last := c.Table().LastID("") // with those that a restore has skipped
+	for context := range c.Table().Contexts() {
+		last = max(last, context.LastID)
+	}
+	return last
+}
+
+// Encode encodes a key or a value in the user's turn, because that takes many times the memory of its text.
+func (c *Caller) Encode(with func([]byte) ([]byte, error), text []byte) (encoded []byte, err error) {
+	err = c.inTurn(func() error {
+		encoded, err = with(text)
+		return err
+	})
+	return encoded, err
+}
+
+// CheckUnregistered is Check for a schema whose references are given as texts, so that a change of several files can be
+// checked before any of them is registered.
+func (c *Caller) CheckUnregistered(p Proposal, imports []payload.Source) ([]Conflict, error) {
+	if err := c.open(p.Name); err != nil {
+		return nil, err
+	}
+	k := &candidate{Registration: subjects.Registration{Name: p.Name, Checked: c.Table().Settings(p.Name), Definition: p.Definition}}
+	if err := c.inTurn(func() (err error) {
+		if k.parsed, err = payload.Parse(FormatOf(p.Type), append(imports, payload.Source{Text: p.Text})); err != nil {
+			return subjects.Errorf(subjects.InvalidSchema, "invalid %v schema: %v", p.Type, err)
+		}
+		return nil
+	}); err != nil {
+		return nil, err
+	}
+	return c.conflicts(k, c.Table().NewestFirst(p.Name, subjects.OnlyLive))
+}
+
+// ReadableSources is Sources for a schema that the last call has returned. An ACL can deny the user one of its references.
+func (c *Caller) ReadableSources(s *subjects.Schema) ([]payload.Source, error) {
+	seen := map[*subjects.Version]bool{}
+	for queue := []*subjects.Schema{s}; len(queue) > 0; queue = queue[1:] {
+		for _, r := range queue[0].References {
+			switch v := c.Table().Target(queue[0], r); {
+			case seen[v]:
+			case c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.String())):
+				return nil, subjects.Errorf(subjects.Forbidden, "schema %d refers to %s, on which an ACL denies the user Read; see galgo acl list", s.ID, v.Name.Describe())
+			default:
+				seen[v], queue = true, append(queue, c.Table().SchemaOf(v))
+			}
+		}
+	}
+	return Sources(c.Table(), s)
+}

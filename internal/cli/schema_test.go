@@ -1,0 +1,224 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func avroOrder(moreFields string) string {
+	return `{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "long"}` + moreFields + `]}`
+}
+
+func registerText(t *testing.T, environ []string, subject, text string) {
+	t.Helper()
+	mustRun(t, environ, text, "schema", "register", subject, "-")
+}
+
+func wantExactly(t *testing.T, environ []string, line, want string) {
+	t.Helper()
+	if got := must(t, environ, line).stdout; got != want {
+		t.Errorf("%s prints %q, want %q", line, got, want)
+	}
+}
+
+func TestSchemaEvolves(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	good := fileWithText(t, "good.json", "\ufeff"+avroOrder(",\r\n"+`{"name": "note", "type": "string", "default": ""}`))
+	bad := fileWithText(t, "bad.avsc", avroOrder(`, {"name": "cents", "type": "int"}`))
+	wantOutput(t, environ, "schema check s.t-value "+bad, "has no version")
+	registerText(t, environ, "s.t-value", avroOrder(""))
+	for _, verb := range []string{"check", "register"} {
+		if r := run([]string{"schema", verb, "s.t-value", bad}, environ, ""); r.status != 9 || !strings.Contains(r.stdout, "version 1: Order.cents") {
+			t.Errorf("%s of a field without a default: %+v", verb, r)
+		}
+	}
+	wantOutput(t, environ, "schema diff s.t-value "+good, "--- version 1", `+ "name": "note"`)
+	wantOutput(t, environ, "schema register -o json s.t-value "+good, `"version":2,"id":2`)
+	wantOutput(t, environ, "schema diff s.t-value 2 1", `- "name": "note"`)
+	wantOutput(t, environ, "schema diff s.t-value", "+++ version 2")
+	wantExactly(t, environ, "schema diff s.t-value "+good, "")
+	wantOutput(t, environ, "schema check s.t-value "+fileWithText(t, "shown", must(t, environ, "schema show --id 1").stdout), "is version 1")
+
+	wantExit(t, environ, "schema compatibility none", ExitUsage, "--set none")
+	wantExit(t, environ, "schema compatibility --set sideways", ExitUsage, "FULL_TRANSITIVE")
+	must(t, environ, "schema compatibility s.t-value --set none")
+	must(t, environ, "schema mode --set readonly")
+	wantExit(t, environ, "schema register s.t-value "+bad, ExitError, "READONLY")
+	must(t, environ, "schema mode --set inherit")
+	must(t, environ, "schema register s.t-value "+bad)
+
+	wantOutput(t, environ, "schema delete s.t-value latest -o json", `"versions":[3]`)
+	wantOutput(t, environ, "schema list -o json", `"version":2`, `"compatibility":"NONE"`)
+	wantExit(t, environ, "schema delete s.t-value 0", ExitUsage, "from 1")
+	wantExit(t, environ, "schema delete s.t-value --permanent", ExitError, "softly")
+	must(t, environ, "schema delete s.t-value 3 --permanent")
+	wantExit(t, environ, "schema show s.t-value 3", ExitNotFound)
+}
+
+func TestSchemaImportsAreCheckedBeforeAnyIsRegistered(t *testing.T) {
+	t.Parallel()
+	environ, dir := startNode(t), t.TempDir()
+	write := func(name, text string) string {
+		noError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		return filepath.Join(dir, name)
+	}
+	const order = `syntax = "proto3"; import "c.proto"; import "google/protobuf/empty.proto"; message O { C c = 1; %s paid = 2; }`
+	write("c.proto", `syntax = "proto3"; message C { string name = 1; }`)
+	register := "schema register s.t-value " + write("o.proto", fmt.Sprintf(order, "bool"))
+	must(t, environ, register)
+	write("c.proto", `syntax = "proto3"; message C { string name = 1; int32 age = 2; }`)
+	write("o.proto", fmt.Sprintf(order, "string"))
+	wantExit(t, environ, register, ExitRefused)
+	wantExit(t, environ, "schema show c.proto 2", ExitNotFound)
+	write("o.proto", fmt.Sprintf(order, "bool"))
+	must(t, environ, register)
+	wantOutput(t, environ, "schema diff s.t-value", "+ int32 age = 2;")
+	write("c.proto", `syntax = "proto3"; import "o.proto";`)
+	wantExit(t, environ, register, ExitError, "import each other")
+
+	write("c.json", `{"type": "integer"}`)
+	must(t, environ, "schema register :.x:j "+write("o.json", `{"properties": {"c": {"$ref": "./c.json"}}}`))
+	wantOutput(t, environ, "schema list", ":.x:c.json")
+	registerText(t, environ, "order", avroOrder(""))
+	must(t, environ, "schema register orders --reference Order=order@1 "+write("list.avsc", `{"type": "array", "items": "Order"}`))
+}
+
+func TestJSONInJSONOut(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	rows := fileWithText(t, "rows.csv", "id;paid;zip\n2;TRUE;1067\n")
+	for topic, text := range map[string]string{
+		"s.avro":  avroOrder(`, {"name": "paid", "type": "boolean"}, {"name": "zip", "type": "string"}`),
+		"s.proto": `syntax = "proto3"; message O { int32 id = 1; bool paid = 2; string zip = 3; } message Other {}`,
+		"s.json":  `{"properties": {"id": {"type": "integer"}, "paid": {"type": "boolean"}, "zip": {"type": "string"}}}`,
+	} {
+		must(t, environ, "topic create "+topic)
+		registerText(t, environ, topic+"-value", text)
+		registerText(t, environ, topic+"-key", `"string"`)
+		must(t, environ, "produce "+topic+" --key-field id --file "+rows)
+		wantExit(t, environ, "produce "+topic+` {"id":"x"}`, ExitError, topic+"-value", "id")
+		wantExit(t, environ, "produce "+topic+` {"id":"x"} --dry-run --schema-id topic`, ExitError, topic+"-value")
+		must(t, environ, "produce "+topic+" text --key k --raw")
+		wantExactly(t, environ, "consume "+topic+" --to end --format %k=%v;", `"2"={"id":2,"paid":true,"zip":"1067"};k=text;`)
+		wantOutput(t, environ, "consume "+topic+" --to end --raw", "\x00\x00\x00\x00")
+	}
+
+	// The bytes survive a copy. The other topic has no such ids, which may therefore be another registry's.
+	must(t, environ, "topic create s.copy")
+	registerText(t, environ, "s.copy-value", `"int"`)
+	mustRun(t, environ, must(t, environ, "consume s.avro --to end -o json").stdout, "topic", "import", "s.copy", "-")
+	wantExactly(t, environ, "consume s.copy --to end", must(t, environ, "consume s.avro --to end --raw").stdout)
+}
+
+func TestTailDecodes(t *testing.T) {
+	t.Parallel()
+	environ := live(t, 1)
+	registerText(t, environ, "orders.events-value", avroOrder(""))
+	must(t, environ, `produce orders.events {"id":1} {"id":2}`)
+	for flags, want := range map[string]string{"": `0/1  {"id":2}`, "-o json": `"json":{"id":2}}}`, "--v1-form": `"json":{"id":2}}}`} {
+		f := startTail(t, environ, "-n 9 --field id=2 "+flags)
+		f.want(want)
+		f.stop()
+	}
+}
+
+func TestAGroupDoesNotPassWhatItMayNotDecode(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	const app, denial = " -u app -p secret-1", " app read --subject s.t-value --deny"
+	registerText(t, environ, "s.t-value", avroOrder(""))
+	for _, line := range []string{"topic create s.t", "user create app secret-1", "acl add app read,write --topic s.t --group g", `produce s.t {"id":1}` + app, "acl add" + denial} {
+		must(t, environ, line)
+	}
+	wantExit(t, environ, "acl check app read --subject s.t-value", ExitRefused)
+	wantExit(t, environ, `produce s.t {"id":2}`+app, ExitDenied, "s.t-value")
+	wantExit(t, environ, "consume s.t --group g --to end"+app, ExitDenied, "s.t-value", "--raw")
+	must(t, environ, "acl remove"+denial)
+	wantExactly(t, environ, "consume s.t --group g --to end"+app, "{\"id\":1}\n")
+}
+
+type sourceVersion struct {
+	Subject    string
+	Version    int
+	ID         int
+	GUID       string
+	Schema     string
+	Deleted    bool `json:"-"`
+	References []map[string]any
+	RuleSet    map[string]any
+}
+
+// serveSource serves a registry that lists the subjects of a context only on request.
+func serveSource(t *testing.T, versions ...sourceVersion) (url string) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		byPath := map[string]any{"/contexts": []string{".", ".eu"}, "/config": map[string]any{"compatibilityLevel": "FULL"}, "/config/a-value": map[string]any{"compatibilityLevel": "NONE"}}
+		add := func(path string, element any) {
+			list, _ := byPath[path].([]any)
+			byPath[path] = append(list, element)
+		}
+		for _, v := range versions {
+			if v.Deleted && r.FormValue("deleted") != "true" {
+				continue
+			}
+			if strings.HasPrefix(v.Subject, ":.eu:") == (r.FormValue("subjectPrefix") == ":.eu:") {
+				add("/subjects", v.Subject)
+			}
+			add("/subjects/"+v.Subject+"/versions", v.Version)
+			byPath[fmt.Sprint("/subjects/", v.Subject, "/versions/", v.Version)] = v
+		}
+		if byPath[r.URL.Path] == nil {
+			w.WriteHeader(http.StatusNotFound)
+		}
+		_ = json.NewEncoder(w).Encode(byPath[r.URL.Path])
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestSchemaCopy(t *testing.T) {
+	t.Parallel()
+	const guid = "01010101-0101-0101-0101-010101010101"
+	environ := startNode(t)
+	versions := []sourceVersion{
+		{Subject: "a-value", Version: 2, ID: 7, Schema: `"int"`, GUID: guid, Deleted: true},
+		{Subject: "a-value", Version: 5, ID: 9, Schema: `["Order"]`, References: []map[string]any{{"name": "Order", "subject": "z/order", "version": 3}}},
+		{Subject: "z/order", Version: 3, ID: 8, Schema: avroOrder("")},
+		{Subject: ":.eu:s.t-value", Version: 1, ID: 7, Schema: avroOrder("")},
+	}
+	copyWith := func(more ...sourceVersion) string {
+		return "schema copy -o json " + serveSource(t, slices.Concat(versions, more)...)
+	}
+	registerText(t, environ, "own", `"bytes"`)
+	must(t, environ, "schema mode z/order --set readwrite")
+	before := must(t, environ, "schema list --deleted").stdout
+	taken := sourceVersion{Subject: "zz", Version: 1, ID: 1, Schema: `"long"`}
+	ruled := sourceVersion{Subject: "ruled", Version: 1, ID: 20, Schema: `"float"`, RuleSet: map[string]any{"domainRules": []int{1}}}
+	wantExit(t, environ, copyWith(taken), ExitError, `id 1 belongs to another schema, version 1 of subject "own"`)
+	wantExit(t, environ, copyWith(ruled, sourceVersion{Subject: "broken", Version: 1, ID: 30, Schema: `{`}), ExitError, "ruleSet", `"broken"`)
+	wantExit(t, environ, copyWith()+" --exclude z/order", ExitError, `refers to version 3`)
+	wantOutput(t, environ, copyWith()+" --dry-run", `"versions":4`)
+	wantExactly(t, environ, "schema list --deleted", before)
+
+	wantOutput(t, environ, copyWith(), `"versions":4`, `"deletions":1`)
+	wantOutput(t, environ, copyWith(), `"versions":0`, `"deletions":0`, `"configs":0`)
+	wantOutput(t, environ, "schema list a-value -o json", `"version":2,"id":7,"guid":"`+guid+`","type":"AVRO","deleted":true`, `"version":5,"id":9`)
+	wantOutput(t, environ, "schema mode a-value -o json", `"own":{"compatibility":"NONE"}`)
+	wantOutput(t, environ, "schema mode z/order -o json", `"own":{"compatibility":"FULL","mode":"READWRITE"}`)
+	wantOutput(t, environ, "schema compatibility own", "BACKWARD")
+	wantOutput(t, environ, copyWith(taken, ruled)+" --into-context old --drop-unsupported", `"versions":5`)
+	wantOutput(t, environ, "schema compatibility :.old:", "FULL")
+
+	// The id 7 is that of the context in which the topic has it, and a GUID needs no subject.
+	must(t, environ, "topic create s.t")
+	mustRun(t, environ, "\x00\x00\x00\x00\x07\x02", "produce", "s.t", "--format", "whole")
+	mustRun(t, environ, "\x04", "produce", "s.t", "--format", "whole", "-H", "__value_schema_id="+strings.Repeat("\x01", 17))
+	wantExactly(t, environ, "consume s.t --to end", "{\"id\":1}\n2\n")
+}

@@ -1,0 +1,233 @@
+package schemacopy
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/schemafile"
+	"galgo/internal/metadata/subjects"
+)
+
+// Plan is what makes the cluster's registry include a source.
+type Plan struct {
+	Conflicts []string // With any of them, the plan must not be applied.
+	Warnings  []string
+	Present   int // versions that the cluster has
+
+	Add       []*client.Schema // each after those that it refers to
+	Delete    []*client.Schema // softly; in the same order
+	Configure []client.SubjectChange
+}
+
+// IsEmpty reports whether the cluster has all of the source.
+func (p *Plan) IsEmpty() bool {
+	return len(p.Conflicts)+len(p.Add)+len(p.Delete)+len(p.Configure) == 0
+}
+
+// numbered is a version of a subject, or an id of a context.
+type numbered struct {
+	name   subjects.Name
+	number uint32
+}
+
+func keyOf(v client.SchemaVersion) numbered {
+	return numbered{subjects.ParseName(v.Subject), v.Version}
+}
+
+type planner struct {
+	Plan
+	source *Source
+	target client.Schemas
+
+	versions map[numbered]*client.Schema
+	usable   map[*client.Schema]bool // false while its references are visited, and after a conflict
+	ordered  []*client.Schema
+
+	// These are the cluster's.
+	configs  map[subjects.Name]client.SubjectConfig
+	existing map[numbered]client.SchemaVersion
+	ids      map[numbered]client.Schema // with those that the plan adds
+	shared   map[string]bool            // contexts with subjects that the source does not have
+}
+
+// Compare changes nothing.
+func Compare(ctx context.Context, source *Source, target client.Schemas) (*Plan, error) {
+	p := &planner{
+		source: source, target: target, versions: map[numbered]*client.Schema{}, usable: map[*client.Schema]bool{},
+		configs: map[subjects.Name]client.SubjectConfig{}, existing: map[numbered]client.SchemaVersion{}, ids: map[numbered]client.Schema{}, shared: map[string]bool{},
+	}
+	for _, v := range source.versions {
+		p.versions[keyOf(v.SchemaVersion)] = v
+	}
+	for _, v := range source.versions {
+		p.visit(v)
+	}
+	if err := p.readTarget(ctx); err != nil {
+		return nil, err
+	}
+	for _, v := range p.ordered {
+		if err := p.compare(ctx, v); err != nil {
+			return nil, err
+		}
+	}
+	for _, n := range slices.SortedFunc(maps.Keys(p.configs), func(a, b subjects.Name) int { return cmp.Compare(a.String(), b.String()) }) {
+		p.compareSettings(n)
+	}
+	p.Conflicts = slices.Compact(p.Conflicts)
+	return &p.Plan, nil
+}
+
+func (p *planner) conflict(v *client.Schema, format string, args ...any) {
+	p.Conflicts = append(p.Conflicts, describe(v.SchemaVersion)+": "+fmt.Sprintf(format, args...))
+}
+
+// visit checks a version after its references, and gives it the text that the cluster would store.
+func (p *planner) visit(v *client.Schema) (usable bool) {
+	if usable, seen := p.usable[v]; seen {
+		return usable
+	}
+	p.usable[v], v.Imports = false, nil
+	name := subjects.ParseName(v.Subject)
+	for _, r := range v.References {
+		switch needed := p.versions[numbered{subjects.NameIn(name.Context, r.Subject), r.Version}]; {
+		case needed == nil || !p.visit(needed) || needed.Type != v.Type:
+			p.conflict(v, "it refers to version %d of subject %q, which is missing, excluded or unusable", r.Version, r.Subject)
+			return false
+		case needed.Deleted && !v.Deleted:
+			p.conflict(v, "it refers to version %d of subject %q, which is deleted", r.Version, r.Subject)
+			return false
+		default:
+			v.Imports = schemafile.WithImport(v.Imports, r.Name, *needed)
+		}
+	}
+	parsed, err := schemafile.Parse(*v)
+	if _, isGUID := subjects.ParseHash(v.GUID); min(v.ID, v.Version) == 0 || max(v.ID, v.Version) > subjects.NumberMax || v.GUID != "" && !isGUID {
+		err = fmt.Errorf("it has the id %d and the GUID %.40q; want numbers from 1 to %d, and a UUID", v.ID, v.GUID, subjects.NumberMax)
+	}
+	if err = cmp.Or(name.CheckSubject(), err); err != nil {
+		p.conflict(v, "%v", err)
+		return false
+	}
+	v.Text, p.usable[v], p.ordered = parsed.Canonical(), true, append(p.ordered, v)
+	return true
+}
+
+func (p *planner) readTarget(ctx context.Context) error {
+	all, err := p.target.Subjects(ctx, "", true)
+	if err != nil {
+		return err
+	}
+	for _, s := range all {
+		n := subjects.ParseName(s.Subject)
+		if _, copied := p.source.settings[n]; !copied {
+			p.shared[n.Context] = true
+			continue
+		}
+		versions, err := p.target.Versions(ctx, s.Subject)
+		if err != nil {
+			return err
+		}
+		for _, v := range versions {
+			p.existing[keyOf(v)] = v
+		}
+	}
+	for n := range p.source.settings {
+		if n.Check() != nil { // visit has named it.
+			continue
+		}
+		if p.configs[n], err = p.target.Config(ctx, n.String()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holderOfID returns the schema that has the id of a version. If there is none, that is the version from now on.
+func (p *planner) holderOfID(ctx context.Context, v *client.Schema) (holder client.Schema, err error) {
+	id := numbered{subjects.Name{Context: subjects.ParseName(v.Subject).Context}, v.ID}
+	if holder, known := p.ids[id]; known {
+		return holder, nil
+	}
+	holder, err = p.target.ByID(ctx, v.ID, id.name.String())
+	if code, _ := galgo.CodeOf(err); code == galgo.CodeResourceNotFound {
+		holder, err = *v, nil
+	}
+	holder.Imports = nil
+	p.ids[id] = holder
+	return holder, err
+}
+
+func (p *planner) compare(ctx context.Context, v *client.Schema) error {
+	holder, err := p.holderOfID(ctx, v)
+	key := keyOf(v.SchemaVersion)
+	has, exists := p.existing[key]
+	switch {
+	case err != nil:
+		return err
+	case holder.Type != v.Type || holder.Text != v.Text || !slices.Equal(holder.References, v.References):
+		p.conflict(v, "its id %d belongs to another schema, %s", v.ID, describe(holder.SchemaVersion))
+	case v.GUID != "" && holder.GUID != v.GUID:
+		p.conflict(v, "its id %d has the GUID %s in the cluster, and %s in the source", v.ID, holder.GUID, v.GUID)
+	case exists && has.ID != v.ID:
+		p.conflict(v, "it has the id %d in the cluster, and %d in the source", has.ID, v.ID)
+	case has.Deleted && !v.Deleted:
+		p.conflict(v, "it is deleted in the cluster, but not in the source")
+	case exists:
+		p.Present++
+	default:
+		p.Add = append(p.Add, v)
+		p.demandWritable(key.name)
+	}
+	if v.Deleted && !has.Deleted {
+		p.Delete = append(p.Delete, v)
+		p.demandWritable(key.name)
+	}
+	return nil
+}
+
+func (p *planner) demandWritable(n subjects.Name) {
+	if mode := p.configs[n].Effective.Mode; strings.HasPrefix(mode, subjects.ReadOnly.String()) {
+		p.Conflicts = append(p.Conflicts, fmt.Sprintf("%s is in the mode %s; see galgo schema mode", n.Describe(), mode))
+	}
+}
+
+// compareSettings leaves a context alone that has other subjects too. The copied ones then get its settings as their own.
+func (p *planner) compareSettings(n subjects.Name) {
+	wanted, config := p.source.settings[n], p.configs[n]
+	if config.Own.Mode == subjects.Import.String() {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is in the mode IMPORT, in which serializers cannot register; see galgo schema mode", n.Describe()))
+	}
+	var inherited client.SubjectSettings
+	if isContext := n.Subject == ""; isContext != p.shared[n.Context] {
+		inherited = p.source.settings[subjects.Name{Context: n.Context}]
+	}
+	if n.Subject == "" {
+		wanted = client.SubjectSettings{}
+	}
+	needed := func(wanted, own, inherited, effective string) string {
+		switch {
+		case wanted != "" && wanted != own:
+			return wanted
+		case wanted == "" && inherited != effective:
+			return inherited
+		}
+		return ""
+	}
+	change := client.SubjectChange{
+		Subject:       n.String(),
+		Compatibility: needed(wanted.Compatibility, config.Own.Compatibility, inherited.Compatibility, config.Effective.Compatibility),
+		Normalize:     needed(wanted.Normalize, config.Own.Normalize, inherited.Normalize, config.Effective.Normalize),
+	}
+	if _, err := subjects.ParseCompatibility(change.Compatibility); err != nil && change.Compatibility != "" {
+		p.Conflicts = append(p.Conflicts, fmt.Sprintf("%s: %v", n.Describe(), err))
+	} else if change.Compatibility+change.Normalize != "" {
+		p.Configure = append(p.Configure, change)
+		p.demandWritable(n)
+	}
+}

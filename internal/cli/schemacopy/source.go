@@ -1,0 +1,197 @@
+// Package schemacopy copies a registry with Confluent's API into the cluster's, with its ids. It reads all of the source, compares
+// that with the cluster, and writes only if nothing conflicts.
+package schemacopy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo/client"
+	"galgo/internal/cli/schemafile"
+	"galgo/internal/message/payload"
+	"galgo/internal/metadata/subjects"
+)
+
+// Options choose what is copied, and where to.
+type Options struct {
+	Context string   // takes the place of the source's default context
+	Exclude []string // subjects, as the source names them
+}
+
+// Source is the content of a registry, under the names that it will have in the cluster.
+type Source struct {
+	// Unsupported names the rules, metadata and settings that a copy would lose.
+	Unsupported []string
+
+	versions []*client.Schema
+	settings map[subjects.Name]client.SubjectSettings // the own ones of each subject, and the effective ones of each context
+
+	api     payload.RegistryAPI
+	options Options
+}
+
+// Read reads a whole registry.
+func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, error) {
+	s := &Source{api: api, options: o, settings: map[subjects.Name]client.SubjectSettings{}}
+	names, err := s.listSubjects(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, excluded := range o.Exclude {
+		if !slices.Contains(names, subjects.ParseName(excluded).String()) {
+			return nil, fmt.Errorf("it has no subject %q to exclude", excluded)
+		}
+	}
+	if err := s.readSettings(ctx, subjects.Name{}); err != nil {
+		return nil, err
+	}
+	for _, text := range names {
+		if slices.ContainsFunc(o.Exclude, func(excluded string) bool { return subjects.ParseName(excluded).String() == text }) {
+			continue
+		}
+		if err := s.readSubject(ctx, subjects.ParseName(text)); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// list reads pages until one has nothing new, because some registries limit a list and others ignore the offset.
+func list[T cmp.Ordered](ctx context.Context, api payload.RegistryAPI, path string, query url.Values) (_ []T, found bool, _ error) {
+	const pageMin = 100 // No registry's limit is lower.
+	all := map[T]bool{}
+	for offset := 0; ; query.Set("offset", strconv.Itoa(offset)) {
+		var page []T
+		found, err := api.Get(ctx, path, query, &page)
+		before := len(all)
+		for _, each := range page {
+			all[each] = true
+		}
+		if offset += len(page); err != nil || len(all) == before || len(page) < pageMin {
+			return slices.Sorted(maps.Keys(all)), found || before > 0, err
+		}
+	}
+}
+
+func (s *Source) listSubjects(ctx context.Context) ([]string, error) {
+	names, found, err := list[string](ctx, s.api, "/subjects", url.Values{"deleted": {"true"}})
+	if err != nil || !found {
+		return nil, cmp.Or(err, errors.New("GET /subjects has the status 404; give the URL at which Confluent's API begins"))
+	}
+	contexts, _, err := list[string](ctx, s.api, "/contexts", url.Values{})
+	if err != nil {
+		return nil, err
+	}
+	for _, each := range contexts {
+		context := subjects.Name{Context: strings.TrimPrefix(strings.Trim(each, ":"), ".")}
+		if context.Context == "" || context == subjects.Global {
+			continue
+		}
+		more, _, err := list[string](ctx, s.api, "/subjects", url.Values{"deleted": {"true"}, "subjectPrefix": {context.String()}})
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range more {
+			names = append(names, subjects.NameIn(context.Context, name).String())
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+func (s *Source) renamed(n subjects.Name) subjects.Name {
+	n.Context = cmp.Or(n.Context, s.options.Context)
+	return n
+}
+
+func (s *Source) readSubject(ctx context.Context, n subjects.Name) error {
+	if n.Context != "" && n.Context == s.options.Context {
+		return fmt.Errorf("it has a context %q itself; choose another one for its default context", n.Context)
+	}
+	path := "/subjects/" + url.PathEscape(n.String()) + "/versions"
+	all, _, err := list[uint32](ctx, s.api, path, url.Values{"deleted": {"true"}})
+	if err != nil || len(all) == 0 {
+		return cmp.Or(err, fmt.Errorf("it lists the subject %q, but no version of it; try again, or exclude it", n))
+	}
+	live, _, err := list[uint32](ctx, s.api, path, url.Values{})
+	for i := 0; i < len(all) && err == nil; i++ {
+		_, isLive := slices.BinarySearch(live, all[i])
+		err = s.readVersion(ctx, path, client.SchemaVersion{Subject: s.renamed(n).String(), Version: all[i], Deleted: !isLive})
+	}
+	if err != nil {
+		return err
+	}
+	return cmp.Or(s.readSettings(ctx, subjects.Name{Context: n.Context}), s.readSettings(ctx, n))
+}
+
+func (s *Source) readVersion(ctx context.Context, path string, v client.SchemaVersion) error {
+	var got struct {
+		ID                       uint32
+		GUID, SchemaType, Schema string
+		References               []client.SchemaReference
+		RuleSet, Metadata        any
+	}
+	found, err := s.api.Get(ctx, fmt.Sprint(path, "/", v.Version), url.Values{"deleted": {"true"}}, &got)
+	if err != nil || !found {
+		return cmp.Or(err, fmt.Errorf("it lists %s, but does not serve it; try again", describe(v)))
+	}
+	v.ID, v.GUID, v.Type = got.ID, strings.ToLower(got.GUID), strings.ToUpper(cmp.Or(got.SchemaType, schemafile.Avro))
+	for i, r := range got.References {
+		if strings.HasPrefix(r.Subject, ":.:") && s.options.Context != "" {
+			got.References[i].Subject = s.renamed(subjects.ParseName(r.Subject)).String()
+		}
+	}
+	s.noteUnsupported(describe(v), map[string]any{"ruleSet": got.RuleSet, "metadata": got.Metadata})
+	s.versions = append(s.versions, &client.Schema{SchemaVersion: v, Text: got.Schema, References: got.References})
+	return nil
+}
+
+func describe(v client.SchemaVersion) string {
+	return fmt.Sprintf("version %d of subject %q", v.Version, v.Subject)
+}
+
+func (s *Source) readSettings(ctx context.Context, n subjects.Name) error {
+	if _, known := s.settings[s.renamed(n)]; known {
+		return nil
+	}
+	var config map[string]any
+	path := strings.TrimSuffix("/config/"+url.PathEscape(n.String()), "/")
+	if _, err := s.api.Get(ctx, path, url.Values{"defaultToGlobal": {fmt.Sprint(n.Subject == "")}}, &config); err != nil {
+		return err
+	}
+	take := func(name string) string {
+		value := config[name]
+		if delete(config, name); value == nil {
+			return ""
+		}
+		return fmt.Sprint(value)
+	}
+	s.settings[s.renamed(n)] = client.SubjectSettings{Compatibility: strings.ToUpper(cmp.Or(take("compatibilityLevel"), take("compatibility"))), Normalize: take("normalize")}
+	s.noteUnsupported("the config of "+n.Describe(), config)
+	return nil
+}
+
+func (s *Source) noteUnsupported(owner string, members map[string]any) {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		if isSet(members[name]) {
+			s.Unsupported = append(s.Unsupported, fmt.Sprintf("%s has %q", owner, name))
+		}
+	}
+}
+
+func isSet(value any) bool {
+	switch value := value.(type) {
+	case map[string]any:
+		return slices.ContainsFunc(slices.Collect(maps.Values(value)), isSet)
+	case []any:
+		return len(value) > 0
+	}
+	return value != nil && value != false && value != ""
+}

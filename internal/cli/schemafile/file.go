@@ -1,0 +1,97 @@
+// Package schemafile reads schemas with their imports from files, checks and registers them, and compares their texts.
+package schemafile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"galgo/client"
+	"galgo/internal/message/input"
+	"galgo/internal/message/payload"
+)
+
+// The types, as the registry names them.
+const (
+	Avro     = "AVRO"
+	Protobuf = "PROTOBUF"
+	JSON     = "JSON"
+)
+
+var formats = map[string]payload.Format{Avro: payload.Avro, Protobuf: payload.Protobuf, JSON: payload.JSONSchema}
+
+// Parse parses a schema with its imports.
+func Parse(s client.Schema) (*payload.Schema, error) {
+	var sources []payload.Source
+	for _, each := range s.Imports {
+		sources = append(sources, payload.Source(each))
+	}
+	if formats[s.Type] == "" {
+		return nil, fmt.Errorf("the type is %.40q, want avro, protobuf or json", s.Type)
+	}
+	return payload.Parse(formats[s.Type], append(sources, payload.Source{Text: s.Text}))
+}
+
+// readText returns UTF-8 with LF, however an editor has saved it.
+func readText(from io.Reader, name string, encoding input.Encoding) (string, error) {
+	lines := input.NewLines(from, input.Options{Name: name, RecordMax: payload.SchemaSizeMax, Encoding: encoding})
+	var text []byte
+	for len(text) <= payload.SchemaSizeMax {
+		line, err := lines.Next()
+		if err == io.EOF {
+			return string(bytes.TrimSuffix(text, []byte("\n"))), nil
+		} else if err != nil {
+			return "", err
+		}
+		text = append(append(text, line...), '\n')
+	}
+	return "", fmt.Errorf("%s is longer than the limit of %d MiB", name, payload.SchemaSizeMax>>20)
+}
+
+// typeOf goes by the extension, and else by the text, because Avro is often saved as .json too.
+func typeOf(path, text string) (string, error) {
+	extension := strings.ToLower(filepath.Ext(path))
+	var tree any
+	malformed := json.Unmarshal([]byte(text), &tree)
+	members, isObject := tree.(map[string]any)
+	has := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return members[name] != nil })
+	}
+	kind, _ := members["type"].(string)
+	switch syntax, _ := errors.AsType[*json.SyntaxError](malformed); {
+	case strings.TrimSpace(text) == "":
+		return "", errors.New("the file is empty")
+	case extension == ".proto", malformed != nil && extension != ".avsc" && extension != ".json" && strings.Contains(text, ";"):
+		return Protobuf, nil
+	case syntax != nil:
+		return "", fmt.Errorf("line %d is not JSON: %w", 1+strings.Count(text[:syntax.Offset], "\n"), malformed)
+	case has("schema") && !has("type"):
+		return "", errors.New("this is a request or a response of a registry, and not a schema; take its member with jq -r .schema")
+	case extension == ".avsc", !isObject, slices.Contains([]string{"record", "enum", "fixed", "map", "int", "long", "float", "double", "bytes"}, kind):
+		return Avro, nil
+	case has("$schema", "$id", "$ref", "$defs", "definitions", "properties", "oneOf", "anyOf", "allOf"), slices.Contains([]string{"object", "number", "integer"}, kind):
+		return JSON, nil
+	}
+	return "", errors.New("this can be Avro or a JSON Schema; give --type avro or --type json")
+}
+
+// findImport returns "" without such a file. Protobuf's imports are relative to the root of a project, so it also looks above.
+func findImport(kind, importer, name string) string {
+	dir, err := filepath.Abs(importer)
+	for err == nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
+			return filepath.Join(dir, name)
+		}
+		if kind != Protobuf {
+			break
+		}
+	}
+	return ""
+}

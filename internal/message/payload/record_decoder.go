@@ -1,0 +1,101 @@
+package payload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"galgo"
+	"galgo/internal/message/jsonscan"
+)
+
+// Record is the result for the key and the value of a record.
+type Record struct{ Key, Value Decoded }
+
+// Decoder decodes the records of one reader. Files and a registry that were set come before the cluster's own registry.
+type Decoder struct {
+	*Schemas
+	Cluster ClusterRegistry
+}
+
+// Decode may wait for a registry. The result shares no memory with the record.
+func (d *Decoder) Decode(ctx context.Context, topic string, r *galgo.Record) (decoded Record) {
+	if r.Key != nil {
+		decoded.Key = d.key(ctx, topic, r)
+	}
+	if !r.Tombstone {
+		decoded.Value = d.value(ctx, topic, r)
+	}
+	return decoded
+}
+
+// key leaves a key alone that fails, because binary numbers can look as if they began with an id. Only an outage of the
+// registry or the end of ctx is an error.
+func (d *Decoder) key(ctx context.Context, topic string, r *galgo.Record) Decoded {
+	ref := Ref{Topic: topic, IsKey: true}
+	if body, named := ref.cut(r.Header(RefHeader(true)), r.Key); named {
+		if key := d.byRegistry(ctx, ref, body); key.Err == nil || IsOutage(key.Err) || ctx.Err() != nil {
+			return key
+		}
+	}
+	return Decoded{}
+}
+
+func (d *Decoder) value(ctx context.Context, topic string, r *galgo.Record) Decoded {
+	ref := Ref{Topic: topic}
+	body, named := ref.cut(r.Header(RefHeader(false)), r.Value)
+	if file := cmp.Or(d.files[topic], d.files[AllTopics]); file != nil {
+		// Avro without an id can begin with a zero too, so the whole value is tried first.
+		switch whole := d.run(ctx, file, r.Value, false); {
+		case whole.Err == nil, !named && cutLongID(r) == nil:
+			return whole
+		case !named:
+			return d.run(ctx, file, cutLongID(r), false)
+		case d.registry == nil:
+			return d.run(ctx, file, body.of(file), true)
+		}
+	}
+	switch {
+	case named:
+		if value := d.byRegistry(ctx, ref, body); value.Format != "" || d.RequireSchema || jsonscan.IsText(r.Value) {
+			return value
+		}
+		if guess := d.run(ctx, numbered{}, body.of(numbered{}), true); guess.JSON != nil {
+			return guess
+		}
+		return Decoded{Format: Unknown, Err: fmt.Errorf("the value seems to have %v, but neither the subject %s has it, nor is another schema registry or a schema file set", ref, ref.Subject())}
+	case d.registry != nil && cutLongID(r) != nil && !jsonscan.IsText(r.Value):
+		return Decoded{Format: Unknown, Err: errLongID}
+	case d.RequireSchema || jsonscan.IsText(r.Value) || !isMessage(r.Value):
+		return Decoded{}
+	}
+	return d.run(ctx, numbered{}, r.Value, false)
+}
+
+// byRegistry returns the zero value if no registry is set, and the cluster's does not have the schema.
+func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef) (missing Decoded) {
+	if d.registry != nil {
+		found, err := d.registry.schema(ctx, ref)
+		if err == nil {
+			return d.run(ctx, found, body.of(found), true)
+		}
+		if missing = (Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}); !errors.Is(err, errNoSuchSchema) {
+			return missing
+		}
+	}
+	found, err := d.Cluster.find(ctx, ref)
+	if err != nil {
+		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}
+	}
+	if found.Schema == nil {
+		return missing
+	}
+	decoded := d.run(ctx, found.Schema.parsed, body.of(found.Schema.parsed), true)
+	// A subject of no topic counts only if it is named after the record, and that fits: the id may be another registry's.
+	if ref.ID != 0 && !strings.Contains(found.Subject, "-") && (decoded.Err != nil || decoded.Schema != found.Subject) && ctx.Err() == nil {
+		return missing
+	}
+	return decoded
+}

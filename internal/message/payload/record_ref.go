@@ -1,0 +1,104 @@
+package payload
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"galgo"
+)
+
+// Ref is how a key or a value of a topic names its schema: by an id, or else by a GUID.
+type Ref struct {
+	Topic string
+	IsKey bool
+	ID    uint32
+	GUID  [16]byte
+}
+
+// SubjectOf returns the subject that serializers use by default.
+func SubjectOf(topic string, isKey bool) string {
+	if isKey {
+		return topic + "-key"
+	}
+	return topic + "-value"
+}
+
+// Subject chooses the context of the id.
+func (r Ref) Subject() string { return SubjectOf(r.Topic, r.IsKey) }
+
+func (r Ref) String() string {
+	if r.ID == 0 {
+		return "schema GUID " + r.guidText()
+	}
+	return fmt.Sprint("schema id ", r.ID)
+}
+
+func (r Ref) guidText() string {
+	g := r.GUID
+	return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+}
+
+// RefHeader returns the name of the header in which Confluent's serializers can name a schema.
+func RefHeader(isKey bool) string {
+	if isKey {
+		return "__key_schema_id"
+	}
+	return "__value_schema_id"
+}
+
+// afterRef is a key or a value without its Ref.
+type afterRef struct {
+	data    []byte
+	indexes []byte // Protobuf's message indexes, if the Ref is in a header; otherwise nil
+}
+
+// of returns the bytes that would follow a leading id of a schema.
+func (a afterRef) of(s schema) []byte {
+	switch s.(type) {
+	case *protobufSchema, numbered:
+		if len(a.indexes) > 0 {
+			return slices.Concat(a.indexes, a.data)
+		} else if a.indexes != nil {
+			return slices.Concat([]byte{0}, a.data) // the first message
+		}
+	}
+	return a.data
+}
+
+// cut sets the id or the GUID, from the header or else from the data.
+func (r *Ref) cut(header, data []byte) (_ afterRef, named bool) {
+	const magicGUID = 1
+	if len(header) > len(r.GUID) && header[0] == magicGUID {
+		r.GUID = [16]byte(header[1:])
+		return afterRef{data, header[1+len(r.GUID):]}, true
+	}
+	if r.ID, header = cutLeadingID(header); r.ID != 0 {
+		return afterRef{data, header}, true
+	}
+	r.ID, data = cutLeadingID(data)
+	return afterRef{data: data}, r.ID != 0
+}
+
+// cutLeadingID returns 0 without an id. Many binary numbers begin with five zeros, and no registry gives out that id.
+func cutLeadingID(data []byte) (id uint32, rest []byte) {
+	if len(data) < 5 || data[0] != 0 {
+		return 0, nil
+	}
+	return binary.BigEndian.Uint32(data[1:]), data[5:]
+}
+
+// errLongID is no lookup, because Apicurio has two kinds of ids, and the wrong one would read the value as something else.
+var errLongID = errors.New("the value seems to have a schema id of 8 bytes, as Apicurio writes it, which Confluent's API cannot look up; give a schema file")
+
+// cutLongID returns the value without an id in one of Apicurio's forms, or nil if it has none.
+func cutLongID(r *galgo.Record) []byte {
+	if r.Header("apicurio.value.globalId") != nil || r.Header("apicurio.value.contentId") != nil {
+		return r.Value
+	}
+	if v := r.Value; len(v) > 9 && v[0] == 0 && binary.BigEndian.Uint64(v[1:])-1 < 1<<24 {
+		return v[9:]
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package httpintegration
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"galgo/internal/protocol/httpapi/apitest"
+)
+
+func registerAvro(n *apitest.Node, subject, text string) {
+	n.Do("POST /v1/subjects/"+subject+"/versions", fmt.Sprintf(`{"schema":%q}`, text)).Want(200)
+}
+
+func TestSendsAndReadsUseTheTopicsSchemas(t *testing.T) {
+	const ada, encoded = `{"id":21,"name":"Ada"}`, "\x00\x00\x00\x00\x01\x2a\x06Ada"
+	n := start(t)
+	n.Do("POST "+topic+"/payloads?encode=true", ada).Want(400, "s.t-value")
+	registerAvro(n, "s.t-value", `{"type":"record","name":"Customer","fields":[{"name":"id","type":"long"},{"name":"name","type":"string"}]}`)
+	registerAvro(n, "s.t-key", `"long"`)
+	n.Do("POST "+topic+"/payloads?partition=0", "id,name\n1,a\nx,b\n", "Content-Type: text/csv").Want(400, "line 3", `\"id\"`)
+	n.Do("POST "+topic+"/messages", `{"messages":[{"json":`+ada+`},{"json":{"id":1}}]}`).Want(400, "messages[1]", `\"name\"`)
+	for offset, c := range []struct{ route, kind, body, want string }{
+		{"payloads?", "application/json", ada, encoded},
+		{"payloads?", "text/csv", "name;id\r\nAda;21\r\n", encoded},
+		{"payloads?", "avro/binary", encoded, encoded},
+		{"messages?", "application/x-ndjson", `{"key":"7","json":` + ada + `}`, encoded},
+		{"messages?", "application/x-ndjson", `{"offset":0,"key":"a","json":` + ada + `}`, ada},
+		{"messages?", "application/x-ndjson", `{"key_base64":"YQ==","base64":"YQ=="}`, "a"},
+		{"payloads?", "application/octet-stream", ada, ada},
+		{"payloads?encode=false&", "application/json", ada, ada},
+	} {
+		n.Do("POST "+topic+"/"+c.route+"partition=0", c.body, "Content-Type: "+c.kind).Want(200)
+		equal(t, c.kind+" "+c.body, n.Do(fmt.Sprintf("GET %s/partitions/0/messages/%d/payload", topic, offset), "").Want(200).Body, c.want)
+	}
+	n.Do("POST "+topic+"/payloads?key=8", ada).Want(200)
+	n.Do("GET "+topic+"/messages?decode=true&field=name%3DAda", "").Want(200, decodedCustomer, `"schema":"long","json":7}`, `"schema":"long","json":8}`)
+
+	reader := addUser(t, n, "reader", nil)
+	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:reader","operation":"Read","resource":"topic","name":"s.t"},
+		{"principal":"User:reader","operation":"Read","resource":"subject","name":"s.t-value","deny":true}]}`).Want(200)
+	reader.Do("GET "+topic+"/messages?decode=true", "").Want(200, `"undecoded":5`, "an ACL denies")
+}
+
+func TestDefaultsCannotInflateASend(t *testing.T) {
+	n := start(t)
+	registerAvro(n, "s.t-value", `{"type":"record","name":"R","fields":[{"name":"a","type":"string","default":"`+strings.Repeat("a", 30_000)+`"}]}`)
+	n.Do("POST "+topic+"/payloads", "{}").Want(200)
+	n.Do("POST "+topic+"/payloads", strings.Repeat("{}\n", 100), "Content-Type: application/x-ndjson").Want(413, "defaults")
+}
+
+func TestSubjectsAndVersionsHavePages(t *testing.T) {
+	n := start(t)
+	registerAvro(n, "a%2Fb", `"int"`)
+	registerAvro(n, "a%2Fb", `"long"`)
+	registerAvro(n, ":.eu:a", `"int"`)
+	for list, second := range map[string]string{"/v1/subjects": `[{"subject":":.eu:a"`, "/v1/subjects/a%2Fb/versions": `[{"subject":"a/b","version":2`} {
+		var page struct{ Cursor string }
+		n.Do("GET "+list+"?limit=1", "").Want(200, `"a/b"`).Into(&page)
+		n.Do("GET "+list+"?cursor="+page.Cursor, "").Want(200, second, "}]}")
+	}
+}

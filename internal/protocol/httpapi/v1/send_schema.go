@@ -1,0 +1,129 @@
+package v1
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"galgo/internal/broker/admin"
+	"galgo/internal/broker/schemas"
+	"galgo/internal/message/input"
+	"galgo/internal/message/payload"
+	"galgo/internal/protocol/httpapi"
+)
+
+const (
+	csvType   = "text/csv"
+	bytesType = "application/octet-stream"
+	sendRaw   = "GET /schemas of the topic shows its schemas; encode=false stores the bytes as they are"
+)
+
+// sendSchemas encodes the keys and values of a send by the schemas of its topic.
+type sendSchemas struct {
+	registry   *schemas.Caller
+	key, value *payload.SubjectEncoder
+	demanded   bool // by encode=true
+	room       int  // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
+}
+
+// openSendSchemas returns nil if nothing is to be encoded. By default it asks other nodes only if this one knows a schema,
+// so that other topics pay nothing. A server that decodes with another registry would misread this one's ids.
+func openSendSchemas(r *request) (_ *sendSchemas, err error) {
+	messageType, demanded, table := r.name("message_type"), r.flag("encode", false), r.Conn.View().Registry()
+	if demanded = demanded || messageType != ""; r.paramErr != nil || !r.flag("encode", true) {
+		return nil, r.paramErr
+	}
+	if !demanded && (table.ChangedOp() == 0 || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
+		return nil, nil
+	}
+	topic := topicNameOf(r)
+	if !demanded && schemas.LatestOfTopic(table, topic, false) == nil && schemas.LatestOfTopic(table, topic, true) == nil {
+		return nil, nil
+	}
+	s := &sendSchemas{registry: r.Conn.Schemas(r.Context(), &r.Who), demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}
+	if s.value, err = s.encoderOf(topic, false, messageType); err == nil {
+		s.key, err = s.encoderOf(topic, true, "")
+	}
+	switch {
+	case err != nil:
+		return nil, r.explain(admin.RegistryError(err), sendRaw)
+	case demanded && s.value == nil && s.key == nil:
+		return nil, httpapi.Invalid("encode", "there is no subject %s-value that the user may read", topic).Advise("register a schema with galgo schema register")
+	}
+	return s, nil
+}
+
+func (s *sendSchemas) encoderOf(topic string, isKey bool, messageType string) (*payload.SubjectEncoder, error) {
+	e, err := s.registry.OfTopic(topic, isKey)
+	if e.Schema == nil {
+		return nil, err
+	}
+	parsed, err := s.registry.Parse(e.Schema)
+	if err != nil {
+		return nil, err
+	}
+	encoder, err := payload.NewSubjectEncoder(parsed, e.Name.String(), e.Number, e.ID, messageType)
+	if err != nil {
+		return nil, httpapi.Invalid("message_type", "%v", err).Advise(sendRaw)
+	}
+	return encoder, nil
+}
+
+// Encode implements messageline.Encoder. A copy keeps its bytes, and so does what names its schema in a header.
+func (s *sendSchemas) Encode(text, headers []byte, isKey, isCopy bool) ([]byte, error) {
+	switch {
+	case s == nil, isCopy && !s.demanded, bytes.Contains(headers, []byte(payload.RefHeader(isKey))):
+		return text, nil
+	case isKey:
+		return s.run(s.key.Key, text)
+	}
+	return s.run(s.value.Value, text)
+}
+
+func (s *sendSchemas) run(with func([]byte) ([]byte, error), text []byte) ([]byte, error) {
+	encoded, err := s.registry.Encode(with, text)
+	if err != nil {
+		return nil, httpapi.Invalid("", "%v", err).Advise(sendRaw)
+	}
+	if s.room -= len(encoded); s.room < 0 {
+		return nil, httpapi.Refuse(http.StatusRequestEntityTooLarge, "the encoded messages are longer than http.max_request_size, or than 8 times the body and 1 KiB for each").
+			Advise("send less at a time, or give the fields that have long defaults")
+	}
+	return encoded, nil
+}
+
+// limit bounds the encoded bytes by what the body suggests, and returns how many to reserve.
+func (s *sendSchemas) limit(body, messages int) int {
+	s.room = min(s.room, 8*body+messages<<10+64<<10)
+	return s.room
+}
+
+func (s *sendSchemas) takesRows(mediaType string) bool {
+	return s != nil && s.value != nil && mediaType == csvType
+}
+
+// eachRow encodes the rows of a table. The note has what the reader has assumed about it.
+func (s *sendSchemas) eachRow(table []byte, take func([]byte) error) (note string, _ error) {
+	const rowMax = 1 << 20
+	var notes []string
+	rows := input.NewCSV(bytes.NewReader(table), input.Options{Name: "the body", RecordMax: rowMax, Note: func(text string) { notes = append(notes, text) }})
+	for {
+		row, err := rows.Next()
+		switch {
+		case errors.Is(err, io.EOF):
+			return strings.Join(notes, " "), nil
+		case err != nil:
+			return "", httpapi.Invalid("", "%v", err).Advise("send a table in UTF-8 with a header; galgo produce has flags for other forms")
+		case len(row) == 0:
+			continue
+		}
+		if row, err = s.run(s.value.Row, row); err == nil {
+			err = take(row)
+		}
+		if err != nil {
+			return "", within(err, "line %d", int(rows.Line()))
+		}
+	}
+}
