@@ -70,6 +70,8 @@ export async function tour(tab, { topic, group, user, needle }, look) {
     ['partitions', `${topic}/details`, 'Add partitions…'],
     ['groups', '#/groups'],
     ['group', `#/groups/${encodeURIComponent(group)}`, 'Move…'],
+    ['topic-schema', `${topic}/schema`],
+    ['schemas', '#/schemas'],
     ['clients', '#/clients'],
     ['users', '#/users', 'New user'],
     ['user', `#/users/${encodeURIComponent(user)}`, 'Grant…'],

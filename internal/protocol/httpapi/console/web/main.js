@@ -12,6 +12,7 @@ import { ClientsPage } from './pages/clients.js';
 import { GroupPage } from './pages/group.js';
 import { GroupsPage } from './pages/groups.js';
 import { OverviewPage } from './pages/overview.js';
+import { SchemasPage, SubjectPage } from './pages/schemas.js';
 import { SettingsPage } from './pages/settings.js';
 import { SignInPage } from './pages/sign-in.js';
 import { StreamPage, StreamsPage } from './pages/streams.js';
@@ -31,6 +32,7 @@ const sections = {
   Streams: '#/streams',
   Topics: '#/topics',
   Groups: '#/groups',
+  Schemas: '#/schemas',
   Clients: '#/clients',
   Backups: '#/backups',
   Users: '#/users',
@@ -47,6 +49,9 @@ const routes = {
   '/streams/*/topics/*': ['Topics', TopicPage],
   '/streams/*/topics/*/groups': ['Topics', TopicPage],
   '/streams/*/topics/*/details': ['Topics', TopicPage],
+  '/streams/*/topics/*/schema': ['Topics', TopicPage],
+  '/schemas': ['Schemas', SchemasPage],
+  '/schemas/*': ['Schemas', SubjectPage],
   '/groups': ['Groups', GroupsPage],
   '/groups/*': ['Groups', GroupPage],
   '/streams/*/topics/*/groups/*': ['Groups', GroupPage], // Earlier releases have given out this address.

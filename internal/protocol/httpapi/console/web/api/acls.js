@@ -11,6 +11,7 @@ export const operations = {
   topic: ['Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'DescribeConfigs', 'AlterConfigs', 'All'],
   group: ['Read', 'Delete', 'Describe', 'DescribeConfigs', 'AlterConfigs', 'All'],
   transactional_id: ['Write', 'Describe', 'All'],
+  subject: ['Read', 'Write', 'Delete', 'AlterConfigs', 'All'],
   cluster: ['Describe', 'Create', 'Alter', 'DescribeConfigs', 'AlterConfigs', 'IdempotentWrite', 'All'],
 };
 

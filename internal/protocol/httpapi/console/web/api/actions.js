@@ -119,10 +119,17 @@ export function follow(topic, { partition, filter, contains, field, header, key 
 const fitsFlag = ({ key, key_type = 'string', type, value, verbatim }) =>
   key && value && !verbatim && key_type === 'string' && !/raw|128/.test(type) && !key.includes(':') && !(key + value).includes('\0');
 
-function sendCommand(topic, { text, base64, tombstone, key, key_base64, partition, headers = [], headers_base64 }) {
-  if (headers_base64 || !headers.every(fitsFlag)) return undefined;
-  if (key_base64 !== undefined || key === null) return undefined;
-  const flags = { 'message-key': key, 'partition-id': partition, headers: headers.map((h) => `${h.key}:${h.type}:${h.value}`) };
+/** Returns the values of --headers, or nothing if flags cannot hold the headers or the key. */
+export function headerFlags(message) {
+  const { key, key_base64, headers = [], headers_base64 } = message;
+  if (headers_base64 || !headers.every(fitsFlag) || key_base64 !== undefined || key === null) return undefined;
+  return headers.map((h) => `${h.key}:${h.type}:${h.value}`);
+}
+
+function sendCommand(topic, message) {
+  const { text, base64, tombstone, key, partition } = message;
+  const flags = { 'message-key': key, 'partition-id': partition, headers: headerFlags(message) };
+  if (!flags.headers) return undefined;
   if (tombstone) return galgo('message send', topicArgs(topic), { ...flags, tombstone });
   if (text !== undefined && !text.includes('\0')) return galgo('message send', [...topicArgs(topic), text], flags);
   const command = galgo('message send', topicArgs(topic), { ...flags, 'input-file': '/dev/stdin' });

@@ -1,4 +1,4 @@
-// Requests to the server. A request is {method, path, query, body}, and its path a list of parts.
+// Requests to the server. A request is {method, path, query, body}, and its path a list of parts. A text in csv replaces the body.
 import { absolute, queryString } from '../lib/address.js';
 import { setClock } from '../lib/clock.js';
 
@@ -25,8 +25,9 @@ export async function send(request, { token, signal, once } = {}) {
     ...(token && { Authorization: `Bearer ${token}` }),
     ...(once && { 'Idempotency-Key': once }),
     ...(request.body && { 'Content-Type': 'application/json' }),
+    ...(request.csv && { 'Content-Type': 'text/csv' }),
   };
-  const options = { method: request.method, body: JSON.stringify(request.body), headers, signal, cache: 'no-store' };
+  const options = { method: request.method, body: request.csv ?? JSON.stringify(request.body), headers, signal, cache: 'no-store' };
   const response = await fetch(urlOf(request), options).catch(unanswered);
   setClock(response.headers.get('Date'));
   if (!response.ok) throw new Refusal(response.status, await response.json().catch(() => ({})));

@@ -1,7 +1,7 @@
 // @ts-check
 // The objects of /v1 and of the console, for tsc. No page loads this file. /v1/openapi.json describes the members.
 
-/** @typedef {{method?: string, path: (string | number)[], query?: object, body?: object, shownBody?: object, command?: string}} Action */
+/** @typedef {{method?: string, path: (string | number)[], query?: object, body?: object, csv?: string, shownBody?: object, command?: string}} Action */
 /**
  * @template T
  * @typedef {[title: unknown, cell: (row: T) => unknown, classes?: string]} Column

@@ -9,7 +9,13 @@ import { ActionDialog } from '../ui/dialog.js';
 import { tell } from '../ui/notice.js';
 
 const effects = Object.entries({ allow: 'Allow', deny: 'Deny' });
-const resources = Object.entries({ topic: 'Topic', group: 'Consumer group', transactional_id: 'Transactional id', cluster: 'Cluster' });
+const resources = Object.entries({
+  topic: 'Topic',
+  group: 'Consumer group',
+  transactional_id: 'Transactional id',
+  subject: 'Subject',
+  cluster: 'Cluster',
+});
 const patterns = Object.entries({ literal: 'The whole name', prefix: 'A prefix' });
 
 export function NewACL() {

@@ -1,16 +1,20 @@
-import { sendMessage } from '../api/actions.js';
+import { sendMessage, withQuery } from '../api/actions.js';
+import { useData } from '../api/changes.js';
+import { sendBySchema, topicSchemas } from '../api/schemas.js';
 import { address, go, href, placeOf, topicPath } from '../lib/address.js';
-import { label, sentence } from '../lib/format.js';
+import { count, label, sentence } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
 import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
 import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
-import { tell } from '../ui/notice.js';
+import { ReadFailure, tell } from '../ui/notice.js';
+import { SchemaText, typeNames } from '../ui/schema.js';
 import { TopicField, useTopics } from '../ui/topic-field.js';
 
 const encodings = Object.entries({ text: 'Text or JSON', hex: 'Hex', tombstone: 'Tombstone' });
+const bySchema = { json: 'JSON, by the schema', csv: 'CSV, by the schema' };
 const integers = ['int', 'uint'].flatMap((kind) => [8, 16, 32, 64, 128].map((bits) => kind + bits));
 const types = ['string', 'bool', ...integers, 'float32', 'float64', 'raw'].map((type) => [type, type]);
 const blankHeader = { key: '', type: 'string', value: '' };
@@ -66,35 +70,63 @@ function Headers({ headers, onChange }) {
   return html`<div class="stack tight">${headers.map(row)}<div><${Button} class="quiet" icon="plus" onClick=${add}>Add a header<//></div></div>`;
 }
 
+/** @param {{of: string, schema?: import('../api/schemas.js').Schema}} props */
+function SchemaNote({ of, schema }) {
+  if (!schema) return undefined;
+  return html`
+    <details>
+      <summary>${of}: ${typeNames[schema.type]}, version ${schema.version} of ${label(schema.subject)}</summary>
+      <${SchemaText} schema=${schema} />
+    </details>`;
+}
+
 /** original is a message to begin with. A copy of it may go to another topic. */
 export function SendMessage({ topic, original }) {
-  const [draft, bind, change] = useForm(() => ({ ...draftOf(original ?? {}), to: topic.full_name }));
+  const [draft, bind, change] = useForm(() => ({ ...draftOf(original ?? {}), ...(!original && { encoding: '' }), type: '', to: topic.full_name }));
   const elsewhere = draft.to.trim() !== topic.full_name;
   const topics = useTopics(elsewhere ? draft.to.trim() : undefined);
   const target = elsewhere ? topics.find((one) => one.full_name === draft.to.trim()) : topic;
+  const found = useData(target && topicSchemas(target), ['metadata']);
+  const schemas = (!found.stale && found.data) || {};
+  const offered = [...(schemas.value ? Object.entries(bySchema) : []), ...encodings];
+  const [encoding] = offered.find(([name]) => name === draft.encoding) ?? offered[0];
+  const tombstone = encoding === 'tombstone';
+  const encodesValue = encoding in bySchema;
+  // A copy keeps its bytes.
+  const encodes = encodesValue || (schemas.key && !original && (tombstone || (!schemas.value && encoding === 'text')));
+  const ignoresSchema = !encodes && (schemas.key || (schemas.value && !tombstone));
+  const hasHeaders = encoding !== 'csv';
   const build = () => {
     if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
-    return sendMessage(target, messageOf(draft));
+    const message = messageOf({ ...draft, encoding, ...(!hasHeaders && { headers: [] }) });
+    if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type: encodesValue ? draft.type.trim() : '' });
+    return withQuery(sendMessage(target, message), { encode: ignoresSchema ? 'false' : undefined });
   };
-  const done = ({ partitions: [stored], note }) => {
-    tell(note ? sentence(note) : `Stored in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`);
+  const done = ({ partitions: [stored], note, count: sent }) => {
+    const place = `in ${label(topicTitle(target))}, partition ${stored.partition}, at offset ${stored.offset}.`;
+    if (encoding === 'csv') tell(`Stored ${count(sent, 'message')} ${place} ${sentence(note ?? '')}`);
+    else tell(note ? sentence(note) : `Stored ${place}`);
     if (!elsewhere && topic.can.read) go(href(topicPath(topic), { ...address.value.query, message: placeOf(stored) }));
   };
   const chooseTopic = (event) => change({ to: event.target.value, partition: '' }); // There the key may belong in another partition.
-  const tombstone = draft.encoding === 'tombstone';
-  const doubtful = !tombstone && /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
+  const doubtful = !tombstone && !encodesValue && /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
   return html`
-    <${ActionDialog} title=${original ? 'Send a copy' : `Send a message to ${label(topicTitle(topic))}`} verb="Send" build=${build} done=${done}>
+    <${ActionDialog} title=${original ? 'Send a copy' : `Send a message to ${label(topicTitle(topic))}`} verb="Send" build=${build} done=${done}
+      ready=${!target || !found.stale}>
       ${original && html`<${TopicField} label="To topic" topics=${topics} value=${draft.to} onInput=${chooseTopic} />`}
       ${!tombstone && html`<${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />`}
       ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic.</p>`}
       ${doubtful && html`<p class="warning toned">This is not valid JSON. It would be sent as it is.</p>`}
+      <${SchemaNote} of="Value" schema=${schemas.value} /><${SchemaNote} of="Key" schema=${schemas.key} />
+      ${!found.stale && html`<${ReadFailure} error=${found.error} />`}
+      ${ignoresSchema && html`<p class="warning toned">The topic gets these bytes as they are, without its schema.</p>`}
+      ${encodesValue && schemas.value.type === 'PROTOBUF' && html`<${Field} label="Message type" placeholder="the first" ...${bind('type')} />`}
       <div class="row">
-        <${Field} label="Written as" options=${encodings} ...${bind('encoding')} />
+        <${Field} label="Written as" options=${offered} ...${bind('encoding')} value=${encoding} />
         <${Field} label="Partition" options=${partitionOptions('Any, or by key', target?.partition_count)} ...${bind('partition')} />
         <${Field} label="Key" placeholder=${draft.key_base64 === undefined ? 'optional' : 'as it is stored'} ...${bind('key')} />
       </div>
-      ${draft.headers_base64 && html`<p class="dim">The headers are copied as they are stored.</p>`}
-      ${!draft.headers_base64 && html`<${Headers} headers=${draft.headers} onChange=${(headers) => change({ headers })} />`}
+      ${hasHeaders && draft.headers_base64 && html`<p class="dim">The headers are copied as they are stored.</p>`}
+      ${hasHeaders && !draft.headers_base64 && html`<${Headers} headers=${draft.headers} onChange=${(headers) => change({ headers })} />`}
     <//>`;
 }

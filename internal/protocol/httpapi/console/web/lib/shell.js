@@ -33,9 +33,10 @@ export function galgo(command, args = [], flags = {}) {
 }
 
 /** An action whose body has secrets gives shownBody without them. */
-export function curl({ method = 'GET', body, shownBody = body, accept }, url) {
+export function curl({ method = 'GET', body, shownBody = body, csv, accept }, url) {
   const lines = [`curl${accept ? ' -N' : ''}${method === 'GET' ? '' : ` -X ${method}`} ${quote(url)}`, '-H "Authorization: Bearer $GALGO_TOKEN"'];
   if (accept) lines.push(`-H ${quote(`Accept: ${accept}`)}`);
   if (shownBody) lines.push("-H 'Content-Type: application/json'", `-d ${quote(JSON.stringify(shownBody))}`);
+  if (csv) lines.push("-H 'Content-Type: text/csv'", `--data-raw ${quote(csv)}`);
   return lines.join(' \\\n  ');
 }

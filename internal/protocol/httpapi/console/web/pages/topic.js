@@ -15,6 +15,7 @@ import { Card, Facts, Heading, Links } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { RowLink, Table } from '../ui/table.js';
 import { GroupList } from './groups.js';
+import { SchemasOfTopic } from './schemas.js';
 
 function Messages({ topic, query }) {
   if (!topic.can.read) return html`<${MissingRight} to="read the messages of this topic" right="poll_messages" />`;
@@ -133,7 +134,12 @@ function NotCompacted({ topic }) {
 
 function Topic({ topic, tab, query }) {
   const link = (text, ...part) => [text, href([...topicPath(topic), ...part]), part[0] === tab];
-  const links = [link('Messages'), link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'), link('Details', 'details')];
+  const links = [
+    link('Messages'),
+    link(html`Groups <span class="badge">${topic.group_count}</span>`, 'groups'),
+    link('Schema', 'schema'),
+    link('Details', 'details'),
+  ];
   const note = [topic.full_name, ...contents(topic), count(topic.partition_count, 'partition'), `retention: ${retentionText(topic.retention)}`];
   return html`
     <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
@@ -144,7 +150,7 @@ function Topic({ topic, tab, query }) {
     <${Held} topic=${topic} />
     <${NotCompacted} topic=${topic} />
     <${Links} class="tabs" name="Topic" links=${links} />
-    <${{ groups: Groups, details: Details }[tab] ?? Messages} topic=${topic} query=${query} />`;
+    <${{ groups: Groups, schema: SchemasOfTopic, details: Details }[tab] ?? Messages} topic=${topic} query=${query} />`;
 }
 
 export function TopicPage({ path, query }) {

@@ -4,7 +4,8 @@ import { Dialog } from './dialog.js';
 import { Facts } from './layout.js';
 
 const help = [
-  ['1 … 8', 'Go to a section'],
+  ['1 … 9', 'Go to a section'],
+  ['s', 'Go to the schemas'],
   ['/', 'Filter or search; ↓ moves to the rows'],
   ['j  k', 'Next and previous row; in a table also ↓ ↑'],
   ['Enter', 'Open the row'],
@@ -31,7 +32,11 @@ function commandFor({ key, target }) {
   if (target.matches('input, select, textarea')) return undefined;
   if (key === 'j' || key === 'k') return () => moveRow(key === 'j' ? 1 : -1);
   if (key === '/') return () => document.querySelector('[type="search"]')?.focus();
-  const control = document.querySelector(/^\d$/.test(key) ? `.sections a:nth-child(${key})` : `[aria-keyshortcuts="${CSS.escape(key)}"]`);
+  const schemas = '[href="#/schemas"]'; // It has a letter, so that the other sections keep their digits.
+  if (key === 's') return () => document.querySelector(schemas)?.click();
+  const control = document.querySelector(
+    /^\d$/.test(key) ? `.sections a:nth-child(${key} of :not(${schemas}))` : `[aria-keyshortcuts="${CSS.escape(key)}"]`,
+  );
   return control && (() => control.click());
 }
 

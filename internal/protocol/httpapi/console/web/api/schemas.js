@@ -1,0 +1,52 @@
+// @ts-check
+// The reads of the schema registry, and sends by a schema, in the form of actions.js.
+/** @import {Action, TopicName} from './types.js' */
+import { topicPath } from '../lib/address.js';
+import { galgo, quote } from '../lib/shell.js';
+import { headerFlags } from './actions.js';
+
+/** @typedef {{subject: string, version: number, id: number, guid: string, type: string, deleted?: boolean, created_at: string}} Version */
+/** @typedef {Version & {version_count: number, compatibility: string, mode: string}} Subject */
+/** @typedef {{name: string, subject: string, version: number}} Reference */
+/** @typedef {Version & {schema: string, references?: Reference[], imports?: {name: string, schema: string}[]}} Schema */
+/** @typedef {{key?: Schema, value?: Schema}} TopicSchemas */
+/** @typedef {{key: string, type: string, value: string}} Header */
+/** @typedef {{text?: string, tombstone?: boolean, key?: string | null, key_base64?: string, partition?: number, headers?: Header[]}} Message */
+
+/** @type {Action} */
+export const listSubjects = { path: ['subjects'], query: { deleted: true }, command: galgo('schema list', [], { deleted: true }) };
+
+/** @type {(subject: string, cursor?: string) => Action} */
+export const listVersions = (subject, cursor) => ({ path: ['subjects', subject, 'versions'], query: { cursor, limit: 1000 } });
+
+/** @type {(subject: string, version: string | number) => Action} */
+export const getVersion = (subject, version) => ({
+  path: ['subjects', subject, 'versions', version],
+  command: galgo('schema show', [subject, version]),
+});
+
+/** @type {(topic: TopicName) => Action} */
+export const topicSchemas = (topic) => ({ path: [...topicPath(topic), 'schemas'] });
+
+/** @type {(topic: TopicName, message: Message, flags: Record<string, string>) => string | undefined} */
+function produce(topic, message, flags) {
+  const { text = '', tombstone, key, partition } = message;
+  const headers = headerFlags(message);
+  if (!headers || text.includes('\0') || (flags.format === 'lines' && text.includes('\n'))) return undefined;
+  const command = galgo('produce', [topic.full_name], { key, partition, headers, ...(tombstone ? { tombstone } : flags) });
+  return tombstone ? command : `printf %s ${quote(text)} | ${command}`;
+}
+
+/** @type {(topic: TopicName, message: Message, options: {format: string, type: string}) => Action} */
+export function sendBySchema(topic, message, { format, type }) {
+  const command = produce(topic, message, { format, 'message-type': type });
+  const query = { encode: true, message_type: type || undefined };
+  if (format !== 'csv') return { method: 'POST', path: [...topicPath(topic), 'messages'], query, body: { messages: [message] }, command };
+  return {
+    method: 'POST',
+    path: [...topicPath(topic), 'payloads'],
+    query: { ...query, key: message.key, partition: message.partition },
+    csv: message.text,
+    command,
+  };
+}

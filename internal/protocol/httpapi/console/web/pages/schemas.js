@@ -1,0 +1,116 @@
+// @ts-check
+/** @import {Column, PageProps, TopicName} from '../api/types.js' */
+/** @import {Reference, Schema, Subject, TopicSchemas, Version} from '../api/schemas.js' */
+import { useData } from '../api/changes.js';
+import { getVersion, listSubjects, listVersions, topicSchemas } from '../api/schemas.js';
+import { go, here, href } from '../lib/address.js';
+import { label, localTime, number } from '../lib/format.js';
+import { galgo } from '../lib/shell.js';
+import { html } from '../lib/view.js';
+import { Copy, Select } from '../ui/controls.js';
+import { ShowCommand } from '../ui/dialog.js';
+import { Card, Facts, Heading } from '../ui/layout.js';
+import { Loaded, ReadFailure } from '../ui/notice.js';
+import { SchemaText, typeNames } from '../ui/schema.js';
+import { Listing, RowLink, Table } from '../ui/table.js';
+
+const kinds = ['metadata'];
+
+/** @param {Version} version */
+const deletion = ({ deleted }) => deleted && html` <span class="badge warning">deleted</span>`;
+
+export function SchemasPage() {
+  /** @type {Column<Subject>[]} */
+  const columns = [
+    ['Subject', (s) => html`<${RowLink} to=${href(['schemas', s.subject])} name=${s.subject} />${deletion(s)}`, 'wraps'],
+    ['Type', (s) => typeNames[s.type]],
+    ['Compatibility', (s) => s.compatibility, 'wide'],
+    ['Mode', (s) => s.mode, 'wide'],
+    ['Versions', (s) => number(s.version_count), 'num'],
+    ['Latest id', (s) => s.id, 'num wide'],
+  ];
+  const empty = html`No subjects that you may read. Serializers register them, and so does <code>galgo schema register</code>.`;
+  return html`
+    <${Heading} title="Schemas" />
+    <${Listing} of="subjects" action=${listSubjects} kinds=${kinds} columns=${columns} empty=${empty} />`;
+}
+
+/** A reference is in the context of its schema, unless it names one. @type {(schema: Schema, reference: Reference) => unknown[]} */
+function referenceFact(schema, { name, subject, version }) {
+  const context = subject.startsWith(':.') ? '' : (/^:\.[^:]*:/.exec(schema.subject)?.[0] ?? '');
+  return [
+    'refers to',
+    html`${label(name)}: <a href=${href(['schemas', context + subject], { version })}>version ${version} of ${label(subject)}</a>`,
+  ];
+}
+
+/** @param {{schema: Schema, since?: Schema}} props */
+function SchemaBody({ schema, since }) {
+  const facts = [
+    ['type', typeNames[schema.type]],
+    ['id', schema.id],
+    ['GUID', schema.guid],
+    ...(schema.references ?? []).map((one) => referenceFact(schema, one)),
+  ];
+  return html`<div class="padded stack"><${Facts} pairs=${facts} /><${SchemaText} schema=${schema} since=${since} /></div>`;
+}
+
+/** @param {{schema: Schema, versions: Version[], since?: string}} props */
+function VersionCard({ schema, versions, since = String(versions.findLast((v) => v.version < schema.version)?.version ?? 'none') }) {
+  const other = useData(since === 'none' ? undefined : getVersion(schema.subject, since), kinds);
+  const options = [
+    ['none', 'No comparison'],
+    ...versions.filter((v) => v.version !== schema.version).map((v) => [String(v.version), `Changes from version ${v.version}`]),
+  ];
+  const choose = (/** @type {{target: HTMLSelectElement}} */ event) => go(here({ since: event.target.value }), { replace: true });
+  const tools = html`
+    ${options.length > 1 && html`<${Select} aria-label="Compare with" options=${options} value=${since} onInput=${choose} />`}
+    <${Copy} text=${schema.schema} name="Copy the schema" /><${ShowCommand} action=${getVersion(schema.subject, schema.version)} />`;
+  return html`
+    <${Card} title="Version ${schema.version}${schema.deleted ? ', deleted' : ''}" tools=${tools}>
+      ${!other.stale && html`<${ReadFailure} error=${other.error} />`}
+      <${SchemaBody} schema=${schema} since=${other.stale ? undefined : other.data} />
+    <//>`;
+}
+
+/** @param {{versions: Version[], cursor?: string}} props */
+function Versions({ versions, cursor }) {
+  /** @type {Column<Version>[]} */
+  const columns = [
+    ['Version', (v) => html`<${RowLink} to=${here({ version: v.version, since: undefined })} name=${String(v.version)} />${deletion(v)}`],
+    ['Id', (v) => v.id, 'num'],
+    ['Registered', (v) => localTime(v.created_at).slice(0, 19), 'num'],
+  ];
+  const later = cursor && html`<a href=${here({ cursor, version: undefined, since: undefined })}>Later versions</a>`;
+  return html`<${Card} title="Versions" tools=${later}><${Table} columns=${columns} rows=${versions.toReversed()} /><//>`;
+}
+
+/** @param {PageProps} props */
+export function SubjectPage({ path: [, subject], query }) {
+  const list = useData(listVersions(subject, query.cursor), kinds);
+  /** @type {Version[]} */
+  const versions = list.data?.versions ?? [];
+  const wanted = query.version ?? (versions.findLast((v) => !v.deleted) ?? versions.at(-1))?.version;
+  const shown = useData(wanted && getVersion(subject, wanted), kinds);
+  const config = useData({ path: ['subjects', subject, 'config'] }, kinds).data?.effective;
+  const card = (/** @type {Schema} */ schema) => html`<${VersionCard} schema=${schema} versions=${versions} since=${query.since} />`;
+  return html`
+    <${Heading} title=${subject} above=${[['Schemas', '#/schemas']]} note=${config && [`compatibility: ${config.compatibility}`, `mode: ${config.mode}`]} />
+    <div class="halves">
+      ${wanted && html`<${Loaded} result=${shown}>${card}<//>`}
+      <${Loaded} result=${list}>${Versions}<//>
+    </div>`;
+}
+
+/** The tab of a topic. @param {{topic: TopicName}} props */
+export function SchemasOfTopic({ topic }) {
+  /** @type {(title: string, schema?: Schema) => unknown} */
+  const card = (title, schema) => {
+    const link = schema && html`<a href=${href(['schemas', schema.subject])}>Version ${schema.version} of ${label(schema.subject)}</a>`;
+    const command = galgo('schema register', [`${topic.full_name}-${title.toLowerCase()}`, 'FILE']);
+    const none = html`<p class="empty">No schema that you may read. To add one: <code>${command}</code></p>`;
+    return html`<${Card} title=${title} tools=${link}>${schema ? html`<${SchemaBody} schema=${schema} />` : none}<//>`;
+  };
+  const both = (/** @type {TopicSchemas} */ { key, value }) => html`<div class="halves">${card('Value', value)}${card('Key', key)}</div>`;
+  return html`<${Loaded} result=${useData(topicSchemas(topic), kinds)}>${both}<//>`;
+}
