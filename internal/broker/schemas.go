@@ -31,8 +31,11 @@ func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]by
 		return c.Change(ctx, s, once, ChangeOf(schema.OperationAlterSubject, change))
 	})
 	payload, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeError)
-	if !proposed && code.Retriable() { // Only the outcome of the session is unknown.
+	switch {
+	case !proposed && code.Retriable(): // Only the outcome of the session is unknown.
 		code = galgo.CodeTransientNotAccepted
+	case proposed && response.Outcome == metadata.OutcomeEvict: // A full client table drops sessions, and with them their responses.
+		code = galgo.CodeTransientNotCommitted
 	}
 	return payload, code
 }

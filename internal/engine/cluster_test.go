@@ -75,7 +75,7 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 		Members: groups.NewMembers(metadata.Home{}, c.cfg.ConsumerGroup.RebalancingTimeout),
 		Keys:    keysOf(i),
 		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
-		Node: membership.NodeID(i), Nodes: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming,
+		Node: membership.NodeID(i), Nodes: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming, ChooseNodes: worldChooseNodes,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)

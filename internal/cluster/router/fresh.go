@@ -59,8 +59,10 @@ func (r *Router) reach(op uint64, attempts int, done func(there bool)) {
 // localFreshness reports this node's last applied op. The result is ok only on a primary whose metadata
 // is current.
 func (r *Router) localFreshness(done func(freshness)) {
-	r.Leader(uint64(vsr.MetadataGroup), func(leader membership.NodeID, known bool) {
-		done(freshness{r.View().Op(), known && leader == r.self && r.Current()})
+	r.Local.Fresh(func(current bool) {
+		r.Leader(uint64(vsr.MetadataGroup), func(leader membership.NodeID, known bool) {
+			done(freshness{r.View().Op(), known && leader == r.self && current})
+		})
 	})
 }
 

@@ -41,6 +41,8 @@ func (n *fakeNode) Stats(uint64) (partition.Snapshot, bool) { return n.stats, tr
 
 func (n *fakeNode) Current() bool { return !n.stale }
 
+func (n *fakeNode) Fresh(done func(bool)) { done(n.Current()) }
+
 func (n *fakeNode) View() *metadata.View {
 	if n.view == nil {
 		n.view = metadata.New().View()

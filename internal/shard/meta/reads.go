@@ -36,6 +36,13 @@ func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	m.readers.Add(op, f)
 }
 
+// WhenCaughtUp is When for the last op that is known to be committed.
+func (m *Shard) WhenCaughtUp(f func(applied bool)) { m.When(m.group.Core().CommitMax(), f) }
+
+// LastSchemaOp returns the op of the last change of the schema registry that this node has proposed, or 0. It is safe for
+// concurrent use.
+func (m *Shard) LastSchemaOp() uint64 { return m.lastSchemaOp.Load() }
+
 // Primary returns the primary of the metadata group, and whether this replica has heard from it
 // recently.
 func (m *Shard) Primary() (membership.NodeID, bool) { return m.group.Primary() }

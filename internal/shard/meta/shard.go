@@ -118,6 +118,7 @@ type Shard struct {
 	handOversPending int // proposed and not yet committed
 	liveness         liveness
 	readers          replica.Readers
+	lastSchemaOp     atomic.Uint64
 	unsound          atomic.Bool // see Sound
 }
 
