@@ -83,6 +83,7 @@ func (c *agedChaos) start(n *agedNode, flags ...string) {
 	s.env = []string{
 		"GALGO_ROOT_USERNAME=iggy", "GALGO_ROOT_PASSWORD=iggy", "GALGO_CLUSTER_AUTH_SHARED_SECRET=a secret of the tests, which is long enough",
 		"GALGO_CLUSTER_NODE_NAME=" + n.name, "GALGO_KAFKA_SCRAM=true", "GALGO_STORE_URL=file://" + c.store(),
+		"GALGO_SCHEMAS_ADDRESS=" + c.addresses([]*agedNode{n}, agedRegistryPort),
 	}
 	s.args = append([]string{"--host", s.host.ip}, flags...)
 	if len(c.nodes) > 1 {

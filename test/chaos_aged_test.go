@@ -34,6 +34,7 @@ type agedChaos struct {
 	python   string
 	ledgers  []*ledger
 	restored *ledger
+	schemas  *agedSchemas
 	// afterStep has what the uses do and check when the cluster is healthy again.
 	afterStep []func()
 	// brokersVanish is set by a step that removes a node, or leaves none that serves. Only then may librdkafka's transactional
@@ -262,8 +263,10 @@ func (c *agedChaos) end() {
 		}
 		return ""
 	})
+	saved := c.schemas.acknowledged()
 	c.command("backup create")
 	c.command("backup verify --read file://" + c.store())
+	c.schemas.verify(saved)
 	c.verify()
 
 	c.enter("the restore into a new cluster")
@@ -274,6 +277,7 @@ func (c *agedChaos) end() {
 	c.command("restore file://" + c.store())
 	c.command("restore resume-retention")
 	c.eventually("cluster status")
+	c.schemas.verify(saved)
 	c.verify()
 	c.done["hangs of librdkafka"] = int(c.hangs.Load())
 	c.say("%v; %s; at most %d MiB in memory", c.done, c.clients.summary(), c.peak>>10)

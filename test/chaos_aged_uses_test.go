@@ -26,6 +26,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useTransactions,
 	(*agedChaos).useIggy,
 	(*agedChaos).useRestoredTopic,
+	(*agedChaos).useSchemas,
 	(*agedChaos).useACLs,
 	(*agedChaos).useAudit,
 	(*agedChaos).useTokens,

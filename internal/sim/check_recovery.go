@@ -41,6 +41,7 @@ func (l *lostMajority) check() {
 	}) {
 		w.fail("recovery", "the metadata gets no primary")
 	}
+	w.schemas.checkRecovered(view)
 	planned := map[uint64]recovery.Group{}
 	for _, g := range l.report.Partitions {
 		if planned[g.Group] = g; g.Action == recovery.Emptied && l.applied(vsr.GroupID(g.Group)) > 0 {

@@ -209,8 +209,8 @@ func describeCatalog(v *metadata.View, onlyComplete bool) string {
 	return b.String()
 }
 
-// fails checks that a restore fails only if its stream was deleted, its name was taken, or the store has lost or spoiled an object, and that it
-// names the cause.
+// fails checks that a restore fails only if its stream was deleted, its name or a version of a schema was taken, or the store has
+// lost or spoiled an object, and that it names the cause.
 func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	store := c.w.backups.store
 	objects := c.from.objects
@@ -220,6 +220,7 @@ func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	switch _, exists := v.Stream(galgo.NamedID(r.AsStream)); {
 	case !r.Whole() && !exists && strings.Contains(r.Failure, fmt.Sprintf("stream %q was deleted", r.AsStream)):
 	case !r.Whole() && strings.Contains(r.Failure, galgo.CodeTopicNameAlreadyExists.String()): // A client has taken the name since.
+	case c.w.schemas.explains(r.Failure):
 	case !strings.Contains(r.Failure, archive.SeriesID(r.Series).String()+"/"):
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
 	case slices.ContainsFunc(objects, func(name string) bool { return store.deleted[name] }):

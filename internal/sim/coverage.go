@@ -88,6 +88,8 @@ type Coverage struct {
 	Successors                                                        int // replicas that have followed another one of their group on the same disk
 	PartitionsDescribed, LagsMeasured, RemoteCuts                     int // where partitions are spread; states that a node has kept for the backup of another
 	Outvoted                                                          int // replicas whose state a majority contradicted
+	SchemasRegistered, SchemasRead, SchemaRefusals                    int
+	SchemasRemoved, SchemasRestored                                   int // permanently; ids that were checked for a restored topic
 	Recoveries                                                        int // after a lost majority, whose result was checked
 	Linearized                                                        int
 	Denied, TokensMade, TokensSwept, UsersGone                        int

@@ -16,7 +16,9 @@ const gapOffsets = 40
 
 // reachesLevel5 reports whether the run raises the cluster to schema.Level5. Three in four do among single nodes
 // and clusters that grow. The others keep the rules of existing clusters under test.
-func (w *world) reachesLevel5() bool { return (w.plan.grows || w.plan.replicas == 1) && w.seed%4 != 0 }
+func (w *world) reachesLevel5() bool {
+	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas)
+}
 
 // highestRaise returns the raise that a client proposes. A cluster that grows goes on from there; see growth.raise.
 func (w *world) highestRaise(id metadata.ClusterID) metadata.RaiseLevel {

@@ -22,6 +22,7 @@ type plan struct {
 	replicas  int                // nodes
 	founders  int                // the first of them; the others join later
 	grows     bool
+	schemas   bool // clients use the schema registry
 	clients   int
 	steps     int // events until all faults end
 	config    config.Config
@@ -126,7 +127,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -140,7 +141,7 @@ func (o *Options) takeFault(name string) bool {
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	unnamed := len(o.Faults) == 0
-	rebalances := o.takeFault(rebalanceName)
+	rebalances, schemas := o.takeFault(rebalanceName), o.takeSchemas()
 	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
@@ -151,6 +152,7 @@ func draw(o Options) (plan, error) {
 		files:    2 + rng.IntN(30),
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
+		schemas:  schemas,
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
@@ -232,6 +234,7 @@ func draw(o Options) (plan, error) {
 	p.drawTransactions(o, transacts)
 	p.drawGathering(o.Seed, gathers)
 	p.drawRebalances(o, unnamed, rebalances)
+	p.favorSchemas()
 	p.fitGrowth()
 	return p, nil
 }
@@ -355,6 +358,9 @@ func (p *plan) String() string {
 	}
 	if r := p.work.rebalances; r.groups > 0 {
 		on[len(on)-1] += fmt.Sprintf("; %d Kafka groups of %d members", r.groups, r.members)
+	}
+	if p.schemas {
+		on[len(on)-1] += "; schemas"
 	}
 	if p.isSpread() {
 		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)

@@ -204,6 +204,7 @@ func (r *restores) playSecondCluster(o Options, traced bool) {
 	w.logf("a second cluster restores backup %v: %v", id, &w.plan)
 	w.assemble()
 	w.backups.inherit(first.backups)
+	w.schemas.inherit(first.schemas)
 	w.backups.restores.whole = &id
 	w.run()
 

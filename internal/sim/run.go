@@ -89,7 +89,7 @@ func newWorld(o Options, p plan, traced bool) *world {
 func (w *world) assemble() {
 	w.memberships = map[vsr.GroupID]membership.List{}
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
-	w.rebalances = newRebalances(w)
+	w.rebalances, w.schemas = newRebalances(w), newSchemaCheck(w)
 	w.reshards = reshards{w, stream(w.seed, partReshards+1)}
 	w.fullDisks = fullDisks{w, stream(w.seed, partFullDisks+1)}
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
@@ -130,7 +130,7 @@ func (w *world) run() {
 	w.begin()
 	for w.steps < w.plan.steps && w.step() {
 	}
-	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.rebalances.endChurn, w.converge} {
+	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.schemas.progress, w.rebalances.endChurn, w.converge} {
 		if w.failure == nil && !w.over {
 			phase()
 		}
@@ -141,6 +141,9 @@ func (w *world) beginLoad() {
 	w.clientSet.begin()
 	if w.backups != nil {
 		w.clientSet.beginCopier()
+	}
+	if w.plan.schemas {
+		w.clientSet.beginSchemaClients()
 	}
 }
 

@@ -47,6 +47,7 @@ var aims = []aim{
 	{"^AbortedRestored", "transactions,restore", 1, nil},
 	{"^GroupsBatched", "crash", 1, nil},
 	{"^Rebalance", "rebalance,crash", 3, nil},
+	{"^Schema", "schemas,restore", 1, nil},
 	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }

@@ -56,6 +56,7 @@ type world struct {
 	fullDisks    fullDisks
 	backups      *backups // nil unless the run makes backups
 	rebalances   *rebalances
+	schemas      *schemaCheck
 	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf
