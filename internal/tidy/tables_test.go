@@ -15,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/internal/vsr"
@@ -166,7 +167,17 @@ func shown(v constant.Value, like string) string {
 }
 
 // checkedPackages holds what scope has found out, by import path.
-var checkedPackages = map[string]*types.Package{}
+var checkedPackages = map[string]*types.Package{"time": timeUnits()}
+
+// timeUnits is as much of package time as constants need, because the standard library is not loaded.
+func timeUnits() *types.Package {
+	p := types.NewPackage("time", "time")
+	for name, unit := range map[string]time.Duration{"Second": time.Second, "Minute": time.Minute, "Hour": time.Hour} {
+		p.Scope().Insert(types.NewConst(token.NoPos, p, name, types.Typ[types.Int64], constant.MakeInt64(int64(unit))))
+	}
+	p.MarkComplete()
+	return p
+}
 
 // scope returns what a package declares.
 func (t *tree) scope(p *pkg) *types.Scope {
