@@ -72,7 +72,7 @@ var unspelled = []string{
 	"read_committed", "request.timeout.ms", "socket.timeout.ms", "ssl.principal.mapping.rules", "sync.topic.acls.enabled",
 	"transaction.two.phase.commit.enable",
 	// The code joins them from parts.
-	"galgo.headers", "galgo.time",
+	"confluent.value.schema.validation", "galgo.headers", "galgo.time",
 }
 
 // A dot or an underscore marks the names of settings, configs, permissions, metrics, limits and members of JSON.
