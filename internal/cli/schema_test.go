@@ -108,6 +108,7 @@ func TestJSONInJSONOut(t *testing.T) {
 		wantExit(t, environ, "produce "+topic+` {"id":"x"} --dry-run --schema-id topic`, ExitError, topic+"-value")
 		must(t, environ, "produce "+topic+" text --key k --raw")
 		wantExactly(t, environ, "consume "+topic+" --to end --format %k=%v;", `"2"={"id":2,"paid":true,"zip":"1067"};k=text;`)
+		wantExactly(t, environ, "consume "+topic+" --to end --key 2 --format %o", "0")
 		wantOutput(t, environ, "consume "+topic+" --to end --raw", "\x00\x00\x00\x00")
 	}
 

@@ -21,19 +21,16 @@ type Decoder struct {
 }
 
 // Decode may wait for a registry. The result shares no memory with the record.
-func (d *Decoder) Decode(ctx context.Context, topic string, r *galgo.Record) (decoded Record) {
-	if r.Key != nil {
-		decoded.Key = d.key(ctx, topic, r)
-	}
-	if !r.Tombstone {
-		decoded.Value = d.value(ctx, topic, r)
-	}
-	return decoded
+func (d *Decoder) Decode(ctx context.Context, topic string, r *galgo.Record) Record {
+	return Record{d.Key(ctx, topic, r), d.Value(ctx, topic, r)}
 }
 
-// key leaves a key alone that fails, because binary numbers can look as if they began with an id. Only an outage of the
+// Key leaves a key alone that fails, because binary numbers can look as if they began with an id. Only an outage of the
 // registry or the end of ctx is an error.
-func (d *Decoder) key(ctx context.Context, topic string, r *galgo.Record) Decoded {
+func (d *Decoder) Key(ctx context.Context, topic string, r *galgo.Record) Decoded {
+	if r.Key == nil {
+		return Decoded{}
+	}
 	ref := Ref{Topic: topic, IsKey: true}
 	if body, named := ref.cut(r.Header(RefHeader(true)), r.Key); named {
 		if key := d.byRegistry(ctx, ref, body); key.Err == nil || IsOutage(key.Err) || ctx.Err() != nil {
@@ -43,7 +40,11 @@ func (d *Decoder) key(ctx context.Context, topic string, r *galgo.Record) Decode
 	return Decoded{}
 }
 
-func (d *Decoder) value(ctx context.Context, topic string, r *galgo.Record) Decoded {
+// Value is the other half of Decode, for a reader that first looks at the key.
+func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Decoded {
+	if r.Tombstone {
+		return Decoded{}
+	}
 	ref := Ref{Topic: topic}
 	body, named := ref.cut(r.Header(RefHeader(false)), r.Value)
 	if file := cmp.Or(d.files[topic], d.files[AllTopics]); file != nil {

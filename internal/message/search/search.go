@@ -109,7 +109,7 @@ func (f *Filter) addTexts(texts []string) error {
 	return nil
 }
 
-// ReadsDecoded reports whether the decoded form of a key or a value can matter to the filter.
+// ReadsDecoded reports whether the decoded form of a value can matter to the filter. That of a key always can.
 func (f *Filter) ReadsDecoded() bool { return f != nil && f.readsDecoded }
 
 // HasExpressions reports whether matching a message can take far longer than reading it.
@@ -169,7 +169,19 @@ func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 	return v == yes
 }
 
-func (m *Matcher) isKey(want []byte) bool { return m.record.Key != nil && m.is(m.record.Key, 0, want) }
+// isKey also takes a decoded key as it is printed, and one that is a string without its quotes.
+func (m *Matcher) isKey(want []byte) bool {
+	if m.record.Key != nil && m.is(m.record.Key, 0, want) || m.decoded.Key != nil && bytes.Equal(m.decoded.Key, want) {
+		return true
+	}
+	if !bytes.HasPrefix(m.decoded.Key, []byte(`"`)) {
+		return false
+	}
+	var err error
+	m.parser.ResetBytes(m.decoded.Key)
+	m.text, err = m.parser.StrAppend(m.text[:0])
+	return err == nil && bytes.Equal(m.text, want)
+}
 
 // is compares a key, or a name or value of a header. Bytes that are not text also equal their hexadecimal digits.
 func (m *Matcher) is(data []byte, kind galgo.ValueKind, want []byte) bool {

@@ -35,6 +35,7 @@ func TestSendsAndReadsUseTheTopicsSchemas(t *testing.T) {
 	}
 	n.Do("POST "+topic+"/payloads?key=8", ada).Want(200)
 	n.Do("GET "+topic+"/messages?decode=true&field=name%3DAda", "").Want(200, decodedCustomer, `"schema":"long","json":7}`, `"schema":"long","json":8}`)
+	listen(t, n.Open("GET "+topic+"/events?offset=0&partition=0&decode=true&key=7", "")).want("message", `"json":7},`+decodedCustomer)
 
 	reader := addUser(t, n, "reader", nil)
 	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:reader","operation":"Read","resource":"topic","name":"s.t"},

@@ -73,11 +73,16 @@ func (e *encoder) selects(ctx context.Context, v *view, partition uint32, m *gal
 	if v.schemas != nil || v.filter.HasExpressions() {
 		defer e.addBusy(time.Now())
 	}
-	if !v.filter.ReadsDecoded() && !e.matcher.Selects(v.filter, &e.record, search.Decoded{}) {
+	if v.schemas != nil {
+		if e.decoded.Key = v.schemas.Key(ctx, v.topic, &e.record); e.decoded.Key.Err != nil {
+			e.undecoded++
+		}
+	}
+	if !v.filter.ReadsDecoded() && !e.matcher.Selects(v.filter, &e.record, search.Decoded{Key: e.decoded.Key.JSON}) {
 		return false
 	}
 	if v.schemas != nil {
-		if e.decoded = v.schemas.Decode(ctx, v.topic, &e.record); e.decoded.Value.Err != nil || e.decoded.Key.Err != nil {
+		if e.decoded.Value = v.schemas.Value(ctx, v.topic, &e.record); e.decoded.Value.Err != nil && e.decoded.Key.Err == nil {
 			e.undecoded++
 		}
 	}
