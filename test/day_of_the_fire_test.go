@@ -14,10 +14,12 @@ func TestDayOfTheFire(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	needOnPath(t, "TEST_PAGES", "bash")
-	printed, err := readPage(t, "docs/operate/day-of-the-fire.md").run(t, shellWithGalgo(t))
+	p := readPage(t, "docs/operate/day-of-the-fire.md")
+	printed, err := p.run(t, shellWithGalgo(t))
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.checkOutput(t, printed)
 	for heading, texts := range map[string][]string{
 		"A topic was deleted": {"delete topic", "Restored the topic shop.orders", "Retention is paused"},
 		"Check the topic":     {"order-1\norder-2\norder-3\n", "Resumed the retention of 1 topic"},

@@ -35,7 +35,7 @@ galgo server 2> server.log & until galgo ping; do sleep 0.1; done
 	runTaskPages(t, strings.NewReplacer(
 		"galgo cluster status", "true", // It depends on how full the disk of this machine is.
 		"s3://offsite/galgo", `"file://$PWD/offsite"`, "--backup 17", "", "/etc/galgo/", "", "tail -f access.log", "echo ada /",
-		"90d --user app", "90d --user app | tee token", "$TOKEN", "$(tail -1 token)", "kcat -F", `kcat -o beginning -c 1 -f "kcat reads %s" -F`,
+		"90d --user app", "90d --user app | tee token", "$TOKEN", "$(tail -1 token)", "kcat -F", `kcat -c 1 -f "kcat reads %s" -F`,
 		" --to end", "", " | jq .id", "", "galgo consume ", "galgo consume --to end "),
 		taskPage{name: "operate/topics", before: start + ordersOfThePages},
 		taskPage{name: "operate/consumer-groups"},
@@ -88,6 +88,8 @@ start() { galgo server $(machine $1) "${@:2}" 2>> n$1.log & pid[$1]=$!; }
 serve() { start "$@"; until galgo ping --address 127.0.0.$1:8090; do sleep 0.5; done; }
 stop() { for n; do kill ${pid[n]}; done; for n; do wait ${pid[n]}; done; }
 settle() { until galgo cluster status && [ $(galgo cluster moves | wc -l) = 1 ]; do sleep 1; done; }`
+	const nodeDown = `stop 3; until [[ $(galgo cluster status 2>&1) = *"Under-replicated"*"These nodes are down"* ]]; do sleep 1; done
+galgo() { ! command galgo "$@"; }` // The status must fail.
 	runTaskPages(t, strings.NewReplacer(
 		"galgo server --host 10.0.0.", "serve ", "--host 10.0.0.1", "$(machine 1)", "10.0.0.", "127.0.0.",
 		"systemctl restart galgo", "stop 2; serve 2", "sleep 5", "sleep 1"),
@@ -98,7 +100,10 @@ settle() { until galgo cluster status && [ $(galgo cluster moves | wc -l) = 1 ];
 		taskPage{name: "operate/remove-a-node"},
 		taskPage{name: "operate/restart", before: "settle"},
 		taskPage{name: "operate/upgrade"},
-		taskPage{name: "operate/replace-a-disk", before: "stop 3; rm -r n3"},
+		taskPage{name: "operate/catch-up", without: []string{"Watch a node catch up"}},
+		taskPage{name: "operate/corruption", before: `settle; until [[ $(galgo cluster status 2>&1) = *"scrub last completed"* ]]; do sleep 1; done`},
+		taskPage{name: "operate/monitor", before: nodeDown, without: []string{"Traces"}},
+		taskPage{name: "operate/replace-a-disk", before: "unset -f galgo; rm -r n3"},
 		taskPage{name: "operate/verify", before: "settle; stop 1 2 3"},
 		taskPage{name: "operate/lost-majority", before: "start 1 --await-recovery; until galgo cluster recover $(machine 1) --lost n2,n3; do sleep 0.5; done"},
 	)
@@ -124,13 +129,9 @@ func runTaskPages(t *testing.T, adapt *strings.Replacer, pages ...taskPage) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	all.checkOutput(t, printed)
 	byPage := map[string]string{}
 	for _, b := range all {
-		for shown := range strings.Lines(b.Output) {
-			if !patternOfOutput(shown).MatchString(printed[b.Heading]) {
-				t.Errorf("%s shows %q, but the commands print\n%s", b.Heading, shown, printed[b.Heading])
-			}
-		}
 		name, _, _ := strings.Cut(b.Heading, ":")
 		byPage[name] += printed[b.Heading]
 	}
@@ -138,6 +139,18 @@ func runTaskPages(t *testing.T, adapt *strings.Replacer, pages ...taskPage) {
 		for _, text := range p.prints {
 			if got := byPage["docs/"+p.name+".md"]; !strings.Contains(got, text) {
 				t.Errorf("the commands of %s do not print %s, but\n%s", p.name, text, got)
+			}
+		}
+	}
+}
+
+// checkOutput compares the output that the page shows with what was printed under each heading.
+func (p page) checkOutput(t *testing.T, printed map[string]string) {
+	t.Helper()
+	for _, b := range p {
+		for shown := range strings.Lines(b.Output) {
+			if !patternOfOutput(shown).MatchString(printed[b.Heading]) {
+				t.Errorf("%s shows %q, but the commands print\n%s", b.Heading, shown, printed[b.Heading])
 			}
 		}
 	}
