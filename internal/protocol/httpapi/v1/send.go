@@ -227,7 +227,7 @@ func (r *request) store(s *sending) error {
 				r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
 			}
 			out = append(out, sentPart{Count: len(messages)})
-			parts = append(parts, httpapi.Part{Partitioning: to, Build: func() (batch.Batch, error) {
+			parts = append(parts, httpapi.Part{Partitioning: to, Position: func(i int) int { return s.positionOf(&messages[i]) }, Build: func() (batch.Batch, error) {
 				if spread.refusal != nil {
 					return nil, spread.refusal
 				}
@@ -250,6 +250,13 @@ func (r *request) store(s *sending) error {
 		response["note"] = note
 	}
 	return r.JSON(http.StatusOK, response)
+}
+
+// positionOf returns the index of the first message of the request that has the same content.
+func (s *sending) positionOf(m *galgo.Message) int {
+	return slices.IndexFunc(s.messages, func(o outgoing) bool {
+		return slices.Equal(o.Payload, m.Payload) && slices.Equal(o.UserHeaders, m.UserHeaders)
+	})
 }
 
 const anyPartition = math.MaxUint32

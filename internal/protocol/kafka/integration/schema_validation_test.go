@@ -181,6 +181,6 @@ func TestSchemaValidationHoldsInOtherProtocols(t *testing.T) {
 	text := base64.StdEncoding.EncodeToString
 	n.Do("POST /streams/kafka/topics/t/messages", fmt.Sprintf(`{"messages":[{"payload":%q},{"payload":%q}]}`, text(good), text(bad))).Want(400, "message 2 ", "paid")
 	const v1, both = "POST /v1/streams/kafka/topics/t/messages", `{"messages":[{"partition":0,"base64":%q},{"partition":1,"base64":%q}]}`
-	n.Do(v1, fmt.Sprintf(both, text(good), text(bad))).Want(400, "message 1 for partition 1", "paid")
+	n.Do(v1, fmt.Sprintf(both, text(good), text(bad))).Want(400, "message 2 of the request", "paid")
 	n.Do(v1, fmt.Sprintf(both, text(good), text(good))).Want(200, `"partition":0,"offset":0`, `"partition":1,"offset":0`)
 }
