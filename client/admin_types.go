@@ -592,6 +592,8 @@ type SubjectChange struct {
 	Mode          string `json:"mode,omitempty"`
 	Normalize     string `json:"normalize,omitempty"`
 	Force         bool   `json:"force,omitempty"` // allows the mode IMPORT where there are versions
+	// LastID makes a context give only higher ids, because another registry has given the others.
+	LastID uint32 `json:"last_id,omitempty"`
 }
 
 // TopicSchemas has the latest versions of the subjects TOPIC-key and TOPIC-value, where they exist.

@@ -158,7 +158,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
-	CheckSchemas(context.Background(), c, s, &b)
+	c.CheckSchemas(context.Background(), s, &b)
 	switch code := b.Verdict.code; {
 	case code == galgo.CodeSchemaMismatch && b.Idempotent: // It may be the retry of a batch that was stored under other rules.
 		b.Records, b.Transaction = nil, partition.TransactionProof{}
@@ -184,7 +184,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 // charge is the memory that the request holds. After a timeout the node still holds the batches, so Produce takes the
 // charge over, sets it to 0, and releases the memory when the last reply has arrived.
 func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches ...Batch) []partition.SendReply {
-	checkTogether(ctx, c, s, batches)
+	c.checkTogether(ctx, s, batches)
 	held := *charge
 	replies, ok := Await(ctx, c, func(done func([]partition.SendReply)) {
 		replies := make([]partition.SendReply, len(batches))

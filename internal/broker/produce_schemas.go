@@ -49,27 +49,27 @@ func (c *schemaRulesCache) of(view *metadata.View, to PartitionRef) *validation.
 }
 
 // SchemaRules returns what the topic of a partition demands, or nil.
-func SchemaRules(c *Conn, to PartitionRef) *validation.Rules {
+func (c *Conn) SchemaRules(to PartitionRef) *validation.Rules {
 	return c.broker.schemaRules.of(c.broker.backend.View(), to)
 }
 
-// CheckSchemas is the function of that name, without its lookup for a topic that demands nothing.
+// CheckSchemas is Conn.CheckSchemas, without its lookup for a topic that demands nothing.
 func (d *Destination) CheckSchemas(c *Conn, s *Session, b *Batch) {
 	if !d.topic.Options.Configs.MayValidate() {
 		b.Verdict = Passed()
 	}
-	CheckSchemas(context.Background(), c, s, b)
+	c.CheckSchemas(context.Background(), s, b)
 }
 
 // CheckSchemas gives a batch its Verdict, unless it has one. It may wait for a CPU, and for fresh metadata.
-func CheckSchemas(ctx context.Context, c *Conn, s *Session, b *Batch) {
+func (c *Conn) CheckSchemas(ctx context.Context, s *Session, b *Batch) {
 	if !b.Verdict.decided {
-		b.Verdict.Mismatch, b.Verdict.code = findMismatch(ctx, c, s, b)
+		b.Verdict.Mismatch, b.Verdict.code = c.findMismatch(ctx, s, b)
 		b.Verdict.decided = true
 	}
 }
 
-func findMismatch(ctx context.Context, c *Conn, s *Session, b *Batch) (*validation.Mismatch, galgo.Code) {
+func (c *Conn) findMismatch(ctx context.Context, s *Session, b *Batch) (*validation.Mismatch, galgo.Code) {
 	for fresh := false; ; fresh = true {
 		view := c.broker.backend.View()
 		rules := c.broker.schemaRules.of(view, b.To)
@@ -96,13 +96,13 @@ func findMismatch(ctx context.Context, c *Conn, s *Session, b *Batch) (*validati
 }
 
 // checkTogether refuses all batches of a request if one does not pass.
-func checkTogether(ctx context.Context, c *Conn, s *Session, batches []Batch) {
+func (c *Conn) checkTogether(ctx context.Context, s *Session, batches []Batch) {
 	for i := range batches {
 		b := &batches[i]
 		if b.Records == nil {
 			continue
 		}
-		if CheckSchemas(ctx, c, s, b); b.Verdict.code != galgo.CodeOK {
+		if c.CheckSchemas(ctx, s, b); b.Verdict.code != galgo.CodeOK {
 			for j := range batches {
 				batches[j].Verdict.decided, batches[j].Verdict.code = true, b.Verdict.code
 			}

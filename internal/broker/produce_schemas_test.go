@@ -159,7 +159,7 @@ func TestSchemaIDsAllocateNothingPerRecord(t *testing.T) {
 	b := broker.Batch{To: r.to, Records: recordsOf(t, values...)}
 	if got := testing.AllocsPerRun(20, func() {
 		b.Verdict = broker.Verdict{}
-		broker.CheckSchemas(t.Context(), r.conn, r.session, &b)
+		r.conn.CheckSchemas(t.Context(), r.session, &b)
 	}); got > 5 || b.Verdict != broker.Passed() {
 		t.Errorf("100 records take %v allocations, and get %+v", got, b.Verdict)
 	}

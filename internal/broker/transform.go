@@ -170,7 +170,7 @@ func (t *transformation) commit() error {
 }
 
 func (t *transformation) checkSchemas(batches []Batch) error {
-	checkTogether(t.ctx, t.conn, t.by, batches)
+	t.conn.checkTogether(t.ctx, t.by, batches)
 	code := galgo.CodeOK
 	for i, b := range batches {
 		if code = b.Verdict.code; b.Verdict.Mismatch != nil {

@@ -22,7 +22,7 @@ type schemaFlags struct{ registry, caFile, file, messageType string }
 func (f *schemaFlags) register(fs *flagSet) {
 	fs.StringVar(&f.registry, "schema-registry", "", "URL of another schema registry, which may have USER:PASSWORD@ (or GALGO_SCHEMA_REGISTRY)")
 	fs.StringVar(&f.caFile, "schema-registry-ca-file", "", "PEM file with the certificates to trust for the registry")
-	fs.StringVar(&f.file, "schema-file", "", "schema of the values: .avsc, .proto or a descriptor set")
+	fs.StringVar(&f.file, "schema-file", "", "schema of the values: .avsc, .proto, .json or a descriptor set")
 	fs.StringVar(&f.messageType, "message-type", "", "message of a Protobuf --schema-file that has several")
 }
 

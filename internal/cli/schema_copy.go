@@ -60,6 +60,9 @@ func (f *schemaCopyFlags) run(ctx context.Context, e *env, args []string) error 
 		if err == nil {
 			err = f.refusal(source, plan)
 		}
+		if err == nil && !f.dryRun {
+			err = source.ReserveIDs(ctx, c.Admin().Schemas())
+		}
 		if err == nil && !f.dryRun && !plan.IsEmpty() {
 			err = applySchemaCopy(ctx, source, plan, c.Admin().Schemas())
 		}

@@ -223,3 +223,15 @@ func TestSchemaCopy(t *testing.T) {
 	mustRun(t, environ, "\x04", "produce", "s.t", "--format", "whole", "-H", "__value_schema_id="+strings.Repeat("\x01", 17))
 	wantExactly(t, environ, "consume s.t --to end", "{\"id\":1}\n2\n")
 }
+
+func TestSchemaCopyReservesTheIDsThatItLeavesOutOrMoves(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	registerText(t, environ, "a-value", `"bytes"`)
+	source := serveSource(t, sourceVersion{Subject: "a-value", Version: 1, ID: 1, Schema: `"int"`}, sourceVersion{Subject: "broken", Version: 1, ID: 30, Schema: `{`})
+	if got := must(t, environ, "schema copy --into-context old --exclude broken "+source); !strings.Contains(got.stdout+got.stderr, "will misread") {
+		t.Errorf("no warning of the id 1: %+v", got)
+	}
+	registerText(t, environ, "new", `"long"`)
+	wantOutput(t, environ, "schema list new -o json", `"id":31`)
+}

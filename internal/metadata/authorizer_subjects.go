@@ -68,6 +68,8 @@ func (a authorizer) CheckSubjectChange(who schema.Actor, change subjects.Change)
 	switch c := change.(type) {
 	case *subjects.Registration:
 		op, name, shared = policy.ACLWrite, c.Name, c.ID != 0
+	case *subjects.Reservation:
+		shared = true
 	case *subjects.Deletion:
 		op, name = policy.ACLDelete, c.Name
 	case *subjects.Configuration:

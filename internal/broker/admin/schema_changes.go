@@ -107,6 +107,9 @@ func (c Caller) configureSubject(r adminapi.SubjectChange) error {
 		return galgo.Errorf(galgo.CodeInvalidFormat, "%v, or inherit", err)
 	}
 	registry, err := c.registryToChange()
+	if err == nil && r.LastID != 0 {
+		err = registry.ReserveIDs(subjects.ParseName(r.Subject), r.LastID)
+	}
 	if err == nil {
 		_, err = registry.Configure(subjects.ParseName(r.Subject), r.Force, func(s *subjects.Settings) { _ = edit(s) }) // It has passed above.
 	}

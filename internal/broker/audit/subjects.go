@@ -19,6 +19,8 @@ func DescribeSubjectChange(change subjects.Change) (action string, about []slog.
 		if c.ID != 0 {
 			about = append(about, number("imported_id", c.ID))
 		}
+	case *subjects.Reservation:
+		action, about = "reserve schema ids", append(about, subject(c.Context), number("last_id", c.LastID))
 	case *subjects.Deletion:
 		action, about = "delete subject", append(about, subject(c.Name), slog.Bool("permanent", c.Permanent))
 		if c.Version != 0 {

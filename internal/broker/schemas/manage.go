@@ -70,3 +70,13 @@ func (c *Caller) Configure(n subjects.Name, force bool, edit func(*subjects.Sett
 	}
 	return change.From, nil
 }
+
+// ReserveIDs makes a context give only higher ids than one.
+func (c *Caller) ReserveIDs(context subjects.Name, last uint32) error {
+	if err := context.Check(); err != nil {
+		return err
+	}
+	change := &subjects.Reservation{Context: context, LastID: last}
+	_, err := c.change(func(bool) (subjects.Change, error) { return change, c.authorize(change) })
+	return err
+}

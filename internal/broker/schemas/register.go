@@ -174,6 +174,9 @@ func (c *Caller) Formatted(s *subjects.Schema, format string) (text string, _ er
 	if format == "" {
 		return s.Text, nil
 	}
+	if _, err := c.ReadableSources(s); err != nil { // A format can include the references.
+		return "", err
+	}
 	err := c.inTurn(func() error {
 		parsed, err := c.service.Parse(c.Table(), s)
 		if err != nil {

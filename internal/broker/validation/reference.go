@@ -1,14 +1,14 @@
 package validation
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
+	"galgo/internal/message/payload"
 	"galgo/internal/metadata/subjects"
 )
 
-// reference is how a record names its schema, in Confluent's format: the byte 0 and an id, or the byte 1 and a GUID.
+// reference is how a record names its schema: by an id or by a GUID.
 type reference struct {
 	id   uint32
 	guid subjects.Hash
@@ -19,13 +19,8 @@ func cutReference(data, header []byte) (_ reference, rest []byte, ok bool) {
 	if header != nil {
 		data = header
 	}
-	switch {
-	case len(data) >= 5 && data[0] == 0:
-		return reference{id: binary.BigEndian.Uint32(data[1:])}, data[5:], true
-	case len(data) >= 17 && data[0] == 1:
-		return reference{guid: subjects.Hash(data[1:])}, data[17:], true
-	}
-	return reference{}, nil, false
+	id, guid, rest, ok := payload.CutID(data)
+	return reference{id, guid}, rest, ok
 }
 
 func (r reference) isGUID() bool { return r.guid != subjects.Hash{} }

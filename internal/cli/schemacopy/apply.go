@@ -5,11 +5,22 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"galgo/client"
 	"galgo/internal/metadata/subjects"
 )
+
+// ReserveIDs keeps the cluster from giving the ids of the source to other schemas, during the copy and after it.
+func (s *Source) ReserveIDs(ctx context.Context, target client.Schemas) error {
+	for _, name := range slices.Sorted(maps.Keys(s.lastIDs)) {
+		if err := target.Configure(ctx, client.SubjectChange{Subject: subjects.Name{Context: name}.String(), LastID: s.lastIDs[name]}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // Apply carries out a plan that has no conflicts. After a failure, a new plan has what is left.
 func (p *Plan) Apply(ctx context.Context, target client.Schemas) error {

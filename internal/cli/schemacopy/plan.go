@@ -79,7 +79,7 @@ func Compare(ctx context.Context, source *Source, target client.Schemas) (*Plan,
 	for _, n := range slices.SortedFunc(maps.Keys(p.configs), func(a, b subjects.Name) int { return cmp.Compare(a.String(), b.String()) }) {
 		p.compareSettings(n)
 	}
-	p.Conflicts = slices.Compact(p.Conflicts)
+	p.Conflicts, p.Warnings = slices.Compact(p.Conflicts), append(p.Warnings, source.warnings...)
 	return &p.Plan, nil
 }
 
@@ -155,7 +155,7 @@ func (p *planner) holderOfID(ctx context.Context, v *client.Schema) (holder clie
 		return holder, nil
 	}
 	holder, err = p.target.ByID(ctx, v.ID, id.name.String())
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeResourceNotFound {
+	if isNotFound(err) {
 		holder, err = *v, nil
 	}
 	holder.Imports = nil
@@ -188,7 +188,28 @@ func (p *planner) compare(ctx context.Context, v *client.Schema) error {
 		p.Delete = append(p.Delete, v)
 		p.demandWritable(key.name)
 	}
+	return p.warnIfHidden(ctx, v, key.name)
+}
+
+// warnIfHidden finds a version that is moved out of the default context, in which its subject has its id for another schema.
+func (p *planner) warnIfHidden(ctx context.Context, v *client.Schema, n subjects.Name) error {
+	if n.Context == "" || n.Context != p.source.options.Context {
+		return nil
+	}
+	switch meant, err := p.target.ByID(ctx, v.ID, n.Subject); {
+	case isNotFound(err):
+	case err != nil:
+		return err
+	case meant.Subject == n.Subject && meant.Text != v.Text:
+		p.Warnings = append(p.Warnings, fmt.Sprintf("subject %q has the id %d for another schema than the source, so readers that name no context will misread the source's records; "+
+			"delete that version permanently", n.Subject, v.ID))
+	}
 	return nil
+}
+
+func isNotFound(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code == galgo.CodeResourceNotFound
 }
 
 func (p *planner) demandWritable(n subjects.Name) {

@@ -29,8 +29,10 @@ type Options struct {
 type Source struct {
 	// Unsupported names the rules, metadata and settings that a copy would lose.
 	Unsupported []string
+	warnings    []string
 
 	versions []*client.Schema
+	lastIDs  map[string]uint32                        // by context, with those of excluded subjects
 	settings map[subjects.Name]client.SubjectSettings // the own ones of each subject, and the effective ones of each context
 
 	api     payload.RegistryAPI
@@ -39,7 +41,7 @@ type Source struct {
 
 // Read reads a whole registry.
 func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, error) {
-	s := &Source{api: api, options: o, settings: map[subjects.Name]client.SubjectSettings{}}
+	s := &Source{api: api, options: o, lastIDs: map[string]uint32{}, settings: map[subjects.Name]client.SubjectSettings{}}
 	names, err := s.listSubjects(ctx)
 	if err != nil {
 		return nil, err
@@ -54,6 +56,7 @@ func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, err
 	}
 	for _, text := range names {
 		if slices.ContainsFunc(o.Exclude, func(excluded string) bool { return subjects.ParseName(excluded).String() == text }) {
+			s.readIDsOnly(ctx, subjects.ParseName(text))
 			continue
 		}
 		if err := s.readSubject(ctx, subjects.ParseName(text)); err != nil {
@@ -61,6 +64,21 @@ func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, err
 		}
 	}
 	return s, nil
+}
+
+// readIDsOnly reads an excluded subject, whose records still have its ids. It may be excluded because it cannot be read.
+func (s *Source) readIDsOnly(ctx context.Context, n subjects.Name) {
+	apart := Source{api: s.api, options: s.options, lastIDs: s.lastIDs, settings: map[subjects.Name]client.SubjectSettings{}}
+	if err := apart.readSubject(ctx, n); err != nil {
+		s.warnings = append(s.warnings, fmt.Sprintf("the ids of subject %q are unknown, so the cluster may give them to other schemas: %v", n, err))
+	}
+}
+
+// noteID also counts an id for the default context if it is moved out of that, because producers go on there.
+func (s *Source) noteID(context string, id uint32) {
+	if s.lastIDs[context] = max(s.lastIDs[context], id); context == s.options.Context {
+		s.lastIDs[""] = s.lastIDs[context]
+	}
 }
 
 // list reads pages until one has nothing new, because some registries limit a list and others ignore the offset.
@@ -148,6 +166,7 @@ func (s *Source) readVersion(ctx context.Context, path string, v client.SchemaVe
 			got.References[i].Subject = s.renamed(subjects.ParseName(r.Subject)).String()
 		}
 	}
+	s.noteID(subjects.ParseName(v.Subject).Context, v.ID)
 	s.noteUnsupported(describe(v), map[string]any{"ruleSet": got.RuleSet, "metadata": got.Metadata})
 	s.versions = append(s.versions, &client.Schema{SchemaVersion: v, Text: got.Schema, References: got.References})
 	return nil

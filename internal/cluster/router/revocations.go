@@ -16,8 +16,8 @@ import (
 // revocationWait limits how long a connected but unresponsive node can delay a response.
 const revocationWait = time.Second
 
-// revokes reports whether a request can take access away from a client. Bundles never contain
-// such operations.
+// revokes reports whether a request can take access away from a client, or changes what it may send.
+// Bundles never contain such operations.
 func revokes(req *metadata.Request) bool {
 	switch req.Operation {
 	case schema.OperationUpdateResource:
@@ -25,6 +25,8 @@ func revokes(req *metadata.Request) bool {
 		return err == nil && update.Scope == galgo.ScopeUser
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword, schema.OperationLogin,
 		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
+		return true
+	case schema.OperationAlterSubject: // A node that lacked the schema of a topic would store its JSON unencoded.
 		return true
 	}
 	return req.Revokes

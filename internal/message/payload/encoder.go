@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 	"google.golang.org/protobuf/encoding/protojson"
@@ -51,7 +52,7 @@ func RegistryEncoder(ctx context.Context, r Registry, subject string, id int, me
 			return nil, fmt.Errorf("subject %q: %w", subject, explain(err))
 		}
 	}
-	s, _, err := c.load(ctx, id, true)
+	s, _, err := c.lookUp(ctx, Ref{Topic: strings.TrimSuffix(subject, "-value"), ID: uint32(id)}, true)
 	if err != nil {
 		return nil, fmt.Errorf("schema id %d: %w", id, err)
 	}

@@ -47,7 +47,7 @@ func NewSubjectEncoder(s *Schema, subject string, version, id uint32, messageTyp
 
 // Value encodes JSON. What begins with a schema id is encoded already.
 func (e *SubjectEncoder) Value(text []byte) ([]byte, error) {
-	if id, _ := cutLeadingID(text); e == nil || id != 0 {
+	if id, _, _, _ := CutID(text); e == nil || id != 0 {
 		return text, nil
 	}
 	if len(text) > valueMax {

@@ -67,26 +67,25 @@ func (a afterRef) of(s schema) []byte {
 	return a.data
 }
 
-// cut sets the id or the GUID, from the header or else from the data.
-func (r *Ref) cut(header, data []byte) (_ afterRef, named bool) {
-	const magicGUID = 1
-	if len(header) > len(r.GUID) && header[0] == magicGUID {
-		r.GUID = [16]byte(header[1:])
-		return afterRef{data, header[1+len(r.GUID):]}, true
+// CutID reads how a header, a key or a value names its schema, in Confluent's format: the byte 0 and an id, or the byte 1 and a GUID.
+func CutID(data []byte) (id uint32, guid [16]byte, rest []byte, ok bool) {
+	switch {
+	case len(data) >= 5 && data[0] == 0:
+		id = binary.BigEndian.Uint32(data[1:])
+		return id, guid, data[5:], id != 0 // Many binary numbers begin with five zeros, and no registry gives out that id.
+	case len(data) >= 17 && data[0] == 1:
+		return 0, [16]byte(data[1:]), data[17:], true
 	}
-	if r.ID, header = cutLeadingID(header); r.ID != 0 {
-		return afterRef{data, header}, true
-	}
-	r.ID, data = cutLeadingID(data)
-	return afterRef{data: data}, r.ID != 0
+	return 0, guid, nil, false
 }
 
-// cutLeadingID returns 0 without an id. Many binary numbers begin with five zeros, and no registry gives out that id.
-func cutLeadingID(data []byte) (id uint32, rest []byte) {
-	if len(data) < 5 || data[0] != 0 {
-		return 0, nil
+// cut sets the id or the GUID, from the header or else from the data. Serializers write a GUID only into the header.
+func (r *Ref) cut(header, data []byte) (_ afterRef, named bool) {
+	if r.ID, r.GUID, header, named = CutID(header); named {
+		return afterRef{data, header}, true
 	}
-	return binary.BigEndian.Uint32(data[1:]), data[5:]
+	r.ID, _, data, _ = CutID(data)
+	return afterRef{data: data}, r.ID != 0
 }
 
 // errLongID is no lookup, because Apicurio has two kinds of ids, and the wrong one would read the value as something else.

@@ -138,11 +138,6 @@ func (c *registryClient) root(ctx context.Context, ref Ref) (root sr.SubjectSche
 	return root, err
 }
 
-// load is lookUp for an id of the default context.
-func (c *registryClient) load(ctx context.Context, id int, toEncode bool) (_ schema, size int, err error) {
-	return c.lookUp(ctx, Ref{ID: uint32(id)}, toEncode)
-}
-
 // lookUp returns a schema, and the length of its text. Only encoding needs more of a JSON Schema than its title.
 func (c *registryClient) lookUp(ctx context.Context, ref Ref, toEncode bool) (_ schema, size int, err error) {
 	root, err := c.root(ctx, ref)

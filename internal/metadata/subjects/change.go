@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata/cow"
 )
 
-// Change is the body of schema.OperationAlterSubject: a *Registration, a *Deletion or a *Configuration.
+// Change is the body of schema.OperationAlterSubject: a *Registration, a *Deletion, a *Configuration or a *Reservation.
 type Change interface {
 	Append([]byte) []byte
 	// plan returns what the change would write, or the *Error with which it is refused.
@@ -27,6 +27,7 @@ type effect struct {
 	schema       *Schema
 	put, removed []*Version
 	settings     *Configured
+	context      *Context
 	registered   *Version // which may exist already
 }
 
@@ -43,6 +44,9 @@ func (t *Table) Apply(c Change, by Stamp) (*Version, error) {
 		return nil, err
 	}
 	t.RaiseFloor(by.Floor, by.Op)
+	if e.context != nil {
+		t.raiseLastID(*e.context)
+	}
 	if e.schema != nil {
 		t.raiseLastID(Context{Name: e.schema.Context, LastID: e.schema.ID, owner: by.Owner})
 		t.addSchema(e.schema)
@@ -181,4 +185,18 @@ func (v *View) hasLiveVersions(n Name) bool {
 	}
 	_, err := v.Subject(n, OnlyLive)
 	return err == nil
+}
+
+// Reservation keeps a context from giving the ids that another registry has given. An import can still take them.
+type Reservation struct {
+	Context Name // without a subject
+	LastID  uint32
+}
+
+func (r *Reservation) plan(v *View, by Stamp) (e effect, _ error) {
+	if r.Context.Subject != "" || r.Context == Global || r.LastID > NumberMax {
+		return e, Errorf(NotPermitted, "cannot reserve the ids up to %d in %s; want a context, and at most %d", r.LastID, r.Context.Describe(), NumberMax)
+	}
+	e.context = &Context{Name: r.Context.Context, LastID: r.LastID, owner: by.Owner}
+	return e, cmp.Or(r.Context.Check(), v.accounts.checkRoom(by.Owner, e.context.size()))
 }

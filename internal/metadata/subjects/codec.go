@@ -13,13 +13,14 @@ const (
 	kindRegistration = 1 + iota
 	kindDeletion
 	kindConfiguration
+	kindReservation
 )
 
 // DecodeChange reads
 //
 //	size  field
 //	   1  version     1
-//	   1  kind        1: a registration; 2: a deletion; 3: a configuration
+//	   1  kind        1: a registration; 2: a deletion; 3: a configuration; 4: a reservation of ids
 //	 2+n  name        the subject or the context, as ":.context:subject"; in the default context only the subject
 //	   8  seen        kinds 1 and 2: the last op that the proposer has seen
 //	   4  number      kinds 1 and 2: of the version; 0 for the next one, or for all
@@ -30,6 +31,7 @@ const (
 //	   1  permanent   kind 2
 //	   6  from, to    kind 3: each compatibility, mode, normalize; 0 is inherited
 //	   1  force       kind 3
+//	   4  last id     kind 4
 func DecodeChange(body []byte) (c Change, _ error) {
 	r := stored.NewReader("alter subject body", body)
 	r.Version(stored.BodyVersion)
@@ -40,6 +42,8 @@ func DecodeChange(body []byte) (c Change, _ error) {
 		c = &Deletion{Name: name, Seen: r.Uint64(), Version: r.Uint32(), Permanent: r.Bool()}
 	case kindConfiguration:
 		c = &Configuration{Name: name, From: readSettings(r), To: readSettings(r), Force: r.Bool()}
+	case kindReservation:
+		c = &Reservation{name, r.Uint32()}
 	default:
 		r.Fail(stored.ErrVersion, "the change of a subject is of the unknown kind %d", kind)
 	}
@@ -59,6 +63,10 @@ func (d *Deletion) Append(b []byte) []byte {
 
 func (c *Configuration) Append(b []byte) []byte {
 	return stored.AppendBool(appendSettings(appendSettings(appendHead(b, kindConfiguration, c.Name), c.From), c.To), c.Force)
+}
+
+func (r *Reservation) Append(b []byte) []byte {
+	return le.AppendUint32(appendHead(b, kindReservation, r.Context), r.LastID)
 }
 
 // AppendResult appends the response to a registration: the id and the number of the version, as u32.

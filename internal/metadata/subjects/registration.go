@@ -101,7 +101,8 @@ func (r *Registration) chooseID(v *View, floor uint32) (uint32, error) {
 		return 0, Errorf(NotPermitted, "the id %d belongs to another schema in %s; import into an empty context", r.ID, context.Describe())
 	}
 	for same := range v.withSum(context.Context, r.Sum) {
-		if r.ID == 0 && !v.hidesRestored(same, r.Name) {
+		// After a restore or a copy into another context, the id may mean something else in the records of the subject.
+		if r.ID == 0 && v.Resolve(same.ID, r.Name).Sum == r.Sum {
 			return same.ID, nil
 		}
 	}

@@ -136,15 +136,7 @@ func (t *Table) addRestored(e *RestoredVersion, op uint64, owner Owner) error {
 // isRestoredWith reports whether a restore has put a schema into a new context together with a topic. It marks each of its
 // topics there by settings for TOPIC-value, because a topic whose subjects are named after its records has no subject of its own.
 func (v *View) isRestoredWith(s *Schema, topic string) bool {
-	return s.isRestored() && cow.Has(v.settings, Name{s.Context, topic + "-value"}.key())
-}
-
-func (s *Schema) isRestored() bool { return strings.HasPrefix(s.Context, RestoredContextPrefix) }
-
-// hidesRestored reports whether restored records would be read with a schema instead of their own if a subject got it.
-func (v *View) hidesRestored(s *Schema, n Name) bool {
-	meant := v.Resolve(s.ID, n)
-	return meant.Sum != s.Sum && meant.isRestored()
+	return strings.HasPrefix(s.Context, RestoredContextPrefix) && cow.Has(v.settings, Name{s.Context, topic + "-value"}.key())
 }
 
 // AppendBatch appends

@@ -199,6 +199,22 @@ func TestAnIDMeansTheSchemaOfItsReadersSubject(t *testing.T) {
 			t.Errorf("for %q the id 1 is %q, want %q", reader, got, want)
 		}
 	}
+	r.wantVersion(2, 1, r.registration("b", "x"))
+}
+
+func TestReservedIDsAreOnlyImported(t *testing.T) {
+	r, reservation := newRig(t), &Reservation{Name{Context: "c"}, 9}
+	if got := hex.EncodeToString(reservation.Append(nil)); got != "010404003a2e633a09000000" {
+		t.Errorf("a reservation is encoded as %s", got)
+	}
+	r.want(0, reservation)
+	r.want(0, &Reservation{Name{Context: "c"}, 2})
+	r.want(NotPermitted, &Reservation{ParseName("a"), 9})
+	r.want(NotPermitted, &Reservation{LastID: NumberMax + 1})
+	r.reload()
+	r.wantVersion(10, 1, r.registration(":.c:a", "x"))
+	r.want(0, r.configuration(":.c:", Settings{Mode: Import}))
+	r.wantVersion(9, 2, r.imported(":.c:a", "y", 9, 0))
 }
 
 func TestOneUserLeavesRoomForOthers(t *testing.T) {

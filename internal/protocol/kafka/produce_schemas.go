@@ -14,7 +14,7 @@ func (p *parsedBatch) screenSchemas() {
 	if !p.produced.MayNeedSchemas {
 		return
 	}
-	if rules := broker.SchemaRules(p.of.conn, p.batch.To); rules != nil {
+	if rules := p.of.conn.SchemaRules(p.batch.To); rules != nil {
 		p.produced.Screen = rules
 	}
 }
@@ -26,7 +26,7 @@ func (p *parsedBatch) checkSchemas(b *broker.Batch) bool {
 		return true
 	}
 	p.leaveWindow() // The other producers of the partition must not wait for this check.
-	broker.CheckSchemas(p.of.untilDeadline(), p.of.conn, p.of.session, b)
+	p.of.conn.CheckSchemas(p.of.untilDeadline(), p.of.session, b)
 	p.verdict = b.Verdict
 	if p.enterWindow(p.of.server.broker.ReplyTimeout()) {
 		return true
