@@ -74,6 +74,10 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
   await topic.send([{ json: { [hostile]: hostile }, headers }, { text: hostile }, { json: { type: 'img', props: { id: 'injected' } } }]);
   await topic.send([{ text: '['.repeat(20_000) + ']'.repeat(20_000) }]);
   await topic.group(hostile);
+  const subject = encodeURIComponent(hostile.replace('\n', '')); // A subject has no control characters.
+  for (const title of ['first', hostile]) {
+    await node.ask('POST', `/v1/subjects/${subject}/versions`, { type: 'JSON', schema: JSON.stringify({ title }) });
+  }
   await node.galgo('user', 'create', markup, 'secret', '-g', 'm_srv,m_usr,m_str,p_msg,s_msg');
   await node.galgo('user', 'grant', '--', markup, 'read_topic', hostile, hostile);
   await node.galgo('token', 'create', markup.slice(0, 30), '--user', markup);
@@ -88,6 +92,9 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
   for (const viewport of [narrow, wide]) {
     await tab.page.setViewportSize(viewport);
     await tour(tab, { topic: topic.address, group: hostile, user: markup, needle: '<img' }, look);
+    await tab.go(`#/schemas/${subject}`);
+    await tab.sees('"first"');
+    await look('subject');
   }
   const text = encodeURIComponent(`${markup}\u202e`);
   for (const address of [
