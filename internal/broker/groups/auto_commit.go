@@ -32,7 +32,7 @@ type polledPartition struct {
 	messages *fetch.Messages
 
 	code     galgo.Code // of the commit
-	reverted bool       // or may be, so the messages must not be delivered without another commit
+	reverted bool       // so the messages must not be delivered without another commit
 }
 
 func (a *autoCommit) isAbandoned(now time.Time) bool {
@@ -69,7 +69,7 @@ func (a *autoCommit) revert(ctx context.Context, c *Consumer, stored []partition
 		c.offsets.write(polledHeader(c.cfg.Backend.View(), &a.who, &p.poll, p.messages), revert, done)
 	})
 	for i, r := range replies {
-		a.partitions[i].reverted = r.Code == galgo.CodeOK || r.Code == galgo.CodeTransientNotCommitted
+		a.partitions[i].reverted = r.Code == galgo.CodeOK // If the outcome is unknown, withholding the messages could skip them.
 	}
 }
 

@@ -122,7 +122,7 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 		return true
 	}
 	if !p.checkSchemas(&b) {
-		return true
+		return false
 	}
 	session := d.of.session
 	if b.Idempotent {

@@ -19,21 +19,23 @@ func (p *parsedBatch) screenSchemas() {
 	}
 }
 
-// checkSchemas gives a converted batch its verdict. If it returns false, the batch is refused and holds nothing.
+// checkSchemas gives a converted batch its verdict. It returns false if the window has filled meanwhile. The batch then keeps
+// only its verdict, and takes turns with the others of its request.
 func (p *parsedBatch) checkSchemas(b *broker.Batch) bool {
-	if !p.produced.HasUnknown {
+	switch {
+	case p.verdict != broker.Verdict{}:
+		b.Verdict = p.verdict
+	case !p.produced.HasUnknown:
 		b.Verdict = broker.Passed()
-		return true
+	default:
+		p.leaveWindow() // The other producers of the partition must not wait for this check.
+		p.of.conn.CheckSchemas(p.of.untilDeadline(), p.of.session, b)
+		if p.verdict = b.Verdict; !p.enterWindow(0) {
+			p.of.server.broker.Memory().Release(p.charge)
+			return false
+		}
 	}
-	p.leaveWindow() // The other producers of the partition must not wait for this check.
-	p.of.conn.CheckSchemas(p.of.untilDeadline(), p.of.session, b)
-	p.verdict = b.Verdict
-	if p.enterWindow(p.of.server.broker.ReplyTimeout()) {
-		return true
-	}
-	p.of.server.broker.Memory().Release(p.charge)
-	p.refuseRecords(errNoCapacity)
-	return false
+	return true
 }
 
 func (d *delivery) refuseMismatch() {
