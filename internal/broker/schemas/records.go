@@ -33,7 +33,7 @@ func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
 
 // LatestOfTopic returns the version that encodes the keys or the values of a topic, or nil.
 func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Version {
-	for v := range table.NewestFirst(subjects.Name{Subject: payload.SubjectOf(topic, isKey)}, subjects.OnlyLive) {
+	for v := range table.NewestFirst(table.HomeOf(payload.SubjectOf(topic, isKey)), subjects.OnlyLive) {
 		return v
 	}
 	return nil

@@ -65,6 +65,8 @@ var (
 // Encoder encodes a key or a value that is given as text or JSON. isCopy says that the line has an offset, so was read from a topic.
 type Encoder interface {
 	Encode(text, headers []byte, isKey, isCopy bool) ([]byte, error)
+	// CheckTombstone refuses a tombstone whose key, once it is encoded, might not be the stored one.
+	CheckTombstone() error
 }
 
 // Reader reads lines. Once its buffers have grown, it does not allocate for a valid line.
@@ -332,6 +334,9 @@ func (r *Reader) encode(m *members) (err error) {
 	}
 	if !m.rawKey && r.Key == nil {
 		m.Key, err = r.Encoder.Encode(m.Key, r.headers.Bytes, true, m.hasOffset || m.Printed)
+	}
+	if err == nil && m.tombstone && !m.rawKey && !m.hasOffset && !m.Printed {
+		err = r.Encoder.CheckTombstone()
 	}
 	if err == nil && !m.rawValue && !m.tombstone {
 		m.Payload, err = r.Encoder.Encode(m.Payload, r.headers.Bytes, false, m.hasOffset || m.Printed)

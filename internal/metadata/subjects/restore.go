@@ -133,6 +133,21 @@ func (t *Table) addRestored(e *RestoredVersion, op uint64, owner Owner) error {
 	return nil
 }
 
+// HomeOf returns a subject of the default context or, if only restores into new contexts have brought it, that of the last one.
+func (v *View) HomeOf(subject string) Name {
+	home := Subject{Name: Name{Subject: subject}}
+	if cow.Has(v.subjects, home.Name.key()) {
+		return home.Name
+	}
+	for c := range withPrefix(v.contexts, RestoredContextPrefix) {
+		// A context with a dot was not the default one in the backup.
+		if s, ok := cow.Get(v.subjects, Name{c.Name, subject}.key()); ok && s.changedOp > home.changedOp && !strings.Contains(c.Name, ".") {
+			home = *s
+		}
+	}
+	return home.Name
+}
+
 // isRestoredWith reports whether a restore has put a schema into a new context together with a topic. It marks each of its
 // topics there by settings for TOPIC-value, because a topic whose subjects are named after its records has no subject of its own.
 func (v *View) isRestoredWith(s *Schema, topic string) bool {

@@ -14,6 +14,7 @@ import (
 	"galgo/internal/broker/validation"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/partition"
 )
 
@@ -40,6 +41,7 @@ type Stored struct {
 type sending struct {
 	partitioner broker.Partitioner // of the topic, at the first try
 	keys        *fetch.KeyCheck    // likewise; nil unless the route has asked
+	encoding    Encoding           // likewise
 	keysFailed  bool               // the check of this try has to be repeated
 	parts       []sentPart
 	client      galgo.ClientID
@@ -91,14 +93,35 @@ func (p *senders) put(s *sender) {
 	p.free = append(p.free, s)
 }
 
+// Encoding has the versions by which the keys and the values of a request are encoded. Each may be nil.
+type Encoding struct{ Key, Value *subjects.Version }
+
+// EncodeAsAtFirst calls prepare with what choose returns or, in a retry, has returned for the first try. A newer version would
+// move keys to other partitions, or refuse what is stored already. The route must have read the body, and goes on with Send.
+func (r *Request) EncodeAsAtFirst(choose func() (Encoding, error), prepare func(Encoding) error) error {
+	a, err := r.beginAttempt()
+	if err == nil && a.send.parts == nil {
+		a.send.encoding, err = choose()
+	}
+	if err != nil {
+		return err
+	}
+	if err = prepare(a.send.encoding); err != nil && a.hadEffect() {
+		return r.outcomeUnknown(err)
+	}
+	return err
+}
+
 // Send stores messages once, however often the request is retried. split must return at least one part,
 // and the same parts for the same request and partitioner. All
 // parts are built before any is sent, and then sent concurrently.
-func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) ([]Stored, error) {
-	a, err := r.beginAttempt()
-	if err != nil {
-		return nil, err
+func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (_ []Stored, err error) {
+	if r.attempt == nil {
+		if _, err = r.beginAttempt(); err != nil {
+			return nil, err
+		}
 	}
+	a := r.attempt
 	var parts []Part
 	if a.send.parts != nil {
 		parts = split(a.send.partitioner)
@@ -185,7 +208,7 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.
 	if a.send.keysFailed {
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	s := sending{partitioner: to.Partitioner(), keys: a.send.keys, parts: make([]sentPart, len(parts)), number: 1}
+	s := sending{partitioner: to.Partitioner(), keys: a.send.keys, encoding: a.send.encoding, parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
@@ -205,6 +228,9 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.
 		name := fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitioner.Partitions)
 		if hash := s.partitioner.KeyHash; hash != galgo.KeyHashIggy { // Earlier releases must make the same id.
 			name += " " + hash.String()
+		}
+		if v := s.encoding.Key; v != nil {
+			name += fmt.Sprint(" key schema ", v.ID)
 		}
 		s.client = r.Conn.Sessionless(&r.Who, name).Client
 		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level() >= schema.Level3 {

@@ -61,3 +61,37 @@ func TestSubjectsAndVersionsHavePages(t *testing.T) {
 		n.Do("GET "+list+"?cursor="+page.Cursor, "").Want(200, second, "}]}")
 	}
 }
+
+func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
+	n := start(t)
+	var body strings.Builder
+	for key := range 20 {
+		fmt.Fprintf(&body, "{\"key\":\"%d\",\"json\":1}\n", key)
+	}
+	for i, next := range [][2]string{{"s.t-key", `"int"`}, {"s.t-key", `"long"`}, {"s.t-value", `"boolean"`}} {
+		send := func() string {
+			return n.Do("POST "+topic+"/messages", body.String(), "Content-Type: application/x-ndjson", fmt.Sprint("Idempotency-Key: ", i)).Want(200).Body
+		}
+		first := send()
+		registerAvro(n, next[0], next[1])
+		equal(t, fmt.Sprint("the retry after ", next), send(), first)
+	}
+}
+
+func TestATombstoneNeedsTheOneEncodingOfItsKey(t *testing.T) {
+	const tombstone = `{"messages":[{"key":"1","tombstone":true}]}`
+	n := start(t)
+	registerAvro(n, "s.t-key", `"int"`)
+	n.Do("POST "+topic+"/messages", tombstone).Want(200)
+	registerAvro(n, "s.t-key", `"long"`)
+	n.Do("POST "+topic+"/messages", tombstone).Want(400, "several versions")
+	n.Do("POST "+topic+"/messages", `{"messages":[{"key_base64":"AAAAAAEC","tombstone":true}]}`).Want(200)
+}
+
+func TestATopicIsEncodedByItsRestoredSchema(t *testing.T) {
+	n := start(t)
+	registerAvro(n, "other", `"string"`)
+	registerAvro(n, ":.restored-1:s.t-value", `"int"`)
+	n.Do("POST "+topic+"/payloads?partition=0", "21").Want(200)
+	equal(t, "the value", n.Do("GET "+topic+"/partitions/0/messages/0/payload", "").Want(200).Body, "\x00\x00\x00\x00\x01\x2a")
+}

@@ -77,7 +77,13 @@ func (r *request) beginSend(headers []byte) (s *sending, body []byte, err error)
 	case p.Present:
 		s.to = galgo.ToPartition(p.ID)
 	}
-	if s.schemas, err = openSendSchemas(r); err != nil { // It also reports the errors of parameters.
+	if s.schemas, err = newSendSchemas(r); err != nil { // It also reports the errors of parameters.
+		return nil, nil, err
+	}
+	if body, err = r.ReadBody(); err != nil {
+		return nil, nil, err
+	}
+	if s.schemas, err = s.schemas.open(r); err != nil {
 		return nil, nil, err
 	}
 	if s.to.Key, err = s.schemas.Encode(s.to.Key, headers, true, false); err != nil {
@@ -85,9 +91,6 @@ func (r *request) beginSend(headers []byte) (s *sending, body []byte, err error)
 	}
 	if keyed && checkKey(s.to.Key) != nil {
 		return nil, nil, httpapi.Invalid("key", "the encoded key %v", checkKey(s.to.Key)).Advise("give it in each message of /messages")
-	}
-	if body, err = r.ReadBody(); err != nil {
-		return nil, nil, err
 	}
 	count := min(mostMessages(body, r.MediaType()), messagesMax)
 	encoded := 0

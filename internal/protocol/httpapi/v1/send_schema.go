@@ -11,6 +11,7 @@ import (
 	"galgo/internal/broker/schemas"
 	"galgo/internal/message/input"
 	"galgo/internal/message/payload"
+	"galgo/internal/metadata/subjects"
 	"galgo/internal/protocol/httpapi"
 )
 
@@ -22,53 +23,102 @@ const (
 
 // sendSchemas encodes the keys and values of a send by the schemas of its topic.
 type sendSchemas struct {
-	registry   *schemas.Caller
-	key, value *payload.SubjectEncoder
-	demanded   bool // by encode=true
-	room       int  // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
+	registry    *schemas.Caller
+	key, value  *payload.SubjectEncoder
+	keyVersion  *subjects.Version
+	messageType string
+	demanded    bool // by encode=true
+	room        int  // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
 }
 
-// openSendSchemas returns nil if nothing is to be encoded. By default it asks other nodes only if this one knows a schema,
-// so that other topics pay nothing. A server that decodes with another registry would misread this one's ids.
-func openSendSchemas(r *request) (_ *sendSchemas, err error) {
-	messageType, demanded, table := r.name("message_type"), r.flag("encode", false), r.Conn.View().Registry()
+// newSendSchemas reads the parameters, and returns nil if nothing is to be encoded. A server that decodes with another registry
+// would misread this one's ids.
+func newSendSchemas(r *request) (*sendSchemas, error) {
+	messageType, demanded := r.name("message_type"), r.flag("encode", false)
 	if demanded = demanded || messageType != ""; r.paramErr != nil || !r.flag("encode", true) {
 		return nil, r.paramErr
 	}
-	if !demanded && (table.ChangedOp() == 0 || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
+	if !demanded && (r.Conn.View().Registry().ChangedOp() == 0 || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
 		return nil, nil
 	}
-	topic := topicNameOf(r)
-	if !demanded && schemas.LatestOfTopic(table, topic, false) == nil && schemas.LatestOfTopic(table, topic, true) == nil {
+	return &sendSchemas{messageType: messageType, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
+}
+
+// open finds the schemas, once the body is read. It returns nil if the topic has none.
+func (s *sendSchemas) open(r *request) (*sendSchemas, error) {
+	if s == nil {
 		return nil, nil
 	}
-	s := &sendSchemas{registry: r.Conn.Schemas(r.Context(), &r.Who), demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}
-	if s.value, err = s.encoderOf(topic, false, messageType); err == nil {
-		s.key, err = s.encoderOf(topic, true, "")
+	s.registry = r.Conn.Schemas(r.Context(), &r.Who)
+	explained := func(err error) error {
+		if subjects.CodeOf(err) == 0 {
+			return err
+		}
+		return r.explain(admin.RegistryError(err), sendRaw)
 	}
-	switch {
-	case err != nil:
-		return nil, r.explain(admin.RegistryError(err), sendRaw)
-	case demanded && s.value == nil && s.key == nil:
-		return nil, httpapi.Invalid("encode", "there is no subject %s-value that the user may read", topic).Advise("register a schema with galgo schema register")
+	err := r.EncodeAsAtFirst(func() (httpapi.Encoding, error) {
+		latest, err := s.latest(topicNameOf(r))
+		return latest, explained(err)
+	}, func(by httpapi.Encoding) (err error) {
+		if s.value, err = s.encoderOf(by.Value, s.messageType); err == nil {
+			s.key, err = s.encoderOf(by.Key, "")
+		}
+		s.keyVersion = by.Key
+		return explained(err)
+	})
+	if err != nil || s.key == nil && s.value == nil {
+		return nil, err
 	}
 	return s, nil
 }
 
-func (s *sendSchemas) encoderOf(topic string, isKey bool, messageType string) (*payload.SubjectEncoder, error) {
-	e, err := s.registry.OfTopic(topic, isKey)
-	if e.Schema == nil {
-		return nil, err
+// latest asks other nodes only if this one knows a schema or the request demands one, so that other topics pay nothing.
+func (s *sendSchemas) latest(topic string) (none httpapi.Encoding, _ error) {
+	if table := s.registry.Table(); !s.demanded && schemas.LatestOfTopic(table, topic, false) == nil && schemas.LatestOfTopic(table, topic, true) == nil {
+		return none, nil
 	}
-	parsed, err := s.registry.Parse(e.Schema)
+	value, err := s.registry.OfTopic(topic, false)
+	if err != nil {
+		return none, err
+	}
+	key, err := s.registry.OfTopic(topic, true)
+	if err == nil && s.demanded && value.Version == nil && key.Version == nil {
+		err = httpapi.Invalid("encode", "there is no subject %s-value that the user may read", topic).Advise("register a schema with galgo schema register")
+	}
+	return httpapi.Encoding{Key: key.Version, Value: value.Version}, err
+}
+
+func (s *sendSchemas) encoderOf(v *subjects.Version, messageType string) (*payload.SubjectEncoder, error) {
+	if v == nil {
+		return nil, nil
+	}
+	stored, err := s.registry.ByID(v.ID, subjects.Name{Context: v.Name.Context})
 	if err != nil {
 		return nil, err
 	}
-	encoder, err := payload.NewSubjectEncoder(parsed, e.Name.String(), e.Number, e.ID, messageType)
+	parsed, err := s.registry.Parse(stored)
+	if err != nil {
+		return nil, err
+	}
+	encoder, err := payload.NewSubjectEncoder(parsed, v.Name.String(), v.Number, v.ID, messageType)
 	if err != nil {
 		return nil, httpapi.Invalid("message_type", "%v", err).Advise(sendRaw)
 	}
 	return encoder, nil
+}
+
+// CheckTombstone implements messageline.Encoder. Each version gives a key other bytes, and compaction compares bytes.
+func (s *sendSchemas) CheckTombstone() error {
+	if s.keyVersion == nil {
+		return nil
+	}
+	for v := range s.registry.Table().Versions(s.keyVersion.Name, 0, subjects.WithDeleted) {
+		if v.ID != s.keyVersion.ID && (v.Number < s.keyVersion.Number || v.Deleted) { // A retry ignores what was registered since.
+			return httpapi.Invalid("key", "subject %q has several versions, and a tombstone would delete the key in only one of their encodings", v.Name).
+				Advise("give the key as it is stored, in key_base64; galgo produce --tombstone deletes it in all")
+		}
+	}
+	return nil
 }
 
 // Encode implements messageline.Encoder. A copy keeps its bytes, and so does what names its schema in a header.

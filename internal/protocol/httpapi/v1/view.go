@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 
+	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/message/messageline"
 	"galgo/internal/message/payload"
@@ -43,7 +44,13 @@ func (v *view) lookUpAs(r *httpapi.Request) {
 	}
 }
 
-func topicNameOf(r *request) string { return topicname.Join(r.path.Stream, r.path.Topic) }
+// topicNameOf returns the full name. That of a topic with a very long name is made of its id.
+func topicNameOf(r *request) string {
+	if t, err := r.Conn.View().Topic(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic)); err == nil {
+		return topicname.Of(r.path.Stream, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))
+	}
+	return topicname.Join(r.path.Stream, r.path.Topic)
+}
 
 func (r *request) flag(name string, absent bool) bool {
 	text, given := r.value(name)
