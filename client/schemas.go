@@ -13,7 +13,7 @@ import (
 type Schemas struct{ c *Client }
 
 // Schemas returns the calls of the schema registry.
-func (a Admin) Schemas() Schemas { return Schemas{a.c} }
+func (a Admin) Schemas() Schemas { return Schemas(a) }
 
 // Subjects lists the subjects of all contexts that the user may read, and whose names contain a text.
 func (s Schemas) Subjects(ctx context.Context, contains string, withDeleted bool) ([]Subject, error) {

@@ -63,7 +63,11 @@ func (f *decodeFlags) decoder(e *env) (*valueDecoder, error) {
 			return nil, usagef("--schema-file %s: %v", f.file, err)
 		}
 	}
-	return &valueDecoder{e: e, decoder: payload.Decoder{Schemas: schemas}}, nil
+	v := &valueDecoder{e: e, decoder: payload.Decoder{Schemas: schemas}}
+	if registry == "" {
+		v.warned = map[string]bool{}
+	}
+	return v, nil
 }
 
 // valueDecoder decodes the keys and values of records, and reports each failure. A nil one decodes nothing.
@@ -71,6 +75,8 @@ type valueDecoder struct {
 	e       *env
 	decoder payload.Decoder
 	failed  uint64
+	// warned has the topics of warnOfForeignID. It is nil if another registry is set, which is expected to have the ids.
+	warned map[string]bool
 }
 
 // useCluster adds the registry of the cluster.
@@ -84,10 +90,20 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 			err = nil
 		}
 		if found.Schema == nil {
+			v.warnOfForeignID(ref, found.LastID)
 			return payload.Found{LastID: found.LastID}, err
 		}
 		parsed, err := schemafile.Parse(*found.Schema)
 		return payload.Found{Schema: parsed, Subject: subjects.ParseName(found.Schema.Subject).Subject}, err
+	}
+}
+
+// warnOfForeignID tells why a search finds nothing in records that were written for a topic of another name.
+func (v *valueDecoder) warnOfForeignID(ref payload.Ref, lastID uint32) {
+	if v.warned != nil && !v.warned[ref.Topic] && !ref.IsKey && max(ref.ID, 1) <= lastID {
+		v.warned[ref.Topic] = true
+		v.e.say("Warning: values of %s seem to have %v, which the subject %s lacks, so they are searched and printed as bytes. "+
+			"If the topic was renamed or has records of another, register their schemas under that subject.", ref.Topic, ref, ref.Subject())
 	}
 }
 

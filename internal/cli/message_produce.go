@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/human"
+	"galgo/internal/message/payload"
 	"galgo/internal/message/record"
 )
 
@@ -22,6 +23,8 @@ type produceFlags struct {
 	headers   []string
 	partition int64
 	dryRun    bool
+
+	otherKeys []*payload.SubjectEncoder // for tombstones
 }
 
 func produceCommand() *command {
@@ -104,6 +107,11 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 		if f.keys.asJSON = f.schema.keys != nil; f.dryRun {
 			return f.preview(ctx, e, common, values)
 		}
+		if f.keys.tombstone && f.schema.keys != nil {
+			if f.otherKeys, err = f.schema.otherKeyEncoders(limited, e, c.Admin().Schemas()); err != nil {
+				return err
+			}
+		}
 		var to recordSink
 		if f.checkKeys(limited, e, c, topic) {
 			to = newKeyDeleter(ctx, e, c, topic.Name)
@@ -146,6 +154,20 @@ func (f *produceFlags) fill(r *galgo.Record, text []byte) error {
 	return f.schema.encode(r)
 }
 
+// inEachEncoding sends a filled record, and a tombstone again for each other version that its key fits.
+func (f *produceFlags) inEachEncoding(r galgo.Record, text []byte, send func(galgo.Record) error) error {
+	err := send(r)
+	for i := 0; i < len(f.otherKeys) && r.Tombstone && err == nil; i++ {
+		other := r
+		err = f.keys.fill(&other, text)
+		if key, misfit := f.otherKeys[i].Key(other.Key); err == nil && misfit == nil {
+			other.Key = key
+			err = send(other)
+		}
+	}
+	return err
+}
+
 // send sends the input as records that have the fields of common.
 func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, common galgo.Record, values []string) error {
 	reading, stop := context.WithCancel(ctx)
@@ -172,7 +194,7 @@ func (f *produceFlags) send(ctx context.Context, e *env, writer recordSink, comm
 		if f.keys.fixed == nil && common.Key != nil && len(common.Key) == 0 {
 			emptyKeys++
 		}
-		return writer.Send(reading, common, done)
+		return f.inEachEncoding(common, text, func(r galgo.Record) error { return writer.Send(reading, r, done) })
 	})
 	if errors.Is(err, context.Canceled) && ctx.Err() != nil {
 		err = interruptedError{}

@@ -26,6 +26,7 @@ type produceSchema struct {
 	// These are for the cluster's registry.
 	keys, values *payload.SubjectEncoder
 	isTable      bool
+	keySchema    *client.Schema
 }
 
 func (s *produceSchema) register(fs *flagSet) {
@@ -88,8 +89,34 @@ func (s *produceSchema) useCluster(ctx context.Context, e *env, registry client.
 	if common.Header(payload.RefHeader(true)) != nil {
 		return nil
 	}
+	s.keySchema = found.Key
 	s.keys, err = subjectEncoder(e, found.Key, "")
 	return err
+}
+
+// otherKeyEncoders returns those of the other versions of the keys' subject. Each version gives a key other bytes, and
+// compaction compares bytes, so a key is deleted only by a tombstone in each.
+func (s *produceSchema) otherKeyEncoders(ctx context.Context, e *env, registry client.Schemas) (all []*payload.SubjectEncoder, _ error) {
+	versions, err := registry.Versions(ctx, s.keySchema.Subject)
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range versions {
+		if v.ID == s.keySchema.ID {
+			continue
+		}
+		other, err := registry.ByID(ctx, v.ID, v.Subject)
+		if err != nil {
+			return nil, err
+		}
+		encoder, err := subjectEncoder(e, &other, "")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, encoder)
+	}
+	e.say("A key that was stored without a schema is another key; delete that with --raw.")
+	return all, nil
 }
 
 func subjectEncoder(e *env, s *client.Schema, messageType string) (*payload.SubjectEncoder, error) {

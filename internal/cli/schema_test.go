@@ -235,3 +235,41 @@ func TestSchemaCopyReservesTheIDsThatItLeavesOutOrMoves(t *testing.T) {
 	registerText(t, environ, "new", `"long"`)
 	wantOutput(t, environ, "schema list new -o json", `"id":31`)
 }
+
+func TestConsumeWarnsOfTheSchemaOfAnotherTopic(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t")
+	mustRun(t, environ, "\x00\x00\x00\x00\x01\x02", "produce", "s.t", "--format", "whole")
+	for _, warns := range []bool{false, true} {
+		if got := must(t, environ, "consume s.t --to end"); strings.Contains(got.stderr, "s.t-value lacks") != warns {
+			t.Errorf("got %q, want a warning: %t", got.stderr, warns)
+		}
+		registerText(t, environ, "s.former-value", `"int"`)
+	}
+}
+
+func TestARenameWarnsOfItsSubjects(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t")
+	registerText(t, environ, "s.t-value", `"int"`)
+	for _, c := range []struct {
+		command string
+		warns   bool
+	}{{"topic update s.t s.t", false}, {"topic update s.t s.u", true}, {"topic update s.u s.t", false}, {"stream update s z", true}} {
+		if got := must(t, environ, c.command); strings.Contains(got.stderr, "old name: s.t-value") != c.warns {
+			t.Errorf("%s: %q", c.command, got.stderr)
+		}
+	}
+}
+
+func TestATombstoneIsSentInEachVersionOfItsKey(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	must(t, environ, "topic create s.t 1 --compact")
+	registerText(t, environ, "s.t-key", `"int"`)
+	registerText(t, environ, "s.t-key", `"long"`)
+	wantOutput(t, environ, "produce s.t --tombstone 1 5000000000 -o json", `"messages":3`)
+	wantOutput(t, environ, "consume s.t --to end -o json", `"key_base64":"AAAAAAEC"`, `"key_base64":"AAAAAAIC"`)
+}

@@ -82,7 +82,12 @@ func streamGet(ctx context.Context, e *env, args []string) error {
 
 func streamUpdate(ctx context.Context, e *env, args []string) error {
 	return e.onStream(ctx, args[0], "Stream %s is renamed.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-		return c.UpdateStream(ctx, id, args[1])
+		warn := subjectsLeftByStream(ctx, e, c, id, args[1])
+		err := c.UpdateStream(ctx, id, args[1])
+		if err == nil {
+			warn()
+		}
+		return err
 	})
 }
 

@@ -74,9 +74,11 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 			}
 		}
 		if updates {
+			warn := subjectsLeftByTopic(ctx, e, c, stream, topic, name)
 			if err := updateTopic(ctx, e, c, stream, topic, orElse(name, d.Name), options); err != nil {
 				return err
 			}
+			warn()
 		}
 		return growTopic(ctx, e, c, stream, d.Topic, partitions)
 	})

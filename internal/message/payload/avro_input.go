@@ -91,6 +91,10 @@ func (t *AvroType) wanted() string {
 		return "one of " + strings.Join(t.Symbols, ", ")
 	case t.logical == "" && (t.Kind == atype.Bytes || t.Kind == atype.Fixed):
 		return t.Name + " in base64"
+	case t.logical == atype.Decimal:
+		return fmt.Sprintf("a decimal with at most %d digits before the point and %d after it", t.precision-t.scale, t.scale)
+	case t.timeLayout() != "":
+		return t.logical + ", such as " + time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC).Format(t.timeLayout())
 	}
 	return cmp.Or(t.logical, t.Name)
 }
@@ -153,8 +157,7 @@ func (t *AvroType) scalar(v any) (out any, ok bool) {
 	var err error
 	switch {
 	case t.logical == atype.Decimal:
-		_, err = strconv.ParseFloat(text, 64)
-		out = json.Number(text)
+		return json.Number(text), t.holdsDecimal(text)
 	case t.Kind == atype.String, t.logical == atype.UUID:
 		return text, isText
 	case t.Kind == atype.Enum:
@@ -165,6 +168,9 @@ func (t *AvroType) scalar(v any) (out any, ok bool) {
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
 			return t.time(text)
+		}
+		if t.logical == atype.Date && n > lastDay { // 20260131 is not meant as a number of days.
+			return nil, false
 		}
 		return n, t.Kind == atype.Long || n == int64(int32(n))
 	case t.Kind == atype.Float:
@@ -178,14 +184,38 @@ func (t *AvroType) scalar(v any) (out any, ok bool) {
 	return out, out != nil && err == nil
 }
 
-func (t *AvroType) time(text string) (_ any, ok bool) {
+// lastDay is 9999-12-31.
+const lastDay = 2_932_896
+
+// holdsDecimal counts digits, and so takes no longer for a huge exponent.
+func (t *AvroType) holdsDecimal(text string) bool {
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(strings.TrimLeft(text, "+-")), "e")
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	shift, badExponent := strconv.ParseInt(cmp.Or(exponent, "0"), 10, 32)
+	if _, err := strconv.ParseFloat(text, 64); err != nil || badExponent != nil {
+		return false
+	}
+	digits := strings.TrimLeft(whole+fraction, "0")
+	before := len(digits) - len(fraction) + int(shift)
+	return digits == "" || before <= t.precision-t.scale && len(strings.TrimRight(digits, "0"))-before <= t.scale
+}
+
+// timeLayout is empty unless the type is a date or a time.
+func (t *AvroType) timeLayout() string {
 	kind, _, _ := strings.Cut(t.logical, "-")
-	layout, isTime := timeLayouts[kind]
+	return timeLayouts[kind]
+}
+
+func (t *AvroType) time(text string) (_ any, ok bool) {
+	layout := t.timeLayout()
+	if len(layout) > len(time.DateOnly) { // Spreadsheets and SQL have a space there.
+		text = strings.Replace(text, " ", "T", 1)
+	}
 	at, err := time.Parse(layout, text)
 	if layout == time.TimeOnly {
 		return at.Sub(time.Date(0, 1, 1, 0, 0, 0, 0, time.UTC)), err == nil
 	}
-	return at, isTime && err == nil
+	return at, layout != "" && err == nil
 }
 
 // timeLayouts go by the first word of a logical type.

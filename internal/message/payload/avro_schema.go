@@ -32,8 +32,8 @@ type AvroType struct {
 	HasDefaultSymbol bool
 	Parts            []*AvroType // of fields, of branches, or of all elements
 
-	logical string
-	scale   int
+	logical          string
+	precision, scale int
 }
 
 // hadDefault is the property that marks where dropUnusable has removed a default. It says whether that was a string.
@@ -126,7 +126,7 @@ func hasLongName(tree any) bool {
 type avroTypes map[string]*AvroType
 
 func (named avroTypes) of(n *avro.SchemaNode, namespace string) *AvroType {
-	t := &AvroType{Kind: n.Type, Name: n.Type, Size: n.Size, scale: n.Scale, Symbols: n.Symbols, HasDefaultSymbol: n.Props[hadDefault] == true}
+	t := &AvroType{Kind: n.Type, Name: n.Type, Size: n.Size, precision: n.Precision, scale: n.Scale, Symbols: n.Symbols, HasDefaultSymbol: n.Props[hadDefault] == true}
 	if n.OkLogicalType() {
 		t.logical = n.LogicalType
 	}

@@ -1,6 +1,7 @@
 package payload
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -63,7 +64,8 @@ func (d *Decoder) Value(ctx context.Context, topic string, r *galgo.Record) Deco
 		if value := d.byRegistry(ctx, ref, body); value.Format != "" || d.RequireSchema || jsonscan.IsText(r.Value) {
 			return value
 		}
-		if guess := d.run(ctx, numbered{}, body.of(numbered{}), true); guess.JSON != nil {
+		// If the cluster has given the id to another topic, a guess would hide why a search by names finds nothing.
+		if guess := d.run(ctx, numbered{}, body.of(numbered{}), true); guess.JSON != nil && max(ref.ID, 1) > d.Cluster.lastID {
 			return guess
 		}
 		return Decoded{Format: Unknown, Err: fmt.Errorf("the value seems to have %v, but neither the subject %s has it, nor is another schema registry or a schema file set", ref, ref.Subject())}
@@ -80,7 +82,7 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef) (missi
 	if d.registry != nil {
 		found, err := d.registry.schema(ctx, ref)
 		if err == nil {
-			return d.run(ctx, found, body.of(found), true)
+			return d.unlessAmbiguous(ctx, ref, body, d.run(ctx, found, body.of(found), true))
 		}
 		if missing = (Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}); !errors.Is(err, errNoSuchSchema) {
 			return missing
@@ -99,4 +101,24 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef) (missi
 		return missing
 	}
 	return decoded
+}
+
+// unlessAmbiguous returns what the other registry makes of a record, unless the topic's subject in the cluster has its id too.
+// Either may then have given it, so the record counts as decoded only if it has one reading.
+func (d *Decoder) unlessAmbiguous(ctx context.Context, ref Ref, body afterRef, other Decoded) Decoded {
+	found, err := d.Cluster.find(ctx, ref)
+	if err != nil {
+		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}
+	}
+	if found.Schema == nil || found.Subject != ref.Subject() {
+		return other
+	}
+	switch own := d.run(ctx, found.Schema.parsed, body.of(found.Schema.parsed), true); {
+	case other.Err != nil, ctx.Err() != nil:
+		return own
+	case own.Err != nil, bytes.Equal(own.JSON, other.JSON):
+		return other
+	}
+	return Decoded{Format: Unknown, Err: fmt.Errorf("%v is one schema in the cluster's subject %s and another in the registry that is set, and the record fits both; "+
+		"read without that registry, or with a schema file alone", ref, ref.Subject())}
 }

@@ -103,3 +103,34 @@ func TestClusterRegistry(t *testing.T) {
 		}
 	})
 }
+
+func TestAnIDOfTwoRegistriesIsNotGuessed(t *testing.T) {
+	s, _ := serve(t, answers(onlyInt))
+	for _, c := range []struct{ own, value, want string }{
+		{`"long"`, "\x02", "1"}, {`"string"`, "\x02", "1"}, {`"string"`, "\x02a", `"a"`}, {`"string"`, "\x00", ""},
+	} {
+		own, err := Parse(Avro, []Source{{Text: c.own}})
+		d := Decoder{s, ClusterRegistry{Lookup: func(context.Context, Ref) (Found, error) { return Found{Schema: own, Subject: "t-value"}, err }}}
+		if got := d.Value(t.Context(), "t", &galgo.Record{Value: []byte(framed(1, c.value))}); string(got.JSON) != c.want || (got.Err != nil) != (c.want == "") {
+			t.Errorf("%q as an int or as %s gives %s and %v, want %q", c.value, c.own, got.JSON, got.Err, c.want)
+		}
+	}
+}
+
+func TestAvroInputAsPeopleTypeIt(t *testing.T) {
+	const decimal, date, instant = `["null",{"type":"bytes","logicalType":"decimal","precision":6,"scale":2}]`, `{"type":"int","logicalType":"date"}`, `{"type":"long","logicalType":"timestamp-millis"}`
+	for _, c := range [][3]string{
+		{decimal, `-9999.990`}, {decimal, `"0.05"`}, {decimal, `1e3`}, {decimal, `0`}, {decimal, `1.005`, "2 after it"}, {decimal, `1e4`, "4 digits before"}, {decimal, `1e-999999`, "2 after it"},
+		{date, `20484`}, {date, `"20260131"`, "such as 2026-01-31"},
+		{instant, `"2026-01-31 12:00:00+01:00"`}, {instant, `"2026-01-31 12:00:00"`, "such as 2026-01-31T12:00:00Z"},
+	} {
+		s, err := Parse(Avro, []Source{{Text: c[0]}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		e, _ := s.Encoder(1, "")
+		if _, err := e.Append(nil, []byte(c[1])); (err != nil) != (c[2] != "") || err != nil && !strings.Contains(err.Error(), c[2]) {
+			t.Errorf("%s: got %v, want %q", c[1], err, c[2])
+		}
+	}
+}

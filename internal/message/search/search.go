@@ -4,6 +4,7 @@ package search
 import (
 	"bytes"
 	"encoding/hex"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -173,6 +174,10 @@ func (m *Matcher) Selects(f *Filter, r *galgo.Record, decoded Decoded) bool {
 func (m *Matcher) isKey(want []byte) bool {
 	if m.record.Key != nil && m.is(m.record.Key, 0, want) || m.decoded.Key != nil && bytes.Equal(m.decoded.Key, want) {
 		return true
+	}
+	if bytes.HasPrefix(m.decoded.Key, []byte("{")) && json.Valid(want) { // People type it with spaces.
+		m.text = jsonscan.AppendCompact(m.text[:0], want)
+		return bytes.Equal(m.text, m.decoded.Key)
 	}
 	if !bytes.HasPrefix(m.decoded.Key, []byte(`"`)) {
 		return false
