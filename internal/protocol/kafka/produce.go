@@ -35,6 +35,9 @@ type production struct {
 	waiting     waitingBatches
 	transaction *producedTransaction // may be nil
 	limited     context.Context      // see untilDeadline
+
+	refusal *kerr.Error // of the whole request; may be nil
+	why     string
 }
 
 var productions = sync.Pool{New: func() any { return new(production) }}
@@ -93,12 +96,12 @@ func (p *production) start() {
 	p.awaited.Store(1)
 	p.transaction = joinTransaction(r, q)
 	p.resize()
-	refusal, why := checkProduce(r, q)
+	p.refusal, p.why = checkProduce(r, q)
 	next := 0
 	for _, t := range q.Topics {
 		p.response.Topics = append(p.response.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: p.results[next:][:len(t.Partitions)]})
 		to := destination{name: partitionName{topic: t.Topic, id: t.TopicID}}
-		if refusal == nil && len(t.Partitions) > 0 {
+		if p.refusal == nil && len(t.Partitions) > 0 {
 			to.find(r)
 		}
 		for _, produced := range t.Partitions {
@@ -106,11 +109,7 @@ func (p *production) start() {
 			next++
 			*d.response = kmsg.NewProduceResponseTopicPartition()
 			d.response.Partition, d.response.BaseOffset, to.name.index = produced.Partition, -1, produced.Partition
-			if refusal != nil {
-				d.refuse(refusal, why)
-			} else {
-				d.start(&to, produced.Records)
-			}
+			d.start(&to, produced.Records)
 		}
 	}
 	p.waiting.drain(timeout)

@@ -63,15 +63,18 @@ func (d *delivery) start(to *destination, raw []byte) {
 	p, err := records.Parse(raw)
 	b := broker.Batch{ClientID: r.clientID}
 	if p.Producer >= 0 {
-		sequence := partition.NewSequence(p.Epoch, p.Sequence, p.Count)
-		b.Number, b.Idempotent = uint64(sequence), true
 		var full error
-		if d.ticket, b.Follows, full = r.link.unconfirmed.add(producerKey{to.name, p.Producer}, sequence); full != nil {
+		if d.ticket, b.Follows, full = r.link.unconfirmed.add(to.name, &p); full != nil {
 			r.server.broker.Limits().Refused(limitUnconfirmed, slog.Any("address", r.link.socket.RemoteAddr()))
 			d.refuse(kerr.RequestTimedOut, full.Error())
 			r.hangUp(full)
 			return
 		}
+		b.Number, b.Idempotent = uint64(d.ticket.sequence), true
+	}
+	if d.of.refusal != nil { // only now that the batch is noted, so that the next one cannot overtake it
+		d.refuse(d.of.refusal, d.of.why)
+		return
 	}
 	if x != nil && x.refusal == kerr.TransactionalIDAuthorizationFailed && p.Transactional {
 		d.refuse(x.refusal, x.why)

@@ -5,13 +5,15 @@ import (
 	"encoding/binary"
 	"io"
 	"time"
+
+	"galgo/internal/protocol/kafka/records"
 )
 
 // A topic may allow larger batches than the node can take. A producer whose connection is closed sends such a batch again
 // until it times out, and never learns why. So the node discards the records as they arrive, and refuses them by name.
 const (
 	oversizedMax = 256 << 20
-	strippedMax  = 16 << 10 // of the request without its records; no memory is reserved for it
+	strippedMax  = 16 << 10 // of the request without its batches; no memory is reserved for it
 
 	produceFlexibleFrom = 9
 	produceTopicIDsFrom = 13
@@ -38,10 +40,11 @@ func readOversized(c *connection, r *request, size int) error {
 type frameCopier struct {
 	in               *bufio.Reader
 	frame            []byte
+	headerBytes      int // of the batches in frame
 	flexible, failed bool
 }
 
-// stripRecords returns the frame with empty records.
+// stripRecords returns the frame with each batch cut off after its header.
 func stripRecords(in io.Reader) (frame []byte, ok bool) {
 	s := frameCopier{in: bufio.NewReader(in)}
 	s.copy(2) // the key
@@ -74,7 +77,7 @@ func stripRecords(in io.Reader) (frame []byte, ok bool) {
 
 func (s *frameCopier) copy(n int) []byte {
 	at := len(s.frame)
-	if s.failed = s.failed || n > strippedMax-at; s.failed {
+	if s.failed = s.failed || n > strippedMax+s.headerBytes-at; s.failed {
 		return nil
 	}
 	s.frame = append(s.frame, make([]byte, n)...)
@@ -116,11 +119,18 @@ func (s *frameCopier) tags() {
 	}
 }
 
+// discardRecords keeps the header of a batch, because unconfirmedSequences needs its producer and sequence number.
 func (s *frameCopier) discardRecords() {
-	at, empty := len(s.frame), "\x00\x00\x00\x00"
+	at := len(s.frame)
+	size := s.length(4)
+	kept := min(size, records.HeaderSize)
 	if s.flexible {
-		empty = "\x01"
+		s.frame = binary.AppendUvarint(s.frame[:at], uint64(kept+1))
+	} else {
+		s.frame = binary.BigEndian.AppendUint32(s.frame[:at], uint32(kept))
 	}
-	_, err := s.in.Discard(s.length(4))
-	s.frame, s.failed = append(s.frame[:at], empty...), s.failed || err != nil
+	s.headerBytes += kept
+	s.copy(kept)
+	_, err := s.in.Discard(size - kept)
+	s.failed = s.failed || err != nil
 }

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/protocol/kafka/records"
 )
 
 func FuzzStripRecords(f *testing.F) {
@@ -14,8 +16,8 @@ func FuzzStripRecords(f *testing.F) {
 			q := &kmsg.ProduceRequest{Version: version, TransactionID: new("x"), Topics: []kmsg.ProduceRequestTopic{t, t}}
 			return kmsg.NewRequestFormatter(kmsg.FormatterClientID("c")).AppendRequest(nil, q, 1)[lengthSize:]
 		}
-		if got, ok := stripRecords(bytes.NewReader(frame(200))); !ok || !bytes.Equal(got, frame(0)) {
-			f.Errorf("version %d: %x, want %x", version, got, frame(0))
+		if got, ok := stripRecords(bytes.NewReader(frame(200))); !ok || !bytes.Equal(got, frame(records.HeaderSize)) {
+			f.Errorf("version %d: %x, want %x", version, got, frame(records.HeaderSize))
 		}
 		f.Add(frame(200))
 	}

@@ -74,8 +74,8 @@ type batchTicket struct {
 var producerSeed = maphash.MakeSeed()
 
 // add notes a batch, and returns its partition.SendRequest.Follows.
-func (u *unconfirmedSequences) add(of producerKey, sequence partition.Sequence) (_ batchTicket, follows bool, _ error) {
-	key := maphash.Comparable(producerSeed, of)
+func (u *unconfirmedSequences) add(to partitionName, p *records.Produced) (_ batchTicket, follows bool, _ error) {
+	key, sequence := maphash.Comparable(producerSeed, producerKey{to, p.Producer}), partition.NewSequence(p.Epoch, p.Sequence, p.Count)
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	last, unconfirmed := u.last[key]
@@ -87,7 +87,10 @@ func (u *unconfirmedSequences) add(of producerKey, sequence partition.Sequence) 
 		u.last = map[uint64]partition.Sequence{}
 	}
 	u.last[key] = sequence
-	return batchTicket{key, sequence}, unconfirmed && sequence.After(last), nil
+	// After a refusal, Java's producer bumps its epoch and renumbers its batches in flight from 0. It may send a new batch before
+	// it has sent those again.
+	skipsStartOfEpoch := p.Sequence > 0 && last < partition.NewSequence(p.Epoch, 0, 0)
+	return batchTicket{key, sequence}, unconfirmed && (sequence.After(last) || skipsStartOfEpoch), nil
 }
 
 func (u *unconfirmedSequences) remove(t batchTicket) {

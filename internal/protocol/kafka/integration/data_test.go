@@ -159,11 +159,15 @@ func TestSequencesAtEveryNode(t *testing.T) {
 			{"new epoch", rawBatch(id, 1, 0, 1), 0, end + 3},
 			{"old epoch", rawBatch(id, 0, 3, 1), 47, -1},
 		}
+		const pipelined = 7 // A gap behind a batch that is still in flight would get a retriable error.
 		var answers []func() kmsg.Response
-		for _, s := range steps {
+		for _, s := range steps[:pipelined] {
 			answers = append(answers, c.Send(produceOf(0, s.batch)))
 		}
 		for i, s := range steps {
+			if i >= pipelined {
+				answers = append(answers, c.Send(produceOf(0, s.batch)))
+			}
 			if p := producedIn(answers[i]()); p.ErrorCode != s.code || p.BaseOffset != s.offset {
 				t.Errorf("%s: code %d, offset %d; want %d, %d", s.what, p.ErrorCode, p.BaseOffset, s.code, s.offset)
 			}

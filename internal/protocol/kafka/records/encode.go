@@ -68,7 +68,7 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 		start, s := len(b), style.of(chunks[0])
 		if batch.Batch(chunks[0]).IsCompressed() {
 			c, _ := batch.Batch(chunks[0]).Compressed()
-			plain += headerSize + int(c.PlainSize)
+			plain += HeaderSize + int(c.PlainSize)
 			if i := all - len(chunks); i < len(s.Memos) {
 				s.memo = s.Memos[i]
 			}
@@ -79,15 +79,15 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 			_, frames, _ := batch.CutChunks(chunks)
 			s.Codec = producedWith(batch.Frame(frames))
 		}
-		b, e.count = append(b, make([]byte, headerSize)...), 0
+		b, e.count = append(b, make([]byte, HeaderSize)...), 0
 		b, chunks = e.appendStored(b, chunks, s)
 		for len(chunks) > 0 && len(b)-start < joinBelow && e.joins(chunks, s) {
 			b, chunks = e.appendStored(b, chunks, s)
 		}
 		plain += len(b) - start
 		if s.Codec != compression.None {
-			e.scratch = s.Codec.Compress(e.scratch[:0], b[start+headerSize:])
-			b = append(b[:start+headerSize], e.scratch...)
+			e.scratch = s.Codec.Compress(e.scratch[:0], b[start+HeaderSize:])
+			b = append(b[:start+HeaderSize], e.scratch...)
 		}
 		e.writeHeader(b[start:], nil, s)
 	}
@@ -96,7 +96,7 @@ func (e *Encoder) Append(b []byte, chunks [][]byte, style Style) (_ []byte, plai
 
 // Prepare sets the memos of the style, so that Append need not read the records that it shares.
 func (e *Encoder) Prepare(chunks [][]byte, style Style) {
-	var header [headerSize]byte
+	var header [HeaderSize]byte
 	for i := 0; i < len(style.Memos); {
 		if stored := batch.Batch(chunks[i]); stored.IsCompressed() {
 			s := style.of(stored)
@@ -117,7 +117,7 @@ func (e *Encoder) AppendControl(b []byte, offset, time int64) []byte {
 	start := len(b)
 	e.record = record.Record{Key: []byte(version + commit)}
 	e.base, e.last, e.count, e.baseTime, e.maxTime = offset, offset, 1, time, time
-	b = e.appendRecord(append(b, make([]byte, headerSize)...), 0, []byte(version+coordinatorEpoch))
+	b = e.appendRecord(append(b, make([]byte, HeaderSize)...), 0, []byte(version+coordinatorEpoch))
 	e.writeHeader(b[start:], nil, Style{control: true})
 	return b
 }
@@ -142,7 +142,7 @@ func producedWith(f batch.Frame) compression.Codec {
 // appendCompressed appends a batch that is stored as records, and gives it only a new header.
 func (e *Encoder) appendCompressed(b []byte, stored batch.Batch, s Style) []byte {
 	start := len(b)
-	b = append(b, make([]byte, headerSize)...)
+	b = append(b, make([]byte, HeaderSize)...)
 	compressed := e.writeHeaderOf(b[start:], stored, s)
 	if !s.Share || len(compressed) < shareFrom {
 		return append(b, compressed...)

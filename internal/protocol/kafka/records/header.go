@@ -55,7 +55,9 @@ const (
 	atEpoch       = 51
 	atSequence    = 53
 	atCount       = 57
-	headerSize    = 61
+
+	// HeaderSize is the size of a batch without its records.
+	HeaderSize = 61
 )
 
 const (
@@ -131,14 +133,14 @@ func Parse(b []byte) (Produced, error) {
 	switch {
 	case len(b) > atMagic && b[atMagic] != magic:
 		return Produced{Producer: -1}, invalid("it has format %d, want 2; if the client has a setting for Kafka's version, set it to 2.8.0", b[atMagic])
-	case len(b) < headerSize:
+	case len(b) < HeaderSize:
 		return Produced{Producer: -1}, invalid("it has %d bytes, less than a header", len(b))
 	}
 	attributes := be.Uint16(b[atAttributes:])
 	p := Produced{
 		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
 		Count: int32(be.Uint32(b[atCount:])), Codec: compression.Codec(attributes & codecBits),
-		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[headerSize:], Transactional: attributes&transactionalBit != 0,
+		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[HeaderSize:], Transactional: attributes&transactionalBit != 0,
 	}
 	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
 	case length != int64(len(b)):
@@ -161,7 +163,7 @@ func Parse(b []byte) (Produced, error) {
 
 // TransactionalProducer returns the producer of a transactional batch, without validating the batch.
 func TransactionalProducer(b []byte) (id int64, epoch int16, ok bool) {
-	if len(b) < headerSize || b[atMagic] != magic || be.Uint16(b[atAttributes:])&transactionalBit == 0 {
+	if len(b) < HeaderSize || b[atMagic] != magic || be.Uint16(b[atAttributes:])&transactionalBit == 0 {
 		return 0, 0, false
 	}
 	return int64(be.Uint64(b[atProducer:])), int16(be.Uint16(b[atEpoch:])), true

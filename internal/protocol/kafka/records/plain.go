@@ -29,7 +29,7 @@ func AppendPlain(b []byte, base int64, list []Plain) []byte {
 		body = appendBytes(appendBytes(binary.AppendVarint(body, int64(i)), r.Key), r.Value)
 		header.Records = appendBytes(header.Records, append(body, 0)) // with no headers
 	}
-	header.Length = int32(headerSize - atLeaderEpoch + len(header.Records))
+	header.Length = int32(HeaderSize - atLeaderEpoch + len(header.Records))
 	start := len(b)
 	b = header.AppendTo(b)
 	be.PutUint32(b[start+atCRC:], crc32.Checksum(b[start+atAttributes:], castagnoli))
