@@ -86,7 +86,7 @@ func TestSchemaMustBelongToTheSubject(t *testing.T) {
 		r.want("", "bare", namedBy(id))
 		r.want(`not a version of subject "s.t-value"`, other)
 		r.want("not a version", id, namedBy(otherGUID))
-		r.want("not a version", "\x00\x00\x00\x00\x00")
+		r.want("does not begin", "\x00\x00\x00\x00\x00")
 		r.want("neither a schema id", id, namedBy("7"))
 		r.want("does not begin", id[:4])
 		r.want("does not begin", "")

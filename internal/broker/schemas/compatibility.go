@@ -3,6 +3,7 @@ package schemas
 import (
 	"fmt"
 	"iter"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -12,7 +13,8 @@ import (
 
 const (
 	// checkedBytesMax limits the text of the versions that one check parses, with their references.
-	checkedBytesMax = 16 << 20
+	checkedBytesMax   = 16 << 20
+	limitCheckedBytes = "schema_check_bytes"
 	// conflictsShown is how many conflicts a refusal names.
 	conflictsShown = 10
 )
@@ -88,6 +90,9 @@ func (c *Caller) conflicts(k *candidate, newestFirst iter.Seq[*subjects.Version]
 		}
 		return nil
 	})
+	if k.Checked.Compatibility.IsTransitive() {
+		c.service.lastChecked.Store(uint64(min(all.bytes, checkedBytesMax)))
+	}
 	return all.conflicts, err
 }
 
@@ -109,7 +114,8 @@ func (c *comparison) add(v *subjects.Version) error {
 		c.bytes += len(source.Text)
 	}
 	if c.bytes > checkedBytesMax {
-		return fmt.Errorf("one check reads at most %d MiB of schemas", checkedBytesMax>>20)
+		c.service.limits.Refused(limitCheckedBytes, slog.String("subject", v.Name.String()))
+		return fmt.Errorf("the limit %s lets one check read %d MiB of schemas", limitCheckedBytes, checkedBytesMax>>20)
 	}
 	old, err := c.service.Parse(c.table, s)
 	var backward, forward []evolution.Conflict

@@ -5,6 +5,7 @@ package schemas
 import (
 	"crypto/sha256"
 	"sync"
+	"sync/atomic"
 
 	"galgo/internal/broker/limits"
 	"galgo/internal/message/payload"
@@ -19,6 +20,8 @@ type Service struct {
 	limits *limits.Registry
 	// turns lets each user parse and compare on one CPU at a time, so that large schemas delay only their own user.
 	turns *limits.PerUser
+	// lastChecked is the bytes of the last transitive check, which grow with each version of its subject.
+	lastChecked atomic.Uint64
 
 	mu     sync.Mutex
 	parsed map[subjects.Hash]*payload.Schema // A sum covers the references too, so no entry is ever stale.
@@ -27,7 +30,11 @@ type Service struct {
 
 // New returns a Service that reports refusals to the limits of its node.
 func New(l *limits.Registry) *Service {
-	return &Service{limits: l, turns: limits.NewPerUser(1), parsed: map[subjects.Hash]*payload.Schema{}}
+	s := &Service{limits: l, turns: limits.NewPerUser(1), parsed: map[subjects.Hash]*payload.Schema{}}
+	l.Watch(func() []limits.Limit {
+		return []limits.Limit{{Name: limitCheckedBytes, Used: s.lastChecked.Load(), Max: checkedBytesMax}}
+	})
+	return s
 }
 
 // FormatOf returns the format of the values that a type of schema describes.
