@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"testing"
 
 	"galgo"
@@ -164,4 +165,23 @@ func TestAUserReachesOnlyTheSchemasOfItsTopics(t *testing.T) {
 		c.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "ann", Add: []policy.ACL{denial}})
 	}
 	c.want(subjects.Forbidden, c.evolve("long"))
+}
+
+func TestALongSubjectIsDeletedInSeveralOps(t *testing.T) {
+	c := newTestConn(t)
+	c.want(0, errorOf(c.caller().Configure(ordersValue, false, func(s *subjects.Settings) { s.Mode = subjects.Import })))
+	for i := range uint32(subjects.DeletedPerOp + 1) {
+		c.node.AsRoot(t, schema.OperationAlterSubject, &subjects.Registration{Name: ordersValue, Checked: c.node.View().Registry().Settings(ordersValue),
+			ID: i + 1, Sum: subjects.Hash{byte(i), byte(i >> 8), 1}, Definition: subjects.Definition{Type: subjects.Avro, Text: `"int"`}})
+	}
+	for _, permanent := range []bool{false, true} {
+		before := c.node.View().Op()
+		numbers, err := c.caller().Delete(ordersValue, 0, permanent)
+		if ops := c.node.View().Op() - before; err != nil || len(numbers) != subjects.DeletedPerOp+1 || !slices.IsSorted(numbers) || ops != 4 {
+			t.Errorf("%d versions are deleted in %d ops, want all in two changes with their sessions: %v", len(numbers), ops, err)
+		}
+	}
+	if _, left := c.node.View().Registry().Counts(); left != 0 {
+		t.Errorf("%d versions are left", left)
+	}
 }

@@ -11,6 +11,29 @@ func (c *Caller) Delete(n subjects.Name, number uint32, permanent bool) (numbers
 	if err := n.CheckSubject(); err != nil {
 		return nil, err
 	}
+	left := subjects.OnlyLive
+	if permanent {
+		left = subjects.OnlyDeleted
+	}
+	for more := true; more; {
+		deleted, err := c.deleteInOneOp(n, number, permanent)
+		numbers = append(deleted, numbers...)
+		if more = len(deleted) == subjects.DeletedPerOp; more {
+			err = c.Refresh()
+			_, none := c.Table().Subject(n, left)
+			more = none == nil
+		}
+		if err != nil && len(numbers) > 0 { // Any other code would say that nothing was done.
+			err = subjects.Errorf(subjects.OutcomeUnknown, "the newest %d versions of subject %q are deleted, but for the others: %v", len(numbers), n, err)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return numbers, nil
+}
+
+func (c *Caller) deleteInOneOp(n subjects.Name, number uint32, permanent bool) (numbers []uint32, _ error) {
 	var d *subjects.Deletion
 	var selected []*subjects.Version
 	_, err := c.change(func(inDoubt bool) (_ subjects.Change, err error) {

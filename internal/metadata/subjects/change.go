@@ -76,15 +76,18 @@ func (v *View) checkWritable(n Name) error {
 	return nil
 }
 
-// Deletion deletes a version, or all versions of a subject.
+// DeletedPerOp bounds the work of one op, during which all other changes of the metadata wait.
+const DeletedPerOp = 5000
+
+// Deletion deletes a version, or the newest DeletedPerOp versions of a subject.
 type Deletion struct {
 	Name      Name
 	Seen      uint64 // the last op that the proposer has seen
-	Version   uint32 // 0 for all
+	Version   uint32 // 0 for the subject
 	Permanent bool   // which needs a soft deletion first
 }
 
-// Selected returns the versions that are to be deleted, or says why there are none.
+// Selected returns the versions that are to be deleted, the oldest first, or says why there are none.
 func (d *Deletion) Selected(v *View) ([]*Version, error) {
 	s, err := v.Subject(d.Name, WithDeleted)
 	switch {
@@ -95,11 +98,22 @@ func (d *Deletion) Selected(v *View) ([]*Version, error) {
 	case d.Permanent && s.Live > 0:
 		return nil, Errorf(SubjectNotSoftDeleted, "subject %q must be deleted softly before it is deleted permanently", d.Name)
 	case d.Permanent:
-		return slices.Collect(v.Versions(d.Name, 0, OnlyDeleted)), nil
+		return d.newest(v, OnlyDeleted), nil
 	case s.Live == 0:
 		return nil, Errorf(SubjectSoftDeleted, "subject %q is deleted softly already; only a permanent deletion is left", d.Name)
 	}
-	return slices.Collect(v.Versions(d.Name, 0, OnlyLive)), nil
+	return d.newest(v, OnlyLive), nil
+}
+
+// newest takes those first, because they may refer to older ones.
+func (d *Deletion) newest(v *View, f Filter) (selected []*Version) {
+	for version := range v.NewestFirst(d.Name, f) {
+		if selected = append(selected, version); len(selected) == DeletedPerOp {
+			break
+		}
+	}
+	slices.Reverse(selected)
+	return selected
 }
 
 func (d *Deletion) selectedVersion(v *View) ([]*Version, error) {
@@ -124,7 +138,7 @@ func (d *Deletion) plan(v *View, _ Stamp) (e effect, _ error) {
 		return e, err
 	}
 	for _, version := range selected {
-		if err := d.checkUnreferenced(v, version); err != nil {
+		if err := d.checkUnreferenced(v, version, selected[0].Number); err != nil {
 			return e, err
 		}
 		if d.Permanent {
@@ -138,14 +152,15 @@ func (d *Deletion) plan(v *View, _ Stamp) (e effect, _ error) {
 	return e, nil
 }
 
-func (d *Deletion) checkUnreferenced(v *View, version *Version) error {
+// checkUnreferenced ignores the versions that the op deletes too, which begin at oldest.
+func (d *Deletion) checkUnreferenced(v *View, version *Version, oldest uint32) error {
 	counted := OnlyLive
 	if d.Permanent { // A softly deleted schema still decodes records, and needs its references for that.
 		counted = WithDeleted
 	}
 	for s := range v.Referrers(version) {
 		for holder := range v.Holders(s, counted) {
-			if d.Version != 0 || holder.Name != d.Name {
+			if d.Version != 0 || holder.Name != d.Name || holder.Number < oldest {
 				return Errorf(Referenced, "the schema with the id %d refers to version %d of subject %q; delete the versions that have it first", s.ID, version.Number, d.Name)
 			}
 		}
