@@ -87,6 +87,13 @@ func TestChosenSeeds(t *testing.T) {
 	}
 }
 
+// In this seed a restarted replica gets old start_view messages for over a second, which end below its checkpoint.
+func TestOldStartViewsContradictNothing(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	run(t, Options{Seed: 973})
+}
+
 func run(t *testing.T, o Options) Result {
 	t.Helper()
 	r, err := Run(o)

@@ -26,9 +26,10 @@ func (c *Core) noteLogLength(m *Message) {
 	}
 }
 
-// flawOfLength checks a start_view.
+// flawOfLength checks a start_view. Only a response to this process counts. Delayed messages of a primary that has since failed
+// can keep arriving, and they end below a checkpoint that this replica got later.
 func (c *Core) flawOfLength(m *Message) string {
 	lasts := c.shortLog.tick > 0 && c.shortLog.view == m.View && c.now > c.shortLog.tick+uint64(shortLogTimeouts*c.timing.ElectionTicks)
-	viewRuns := m.View == c.view && c.clocks.silent < c.timing.ElectionTicks
+	viewRuns := m.View == c.view && m.Echo == c.cfg.Boot && c.clocks.silent < c.timing.ElectionTicks
 	return unless(!lasts || !viewRuns || m.Op >= c.log.base || c.settled(), flawContradiction)
 }
