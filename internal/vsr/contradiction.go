@@ -17,19 +17,20 @@ const flawContradiction = "its log lacks an op that is committed on this replica
 // for a moment, because a checkpoint can overtake a start_view.
 const shortLogTimeouts = 5
 
-// noteLogLength records since when the start_view messages of a view have ended below the applied ops.
+// noteLogLength records since when the start_view messages of a view have ended below the applied ops. The log of a running
+// view never shrinks, so one that ends below its predecessor shows that they are old, and the count begins again.
 func (c *Core) noteLogLength(m *Message) {
 	if m.Op >= c.log.base {
 		c.shortLog = startViewReceipt{}
-	} else if c.shortLog.tick == 0 || c.shortLog.view != m.View {
+	} else if c.shortLog.tick == 0 || c.shortLog.view != m.View || m.Op < c.shortLogEnd {
 		c.shortLog = startViewReceipt{m.View, c.now}
 	}
+	c.shortLogEnd = m.Op
 }
 
-// flawOfLength checks a start_view. Only a response to this process counts. Delayed messages of a primary that has since failed
-// can keep arriving, and they end below a checkpoint that this replica got later.
+// flawOfLength checks a start_view.
 func (c *Core) flawOfLength(m *Message) string {
 	lasts := c.shortLog.tick > 0 && c.shortLog.view == m.View && c.now > c.shortLog.tick+uint64(shortLogTimeouts*c.timing.ElectionTicks)
-	viewRuns := m.View == c.view && m.Echo == c.cfg.Boot && c.clocks.silent < c.timing.ElectionTicks
+	viewRuns := m.View == c.view && c.clocks.silent < c.timing.ElectionTicks
 	return unless(!lasts || !viewRuns || m.Op >= c.log.base || c.settled(), flawContradiction)
 }

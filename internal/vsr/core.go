@@ -224,6 +224,7 @@ type Core struct {
 
 	lastStartView startViewReceipt // see KnownPrimary
 	shortLog      startViewReceipt // See noteLogLength.
+	shortLogEnd   Op
 
 	withheld, frozen bool // see Withhold and Freeze
 	declining        bool // see SetDeclining
