@@ -174,7 +174,10 @@ func TestALongSubjectIsDeletedInSeveralOps(t *testing.T) {
 		c.node.AsRoot(t, schema.OperationAlterSubject, &subjects.Registration{Name: ordersValue, Checked: c.node.View().Registry().Settings(ordersValue),
 			ID: i + 1, Sum: subjects.Hash{byte(i), byte(i >> 8), 1}, Definition: subjects.Definition{Type: subjects.Avro, Text: `"int"`}})
 	}
+	c.want(0, c.register("referrer", "long", ordersValue.Subject))
 	for _, permanent := range []bool{false, true} {
+		c.want(subjects.Referenced, errorOf(c.caller().Delete(ordersValue, 0, permanent)))
+		c.want(0, errorOf(c.caller().Delete(subjects.Name{Subject: "referrer"}, 0, permanent)))
 		before := c.node.View().Op()
 		numbers, err := c.caller().Delete(ordersValue, 0, permanent)
 		if ops := c.node.View().Op() - before; err != nil || len(numbers) != subjects.DeletedPerOp+1 || !slices.IsSorted(numbers) || ops != 4 {

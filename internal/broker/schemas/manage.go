@@ -52,6 +52,8 @@ func (c *Caller) deleteInOneOp(n subjects.Name, number uint32, permanent bool) (
 		}
 		if selected, err = d.Selected(c.Table()); err == nil && number != 0 {
 			d.Version = selected[0].Number // The audit record shall name it.
+		} else if len(selected) == subjects.DeletedPerOp {
+			err = d.CheckWhole(c.Table())
 		}
 		return d, err
 	})

@@ -332,10 +332,11 @@ func (r *Reader) encode(m *members) (err error) {
 	if r.Encoder == nil {
 		return nil
 	}
+	given := m.Key
 	if !m.rawKey && r.Key == nil {
 		m.Key, err = r.Encoder.Encode(m.Key, r.headers.Bytes, true, m.hasOffset || m.Printed)
 	}
-	if err == nil && m.tombstone && !m.rawKey && !m.hasOffset && !m.Printed {
+	if err == nil && m.tombstone && (r.Key != nil || !bytes.Equal(m.Key, given)) {
 		err = r.Encoder.CheckTombstone()
 	}
 	if err == nil && !m.rawValue && !m.tombstone {

@@ -106,10 +106,7 @@ func (d *Decoder) byRegistry(ctx context.Context, ref Ref, body afterRef) (missi
 // unlessAmbiguous returns what the other registry makes of a record, unless the topic's subject in the cluster has its id too.
 // Either may then have given it, so the record counts as decoded only if it has one reading.
 func (d *Decoder) unlessAmbiguous(ctx context.Context, ref Ref, body afterRef, other Decoded) Decoded {
-	found, err := d.Cluster.find(ctx, ref)
-	if err != nil {
-		return Decoded{Format: Unknown, Err: fmt.Errorf("%v: %w", ref, err)}
-	}
+	found, _ := d.Cluster.find(ctx, ref) // A node needs no quorum for an id that it has, and its lack of one must not stop this reader.
 	if found.Schema == nil || found.Subject != ref.Subject() {
 		return other
 	}

@@ -152,6 +152,16 @@ func (d *Deletion) plan(v *View, _ Stamp) (e effect, _ error) {
 	return e, nil
 }
 
+// CheckWhole returns the refusal of any version of the subject, so that a deletion of several ops does not stop halfway.
+func (d *Deletion) CheckWhole(v *View) error {
+	for version := range v.Versions(d.Name, 0, WithDeleted) {
+		if err := d.checkUnreferenced(v, version, 0); err != nil && version.Deleted == d.Permanent {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkUnreferenced ignores the versions that the op deletes too, which begin at oldest.
 func (d *Deletion) checkUnreferenced(v *View, version *Version, oldest uint32) error {
 	counted := OnlyLive

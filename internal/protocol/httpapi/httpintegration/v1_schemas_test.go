@@ -82,8 +82,10 @@ func TestATombstoneNeedsTheOneEncodingOfItsKey(t *testing.T) {
 	const tombstone = `{"messages":[{"key":"1","tombstone":true}]}`
 	n := start(t)
 	registerAvro(n, "s.t-key", `"int"`)
-	n.Do("POST "+topic+"/messages", tombstone).Want(200)
+	n.Do("POST "+topic+"/messages", tombstone, "Idempotency-Key: k").Want(200)
 	registerAvro(n, "s.t-key", `"long"`)
+	n.Do("POST "+topic+"/messages", tombstone, "Idempotency-Key: k").Want(200)
+	n.Do("POST "+topic+"/messages?encode=true", `{"messages":[{"offset":0,"key":"1","tombstone":true}]}`).Want(400, "several versions")
 	n.Do("POST "+topic+"/messages", tombstone).Want(400, "several versions")
 	n.Do("POST "+topic+"/messages", `{"messages":[{"key_base64":"AAAAAAEC","tombstone":true}]}`).Want(200)
 }

@@ -25,7 +25,7 @@ const (
 type sendSchemas struct {
 	registry    *schemas.Caller
 	key, value  *payload.SubjectEncoder
-	keyVersion  *subjects.Version
+	keyVersion  *subjects.Version // nil in a retry, whose first try has passed CheckTombstone
 	messageType string
 	demanded    bool // by encode=true
 	room        int  // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
@@ -58,12 +58,12 @@ func (s *sendSchemas) open(r *request) (*sendSchemas, error) {
 	}
 	err := r.EncodeAsAtFirst(func() (httpapi.Encoding, error) {
 		latest, err := s.latest(topicNameOf(r))
+		s.keyVersion = latest.Key
 		return latest, explained(err)
 	}, func(by httpapi.Encoding) (err error) {
 		if s.value, err = s.encoderOf(by.Value, s.messageType); err == nil {
 			s.key, err = s.encoderOf(by.Key, "")
 		}
-		s.keyVersion = by.Key
 		return explained(err)
 	})
 	if err != nil || s.key == nil && s.value == nil {
@@ -113,7 +113,7 @@ func (s *sendSchemas) CheckTombstone() error {
 		return nil
 	}
 	for v := range s.registry.Table().Versions(s.keyVersion.Name, 0, subjects.WithDeleted) {
-		if v.ID != s.keyVersion.ID && (v.Number < s.keyVersion.Number || v.Deleted) { // A retry ignores what was registered since.
+		if v.ID != s.keyVersion.ID {
 			return httpapi.Invalid("key", "subject %q has several versions, and a tombstone would delete the key in only one of their encodings", v.Name).
 				Advise("give the key as it is stored, in key_base64; galgo produce --tombstone deletes it in all")
 		}
