@@ -25,10 +25,15 @@ type registryConn struct {
 }
 
 func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]byte, galgo.Code) {
+	return proposeAs(ctx, c.Conn, c.who, ChangeOf(schema.OperationAlterSubject, change))
+}
+
+// proposeAs makes one attempt at a change. Only after CodeTransientNotCommitted is its outcome unknown.
+func proposeAs(ctx context.Context, c *Conn, who *authn.Identity, change Change) ([]byte, galgo.Code) {
 	proposed := false
-	response := c.ChangeOnce(ctx, c.who, "", [16]byte{}, func(s *Session, once RequestID) metadata.Response {
+	response := c.ChangeOnce(ctx, who, "", [16]byte{}, func(s *Session, once RequestID) metadata.Response {
 		proposed = true
-		return c.Change(ctx, s, once, ChangeOf(schema.OperationAlterSubject, change))
+		return c.Change(ctx, s, once, change)
 	})
 	payload, code := backend.Result(response, galgo.CodeUnauthenticated, galgo.CodeError)
 	switch {

@@ -7,6 +7,7 @@ import (
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
@@ -79,6 +80,8 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 		return admitted(op, body, decodeConfigChange, func(c ConfigChange) ([]byte, error) { return c.Append(nil), CheckConfigsLevel(v.s.level) })
 	case schema.OperationAlterSubject:
 		return admitted(op, body, subjects.DecodeChange, func(subjects.Change) ([]byte, error) { return body, CheckRegistryLevel(v.s.level) })
+	case schema.OperationAlterQueue:
+		return admitted(op, body, queues.DecodeChange, func(queues.Change) ([]byte, error) { return body, CheckQueuesLevel(v.s.level) })
 	case schema.OperationDeleteTopicByID:
 		return admitted(op, body, decodeTopicDeletion, v.admitTopicDeletion)
 	case schema.OperationUpdateTopic:

@@ -171,7 +171,7 @@ func (c *ConfigChange) affectedTopics(s *state, who schema.Actor) (topics, exemp
 		return nil, nil, galgo.Errorf(galgo.CodeInvalidOptionValue,
 			"the user has reached its limit of %d groups with configs, half of what others have left of %d; delete the configs of unused groups", limit, ConfigSetsMax)
 	case from == to:
-		return nil, nil, nil
+		return nil, nil, c.checkQueues(s, who)
 	}
 	cow.Each(s.catalog.topics, func(_ topicKey, old *Topic) bool {
 		t := *old
@@ -215,6 +215,9 @@ func (s *state) alterConfigs(c call, change ConfigChange) (res result) {
 		return rejected(codeOf(err))
 	}
 	change.owner = u.Born
+	if change.changesExport() {
+		s.handOverExports(change.Name, u.Actor())
+	}
 	s.configs.put(change.ConfigSet)
 	for _, t := range topics {
 		s.catalog.putTopic(t)

@@ -92,6 +92,7 @@ const (
 	CommitRestoring                  // the topic is being restored
 	CommitTransactionEnded
 	CommitTransactionsFull // see LimitTransactionBytes
+	CommitIsQueue          // the topic has a queue with the name of the group
 )
 
 // groupWriteTransactional is the version of a GroupWrite with commits of transactions.

@@ -158,8 +158,11 @@ func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 }
 
 // groupIn finds or creates the consumer group in a partition's topic. It returns nil if the topic
-// has too many groups.
+// has too many groups, or a queue of that name.
 func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
+	if e.s.queues.Has(p.Stream, p.Topic, e.name) {
+		return nil
+	}
 	t, _ := cow.Get(e.s.catalog.topics, keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
 	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
@@ -215,6 +218,8 @@ func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 		return refusal
 	}
 	switch g := e.groupIn(p); {
+	case g == nil && e.s.queues.Has(p.Stream, p.Topic, e.name):
+		return CommitIsQueue
 	case g == nil:
 		return CommitTooManyGroups
 	case len(g.Members) > 0:

@@ -22,6 +22,8 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 		return outdated()
 	case cow.Has(s.groups.names, groupName(old.key(), req.Name)):
 		return rejected(galgo.CodeConsumerGroupNameAlreadyExists)
+	case s.queues.Has(old.Stream, old.ID, req.Name):
+		return rejected(CodeOtherKindOfGroup)
 	case s.authorizer().isGroupReservedForOthers(u.Actor(), req.Name):
 		return rejected(galgo.CodeUnauthorized)
 	case s.groups.limitedCount(old, s.level) >= ConsumerGroupsAtOnceMax:

@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/vsr"
@@ -90,7 +91,7 @@ const (
 	GroupTruncated
 	// TopicUpdated: the options of a topic changed; read them from the view.
 	TopicUpdated
-	// ConsumerGroupRemoved: drop the offsets of the consumer group in each partition.
+	// ConsumerGroupRemoved: drop the offsets of the consumer group, or the state of the queue, in each partition.
 	// ConsumerGroup.
 	ConsumerGroupRemoved
 	// SettingsChanged: the replicated settings changed; read them from the view.
@@ -337,6 +338,8 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.s.alterConfigs(c, decoded(in, decodeConfigChange)) }
 	case schema.OperationAlterSubject:
 		return func(c call) result { return m.s.alterSubject(c, decoded(in, subjects.DecodeChange)) }
+	case schema.OperationAlterQueue:
+		return func(c call) result { return m.s.alterQueue(c, decoded(in, queues.DecodeChange)) }
 	case schema.OperationDeleteTopicByID:
 		return func(c call) result { return m.deleteTopicByID(c, decoded(in, decodeTopicDeletion)) }
 	case schema.OperationPurgeTopic:

@@ -44,6 +44,8 @@ var sections = []section{
 	{16, func(s *state) bool { return s.configs.Len() > 0 }, (*state).appendConfigs, (*state).decodeConfigs},
 	{17, func(s *state) bool { return s.registry.Size() > 0 },
 		func(s *state, b []byte) []byte { return s.registry.AppendSection(b) }, (*state).decodeRegistry},
+	{18, func(s *state) bool { return s.queues.Len() > 0 },
+		func(s *state, b []byte) []byte { return s.queues.AppendSection(b) }, (*state).decodeQueues},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/metadata/topology"
@@ -38,6 +39,7 @@ type state struct {
 
 	transactions txn.Table
 	registry     subjects.Table
+	queues       queues.Table
 
 	backups Backups
 	restore restoreTable
@@ -67,6 +69,7 @@ func newState() state {
 
 		transactions: txn.New(),
 		registry:     subjects.New(),
+		queues:       queues.New(),
 	}
 }
 
@@ -82,6 +85,7 @@ func (s *state) copied() state {
 	c.configs = ConfigTable{cow.Clone(s.configs.sets), cow.Clone(s.configs.owned)}
 	c.transactions = s.transactions.Clone()
 	c.registry = s.registry.Clone()
+	c.queues = s.queues.Clone()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()
 	c.topology = s.topology.Clone()

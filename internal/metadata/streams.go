@@ -113,6 +113,9 @@ func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 		s.removeSubscribersWithoutTopic(g)
 		s.rechargeIfEmpty(g.Name)
 	}
+	for _, q := range slices.Collect(s.queues.OfTopic(t.Stream, t.ID)) {
+		s.queues.Remove(q)
+	}
 	s.restore.forgetTopic(t)
 	earlier := len(changes)
 	changes = s.catalog.removeTopic(t, changes)

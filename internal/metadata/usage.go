@@ -4,6 +4,7 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/metadata/topology"
@@ -51,6 +52,7 @@ func (v *View) Limits() []Limit {
 	}
 	charged, chargedMax := v.MostTransactionBytes()
 	schemas, schemasMax := s.registry.MostBytes()
+	topicQueues, userQueues := s.queues.Fullest()
 	return []Limit{
 		{LimitStreams, uint64(cow.Len(s.catalog.streams)), StreamsMax},
 		{LimitTopicsPerStream, uint64(topics), uint64(s.limits().topics)},
@@ -66,6 +68,8 @@ func (v *View) Limits() []Limit {
 		{subjects.LimitBytes, uint64(schemas), uint64(schemasMax)},
 		{LimitLogoutsPerUser, uint64(s.users.logouts.highestCount(s.timestamp)), LogoutsMax},
 		{LimitConsumersPerUser, uint64(s.consumers.highestCount()), ConsumersPerUserMax},
+		{queues.LimitPerTopic, uint64(topicQueues.Used), uint64(topicQueues.Max)},
+		{queues.LimitPerUser, uint64(userQueues.Used), uint64(userQueues.Max)},
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
@@ -101,8 +102,11 @@ func (c *Change) describe() (records []Record) {
 		}
 		op = cmp.Or(sameActions[op], op)
 		record.action, record.about = op.String(), names{c.view}.of(fields)
-		if change, ok := fields.(subjects.Change); ok {
+		switch change := fields.(type) {
+		case subjects.Change:
 			record.action, record.about = DescribeSubjectChange(change)
+		case queues.Change:
+			record.action, record.about = DescribeQueueChange(c.view, change)
 		}
 		if o.Retry {
 			record.about = append(record.about, slog.Bool("repeat", true))

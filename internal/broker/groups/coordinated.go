@@ -73,6 +73,8 @@ func (c *Consumer) CommitWithoutMembers(ctx context.Context, by schema.Actor, na
 			return r.Code
 		case r.Of(0) == metadata.CommitGroupOccupied:
 			return metadata.GroupInUse
+		case r.Of(0) == metadata.CommitIsQueue:
+			return metadata.CodeOtherKindOfGroup
 		case r.Of(0) == metadata.CommitTooManyGroups:
 			return metadata.GroupStateFull
 		default:

@@ -229,7 +229,7 @@ func (m *Members) loginCheck(client galgo.ClientID, seen uint64) func() galgo.Co
 	}
 }
 
-// OffsetsObsolete implements backend.Members. It is true for a group that was deleted, or whose offsets have moved to the
+// OffsetsObsolete implements backend.Members. It is true for a group or queue that was deleted, or whose offsets have moved to the
 // metadata. It is false for a group that is newer than the local metadata.
 func (m *Members) OffsetsObsolete(partition uint64, group uint32) bool {
 	view := m.view()
@@ -239,6 +239,9 @@ func (m *Members) OffsetsObsolete(partition uint64, group uint32) bool {
 	}
 	t, ok := view.TopicOf(p)
 	if !ok || uint64(group) >= t.NextConsumerGroup {
+		return false
+	}
+	if _, isQueue := view.Queues().At(p.Stream, p.Topic, group); isQueue {
 		return false
 	}
 	g, ok := view.ConsumerGroupAt(p.Stream, p.Topic, group)

@@ -26,6 +26,8 @@ func revokes(req *metadata.Request) bool {
 	case schema.OperationUpdateUser, schema.OperationDeleteUser, schema.OperationChangePassword, schema.OperationLogin,
 		schema.OperationUpdatePermissions, schema.OperationDeleteToken, schema.OperationResetPassword, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
 		return true
+	case schema.OperationAlterQueue: // A node that lagged would lease from a deleted queue, or by old settings.
+		return true
 	case schema.OperationAlterSubject: // A node that lacked the schema of a topic would store its JSON unencoded.
 		return true
 	}

@@ -232,7 +232,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationMemberCommit:          111,
 		OperationTransaction:           113,
 		OperationCreateConfiguredTopic: 120,
-		OperationAlterTopic:            121, OperationAlterPrincipal: 122, OperationDeleteTopicByID: 123, OperationAlterConfigs: 124, OperationAlterSubject: 125, OperationBundle: 240, OperationUpdateResource: 150,
+		OperationAlterTopic:            121, OperationAlterPrincipal: 122, OperationDeleteTopicByID: 123, OperationAlterConfigs: 124, OperationAlterSubject: 125, OperationAlterQueue: 126, OperationBundle: 240, OperationUpdateResource: 150,
 		OperationResetPassword: 241, OperationCreateUserToken: 242, OperationDeleteUserToken: 243,
 	}
 	logged := map[Operation]Operation{132: 64, 136: 65, 138: 68}

@@ -104,6 +104,8 @@ const (
 	OperationAlterConfigs Operation = 124
 	// OperationAlterSubject changes the schema registry. It needs Level5.
 	OperationAlterSubject Operation = 125
+	// OperationAlterQueue creates, updates or deletes a queue. It needs Level5.
+	OperationAlterQueue Operation = 126
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
@@ -118,7 +120,7 @@ const (
 
 // InSession reports whether a client of any protocol requests the operation within a session.
 func (o Operation) InSession() bool {
-	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterSubject
+	return o.IsChange() || o >= OperationCreateConfiguredTopic && o <= OperationAlterQueue
 }
 
 // IsChange is InSession without the operations that Iggy's protocol has no command for.
@@ -175,6 +177,7 @@ var operationNames = map[Operation]string{
 	OperationDeleteTopicByID:                 "delete topic by id",
 	OperationAlterConfigs:                    "alter configs",
 	OperationAlterSubject:                    "alter subject",
+	OperationAlterQueue:                      "alter queue",
 	OperationBootstrap:                       "bootstrap",
 	OperationConfigure:                       "configure",
 	OperationDetach:                          "detach",

@@ -28,6 +28,7 @@ var commitErrors = map[metadata.CommitResult]*kerr.Error{
 	metadata.CommitGroupOccupied: kerr.UnknownMemberID, // as for any non-member that commits in a group with members
 	metadata.CommitNotAdopted:    kerr.CoordinatorLoadInProgress,
 	metadata.CommitTooManyGroups: kerr.PolicyViolation,
+	metadata.CommitIsQueue:       kerr.GroupIDNotFound, // as for a group of another type
 	metadata.CommitRestoring:     kerr.CoordinatorLoadInProgress,
 
 	// This node may have taken the offset for one of the previous transaction. The retry finds out whether the producer is fenced.

@@ -1,0 +1,131 @@
+package broker
+
+import (
+	"context"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/broker/audit"
+	"galgo/internal/broker/authn"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
+)
+
+// The methods here check permissions and write audit records. Their errors are a *galgo.Error with a text for the client.
+
+// CreateQueue creates a queue. If the topic has one of that name, the code is CodeConsumerGroupNameAlreadyExists.
+func (c *Conn) CreateQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
+	if err := alterQueue(ctx, c, who, queues.Create, t, d); err != nil {
+		return nil, err
+	}
+	return findQueue(c.View(), who.Actor, policy.ACLRead, t, d.Name)
+}
+
+// EnsureQueue returns a queue from which the user may receive, and creates it if there is none. An existing queue keeps its
+// settings, and costs only a lookup.
+func (c *Conn) EnsureQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
+	if !c.View().Queues().Has(t.Stream, t.ID, d.Name) {
+		err := alterQueue(ctx, c, who, queues.Create, t, d)
+		if code, _ := galgo.CodeOf(err); err != nil && code != galgo.CodeConsumerGroupNameAlreadyExists {
+			return nil, err
+		}
+	}
+	return findQueue(c.View(), who.Actor, policy.ACLRead, t, d.Name)
+}
+
+// UpdateQueue changes the settings that are in the patch. Without the queue, the code is CodeConsumerGroupNameNotFound.
+func (c *Conn) UpdateQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, name string, p queues.Patch) (*queues.Queue, error) {
+	if err := alterQueue(ctx, c, who, queues.Update, t, queues.Definition{Name: name, Patch: p}); err != nil {
+		return nil, err
+	}
+	return findQueue(c.View(), who.Actor, policy.ACLAlterConfigs, t, name)
+}
+
+// DeleteQueue deletes a queue with its leases and dead letters. The messages stay in the topic.
+func (c *Conn) DeleteQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, name string) error {
+	return alterQueue(ctx, c, who, queues.Delete, t, queues.Definition{Name: name})
+}
+
+func findQueue(view *metadata.View, who schema.Actor, op policy.ACLOperation, t *metadata.Topic, name string) (*queues.Queue, error) {
+	q, ok := view.Queues().Get(t.Stream, t.ID, name)
+	if !ok || view.TopicOfQueue(q).CreatedAt != t.CreatedAt {
+		return nil, galgo.Errorf(galgo.CodeConsumerGroupNameNotFound, "queue %q or its topic has just been deleted", name)
+	}
+	if err := view.AuthorizeQueue(who, op, t, name); err != nil {
+		return nil, err
+	}
+	return q, nil
+}
+
+// alterQueue returns once the view of the connection has the change.
+func alterQueue(ctx context.Context, c *Conn, who *authn.Identity, action queues.Action, t *metadata.Topic, d queues.Definition) error {
+	a := queueAlteration{conn: c, who: who, change: queues.Change{Action: action, Stream: t.Stream, Topic: t.ID, TopicCreatedAt: t.CreatedAt, Definition: d}}
+	switch code := c.Retry(ctx, func() galgo.Code { return a.try(ctx) }); {
+	case code == galgo.CodeOK && a.refusal == nil:
+		return nil
+	case a.inDoubt || a.committed:
+		return galgo.Errorf(galgo.CodeTransientNotCommitted, "the request to %v queue %q has timed out, and may still take effect; look at the queue before you try again", action, d.Name)
+	case a.refusal != nil:
+		a.reportRefusal()
+		return a.refusal
+	case code.Retriable():
+		return galgo.Errorf(code, "cannot %v queue %q, because this node reaches no majority or disks are full; try again, and see galgo cluster status", action, d.Name)
+	case code == galgo.CodeInvalidOptionValue:
+		c.broker.limits.Refused(metadata.LimitStateBytes)
+		return galgo.Errorf(code, "cannot %v queue %q, because the cluster has reached the limit %s; delete what is unused", action, d.Name, metadata.LimitStateBytes)
+	default:
+		return galgo.Errorf(code, "cannot %v queue %q", action, d.Name)
+	}
+}
+
+// queueAlteration is a change of a queue over its attempts.
+type queueAlteration struct {
+	conn   *Conn
+	who    *authn.Identity
+	change queues.Change
+
+	inDoubt   bool // an attempt may have taken effect
+	committed bool
+	refusal   error
+}
+
+// try checks the change against a fresh view, which gives refusals their texts, and proposes it.
+func (a *queueAlteration) try(ctx context.Context) galgo.Code {
+	c, change := a.conn, &a.change
+	if !c.Refresh(ctx) {
+		return galgo.CodeTransientNotAccepted
+	}
+	view := c.View()
+	switch q, exists := view.Queues().Get(change.Stream, change.Topic, change.Name); {
+	case a.committed,
+		a.inDoubt && change.Action == queues.Create && exists && q.Creator == a.who.Actor,
+		a.inDoubt && change.Action == queues.Delete && (!exists || q.ID != change.ID):
+		return galgo.CodeOK
+	case exists && !a.inDoubt:
+		change.ID = q.ID
+	}
+	if a.refusal = view.CheckQueueChange(a.who.Actor, change); a.refusal != nil {
+		return galgo.CodeOK
+	}
+	_, code := proposeAs(ctx, c, a.who, ChangeOf(schema.OperationAlterQueue, *change))
+	a.inDoubt = a.inDoubt || code == galgo.CodeTransientNotCommitted
+	if a.committed = code == galgo.CodeOK; a.committed && !c.Refresh(ctx) {
+		return galgo.CodeTransientNotAccepted
+	}
+	return code
+}
+
+func (a *queueAlteration) reportRefusal() {
+	c, who := a.conn, a.who.Actor
+	switch code, _ := galgo.CodeOf(a.refusal); code {
+	case galgo.CodeUnauthorized:
+		action, about := audit.DescribeQueueChange(c.View(), a.change)
+		c.Audit(who, action, code, about...)
+	case galgo.CodeTooManyConsumerGroups:
+		if limit, err := c.View().Queues().CheckRoom(a.change.Stream, a.change.Topic, who); err != nil {
+			c.broker.limits.Refused(limit, slog.Uint64("user", uint64(who.User)))
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package metadata
+
+import (
+	"cmp"
+
+	"galgo"
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+)
+
+// Queues returns the table of queues.
+func (v *View) Queues() *queues.View { return &v.s.queues.View }
+
+// TopicOfQueue returns the topic of a queue of this view.
+func (c *catalog) TopicOfQueue(q *queues.Queue) *Topic {
+	t, _ := cow.Get(c.topics, keyOfTopic(q.Stream, q.Topic))
+	return t
+}
+
+// CheckQueuesLevel returns a *galgo.Error if a cluster at a level cannot have queues.
+func CheckQueuesLevel(level schema.Level) error {
+	if level < schema.Level5 {
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "queues need a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
+	}
+	return nil
+}
+
+// CheckQueueChange returns the *galgo.Error for which the state machine would refuse the change of a user.
+func (v *View) CheckQueueChange(who schema.Actor, c *queues.Change) error {
+	_, err := v.s.queueAfter(who, c)
+	return err
+}
+
+// QueueNotFound returns the error for a queue that a topic does not have.
+func (a authorizer) QueueNotFound(t *Topic, name string) error {
+	return galgo.Errorf(galgo.CodeConsumerGroupNameNotFound, "topic %q has no queue %q", a.nameOf(t), name)
+}
+
+var queueOperations = [...]policy.ACLOperation{queues.Create: policy.ACLRead, queues.Update: policy.ACLAlterConfigs, queues.Delete: policy.ACLDelete}
+
+// queueAfter checks a change, and returns the queue to store or to remove.
+func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, err error) {
+	a := s.authorizer()
+	t, code := s.catalog.topic(galgo.NumericID(c.Stream), galgo.NumericID(c.Topic))
+	if code != galgo.CodeOK || t.CreatedAt != c.TopicCreatedAt {
+		return q, galgo.Errorf(galgo.CodeTopicIDNotFound, "the topic of queue %q has been deleted", c.Name)
+	}
+	if err := cmp.Or(CheckQueuesLevel(s.level), c.Check(), a.AuthorizeQueue(who, queueOperations[c.Action], t, c.Name)); err != nil {
+		return q, err
+	}
+	switch old, exists := s.queues.Get(t.Stream, t.ID, c.Name); {
+	case s.restore.has(t): // Workers create their queues when they start, so they must retry and not fail.
+		return q, galgo.Errorf(galgo.CodeTransientNotAccepted, "topic %q is being restored; %v queue %q afterwards", a.nameOf(t), c.Action, c.Name)
+	case c.Action == queues.Create:
+		q, err = s.newQueue(who, t, &c.Definition), s.checkNewQueue(who, t, &c.Definition)
+	case !exists || old.ID != c.ID:
+		return q, a.QueueNotFound(t, c.Name)
+	default:
+		q = *old
+	}
+	q.Own = q.Own.With(c.Patch)
+	if err = cmp.Or(err, c.CheckConfigs(c.Name, s.configs.Of(ConfigsOfGroup, c.Name))); err == nil && c.DeadLetterTopic != nil {
+		q.Exporter = who
+		_, err = a.exportTarget(who, t, *c.DeadLetterTopic)
+	}
+	return q, err
+}
+
+func (s *state) newQueue(who schema.Actor, t *Topic, d *queues.Definition) queues.Queue {
+	return queues.Queue{
+		Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: d.Name, CreatedAt: s.timestamp,
+		Start: d.Start, ShareGroup: d.ShareGroup, Own: queues.Defaults(d.ShareGroup),
+		Creator: who, Owned: s.isOwnable(d.Name, who), Exporter: s.configuredExporter(d.Name),
+	}
+}
+
+// checkNewQueue compares names within the topic, or a user of one topic could take them from all others. Only Kafka's
+// clients, whose groups span topics, are held to more.
+func (s *state) checkNewQueue(who schema.Actor, t *Topic, d *queues.Definition) error {
+	topic := s.authorizer().nameOf(t)
+	switch k, coordinated := cow.Get(s.coordinated.records, d.Name); {
+	case s.queues.Has(t.Stream, t.ID, d.Name):
+		return galgo.Errorf(galgo.CodeConsumerGroupNameAlreadyExists, "topic %q already has a queue %q", topic, d.Name)
+	case cow.Has(s.groups.names, groupName(t.key(), d.Name)), d.ShareGroup && coordinated && !s.groups.isEmpty(k):
+		return galgo.Errorf(CodeOtherKindOfGroup, "%q is a consumer group, so it cannot be a queue of topic %q; choose another name, or delete the group", d.Name, topic)
+	case t.NextConsumerGroup >= ConsumerGroupsMax:
+		return galgo.Errorf(galgo.CodeError, "topic %q has used up its ids for consumer groups and queues; use another topic", topic)
+	}
+	_, err := s.queues.CheckRoom(t.Stream, t.ID, who)
+	return err
+}
+
+// CodeOtherKindOfGroup refuses a queue with the name of a consumer group, and the reverse. Clients would take
+// CodeConsumerGroupNameAlreadyExists for success.
+const CodeOtherKindOfGroup = galgo.CodeInvalidConsumerGroupName
+
+// alterQueue reports every refusal as outdated, as alterSubject does.
+func (s *state) alterQueue(c call, change queues.Change) result {
+	q, err := s.queueAfter(s.users.actorOf(c.user), &change)
+	switch {
+	case err != nil:
+		return outdated()
+	case change.Action == queues.Delete:
+		s.queues.Remove(&q)
+		s.revision++
+		return result{changes: []Change{{Kind: ConsumerGroupRemoved, Stream: q.Stream, Topic: q.Topic, ConsumerGroup: q.ID}}}
+	case change.Action == queues.Create:
+		t := *s.catalog.TopicOfQueue(&q)
+		t.NextConsumerGroup++
+		s.catalog.putTopic(&t)
+	}
+	s.queues.Put(&q)
+	return result{}
+}
+
+// fitsQueue reports whether a queue has a topic that has issued its id, and no consumer group has its id or name.
+func (s *state) fitsQueue(q *queues.Queue) bool {
+	t, code := s.catalog.topic(galgo.NumericID(q.Stream), galgo.NumericID(q.Topic))
+	return s.level >= schema.Level5 && code == galgo.CodeOK && uint64(q.ID) < t.NextConsumerGroup &&
+		!cow.Has(s.groups.records, t.key().group(q.ID)) && !cow.Has(s.groups.names, groupName(t.key(), q.Name))
+}
+
+func (s *state) decodeQueues(r *stored.Reader) { s.queues.DecodeSection(r, s.fitsQueue) }

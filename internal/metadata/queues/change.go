@@ -1,0 +1,73 @@
+package queues
+
+import (
+	"galgo"
+	"galgo/internal/metadata/stored"
+)
+
+// Definition is what a client says about a new queue.
+type Definition struct {
+	Name  string
+	Start Start
+	// ShareGroup selects Kafka's defaults.
+	ShareGroup bool
+	Patch
+}
+
+// Check returns a *galgo.Error if no queue can have the definition. Only one that passes can be encoded.
+func (d *Definition) Check() error {
+	if galgo.ValidateName(d.Name) != nil {
+		return galgo.Errorf(galgo.CodeInvalidConsumerGroupName, "the name of a queue is %.300q, want 1 to %d bytes of UTF-8", d.Name, galgo.NameMax)
+	}
+	if d.Start.Latest && d.Start.Time != 0 {
+		return invalid("a queue starts either at the end or at a time, not at both")
+	}
+	return Defaults(d.ShareGroup).With(d.Patch).Check()
+}
+
+// Action is what a Change does. The numbers are stored.
+type Action uint8
+
+// The actions.
+const (
+	Create Action = 1 + iota
+	Update
+	Delete
+)
+
+func (a Action) String() string {
+	return [...]string{Create: "create", Update: "update", Delete: "delete"}[a]
+}
+
+// Change is the body of schema.OperationAlterQueue. Ids of topics and names of queues are reused, so it has more to tell them by.
+//
+//	size  field
+//	   1  version      1
+//	   1  action       1: create; 2: update; 3: delete
+//	   8  stream, topic
+//	   8  created at   of the topic
+//	   4  id           of the queue; 0 to create one
+//	   n  definition   as in the snapshot, with only the settings that the client has given
+type Change struct {
+	Action         Action
+	Stream, Topic  uint32
+	TopicCreatedAt uint64
+	ID             uint32
+	Definition
+}
+
+func (c Change) Append(b []byte) []byte {
+	b = le.AppendUint32(le.AppendUint32(append(b, stored.BodyVersion, uint8(c.Action)), c.Stream), c.Topic)
+	return appendDefinition(le.AppendUint32(le.AppendUint64(b, c.TopicCreatedAt), c.ID), c.Definition)
+}
+
+// DecodeChange reads what Change.Append has written.
+func DecodeChange(body []byte) (Change, error) {
+	r := stored.NewReader("alter queue body", body)
+	r.Version(stored.BodyVersion)
+	c := Change{Action(r.Uint8()), r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), readDefinition(r)}
+	if c.Action < Create || c.Action > Delete {
+		r.Fail(stored.ErrVersion, "the change of a queue has the unknown action %d", uint8(c.Action))
+	}
+	return c, r.End()
+}

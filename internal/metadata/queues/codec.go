@@ -1,0 +1,125 @@
+package queues
+
+import (
+	"encoding/binary"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
+)
+
+var le = binary.LittleEndian
+
+// Size returns the bytes that the table adds to a snapshot, with the tag of its section.
+func (t *Table) Size() int {
+	if t.Len() == 0 {
+		return 0
+	}
+	return 1 + 4 + t.byTopic.Bytes
+}
+
+// AppendSection appends the number of queues as u32, and the queues, ascending by stream, topic and name.
+func (t *Table) AppendSection(b []byte) []byte {
+	b = le.AppendUint32(b, uint32(t.Len()))
+	for q := range t.All() {
+		b = q.Append(b)
+	}
+	return b
+}
+
+// DecodeSection fills an empty table. fits reports whether the other tables allow a queue.
+func (t *Table) DecodeSection(r *stored.Reader, fits func(*Queue) bool) {
+	before := ""
+	for range r.Count(math.MaxUint32, 1) { // A restore may have exceeded the limits.
+		q := Read(r)
+		if r.Err() != nil || q.key() <= before || cow.Has(t.byID, q.idKey()) || !fits(&q) {
+			r.Fail(stored.ErrCorrupt, "queue %q is out of order, has no topic, or has an id or a name that is not free", q.Name)
+			return
+		}
+		t.Put(&q)
+		before = q.key()
+	}
+}
+
+func (q *Queue) size() int { return len(q.Append(nil)) }
+
+// Append appends
+//
+//	size  field
+//	  12  stream, topic, id
+//	   8  created at
+//	  12  creator      user and born; zero if there is none
+//	   1  owned
+//	  12  exporter
+//	   n  definition:
+//	 1+n    name
+//	   9    start        latest, and the time
+//	   1    share group
+//	 1+8    lease        each setting follows a flag that says whether it is there; in a snapshot all are. Durations are in ns
+//	 1+4    attempts
+//	 1+n    backoff      count as u32, and the durations
+//	 1+4    leased max
+//	 1+1    uncommitted
+//	 2+n    dead-letter topic
+func (q *Queue) Append(b []byte) []byte {
+	b = le.AppendUint64(le.AppendUint32(le.AppendUint32(le.AppendUint32(b, q.Stream), q.Topic), q.ID), q.CreatedAt)
+	b = stored.AppendActor(stored.AppendBool(stored.AppendActor(b, q.Creator), q.Owned), q.Exporter)
+	s := &q.Own
+	return appendDefinition(b, Definition{q.Name, q.Start, q.ShareGroup, Patch{&s.Lease, &s.Attempts, &s.Backoff, &s.LeasedMax, &s.Uncommitted, &s.DeadLetterTopic}})
+}
+
+// Read reads what Queue.Append has written.
+func Read(r *stored.Reader) Queue {
+	left := r.Left()
+	q := Queue{Stream: r.Uint32(), Topic: r.Uint32(), ID: r.Uint32(), CreatedAt: r.Uint64(), Creator: stored.ReadActor(r), Owned: r.Bool(), Exporter: stored.ReadActor(r)}
+	d := readDefinition(r)
+	q.Name, q.Start, q.ShareGroup, q.Own = d.Name, d.Start, d.ShareGroup, Settings{}.With(d.Patch)
+	if left-r.Left() != q.size() {
+		r.Fail(stored.ErrCorrupt, "queue %q lacks a setting", q.Name)
+	}
+	return q
+}
+
+func appendDefinition(b []byte, d Definition) []byte {
+	duration := func(b []byte, d time.Duration) []byte { return le.AppendUint64(b, uint64(d)) }
+	b = le.AppendUint64(stored.AppendBool(stored.AppendName(b, d.Name), d.Start.Latest), d.Start.Time)
+	b = stored.AppendBool(b, d.ShareGroup)
+	b = appendGiven(b, d.Lease, duration)
+	b = appendGiven(b, d.Attempts, le.AppendUint32)
+	b = appendGiven(b, d.Backoff, func(b []byte, steps []time.Duration) []byte { return stored.AppendList(b, steps, duration) })
+	b = appendGiven(b, d.LeasedMax, le.AppendUint32)
+	b = appendGiven(b, d.Uncommitted, stored.AppendBool)
+	return appendGiven(b, d.DeadLetterTopic, stored.AppendName)
+}
+
+func readDefinition(r *stored.Reader) Definition {
+	duration := func() time.Duration { return time.Duration(r.Uint64()) }
+	d := Definition{r.Name(1, galgo.NameMax), Start{r.Bool(), r.Uint64()}, r.Bool(), Patch{
+		Lease:           readGiven(r, duration),
+		Attempts:        readGiven(r, r.Uint32),
+		Backoff:         readGiven(r, func() []time.Duration { return stored.ReadList(r, BackoffStepsMax, 8, duration) }),
+		LeasedMax:       readGiven(r, r.Uint32),
+		Uncommitted:     readGiven(r, r.Bool),
+		DeadLetterTopic: readGiven(r, func() string { return r.Name(0, galgo.NameMax) }),
+	}}
+	if err := d.Check(); err != nil {
+		r.Fail(stored.ErrCorrupt, "%v", err)
+	}
+	return d
+}
+
+func appendGiven[T any](b []byte, given *T, value func([]byte, T) []byte) []byte {
+	if b = stored.AppendBool(b, given != nil); given == nil {
+		return b
+	}
+	return value(b, *given)
+}
+
+func readGiven[T any](r *stored.Reader, value func() T) *T {
+	if !r.Bool() {
+		return nil
+	}
+	return new(value())
+}

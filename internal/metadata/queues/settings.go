@@ -1,0 +1,108 @@
+package queues
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"galgo"
+)
+
+// The bounds of settings.
+const (
+	LeaseMin        = time.Second
+	LeaseMax        = 12 * time.Hour
+	AttemptsMax     = 1<<15 - 1 // Kafka's protocol counts deliveries in an int16
+	BackoffStepsMax = 16
+	BackoffMax      = 30 * 24 * time.Hour
+	LeasedMax       = 1 << 16
+)
+
+// Settings say how a queue delivers messages.
+type Settings struct {
+	Lease time.Duration
+	// Attempts is the number of deliveries after which a message is a dead letter; 0 for no limit.
+	Attempts uint32
+	// Backoff is the delay after the first failed attempt, the second, and so on. The last one repeats.
+	Backoff []time.Duration
+	// LeasedMax limits the messages of a partition that are leased at once.
+	LeasedMax uint32
+	// Uncommitted also delivers the messages of open and aborted transactions.
+	Uncommitted bool
+	// DeadLetterTopic is the full name of the topic to which dead letters move. Without one they stay in the queue.
+	DeadLetterTopic string
+	// DeadLetterHeadersOnly leaves the message itself out of what is sent there. Only group configs set it.
+	DeadLetterHeadersOnly bool
+}
+
+// Defaults returns the settings of a new queue. They are part of the effect of an op, and must not change within a level.
+func Defaults(shareGroup bool) Settings {
+	s := Settings{Lease: 30 * time.Second, Attempts: 5, LeasedMax: LeasedMax, Uncommitted: shareGroup}
+	if !shareGroup {
+		s.Backoff = []time.Duration{time.Second, 5 * time.Second, 30 * time.Second, 2 * time.Minute}
+	}
+	return s
+}
+
+// Check returns a *galgo.Error for a setting that is out of its bounds.
+func (s Settings) Check() error {
+	switch {
+	case s.Lease < LeaseMin || s.Lease > LeaseMax:
+		return invalid("the lease of a queue is %v, want 1s to 12h", s.Lease)
+	case s.Attempts > AttemptsMax:
+		return invalid("the attempts of a queue are %d, want at most %d, or 0 for no limit", s.Attempts, AttemptsMax)
+	case len(s.Backoff) > BackoffStepsMax:
+		return invalid("the backoff of a queue has %d steps, want at most %d; the last step repeats", len(s.Backoff), BackoffStepsMax)
+	case slices.ContainsFunc(s.Backoff, func(d time.Duration) bool { return d < 0 || d > BackoffMax }):
+		return invalid("the backoff of a queue is %v, want steps of 0s to 30 days", s.Backoff)
+	case s.LeasedMax < 1 || s.LeasedMax > LeasedMax:
+		return invalid("the limit on the leased messages of a queue is %d, want 1 to %d", s.LeasedMax, LeasedMax)
+	case s.DeadLetterTopic != "" && galgo.ValidateName(s.DeadLetterTopic) != nil:
+		return invalid("the dead-letter topic is %.300q, want the full name of a topic, such as shop.failed", s.DeadLetterTopic)
+	}
+	return nil
+}
+
+func invalid(format string, args ...any) error {
+	return galgo.Errorf(galgo.CodeInvalidOptionValue, format, args...)
+}
+
+// Patch has the settings that a client has given. The others are nil.
+type Patch struct {
+	Lease           *time.Duration
+	Attempts        *uint32
+	Backoff         *[]time.Duration
+	LeasedMax       *uint32
+	Uncommitted     *bool
+	DeadLetterTopic *string
+}
+
+// With returns the settings after a patch.
+func (s Settings) With(p Patch) Settings {
+	override(&s.Lease, p.Lease)
+	override(&s.Attempts, p.Attempts)
+	override(&s.Backoff, p.Backoff)
+	override(&s.LeasedMax, p.LeasedMax)
+	override(&s.Uncommitted, p.Uncommitted)
+	override(&s.DeadLetterTopic, p.DeadLetterTopic)
+	return s
+}
+
+func override[T any](setting, given *T) {
+	if given != nil {
+		*setting = *given
+	}
+}
+
+// Describe returns name=value for each setting in the patch.
+func (p Patch) Describe() []string {
+	return slices.Concat(describe("lease", p.Lease), describe("attempts", p.Attempts), describe("backoff", p.Backoff),
+		describe("leased_max", p.LeasedMax), describe("uncommitted", p.Uncommitted), describe("dead_letter_topic", p.DeadLetterTopic))
+}
+
+func describe[T any](name string, given *T) []string {
+	if given == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s=%v", name, *given)}
+}
