@@ -117,12 +117,14 @@ func (c *connection) readStart() (a *api, size int, err error) {
 		key, least = kmsg.SASLAuthenticate.Int16(), 0
 	}
 	a = c.server.apis[key]
-	switch most, why := c.frameMax(key); {
-	case transport.IsHTTPOrTLS(start) || size < least || size > most && !c.login.sentRequest || a == nil && kmsg.RequestForKey(key) == nil:
+	most, why := c.frameMax(key)
+	unreadable := size > most && (key != kmsg.Produce.Int16() || size > oversizedMax || most == unauthenticatedFrameMax) // see readOversized
+	switch {
+	case transport.IsHTTPOrTLS(start) || size < least || unreadable && !c.login.sentRequest || a == nil && kmsg.RequestForKey(key) == nil:
 		return nil, 0, fault{wrongProtocol(start)}
 	case a == nil:
 		return nil, 0, faultf("the client sent %s, which ApiVersions does not list", kmsg.NameForKey(key))
-	case size > most && (key != kmsg.Produce.Int16() || size > oversizedMax || most == unauthenticatedFrameMax):
+	case unreadable:
 		return nil, 0, faultf("%s has %d bytes, and may have %d %s", kmsg.NameForKey(key), size, most, why)
 	}
 	c.login.sentRequest = true

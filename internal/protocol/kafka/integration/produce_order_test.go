@@ -30,7 +30,6 @@ func TestProducerKeepsItsOrderAfterARefusedFirstBatch(t *testing.T) {
 		{"large request", kmsg.Record{Key: key, Value: make([]byte, 2<<20)}, kerr.MessageTooLarge},
 	} {
 		c := n.Dial()
-		c.Ask(&kmsg.ApiVersionsRequest{}) // An oversized first request would be taken for another protocol.
 		for _, step := range []struct {
 			name     string
 			epoch    int16
