@@ -38,6 +38,16 @@ func (s *Slots[T]) class(plainSize int) chan *T {
 	return s.small
 }
 
+// TryAcquire is Acquire without the wait.
+func (s *Slots[T]) TryAcquire(plainSize int) *T {
+	select {
+	case slot := <-s.class(plainSize):
+		return slot
+	default:
+		return nil
+	}
+}
+
 // Acquire waits for a slot for a batch of the given uncompressed size. It returns nil if the context ends first.
 func (s *Slots[T]) Acquire(ctx context.Context, plainSize int) *T {
 	free := s.class(plainSize)

@@ -12,31 +12,57 @@ import (
 
 var errNoCapacity = errors.New("timed out waiting for memory or for the partition's queue; the batch is not stored")
 
+// errLeftWindow means that a batch has lost its place in the window, and must be submitted again.
+var errLeftWindow = errors.New("the batch has left its window")
+
 // convert validates a batch, and builds the one to store. It reserves charge bytes of the broker's memory budget.
-func (p *production) convert(produced *records.Produced) (_ batch.Batch, charge int64, _ error) {
-	limit := broker.PollBatchesMax(int(p.server.cfg.MessageBus.MaxMessageSize))
-	if produced.Codec == compression.None && produced.StoredCodec == compression.None {
-		return p.convertWith(new(records.Decoder), produced, limit)
+func (p *parsedBatch) convert() (_ batch.Batch, charge int64, _ error) {
+	limit := broker.PollBatchesMax(int(p.of.server.cfg.MessageBus.MaxMessageSize))
+	if p.produced.Codec == compression.None && p.produced.StoredCodec == compression.None {
+		return p.of.convertWith(new(records.Decoder), &p.produced, limit)
 	}
 	if limit > compression.SmallMax { // Only the decompression shows whether a batch is small.
-		if b, charge, err := p.convertInSlot(produced, compression.SmallMax); !errors.Is(err, records.ErrTooLarge) {
+		if b, charge, err := p.convertInSlot(compression.SmallMax); !errors.Is(err, records.ErrTooLarge) {
 			return b, charge, err
 		}
 	}
-	return p.convertInSlot(produced, limit)
+	return p.convertInSlot(limit)
 }
 
-func (p *production) convertInSlot(produced *records.Produced, limit int) (_ batch.Batch, charge int64, _ error) {
-	slots := p.server.data.decoders
-	p.quotas.waits.Start()
-	d := slots.Acquire(p.untilDeadline(), limit)
-	p.quotas.waits.Stop()
-	if d == nil {
-		return nil, 0, errNoCapacity
+func (p *parsedBatch) convertInSlot(limit int) (_ batch.Batch, charge int64, _ error) {
+	d, err := p.acquireDecoder(limit)
+	if err != nil {
+		return nil, 0, err
 	}
-	defer slots.Release(d, limit)
+	defer p.of.server.data.decoders.Release(d, limit)
 	defer d.Reset()
-	return p.convertWith(d, produced, limit)
+	return p.of.convertWith(d, &p.produced, limit)
+}
+
+// acquireDecoder waits outside the window, which the other producers of the partition need. A batch that has lost its place
+// in that way keeps the next one, because it might never find both free at once.
+func (p *parsedBatch) acquireDecoder(limit int) (*records.Decoder, error) {
+	slots := p.of.server.data.decoders
+	if d := slots.TryAcquire(limit); d != nil {
+		return d, nil
+	}
+	if !p.keepsWindow {
+		p.leaveWindow()
+	}
+	p.of.quotas.waits.Start()
+	d := slots.Acquire(p.of.untilDeadline(), limit)
+	p.of.quotas.waits.Stop()
+	if !p.keepsWindow && !p.enterWindow(0) {
+		if d != nil {
+			slots.Release(d, limit)
+		}
+		p.keepsWindow = true
+		return nil, errLeftWindow
+	}
+	if d == nil {
+		return nil, errNoCapacity
+	}
+	return d, nil
 }
 
 func (p *production) convertWith(d *records.Decoder, produced *records.Produced, limit int) (_ batch.Batch, charge int64, _ error) {

@@ -97,7 +97,7 @@ func (d *delivery) start(to *destination, raw []byte) {
 		d.refuseRecords(err)
 		return
 	}
-	d.of.waiting.offer(&parsedBatch{d, b, p}, 0)
+	d.of.waiting.offer(&parsedBatch{delivery: d, batch: b, produced: p}, 0)
 }
 
 // parsedBatch is a batch that its partition may take, before its records are converted.
@@ -105,6 +105,8 @@ type parsedBatch struct {
 	*delivery
 	batch    broker.Batch
 	produced records.Produced
+
+	keepsWindow bool // see acquireDecoder
 }
 
 // submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as maxWait.
@@ -119,7 +121,10 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 	}
 	p.screenSchemas()
 	var err error
-	if b.Records, d.charge, err = d.of.convert(&p.produced); err != nil {
+	if b.Records, d.charge, err = p.convert(); err != nil {
+		if errors.Is(err, errLeftWindow) {
+			return false
+		}
 		d.leaveWindow()
 		d.refuseRecords(err)
 		return true

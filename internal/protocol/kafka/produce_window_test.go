@@ -1,6 +1,40 @@
 package kafka
 
-import "testing"
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+
+	"galgo/internal/message/compression"
+	"galgo/internal/protocol/kafka/records"
+)
+
+func TestBatchWaitsForADecoderOutsideItsWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slots := compression.NewSlots[records.Decoder](func() func() { return func() {} })
+		p := &production{request: request{server: &Server{data: &dataState{windows: newWindows(1), decoders: slots}}}, limited: t.Context()}
+		waiting, other := &parsedBatch{delivery: &delivery{of: p}}, &delivery{of: p}
+		for round, want := range []error{errLeftWindow, nil} {
+			var busy *records.Decoder
+			for d := slots.TryAcquire(1); d != nil; d = slots.TryAcquire(1) {
+				busy = d
+			}
+			waiting.enterWindow(0)
+			var err error
+			go func() { _, err = waiting.acquireDecoder(1) }()
+			synctest.Wait()
+			entered := other.enterWindow(0)
+			slots.Release(busy, 1)
+			synctest.Wait()
+			if entered != (round == 0) || !errors.Is(err, want) {
+				t.Fatalf("round %d: another batch enters: %v; the waiting one gets %v, want %v", round, entered, err, want)
+			}
+			if entered {
+				other.leaveWindow()
+			}
+		}
+	})
+}
 
 func TestEachPartitionHasAWindowWhileItIsInUse(t *testing.T) {
 	p := &production{request: request{server: &Server{data: &dataState{windows: newWindows(1)}}}}
