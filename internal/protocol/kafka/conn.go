@@ -53,6 +53,7 @@ type connection struct {
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
 	searches     [len(searchTimesOf)]coordinatorSearch
+	java         *javaClient // nil for other clients
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions
@@ -81,6 +82,7 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	defer c.forgetOffsets()
+	defer s.standIns.forget(c)
 	s.data.unconfirmed.Store(&c.unconfirmed, nil)
 	defer s.data.unconfirmed.Delete(&c.unconfirmed)
 	if c.serveProbe() {

@@ -1,0 +1,87 @@
+//go:build linux
+
+package test
+
+import (
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/client"
+	"galgo/internal/storage/disk/memdisk"
+)
+
+// adminConn is a connection of Kafka's admin client to n1.
+type adminConn struct {
+	g    growing
+	conn net.Conn
+	id   string
+}
+
+func dialAdmin(g growing, software, id string) adminConn {
+	c := adminConn{g, g.connect(g.nodes[1].cfg.Kafka.Address), id}
+	c.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "4.1.1"}, &kmsg.DescribeClusterRequest{})
+	return c
+}
+
+func (c adminConn) ask(requests ...kmsg.Request) kmsg.Response {
+	return c.g.askKafkaOn(c.conn, c.id, requests...)
+}
+
+func (c adminConn) listsOffsets() bool { return c.ask(&kmsg.ListOffsetsRequest{Version: 6}) != nil }
+
+// search asks for the brokers at the pace of Java's client, and returns the host at which n0 is listed, if it ever is.
+func (c adminConn) search(lookups int, between ...kmsg.Request) string {
+	for range lookups {
+		time.Sleep(100 * time.Millisecond)
+		m := c.ask(append(between, &kmsg.MetadataRequest{Version: 13, Topics: []kmsg.MetadataRequestTopic{}})...)
+		for _, b := range m.(*kmsg.MetadataResponse).Brokers {
+			if b.NodeID == 0 {
+				return b.Host
+			}
+		}
+	}
+	return ""
+}
+
+func TestJavaAdminIsFreedFromALeaderThatIsGone(t *testing.T) {
+	const java = "apache-kafka-java"
+	withGrowing(t, 3, func(t *testing.T, g growing) {
+		g.add(1, 2)
+		createTopic(t, g.own, 3)
+		g.down(0, (*memdisk.Disk).Kill)
+		until(t, "the node is omitted", func() bool {
+			m, ok := g.askKafka(1, &kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse)
+			return ok && len(m.Brokers) == 2
+		})
+		if dialAdmin(g, "kgo", "a").search(30) != "" || dialAdmin(g, java, "a").search(30, &kmsg.ListGroupsRequest{Version: 4}) != "" {
+			t.Error("a client that is not stuck gets a stand-in")
+		}
+		stuck := dialAdmin(g, java, "a")
+		if first, next := stuck.search(12), stuck.search(1); first != "n1" || next != "" {
+			t.Fatalf("the node is listed at %q and then at %q, want once at n1", first, next)
+		}
+		if !stuck.listsOffsets() || !dialAdmin(g, java, "b").listsOffsets() {
+			t.Error("a connection that cannot be meant for the stand-in is closed")
+		}
+		if dialAdmin(g, java, "a").listsOffsets() {
+			t.Error("the stand-in responds, so the client keeps its leader")
+		}
+		if c := dialAdmin(g, java, "a"); c.ask(&kmsg.ListGroupsRequest{Version: 4}) == nil || c.ask(&kmsg.DescribeClusterRequest{}) != nil {
+			t.Error("want a list of groups from the stand-in, and then the end of the connection")
+		}
+		if stuck.search(6); !dialAdmin(g, java, "a").listsOffsets() {
+			t.Error("the stand-in does not end")
+		}
+		g.must(nil, g.own.Admin().RemoveNode(t.Context(), client.NodeRemoval{Name: "n0", Dead: true, FewerReplicas: true}))
+		until(t, "the node is removed", func() bool {
+			nodes, err := g.own.Admin().Nodes(t.Context())
+			return err == nil && len(nodes.Nodes) == 2
+		})
+		if host := dialAdmin(g, java, "c").search(12); host != "n1" {
+			t.Errorf("the removed node is listed at %q, want n1", host)
+		}
+	})
+}
