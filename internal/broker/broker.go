@@ -13,6 +13,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/authn"
+	"galgo/internal/broker/dispatch"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
@@ -44,6 +45,7 @@ type Broker struct {
 	groups *groups.Service
 
 	transactions *transactions.Service
+	dispatch     *dispatch.Service
 	schemas      *schemas.Service
 	validation   *validation.Checker
 	schemaRules  schemaRulesCache
@@ -93,6 +95,10 @@ func New(o Options, node backend.Backend) *Broker {
 		Polls: o.Polls, Home: o.Home,
 	})
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
+	b.dispatch = dispatch.New(dispatch.Config{
+		Backend: node, Clock: o.Clock, Fetch: b.fetch, Node: o.Home.Replica, Timeout: o.ReplyTimeout, Isolated: o.Isolated, OwnStats: b.ownStats,
+		Random: b.random, Warn: b.Warn, Delivered: b.counters.Served,
+	})
 	b.schemas = schemas.New(b.limits)
 	b.validation = validation.NewChecker(b.schemas, b.limits)
 	return b

@@ -379,6 +379,8 @@ func (e *Engine) writeOn(d *data.Shard, req partition.WriteHeader, body partitio
 		d.DeleteRecords(req, b, allowed, done)
 	case partition.ReadBarrier:
 		d.Confirm(req, allowed, done)
+	case partition.QueueOp:
+		d.WriteQueue(req.Group, *b.Op, done)
 	case partition.TransactionEnd:
 		d.EndTransaction(req.Group, b, done)
 	default:

@@ -110,11 +110,13 @@ type Options struct {
 	Replace bool
 	// Network sends messages to other nodes; nil for a single node. Their messages come in
 	// through Deliver.
-	Network replica.Network
-	Timing  vsr.Timing
-	Clock   sched.Clock
-	Clocks  sched.Clocks  // A cluster node uses the clocks to detect that its process was paused.
-	Random  func() uint64 // unguessable in production
+	Network    replica.Network
+	Timing     vsr.Timing
+	QueueBytes uint64 // See data.Config.
+
+	Clock  sched.Clock
+	Clocks sched.Clocks  // They time leases, and show a cluster node that its process was paused.
+	Random func() uint64 // unguessable in production
 	// Keys encrypt the disk; nil for no encryption.
 	Keys  *cipher.Ring
 	vault *cipher.Vault // keys of this directory; set by Open
@@ -318,6 +320,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
+		Clocks: o.Clocks, QueueBytes: o.QueueBytes,
 		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,

@@ -248,6 +248,7 @@ func (n *Node) start(work context.Context) *sync.WaitGroup {
 	n.broker.SampleRates()
 	running.Go(func() { every(work, broker.RateInterval, n.broker.SampleRates) })
 	running.Go(func() { n.broker.Transactions().Run(work) })
+	running.Go(func() { n.broker.Dispatch().Run(work) })
 	running.Go(func() { n.certificates.run(work) })
 	return running
 }

@@ -27,6 +27,8 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return "the progress of the restore"
 	case !reflect.DeepEqual(c.transactions, o.transactions):
 		return "open or aborted transactions"
+	case !slices.Equal(c.queues, o.queues):
+		return "queues"
 	case !slices.Equal(c.consumers, o.consumers):
 		return "stored offsets"
 	case !slices.Equal(c.ownerEpochs, o.ownerEpochs):

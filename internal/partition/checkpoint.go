@@ -10,6 +10,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/codec"
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 )
 
@@ -34,6 +35,7 @@ type Checkpoint struct {
 	history     historyState
 
 	transactions TransactionState
+	queues       []byte // see queue.Table.Append
 }
 
 // Format of a checkpoint. The limits in config.go bound the counts.
@@ -41,7 +43,7 @@ type Checkpoint struct {
 //	off  size  field
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
-//	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets
+//	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -76,7 +78,8 @@ type Checkpoint struct {
 //	           from version 5: u64, 1 during the import and 2 after it, or from version 6 also 0
 //	           from version 6: as TransactionState.Append says
 //	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
-//	           version 8: for each consumer, its payer or 0, u64
+//	           from version 8: for each consumer, its payer or 0, u64
+//	           version 9: the length of the queues u64, and as queue.Table.Append says
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -88,6 +91,7 @@ const (
 	checkpointTransacted = 6
 	checkpointHistory    = 7
 	checkpointCharged    = 8
+	checkpointQueues     = 9
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -112,6 +116,7 @@ func (m *Machine) State() *Checkpoint {
 		history:     m.history,
 
 		transactions: m.Transactions.State(),
+		queues:       m.Queues.Append(nil),
 	}
 }
 
@@ -133,6 +138,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointQueues:
+		n += 8 + len(c.queues)
+		fallthrough
 	case checkpointCharged:
 		n += 8 * len(c.consumers)
 		fallthrough
@@ -178,14 +186,17 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory, checkpointCharged:
+	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	if c.version() >= checkpointHistory {
 		b = c.history.append(b)
 	}
-	if c.version() == checkpointCharged {
+	if c.version() >= checkpointCharged {
 		b = c.appendPayers(b)
+	}
+	if c.version() >= checkpointQueues {
+		b = append(le.AppendUint64(b, uint64(len(c.queues))), c.queues...)
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -248,7 +259,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		d.raised(c)
 		d.compacted(c)
 		d.FailIf("compaction", !c.compacted())
-	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
@@ -257,8 +268,11 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 		if le.Uint32(b[4:]) >= checkpointHistory {
 			c.history = d.history()
 		}
-		if le.Uint32(b[4:]) == checkpointCharged {
+		if le.Uint32(b[4:]) >= checkpointCharged {
 			d.payers(c)
+		}
+		if le.Uint32(b[4:]) >= checkpointQueues {
+			c.queues = slices.Clone(d.Bytes("queues", d.Uint64("queues")))
 		}
 		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
@@ -280,8 +294,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCharged {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCharged)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointQueues {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointQueues)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -391,6 +405,9 @@ func (c *Checkpoint) Validate() error {
 	if err := c.validateImported(); err != nil {
 		return err
 	}
+	if _, err := queue.DecodeTable(c.queues, c.Next); err != nil {
+		return err
+	}
 	return c.validateTables()
 }
 
@@ -443,6 +460,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case len(c.queues) > 0:
+		return checkpointQueues
 	case c.hasPayers():
 		return checkpointCharged
 	case c.history != historyState{}:

@@ -36,6 +36,7 @@ func (m *Machine) applyDeleteRecords(e *Entry) Result {
 	if below > m.NextOffset() {
 		return Result{Code: galgo.CodeInvalidOffset}
 	}
+	m.Queues.RemoveBelow(below, m.QueueLog(e.Timestamp))
 	m.log.deletedBelow = max(m.log.deletedBelow, below)
 	if m.log.deletedBelow > 0 {
 		m.log.dropThrough(m.log.deletedBelow-1, e.Op)

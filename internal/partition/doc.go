@@ -4,7 +4,8 @@
 //   - the offsets and timestamps of the messages, and which of them retention and compaction have removed;
 //   - the stored offsets of consumers, and the owner epochs that fence former members of consumer groups;
 //   - the recent batches of producers, by which retries are deduplicated;
-//   - the offsets of open and aborted transactions, which readers do not get.
+//   - the offsets of open and aborted transactions, which readers do not get;
+//   - the unfinished messages of queues, in package queue.
 //
 // Replicas that have applied the same operations have the same State, Hash and checkpoint bytes. The package reads no
 // clock and touches no file: the messages themselves are in a segment.Store, which the machine changes and whose

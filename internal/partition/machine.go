@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr/membership"
 )
@@ -24,6 +25,7 @@ type Machine struct {
 	history     historyState
 
 	Transactions Transactions
+	Queues       queue.Table
 
 	// These fields are local to the replica.
 	frontier Frontier
@@ -64,8 +66,9 @@ func (m *Machine) ContinueFrom(former *Machine) {
 
 // Result is the outcome of an operation, for the response to the client.
 type Result struct {
-	Code galgo.Code
-	Base uint64 // of OpSend: offset of the first message
+	Code  galgo.Code
+	Base  uint64       // of OpSend: offset of the first message
+	Queue *queue.Reply // of OpQueue
 }
 
 // Apply applies the next committed operation. It panics if an op is skipped or repeated, or if a
@@ -98,6 +101,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyDeleteOffset(e)
 	case OpFence:
 		return m.applyFence(e)
+	case OpQueue:
+		return m.applyQueue(e)
 	case OpHistory:
 		m.history.History = decoded(m, e, DecodeHistory)
 		return Result{}
@@ -205,6 +210,7 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	claimed := false
 	if d.OwnerEpoch == GroupDeleted {
 		claimed = m.ownerEpochs.forget(d.Key)
+		claimed = m.Queues.Delete(d.Key) || claimed
 	} else if code := m.ownerEpochs.fence(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
 		return Result{Code: code}
 	}
@@ -224,6 +230,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	if m.NextOffset() > 0 {
 		m.stats.purged.Store(&PurgedLog{m.Generation(), m.Transactions.aborted.SkipBack(m.NextOffset())})
 	}
+	m.Queues.Purge(m.QueueLog(e.Timestamp))
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
 	m.history.ResumeAt, m.history.producersKept = 0, e.Operation == OpPurgeMessages
@@ -237,6 +244,13 @@ func (m *Machine) applyPurge(e *Entry) Result {
 
 func (m *Machine) applyTruncate(e *Entry) Result {
 	last := decoded(m, e, DecodeTruncate)
+	if m.Queues.Len() > 0 {
+		below := m.truncateQueues(e, last)
+		if below == 0 {
+			return Result{}
+		}
+		last = below - 1
+	}
 	if m.log.dropThrough(last, e.Op); m.log.store.Len() > 0 && m.log.splits(0, last+1) {
 		m.log.deletedBelow = last + 1
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 )
 
@@ -61,6 +62,9 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	}
 	m.log.deletedBelow = c.Low + c.deleted
 	m.Transactions = loadTransactions(&m.log, &c.transactions)
+	if m.Queues, err = queue.DecodeTable(c.queues, c.Next); err != nil {
+		return nil, err
+	}
 	m.producers.load(c.producers)
 	m.producers.retired = c.retired.load()
 	m.stats.usage = store.Usage()

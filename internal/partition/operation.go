@@ -32,6 +32,7 @@ const (
 	OpAbortedRemoved uint8 = 175 // body: AbortedRemoved
 	OpHistory        uint8 = 176 // body: History
 	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
+	OpQueue          uint8 = 178 // body: QueueOp
 )
 
 // Lengths in bytes of the encoded operations.

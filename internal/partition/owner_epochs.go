@@ -87,13 +87,14 @@ func (m *Machine) KnownGroups() (keys []uint32) {
 	for _, t := range m.ownerEpochs.sorted {
 		keys = append(keys, t.key)
 	}
+	keys = slices.AppendSeq(keys, m.Queues.IDs)
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
 
-// KnowsGroup reports whether a consumer group has a stored offset or an owner epoch.
+// KnowsGroup reports whether a consumer group has a stored offset or an owner epoch, or a queue has the key as its id.
 func (m *Machine) KnowsGroup(key uint32) bool {
 	_, stored := m.consumers.find(galgo.ConsumerGroup, key)
 	_, claimed := m.ownerEpochs.find(key)
-	return stored || claimed
+	return stored || claimed || m.Queues.Has(key)
 }

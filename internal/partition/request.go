@@ -1,6 +1,9 @@
 package partition
 
-import "galgo"
+import (
+	"galgo"
+	"galgo/internal/partition/queue"
+)
 
 // SendRequest is a request to store a batch in the partition of a consensus group.
 type SendRequest struct {
@@ -53,4 +56,5 @@ type OffsetReply struct {
 	Stored  uint64
 	Current uint64 // offset of the last committed message, 0 when empty
 	Op      uint64
+	Queue   *queue.Reply // of a QueueOp
 }

@@ -66,6 +66,7 @@ type PurgedLog struct{ Generation, End uint64 }
 type ShardUsage struct {
 	Surplus               uint64 // the sum of Machine.Surplus
 	Ranges                uint64 // the sum of Transactions.Ranges
+	QueueBytes            uint64 // see ShardQueueBytesMax
 	Unsynced, UnsyncedMax uint64 // segments with unsynced writes, which keep their files open
 }
 
@@ -81,7 +82,7 @@ type Snapshot struct {
 	Resident      uint64 // bytes of batches in memory
 	Unwritten     uint64 // the part of Resident that is not in a segment file yet
 	Obsolete      uint64 // segments whose files wait to be removed
-	Arrived       uint64 // uncompressed bytes of all batches appended since the node started, and 1 for each noted commit and ended transaction; never decreases
+	Arrived       uint64 // uncompressed bytes of all batches appended since the node started, and 1 for each noted commit, ended transaction and op that wakes the workers of a queue; never decreases
 	Applied       uint64 // last applied op; the other values are at least as new
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp

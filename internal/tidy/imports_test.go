@@ -101,7 +101,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -117,7 +117,7 @@ var table = map[string]row{
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Replication.
-	"internal/cluster/router": {internal: own(". backend message/batch sys/clock cluster/peer vsr/membership metadata/... partition vsr"),
+	"internal/cluster/router": {internal: own(". partition/queue backend message/batch sys/clock cluster/peer vsr/membership metadata/... partition vsr"),
 		why: "it wraps one backend as another, and forwards to peers"},
 	"internal/cluster/remote": {internal: own(". backend message/batch sys/clock cluster/peer message/compression vsr/membership metadata/... partition vsr"),
 		why: "it carries reads between the engines of two nodes"},
@@ -137,7 +137,7 @@ var table = map[string]row{
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". api/adminapi sys/atomicvalue vsr vsr/membership storage/... replica/... backend message/batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
-	"internal/shard": {internal: own(". vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/clock"), external: []string{xxh3},
+	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/clock"), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
 	"internal/replica": {internal: own(". vsr vsr/membership storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
@@ -156,8 +156,9 @@ var table = map[string]row{
 		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
 	"internal/metadata/schema": {internal: own(". message/codec"),
 		why: "clients link the operations of the metadata, so they must not need the state machine"},
-	"internal/partition": {internal: own(". message/batch message/codec vsr/membership storage/segment"), external: []string{xxh3},
+	"internal/partition": {internal: own(". partition/queue message/batch message/codec vsr/membership storage/segment"), external: []string{xxh3},
 		why: "the state machine of a partition leaves files to the segment store"},
+	"internal/partition/queue": {internal: own("message/codec"), external: []string{xxh3}, why: "the state of a queue knows offsets, and neither messages nor files"},
 	"internal/partition/compaction": {internal: own("message/batch message/compression partition message/record storage/disk storage/segment"), external: []string{xxh3},
 		why: "it turns segments into operations of a partition, and knows nothing of consensus"},
 	"internal/verify": {internal: own(". vsr vsr/membership storage/... replica/... message/batch metadata/... partition shard/..."), external: []string{xxh3},
@@ -238,10 +239,10 @@ const (
 )
 
 // aboveBroker is what a protocol may use.
-const aboveBroker = ". api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission message/record api/topicname "
+const aboveBroker = ". partition/queue api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission message/record api/topicname "
 
 // server is everything that a node is made of.
-const server = ". api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
+const server = ". partition/queue api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
 	"protocol/... replica/... shard/... storage/... api/topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go

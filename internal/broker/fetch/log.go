@@ -58,6 +58,9 @@ func (f *Fetcher) OpenLog(who schema.Actor, t *metadata.Topic, id uint32, rule m
 	return Log{partition: p, actor: who, Stats: stats}, galgo.CodeOK
 }
 
+// ServerLog returns a partition for the reads of the server itself. It has no Stats.
+func ServerLog(p *metadata.Partition) Log { return Log{partition: p} }
+
 // Partition returns the metadata of the partition.
 func (l *Log) Partition() *metadata.Partition { return l.partition }
 

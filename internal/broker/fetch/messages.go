@@ -82,13 +82,24 @@ func (m *Messages) empty(partition uint32) {
 	m.Partition, m.Current = partition, 0
 }
 
+// Batches yields the header and the frames of each batch. One that is passed through is whole, and has no frames.
+func (m *Messages) Batches(yield func(b batch.Batch, frames []byte) bool) {
+	for chunks := m.Chunks; len(chunks) > 0; {
+		b, frames, rest := batch.CutChunks(chunks)
+		if whole := batch.Batch(chunks[0]); whole.IsCompressed() {
+			b, frames = whole, nil
+		}
+		if chunks = rest; !yield(b, frames) {
+			return
+		}
+	}
+}
+
 // each visits the messages, which must be decompressed. Their offsets lack the Base of a Log.
 func (m *Messages) each(visit func(offset uint64, header batch.Batch, f batch.Frame)) {
-	for chunks := m.Chunks; len(chunks) > 0; {
-		header, frames, rest := batch.CutChunks(chunks)
+	for header, frames := range m.Batches {
 		for it := batch.FramesIn(frames); it.Next(); {
 			visit(header.BaseOffset()+uint64(it.Frame().OffsetDelta()), header, it.Frame())
 		}
-		chunks = rest
 	}
 }

@@ -13,6 +13,7 @@ const (
 	SubjectDeleteRecords  uint8 = 16
 	SubjectReadBarrier    uint8 = 17
 	SubjectEndTransaction uint8 = 18 // needs feature level 3
+	SubjectQueue          uint8 = 19 // needs feature level 5
 	SubjectApplied        uint8 = 32 // responds once a given metadata op is applied
 
 	// Package node serves these.

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	queuestate "galgo/internal/partition/queue"
 )
 
 // All integers are little-endian, and the encodings are part of the version of the peer protocol (internal/cluster/peer).
@@ -18,7 +19,7 @@ import (
 func isWrite(subject uint8) bool {
 	switch subject {
 	case peer.SubjectSend, peer.SubjectStoreOffset, peer.SubjectDeleteOffset, peer.SubjectFence,
-		peer.SubjectDeleteRecords, peer.SubjectReadBarrier, peer.SubjectEndTransaction:
+		peer.SubjectDeleteRecords, peer.SubjectReadBarrier, peer.SubjectEndTransaction, peer.SubjectQueue:
 		return true
 	}
 	return false
@@ -218,6 +219,8 @@ func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.Store
 		return peer.SubjectReadBarrier, fields
 	case partition.TransactionEnd:
 		return peer.SubjectEndTransaction, fields
+	case partition.QueueOp:
+		return peer.SubjectQueue, fields
 	}
 	panic(fmt.Sprintf("router: bug: a write has a body of type %T", body))
 }
@@ -225,10 +228,13 @@ func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.Store
 // appendWrite encodes a write other than a send. The fields and their bytes: 8 group, 1 kind, 4 key, 8
 // offset, 1 flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last
 // metadata op applied by the forwarding node, 8 owner epoch. From feature level 3 on, 8 bytes of
-// purge generation may follow, or the 17 bytes of the end of a transaction.
+// purge generation may follow, or the 17 bytes of the end of a transaction. The op of a queue has only the group, and its body.
 func appendWrite(b []byte, r *partition.WriteHeader, body partition.WriteBody) []byte {
-	_, f := wireFormOf(body)
+	subject, f := wireFormOf(body)
 	le := binary.LittleEndian
+	if subject == peer.SubjectQueue {
+		return body.Append(le.AppendUint64(b, r.Group))
+	}
 	b = append(le.AppendUint64(b, r.Group), byte(f.Kind))
 	b = le.AppendUint32(b, f.Key)
 	b = le.AppendUint64(b, f.Offset)
@@ -257,6 +263,10 @@ func appendWrite(b []byte, r *partition.WriteHeader, body partition.WriteBody) [
 }
 
 func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.WriteBody, err error) {
+	if subject == peer.SubjectQueue && len(b) > 8 {
+		op, err := queuestate.DecodeOp(b[8:])
+		return partition.WriteHeader{Group: binary.LittleEndian.Uint64(b)}, partition.QueueOp{Op: op}, err
+	}
 	var end partition.TransactionEnd
 	if subject == peer.SubjectEndTransaction && len(b) == writeSize+partition.TransactionEndSize {
 		if end, err = partition.DecodeTransactionEnd(b[writeSize:]); err != nil || end.Begun == 0 {
@@ -298,7 +308,7 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 	return r, nil, errMalformed
 }
 
-// appendOffsetReply: 4 code, 1 found, 8 stored, 8 current, 8 op.
+// appendOffsetReply: 4 code, 1 found, 8 stored, 8 current, 8 op, and the reply of a queue if there is one.
 func appendOffsetReply(b []byte, r *partition.OffsetReply) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint32(b, uint32(r.Code))
@@ -309,13 +319,22 @@ func appendOffsetReply(b []byte, r *partition.OffsetReply) []byte {
 	}
 	b = le.AppendUint64(b, r.Stored)
 	b = le.AppendUint64(b, r.Current)
-	return le.AppendUint64(b, r.Op)
+	if b = le.AppendUint64(b, r.Op); r.Queue != nil {
+		return r.Queue.Append(b)
+	}
+	return b
 }
 
 func decodeOffsetReply(b []byte) (r partition.OffsetReply, err error) {
-	if len(b) != offsetReplySize || b[4] > 1 {
+	if len(b) < offsetReplySize || b[4] > 1 {
 		return r, errMalformed
 	}
 	le := binary.LittleEndian
-	return partition.OffsetReply{Code: galgo.Code(le.Uint32(b)), Found: b[4] == 1, Stored: le.Uint64(b[5:]), Current: le.Uint64(b[13:]), Op: le.Uint64(b[21:])}, nil
+	r = partition.OffsetReply{Code: galgo.Code(le.Uint32(b)), Found: b[4] == 1, Stored: le.Uint64(b[5:]), Current: le.Uint64(b[13:]), Op: le.Uint64(b[21:])}
+	if len(b) > offsetReplySize {
+		if r.Queue, err = queuestate.DecodeReply(b[offsetReplySize:]); err != nil {
+			return r, errMalformed
+		}
+	}
+	return r, nil
 }

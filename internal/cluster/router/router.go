@@ -216,7 +216,7 @@ func (r *Router) Write(req partition.WriteHeader, body partition.WriteBody, done
 	subject, _ := wireFormOf(body)
 	fwd := &request[partition.OffsetReply]{
 		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subject,
-		idempotent: subject == peer.SubjectFence || subject == peer.SubjectEndTransaction, direct: subject == peer.SubjectEndTransaction,
+		idempotent: subject == peer.SubjectFence || isOfNode(subject), direct: isOfNode(subject),
 		encode: func(attempt uint64) (head, _ []byte) {
 			return appendWrite(appendAttempt(nil, r.process, attempt), &req, body), nil
 		},

@@ -113,12 +113,18 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 			respond(appendOffsetReply(nil, &v))
 		}
 	}
-	if subject == peer.SubjectEndTransaction { // It has no user, because a decided transaction must end whatever the permissions are.
+	if isOfNode(subject) {
 		r.Local.Write(req, write, reply)
 		return
 	}
 	r.ifAllowed(w, req.User, req.Born, ruleOf(write), req.Seen, respond, func() { r.Local.Write(req, write, reply) },
 		func() { reply(partition.OffsetReply{Code: galgo.CodeUnauthorized}) })
+}
+
+// isOfNode reports whether a write has no user and no client, and may be repeated. A decided transaction must end whatever the
+// permissions are, and the op of a queue combines requests that its node has checked.
+func isOfNode(subject uint8) bool {
+	return subject == peer.SubjectEndTransaction || subject == peer.SubjectQueue
 }
 
 // ruleOf returns the permission that a user needs for a write.

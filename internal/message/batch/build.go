@@ -100,16 +100,20 @@ func (b Batch) WriteStampedHeader(partition, baseOffset, baseTimestamp, origin u
 func AppendMessages(messages []galgo.Message, b Batch) []galgo.Message {
 	it := b.Frames()
 	for it.Next() {
-		f := it.Frame()
-		messages = append(messages, galgo.Message{
-			ID:              f.ID(),
-			Payload:         f.Payload(),
-			UserHeaders:     f.UserHeaders(),
-			Timestamp:       b.OriginTimestamp() + uint64(f.TimestampDelta()),
-			Offset:          b.BaseOffset() + uint64(f.OffsetDelta()),
-			ServerTimestamp: b.BaseTimestamp(),
-			Checksum:        f.Checksum(),
-		})
+		messages = append(messages, b.MessageOf(it.Frame()))
 	}
 	return messages
+}
+
+// MessageOf decodes a frame of the batch, of which it needs only the header. The payload and the user headers alias f.
+func (b Batch) MessageOf(f Frame) galgo.Message {
+	return galgo.Message{
+		ID:              f.ID(),
+		Payload:         f.Payload(),
+		UserHeaders:     f.UserHeaders(),
+		Timestamp:       b.OriginTimestamp() + uint64(f.TimestampDelta()),
+		Offset:          b.BaseOffset() + uint64(f.OffsetDelta()),
+		ServerTimestamp: b.BaseTimestamp(),
+		Checksum:        f.Checksum(),
+	}
 }

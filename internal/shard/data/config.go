@@ -81,6 +81,10 @@ type Config struct {
 	IsMemberIDIssued func(id uint64) bool
 	// Histories may be nil.
 	Histories *Histories
+	// Clocks times the leases and delays of queues.
+	Clocks sched.Clocks
+	// QueueBytes replaces partition.ShardQueueBytesMax, unless it is 0.
+	QueueBytes uint64
 	// Limits supplies the retention rules between passes. If it is nil, only Shard.Retain applies
 	// retention.
 	Limits Limits

@@ -3,6 +3,7 @@ package data
 import (
 	"galgo"
 	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
 
@@ -170,7 +171,7 @@ func (dl *deleter) noteWritten(g *dataGroup, p *vsr.Prepare) {
 	}
 }
 
-// groupOf returns the consumer group for which an op may store an offset or a fence.
+// groupOf returns the consumer group for which an op may store an offset or a fence, or its queue.
 func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	switch p.Operation {
 	case partition.OpStoreOffset:
@@ -179,6 +180,8 @@ func groupOf(p *vsr.Prepare) (key uint32, ok bool) {
 	case partition.OpDeleteOffset:
 		o, err := partition.DecodeDeleteOffset(p.Body)
 		return o.Key, err == nil && o.Kind == galgo.ConsumerGroup
+	case partition.OpQueue:
+		return queue.IDOf(p.Body), true
 	case partition.OpFence:
 		c, err := partition.DecodeFence(p.Body)
 		return c.Key, err == nil

@@ -56,6 +56,7 @@ type dataGroup struct {
 	waiting []waitingCall
 	deletions
 	limits   groupLimits
+	queues   groupQueues
 	cleaning groupCleaning
 	surplus  int      // its part of surplusProducers.count
 	ranges   int      // its part of transactions.ranges

@@ -44,6 +44,7 @@ type Shard struct {
 	throttle     *throttle
 	surplus      *surplusProducers
 	transactions *transactions
+	queueOps     *queueOps
 	deleter      *deleter
 	retention    *retention
 	cleaner      *cleaner
@@ -97,6 +98,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
 	d.transactions = newTransactions(e, cfg)
+	d.queueOps = &queueOps{cfg: cfg}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
@@ -171,6 +173,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.memory.measure(g)
 	d.surplus.measure(&g.surplus, g.machine.Surplus())
 	d.transactions.measure(g, g.machine.Transactions.Ranges())
+	d.queueOps.measure(g)
 }
 
 // apply applies a committed op, both in normal operation and during recovery.

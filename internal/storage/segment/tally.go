@@ -21,3 +21,8 @@ func (l segmentList) tally(from, to uint64, hidden Ranges) *Tally {
 	}
 	return t
 }
+
+// Tally counts the messages between two offsets, except those at hidden ones.
+func (st *Store) Tally(from, to uint64, hidden Ranges) *Tally {
+	return st.segments.tally(from, to, hidden)
+}

@@ -1,0 +1,51 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/partition/queue"
+)
+
+// Description is a source as users see it.
+type Description struct {
+	queue.Status
+	Ready, Leased, Delayed, Dead uint64
+	// Oldest is the time since which a ready message has waited for a worker; zero if there is none, or it cannot be read.
+	Oldest time.Time
+}
+
+// Describe returns the present state of a source. The code is retriable until the queue has started there.
+func (c Caller) Describe(source Source) (Description, galgo.Code) {
+	_, status, code := c.List(source, queue.Dead, queue.End, 0)
+	if code == galgo.CodeOK && status.Epoch == 0 {
+		c.service.Post(source)
+		code = galgo.CodeTransientNotAccepted
+	}
+	if code != galgo.CodeOK {
+		return Description{}, code
+	}
+	return Describe(c.ctx, c.fetcher, source, status), code
+}
+
+// Describe completes a status with the messages that are not scanned yet, and with the time of the oldest, which it may read.
+func Describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue.Status) Description {
+	n, p := &status.Messages, source.Partition
+	d := Description{Status: status, Ready: n[queue.Backlog], Leased: n[queue.Leased], Delayed: n[queue.Retrying] + n[queue.Scheduled], Dead: n[queue.Dead]}
+	if stats, _ := f.Stats(ctx, p.Group); stats.EndOffset > status.Next {
+		d.Ready += f.Count(ctx, p, &stats, status.Next, stats.EndOffset).Messages
+	}
+	since := status.ReadySince
+	if d.Ready > 0 {
+		first := galgo.PollingStrategy{Kind: galgo.PollFromOffset, Value: min(status.Lowest[queue.Backlog], status.Next)}
+		if spot, _, _ := f.Peek(ctx, p, first, true); spot.Time > 0 {
+			since = min(since, spot.Time/1000)
+		}
+	}
+	if d.Ready += n[queue.Ready]; since != queue.End {
+		d.Oldest = time.UnixMilli(int64(since))
+	}
+	return d
+}

@@ -1,0 +1,179 @@
+package dispatch
+
+import (
+	"context"
+	"slices"
+	"sort"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/message/batch"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/partition/queue"
+)
+
+// Grant is the messages that a take has leased.
+type Grant struct {
+	Source
+	// Log is open for the user. A protocol may set its PassThrough before Read.
+	Log           fetch.Log
+	Holder, Epoch uint64
+	Lease         time.Duration
+	// Runs ascend, and have the number of this attempt.
+	Runs []queue.Run
+
+	caller Caller
+}
+
+// grant checks the rights again, because the take may have waited for long.
+func (c Caller) grant(take *call) (*Grant, galgo.Code) {
+	result := take.results[0]
+	g := &Grant{
+		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, caller: c,
+		Lease: time.Duration(take.steps[0].Time) * time.Millisecond,
+	}
+	var code galgo.Code
+	if g.Log, code = c.open(g.Source); code != galgo.CodeOK {
+		g.GiveBack()
+		return nil, code
+	}
+	return g, code
+}
+
+// open returns the log of a source, for reads of offsets that a scan has chosen.
+func (c Caller) open(source Source) (log fetch.Log, code galgo.Code) {
+	t, code := c.check(source, policy.ACLRead)
+	if code == galgo.CodeOK {
+		log, code = c.fetcher.OpenLog(c.who, t, source.Partition.ID, metadata.RulePoll)
+	}
+	if code == galgo.CodeOK && (c.ctx.Err() != nil || log.Partition().Incarnation() != source.Partition.Incarnation()) {
+		code = galgo.CodeTransientNotAccepted
+	}
+	log.Uncommitted = true
+	return log, code
+}
+
+// Size estimates the bytes of the messages, for which the protocol reserves memory before Read.
+func (g *Grant) Size() int64 { return int64(queue.Count(g.Runs)) * (fetch.MeanSize(&g.Log.Stats) + 1) }
+
+// GiveBack returns messages that the worker will not get. That costs them no attempt.
+func (g *Grant) GiveBack() {
+	g.post(queue.Step{Action: queue.GiveBack}, g.Runs)
+	g.Runs = nil
+}
+
+func (g *Grant) post(step queue.Step, runs []queue.Run) {
+	if step.Holder, step.Epoch = g.Holder, g.Epoch; len(runs) > 0 {
+		g.caller.service.Post(g.Source, stepsFor(step, runs)...)
+	}
+}
+
+// Read is ReadRuns for a grant. Afterwards Runs has the messages that were read, which may be none: the others are given back,
+// or finished if they no longer exist. There is an error only if none was read.
+func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
+	got := ReadRuns(g.caller.ctx, g.caller.fetcher, &g.Log, g.Runs, bytes, use)
+	if got.Code == galgo.CodeCannotReadMessage { // If it were given back, it would be first in every take.
+		first := got.Unread[0].Within(0, got.Unread[0].From+1)
+		g.post(queue.Step{Action: queue.Release, Reason: "the message is corrupt on disk; see galgo cluster status"}, []queue.Run{first})
+	}
+	g.post(queue.Step{Action: queue.Vanish}, got.Missing)
+	g.post(queue.Step{Action: queue.GiveBack}, got.Unread)
+	if g.Runs = got.Found; len(g.Runs) == 0 {
+		return got.Code
+	}
+	g.caller.service.cfg.Delivered(int(queue.Count(g.Runs)), got.Bytes)
+	return galgo.CodeOK
+}
+
+// Reading divides runs by what a read has found of them.
+type Reading struct {
+	Found, Missing, Unread []queue.Run
+	Bytes                  int
+	Code                   galgo.Code // of the read that has failed
+}
+
+// ReadRuns reads the messages of ascending runs, up to a size that only the first message or batch may exceed. use is called as
+// by fetch.Fetcher.ReadLog, in the order of the offsets. It may also get messages outside the runs, which EachMessage skips.
+func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queue.Run, bytes int, use func(*fetch.Messages)) Reading {
+	got := Reading{Unread: slices.Clone(runs)}
+	for full := false; len(got.Unread) > 0 && !full && got.Code == galgo.CodeOK; {
+		first, empty := got.Unread[0], true
+		var span fetch.Span
+		span, got.Code = f.ReadLog(ctx, log, fromOffset(log, first.From), uint32(min(first.Len(), queue.LeasedMax)), bytes-got.Bytes, func(m *fetch.Messages) {
+			if empty, full = false, got.Bytes > 0 && got.Bytes+m.Bytes > bytes; !full && got.note(m) {
+				got.Bytes += m.Bytes
+				use(m)
+			}
+		})
+		if end := endOf(span, log.Uncommitted) - log.Base(); got.Code == galgo.CodeOK && empty {
+			if got.Missing = got.cut(got.Missing, end); len(got.Unread) > 0 { // This replica is behind.
+				got.Code = galgo.CodeTransientNotAccepted
+			}
+		}
+	}
+	return got
+}
+
+// note accounts for the offsets up to the last of some messages, and reports whether any of those is wanted.
+func (got *Reading) note(m *fetch.Messages) (wanted bool) {
+	var from, to uint64 // consecutive messages
+	flush := func() {
+		got.Missing = got.cut(got.Missing, from)
+		wanted = wanted || len(got.Unread) > 0 && got.Unread[0].From < to
+		got.Found = got.cut(got.Found, to)
+	}
+	add := func(offset, count uint64) {
+		if offset != to {
+			flush()
+			from = offset
+		}
+		to = offset + count
+	}
+	for b, frames := range m.Batches {
+		if frames == nil {
+			add(b.BaseOffset(), uint64(b.MessageCount()))
+		}
+		for it := batch.FramesIn(frames); it.Next(); {
+			add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1)
+		}
+	}
+	flush()
+	return wanted
+}
+
+// cut moves the unread offsets below an offset to a list.
+func (got *Reading) cut(list []queue.Run, below uint64) []queue.Run {
+	for len(got.Unread) > 0 && got.Unread[0].From < below {
+		first := &got.Unread[0]
+		if list, first.From = queue.AppendRun(list, first.Within(0, below)), below; first.To <= below {
+			got.Unread = got.Unread[1:]
+		}
+	}
+	return list
+}
+
+// EachMessage returns a function for ReadRuns that visits the messages of the runs. The log must have no PassThrough. A message
+// is valid only during its visit.
+func EachMessage(runs []queue.Run, visit func(galgo.Message, *queue.Run)) func(*fetch.Messages) {
+	return func(m *fetch.Messages) {
+		for b, frames := range m.Batches {
+			for it := batch.FramesIn(frames); it.Next(); {
+				message := b.MessageOf(it.Frame())
+				if i := sort.Search(len(runs), func(i int) bool { return runs[i].To > message.Offset }); i < len(runs) && runs[i].From <= message.Offset {
+					visit(message, &runs[i])
+				}
+			}
+		}
+	}
+}
+
+// ReadListed is ReadRuns for the result of List.
+func (c Caller) ReadListed(source Source, runs []queue.Run, bytes int, visit func(galgo.Message, *queue.Run)) Reading {
+	log, code := c.open(source)
+	if code != galgo.CodeOK {
+		return Reading{Unread: runs, Code: code}
+	}
+	return ReadRuns(c.ctx, c.fetcher, &log, runs, bytes, EachMessage(runs, visit))
+}

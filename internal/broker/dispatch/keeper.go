@@ -1,0 +1,99 @@
+package dispatch
+
+import (
+	"context"
+	"iter"
+	"log/slog"
+	"maps"
+	"time"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/partition/queue"
+	"galgo/internal/sys/clock"
+)
+
+// keepInterval is how often the keeper looks at the partitions that this node leads.
+const keepInterval = time.Second
+
+// Run is the keeper. Until ctx ends, it starts and scans the queues of the partitions that this node leads, and lets their time
+// pass. It then ends the service.
+func (s *Service) Run(ctx context.Context) {
+	for clock.Sleep(ctx, s.cfg.Clock, keepInterval) {
+		view := s.cfg.Backend.View()
+		for source := range s.led(view) {
+			s.keep(source)
+		}
+		s.mu.Lock()
+		maps.DeleteFunc(s.dispatchers, func(_ key, d *dispatcher) bool {
+			_, exists := d.source.in(view)
+			return !exists && !d.running
+		})
+		s.mu.Unlock()
+	}
+	s.stop()
+	s.running.Wait(s.cfg.Clock)
+}
+
+// led yields the sources whose primary is on this node.
+func (s *Service) led(view *metadata.View) iter.Seq[Source] {
+	return func(yield func(Source) bool) {
+		for q := range view.Queues().All() {
+			t, err := view.Topic(galgo.NumericID(q.Stream), galgo.NumericID(q.Topic))
+			if err != nil || view.IsRestoring(t) {
+				continue
+			}
+			for p := range view.Partitions(t) {
+				if s.leads(p) && !yield(Source{q, p}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (s *Service) leads(p *metadata.Partition) bool {
+	stats, ok := s.cfg.OwnStats(s.cfg.Backend.View(), p)
+	return ok && stats.Primary.Known && stats.Primary.Node == s.cfg.Node
+}
+
+// keep wakes a dispatcher if its partition has changed, or something is about to be due. An idle queue costs only this look.
+func (s *Service) keep(source Source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d := s.dispatcherOf(source)
+	stats := d.stats()
+	timed := d.status.WakeIn != queue.End || d.status.Full
+	if stats.Applied != d.applied || d.lookahead(&stats) > 0 || timed && d.dueAt.Before(s.cfg.Clock.Now().Add(keepInterval)) {
+		d.kept = true
+		d.wake()
+	}
+}
+
+// Led yields the sources whose primary is on this node, with a status that is about keepInterval old at most.
+func (s *Service) Led(yield func(Source, queue.Status) bool) {
+	for source := range s.led(s.cfg.Backend.View()) {
+		s.mu.Lock()
+		status := s.dispatcherOf(source).status
+		s.mu.Unlock()
+		if status.Epoch != 0 && !yield(source, status) {
+			return
+		}
+	}
+}
+
+// reportChanges logs on the primary's node what an operator must know of a new status.
+func (r *runner) reportChanges(now *queue.Status) {
+	s, was, p := r.service, &r.status, r.source.Partition
+	warn := func(message string, messages uint64) {
+		if t, ok := s.cfg.Backend.View().TopicOf(p); ok && s.leads(p) {
+			s.cfg.Warn(message, slog.String("topic", t.Name), slog.String("queue", r.source.Queue.Name), slog.Uint64("partition", uint64(p.ID)), slog.Uint64("messages", messages))
+		}
+	}
+	if was.Epoch != 0 && now.Removed > was.Removed {
+		warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", now.Removed-was.Removed)
+	}
+	if now.Full && !was.Full {
+		warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", now.Tracked())
+	}
+}

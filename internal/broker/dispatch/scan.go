@@ -1,0 +1,196 @@
+package dispatch
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/internal/api/when"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/compression"
+	"galgo/internal/message/record"
+	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
+)
+
+const (
+	// A queue is scanned ahead of its workers until its backlog has so many messages or bytes. Its figures count all later
+	// messages as ready, whenever they are due.
+	lookaheadMessages = 1 << 20
+	lookaheadBytes    = 256 << 20
+	// scanningMax bounds the dispatchers of a node that scan ahead at a time.
+	scanningMax = 2
+
+	scanReadBytes = 1 << 20
+	scanReadsMax  = 8 // for one op
+)
+
+// lookahead returns the number of messages that should be scanned although no worker asks for them.
+func (d *dispatcher) lookahead(stats *partition.Snapshot) uint64 {
+	enough := uint64(min(lookaheadMessages, lookaheadBytes/(fetch.MeanSize(stats)+1)+1))
+	return min(enough-min(enough, d.status.Messages[queue.Backlog]), d.unscanned(stats))
+}
+
+// scan reads new messages for an op, if the workers or the keeper want more than the backlog has.
+func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
+	s, now := r.service, r.clock.Now()
+	if now.Before(r.scanAfter) && r.scanFailure != galgo.CodeOK || r.failure != galgo.CodeOK {
+		return
+	}
+	s.mu.Lock()
+	wanted, ahead := r.demand(stats), 0
+	wanted -= min(wanted, r.status.Messages[queue.Backlog])
+	if wanted == 0 && r.kept && len(r.calls) == 0 && r.lookahead(stats) > 0 {
+		if r.scanAfter = now.Add(10 * retryMin); s.scanning < scanningMax {
+			wanted, ahead = 1, 1 // One read at a time does not keep workers waiting.
+		}
+	}
+	s.scanning += ahead
+	s.mu.Unlock()
+	// A node that is behind has acknowledged a send which its statistics lack. The read waits for it.
+	if wanted == 0 || r.unscanned(stats) == 0 && (!stats.Behind || r.status.Full) {
+		return
+	}
+	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}}
+	code := r.readInto(&found, wanted, stats)
+	if found.To > found.From {
+		op.Scan = found.Scan
+	}
+	if code != galgo.CodeOK {
+		r.scanAfter = r.clock.Now().Add(10 * retryMin)
+	}
+	s.mu.Lock()
+	s.scanning -= ahead
+	r.scanFailure = code
+	s.mu.Unlock()
+}
+
+func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapshot) galgo.Code {
+	// Acknowledgements wait behind the scan, so it does not wait for memory for long.
+	ctx, cancel := context.WithCancel(r.ctx)
+	defer cancel()
+	defer r.clock.AfterFunc(patience, cancel).Stop()
+	mean := fetch.MeanSize(stats) + 1
+	charge, capacity, ok := r.fetcher.Reserve(ctx, mean, min(scanReadBytes, mean*int64(min(r.unscanned(stats)+1, scanReadBytes))))
+	if !ok {
+		return galgo.CodeTransientNotAccepted
+	}
+	defer r.fetcher.ResponsePool().Release(charge)
+	log := fetch.ServerLog(r.source.Partition)
+	log.PassThrough, log.Uncommitted = compression.None.Only(), r.settings.Uncommitted
+	for range scanReadsMax {
+		from := found.To
+		r.waiter.Begin()
+		span, code := r.fetcher.ReadLog(r.ctx, &log, fromOffset(&log, from), queue.LeasedMax, int(min(capacity, scanReadBytes)), found.addMessages)
+		if code != galgo.CodeOK {
+			return code
+		}
+		end := endOf(span, log.Uncommitted) - log.Base()
+		if found.To == from { // The remaining offsets have no messages.
+			found.To = max(from, end)
+		}
+		if found.To >= end || found.backlog >= wanted || found.isFull() {
+			break
+		}
+	}
+	return galgo.CodeOK
+}
+
+func fromOffset(log *fetch.Log, offset uint64) galgo.PollingStrategy {
+	return galgo.PollingStrategy{Kind: galgo.PollFromOffset, Value: log.Base() + offset}
+}
+
+// scanner turns messages into the runs of a scan.
+type scanner struct {
+	queue.Scan
+	backlog uint64
+	headers record.Record
+
+	// Neighbours often have the same time of delivery.
+	lastHeader []byte
+	lastRun    queue.Run
+}
+
+var deliverAt = []byte(galgo.HeaderDeliverAt)
+
+func (s *scanner) isFull() bool { return len(s.Runs) >= queue.ScanRunsMax }
+
+func (s *scanner) addMessages(m *fetch.Messages) {
+	for b, frames := range m.Batches {
+		if frames == nil {
+			s.addRecords(b)
+		}
+		for it := batch.FramesIn(frames); it.Next() && !s.isFull(); {
+			var header []byte
+			if all := it.Frame().UserHeaders(); bytes.Contains(all, deliverAt) {
+				s.headers.Read(all)
+				header = s.headers.LastHeader(galgo.HeaderDeliverAt)
+			}
+			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, header)
+		}
+	}
+}
+
+// addRecords adds a batch of Kafka's records that is not compressed.
+func (s *scanner) addRecords(b batch.Batch) {
+	described, body := b.Compressed()
+	if !bytes.Contains(body, deliverAt) {
+		s.add(b.BaseOffset(), uint64(b.MessageCount()), nil)
+		return
+	}
+	records := record.NewScanner(body, described.BaseTime)
+	for i := range uint64(b.MessageCount()) {
+		next := records.Next()
+		s.add(b.BaseOffset()+i, 1, next.LastHeader(galgo.HeaderDeliverAt))
+	}
+}
+
+// add adds consecutive messages with the same header.
+func (s *scanner) add(from, count uint64, header []byte) {
+	if from+count <= s.To || s.isFull() {
+		return
+	}
+	if !bytes.Equal(header, s.lastHeader) {
+		s.lastHeader, s.lastRun = append(s.lastHeader[:0], header...), runOf(header)
+	}
+	run := s.lastRun
+	run.From, run.To = max(from, s.To), from+count
+	if s.Runs, s.To = queue.AppendRun(s.Runs, run), run.To; run.State == queue.Backlog {
+		s.backlog += run.Len()
+	}
+}
+
+// runOf returns the state of a new message with the given value of galgo.HeaderDeliverAt.
+func runOf(header []byte) queue.Run {
+	at, err := ParseDeliverAt(string(header))
+	switch {
+	case err != nil:
+		return queue.Run{State: queue.Dead, Cause: queue.BadSchedule, Reason: err.Error()}
+	case at == 0:
+		return queue.Run{}
+	}
+	return queue.Run{State: queue.Scheduled, Time: at}
+}
+
+// ParseDeliverAt returns the time of a value of galgo.HeaderDeliverAt in ms, or 0 if it is blank or not after 1970. A time without a
+// zone is an error, because the server's zone need not be the producer's.
+func ParseDeliverAt(value string) (ms uint64, _ error) {
+	text := cmp.Or(strings.Trim(value, " \t\r\n\""), "0")
+	if whole, fraction, _ := strings.Cut(text, "."); whole != "" && strings.Trim(whole+fraction, "0123456789") == "" {
+		if µs, err := when.Parse("", whole, time.Time{}); err == nil {
+			if len(whole) <= 11 { // seconds, as Python gives them
+				rest, _ := time.ParseDuration("0." + fraction + "s")
+				µs += uint64(rest.Microseconds())
+			}
+			return (µs + 999) / 1000, nil
+		}
+	} else if t, ok := when.ParseZoned(text); ok {
+		return min(uint64(max(t.Add(time.Millisecond-1).UnixMilli(), 0)), queue.TimeMax), nil
+	}
+	return 0, fmt.Errorf("the header %s is %.32q, want a time with its zone, such as 2030-01-31T09:00:00Z, or the digits of a Unix time", galgo.HeaderDeliverAt, value)
+}

@@ -1,0 +1,243 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+)
+
+// change is the application of one op to its queue.
+type change struct {
+	*queue
+	op     *Op
+	log    *Log
+	clocks clocks
+}
+
+func (c *change) apply() []Result {
+	results := make([]Result, len(c.op.Steps))
+	for i := range c.op.Steps {
+		results[i] = c.step(&c.op.Steps[i])
+	}
+	c.passTime()
+	c.scan()
+	for i := range c.op.Steps {
+		if s := &c.op.Steps[i]; s.Action == Take {
+			results[i] = c.take(s)
+		}
+	}
+	return results
+}
+
+// step applies any step but a take.
+func (c *change) step(s *Step) Result {
+	switch {
+	case s.Epoch != 0 && s.Epoch != c.epoch:
+		return s.refusal()
+	case s.Action.IsAcknowledgement():
+		return Result{Runs: c.acknowledge(s)}
+	}
+	switch s.Action {
+	case Disconnect:
+		for _, r := range c.heldBy(s.Holder, 0, End) {
+			c.fail(r, c.backoff(r), Disconnected, "")
+		}
+	case Revive, Discard, Export:
+		return c.changeDead(s)
+	case Seek:
+		c.restart(c.log.clamp(s.From), c.log)
+	case Expire:
+		c.lose(c.log.clamp(s.To), Backlog+1, c.log)
+	}
+	return Result{}
+}
+
+// refusal returns the result of a step that changes nothing.
+func (s *Step) refusal() Result {
+	if s.Action.IsAcknowledgement() {
+		return Result{Runs: []Run{{From: s.From, To: s.To}}}
+	}
+	return Result{Next: s.To}
+}
+
+// finish takes a run out of its set.
+func (c *change) finish(r Run) { c.sets[r.State].remove(r.From, r.To) }
+
+// move gives the offsets of a run the other fields of another.
+func (c *change) move(r, to Run) {
+	c.finish(r)
+	to.From, to.To = r.From, r.To
+	c.add(to)
+}
+
+func (c *change) add(r Run) {
+	if r.State == Dead && (c.sets[Dead].reasonBytes >= ReasonsMax || c.mustShrink(c.op)) {
+		r.Reason = ""
+	}
+	set := &c.sets[r.State]
+	set.insert(r)
+	for r.State == Exported && set.runs > exportedRunsMax {
+		c.finish(set.pages[0].first)
+	}
+}
+
+// makeReady records whole seconds, so that runs which return together become one.
+func (c *change) makeReady(r Run, attempts uint32) {
+	c.move(r, Run{State: Ready, Attempts: attempts, Time: c.clocks.now(Ready) / 1000 * 1000})
+}
+
+func (c *change) heldBy(holder, from, to uint64) (held []Run) {
+	for r := range c.sets[Leased].within(from, to) {
+		if r.Holder == holder {
+			held = append(held, r)
+		}
+	}
+	return held
+}
+
+// acknowledge returns the offsets that it refuses.
+func (c *change) acknowledge(s *Step) (refused []Run) {
+	next := s.From
+	for _, r := range c.heldBy(s.Holder, s.From, s.To) {
+		refused, next = c.acknowledgeUnheld(refused, s, next, r.From), r.To
+		switch s.Action {
+		case Accept:
+			c.accept(r)
+		case Release:
+			c.fail(r, c.backoff(r), Released, s.Reason)
+		case Delay:
+			c.fail(r, s.Time, Released, s.Reason)
+		case Reject:
+			c.fail(r, 0, Rejected, s.Reason)
+		case Renew:
+			r.Time = max(r.Time, c.clocks.in(Leased, s.Time))
+			c.move(r, r)
+		case GiveBack:
+			c.makeReady(r, max(r.Attempts, 1)-1)
+		case Vanish:
+			c.Vanished += r.Len()
+			c.finish(r)
+		}
+	}
+	return c.acknowledgeUnheld(refused, s, next, s.To)
+}
+
+func (c *change) accept(r Run) {
+	c.Accepted += r.Len()
+	c.finish(r)
+}
+
+// acknowledgeUnheld appends the offsets that it refuses. Only a late or repeated Accept can succeed without a lease, and only
+// for offsets that are finished afterwards.
+func (c *change) acknowledgeUnheld(refused []Run, s *Step, from, to uint64) []Run {
+	if scanned := min(to, c.next); s.Action == Accept && s.Epoch != 0 && from < scanned {
+		var unfinished []Run
+		for state := range States {
+			unfinished = slices.AppendSeq(unfinished, c.sets[state].within(from, scanned))
+		}
+		for _, r := range sortRuns(unfinished) {
+			if (r.State == Ready || r.State == Retrying) && r.Attempts > 0 {
+				c.accept(r)
+			} else {
+				refused = AppendRun(refused, Run{From: r.From, To: r.To})
+			}
+		}
+		from = scanned
+	}
+	if from < to {
+		refused = AppendRun(refused, Run{From: from, To: to})
+	}
+	return refused
+}
+
+func sortRuns(runs []Run) []Run {
+	slices.SortFunc(runs, func(a, b Run) int { return cmp.Compare(a.From, b.From) })
+	return runs
+}
+
+func (c *change) backoff(r Run) (ms uint64) {
+	if list := c.op.Rules.Backoff; len(list) > 0 {
+		return list[min(max(r.Attempts, 1), uint32(len(list)))-1]
+	}
+	return 0
+}
+
+func (r *Rules) isLast(attempt uint32) bool { return r.Attempts > 0 && attempt >= r.Attempts }
+
+// fail ends the attempt of a leased run.
+func (c *change) fail(r Run, delay uint64, cause Cause, reason string) {
+	c.Failed += r.Len()
+	switch {
+	case cause == Rejected || c.op.Rules.isLast(r.Attempts):
+		c.Died += r.Len()
+		c.move(r, Run{State: Dead, Attempts: r.Attempts, Time: c.clocks.now(Dead), Cause: cause, Reason: reason})
+	case delay > 0:
+		c.move(r, Run{State: Retrying, Attempts: r.Attempts, Time: c.clocks.in(Retrying, delay)})
+	default:
+		c.makeReady(r, r.Attempts)
+	}
+}
+
+// passTime ends a portion of the leases and delays that are over.
+func (c *change) passTime() {
+	for _, state := range timedStates {
+		for _, r := range c.sets[state].due(c.clocks.now(state)) {
+			if state == Leased {
+				c.fail(r, c.backoff(r), Expired, "")
+			} else {
+				c.makeReady(r, r.Attempts)
+			}
+		}
+	}
+}
+
+func (c *change) scan() {
+	if !c.takesScan(c.op, c.log) {
+		return
+	}
+	runs, now := c.op.Scan.Runs, c.clocks.now(Scheduled)
+	for _, r := range runs[firstEndingAfter(runs, c.next):] {
+		switch r = r.Within(c.next, End); {
+		case r.State == Scheduled && r.Time <= now:
+			r.State, r.Time = Backlog, 0
+		case r.State == Retrying:
+			r.Time = c.clocks.in(Retrying, r.Time-min(r.Time, now))
+		case r.State == Dead && r.Time == 0:
+			r.Time, c.Died = now, c.Died+r.Len()
+		}
+		c.add(r)
+	}
+	c.next = c.op.Scan.To
+}
+
+// changeDead applies Revive, Discard or Export.
+func (c *change) changeDead(s *Step) Result {
+	var runs []Run
+	result := Result{Next: s.To}
+	for r := range c.sets[Dead].within(s.From, s.To) {
+		if len(runs) == portion {
+			result.Next = r.From
+			break
+		}
+		runs = append(runs, r)
+	}
+	if s.Action != Export {
+		runs = slices.AppendSeq(runs, c.sets[Exported].within(s.From, result.Next))
+	}
+	for _, r := range runs {
+		if s.Time != 0 && r.Time > s.Time {
+			continue
+		}
+		result.Count += r.Len()
+		switch s.Action {
+		case Revive:
+			c.makeReady(r, 0)
+		case Discard:
+			c.finish(r)
+		case Export:
+			exported := r
+			exported.State = Exported
+			c.move(r, exported)
+		}
+	}
+	return result
+}

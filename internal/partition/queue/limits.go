@@ -1,0 +1,42 @@
+package queue
+
+// These limits decide the effect of ops, so they must not change within a feature level.
+const (
+	// TrackedMax bounds the messages of a queue in one partition that are scanned and not finished. At this limit the queue
+	// scans no further. It is checked before a scan, so the last one may exceed it.
+	TrackedMax = 10_000_000
+	// LeasedMax bounds Rules.LeasedMax.
+	LeasedMax = 1 << 16
+	// ReasonMax bounds the text of a worker's reason, in bytes.
+	ReasonMax = 512
+	// ReasonsMax bounds these texts in one partition of a queue. Later dead letters have only their Cause.
+	ReasonsMax = 32 << 20
+	// BackoffsMax bounds the length of Rules.Backoff.
+	BackoffsMax = 16
+	// TimeMax is the end of the year 9999 in ms. It bounds durations too, so that no sum overflows.
+	TimeMax = 253_402_300_799_999
+
+	// ScanRunsMax bounds the runs of a Scan.
+	ScanRunsMax = 1 << 13
+	// WeightMax bounds the sum of Step.Weight in an op, and so the time for which the op keeps an event loop busy.
+	WeightMax = 1 << 17
+	// ListMax bounds the messages in the result of List.
+	ListMax = 1 << 12
+
+	// takeRunsMax bounds the runs of a take, because each needs a read of its own.
+	takeRunsMax = 256
+	// portion bounds the runs that one op wakes or expires, and that one step revives or discards.
+	portion = 1 << 12
+	// exportedRunsMax bounds the runs in the state Exported. The oldest are forgotten.
+	exportedRunsMax = 1 << 12
+
+	// While a partition has leases, its primary records the time at least every tickInterval, in µs. A longer pause than
+	// leaseStepMax means that the partition took no ops. Workers could not renew then, so it does not count towards a lease.
+	tickInterval = 1_000_000
+	leaseStepMax = 2 * tickInterval
+
+	// smallSize is the estimated size up to which a queue ignores Op.Crowded, so that large queues do not stop the others.
+	smallSize = 64 << 10
+	// runSize and leaseSize are the usual bytes of a packed run.
+	runSize, leaseSize = 8, 16
+)

@@ -1,0 +1,141 @@
+package queue
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// queue is the state of one queue in one partition. Its sets are disjoint, and lie below next.
+type queue struct {
+	id    uint32
+	epoch uint64
+	next  uint64
+	sets  [States]runSet
+	turn  turn
+	Counters
+	responses []response // by node
+}
+
+// response holds the results of the last op of a node.
+type response struct {
+	Sender
+	results []Result
+}
+
+// findResponse returns the index for the response to a node.
+func (q *queue) findResponse(s Sender) (i int, found bool) {
+	return slices.BinarySearchFunc(q.responses, s.Node, func(r response, node uint16) int { return int(r.Node) - int(node) })
+}
+
+// earlier returns the last response to the sender of an op, if that is for this op or a later one.
+func (q *queue) earlier(s Sender) *response {
+	if i, found := q.findResponse(s); found && s.Number > 0 && q.responses[i].Process == s.Process && q.responses[i].Number >= s.Number {
+		return &q.responses[i]
+	}
+	return nil
+}
+
+func (q *queue) remember(r response) {
+	switch i, found := q.findResponse(r.Sender); {
+	case r.Number == 0:
+	case found:
+		q.responses[i] = r
+	default:
+		q.responses = slices.Insert(q.responses, i, r)
+	}
+}
+
+// restart makes the queue go on at an offset. Its new epoch makes all earlier receipts void. That is no counter, because the
+// numbers of ops and queues recur after a restore, and after the loss of ops that were not synced.
+func (q *queue) restart(at uint64, log *Log) {
+	le := binary.LittleEndian
+	q.epoch = xxh3.Hash(le.AppendUint32(le.AppendUint64(le.AppendUint64(nil, log.Group), log.Timestamp), q.id)) | 1
+	q.next, q.turn = at, turn{}
+	clear(q.sets[:Dead])
+	q.sets[Dead].remove(at, End)
+	q.sets[Exported].remove(at, End)
+}
+
+// lose gives up the messages below an offset that are unscanned or in the first so many states, and counts them.
+func (q *queue) lose(below uint64, states State, log *Log) {
+	lost := uint64(0)
+	for s := range states {
+		if removed := q.sets[s].remove(0, below); s != Exported {
+			lost += removed
+		}
+	}
+	if q.next < below {
+		lost, q.next = lost+log.Messages(q.next, below), below
+	}
+	if lost > 0 {
+		q.Removed, q.RemovedAt = q.Removed+lost, log.Timestamp/1000
+	}
+}
+
+// parkedSize estimates the bytes of the messages that may stay for long. It counts each as a run, because each can become one.
+func (q *queue) parkedSize() uint64 {
+	s := &q.sets
+	return runSize*(s[Ready].messages+s[Retrying].messages+s[Scheduled].messages+s[Dead].messages) + s[Dead].reasonBytes
+}
+
+// size estimates the bytes of the queue, in memory and in a checkpoint.
+func (q *queue) size() uint64 {
+	s := &q.sets
+	return q.parkedSize() + runSize*(s[Backlog].runs+s[Exported].runs) + s[Exported].reasonBytes + leaseSize*s[Leased].runs
+}
+
+// mustShrink reports whether the queue may begin no more messages.
+func (q *queue) mustShrink(op *Op) bool { return op.Crowded && q.parkedSize() > smallSize }
+
+func (q *queue) leasesLeft(op *Op) uint64 {
+	return uint64(op.Rules.LeasedMax) - min(uint64(op.Rules.LeasedMax), q.sets[Leased].messages)
+}
+
+func (q *queue) available(op *Op) uint64 {
+	n := q.sets[Ready].messages
+	if !q.mustShrink(op) {
+		n += q.sets[Backlog].messages
+	}
+	return min(n, q.leasesLeft(op))
+}
+
+func (q *queue) isFull(op *Op) bool {
+	tracked := uint64(0)
+	for s := range Exported {
+		tracked += q.sets[s].messages
+	}
+	return tracked >= TrackedMax || q.mustShrink(op) || op.Crowded && runSize*q.sets[Backlog].runs > smallSize
+}
+
+// takesScan reports whether the scan of an op continues the queue.
+func (q *queue) takesScan(op *Op, log *Log) bool {
+	return op.Scan.From <= q.next && q.next < op.Scan.To && op.Scan.To <= log.End && !q.isFull(op)
+}
+
+func (q *queue) status(op *Op, c clocks, pending Time) Status {
+	status := Status{
+		Epoch: q.epoch, Next: q.next, Available: q.available(op), ReadySince: q.sets[Ready].earliest(), WakeIn: q.wakeIn(c, pending),
+		ReasonBytes: q.sets[Dead].reasonBytes, Full: q.isFull(op), Counters: q.Counters,
+	}
+	for s := range States {
+		status.Messages[s], status.Lowest[s] = q.sets[s].messages, q.sets[s].lowest()
+	}
+	return status
+}
+
+func (q *queue) list(s *Step, c clocks) Result {
+	result, left := Result{Next: s.To}, min(uint64(s.Count), ListMax)
+	for r := range q.sets[s.State].within(s.From, s.To) {
+		if left > 0 {
+			result.Runs = append(result.Runs, c.onWall(r.Within(0, r.From+left)))
+		}
+		if r.Len() > left {
+			result.Next = r.From + left
+			break
+		}
+		left -= r.Len()
+	}
+	return result
+}

@@ -1,0 +1,83 @@
+package queue
+
+import "galgo/internal/message/codec"
+
+// Append encodes the table, or nothing if it has no queue. All fields are varints.
+//
+//	wall clock, clock of leases, clock of retries
+//	queues: count, and for each, ascending:
+//	  id, epoch, next
+//	  backlog first 0 or 1, position and end of the round through the ready messages
+//	  accepted, failed, died, vanished, removed, removed at
+//	  for each state, its runs: count, and each packed, ascending
+//	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
+func (t *Table) Append(b []byte) []byte {
+	if len(t.queues) == 0 {
+		return b
+	}
+	b = appendNumbers(b, t.clocks.wall, t.clocks.leases, t.clocks.retries, uint64(len(t.queues)))
+	for _, q := range t.queues {
+		b = q.Counters.append(appendNumbers(b, uint64(q.id), q.epoch, q.next, bit(q.turn.backlogFirst), q.turn.from, q.turn.to))
+		for s := range States {
+			b = q.sets[s].append(b)
+		}
+		b = appendNumbers(b, uint64(len(q.responses)))
+		for _, r := range q.responses {
+			b = appendResults(appendNumbers(b, uint64(r.Node), r.Process, r.Number), r.results)
+		}
+	}
+	return b
+}
+
+// DecodeTable decodes and validates the queues of a partition that ends at an offset.
+func DecodeTable(b []byte, end uint64) (t Table, _ error) {
+	if len(b) == 0 {
+		return t, nil
+	}
+	d := decoder{codec.NewReader("queues", b)}
+	t.clocks = clocks{d.number(), d.number(), d.number()}
+	d.FailIf("clocks", max(t.clocks.wall, t.clocks.leases, t.clocks.retries) > TimeMax*1000)
+	for range d.items {
+		q := d.queue()
+		i, _ := t.index(q.id)
+		d.FailIf("queue", i < len(t.queues) || q.epoch == 0 || q.next > end)
+		t.queues = append(t.queues, q)
+		next := uint64(0)
+		for r := range t.Runs(q.id, 0, End) {
+			d.FailIf("overlap", r.From < next || r.To > q.next)
+			next = r.To
+		}
+	}
+	err := d.endOf(b, t.Append)
+	return t, err
+}
+
+func (d *decoder) queue() *queue {
+	q := &queue{id: uint32(d.number()), epoch: d.number(), next: d.number(), turn: turn{d.number() == 1, d.number(), d.number()}, Counters: d.counters()}
+	for s := range States {
+		d.runSet(&q.sets[s], s)
+	}
+	for range d.items {
+		q.remember(response{d.sender(), d.results()})
+	}
+	return q
+}
+
+// runSet fills whole pages, which is many times faster than inserting each run.
+func (d *decoder) runSet(set *runSet, state State) {
+	var runs []Run
+	var previous Run
+	for r := range d.runs {
+		if r.State != state || r.From < previous.To || previous.Len() > 0 && previous.joins(r) {
+			d.Fail("run", "is in the wrong set, out of order, or a part of the previous one")
+			return
+		}
+		if runs, previous = append(runs, r), r; len(runs) == pageRunsMax {
+			set.addPage(len(set.pages), runs)
+			runs = make([]Run, 0, pageRunsMax)
+		}
+	}
+	if len(runs) > 0 {
+		set.addPage(len(set.pages), runs)
+	}
+}

@@ -1,0 +1,91 @@
+package data
+
+import (
+	"cmp"
+	"sync/atomic"
+
+	"galgo"
+	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
+	"galgo/internal/vsr"
+)
+
+// queueOps writes into the ops of queues what only the primary knows: the time, and whether the queues of its shard are too large.
+type queueOps struct {
+	cfg   *Config
+	bytes atomic.Uint64 // the sum of queue.Table.Size; written only by the event loop
+}
+
+// groupQueues is the state of queueOps for one group.
+type groupQueues struct {
+	bytes      uint64 // its part of queueOps.bytes
+	measuredAt uint64 // op
+
+	term     vsr.Term // in which the fields below were set; see leads
+	leads    bool     // this process has had a request as the primary
+	proposed bool     // an op of a queue, in this term
+	since    int64    // the monotonic time in µs of that op, or else of the first request
+	last     vsr.Op   // no later op in the log is of a queue
+}
+
+// measure updates the size of a group's queues.
+func (qs *queueOps) measure(g *dataGroup) {
+	if q := &g.queues; q.measuredAt != g.machine.Op() {
+		q.measuredAt = g.machine.Op()
+		qs.resize(g, g.machine.Queues.Size())
+	}
+}
+
+func (qs *queueOps) resize(g *dataGroup, bytes uint64) {
+	if bytes != g.queues.bytes {
+		qs.bytes.Add(bytes - g.queues.bytes)
+		g.queues.bytes = bytes
+	}
+}
+
+// admit completes an op, and reports whether it must be proposed now.
+func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
+	q, core := &g.queues, g.replica.Core()
+	wall, now := qs.cfg.Clocks()
+	if !q.leads || q.term != core.View().Term() {
+		q.term, q.leads, q.proposed, q.since, q.last = core.View().Term(), true, false, now, core.Head()
+	}
+	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
+	op.Crowded = qs.bytes.Load() >= cmp.Or(qs.cfg.QueueBytes, partition.ShardQueueBytesMax)
+	if !g.machine.Queues.Needs(op, log, g.machine.Op() >= uint64(q.last)) {
+		return false
+	}
+	q.proposed, q.since, q.last = true, now, core.Head()+1
+	return true
+}
+
+// WriteQueue runs the op of a queue: through the group's log, unless it would change nothing.
+func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.OffsetReply)) {
+	refuse := func(code galgo.Code) { done(partition.OffsetReply{Code: code}) }
+	g, ok := d.ready(vsr.GroupID(group), refuse)
+	if !ok {
+		return
+	}
+	respond := func(at uint64, r partition.Result) { done(partition.OffsetReply{Code: r.Code, Op: at, Queue: r.Queue}) }
+	d.groups.enqueue(g, queuedRequest{
+		admit: func(ts uint64) (vsr.Request, bool) {
+			switch log := g.machine.QueueLog(ts); {
+			case op.Validate() != nil: // Every replica would panic.
+				refuse(galgo.CodeInvalidCommand)
+			case d.deleter.consumerGroupDeleted(g, op.Queue):
+				refuse(galgo.CodeConsumerGroupIDNotFound)
+			case g.lacksImport() || op.Generation > g.machine.Generation():
+				refuse(galgo.CodeTransientNotAccepted)
+			case d.queueOps.admit(g, &op, log):
+				return vsr.Request{Operation: partition.OpQueue, Timestamp: ts, Body: op.Append(nil)}, true
+			case !g.readable():
+				refuse(galgo.CodeTransientNotAccepted)
+			default:
+				respond(g.machine.Op(), partition.QueueResult(g.machine.Queues.Respond(&op, log)))
+			}
+			return vsr.Request{}, false
+		},
+		done:   func(p *vsr.Prepare, r partition.Result) { respond(uint64(p.Op), r) },
+		refuse: refuse, needsRaise: true,
+	})
+}

@@ -1,0 +1,5 @@
+package galgo
+
+// HeaderDeliverAt is the header that makes queues hold a message until a time. Its value is text: a time with its zone as in
+// RFC 3339, or a Unix time in s, ms, µs or ns. Consumers that are not queues get the message at once.
+const HeaderDeliverAt = "galgo-deliver-at"
