@@ -251,6 +251,8 @@ var documented = []struct {
 	{formats, "subjects.AppendSection", layout("subjects.AppendSection")},
 	{formats, "subjects.AppendBatch", layout("subjects.AppendBatch")},
 	{formats, "subjects.DecodeChange", layout("subjects.DecodeChange")},
+	{formats, "queues.Read", layout("queues.Read")},
+	{formats, "queues.Change", layout("queues.Change")},
 	{formats, "metadata.appendConfigs", layout("metadata.appendConfigs")},
 	{formats, "metadata.ConfigChange", layout("metadata.ConfigChange")},
 	{formats, "metadata.ConsumerClaim", layout("metadata.ConsumerClaim")},

@@ -54,10 +54,13 @@ var bannedInSeamed = map[string]string{
 
 func TestBannedImports(t *testing.T) {
 	tree := mustTree(t)
-	report(t, bannedImports(tree, pure[1:], bannedInPure))
-	inRoot := maps.Clone(bannedInPure)
-	delete(inRoot, "time") // A Record has the type time.Time. TestNoClock keeps the clock out.
-	report(t, bannedImports(tree, pure[:1], inRoot))
+	for _, dir := range pure {
+		banned := maps.Clone(bannedInPure)
+		if dir == "." || dir == "internal/metadata/queues" {
+			delete(banned, "time") // They use the types time.Time and time.Duration. TestNoClock keeps the clock out.
+		}
+		report(t, bannedImports(tree, []string{dir}, banned))
+	}
 	report(t, bannedImports(tree, seamed, bannedInSeamed))
 }
 

@@ -46,7 +46,7 @@ func (a Action) String() string {
 //	   1  action       1: create; 2: update; 3: delete
 //	   8  stream, topic
 //	   8  created at   of the topic
-//	   4  id           of the queue; 0 to create one
+//	   4  id           of the queue; ignored by a creation
 //	   n  definition   as in the snapshot, with only the settings that the client has given
 type Change struct {
 	Action         Action

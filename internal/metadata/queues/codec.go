@@ -2,7 +2,6 @@ package queues
 
 import (
 	"encoding/binary"
-	"math"
 	"time"
 
 	"galgo"
@@ -32,7 +31,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 // DecodeSection fills an empty table. fits reports whether the other tables allow a queue.
 func (t *Table) DecodeSection(r *stored.Reader, fits func(*Queue) bool) {
 	before := ""
-	for range r.Count(math.MaxUint32, 1) { // A restore may have exceeded the limits.
+	for range r.Count(PerClusterMax, 1) {
 		q := Read(r)
 		if r.Err() != nil || q.key() <= before || cow.Has(t.byID, q.idKey()) || !fits(&q) {
 			r.Fail(stored.ErrCorrupt, "queue %q is out of order, has no topic, or has an id or a name that is not free", q.Name)
@@ -45,7 +44,15 @@ func (t *Table) DecodeSection(r *stored.Reader, fits func(*Queue) bool) {
 
 func (q *Queue) size() int { return len(q.Append(nil)) }
 
-// Append appends
+// Append appends the queue as a snapshot has it.
+func (q *Queue) Append(b []byte) []byte {
+	b = le.AppendUint64(le.AppendUint32(le.AppendUint32(le.AppendUint32(b, q.Stream), q.Topic), q.ID), q.CreatedAt)
+	b = stored.AppendActor(stored.AppendBool(stored.AppendActor(b, q.Creator), q.Owned), q.Exporter)
+	s := &q.Own
+	return appendDefinition(b, Definition{q.Name, q.Start, q.ShareGroup, Patch{&s.Lease, &s.Attempts, &s.Backoff, &s.LeasedMax, &s.Uncommitted, &s.DeadLetterTopic}})
+}
+
+// Read reads what Queue.Append has written:
 //
 //	size  field
 //	  12  stream, topic, id
@@ -63,14 +70,6 @@ func (q *Queue) size() int { return len(q.Append(nil)) }
 //	 1+4    leased max
 //	 1+1    uncommitted
 //	 2+n    dead-letter topic
-func (q *Queue) Append(b []byte) []byte {
-	b = le.AppendUint64(le.AppendUint32(le.AppendUint32(le.AppendUint32(b, q.Stream), q.Topic), q.ID), q.CreatedAt)
-	b = stored.AppendActor(stored.AppendBool(stored.AppendActor(b, q.Creator), q.Owned), q.Exporter)
-	s := &q.Own
-	return appendDefinition(b, Definition{q.Name, q.Start, q.ShareGroup, Patch{&s.Lease, &s.Attempts, &s.Backoff, &s.LeasedMax, &s.Uncommitted, &s.DeadLetterTopic}})
-}
-
-// Read reads what Queue.Append has written.
 func Read(r *stored.Reader) Queue {
 	left := r.Left()
 	q := Queue{Stream: r.Uint32(), Topic: r.Uint32(), ID: r.Uint32(), CreatedAt: r.Uint64(), Creator: stored.ReadActor(r), Owned: r.Bool(), Exporter: stored.ReadActor(r)}
