@@ -22,6 +22,7 @@ type cluster struct {
 	addresses []string // for clients, one for each node
 	servers   []*process
 	limits    []diskLimit
+	isNATS    bool
 
 	admin   *kgo.Client
 	topics  []*topic

@@ -31,7 +31,8 @@ func (b *bench) contenders(p protocol, nodes int) (all []*contender) {
 		}
 	}
 	add(true, contender{name: "galgo", start: galgoStarter(b.galgo, p)})
-	add(p == kafkaProtocol && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add(p != iggyProtocol && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add(p == queueProtocol && b.nats != "", contender{name: "NATS", start: startNATS})
 	add(p == iggyProtocol && b.iggy != "", contender{name: "Iggy", start: startIggy})
 	add(p == kafkaProtocol && b.bare, contender{name: "bare server", start: startBare})
 	add(b.before != "", contender{name: "galgo before", start: galgoStarter(b.before, p)})

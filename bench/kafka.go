@@ -17,6 +17,7 @@ controller.listener.names=CONTROLLER
 controller.quorum.voters=%s
 log.dirs=%s
 offsets.topic.replication.factor=%d
+share.coordinator.state.topic.replication.factor=%[6]d
 log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=200
 `

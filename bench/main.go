@@ -1,4 +1,4 @@
-// Command bench compares galgo with Apache Kafka, Apache Iggy, a bare server or another build of galgo on one machine.
+// Command bench compares galgo with Apache Kafka, Apache Iggy, NATS, a bare server or another build of galgo on one machine.
 // The contenders take turns under the same load, and the result is a Markdown table. bench/README.md has the method.
 //
 // Start with rows.go, which lists the loads, and measure.go, which runs them.
@@ -24,6 +24,7 @@ import (
 // options are the command line.
 type options struct {
 	galgo, before, kafka, iggy string
+	nats                       string
 	bare                       bool
 	dir, rows, nodes           string
 	pairs                      int
@@ -38,6 +39,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.before, "before", "", "compare with this other galgo binary")
 	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, whose jars are in this directory")
 	fs.StringVar(&o.iggy, "iggy", "", "compare with Apache Iggy, whose iggy-server and iggy-bench are in this directory")
+	fs.StringVar(&o.nats, "nats", "", "compare queues with NATS JetStream, whose nats-server is this binary")
 	fs.BoolVar(&o.bare, "bare", false, "compare with a bare server, which only receives, checks, replicates and syncs")
 	fs.StringVar(&o.dir, "dir", "", "directory for the data, on the disk to measure")
 	fs.StringVar(&o.rows, "rows", "", "rows to run, separated by commas (default: all); fleet stands for all that begin with fleet-")
@@ -114,7 +116,7 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	b := &bench{options: o, talk: talk}
 	for size := range strings.SplitSeq(o.nodes, ",") {
 		nodes, _ := strconv.Atoi(size) // check has accepted it
-		for _, p := range []protocol{kafkaProtocol, iggyProtocol} {
+		for _, p := range []protocol{kafkaProtocol, queueProtocol, iggyProtocol} {
 			err = errors.Join(err, b.runRows(ctx, b.runnable(chosen, p, nodes), b.contenders(p, nodes)))
 		}
 	}

@@ -12,6 +12,7 @@ type protocol int
 
 const (
 	kafkaProtocol protocol = iota
+	queueProtocol          // share groups, or the pull consumers of NATS
 	iggyProtocol
 )
 
@@ -58,6 +59,12 @@ var rows = []row{
 	{name: "latency", what: "from send to read at 1,000 records a second", open: paced{perSecond: 1000}.open, latency: true},
 	{name: "commits-10000", what: "10,000 groups commit", open: commits{groups: 10_000, connections: 1000}.open},
 	{name: "quiet", what: "one record to each of 10,000 quiet partitions", open: quiet{topics: 10, partitions: 1000}.open, after: 5 * time.Second},
+
+	{name: "jobs-1", what: "1 worker takes up to 500 jobs at a time", protocol: queueProtocol, open: jobs{workers: 1, batch: 500}.open},
+	{name: "jobs-32", what: "32 workers take up to 500 jobs at a time", protocol: queueProtocol, open: jobs{workers: 32, batch: 500}.open},
+	{name: "jobs-1000", what: "1,000 workers take up to 500 jobs at a time", protocol: queueProtocol, open: jobs{workers: 1000, batch: 500}.open},
+	{name: "jobs-single", what: "32 workers take single jobs", protocol: queueProtocol, open: jobs{workers: 32, batch: 1}.open},
+	{name: "jobs-latency", what: "from send to one of 32 workers at 100 jobs a second", protocol: queueProtocol, open: jobs{workers: 32, batch: 1, perSecond: 100}.open, latency: true},
 
 	{name: "iggy-one", what: "Iggy's protocol, not synced: 1 client sends batches", protocol: iggyProtocol, open: iggySends{clients: 1, batch: 1000, perSecond: 400_000}.open},
 	{name: "iggy-eight", what: "Iggy's protocol, not synced: 8 clients send batches", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1000, perSecond: 600_000}.open},
