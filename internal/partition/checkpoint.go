@@ -79,7 +79,7 @@ type Checkpoint struct {
 //	           from version 6: as TransactionState.Append says
 //	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
 //	           from version 8: for each consumer, its payer or 0, u64
-//	           version 9: the length of the queues u64, and as queue.Table.Append says
+//	           version 9: the length of the queues u64, and as queue.DecodeTable says
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"

@@ -279,6 +279,8 @@ var documented = []struct {
 	{formats, "metadata.GroupResult", layout("metadata.GroupResult")},
 	{formats, "metadata.TransactionOp", layout("txn.TransactionOp")},
 	{formats, "metadata.appendTransactions", layout("txn.AppendSection")},
+	{formats, "queue.Op", layout("queue.DecodeOp")},
+	{formats, "queue.Table", layout("queue.DecodeTable")},
 	{formats, "partition.TransactionEnd", layout("partition.TransactionEnd")},
 	{formats, "metadata.MemberCommit", layout("metadata.MemberCommit")},
 	{formats, "metadata.Completion", layout("metadata.Completion")},

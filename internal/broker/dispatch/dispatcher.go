@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// patience is how long an op may take before workers avoid its partition.
-	patience = time.Second
+	// stallTimeout is how long an op may take before workers avoid its partition.
+	stallTimeout = time.Second
 	// recheckInterval bounds the age of a status on which a worker waits. Changes of the settings, of the wall clock and of
 	// the memory of a shard wake nobody.
 	recheckInterval = 5 * time.Second
@@ -166,7 +166,7 @@ func (d *dispatcher) stats() partition.Snapshot {
 
 // isStuck reports whether a take would probably wait for long.
 func (d *dispatcher) isStuck(now time.Time) bool {
-	return d.failure != galgo.CodeOK || !d.sentAt.IsZero() && now.Sub(d.sentAt) > patience
+	return d.failure != galgo.CodeOK || !d.sentAt.IsZero() && now.Sub(d.sentAt) > stallTimeout
 }
 
 // isStale reports whether messages may have become available since the status.

@@ -91,12 +91,12 @@ func (r *receive) takeAvailable() *call {
 	r.shuffle()
 	for take := r.tryNext(); take != nil; take = r.tryNext() {
 		s.mu.Unlock()
-		if r.awaitTake(take, r.now().Add(patience)) {
+		if r.awaitTake(take, r.now().Add(stallTimeout)) {
 			return take
 		}
 		s.mu.Lock()
 		// The scan may have found only messages for later. A request that waits leaves the rest to the dispatcher.
-		if stats := take.at.stats(); r.Until.IsZero() && take.at.hasMessages(&stats) && r.now().Sub(began) < patience {
+		if stats := take.at.stats(); r.Until.IsZero() && take.at.hasMessages(&stats) && r.now().Sub(began) < stallTimeout {
 			r.candidates = append(r.candidates, take.at.source)
 		}
 		r.failure = cmp.Or(r.failure, take.code, take.at.scanFailure)

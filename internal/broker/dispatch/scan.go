@@ -74,7 +74,7 @@ func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapsh
 	// Acknowledgements wait behind the scan, so it does not wait for memory for long.
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
-	defer r.clock.AfterFunc(patience, cancel).Stop()
+	defer r.clock.AfterFunc(stallTimeout, cancel).Stop()
 	mean := fetch.MeanSize(stats) + 1
 	charge, capacity, ok := r.fetcher.Reserve(ctx, mean, min(scanReadBytes, mean*int64(min(r.unscanned(stats)+1, scanReadBytes))))
 	if !ok {

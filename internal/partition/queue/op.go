@@ -84,7 +84,7 @@ const (
 
 	// Start creates the queue at the offset From, unless it exists.
 	Start
-	// Seek makes the queue deliver all messages from the offset From on anew, and finishes the earlier ones unless they are dead.
+	// Seek makes the queue deliver all messages from the offset From on again, and finishes the earlier ones unless they are dead.
 	Seek
 	// Expire gives up the backlog below the offset To, which retention is about to remove.
 	Expire
@@ -165,13 +165,7 @@ func (op *Op) Validate() error {
 // IsQuery reports whether the op only lists.
 func (op *Op) IsQuery() bool { return len(op.Steps) > 0 && op.Steps[0].Action == List }
 
-// Append encodes the op. All fields after the first are varints.
-//
-//	queue u32, generation, node, process, number
-//	wall time, elapsed time, new primary 0 or 1, crowded 0 or 1
-//	attempts, leased at most, backoffs: count and each
-//	scan: from, to, runs: count and each packed
-//	steps: count, and for each action, state, count, holder, epoch, from, to, time, reason: length and text
+// Append encodes the op. DecodeOp has the layout.
 func (op *Op) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(slices.Grow(b, 80+40*len(op.Steps)), op.Queue)
 	b = appendNumbers(b, op.Generation, uint64(op.Sender.Node), op.Sender.Process, op.Sender.Number)
@@ -189,7 +183,13 @@ func (op *Op) Append(b []byte) []byte {
 // IDOf returns Op.Queue of a valid encoded op.
 func IDOf(op []byte) uint32 { return binary.LittleEndian.Uint32(op) }
 
-// DecodeOp decodes and validates an op.
+// DecodeOp decodes and validates an op. All fields after the first are varints.
+//
+//	queue u32, generation, node, process, number
+//	wall time, elapsed time, new primary 0 or 1, crowded 0 or 1
+//	attempts, leased at most, backoffs: count and each
+//	scan: from, to, runs: count and each packed
+//	steps: count, and for each action, state, count, holder, epoch, from, to, time, reason: length and text
 func DecodeOp(b []byte) (*Op, error) {
 	d := decoder{codec.NewReader("queue op", b)}
 	op := &Op{Queue: d.Uint32("queue"), Generation: d.number(), Sender: d.sender()}

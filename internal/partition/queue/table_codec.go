@@ -2,15 +2,7 @@ package queue
 
 import "galgo/internal/message/codec"
 
-// Append encodes the table, or nothing if it has no queue. All fields are varints.
-//
-//	wall clock, clock of leases, clock of retries
-//	queues: count, and for each, ascending:
-//	  id, epoch, next
-//	  backlog first 0 or 1, position and end of the round through the ready messages
-//	  accepted, failed, died, vanished, removed, removed at
-//	  for each state, its runs: count, and each packed, ascending
-//	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
+// Append encodes the table, or nothing if it has no queue. DecodeTable has the layout.
 func (t *Table) Append(b []byte) []byte {
 	if len(t.queues) == 0 {
 		return b
@@ -29,7 +21,15 @@ func (t *Table) Append(b []byte) []byte {
 	return b
 }
 
-// DecodeTable decodes and validates the queues of a partition that ends at an offset.
+// DecodeTable decodes and validates the queues of a partition that ends at an offset. All fields are varints.
+//
+//	wall clock, clock of leases, clock of retries
+//	queues: count, and for each, ascending:
+//	  id, epoch, next
+//	  backlog first 0 or 1, position and end of the round through the ready messages
+//	  accepted, failed, died, vanished, removed, removed at
+//	  for each state, its runs: count, and each packed, ascending
+//	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
 func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 	if len(b) == 0 {
 		return t, nil
