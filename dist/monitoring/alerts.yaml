@@ -186,6 +186,34 @@ groups:
         annotations:
           summary: 'A consumer group is more than 15 minutes behind'
           description: 'galgo_consumer_group_lag_seconds or galgo group lag names it. Check its members, or delete it if it is not used.'
+      - alert: GalgoQueueBehind
+        expr: galgo_queue_max_ready_seconds > 900
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A message of a queue has waited for a worker for more than 15 minutes'
+          description: 'galgo queue list names the queue. Check its workers, or delete it if it is not used.'
+      - alert: GalgoDeadLetters
+        expr: galgo_queue_all_dead_messages > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Queues hold {{ $value }} dead letters'
+          description: 'galgo queue list names the queues, and galgo queue dead shows the reasons. Then retry or discard them.'
+      - alert: GalgoQueueStopped
+        expr: galgo_problems{code=~"queue_full|queue_corrupt"} > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A queue begins no new messages of a partition: {{ $labels.code }}'
+          description: 'galgo cluster status names the queue, and the next step.'
+      - alert: GalgoQueueMessagesRemoved
+        expr: galgo_problems{code="queue_messages_removed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Retention, a trim or a purge has removed messages that a queue had not finished'
+          description: 'galgo cluster status names the queue. Unless that was meant, add workers or raise the retention of the topic.'
       - alert: GalgoRetentionHeld
         expr: galgo_consumer_held_bytes > 0
         for: 30m

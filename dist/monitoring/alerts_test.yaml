@@ -305,3 +305,35 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 50m
         exp_samples: [{labels: '{alertname="GalgoDegraded",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_queue_max_ready_seconds{instance="bad"}', values: '1000x60'}
+      - {series: 'galgo_queue_max_ready_seconds{instance="good"}', values: '800x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoQueueBehind",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_queue_all_dead_messages{instance="bad"}', values: '1x60'}
+      - {series: 'galgo_queue_all_dead_messages{instance="good"}', values: '0x47 1x12'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoDeadLetters",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="queue_full",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="queue_full",instance="good"}', values: '0x47 1x12'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoQueueStopped",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="queue_messages_removed",instance="bad"}', values: '1x60'}
+      - {series: 'galgo_problems{level="warning",unhealthy="false",code="queue_messages_removed",instance="good"}', values: '0x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples: [{labels: '{alertname="GalgoQueueMessagesRemoved",instance="bad"}', value: 1}]

@@ -46,6 +46,7 @@ type Broker struct {
 
 	transactions *transactions.Service
 	dispatch     *dispatch.Service
+	queueMeter   *dispatch.Meter
 	schemas      *schemas.Service
 	validation   *validation.Checker
 	schemaRules  schemaRulesCache
@@ -97,8 +98,10 @@ func New(o Options, node backend.Backend) *Broker {
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
 	b.dispatch = dispatch.New(dispatch.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Node: o.Home.Replica, Timeout: o.ReplyTimeout, Isolated: o.Isolated, OwnStats: b.ownStats,
-		Random: b.random, Warn: b.Warn, Delivered: b.counters.Served,
+		Random: b.random, Warn: b.Warn, Refused: b.limits.Refused, Delivered: b.counters.Served,
 	})
+	b.queueMeter = b.dispatch.NewMeter()
+	b.limits.Watch(b.dispatch.Limits)
 	b.schemas = schemas.New(b.limits)
 	b.validation = validation.NewChecker(b.schemas, b.limits)
 	return b

@@ -8,6 +8,7 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/observe/problem"
 )
 
@@ -49,6 +50,9 @@ func (c Caller) Problems() (problem.List, galgo.Code) {
 // nameExamples replaces the examples of a problem with the names that the session may see. It reports whether the session
 // may see the problem at all.
 func (c Caller) nameExamples(p *problem.Problem) bool {
+	if p.Group != "" && c.View().Denies(c.Session().Actor, policy.ACLDescribe.On(policy.ACLOnGroup, p.Group)) {
+		return false
+	}
 	examples, private := p.Examples, p.Private
 	p.Examples, p.Private = nil, false
 	var names []string

@@ -32,6 +32,13 @@ func (c Caller) Describe(source Source) (Description, galgo.Code) {
 
 // Describe completes a status with the messages that are not scanned yet, and with the time of the oldest, which it may read.
 func Describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue.Status) Description {
+	return describe(ctx, f, source, status, new(head))
+}
+
+// head is the first message of a backlog. Its time is in µs, or 0 if it has not been read.
+type head struct{ epoch, offset, time uint64 }
+
+func describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue.Status, h *head) Description {
 	n, p := &status.Messages, source.Partition
 	d := Description{Status: status, Ready: n[queue.Backlog], Leased: n[queue.Leased], Delayed: n[queue.Retrying] + n[queue.Scheduled], Dead: n[queue.Dead]}
 	if stats, _ := f.Stats(ctx, p.Group); stats.EndOffset > status.Next {
@@ -39,9 +46,14 @@ func Describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue
 	}
 	since := status.ReadySince
 	if d.Ready > 0 {
-		first := galgo.PollingStrategy{Kind: galgo.PollFromOffset, Value: min(status.Lowest[queue.Backlog], status.Next)}
-		if spot, _, _ := f.Peek(ctx, p, first, true); spot.Time > 0 {
-			since = min(since, spot.Time/1000)
+		if first := min(status.Lowest[queue.Backlog], status.Next); h.time == 0 || h.epoch != status.Epoch || h.offset != first {
+			if *h = (head{epoch: status.Epoch, offset: first}); ctx.Err() == nil {
+				spot, _, _ := f.Peek(ctx, p, galgo.FromOffset(first), true)
+				h.time = spot.Time
+			}
+		}
+		if h.time > 0 {
+			since = min(since, h.time/1000)
 		}
 	}
 	if d.Ready += n[queue.Ready]; since != queue.End {

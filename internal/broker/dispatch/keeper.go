@@ -93,7 +93,8 @@ func (r *runner) reportChanges(now *queue.Status) {
 	if was.Epoch != 0 && now.Removed > was.Removed {
 		warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", now.Removed-was.Removed)
 	}
-	if now.Full && !was.Full {
+	if now.Full && !was.Full && s.leads(p) {
+		s.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
 		warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", now.Tracked())
 	}
 }

@@ -34,6 +34,7 @@ type Config struct {
 	OwnStats func(*metadata.View, *metadata.Partition) (partition.Snapshot, bool)
 	Random   func() uint64
 	Warn     func(message string, attrs ...slog.Attr)
+	Refused  func(limit string, attrs ...slog.Attr)
 	// Delivered counts the messages that workers get.
 	Delivered func(messages, bytes int)
 }

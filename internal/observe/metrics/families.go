@@ -64,7 +64,7 @@ var (
 	ageMax            = define(gauge, "galgo_consumer_group_max_lag_seconds", "Age of the oldest unread message of any consumer group.")
 	lagLeftOut        = define(gauge, "galgo_consumer_group_partitions_uncounted", "Partitions with messages that the lag of a group leaves out, because it has neither a commit nor a member there.")
 	lagUnknown        = define(gauge, "galgo_consumer_groups_unmeasured", "Consumer groups whose lag could not be read for this scrape.")
-	omitted           = define(gauge, "galgo_omitted_objects", "Topics and consumer groups without their own series because of http.metrics.max_names.", "kind")
+	omitted           = define(gauge, "galgo_omitted_objects", "Topics, consumer groups and queues without their own series because of http.metrics.max_names.", "kind")
 	topicMessages     = define(gauge, "galgo_topic_stored_messages", "Messages that a topic retains.", "stream", "topic")
 	topicBytes        = define(gauge, "galgo_topic_stored_bytes", "Size of the messages that a topic retains.", "stream", "topic")
 	topicAppended     = define(counter, "galgo_topic_appended_bytes_total", "Bytes added to the current partitions of a topic, through any node, before compression.", "stream", "topic")
@@ -77,6 +77,21 @@ var (
 	topicUnstable     = define(gauge, "galgo_topic_unstable_messages", "Messages that readers do not get yet, because a transaction is open. Topics without any have no series.", "stream", "topic")
 	heldBytes         = define(gauge, "galgo_retention_held_bytes", "Bytes beyond the retention of their topics that are kept because they are unread.")
 	consumerHeld      = define(gauge, "galgo_consumer_held_bytes", "Bytes that a consumer or group keeps beyond the retention of a topic.", "stream", "topic", "kind", "consumer")
+)
+
+// Queues.
+var (
+	queueReady    = define(gauge, "galgo_queue_ready_messages", "Messages of a queue that wait for a worker.", "stream", "topic", "queue")
+	queueLeased   = define(gauge, "galgo_queue_leased_messages", "Messages of a queue that workers have.", "stream", "topic", "queue")
+	queueDelayed  = define(gauge, "galgo_queue_delayed_messages", "Messages of a queue that wait for their time of delivery, or for a backoff.", "stream", "topic", "queue")
+	queueDead     = define(gauge, "galgo_queue_dead_messages", "Dead letters that a queue holds.", "stream", "topic", "queue")
+	queueAge      = define(gauge, "galgo_queue_oldest_ready_seconds", "How long the oldest ready message of a queue has waited.", "stream", "topic", "queue")
+	queueAccepted = define(counter, "galgo_queue_accepted_messages_total", "Messages that workers have accepted.", "stream", "topic", "queue")
+	queueFailed   = define(counter, "galgo_queue_failed_attempts_total", "Deliveries that were released or rejected, or whose lease has ended.", "stream", "topic", "queue")
+	queueDied     = define(counter, "galgo_queue_dead_letters_total", "Messages that have become dead letters.", "stream", "topic", "queue")
+	queueRemoved  = define(counter, "galgo_queue_removed_messages_total", "Unfinished messages that retention, a trim or a purge has removed.", "stream", "topic", "queue")
+	queueAgeMax   = define(gauge, "galgo_queue_max_ready_seconds", "How long the oldest ready message of any queue has waited.")
+	deadLetters   = define(gauge, "galgo_queue_all_dead_messages", "Dead letters that all queues hold.")
 )
 
 // Replication.

@@ -26,6 +26,7 @@ func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
 	m.watch(&source{name: "limits", read: func(s *samples) { s.addLimits(b.Limits()); s.addQuotas(b.Quotas()) }})
 	m.watch(&source{name: "topics", read: t.readSizes})
 	m.watch(&source{name: "consumer_groups", read: t.readLags})
+	m.watch(&source{name: "queues", read: t.readQueues})
 	m.watch(&source{name: "transactions", read: t.readTransactions})
 	m.watch(&source{name: "retention", read: t.readHolds})
 }

@@ -24,10 +24,11 @@ func degraded(code, next string) Kind { return define(Class{true, Warning, code}
 func advisory(code, next string) Kind { return define(Class{false, Warning, code}, next) }
 
 const (
-	checkNode  = "check its process, its log and the network to it; stop no other node meanwhile"
-	checkStore = "galgo backup status shows the attempts, and galgo store check tests the store"
-	renew      = "replace its files; the node needs no restart"
-	seeMoves   = "galgo cluster moves says what each waits for"
+	checkNode   = "check its process, its log and the network to it; stop no other node meanwhile"
+	checkStore  = "galgo backup status shows the attempts, and galgo store check tests the store"
+	renew       = "replace its files; the node needs no restart"
+	seeMoves    = "galgo cluster moves says what each waits for"
+	shrinkQueue = "retry or discard its dead letters, or add partitions for new messages; galgo queue get shows what it holds"
 )
 
 var (
@@ -75,4 +76,12 @@ var (
 	RestoreDelayed     = advisory("restore_delayed", "it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
 	RetentionPaused    = advisory("retention_paused", "check that their expiry and size limits keep what you need, then run galgo restore resume-retention")
 	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")
+
+	// One user's queue must not hold up the restarts of a cluster.
+	QueueCorrupt    = advisory("queue_corrupt", "it goes on when the file is repaired; galgo cluster status names the file, and what to do")
+	QueueFull       = advisory("queue_full", shrinkQueue)
+	QueueRemoved    = advisory("queue_messages_removed", "galgo queue get counts them; unless that was meant, add workers or raise the retention of the topic")
+	QueueNearlyFull = advisory("queue_nearly_full", shrinkQueue)
+	QueueBehind     = advisory("queue_behind", "check its workers or add some, or delete the queue if nobody needs it")
+	DeadLetters     = advisory("queue_dead_letters", "galgo queue dead shows them with their reasons; then retry or discard them")
 )

@@ -48,7 +48,7 @@ type Subject struct {
 	Node      string                  `json:"node,omitempty"`
 	Topics    []adminapi.ProblemTopic `json:"topics,omitempty"`
 	Partition *uint32                 `json:"partition,omitempty"`
-	Group     string                  `json:"group,omitempty"` // a consumer group
+	Group     string                  `json:"group,omitempty"` // a consumer group, or a queue
 }
 
 // List is a list of problems.
