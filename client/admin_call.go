@@ -58,6 +58,7 @@ type listPage struct {
 	Groups       []WholeGroup    `json:"groups"`
 	Subjects     []Subject       `json:"subjects"`
 	Versions     []SchemaVersion `json:"versions"`
+	Queues       []QueueInfo     `json:"queues"`
 	Cursor       adminapi.Cursor `json:"cursor"`
 	Nodes        []ReportingNode `json:"nodes"`
 	AuditCoverage
@@ -80,6 +81,7 @@ func pages[Request, Response any](ctx context.Context, c *Client, name string, r
 		all.Transactions, all.Nodes, r.After = append(all.Transactions, page.Transactions...), page.Nodes, page.Cursor
 		all.ACLs, all.AuditCoverage = append(all.ACLs, page.ACLs...), page.AuditCoverage
 		all.Subjects, all.Versions = append(all.Subjects, page.Subjects...), append(all.Versions, page.Versions...)
+		all.Queues = append(all.Queues, page.Queues...)
 		rows := len(all.Clients) + len(all.Records) + len(all.Groups) + len(all.Transactions)
 		if page.Cursor == "" || limit > 0 && rows >= limit {
 			return all, nil

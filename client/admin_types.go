@@ -320,6 +320,87 @@ type ReportingNode struct {
 	Disabled bool   `json:"disabled"` // the node keeps no audit records
 }
 
+// QueueInfo describes a queue.
+type QueueInfo struct {
+	Topic      string        `json:"topic"` // the full name
+	Name       string        `json:"name"`
+	CreatedAt  time.Time     `json:"created_at"`
+	ShareGroup bool          `json:"share_group"` // a share group of Kafka's protocol has created it
+	Settings   QueueSettings `json:"settings"`
+	// Counts is the sum of the available partitions, and nil if all are unavailable.
+	Counts      *QueueCounts     `json:"counts,omitempty"`
+	Unavailable []uint32         `json:"unavailable_partitions,omitempty"`
+	Partitions  []QueuePartition `json:"partitions,omitempty"` // not in lists
+}
+
+// QueueSettings are the settings in effect, which Kafka's group configs may override.
+type QueueSettings struct {
+	LeaseMillis     int64   `json:"lease_ms"`
+	Attempts        uint32  `json:"attempts"`   // 0 means no limit
+	BackoffMillis   []int64 `json:"backoff_ms"` // after the first attempt, the second, and so on; the last one repeats
+	LeasedMax       uint32  `json:"leased_max"` // in each partition
+	Uncommitted     bool    `json:"uncommitted"`
+	DeadLetterTopic string  `json:"dead_letter_topic,omitempty"`
+}
+
+// QueuePartition is a queue in one partition.
+type QueuePartition struct {
+	Partition   uint32       `json:"partition"`
+	Unavailable bool         `json:"unavailable,omitempty"` // the other fields are then nil
+	Counts      *QueueCounts `json:"counts,omitempty"`
+	Offset      *uint64      `json:"offset,omitempty"` // the first that is neither finished nor dead
+}
+
+// QueueCounts counts the messages of a queue.
+type QueueCounts struct {
+	Ready   uint64 `json:"ready"`
+	Leased  uint64 `json:"leased"`
+	Delayed uint64 `json:"delayed"` // by a backoff, or until their time of delivery
+	Dead    uint64 `json:"dead"`
+	// OldestSeconds is how long the oldest ready message has waited for a worker.
+	OldestSeconds int64 `json:"oldest_seconds"`
+	// These count since the queue was created.
+	Accepted  uint64     `json:"accepted"`
+	Failed    uint64     `json:"failed"` // attempts
+	Died      uint64     `json:"died"`
+	Vanished  uint64     `json:"vanished"` // gone when their turn came, as after compaction
+	Removed   uint64     `json:"removed"`  // while unfinished, by retention, a deletion or a purge
+	RemovedAt *time.Time `json:"removed_at,omitempty"`
+	// Full means that a limit on delayed and dead messages keeps the queue from beginning new ones.
+	Full bool `json:"full,omitempty"`
+}
+
+// QueueMove is the seek of a queue in one partition.
+type QueueMove struct {
+	Partition uint32 `json:"partition"`
+	From      uint64 `json:"from"` // the first offset that was neither finished nor dead
+	To        uint64 `json:"to"`
+}
+
+// PartitionOffset is the place of a message in its topic.
+type PartitionOffset struct {
+	Partition uint32 `json:"partition"`
+	Offset    uint64 `json:"offset"`
+}
+
+// Death says how a message has become a dead letter.
+type Death struct {
+	Attempts uint32    `json:"attempts"`
+	Cause    string    `json:"cause"`  // rejected, released, lease_expired, worker_disconnected or bad_schedule
+	Reason   string    `json:"reason"` // the worker's text
+	DiedAt   time.Time `json:"died_at"`
+	// Exported means that the dead-letter topic has a copy. The queue remembers only the latest of those, and does not count them.
+	Exported bool `json:"exported,omitempty"`
+	// Unreadable, unless it is empty, says why only the partition and the offset of the message are known.
+	Unreadable string `json:"unreadable,omitempty"`
+}
+
+// DeadLetterResult is the result of retrying or discarding dead letters.
+type DeadLetterResult struct {
+	Count   uint64            `json:"count"`
+	NotDead []PartitionOffset `json:"not_dead,omitempty"` // the chosen messages that were no dead letters
+}
+
 // PartitionMove names a partition, and one of Nodes, Cancel and Unpin.
 type PartitionMove struct {
 	Stream    galgo.Identifier `json:"stream"`

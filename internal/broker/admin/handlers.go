@@ -58,6 +58,16 @@ var handlers = []Handler{
 	withResult(adminapi.FindRecordSchema, ofRegistry(Caller.findRecordSchema)),
 	withoutResult(adminapi.ConfigureSubject, Caller.configureSubject),
 
+	withResult(adminapi.CreateQueue, createQueue),
+	withResult(adminapi.UpdateQueue, updateQueue),
+	withResult(adminapi.ListQueues, listQueues),
+	withResult(adminapi.GetQueue, getQueue),
+	withResult(adminapi.SeekQueue, seekQueue),
+	withoutResult(adminapi.DeleteQueue, deleteQueue),
+	withResult(adminapi.ListDeadLetters, ListDeadLetters),
+	withResult(adminapi.RetryDeadLetters, retryDeadLetters),
+	withResult(adminapi.DiscardDeadLetters, discardDeadLetters),
+
 	withCode(adminapi.ListConnections, Caller.Connections),
 	withCode(adminapi.ListAudit, Caller.AuditRecords),
 	withCode(adminapi.ListWholeGroups, Caller.listWholeGroups),

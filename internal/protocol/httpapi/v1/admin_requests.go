@@ -54,7 +54,7 @@ func (r *request) readAdminRequest(request any) (err error) {
 	case *adminapi.AuditRequest:
 		*in = r.auditRequest()
 	default:
-		err = readSchemaRequest(r, in)
+		err = readQueueRequest(r, in)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/groups"
@@ -100,6 +101,8 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
 		a.route("GET "+messagePath, poll, getMessage),
 		a.route("GET "+messagePath+"/payload", poll, getPayload),
+
+		a.route("GET "+adminapi.QueuePath+"/dead-letters", poll, readDeadLetters),
 	})
 	return withFullNames(append(routes, a.adminRoutes()...))
 }
