@@ -30,7 +30,7 @@ const (
 	storedOffsetSize = 400 // bytes in a response, with a name of full length
 )
 
-// consumerName names a single consumer by its number, or a consumer group.
+// consumerName names a single consumer by its number, a consumer group or a queue.
 type consumerName struct{ kind, name string }
 
 // Holds describes the messages of a topic that are past retention but unread by consumers.
@@ -157,7 +157,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (adminapi.TopicOff
 		f := q.StatsOf(p)
 		for _, c := range consumers {
 			switch who, ok := q.nameOf(t, &c); {
-			case !ok:
+			case !ok, who.kind == adminapi.HolderQueue:
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
@@ -189,6 +189,9 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 func (q *Query) nameOf(t *metadata.Topic, c *partition.Consumer) (consumerName, bool) {
 	if c.Kind != galgo.ConsumerGroup {
 		return consumerName{c.Kind.String(), strconv.FormatUint(uint64(c.Key), 10)}, true
+	}
+	if found, ok := q.view.Queues().At(t.Stream, t.ID, c.Key); ok {
+		return consumerName{adminapi.HolderQueue, found.Name}, true
 	}
 	g, ok := q.view.ConsumerGroupAt(t.Stream, t.ID, c.Key)
 	if !ok {

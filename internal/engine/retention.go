@@ -102,6 +102,9 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		} else if ok && !view.IsRestoring(t) {
 			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
 		}
+		if ok && view.Queues().Len() > 0 {
+			r.Queues = topicQueues{e, t.Stream, t.ID}
+		}
 		r.GroupsExpire = ok && t.CreatedAtLevel5
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
@@ -115,6 +118,25 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		r.Now, r.Uptime = pass.Now, pass.Uptime()
 	}
 	return r
+}
+
+// topicQueues implements partition.DeclaredQueues. It holds no view, because an idle partition caches its rule for ever.
+type topicQueues struct {
+	engine        *Engine
+	stream, topic uint32
+}
+
+func (t topicQueues) IDs(yield func(uint32) bool) {
+	for q := range t.engine.View().Queues().OfTopic(t.stream, t.topic) {
+		if !yield(q.ID) {
+			return
+		}
+	}
+}
+
+func (t topicQueues) Lapses(id uint32) bool {
+	q, ok := t.engine.View().Queues().At(t.stream, t.topic, id)
+	return ok && q.ShareGroup
 }
 
 // topicRetention returns the limits of each partition of a topic. A limit that was set through

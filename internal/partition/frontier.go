@@ -6,6 +6,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 )
 
@@ -27,6 +28,7 @@ type Frontier struct {
 	imports    importPhase
 	ended      recentEnds
 	history    History
+	rewind     rewind // zero if none is in flight
 }
 
 // Frontier returns the frontier, to which the primary reports the operations that it appends to the replicated log.
@@ -66,6 +68,9 @@ func (f *Frontier) applied(e *Entry, store *segment.Store) {
 	}
 	if e.Operation == OpStoreOffset && len(f.stores) > 0 {
 		f.stores = slices.Delete(f.stores, 0, 1)
+	}
+	if e.Op == f.rewind.op {
+		f.rewind = rewind{}
 	}
 	if store.Time() > f.time || store.Generation() > f.generation {
 		f.next, f.time = store.Next(), max(f.time, store.Time())
@@ -151,6 +156,10 @@ func (f *Frontier) Inherit(e Entry) {
 		if s, err := DecodeStoreOffset(e.Body); err == nil {
 			f.NoteStore(s.Offset)
 		}
+	case OpQueue:
+		if op, err := queue.DecodeOp(e.Body); err == nil {
+			f.NoteQueueOp(e.Op, op)
+		}
 	case OpHistory:
 		if h, err := DecodeHistory(e.Body); err == nil {
 			f.NoteHistory(h)
@@ -185,6 +194,7 @@ func (m *Machine) ResetFrontier() {
 		f.open = openSegment{s.Base, s.Size, s.Removed > 0}
 	}
 	f.inFlight = f.inFlight[:0]
+	f.rewind = rewind{}
 }
 
 // CheckIdempotent reports whether an idempotent batch is new or a retry. With the verdict

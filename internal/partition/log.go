@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"math"
 	"slices"
 
 	"galgo/internal/message/batch"
@@ -152,6 +153,23 @@ func (l *messageLog) within(b Bound, barrier uint64, split bool) (below uint64) 
 		below = s.Last + 1
 	}
 	return below
+}
+
+// before is within for the segments below an offset that have no message from the offset kept on.
+func (l *messageLog) before(below, kept uint64) uint64 {
+	if kept == 0 {
+		return 0
+	}
+	return l.within(Bound{below, math.MaxUint64}, kept-1, true)
+}
+
+// isNeglected reports whether the message at an offset, and the last sign of its reader, are older than offsetExpiry.
+func (l *messageLog) isNeglected(offset, seen, now uint64) bool {
+	if seen == 0 || seen+offsetExpiry > now {
+		return false
+	}
+	i := l.store.Find(offset)
+	return i < l.store.Len() && l.store.At(i).Time+offsetExpiry <= now
 }
 
 // overdue returns the segments that exceed a retention limit, but that consumers can hold back.

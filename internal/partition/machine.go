@@ -29,6 +29,7 @@ type Machine struct {
 
 	// These fields are local to the replica.
 	frontier Frontier
+	scanWait scanWait
 	arrived  uint64 // see Snapshot.Arrived
 	stats    Stats
 }
@@ -233,6 +234,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.Queues.Purge(m.QueueLog(e.Timestamp))
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
+	m.scanWait = scanWait{}
 	m.history.ResumeAt, m.history.producersKept = 0, e.Operation == OpPurgeMessages
 	if !m.history.producersKept {
 		m.producers.clear()

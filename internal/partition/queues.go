@@ -1,8 +1,6 @@
 package partition
 
 import (
-	"math"
-
 	"galgo/internal/partition/queue"
 )
 
@@ -45,12 +43,10 @@ func QueueResult(reply *queue.Reply) Result {
 	return Result{Queue: reply}
 }
 
-// truncateQueues returns the offset below which an OpTruncate takes effect. A queue may have pinned a message since the
-// primary decided on the op.
+// truncateQueues makes the queues give up their backlog up to the offset of an OpTruncate, and returns the offset below which
+// the op drops segments. It stops at the first pinned message: the cleaner thins the segments from there on.
 func (m *Machine) truncateQueues(e *Entry, last uint64) (below uint64) {
-	if _, pinned := m.Queues.Floors(); pinned > 0 {
-		below = m.log.within(Bound{min(last, m.NextOffset()) + 1, math.MaxUint64}, pinned-1, true)
-	}
-	m.Queues.RemoveBelow(below, m.QueueLog(e.Timestamp))
-	return below
+	below = min(min(last, m.NextOffset())+1, m.SealedBelow())
+	m.Queues.ExpireBelow(below, m.QueueLog(e.Timestamp))
+	return queueRetention{Machine: m}.unpinned(below)
 }

@@ -36,7 +36,8 @@ type Retention struct {
 	// HoldExpiry and HoldBytes let consumers hold back the respective limit: a segment stays until
 	// every consumer with a stored offset has processed it.
 	HoldExpiry, HoldBytes bool
-	Unread                uint64 // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
+	Unread                uint64         // lowest offset needed by a consumer whose offset is stored elsewhere; 0 if none
+	Queues                DeclaredQueues // may be nil if there are none
 
 	Compaction Compaction
 	// Aborted is the number of aborted ranges at which their messages are removed, whatever the other rules; 0 means never.
@@ -45,14 +46,23 @@ type Retention struct {
 
 // Disposable returns the offset below which the rules drop segments, or 0 if they drop none. The
 // active segment is never dropped. Segments below forced are dropped even if a consumer has not
-// read them.
+// read them. With queues, the truncation may only make them give up their backlog.
 func (m *Machine) Disposable(r Retention) (below, forced uint64) {
-	all, unheld := m.log.due(r)
+	below, forced = m.released(&r)
+	if (queueRetention{m, &r}).truncation(below) == 0 {
+		return 0, 0
+	}
+	return below, forced
+}
+
+// released is Disposable without regard to pinned and unscanned messages.
+func (m *Machine) released(r *Retention) (below, forced uint64) {
+	all, unheld := m.log.due(*r)
 	forced = m.log.endOf(unheld, math.MaxUint64)
 	if all == unheld {
 		return forced, forced
 	}
-	return max(forced, m.log.endOf(all, m.barrier(r))), forced
+	return max(forced, m.log.before(m.log.endOf(all, m.barrier(*r)), queueRetention{m, r}.held())), forced
 }
 
 // Exceeds reports whether the oldest segment may exceed the size limit, or holds only deleted records.
@@ -86,11 +96,7 @@ func (m *Machine) abandoned(s storedOffset, r *Retention) bool {
 	if s.kind == galgo.ConsumerExternal {
 		return true
 	}
-	if !r.expires(s) || s.stored == 0 || s.stored+offsetExpiry > r.Now {
-		return false
-	}
-	i := m.log.store.Find(m.Transactions.processed(s.offset) + 1)
-	return i < m.log.store.Len() && m.log.store.At(i).Time+offsetExpiry <= r.Now
+	return r.expires(s) && m.log.isNeglected(m.Transactions.processed(s.offset)+1, s.stored, r.Now)
 }
 
 // expires reports whether the hold of a stored offset ends when its consumer is idle.
@@ -108,7 +114,7 @@ type Consumer struct {
 }
 
 // Consumers returns the consumers whose offsets the partition stores, followed by the consumers in
-// others. It fills in Held for all of them.
+// others. It fills in Held for all of them. A queue whose backlog holds any bytes follows as a group without an offset.
 func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 	consumers := make([]Consumer, 0, len(m.consumers.sorted)+len(others))
 	for _, s := range m.consumers.sorted {
@@ -125,6 +131,11 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 			consumers[i].Held = from[firstAbove(overdue, m.Transactions.processed(consumers[i].Offset))]
 		}
 	}
+	for id, p := range m.Queues.Progresses {
+		if held := from[firstFrom(overdue, p.Begun)]; held > 0 && !(queueRetention{m, &r}).hasLapsed(id, p) {
+			consumers = append(consumers, Consumer{Kind: galgo.ConsumerGroup, Key: id, Held: held})
+		}
+	}
 	return consumers
 }
 
@@ -133,7 +144,7 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 func (m *Machine) MeasureHeld(r Retention) {
 	held := uint64(0)
 	if overdue := m.log.overdue(r); len(overdue) > 0 {
-		for _, s := range overdue[firstAbove(overdue, m.barrier(r)):] {
+		for _, s := range overdue[min(firstAbove(overdue, m.barrier(r)), firstFrom(overdue, queueRetention{m, &r}.held())):] {
 			held += s.Size
 		}
 	}
@@ -151,6 +162,11 @@ func firstAbove(segments []segment.Info, offset uint64) int {
 	return sort.Search(len(segments), func(i int) bool { return segments[i].Last > offset })
 }
 
+// firstFrom is firstAbove, but includes the offset.
+func firstFrom(segments []segment.Info, offset uint64) int {
+	return sort.Search(len(segments), func(i int) bool { return segments[i].Last >= offset })
+}
+
 // Bound selects the oldest segments of a partition: those that end below an offset, and whose last
 // batch is not newer than a time. The offset alone is not enough. If a topic does not wait for
 // syncs, a power loss can lose its last segments, and new messages then get the same offsets.
@@ -165,9 +181,11 @@ func (b Bound) Max(other Bound) Bound {
 }
 
 // Oldest returns the bound of the n oldest sealed segments. It selects fewer if there are not that
-// many, or if a consumer with a stored offset has not processed them yet.
+// many, or if a consumer with a stored offset or a queue has not finished them yet.
 func (m *Machine) Oldest(n int) (b Bound) {
 	below := m.log.endOf(n, m.Transactions.processed(m.consumers.least()))
+	unfinished, _ := m.Queues.Floors()
+	below = min(below, unfinished)
 	for i := range m.log.store.Len() {
 		s := m.log.store.At(i)
 		if s.Last >= below {
@@ -179,7 +197,7 @@ func (m *Machine) Oldest(n int) (b Bound) {
 }
 
 // Bounded returns the offset after the segments that b selects, or 0 if it selects none. It leaves
-// out segments that a consumer with a stored offset has not processed yet.
+// out segments that a consumer with a stored offset or a queue has not finished yet.
 //
 // Compaction may have joined the last of them with a newer segment, whose time says nothing about it. It is then
 // selected only if the partition is durable, so that offsets are never assigned twice.
@@ -187,7 +205,8 @@ func (m *Machine) Bounded(b Bound, durable bool) (below uint64) {
 	if m.log.within(b, math.MaxUint64, durable) == 0 {
 		return 0 // the common case, which avoids a scan of all stored offsets
 	}
-	return m.log.within(b, m.Transactions.processed(m.consumers.least()), durable)
+	unfinished, _ := m.Queues.Floors()
+	return m.log.before(m.log.within(b, m.Transactions.processed(m.consumers.least()), durable), unfinished)
 }
 
 // Before reports whether this replica has yet to fill or seal the last segment that b selects.
@@ -201,11 +220,13 @@ func (m *Machine) Before(b Bound) bool {
 // Droppable rechecks a truncation at the moment when it is appended to the replicated log, and
 // returns the offset below which segments may still be dropped. At offsets of forced or higher, it
 // keeps messages that a consumer has not processed. That includes a consumer that rewinds with an
-// offset commit which is in the log but not yet applied. r says which consumers are abandoned.
+// offset commit which is in the log but not yet applied, and a queue that seeks so. r says which consumers are abandoned.
 func (m *Machine) Droppable(below, forced uint64, r Retention) uint64 {
 	barrier := m.barrier(Retention{Now: r.Now, GroupsExpire: r.GroupsExpire})
 	for _, offset := range m.frontier.stores {
 		barrier = min(barrier, m.Transactions.processed(offset))
 	}
-	return max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64, true), m.log.within(Bound{below, math.MaxUint64}, barrier, true))
+	queues := queueRetention{m, &r}
+	read := m.log.before(m.log.within(Bound{below, math.MaxUint64}, barrier, true), queues.held())
+	return queues.truncation(max(m.log.within(Bound{forced, math.MaxUint64}, math.MaxUint64, true), read))
 }

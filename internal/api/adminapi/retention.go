@@ -10,6 +10,9 @@ type HiddenMessages struct {
 	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
 }
 
+// HolderQueue is the Holder.Kind of a queue, whose backlog holds back retention.
+const HolderQueue = "queue"
+
 // Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.
 //
 //client:copy

@@ -75,7 +75,7 @@ var (
 	ACLsNotEnforced    = advisory("acls_not_enforced", "galgo acl report lists the missing ACLs; add those that are needed, and then run galgo acl enforce")
 	RestoreDelayed     = advisory("restore_delayed", "it continues when the store is back; galgo store check tests the store, and galgo restore cancel ends the restore")
 	RetentionPaused    = advisory("retention_paused", "check that their expiry and size limits keep what you need, then run galgo restore resume-retention")
-	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset or the group if nobody needs it; galgo offset list shows all consumers that delay retention")
+	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset, the group or the queue if nobody needs it; galgo offset list shows all consumers that delay retention")
 
 	// One user's queue must not hold up the restarts of a cluster.
 	QueueCorrupt    = advisory("queue_corrupt", "it goes on when the file is repaired; galgo cluster status names the file, and what to do")

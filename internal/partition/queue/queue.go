@@ -9,11 +9,12 @@ import (
 
 // queue is the state of one queue in one partition. Its sets are disjoint, and lie below next.
 type queue struct {
-	id    uint32
-	epoch uint64
-	next  uint64
-	sets  [States]runSet
-	turn  turn
+	id     uint32
+	epoch  uint64
+	next   uint64
+	sets   [States]runSet
+	turn   turn
+	usedAt uint64 // see Progress
 	Counters
 	responses []response // by node
 }
@@ -53,6 +54,7 @@ func (q *queue) restart(at uint64, log *Log) {
 	le := binary.LittleEndian
 	q.epoch = xxh3.Hash(le.AppendUint32(le.AppendUint64(le.AppendUint64(nil, log.Group), log.Timestamp), q.id)) | 1
 	q.next, q.turn = at, turn{}
+	q.usedAt = log.Timestamp
 	clear(q.sets[:Dead])
 	q.sets[Dead].remove(at, End)
 	q.sets[Exported].remove(at, End)

@@ -25,6 +25,7 @@ func (c *change) take(s *Step) Result {
 		return Result{}
 	}
 	c.turn.backlogFirst = !fromBacklog && c.sets[Backlog].runs > 0
+	c.usedAt = c.log.Timestamp
 	result := Result{Epoch: c.epoch}
 	for _, r := range sortRuns(chosen.runs) {
 		result.Runs = AppendRun(result.Runs, Run{From: r.From, To: r.To, Attempts: r.nextAttempt()})

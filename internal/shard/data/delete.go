@@ -58,7 +58,7 @@ func (g *dataGroup) hasDeleted(generation uint64, bound partition.Bound) bool {
 
 // truncate queues the latest truncation from the metadata if this node is the primary and there are
 // segments to drop. It ignores the limit of the queue.
-func (dl *deleter) truncate(g *dataGroup) {
+func (dl *deleter) truncate(g *dataGroup, rt *retention) {
 	if g.spec.Deleted == (partition.Bound{}) {
 		return // the common case, which must be cheap
 	}
@@ -67,7 +67,7 @@ func (dl *deleter) truncate(g *dataGroup) {
 		return
 	}
 	g.takeOver()
-	g.queueTruncation(generation, below, 0, partition.Retention{})
+	g.queueTruncation(generation, below, 0, partition.Retention{Queues: rt.limitsOf(g).Queues})
 }
 
 // queueTruncation queues the removal of the segments below an offset. If a consumer rewinds before

@@ -56,6 +56,7 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 		return false
 	}
 	q.proposed, q.since, q.last = true, now, core.Head()+1
+	g.machine.Frontier().NoteQueueOp(uint64(q.last), op)
 	return true
 }
 

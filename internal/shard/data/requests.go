@@ -189,7 +189,7 @@ func (g *dataGroup) takeOver() {
 func (d *Shard) propose(g *dataGroup) {
 	g.postponed = false
 	d.deleter.purge(g)
-	d.deleter.truncate(g)
+	d.deleter.truncate(g, d.retention)
 	d.deleter.sweepOffsets(g)
 	if len(g.queue) > 0 && !g.replica.Core().Serving() {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)

@@ -53,6 +53,9 @@ type groupLimits struct {
 	revision  uint64 // Limits.Revision of rule; 0 before the first lookup
 	recheckAt uint64 // value of partition.Machine.Arrived at which the size limit is checked again
 	sealing   bool   // sealEarly has queued a seal that is not applied yet
+
+	awaitsScans   bool // see partition.Machine.AwaitScans
+	queuesChanged bool // since the last look at them
 }
 
 // Retain starts a pass of retention, or gives the running one a new rule. Every partition records its current position for expiry by
@@ -98,6 +101,7 @@ func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 	rt.transactions.abortOrphans(g)
 	g.machine.Observe(r.Uptime)
 	rt.findUnread(g, &r)
+	g.limits.awaitsScans = g.machine.AwaitScans(r)
 	g.machine.MeasureHeld(r)
 	rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
 	if rt.mayRetain(g) {
@@ -146,6 +150,7 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 	}
 	r := rt.limits.Rule(g.spec.ID)
 	pause := uint64(max(rt.findUnread(g, &r)-fewGroups, 0)) * recheckBytesPerGroup
+	g.limits.awaitsScans = g.machine.AwaitScans(r)
 	g.machine.MeasureHeld(r)
 	r.Expiry, r.RollAge = 0, 0 // limits by age are left to the pass, which knows which clock to trust
 	if rt.mayRetain(g) {
@@ -156,6 +161,24 @@ func (rt *retention) enforceLimits(g *dataGroup) {
 		pause = max(pause, heldRecheckBytes)
 	}
 	g.limits.recheckAt = g.machine.Arrived() + pause
+}
+
+// followScans continues a retention that waits for scans. A queue scans only so far ahead of its backlog, so scans and truncations
+// must alternate more often than passes come.
+func (rt *retention) followScans(g *dataGroup) {
+	if g.limits.awaitsScans && g.limits.queuesChanged && rt.limits != nil && rt.mayRetain(g) {
+		r := rt.currentRule(g)
+		g.limits.awaitsScans, g.limits.queuesChanged = g.machine.AwaitScans(r), false
+		rt.dropSegments(g, r)
+	}
+}
+
+// currentRule returns the whole rule of a group, with the present uptime.
+func (rt *retention) currentRule(g *dataGroup) partition.Retention {
+	g.limits.revision = 0
+	r := *rt.limitsOf(g)
+	rt.findUnread(g, &r)
+	return r
 }
 
 func (rt *retention) mayRetain(g *dataGroup) bool {

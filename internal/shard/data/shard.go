@@ -159,6 +159,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 		g.runWaiting(false)
 	}
 	d.retention.enforceLimits(g)
+	d.retention.followScans(g)
 	d.cleaner.noteSealed(g)
 	d.fetcher.endCatchUp(g)
 	d.installer.turn(g)
@@ -196,6 +197,8 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	case partition.OpPurge, partition.OpPurgeMessages, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.Eraser.noteDropped(g)
+	case partition.OpQueue:
+		g.limits.queuesChanged = true
 	case partition.OpImported:
 		g.sweeping = true // its offsets may be of consumer groups that were deleted
 		d.Eraser.noteDropped(g)

@@ -103,7 +103,7 @@ function Held({ topic }) {
   const holders = topic.held_by.map((holder) => `${holder.kind} ${label(holder.name)} (${size(holder.held_bytes)})`);
   return html`
     <${Notice} tone="warning" title="${size(topic.held_bytes)} stay beyond the retention of this topic">
-      Not read yet by ${holders.join(', ')}. Delete an offset or a group that nobody needs.
+      Not read yet by ${holders.join(', ')}. Delete an offset, a group or a queue that nobody needs.
     <//>`;
 }
 

@@ -1,0 +1,136 @@
+package partition
+
+import (
+	"math"
+
+	"galgo/internal/partition/queue"
+)
+
+// DeclaredQueues are the queues that the metadata has for the topic of a partition.
+type DeclaredQueues interface {
+	IDs(yield func(uint32) bool)
+	// Lapses reports whether a queue stops holding back retention when it is idle, like a consumer group.
+	Lapses(id uint32) bool
+}
+
+// Only a scan tells whether a message has a time of delivery, so retention waits for the scans of all queues. A queue that cannot
+// scan must not fill the disk: the wait lasts for scanWaitMax µs, and exceeds a size limit by scanWaitBytes, at most.
+const (
+	scanWaitMax   = 10 * 60 * 1e6
+	scanWaitBytes = 64 << 20
+)
+
+// scanWait says since which uptime retention waits for the scans below an offset. It is local to the replica.
+type scanWait struct{ below, since uint64 }
+
+// rewind is the lowest offset at which the ops up to op start a queue or make it seek.
+type rewind struct{ op, offset uint64 }
+
+// NoteQueueOp records that the op of a queue was appended to the replicated log with a number.
+func (f *Frontier) NoteQueueOp(number uint64, op *queue.Op) {
+	for i := range op.Steps {
+		if s := &op.Steps[i]; s.Action == queue.Start || s.Action == queue.Seek {
+			if f.rewind.op == 0 || s.From < f.rewind.offset {
+				f.rewind.offset = s.From
+			}
+			f.rewind.op = number
+		}
+	}
+}
+
+// queueRetention has the rules by which the queues of a partition restrict its retention.
+type queueRetention struct {
+	*Machine
+	rule *Retention
+}
+
+// upcoming returns the lowest offset at which a queue may be about to begin, or queue.End.
+func (q queueRetention) upcoming() uint64 {
+	if q.rule.Queues != nil && q.lacksQueue() {
+		return q.log.first()
+	}
+	if q.frontier.rewind.op > 0 {
+		return max(q.frontier.rewind.offset, q.log.first())
+	}
+	return queue.End
+}
+
+func (q queueRetention) lacksQueue() bool {
+	started := &q.Queues
+	for id := range q.rule.Queues.IDs {
+		if !started.Has(id) {
+			return true
+		}
+	}
+	return false
+}
+
+// held returns the offset from which backlogs hold back retention as the unread messages of consumers do.
+func (q queueRetention) held() uint64 {
+	held := q.upcoming()
+	for id, p := range q.Queues.Progresses {
+		if p.Begun < held && !q.hasLapsed(id, p) {
+			held = p.Begun
+		}
+	}
+	return held
+}
+
+func (q queueRetention) hasLapsed(id uint32, p queue.Progress) bool {
+	return q.rule.Queues != nil && q.log.isNeglected(p.Begun, p.UsedAt, q.rule.Now) && q.rule.Queues.Lapses(id)
+}
+
+// scanned returns the offset below which all queues have scanned.
+func (q queueRetention) scanned() uint64 {
+	scanned := q.upcoming()
+	for _, p := range q.Queues.Progresses {
+		scanned = min(scanned, p.Scanned)
+	}
+	return scanned
+}
+
+// afterScans lowers the end of a truncation to what need not wait for scans.
+func (q queueRetention) afterScans(below uint64) uint64 {
+	r, allowed := q.rule, q.scanned()
+	if allowed >= below {
+		return below
+	}
+	if r.Uptime >= q.scanWait.since+scanWaitMax {
+		allowed = max(allowed, q.scanWait.below)
+	}
+	if r.Bytes > 0 && r.Bytes < math.MaxUint64-scanWaitBytes {
+		far := q.log.oversized(Retention{Bytes: r.Bytes + scanWaitBytes, Keep: r.Keep + scanWaitBytes})
+		allowed = max(allowed, q.log.endOf(far, math.MaxUint64))
+	}
+	return min(below, allowed)
+}
+
+// truncation returns the offset below which an OpTruncate should be proposed, or 0 if it would change nothing.
+func (q queueRetention) truncation(below uint64) uint64 {
+	if below = q.afterScans(below); q.Queues.ExpiredBelow() < below || q.unpinned(below) > 0 {
+		return below
+	}
+	return 0
+}
+
+// unpinned returns the end of the segments below an offset that precede all pinned messages, or 0.
+func (q queueRetention) unpinned(below uint64) uint64 {
+	_, pinned := q.Queues.Floors()
+	return q.log.before(below, pinned)
+}
+
+// AwaitScans begins or ends the wait of retention for scans, and reports whether it waits.
+func (m *Machine) AwaitScans(r Retention) bool {
+	scanned := queueRetention{m, &r}.scanned()
+	if scanned == queue.End {
+		m.scanWait = scanWait{}
+		return false
+	}
+	switch below, _ := m.released(&r); {
+	case scanned >= below:
+		m.scanWait = scanWait{}
+	case scanned >= m.scanWait.below:
+		m.scanWait = scanWait{below, r.Uptime}
+	}
+	return m.scanWait.below > 0
+}
