@@ -45,8 +45,6 @@ func (c *change) step(s *Step) Result {
 		return c.changeDead(s)
 	case Seek:
 		c.restart(c.log.clamp(s.From), c.log)
-	case Expire:
-		c.lose(c.log.clamp(s.To), Backlog+1, c.log)
 	}
 	return Result{}
 }

@@ -86,8 +86,6 @@ const (
 	Start
 	// Seek makes the queue deliver all messages from the offset From on again, and finishes the earlier ones unless they are dead.
 	Seek
-	// Expire gives up the backlog below the offset To, which retention is about to remove.
-	Expire
 	// List returns up to Count messages in State, with times on the wall clock. An op that has it is never logged, and has no
 	// other actions.
 	List

@@ -10,6 +10,7 @@ func (t *Table) Append(b []byte) []byte {
 	b = appendNumbers(b, t.clocks.wall, t.clocks.leases, t.clocks.retries, uint64(len(t.queues)))
 	for _, q := range t.queues {
 		b = q.Counters.append(appendNumbers(b, uint64(q.id), q.epoch, q.next, bit(q.turn.backlogFirst), q.turn.from, q.turn.to))
+		b = appendNumbers(b, q.usedAt)
 		for s := range States {
 			b = q.sets[s].append(b)
 		}
@@ -28,6 +29,7 @@ func (t *Table) Append(b []byte) []byte {
 //	  id, epoch, next
 //	  backlog first 0 or 1, position and end of the round through the ready messages
 //	  accepted, failed, died, vanished, removed, removed at
+//	  time of the last start, seek or take
 //	  for each state, its runs: count, and each packed, ascending
 //	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
 func DecodeTable(b []byte, end uint64) (t Table, _ error) {
@@ -54,6 +56,7 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 
 func (d *decoder) queue() *queue {
 	q := &queue{id: uint32(d.number()), epoch: d.number(), next: d.number(), turn: turn{d.number() == 1, d.number(), d.number()}, Counters: d.counters()}
+	q.usedAt = d.number()
 	for s := range States {
 		d.runSet(&q.sets[s], s)
 	}

@@ -279,7 +279,9 @@ func TestRemovalsAreCounted(t *testing.T) {
 	p := newPrimary(t, 6)
 	p.log.End = 20
 	p.do(take(1, 3))
-	p.do(p.ack(Accept, 1, 0, 1), p.ack(Reject, 1, 1, 2), Step{Action: Expire, To: 8})
+	p.do(p.ack(Accept, 1, 0, 1), p.ack(Reject, 1, 1, 2))
+	p.ExpireBelow(8, &p.log)
+	p.do()
 	p.do(Step{Action: Seek, From: 10})
 	if unfinished, pinned := p.Floors(); unfinished != 1 || pinned != 1 || p.status.Removed != 5 {
 		t.Fatalf("floors %d and %d with a dead letter at 1; %d removed, want 5", unfinished, pinned, p.status.Removed)
