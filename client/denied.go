@@ -42,7 +42,7 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	},
 	permission.PollMessages: {
 		wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset,
-		wire.CommandFetch, wire.CommandAwait, wire.CommandLocate, wire.CommandMeasure, wire.CommandRelease,
+		wire.CommandFetch, wire.CommandAwait, wire.CommandLocate, wire.CommandMeasure, wire.CommandRelease, wire.CommandReceive,
 	},
 	permission.SendMessages: {wire.CommandSendMessages},
 }

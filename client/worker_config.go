@@ -4,26 +4,14 @@ import (
 	"context"
 	"errors"
 	"time"
-
-	"galgo"
 )
-
-// Delivery is a message that a worker has leased. It stays valid, but shares memory with the others of its response;
-// [galgo.Record.Clone] keeps a record without them.
-type Delivery struct {
-	galgo.Record
-	Attempt uint32        // 1 for the first delivery
-	Lease   time.Duration // from the receive, and from each renewal
-}
-
-// ErrLeaseLost means that a lease has ended, as after a long pause or a seek, so that another worker may have the message.
-var ErrLeaseLost = errors.New("client: the lease of the message has ended")
 
 // Handler does the work for one message, and its result decides. nil accepts the message. An error or a panic releases it,
 // with that text as the reason: it returns after the backoff of the queue, or is a dead letter after its last attempt. See
 // also [Reject] and [ReleaseAfter].
 //
-// ctx ends when the handler returns, when StopTimeout is over, or with the [context.Cause] [ErrLeaseLost].
+// ctx ends when StopTimeout is over. It ends with the [context.Cause] [ErrLeaseLost] when a renewal is refused, or none is
+// confirmed for the time of a lease. It must not be used after the handler has returned.
 type Handler func(ctx context.Context, d *Delivery) error
 
 // WorkerConfig configures [Queue.Work]. The zero value handles one message at a time until the context ends.
@@ -45,10 +33,20 @@ type WorkerConfig struct {
 	OnError func(error)
 }
 
+func (c *WorkerConfig) check(handle Handler) error {
+	switch {
+	case handle == nil:
+		return badOption("the worker has no handler")
+	case c.Concurrency < 0 || c.Limit < 0 || c.IdleTimeout < 0:
+		return badOption("Concurrency is %d, Limit is %d and IdleTimeout is %v, want 0 or more", c.Concurrency, c.Limit, c.IdleTimeout)
+	}
+	return nil
+}
+
 // verdict is an error of a handler that asks for more than a release.
 type verdict struct {
 	error
-	reject bool
+	action AckAction
 	delay  time.Duration
 }
 
@@ -59,14 +57,14 @@ func Reject(reason error) error {
 	if reason == nil {
 		reason = errors.New("rejected")
 	}
-	return &verdict{error: reason, reject: true}
+	return &verdict{error: reason, action: AckReject}
 }
 
 // ReleaseAfter returns the result with which a [Handler] releases its message with a delay in place of the queue's backoff.
-// The attempt counts. It may be wrapped.
+// The attempt counts, and the delay is at most 30 days. It may be wrapped.
 func ReleaseAfter(delay time.Duration, reason error) error {
 	if reason == nil {
 		reason = errors.New("released")
 	}
-	return &verdict{error: reason, delay: delay}
+	return &verdict{error: reason, action: AckDelay, delay: min(max(delay, 0), delayMax)}
 }

@@ -144,6 +144,22 @@ assert wait("getRestore", lambda s: s.restore.ended_at).retention_paused == 1
 assert call("resumeRetention", body=models.ResumeRetention()).resumed == 1
 assert back_up("initStore") > number
 
+call("createTopic", "a/1", body=models.NewTopic("jobs"))
+call("sendMessages", "a/1", "jobs", body=models.NewMessages([models.NewMessage(text="job")]))
+queue = "a/1", "jobs", "q"
+assert call("createQueue", "a/1", "jobs", body=models.NewQueue("q")).counts.ready == 1
+assert call("updateQueue", *queue, body=models.QueueSettings(attempts=2)).settings.attempts == 2
+for operation in "retryDeadLetters", "discardDeadLetters":
+    receipt = call("receive", *queue, body=models.Acks(), wait="10s").messages[0].receipt
+    acks = models.Acks.from_dict({"acks": [{"receipt": receipt, "action": "reject", "reason": "no"}]})
+    assert call("acknowledge", *queue, body=acks).acks[0].outcome == "done"
+    assert call("acknowledge", *queue, body=acks, refused=True).acks[0].outcome == "lease_lost"
+    assert call("readDeadLetters", *queue).dead_letters[0].reason == "no"
+    assert call(operation, *queue, body=models.DeadLetterChoice.from_dict({"all": True})).count == 1
+assert call("getQueue", *queue).counts == call("listQueues").queues[0].counts == call("getTopicQueues", "a/1", "jobs").queues[0].counts
+assert call("seekQueue", *queue, body=models.Seek(offset=0)).partitions[0].to == 0
+call("deleteQueue", *queue)
+
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
 # This server is no cluster.
 for operation in "upgradeCluster", "getNodes", "getMoves":

@@ -59,11 +59,25 @@ func newWaitingPolls(l PollLimits, registry *limits.Registry) *waitingPolls {
 
 // begin counts a poll until end is called. It returns nil if a limit refuses the poll.
 func (w *waitingPolls) begin(who *Caller, targets int) (end func()) {
-	owner, weight := pollOwner{user: who.Actor.User}, min(1+targets/targetsPerPoll, w.max.Waiting)
+	owner := pollOwner{user: who.Actor.User}
 	if who.Login.IsBound() {
 		owner.client = who.Client
 	}
-	if limit := w.take(owner, weight); limit != "" {
+	return w.count(owner, targets, 1)
+}
+
+// workerTargetsMax limits the weight of a worker, which cannot choose its partitions.
+const workerTargetsMax = 3 * targetsPerPoll
+
+// CountWaitingWorker counts a worker of a queue as a waiting poll until end is called, or returns nil at the limit. The limit
+// of a session does not apply, because all workers of a user over HTTP would share it.
+func CountWaitingWorker(c *Consumer, user uint32, partitions int) (end func()) {
+	return c.waiting.count(pollOwner{user: user}, min(partitions, workerTargetsMax), 0)
+}
+
+func (w *waitingPolls) count(owner pollOwner, targets, inSession int) (end func()) {
+	weight := min(1+targets/targetsPerPoll, w.max.Waiting)
+	if limit := w.take(owner, weight, inSession); limit != "" {
 		w.registry.Refused(limit, slog.Uint64("user", uint64(owner.user)))
 		return nil
 	}
@@ -72,23 +86,23 @@ func (w *waitingPolls) begin(who *Caller, targets int) (end func()) {
 		defer w.mu.Unlock()
 		w.total -= weight
 		decrease(w.byUser, owner.user, weight)
-		decrease(w.bySession, owner, 1)
+		decrease(w.bySession, owner, inSession)
 	}
 }
 
 // take returns the name of the limit that refuses a poll, or counts the poll and returns "".
-func (w *waitingPolls) take(owner pollOwner, weight int) (limit string) {
+func (w *waitingPolls) take(owner pollOwner, weight, inSession int) (limit string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch free := w.max.Waiting - w.total; {
-	case w.bySession[owner] >= w.max.WaitingPerSession:
+	case w.bySession[owner]+inSession > w.max.WaitingPerSession:
 		return LimitWaitingPollsPerSession
 	case weight > free, w.byUser[owner.user] > 3*free:
 		return LimitWaitingPolls
 	}
 	w.total += weight
 	w.byUser[owner.user] += weight
-	w.bySession[owner]++
+	w.bySession[owner] += inSession
 	return ""
 }
 

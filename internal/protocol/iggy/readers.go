@@ -14,9 +14,12 @@ func (c *conn) serveReader(ctx context.Context, r *request) {
 	if c.workers == nil {
 		c.workers = newWorkers(c)
 	}
-	if r.Command == wire.CommandFetch || r.Command == wire.CommandAwait {
+	switch r.Command {
+	case wire.CommandFetch, wire.CommandAwait:
 		c.workers.runPoll(ctx, r, c.fetch)
-	} else {
+	case wire.CommandReceive:
+		serveReceive(ctx, c, r)
+	default:
 		c.workers.runRead(ctx, r, c.locateOrRelease)
 	}
 }

@@ -31,6 +31,8 @@ var bodies = map[string]string{
 	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
 	"setBalance": `{}`, "addAcls": `{"acls":[]}`, "removeAcls": `{"acls":[]}`, "enforceAcls": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
 	"registerSchema": `{"schema":"\"int\""}`, "checkSchema": `{"schema":"\"int\""}`, "configureSubject": `{"mode":"readwrite"}`,
+	"createQueue": `{"name":"q"}`, "updateQueue": `{}`, "seekQueue": `{"to":"end"}`, "receive": `{}`, "acknowledge": `{}`,
+	"retryDeadLetters": `{"all":true}`, "discardDeadLetters": `{"all":true}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
@@ -44,7 +46,7 @@ func operations(n *apitest.Node) map[string]operation {
 	}
 	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
 	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1", "{node}", "n",
-		"{subject}", "s.t-value", "{version}", "1", "{id}", "1")
+		"{subject}", "s.t-value", "{version}", "1", "{id}", "1", "{queue}", "q")
 	for at, methods := range d.Paths {
 		for method, o := range methods {
 			pattern := strings.ToUpper(method) + " " + at

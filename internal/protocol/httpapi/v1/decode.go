@@ -116,6 +116,9 @@ func (s *sending) decodeMessage() error {
 	case l.Key != nil:
 		m.to = galgo.ByKey(l.Key)
 	}
+	if err := checkDeliverAt("headers", deliverAtIn(m.UserHeaders)); err != nil {
+		return err
+	}
 	if !l.HasID {
 		m.ID = randomID()
 	}

@@ -95,13 +95,15 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("DELETE "+userPath+"/tokens/{token}", change, deleteToken),
 		a.route("DELETE /v1/transactions/{number}", change, abortTransaction),
 
-		a.route("POST "+topicPath+"/payloads", broker.KindSend, sendPayloads),
+		a.route("POST "+topicPath+"/payloads", broker.KindSend, schedulePayloads),
 		a.route("POST "+topicPath+"/messages", broker.KindSend, sendMessages),
 		a.route("GET "+topicPath+"/messages", poll, readMessages),
 		uncounted(a.route("GET "+topicPath+"/events", poll, followMessages)),
 		a.route("GET "+messagePath, poll, getMessage),
 		a.route("GET "+messagePath+"/payload", poll, getPayload),
 
+		a.route("POST "+adminapi.QueuePath+"/receive", poll, receive),
+		a.route("POST "+adminapi.QueuePath+"/acknowledge", broker.KindOffset, acknowledge),
 		a.route("GET "+adminapi.QueuePath+"/dead-letters", poll, readDeadLetters),
 	})
 	return withFullNames(append(routes, a.adminRoutes()...))

@@ -103,6 +103,7 @@ const (
 	CommandAwait   Command = 9026 // waits like CommandFetch, and responds with no sections if it has waited in vain
 	CommandLocate  Command = 9027 // see LocateRequest
 	CommandRelease Command = 9028 // a member gives up the revoked partitions of a LocateRequest
+	CommandReceive Command = 9029 // see ReceiveRequest
 
 	CommandResetPassword   Command = 9040 // sets the password of another user
 	CommandGetUserTokens   Command = 9041 // this and the next two are those for the caller's tokens, with a user before the request
@@ -220,6 +221,7 @@ var commandTable = []commandInfo{
 	{CommandAwait, "reader.await", OperationNonReplicated, PlaneLocal},
 	{CommandLocate, "reader.locate", OperationNonReplicated, PlaneLocal},
 	{CommandRelease, "reader.release", OperationNonReplicated, PlaneLocal},
+	{CommandReceive, "queue.receive", OperationNonReplicated, PlaneLocal},
 	{CommandResetPassword, "user.reset_password", OperationResetPassword, PlaneMetadata},
 	{CommandGetUserTokens, "user.token_list", OperationNonReplicated, PlaneLocal},
 	{CommandCreateUserToken, "user.token_create", OperationCreateUserToken, PlaneMetadata},
@@ -264,7 +266,7 @@ func (c Command) Since012() bool {
 }
 
 // ForReaders reports whether the command is one of galgo's for reading several partitions in protocol 0.11.
-func (c Command) ForReaders() bool { return c >= CommandFetch && c <= CommandRelease }
+func (c Command) ForReaders() bool { return c >= CommandFetch && c <= CommandReceive }
 
 // RetiredIn012 reports whether protocol 0.12 has removed the command.
 func (c Command) RetiredIn012() bool {
