@@ -233,6 +233,15 @@ func boolByte(v bool) byte {
 // DecodeCheckpoint decodes and validates a checkpoint. The error wraps ErrCheckpoint. Every
 // checkpoint that it accepts encodes back to the same bytes.
 func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
+	return decodeCheckpoint(b, (*Checkpoint).Validate)
+}
+
+// SkimCheckpoint is DecodeCheckpoint for an event loop. It does not validate the queues, which can take seconds.
+func SkimCheckpoint(b []byte) (*Checkpoint, error) {
+	return decodeCheckpoint(b, (*Checkpoint).validateWithoutQueues)
+}
+
+func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, error) {
 	if err := checkFrame(b); err != nil {
 		return nil, err
 	}
@@ -279,7 +288,7 @@ func DecodeCheckpoint(b []byte) (*Checkpoint, error) {
 	if d.End() != nil {
 		return nil, fmt.Errorf("%w: group %d op %d: the sections do not match its length, or reserved bytes are not zero", ErrCheckpoint, c.Group, c.Op)
 	}
-	if err := c.Validate(); err != nil {
+	if err := validate(c); err != nil {
 		return nil, fmt.Errorf("%w: group %d op %d: %v", ErrCheckpoint, c.Group, c.Op, err)
 	}
 	return c, nil
@@ -393,6 +402,13 @@ func (d *decoder) producer() producerState {
 
 // Validate returns an error if no sequence of operations can lead to this state.
 func (c *Checkpoint) Validate() error {
+	if _, err := queue.DecodeTable(c.queues, c.Next); err != nil {
+		return err
+	}
+	return c.validateWithoutQueues()
+}
+
+func (c *Checkpoint) validateWithoutQueues() error {
 	if err := c.Manifest.Validate(); err != nil {
 		return err
 	}
@@ -403,9 +419,6 @@ func (c *Checkpoint) Validate() error {
 		return err
 	}
 	if err := c.validateImported(); err != nil {
-		return err
-	}
-	if _, err := queue.DecodeTable(c.queues, c.Next); err != nil {
 		return err
 	}
 	return c.validateTables()

@@ -196,12 +196,16 @@ func (f *fetch) plan() {
 	f.use = fr.cfg.transferUse(g)
 	var t *segment.Transfer
 	var local segment.Manifest
+	var invalid error
 	removed, full, covered := 0, fr.cfg.Space.Level() >= space.Full, g.saved.head.Op == g.replica.Core().Head()
 	if full && g.saved.head.Op < g.head.Op { // Only the segments of a checkpoint are removed.
 		fr.ckpt.request()
 	}
 	g.stage(fr.env, func() (err error) {
-		if c, err := partition.DecodeCheckpoint(saved); err == nil {
+		if invalid = f.ckpt.Validate(); invalid != nil { // The event loop has only skimmed it.
+			return nil
+		}
+		if c, err := partition.SkimCheckpoint(saved); err == nil {
 			local = c.Manifest
 		}
 		if err := old.Discard(); err != nil { // what an earlier release has fetched may take the room that is needed
@@ -222,7 +226,11 @@ func (f *fetch) plan() {
 		if removed > 0 {
 			fr.note("removed segments that the other replicas have dropped, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
 		}
-		if !f.ended {
+		switch {
+		case f.ended:
+		case invalid != nil:
+			fr.reject(f, nil, badOffer("%v", invalid))
+		default:
 			f.planned(t, err)
 		}
 	})

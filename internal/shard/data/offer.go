@@ -61,7 +61,7 @@ func (of *offers) offerUnreadable(g *dataGroup, p replica.Parts) {
 // partsOf returns the checkpoint of a group as it is sent to a peer, without the encryption of the
 // disk.
 func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
-	c, err := partition.DecodeCheckpoint(g.synced.blob)
+	c, err := partition.SkimCheckpoint(g.synced.blob)
 	if err != nil {
 		g.replica.MarkCorrupt("cannot decode this replica's own checkpoint: " + err.Error())
 		return nil
@@ -127,7 +127,7 @@ func decodeOffered(b []byte, s shard.GroupSpec) (c peerCheckpoint, err error) {
 		return c, badOffer("it belongs to another group")
 	}
 	c.row = rows[0]
-	if c.Checkpoint, err = partition.DecodeCheckpoint(c.row.blob); err != nil {
+	if c.Checkpoint, err = partition.SkimCheckpoint(c.row.blob); err != nil {
 		return c, badOffer("%v", err)
 	}
 	if c.Op != uint64(c.row.head.Op) || c.Group != uint64(s.ID) || c.Incarnation != s.Incarnation {
