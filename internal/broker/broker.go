@@ -98,7 +98,7 @@ func New(o Options, node backend.Backend) *Broker {
 	b.transactions = transactions.New(transactions.Config{Backend: node, Clock: o.Clock, Limits: b.limits, Warn: b.Warn, Random: b.random, Leading: b.groups.Coordinating})
 	b.dispatch = dispatch.New(dispatch.Config{
 		Backend: node, Clock: o.Clock, Fetch: b.fetch, Node: o.Home.Replica, Timeout: o.ReplyTimeout, Isolated: o.Isolated, OwnStats: b.ownStats,
-		Random: b.random, Warn: b.Warn, Refused: b.limits.Refused, Delivered: b.counters.Served,
+		Random: b.random, Warn: b.Warn, Refused: b.limits.Refused, Delivered: b.counters.Served, SendCopies: b.sendCopies,
 	})
 	b.queueMeter = b.dispatch.NewMeter()
 	b.limits.Watch(b.dispatch.Limits)

@@ -73,6 +73,7 @@ func (f *problemFinder) examine() *problem.Report {
 	for _, failure := range n.issuers.Failures() {
 		x.Add(problem.IssuerKeys, x.name, "node %q cannot fetch the keys of the issuer %s", x.name, failure)
 	}
+	n.broker.CheckExports(&x.List)
 	n.broker.CheckLimits(&x.List, x.name)
 	n.broker.CheckHolds(f.work, &x.List)
 	n.broker.CheckQueues(f.work, &x.List)

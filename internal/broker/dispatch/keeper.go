@@ -24,6 +24,7 @@ func (s *Service) Run(ctx context.Context) {
 		for source := range s.led(view) {
 			s.keep(source)
 		}
+		s.exports.start(s)
 		s.mu.Lock()
 		maps.DeleteFunc(s.dispatchers, func(_ key, d *dispatcher) bool {
 			_, exists := d.source.in(view)

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/sys/clock"
@@ -37,6 +38,8 @@ type Config struct {
 	Refused  func(limit string, attrs ...slog.Attr)
 	// Delivered counts the messages that workers get.
 	Delivered func(messages, bytes int)
+	// SendCopies stores dead letters in a partition for a user, whose rights the caller has checked, and sets their errors.
+	SendCopies func(context.Context, schema.Actor, *metadata.Partition, []Copy)
 }
 
 // Service holds the dispatchers of a node. It is safe for concurrent use.
@@ -47,6 +50,7 @@ type Service struct {
 	running clock.Tasks
 	life    context.Context // ends with Run
 	stop    context.CancelFunc
+	exports exports
 
 	mu          sync.Mutex // also guards the dispatchers and their calls
 	dispatchers map[key]*dispatcher

@@ -81,6 +81,7 @@ var (
 	QueueCorrupt    = advisory("queue_corrupt", "it goes on when the file is repaired; galgo cluster status names the file, and what to do")
 	QueueFull       = advisory("queue_full", shrinkQueue)
 	QueueRemoved    = advisory("queue_messages_removed", "galgo queue get counts them; unless that was meant, add workers or raise the retention of the topic")
+	ExportFailed    = advisory("queue_export_failed", "they stay in the queue, which tries again; remove the cause, or set another dead-letter topic")
 	QueueNearlyFull = advisory("queue_nearly_full", shrinkQueue)
 	QueueBehind     = advisory("queue_behind", "check its workers or add some, or delete the queue if nobody needs it")
 	DeadLetters     = advisory("queue_dead_letters", "galgo queue dead shows them with their reasons; then retry or discard them")

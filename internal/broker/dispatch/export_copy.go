@@ -1,0 +1,80 @@
+package dispatch
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"time"
+
+	"galgo"
+	"galgo/internal/api/topicname"
+	"galgo/internal/message/batch"
+	"galgo/internal/message/record"
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
+)
+
+// Copy is a dead letter on its way to the dead-letter topic. Each is a batch of its own, so that one which the topic refuses
+// holds up no other, and a new primary repeats the same sends.
+type Copy struct {
+	// Producer identifies this death of the message. It sends nothing else.
+	Producer galgo.ClientID
+	Records  batch.Batch
+	// Err says why the copy is not stored. If it is set already, there is nothing to send.
+	Err error
+
+	offset, diedAt uint64
+}
+
+// copier makes the copies of the dead letters of a source.
+type copier struct {
+	source      Source
+	topic       string
+	epoch       uint64
+	now         time.Time
+	headersOnly bool
+
+	decoder record.Decoder
+	copies  []Copy
+}
+
+func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) *copier {
+	t := view.TopicOfQueue(source.Queue)
+	stream, _ := view.Stream(galgo.NumericID(t.Stream))
+	return &copier{
+		source: source, topic: topicname.Of(stream.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), epoch: epoch, now: now,
+		headersOnly: view.QueueSettings(source.Queue).DeadLetterHeadersOnly,
+	}
+}
+
+func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
+	var r galgo.Record
+	c.decoder.Decode(m, &r)
+	c.add(&r, dead)
+}
+
+// add gives a record the headers of Kafka's dead letters.
+func (c *copier) add(r *galgo.Record, dead *queue.Run) {
+	header := func(name string, value any) {
+		r.Headers = append(r.Headers, galgo.RecordHeader{Name: "__dlq.errors." + name, Value: fmt.Append(nil, value)})
+	}
+	cause := dead.Cause.String()
+	if dead.Reason != "" {
+		cause += ": " + dead.Reason
+	}
+	header("topic", c.topic)
+	header("partition", c.source.Partition.ID)
+	header("offset", c.source.Partition.EpochBase()+r.Offset)
+	header("group", c.source.Queue.Name)
+	header("delivery.count", dead.Attempts)
+	header("message", cause)
+	r.Time = c.now
+
+	death := sha256.Sum256(fmt.Append(nil, c.epoch, r.Offset, dead.Time))
+	copied := Copy{Producer: partition.NewProducer(partition.SessionlessProducer, death[:]).ID, offset: r.Offset, diedAt: dead.Time}
+	var m galgo.Message
+	if m, _, copied.Err = record.Encode(nil, r); copied.Err == nil {
+		copied.Records, copied.Err = batch.Append(nil, []galgo.Message{m})
+	}
+	c.copies = append(c.copies, copied)
+}
