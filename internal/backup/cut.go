@@ -40,6 +40,7 @@ type snapshot struct {
 	groups  []uint64 // ascending
 	states  []*partition.Export
 	sources map[uint64]membership.NodeID // of the states that are on other nodes
+	queues  map[uint64][]byte            // by group; only in a cut
 
 	lacking map[uint64]bool // the groups that cannot be backed up in full
 	reason  error           // for the first of them
@@ -51,7 +52,7 @@ func (s *snapshot) lack(group uint64, reason error) {
 }
 
 func newSnapshot(view *metadata.View) *snapshot {
-	s := &snapshot{view: view, sources: make(map[uint64]membership.NodeID), lacking: make(map[uint64]bool)}
+	s := &snapshot{view: view, sources: make(map[uint64]membership.NodeID), queues: make(map[uint64][]byte), lacking: make(map[uint64]bool)}
 	for p := range view.AllPartitions() {
 		s.groups = append(s.groups, p.Group)
 	}
@@ -155,6 +156,9 @@ func (c cutter) cut(ctx context.Context, token uint64, timeout time.Duration, pa
 		if err := c.addMarked(ctx, s, token, groups); err != nil {
 			return nil, err
 		}
+	}
+	if partial || s.reason == nil {
+		c.addQueues(ctx, s, token, queueBytesMax)
 	}
 	if !partial && s.reason != nil {
 		return nil, s.reason

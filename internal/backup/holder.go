@@ -76,6 +76,8 @@ func (h *Holder) HandleCall(body []byte, respond func([]byte)) {
 		h.clock.Go(func() { respond(h.serveStates(req)) })
 	} else if req, err := decodeReadRequest(body); err == nil {
 		h.clock.Go(func() { respond(h.serveRead(req)) })
+	} else if req, err := decodeQueuesRequest(body); err == nil {
+		h.clock.Go(func() { respond(h.serveQueues(req)) })
 	} else if req, err := decodeContestRequest(body); err == nil {
 		h.replicas.Contest(req.group, req.from, req.until)
 		respond(nil)

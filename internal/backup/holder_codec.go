@@ -23,6 +23,7 @@ const (
 	kindState
 	kindRead
 	kindContest
+	kindQueues
 )
 
 // holdRequest begins or ends a hold.

@@ -64,6 +64,10 @@ func newPlan(s *snapshot, from base) *plan {
 			continue
 		}
 		part := partitionOf(group, described.ID, state)
+		part.Queues = s.queues[group]
+		if s.time.IsZero() && known && earlier.Generation == state.Generation {
+			part.Queues = earlier.Queues // The cut may lack the partition, and then takes it from this index.
+		}
 		// The metadata is of the same instant, so a transaction that it has committed has all its batches in the backup.
 		part.Transactional, part.Aborted = state.Transactions.Used(), state.Transactions.Unreadable(func(begun uint64) bool {
 			t, ok := s.view.Unfinished(begun)

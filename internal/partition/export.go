@@ -13,6 +13,8 @@ type Export struct {
 	Offsets []ConsumerOffset
 
 	Transactions TransactionState
+	// Queues is the encoded queue.Table. It can be large, so only a pinned export has it.
+	Queues []byte
 }
 
 type (
@@ -39,6 +41,9 @@ func (m *Machine) Export(pin bool) *Export {
 	x := &Export{Export: segment.NewExport(m.log.store, pin), First: m.log.first(), Transactions: m.Transactions.State()}
 	for _, s := range m.consumers.sorted {
 		x.Offsets = append(x.Offsets, ConsumerOffset{s.kind, s.key, s.offset})
+	}
+	if pin {
+		x.Queues = m.Queues.Append(nil)
 	}
 	return x
 }

@@ -178,7 +178,7 @@ func (f *Frontier) Inherit(e Entry) {
 		if end, err := DecodeTransactionEnd(e.Body); err == nil {
 			f.NoteEnd(end, e.Timestamp)
 		}
-	case OpImport, OpImported:
+	case OpImport, OpImportQueue, OpImported:
 		f.inheritImport(&e)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// A restore fills a new partition with OpImport, and ends with OpImported. OpRaise must precede both. The offset in their
+// A restore fills a new partition with OpImport and OpImportQueue, and ends with OpImported. OpRaise must precede them. The offset in their
 // prepare is the end that the partition must have: 0 for the first, which decides where the partition starts. An
 // operation that does not continue the partition changes nothing, so duplicates and a change of primary are harmless.
 
@@ -38,11 +38,15 @@ type importTarget struct {
 	next, time uint64
 }
 
-// check returns the code of an OpImport or OpImported whose prepare has the offset after.
-func (t importTarget) check(after uint64, s importSpan) galgo.Code {
+// check returns the code of an Import whose prepare has the offset after.
+func (t importTarget) check(after uint64, s *Import) galgo.Code {
 	switch {
 	case t.phase == notImported && t.time > 0:
 		return CodeNotImportable
+	case s.queue != nil: // It has no span, and follows the batches.
+		if t.phase != importing || after != t.next {
+			return CodeOutdated
+		}
 	case t.phase == imported, !t.raised, after != t.next:
 		return CodeOutdated
 	case t.phase == importing && (s.base != t.next || s.firstTime <= t.time):
@@ -51,15 +55,21 @@ func (t importTarget) check(after uint64, s importSpan) galgo.Code {
 	return galgo.CodeOK
 }
 
-// applyImport applies an OpImport or an OpImported.
+// applyImport applies an Import.
 func applyImport(m *Machine, e *Entry) Result {
 	op, err := DecodeImport(e.Operation, e.Body, m.partition)
 	if err != nil {
 		panic(fmt.Sprintf("partition: group %d: op %d: %v", m.group, e.Op, err))
 	}
 	store := segment.Importer{Store: m.log.store}
-	if code := (importTarget{m.imports, m.raised(), store.Next(), store.Time()}).check(e.Offset, op.importSpan); code != galgo.CodeOK {
+	if code := (importTarget{m.imports, m.raised(), store.Next(), store.Time()}).check(e.Offset, &op); code != galgo.CodeOK {
 		return Result{Code: code}
+	}
+	if op.queue != nil {
+		if !m.Queues.Restore(op.queue, m.QueueLog(e.Timestamp)) {
+			return Result{Code: CodeOutdated}
+		}
+		return Result{}
 	}
 	defer func() { m.frontier.imports = max(m.frontier.imports, m.imports) }() // as in Frontier.applied
 	if m.imports == notImported {
@@ -96,7 +106,7 @@ func (f *Frontier) Importing() bool { return f.imports == importing }
 
 // CheckImport returns the code that an import would get if it were appended to the replicated log now.
 func (f *Frontier) CheckImport(after uint64, op *Import) galgo.Code {
-	return importTarget{f.imports, f.raised, f.next, f.time}.check(after, op.importSpan)
+	return importTarget{f.imports, f.raised, f.next, f.time}.check(after, op)
 }
 
 // NoteImport records that an import which has passed CheckImport was appended to the replicated log.

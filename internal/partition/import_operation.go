@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 )
 
@@ -20,13 +21,17 @@ type ImportRequest struct {
 	After uint64 // the end offset that the partition must have; 0 for its first request
 	Seal  bool   // the segment that is active before the request takes no more batches
 
-	// Either Batches or End is set. Batches are valid, stamped and consecutive, and the partition keeps them.
+	// One of these is set. Batches are valid, stamped and consecutive, and the partition keeps them.
 	Batches []byte
+	Queue   *queue.Part
 	End     *ImportEnd
 }
 
 // Operation returns the operation of the request, and its body.
 func (r *ImportRequest) Operation() (operation uint8, body []byte) {
+	if r.Queue != nil {
+		return OpImportQueue, r.Queue.Append(nil)
+	}
 	if r.End != nil {
 		return OpImported, r.End.Append(nil)
 	}
@@ -95,11 +100,12 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	return e, nil
 }
 
-// Import is a decoded OpImport or OpImported.
+// Import is a decoded OpImport, OpImportQueue or OpImported.
 type Import struct {
 	importSpan
-	body []byte     // of OpImport
-	end  *ImportEnd // of OpImported
+	body  []byte      // of OpImport
+	queue *queue.Part // of OpImportQueue
+	end   *ImportEnd  // of OpImported
 }
 
 // importSpan says where an import starts, and the times that it covers.
@@ -111,9 +117,13 @@ func (op *Import) Time() uint64 { return op.lastTime }
 
 func (op *Import) batches() iter.Seq[batch.Batch] { return batch.All(op.body) }
 
-// DecodeImport reads the body of OpImport or OpImported for a partition. It checks the headers of batches, but not their
+// DecodeImport reads the body of an Import for a partition. It checks the headers of batches, but not their
 // checksums.
 func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error) {
+	if operation == OpImportQueue {
+		part, err := queue.DecodePart(body)
+		return Import{queue: part}, err
+	}
 	if operation == OpImported {
 		end, err := DecodeImportEnd(body)
 		if err != nil {

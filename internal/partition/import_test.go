@@ -21,7 +21,7 @@ func TestAnImportMustContinueThePartition(t *testing.T) {
 		{"a gap", 10, importSpan{11, 101, 102}, CodeOutdated},
 		{"an older batch", 10, importSpan{10, 100, 102}, CodeOutdated},
 	} {
-		if got := target.check(c.after, c.span); got != c.want {
+		if got := target.check(c.after, &Import{importSpan: c.span}); got != c.want {
 			t.Errorf("%s: %v, want %v", c.name, got, c.want)
 		}
 	}

@@ -127,7 +127,7 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRewritten(e)
 	case OpCleaned:
 		return m.applyCleaned(e)
-	case OpImport, OpImported:
+	case OpImport, OpImportQueue, OpImported:
 		return applyImport(m, e)
 	case OpEndTransaction:
 		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd)) {

@@ -33,6 +33,7 @@ const (
 	OpHistory        uint8 = 176 // body: History
 	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
 	OpQueue          uint8 = 178 // body: QueueOp
+	OpImportQueue    uint8 = 179 // body: queue.Part
 )
 
 // Lengths in bytes of the encoded operations.

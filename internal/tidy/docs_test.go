@@ -337,6 +337,8 @@ var documented = []struct {
 	{formats, "backup.remoteState", layout("backup.remoteState")},
 	{formats, "backup.readRequest", layout("backup.readRequest")},
 	{formats, "backup.contestRequest", layout("backup.contestRequest")},
+	{formats, "backup.queuesRequest", layout("backup.queuesRequest")},
+	{formats, "queue.DecodePart", layout("queue.DecodePart")},
 	{formats, "remote.appendRead", layout("remote.appendRead")},
 	{formats, "remote.appendResult", layout("remote.appendResult")},
 	{protocol, "messages", values(protocol, "messages", "vsr.Message")},

@@ -113,7 +113,7 @@ var table = map[string]row{
 	// Backups.
 	"internal/backup": {internal: own(". api/adminapi api/topicname backend backup/archive message/batch sys/clock cluster/peer vsr/membership metadata/... partition api/permission replica storage/cipher storage/objstore storage/space vsr"), external: []string{xxh3},
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
-	"internal/backup/archive": {internal: own(". message/batch sys/clock partition storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
+	"internal/backup/archive": {internal: own(". message/batch sys/clock partition partition/queue storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Replication.

@@ -2,11 +2,13 @@ package archive
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"slices"
 
 	"galgo"
 	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
 )
 
 // Index is the content of a backup, apart from the batches.
@@ -33,6 +35,17 @@ type Partition struct {
 	// were open at the instant of the backup.
 	Transactional bool
 	Aborted       partition.Ranges
+	// Queues is the encoded state of the queues, or empty. In a partial partition it may reach beyond the messages.
+	Queues []byte
+}
+
+// DecodeQueues returns the state of the queues, or an ErrCorrupt.
+func (p *Partition) DecodeQueues() (queue.Table, error) {
+	t, err := queue.DecodeTable(p.Queues, queue.End)
+	if err != nil {
+		return t, fmt.Errorf("the index: %w: group %d: %v", ErrCorrupt, p.Group, err)
+	}
+	return t, nil
 }
 
 // StoredOffset is the offset of the last message that a consumer has processed.

@@ -22,8 +22,9 @@ import (
 //	    extents      count; each: the pack's place in the list, position, length, bytes, next,
 //	                 and of the last batch: base, length, time, checksum
 //	partial          the group of each partial partition, ascending, up to the end or to a 0
-//	transactional    only if there are any: 0, and for each such partition, ascending, up to the end: its group,
+//	transactional    only if there are any, or queues: 0, and for each such partition, ascending, up to the end or to a 0: its group,
 //	  aborted        count; each: the distance from the end of the range before, and its length
+//	queues           only if there are any: 0, and for each partition with queues, ascending: its group, a length, and their state as in a checkpoint
 const (
 	indexVersion = 1
 	// indexMax limits an index before and after compression, in bytes.
@@ -73,7 +74,7 @@ func (x *Index) encode() []byte {
 			add(p.Group)
 		}
 	}
-	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional }) {
+	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional || p.hasQueues() }) {
 		add(0)
 	}
 	for _, p := range x.Partitions {
@@ -84,6 +85,20 @@ func (x *Index) encode() []byte {
 				add(r.From-end, r.To-r.From)
 				end = r.To
 			}
+		}
+	}
+	return x.appendQueues(b)
+}
+
+func (p Partition) hasQueues() bool { return len(p.Queues) > 0 }
+
+func (x *Index) appendQueues(b []byte) []byte {
+	if slices.ContainsFunc(x.Partitions, Partition.hasQueues) {
+		b = append(b, 0)
+	}
+	for _, p := range x.Partitions {
+		if p.hasQueues() {
+			b = append(binary.AppendUvarint(binary.AppendUvarint(b, p.Group), uint64(len(p.Queues))), p.Queues...)
 		}
 	}
 	return b
@@ -154,23 +169,29 @@ func decodeIndex(b []byte) (*Index, error) {
 			return nil, fmt.Errorf("group %d: its segments have a gap, or do not end where it does", p.Group)
 		}
 	}
-	if len(d.rest) > 1 && d.rest[0] == 0 {
-		d.rest = d.rest[1:]
-		for i := range x.Partitions {
-			d.transactions(&x.Partitions[i])
-		}
-	}
+	d.trailer(x, d.transactions)
+	d.trailer(x, func(p *Partition) { p.Queues = d.bytes() })
 	d.check(len(d.rest) == 0, "bytes follow the last partition")
 	return x, d.err
 }
 
-// transactions reads the aborted offsets of a partition, if they are next.
-func (d *indexDecoder) transactions(p *Partition) {
-	group, n := binary.Uvarint(d.rest)
-	if n <= 0 || group != p.Group {
+// trailer reads an optional list that begins with a 0, and has an entry after the group of some partitions.
+func (d *indexDecoder) trailer(x *Index, entry func(*Partition)) {
+	if len(d.rest) < 2 || d.rest[0] != 0 {
 		return
 	}
-	p.Transactional, d.rest = true, d.rest[n:]
+	d.rest = d.rest[1:]
+	for i := range x.Partitions {
+		if group, n := binary.Uvarint(d.rest); n > 0 && group == x.Partitions[i].Group {
+			d.rest = d.rest[n:]
+			entry(&x.Partitions[i])
+		}
+	}
+}
+
+// transactions reads the aborted offsets of a partition.
+func (d *indexDecoder) transactions(p *Partition) {
+	p.Transactional = true
 	end := uint64(0)
 	for i := range d.count(2) {
 		from := end + d.upTo(p.Next-end)

@@ -34,6 +34,11 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Partial }) {
 		problems = append(problems, errors.New("it is partial; galgo backup show lists the topics that lack messages"))
 	}
+	for i := range x.Partitions {
+		if _, err := x.Partitions[i].DecodeQueues(); err != nil {
+			problems = append(problems, err)
+		}
+	}
 	if err != nil || !read {
 		return problems, err
 	}

@@ -49,6 +49,9 @@ func (r importRun) importFrom(ctx context.Context, t *Task, end uint64) error {
 		err = p.flush(ctx)
 	}
 	if err == nil {
+		err = p.addQueues(ctx)
+	}
+	if err == nil {
 		err = p.propose(ctx, t.last(p.end))
 	}
 	return cmp.Or(p.drain(ctx), err)

@@ -29,7 +29,8 @@ type Task struct {
 	// From is the partition in the backup. For a point in time it is the one in the first backup after that time, and
 	// Earlier the one in the last backup before it. Either is nil if its backup lacks the partition, but not both.
 	From, Earlier *Source
-	Until         uint64 // the point in time in µs, or 0 for all of From
+	Until         uint64   // the point in time in µs, or 0 for all of From
+	Queues        []uint32 // the ids of the queues that are restored
 }
 
 // isTransactional reports whether the partition has had transactions in either backup.

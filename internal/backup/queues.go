@@ -1,0 +1,97 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+
+	"galgo/internal/metadata"
+)
+
+// queueBytesMax limits the states of queues in an index, so that they cannot cost the backup of everything else. A partition
+// may take half of what those before it have left.
+const queueBytesMax = 1 << 30
+
+// addQueues gives a cut the states of the queues, up to so many bytes.
+func (c cutter) addQueues(ctx context.Context, s *snapshot, token, left uint64) {
+	for i, state := range s.states {
+		group := s.groups[i]
+		if state == nil || !hasQueues(s.view, group) {
+			continue
+		}
+		encoded, size, ok := state.Queues, uint64(len(state.Queues)), true
+		if source, remote := s.sources[group]; remote {
+			encoded, size, ok = readQueues(queuesRequest{token: token, group: group}, left/2, func(request []byte) []byte {
+				if !c.cluster.Responsive(source) {
+					return nil
+				}
+				return c.call(ctx, source, request)
+			})
+		}
+		switch {
+		case !ok:
+			s.states[i] = nil
+			s.lack(group, fmt.Errorf("%s does not send the queues of %s", s.describeSource(group), s.describe(group)))
+		case size > left/2:
+			s.lack(group, fmt.Errorf("the queues of %s take %d bytes, and the backup has %d left for them, so a restore would reset them; "+
+				"discard dead letters, or delete queues", s.describe(group), size, left/2))
+		default:
+			s.queues[group], left = encoded, left-size
+		}
+	}
+}
+
+func hasQueues(view *metadata.View, group uint64) bool {
+	p, _ := view.PartitionOf(group)
+	for range view.Queues().OfTopic(p.Stream, p.Topic) {
+		return true
+	}
+	return false
+}
+
+// readQueues gets the state of a partition's queues from another node. Of one above most it returns only the size.
+func readQueues(req queuesRequest, most uint64, call func(request []byte) []byte) (encoded []byte, size uint64, ok bool) {
+	for {
+		response := call(req.encode())
+		if len(response) < 8 {
+			return nil, 0, false
+		}
+		if size = le.Uint64(response); size > most {
+			return nil, size, true
+		}
+		encoded = append(encoded, response[8:]...)
+		if req.position = uint64(len(encoded)); req.position >= size || len(response) == 8 {
+			return encoded, size, req.position == size
+		}
+	}
+}
+
+// serveQueues returns the response to a queuesRequest.
+func (h *Holder) serveQueues(req queuesRequest) []byte {
+	states, _, ok := h.states(context.Background(), req.token, []uint64{req.group})
+	if !ok || states[0] == nil || req.position > uint64(len(states[0].Queues)) {
+		return nil
+	}
+	rest := states[0].Queues[req.position:]
+	return append(le.AppendUint64(nil, uint64(len(states[0].Queues))), rest[:min(len(rest), responseBytes)]...)
+}
+
+// queuesRequest asks for the encoded state of a partition's queues, which may exceed a frame. The response has its size as u64, and
+// up to 4 MiB of it. It is empty if the node lacks the state.
+//
+//	size  field
+//	   1  kind      7
+//	   8  token     of the cut; not 0
+//	   8  group
+//	   8  position  in the state
+type queuesRequest struct{ token, group, position uint64 }
+
+func (r queuesRequest) encode() []byte {
+	return appendAll([]byte{kindQueues}, r.token, r.group, r.position)
+}
+
+func decodeQueuesRequest(b []byte) (queuesRequest, error) {
+	if len(b) != 1+3*8 || b[0] != kindQueues || le.Uint64(b[1:]) == 0 {
+		return queuesRequest{}, errMalformed
+	}
+	return queuesRequest{le.Uint64(b[1:]), le.Uint64(b[9:]), le.Uint64(b[17:])}, nil
+}
