@@ -229,7 +229,7 @@ var codeTable = []codeInfo{
 	{CodeInvalidConsumerGroupID, "InvalidConsumerGroupId", "consumer group id invalid"},
 	{CodeConsumerGroupNameNotFound, "ConsumerGroupNameNotFound", "consumer group name not found"},
 	{CodeConsumerGroupNameAlreadyExists, "ConsumerGroupNameAlreadyExists", "consumer group name already taken in the topic"},
-	{CodeInvalidConsumerGroupName, "InvalidConsumerGroupName", "consumer group name invalid"},
+	{CodeInvalidConsumerGroupName, "InvalidConsumerGroupName", "consumer group name invalid, or a group and a queue would share it"},
 	{CodeConsumerGroupMemberNotFound, "ConsumerGroupMemberNotFound", "caller is not a member of the group"},
 	{CodeCannotCreateConsumerGroupInfo, "CannotCreateConsumerGroupInfo", "consumer group info file could not be created"},
 	{CodeCannotDeleteConsumerGroupInfo, "CannotDeleteConsumerGroupInfo", "consumer group info file could not be deleted"},
