@@ -33,7 +33,7 @@ func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
 
 // LatestOfTopic returns the version that encodes the keys or the values of a topic, or nil.
 func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Version {
-	for v := range table.NewestFirst(table.HomeOf(payload.SubjectOf(topic, isKey)), subjects.OnlyLive) {
+	for v := range table.NewestFirst(table.DefaultOrRestored(payload.SubjectOf(topic, isKey)), subjects.OnlyLive) {
 		return v
 	}
 	return nil
@@ -115,7 +115,7 @@ func (c *Caller) CheckUnregistered(p Proposal, imports []payload.Source) ([]Conf
 	}
 	k := &candidate{Registration: subjects.Registration{Name: p.Name, Checked: c.Table().Settings(p.Name), Definition: p.Definition}}
 	if err := c.inTurn(func() (err error) {
-		if k.parsed, err = payload.Parse(FormatOf(p.Type), append(imports, payload.Source{Text: p.Text})); err != nil {
+		if k.parsed, err = payload.Parse(payload.FormatOf(p.Type.String()), append(imports, payload.Source{Text: p.Text})); err != nil {
 			return subjects.Errorf(subjects.InvalidSchema, "invalid %v schema: %v", p.Type, err)
 		}
 		return nil

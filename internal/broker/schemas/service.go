@@ -37,11 +37,6 @@ func New(l *limits.Registry) *Service {
 	return s
 }
 
-// FormatOf returns the format of the values that a type of schema describes.
-func FormatOf(t subjects.Type) payload.Format {
-	return [...]payload.Format{subjects.Avro: payload.Avro, subjects.Protobuf: payload.Protobuf, subjects.JSON: payload.JSONSchema}[t]
-}
-
 // Parse returns a stored schema with its references resolved. It checks no permission.
 func (s *Service) Parse(view *subjects.View, schema *subjects.Schema) (*payload.Schema, error) {
 	s.mu.Lock()
@@ -79,7 +74,7 @@ func parse(view *subjects.View, schema *subjects.Schema) (*payload.Schema, error
 	if err != nil {
 		return nil, err
 	}
-	parsed, err := payload.Parse(FormatOf(schema.Type), sources)
+	parsed, err := payload.Parse(payload.FormatOf(schema.Type.String()), sources)
 	if err != nil {
 		return nil, subjects.Errorf(subjects.InvalidSchema, "invalid %v schema: %v", schema.Type, err)
 	}

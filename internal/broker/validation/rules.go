@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/message/payload"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/schema"
 )
@@ -37,7 +38,7 @@ func NewRules(topic string, configs schema.TopicConfigs) *Rules {
 	r := &Rules{Topic: topic}
 	for i, p := range []*partRules{&r.key, &r.value} {
 		part := &schema.RecordParts[i]
-		p.name, p.header, p.validation, p.strategy = part.Name, "__"+part.Name+"_schema_id", part.Validation(configs), part.Strategy(configs)
+		p.name, p.header, p.validation, p.strategy = part.Name, payload.RefHeader(p == &r.key), part.Validation(configs), part.Strategy(configs)
 	}
 	if r.key.validation == schema.ValidationOff && r.value.validation == schema.ValidationOff {
 		return nil

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,18 +23,17 @@ const (
 	JSON     = "JSON"
 )
 
-var formats = map[string]payload.Format{Avro: payload.Avro, Protobuf: payload.Protobuf, JSON: payload.JSONSchema}
-
 // Parse parses a schema with its imports.
 func Parse(s client.Schema) (*payload.Schema, error) {
 	var sources []payload.Source
 	for _, each := range s.Imports {
 		sources = append(sources, payload.Source(each))
 	}
-	if formats[s.Type] == "" {
+	format := payload.FormatOf(s.Type)
+	if format == "" {
 		return nil, fmt.Errorf("the type is %.40q, want avro, protobuf or json", s.Type)
 	}
-	return payload.Parse(formats[s.Type], append(sources, payload.Source{Text: s.Text}))
+	return payload.Parse(format, append(sources, payload.Source{Text: s.Text}))
 }
 
 // readText returns UTF-8 with LF, however an editor has saved it.
@@ -79,19 +77,4 @@ func typeOf(path, text string) (string, error) {
 		return JSON, nil
 	}
 	return "", errors.New("this can be Avro or a JSON Schema; give --type avro or --type json")
-}
-
-// findImport returns "" without such a file. Protobuf's imports are relative to the root of a project, so it also looks above.
-func findImport(kind, importer, name string) string {
-	dir, err := filepath.Abs(importer)
-	for err == nil && dir != filepath.Dir(dir) {
-		dir = filepath.Dir(dir)
-		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
-			return filepath.Join(dir, name)
-		}
-		if kind != Protobuf {
-			break
-		}
-	}
-	return ""
 }

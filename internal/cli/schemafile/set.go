@@ -80,7 +80,7 @@ func (s *Set) load(ctx context.Context, f *File) (err error) {
 	if err := s.read(f); err != nil {
 		return err
 	}
-	for _, name := range payload.ImportsOf(formats[f.Type], f.Text) {
+	for _, name := range payload.ImportsOf(payload.FormatOf(f.Type), f.Text) {
 		if err := s.need(ctx, f, name); err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (s *Set) load(ctx context.Context, f *File) (err error) {
 
 // need adds an import to a file.
 func (s *Set) need(ctx context.Context, f *File, name string) (err error) {
-	needed := &File{Path: findImport(f.Type, f.Path, name), name: name, referredAs: path.Clean(name)}
+	needed := &File{Path: payload.FindImport(payload.FormatOf(f.Type), f.Path, name), name: name, referredAs: path.Clean(name)}
 	for _, r := range s.options.References {
 		if r.Name == name {
 			needed.Path, needed.referredAs, needed.Version = "", r.Subject, r.Version

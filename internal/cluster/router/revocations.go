@@ -16,9 +16,9 @@ import (
 // revocationWait limits how long a connected but unresponsive node can delay a response.
 const revocationWait = time.Second
 
-// revokes reports whether a request can take access away from a client, or changes what it may send.
+// mustReachAllNodes reports whether a request can take access away from a client, or changes what it may send.
 // Bundles never contain such operations.
-func revokes(req *metadata.Request) bool {
+func mustReachAllNodes(req *metadata.Request) bool {
 	switch req.Operation {
 	case schema.OperationUpdateResource:
 		update, err := schema.DecodeUpdateResourceRequest(req.Body)
@@ -34,11 +34,11 @@ func revokes(req *metadata.Request) bool {
 	return req.Revokes
 }
 
-// awaitRevocation delays the response to an operation that revokes access until the other nodes
+// awaitAllNodes delays the response to an operation that mustReachAllNodes until the other nodes
 // have applied it. Each node checks requests against its own copy of the metadata, because a check
 // at the primary would slow down every produce request.
-func (r *Router) awaitRevocation(req *metadata.Request, done func(metadata.Response)) func(metadata.Response) {
-	if !revokes(req) {
+func (r *Router) awaitAllNodes(req *metadata.Request, done func(metadata.Response)) func(metadata.Response) {
+	if !mustReachAllNodes(req) {
 		return done
 	}
 	return func(v metadata.Response) {

@@ -135,7 +135,7 @@ func (r *Router) Metadata(req metadata.Request, done func(metadata.Response)) {
 			return metadata.Response{Outcome: metadata.OutcomeResult, Operation: req.Operation, Code: code}
 		},
 		beforeResponse: r.awaitMetadata,
-		done:           r.awaitRevocation(&req, done),
+		done:           r.awaitAllNodes(&req, done),
 	}
 	fwd.start()
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/avro"
 	"github.com/twmb/avro/atype"
+
+	"galgo/internal/message/codec"
 )
 
 func (s *avroSchema) decode(value []byte, _ bool) Decoded {
@@ -90,7 +92,7 @@ func (o *output) avroScalar(t *AvroType, value any) {
 	case []byte:
 		o.bytes(value)
 	case [16]byte:
-		o.Str(fmt.Sprintf("%x-%x-%x-%x-%x", value[:4], value[4:6], value[6:8], value[8:10], value[10:]))
+		o.Str(codec.FormatUUID(value))
 	case *big.Rat:
 		o.Str(value.FloatString(t.scale))
 	case time.Duration:

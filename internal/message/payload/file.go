@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,7 +36,7 @@ func loadFile(path, messageType string) (schema, error) {
 		}
 		return parseAvro(sources)
 	case ".proto":
-		s, err = compileProtobuf(context.Background(), importsNear(path), filepath.Base(path))
+		s, err = compileProtobuf(context.Background(), resolverFor(path), filepath.Base(path))
 	default:
 		s, err = compileDescriptorSet(data)
 	}
@@ -47,19 +46,18 @@ func loadFile(path, messageType string) (schema, error) {
 	return s, s.choose(messageType)
 }
 
-// importsNear finds imports in the directory of a file or above it, since they are relative to the root of a project.
-func importsNear(path string) protocompile.ResolverFunc {
+// resolverFor reads the imports of a .proto file.
+func resolverFor(importer string) protocompile.ResolverFunc {
 	return func(name string) (protocompile.SearchResult, error) {
-		dir, err := filepath.Abs(path)
-		for err == nil && dir != filepath.Dir(dir) {
-			dir = filepath.Dir(dir)
-			if text, err := os.ReadFile(filepath.Join(dir, name)); err == nil {
-				return parseProtoFile(name, string(text))
-			} else if !errors.Is(err, fs.ErrNotExist) {
-				return protocompile.SearchResult{}, err
-			}
+		path := FindImport(Protobuf, importer, name)
+		if path == "" {
+			return protocompile.SearchResult{}, fmt.Errorf("the import %q is neither in the directory of the file nor above it", name)
 		}
-		return protocompile.SearchResult{}, fmt.Errorf("the import %q is neither in the directory of the file nor above it", name)
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return protocompile.SearchResult{}, err
+		}
+		return parseProtoFile(name, string(text))
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"io/fs"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -33,6 +35,22 @@ func ImportsOf(f Format, text string) (names []string) {
 		}
 	}
 	return names
+}
+
+// FindImport returns the path of a file that another imports, or "". Protobuf's imports are relative to the root of a
+// project, so it also looks for them above the directory of the importer.
+func FindImport(f Format, importer, name string) string {
+	dir, err := filepath.Abs(importer)
+	for err == nil && dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
+			return filepath.Join(dir, name)
+		}
+		if f != Protobuf {
+			break
+		}
+	}
+	return ""
 }
 
 func collectFileRefs(tree any, refs, ids map[string]bool) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"galgo"
+	"galgo/internal/message/codec"
 )
 
 // Ref is how a key or a value of a topic names its schema: by an id, or else by a GUID.
@@ -30,14 +31,9 @@ func (r Ref) Subject() string { return SubjectOf(r.Topic, r.IsKey) }
 
 func (r Ref) String() string {
 	if r.ID == 0 {
-		return "schema GUID " + r.guidText()
+		return "schema GUID " + codec.FormatUUID(r.GUID)
 	}
 	return fmt.Sprint("schema id ", r.ID)
-}
-
-func (r Ref) guidText() string {
-	g := r.GUID
-	return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
 }
 
 // RefHeader returns the name of the header in which Confluent's serializers can name a schema.

@@ -36,6 +36,11 @@ var (
 	errManySteps      = fmt.Errorf("validating the value takes more than the limit of %d steps for each byte; simplify the schema", stepsPerByte)
 )
 
+// FormatOf returns the format of a type of schema as registries name it, or "".
+func FormatOf(schemaType string) Format {
+	return map[string]Format{"AVRO": Avro, "PROTOBUF": Protobuf, "JSON": JSONSchema}[schemaType]
+}
+
 // Source is the text of a schema, under the name by which others refer to it.
 type Source struct{ Name, Text string }
 

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
 	"math"
 	"strings"
+
+	"galgo/internal/message/codec"
 )
 
 // Limits of a definition. Apply checks them, so they may change only with a new level.
@@ -72,9 +73,7 @@ func (d *Definition) Check() error {
 type Hash [16]byte
 
 // String returns the hash in the form of a UUID.
-func (h Hash) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", h[:4], h[4:6], h[6:8], h[8:10], h[10:])
-}
+func (h Hash) String() string { return codec.FormatUUID(h) }
 
 // ParseHash reads what String returns.
 func ParseHash(text string) (_ Hash, ok bool) {

@@ -133,19 +133,19 @@ func (t *Table) addRestored(e *RestoredVersion, op uint64, owner Owner) error {
 	return nil
 }
 
-// HomeOf returns a subject of the default context or, if only restores into new contexts have brought it, that of the last one.
-func (v *View) HomeOf(subject string) Name {
-	home := Subject{Name: Name{Subject: subject}}
-	if cow.Has(v.subjects, home.Name.key()) {
-		return home.Name
+// DefaultOrRestored returns a subject of the default context or, if only restores into new contexts have brought it, that of the last one.
+func (v *View) DefaultOrRestored(subject string) Name {
+	found := Subject{Name: Name{Subject: subject}}
+	if cow.Has(v.subjects, found.Name.key()) {
+		return found.Name
 	}
 	for c := range withPrefix(v.contexts, RestoredContextPrefix) {
 		// A context with a dot was not the default one in the backup.
-		if s, ok := cow.Get(v.subjects, Name{c.Name, subject}.key()); ok && s.changedOp > home.changedOp && !strings.Contains(c.Name, ".") {
-			home = *s
+		if s, ok := cow.Get(v.subjects, Name{c.Name, subject}.key()); ok && s.changedOp > found.changedOp && !strings.Contains(c.Name, ".") {
+			found = *s
 		}
 	}
-	return home.Name
+	return found.Name
 }
 
 // isRestoredWith reports whether a restore has put a schema into a new context together with a topic. It marks each of its
