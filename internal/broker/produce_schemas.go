@@ -23,6 +23,9 @@ type Verdict struct {
 // Passed is the verdict on a batch whose topic has no SchemaRules, or whose records those all know.
 func Passed() Verdict { return Verdict{decided: true} }
 
+// Probe is the verdict with which an idempotent batch is only looked up; see partition.SendRequest.IsProbe.
+func Probe() Verdict { return Verdict{decided: true, code: galgo.CodeSchemaMismatch} }
+
 // schemaRulesCache is never stale, because a change of a topic makes a new metadata.Topic.
 type schemaRulesCache [1024]atomic.Pointer[cachedRules]
 

@@ -39,6 +39,18 @@ func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Ver
 	return nil
 }
 
+// RecentOfTopic returns the newest of the versions that LatestOfTopic may have returned since a time in µs, with nil for
+// none. Deletions have no time, so each counts as recent.
+func RecentOfTopic(table *subjects.View, topic string, isKey bool, since uint64) (recent []*subjects.Version) {
+	const most = 16
+	for v := range table.NewestFirst(table.DefaultOrRestored(payload.SubjectOf(topic, isKey)), subjects.WithDeleted) {
+		if recent = append(recent, v); !v.Deleted && v.CreatedAt < since || len(recent) == most {
+			return recent
+		}
+	}
+	return append(recent, nil)
+}
+
 // OfTopic is LatestOfTopic with the user's rights. The entry is zero if there is none.
 func (c *Caller) OfTopic(topic string, isKey bool) (Entry, error) {
 	if err := c.refreshIfUsed(); err != nil {
@@ -96,6 +108,22 @@ func (c *Caller) LastID() uint32 {
 		last = max(last, context.LastID)
 	}
 	return last
+}
+
+// Encoder returns the encoder of a version. An error that is no *subjects.Error is about the message type.
+func (c *Caller) Encoder(v *subjects.Version, messageType string) (encoder *payload.SubjectEncoder, _ error) {
+	stored, err := c.ByID(v.ID, subjects.Name{Context: v.Name.Context})
+	if err != nil {
+		return nil, err
+	}
+	err = c.inTurn(func() error {
+		parsed, err := c.service.Parse(c.Table(), stored)
+		if err == nil {
+			encoder, err = payload.NewSubjectEncoder(parsed, v.Name.String(), v.Number, v.ID, messageType)
+		}
+		return err
+	})
+	return encoder, err
 }
 
 // Encode encodes a key or a value in the user's turn, because that takes many times the memory of its text.

@@ -19,14 +19,14 @@ import (
 	"galgo/internal/message/jsonscan"
 )
 
-// withDefaults returns the schema with the defaults of its fields. If the library refuses those, every field must be given.
-func (s *avroSchema) withDefaults() *avroSchema {
-	parse := avroParser(s.sources)
+// parseWithDefaults returns nil if the library refuses the defaults. Every field must then be given.
+func parseWithDefaults(sources []Source) *avroSchema {
+	parse := avroParser(sources)
 	var parsed *avro.Schema
-	for _, each := range s.sources {
+	for _, each := range sources {
 		var err error
 		if parsed, err = parse(each.Text, avro.WithLaxNames(nil), avro.CustomType{LogicalType: atype.BigDecimal}); err != nil {
-			return s
+			return nil
 		}
 	}
 	return &avroSchema{parsed: parsed, root: avroTypes{}.of(parsed.Root(), "")}

@@ -1,9 +1,11 @@
 package payload
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/twmb/avro"
@@ -14,8 +16,9 @@ import (
 type avroSchema struct {
 	parsed        *avro.Schema
 	root          *AvroType
-	lacksDefaults bool     // parsed has none, whatever root says
-	sources       []Source // with the defaults, which only encoding needs
+	lacksDefaults bool // parsed has none, whatever root says
+	// withDefaults returns the schema that encodes. Most schemas only decode, so it is parsed at its first use.
+	withDefaults func() *avroSchema
 }
 
 // AvroType is a type whose references are resolved, so types can form cycles.
@@ -42,7 +45,8 @@ const hadDefault = "galgo.default"
 // parseAvro parses the last of the sources. The earlier ones define the types that it refers to.
 func parseAvro(sources []Source) (schema, error) {
 	parse := avroParser(sources)
-	s := &avroSchema{sources: sources, lacksDefaults: true}
+	s := &avroSchema{lacksDefaults: true}
+	s.withDefaults = sync.OnceValue(func() *avroSchema { return cmp.Or(parseWithDefaults(sources), s) })
 	for _, each := range sources {
 		tree, err := jsonschema.UnmarshalJSON(strings.NewReader(each.Text)) // It keeps numbers of any size.
 		var text []byte

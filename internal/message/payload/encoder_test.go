@@ -57,3 +57,13 @@ func TestALongNameIsNotCopiedForEachElement(t *testing.T) {
 		t.Errorf("%d bytes took %d, %v", len(text), used, err)
 	}
 }
+
+func TestOnlyTheFirstEncoderParsesTheSchema(t *testing.T) {
+	s, err := Parse(Avro, []Source{{Text: `{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":1}]}`}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := testing.AllocsPerRun(10, func() { _, err = s.Encoder(1, "") }); err != nil || n > 10 {
+		t.Errorf("an encoder takes %v allocations, %v", n, err)
+	}
+}

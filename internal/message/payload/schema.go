@@ -26,6 +26,9 @@ const (
 // stepsPerByte bounds the time of a validation by the length of the value, whatever the schema is.
 const stepsPerByte = 32
 
+// sizePerByte estimates the memory of a parsed schema by its text.
+const sizePerByte = 56
+
 func stepsFor(value []byte) int { return stepsPerByte * (len(value) + 64) }
 
 var (
@@ -91,7 +94,7 @@ func Parse(f Format, sources []Source) (s *Schema, err error) {
 	if size-len(root.Text)+len(s.canonical) > SchemaSizeMax { // What is stored must parse too.
 		return nil, errLongSchema
 	}
-	const sizeMin, sizePerByte = 8 << 10, 56
+	const sizeMin = 8 << 10
 	s.format, s.size = f, s.size+sizeMin+sizePerByte*size
 	return s, nil
 }

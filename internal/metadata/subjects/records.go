@@ -109,6 +109,14 @@ type Version struct {
 	owner     Owner
 }
 
+// SchemaID returns the id, or 0 for a nil version.
+func (v *Version) SchemaID() uint32 {
+	if v == nil {
+		return 0
+	}
+	return v.ID
+}
+
 // Subject exists as long as it has a version.
 type Subject struct {
 	Name          Name

@@ -14,7 +14,6 @@ import (
 	"galgo/internal/broker/validation"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/subjects"
 	"galgo/internal/partition"
 )
 
@@ -93,25 +92,6 @@ func (p *senders) put(s *sender) {
 	p.free = append(p.free, s)
 }
 
-// Encoding has the versions by which the keys and the values of a request are encoded. Each may be nil.
-type Encoding struct{ Key, Value *subjects.Version }
-
-// EncodeAsAtFirst calls prepare with what choose returns or, in a retry, has returned for the first try. A newer version would
-// move keys to other partitions, or refuse what is stored already. The route must have read the body, and goes on with Send.
-func (r *Request) EncodeAsAtFirst(choose func() (Encoding, error), prepare func(Encoding) error) error {
-	a, err := r.beginAttempt()
-	if err == nil && a.send.parts == nil {
-		a.send.encoding, err = choose()
-	}
-	if err != nil {
-		return err
-	}
-	if err = prepare(a.send.encoding); err != nil && a.hadEffect() {
-		return r.outcomeUnknown(err)
-	}
-	return err
-}
-
 // Send stores messages once, however often the request is retried. split must return at least one part,
 // and the same parts for the same request and partitioner. All
 // parts are built before any is sent, and then sent concurrently.
@@ -126,7 +106,7 @@ func (r *Request) Send(stream, topic galgo.Identifier, split func(broker.Partiti
 	if a.send.parts != nil {
 		parts = split(a.send.partitioner)
 	} else if code := r.Try(func() (code galgo.Code) {
-		parts, code = r.assignParts(stream, topic, split)
+		parts, code = r.assignParts(&a.send, stream, topic, split)
 		return code
 	}); code.Retriable() && a.send.keysFailed {
 		return nil, r.refusal(code, "").Advise("not all partitions could be searched for the keys of the tombstones; try again, or give each its partition")
@@ -199,16 +179,16 @@ func (s *sending) explainMismatch(parts []Part) string {
 }
 
 // assignParts checks the permission, and chooses the partitions and request numbers for a new produce request.
-func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) ([]Part, galgo.Code) {
+func (r *Request) assignParts(into *sending, stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) ([]Part, galgo.Code) {
 	to, code := r.Conn.Destination(r.Session, stream, topic, galgo.Balanced())
 	if code != galgo.CodeOK {
 		return nil, code
 	}
 	a, parts := r.attempt, split(to.Partitioner())
-	if a.send.keysFailed {
+	if into.keysFailed {
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	s := sending{partitioner: to.Partitioner(), keys: a.send.keys, encoding: a.send.encoding, parts: make([]sentPart, len(parts)), number: 1}
+	s := sending{partitioner: to.Partitioner(), keys: into.keys, encoding: into.encoding, parts: make([]sentPart, len(parts)), number: 1}
 	for i, p := range parts {
 		if a.keyed && p.Partitioning.Kind == galgo.PartitioningBalanced {
 			p.Partitioning = galgo.ByKey(a.name[:]) // so that every node chooses the partition that has seen the key
@@ -241,7 +221,7 @@ func (r *Request) assignParts(stream, topic galgo.Identifier, split func(broker.
 		s.client, s.number = s.sender.client, s.sender.used+1
 		s.sender.used += uint64(len(parts))
 	}
-	a.send = s
+	*into = s
 	return parts, galgo.CodeOK
 }
 
@@ -265,7 +245,7 @@ func (r *Request) sendParts(parts []Part) (galgo.Code, error) {
 	if !r.stillSignedIn() {
 		return galgo.CodeUnauthenticated, nil
 	}
-	replies := r.submit(batches)
+	replies := r.submit(s, batches, broker.Verdict{})
 	return s.note(replies), nil
 }
 
@@ -290,8 +270,7 @@ func (s *sending) note(replies []partition.SendReply) (worst galgo.Code) {
 }
 
 // submit sends the non-nil batches whose partitions the user may still send to, and waits for all replies.
-func (r *Request) submit(records []batch.Batch) []partition.SendReply {
-	s := &r.attempt.send
+func (r *Request) submit(s *sending, records []batch.Batch, verdict broker.Verdict) []partition.SendReply {
 	session := &broker.Session{Client: s.client, Actor: r.Who.Actor}
 	batches, refusals := make([]broker.Batch, len(records)), make([]galgo.Code, len(records))
 	for i, p := range s.parts {
@@ -300,7 +279,7 @@ func (r *Request) submit(records []batch.Batch) []partition.SendReply {
 		}
 		refusals[i] = r.Conn.Recheck(session, p.PartitionRef)
 		if refusals[i] == galgo.CodeOK {
-			batches[i] = broker.Batch{To: p.PartitionRef, Records: records[i], Number: s.number + uint64(i), Idempotent: true}
+			batches[i] = broker.Batch{To: p.PartitionRef, Records: records[i], Number: s.number + uint64(i), Idempotent: true, Verdict: verdict}
 		}
 	}
 	replies := r.Conn.Produce(r.Context(), session, &r.body.charge, batches...)

@@ -63,19 +63,35 @@ func TestSubjectsAndVersionsHavePages(t *testing.T) {
 }
 
 func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
-	n := start(t)
-	var body strings.Builder
-	for key := range 20 {
-		fmt.Fprintf(&body, "{\"key\":\"%d\",\"json\":1}\n", key)
-	}
-	for i, next := range [][2]string{{"s.t-key", `"int"`}, {"s.t-key", `"long"`}, {"s.t-value", `"boolean"`}} {
-		send := func() string {
-			return n.Do("POST "+topic+"/messages", body.String(), "Content-Type: application/x-ndjson", fmt.Sprint("Idempotency-Key: ", i)).Want(200).Body
+	t.Parallel()
+	nodes := apitest.StartCluster(t)
+	n := furnish(nodes[0])
+	n.Do("PUT /v1/subjects/s.t-value/config", `{"compatibility":"none"}`).Want(200)
+	for i, c := range []struct{ message, subject, next string }{
+		{`"json":1`, "s.t-key", `"int"`},
+		{`"tombstone":true`, "s.t-key", `"long"`},
+		{`"json":1`, "s.t-value", `"boolean"`},
+		{`"json":true`, "s.t-value", `"int"`},
+		{`"json":1`, "s.t-key", ""},
+	} {
+		send := func(n *apitest.Node, messages int) string {
+			var body strings.Builder
+			for key := range messages {
+				fmt.Fprintf(&body, "{\"key\":\"%d\",%s}\n", key, c.message)
+			}
+			return n.Do("POST "+topic+"/messages", body.String(), "Content-Type: application/x-ndjson", fmt.Sprint("Idempotency-Key: ", i, messages)).Want(200).Body
 		}
-		first := send()
-		registerAvro(n, next[0], next[1])
-		equal(t, fmt.Sprint("the retry after ", next), send(), first)
+		first := send(n, 1) + send(n, 20)
+		if c.next != "" {
+			registerAvro(n, c.subject, c.next)
+		} else {
+			n.Do("DELETE /v1/subjects/"+c.subject, "").Want(200)
+		}
+		for at, n := range nodes {
+			equal(t, fmt.Sprint("the retry at node ", at, " after ", c), send(n, 1)+send(n, 20), first)
+		}
 	}
+	n.Do("POST "+topic+"/payloads", "true", "Idempotency-Key: new").Want(400, "version 2")
 }
 
 func TestATombstoneNeedsTheOneEncodingOfItsKey(t *testing.T) {

@@ -61,43 +61,72 @@ func checkKey(key []byte) error {
 	return nil
 }
 
-// beginSend reads the remaining parameters and the body, and reserves memory for the messages, each
-// with these user headers.
-func (r *request) beginSend(headers []byte) (s *sending, body []byte, err error) {
-	s = new(sending)
+// sendInput is a request before its messages are decoded, which a retry may need in several encodings.
+type sendInput struct {
+	r        *request
+	headers  []byte // of each message
+	decode   func(s *sending, body []byte) error
+	to       galgo.Partitioning
+	body     []byte
+	reserved int // bytes
+}
+
+// send reads the remaining parameters and the body, and stores the messages.
+func (in *sendInput) send() error {
+	r := in.r
 	key, keyed := r.value("key")
 	switch p := r.partition(); {
 	case keyed && p.Present:
 		r.refuse("key", "want only one of key and partition")
 	case keyed:
-		s.to = galgo.ByKey([]byte(key))
-		if err := checkKey(s.to.Key); err != nil {
+		in.to = galgo.ByKey([]byte(key))
+		if err := checkKey(in.to.Key); err != nil {
 			r.refuse("key", "key %v", err)
 		}
 	case p.Present:
-		s.to = galgo.ToPartition(p.ID)
+		in.to = galgo.ToPartition(p.ID)
 	}
-	if s.schemas, err = newSendSchemas(r); err != nil { // It also reports the errors of parameters.
-		return nil, nil, err
+	schemas, err := newSendSchemas(r) // It also reports the errors of parameters.
+	if err != nil {
+		return err
 	}
-	if body, err = r.ReadBody(); err != nil {
-		return nil, nil, err
+	if in.body, err = r.ReadBody(); err != nil {
+		return err
 	}
-	if s.schemas, err = s.schemas.open(r); err != nil {
-		return nil, nil, err
+	var s *sending
+	if schemas == nil {
+		s, err = in.read(nil)
+	} else {
+		s, err = readEncoded(in, schemas)
 	}
-	if s.to.Key, err = s.schemas.Encode(s.to.Key, headers, true, false); err != nil {
-		return nil, nil, err
+	if err != nil {
+		return err
 	}
-	if keyed && checkKey(s.to.Key) != nil {
-		return nil, nil, httpapi.Invalid("key", "the encoded key %v", checkKey(s.to.Key)).Advise("give it in each message of /messages")
+	return r.store(s)
+}
+
+// read reserves memory for the messages, and decodes them. The caller must have dropped those of an earlier call.
+func (in *sendInput) read(schemas *sendSchemas) (_ *sending, err error) {
+	s := &sending{to: in.to, schemas: schemas}
+	if s.to.Key, err = schemas.Encode(s.to.Key, in.headers, true, false); err != nil {
+		return nil, err
 	}
-	count := min(mostMessages(body, r.MediaType()), messagesMax)
-	encoded := 0
-	if s.schemas != nil {
-		encoded = s.schemas.limit(len(body), count)
+	if s.to.Kind == galgo.PartitioningKey && checkKey(s.to.Key) != nil {
+		return nil, httpapi.Invalid("key", "the encoded key %v", checkKey(s.to.Key)).Advise("give it in each message of /messages")
 	}
-	return s, body, r.ReserveGrowth(encoded + count*(messageCost+2*len(s.to.Key)) + min(count*len(headers), int(r.Server.Config.HTTP.MaxRequestSize)))
+	count := min(mostMessages(in.body, in.r.MediaType()), messagesMax)
+	size := count*(messageCost+2*len(s.to.Key)) + min(count*len(in.headers), int(in.r.Server.Config.HTTP.MaxRequestSize))
+	if schemas != nil {
+		size += schemas.limit(len(in.body), count)
+	}
+	if err := in.r.ReserveGrowth(size - in.reserved); err != nil {
+		return nil, err
+	}
+	in.reserved = max(in.reserved, size)
+	if err = in.decode(s, in.body); err == nil && len(s.messages) == 0 {
+		err = httpapi.Invalid("", "the body has no message")
+	}
+	return s, err
 }
 
 // mostMessages returns an upper bound of the messages in a body, without parsing it.
@@ -122,11 +151,13 @@ func isLines(mediaType string) bool {
 
 func sendPayloads(r *request) error {
 	w := r.headers()
+	in := sendInput{r: r, headers: w.Bytes, decode: func(s *sending, body []byte) error { return s.decodePayloads(r, body, w) }}
+	return in.send()
+}
+
+// decodePayloads gives each message the headers of w.
+func (s *sending) decodePayloads(r *request, body []byte, w record.Writer) (err error) {
 	headers := len(w.Bytes)
-	s, body, err := r.beginSend(w.Bytes)
-	if err != nil {
-		return err
-	}
 	w.Key(s.to.Key)
 	addEncoded := func(payload []byte) error {
 		return s.add(outgoing{Message: galgo.Message{ID: randomID(), Payload: payload, UserHeaders: w.Bytes}})
@@ -155,7 +186,7 @@ func sendPayloads(r *request) error {
 	if limit := r.Server.Config.HTTP.MaxRequestSize; headers*len(s.messages) > int(limit) {
 		return httpapi.Refuse(http.StatusRequestEntityTooLarge, "the headers of all messages are longer than http.max_request_size, %v", limit).Advise("send less at a time")
 	}
-	return r.store(s)
+	return nil
 }
 
 // headers returns the user headers given in the query, in the stored encoding.
@@ -177,24 +208,22 @@ func sendMessages(r *request) error {
 	if kind != jsonType && !isLines(kind) {
 		return httpapi.Refuse(http.StatusUnsupportedMediaType, "the body has the type %q, want %s or %s", kind, jsonType, ndjsonType).Advise(toPayloads)
 	}
-	s, body, err := r.beginSend(nil)
-	if err != nil {
-		return err
-	}
+	in := sendInput{r: r, decode: func(s *sending, body []byte) error { return s.decodeMessages(body, kind) }}
+	return in.send()
+}
+
+func (s *sending) decodeMessages(body []byte, kind string) error {
 	s.lines = messageline.Reader{Buf: make([]byte, 0, len(body)), Key: s.to.Key}
 	if s.schemas != nil {
 		s.lines.Encoder = s.schemas
 	}
-	if err := s.eachValue(body, isLines(kind), func(value []byte) error {
+	return s.eachValue(body, isLines(kind), func(value []byte) error {
 		s.parser.ResetBytes(value)
 		if kind == jsonType {
 			return s.decodeAll()
 		}
 		return s.decodeMessage()
-	}); err != nil {
-		return err
-	}
-	return r.store(s)
+	})
 }
 
 type sentPart struct {
@@ -204,9 +233,6 @@ type sentPart struct {
 }
 
 func (r *request) store(s *sending) error {
-	if len(s.messages) == 0 {
-		return httpapi.Invalid("", "the body has no message")
-	}
 	var out []sentPart
 	var spread tombstoneSpread
 	stored, err := r.Send(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(partitioner broker.Partitioner) (parts []httpapi.Part) {
@@ -223,12 +249,7 @@ func (r *request) store(s *sending) error {
 			split = withCopies
 		}
 		for _, id := range ids {
-			messages, to := split[id], galgo.ToPartition(id)
-			if id == anyPartition {
-				to = galgo.Balanced()
-			} else if id >= partitioner.Partitions {
-				r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
-			}
+			messages, to := split[id], partitioningOf(r, id, partitioner)
 			out = append(out, sentPart{Count: len(messages)})
 			parts = append(parts, httpapi.Part{Partitioning: to, Position: func(i int) int { return s.positionOf(&messages[i]) }, Build: func() (batch.Batch, error) {
 				if spread.refusal != nil {
@@ -263,6 +284,17 @@ func (s *sending) positionOf(m *galgo.Message) int {
 }
 
 const anyPartition = math.MaxUint32
+
+// partitioningOf takes a key of the map that split returns.
+func partitioningOf(r *request, id uint32, partitioner broker.Partitioner) galgo.Partitioning {
+	if id == anyPartition {
+		return galgo.Balanced()
+	}
+	if id >= partitioner.Partitions {
+		r.SetPathValue("partition", fmt.Sprint(id)) // for the error response
+	}
+	return galgo.ToPartition(id)
+}
 
 // split groups the messages by partition. Messages without a partition join the first message that
 // has one, so that no partition gets two batches.

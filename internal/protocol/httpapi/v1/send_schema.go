@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 
-	"galgo/internal/broker/admin"
 	"galgo/internal/broker/schemas"
 	"galgo/internal/message/input"
 	"galgo/internal/message/payload"
@@ -44,32 +43,26 @@ func newSendSchemas(r *request) (*sendSchemas, error) {
 	return &sendSchemas{messageType: messageType, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
 }
 
-// open finds the schemas, once the body is read. It returns nil if the topic has none.
-func (s *sendSchemas) open(r *request) (*sendSchemas, error) {
-	if s == nil {
+// by returns a copy that encodes by some versions, or nil if there are none.
+func (s *sendSchemas) by(e httpapi.Encoding, isRetry bool) (_ *sendSchemas, err error) {
+	if e == (httpapi.Encoding{}) {
 		return nil, nil
 	}
-	s.registry = r.Conn.Schemas(r.Context(), &r.Who)
-	explained := func(err error) error {
-		if subjects.CodeOf(err) == 0 {
-			return err
-		}
-		return r.explain(admin.RegistryError(err), sendRaw)
+	if s = new(*s); !isRetry {
+		s.keyVersion = e.Key
 	}
-	err := r.EncodeAsAtFirst(func() (httpapi.Encoding, error) {
-		latest, err := s.latest(topicNameOf(r))
-		s.keyVersion = latest.Key
-		return latest, explained(err)
-	}, func(by httpapi.Encoding) (err error) {
-		if s.value, err = s.encoderOf(by.Value, s.messageType); err == nil {
-			s.key, err = s.encoderOf(by.Key, "")
-		}
-		return explained(err)
-	})
-	if err != nil || s.key == nil && s.value == nil {
-		return nil, err
+	if s.value, err = s.encoderOf(e.Value, s.messageType); err == nil {
+		s.key, err = s.encoderOf(e.Key, "")
 	}
-	return s, nil
+	return s, err
+}
+
+// blame makes an error that of the client's input, unless it is the registry's, which may be retriable.
+func blame(field string, err error) error {
+	if err == nil || subjects.CodeOf(err) != 0 {
+		return err
+	}
+	return httpapi.Invalid(field, "%v", err).Advise(sendRaw)
 }
 
 // latest asks other nodes only if this one knows a schema or the request demands one, so that other topics pay nothing.
@@ -92,19 +85,8 @@ func (s *sendSchemas) encoderOf(v *subjects.Version, messageType string) (*paylo
 	if v == nil {
 		return nil, nil
 	}
-	stored, err := s.registry.ByID(v.ID, subjects.Name{Context: v.Name.Context})
-	if err != nil {
-		return nil, err
-	}
-	parsed, err := s.registry.Parse(stored)
-	if err != nil {
-		return nil, err
-	}
-	encoder, err := payload.NewSubjectEncoder(parsed, v.Name.String(), v.Number, v.ID, messageType)
-	if err != nil {
-		return nil, httpapi.Invalid("message_type", "%v", err).Advise(sendRaw)
-	}
-	return encoder, nil
+	encoder, err := s.registry.Encoder(v, messageType)
+	return encoder, blame("message_type", err)
 }
 
 // CheckTombstone implements messageline.Encoder. Each version gives a key other bytes, and compaction compares bytes.
@@ -135,7 +117,7 @@ func (s *sendSchemas) Encode(text, headers []byte, isKey, isCopy bool) ([]byte, 
 func (s *sendSchemas) run(with func([]byte) ([]byte, error), text []byte) ([]byte, error) {
 	encoded, err := s.registry.Encode(with, text)
 	if err != nil {
-		return nil, httpapi.Invalid("", "%v", err).Advise(sendRaw)
+		return nil, blame("", err)
 	}
 	if s.room -= len(encoded); s.room < 0 {
 		return nil, httpapi.Refuse(http.StatusRequestEntityTooLarge, "the encoded messages are longer than http.max_request_size, or than 8 times the body and 1 KiB for each").

@@ -1,0 +1,72 @@
+package httpapi
+
+import (
+	"slices"
+
+	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/message/batch"
+	"galgo/internal/metadata/subjects"
+	"galgo/internal/partition"
+)
+
+// Encoding has the versions by which the keys and the values of a request are encoded. Each may be nil.
+type Encoding struct{ Key, Value *subjects.Version }
+
+// EncodedSend is the attempt of a send whose messages depend on the schemas of its topic.
+type EncodedSend struct{ r *Request }
+
+// BeginEncodedSend needs the body to be read. The route goes on with EncodedSend.Use and Send.
+func BeginEncodedSend(r *Request) (EncodedSend, error) {
+	_, err := r.beginAttempt()
+	return EncodedSend{r}, err
+}
+
+// Earlier returns the encoding of an earlier try at this node.
+func (e EncodedSend) Earlier() (_ Encoding, exists bool) {
+	s := &e.r.attempt.send
+	return s.encoding, s.parts != nil
+}
+
+// MayBeStoredOtherwise reports whether a try that this node does not know may have used another encoding.
+func (e EncodedSend) MayBeStoredOtherwise() bool {
+	return e.r.attempt.keyed && !e.r.attempt.send.storedAny()
+}
+
+// Use sets the encoding. Other keys go to other partitions, so those are then chosen again.
+func (e EncodedSend) Use(by Encoding) {
+	s := &e.r.attempt.send
+	if by.Key.SchemaID() != s.encoding.Key.SchemaID() {
+		*s = sending{}
+	}
+	s.encoding = by
+}
+
+// RefuseRetry returns the error for a request of which something may be stored.
+func (e EncodedSend) RefuseRetry(err error) error { return e.r.outcomeUnknown(err) }
+
+// IsStored asks the partitions whether one has its part of the request, with the keys encoded by a version. The request
+// must have an Idempotency-Key. The parts are not built.
+func (e EncodedSend) IsStored(stream, topic galgo.Identifier, key *subjects.Version, split func(broker.Partitioner) []Part) (stored bool, _ error) {
+	code := e.r.retryWrite(func() galgo.Code {
+		s := sending{encoding: Encoding{Key: key}}
+		parts, code := e.r.assignParts(&s, stream, topic, split)
+		if code != galgo.CodeOK {
+			return code
+		}
+		for _, reply := range e.r.submit(&s, slices.Repeat([]batch.Batch{{}}, len(parts)), broker.Probe()) {
+			switch reply.Code {
+			case galgo.CodeOK:
+				stored = true
+				return galgo.CodeOK
+			case galgo.CodeSchemaMismatch, partition.KeyReused:
+			default:
+				if code != galgo.CodeTransientNotCommitted {
+					code = reply.Code
+				}
+			}
+		}
+		return code
+	})
+	return stored, e.r.Refusal(code)
+}
