@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"strings"
+
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
@@ -27,6 +29,9 @@ func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n su
 		return true
 	case n.Context != "" && a.denies(who.User, op.On(policy.ACLOnSubject, n.Subject)): // A restore may have copied it there.
 		return false
+	}
+	if original, ok := strings.CutSuffix(n.Subject, subjects.StandInSuffix); ok && op == policy.ACLRead {
+		return a.MayUseSubject(who, op, subjects.Name{Context: n.Context, Subject: original})
 	}
 	topic, hasTopic := n.Topic()
 	for _, rule := range subjectRules[op] {

@@ -57,6 +57,8 @@ type RestoreSource struct {
 	Encrypted bool
 	// SchemaContext is the new context of the schemas, or empty if they stay in theirs. It needs Level5.
 	SchemaContext string
+	// OtherSchemas adds the schemas of the topics that are not restored, since the cluster lacks some. It needs Level5.
+	OtherSchemas bool
 }
 
 // Whole reports whether everything is restored, with its ids.

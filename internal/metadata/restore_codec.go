@@ -71,17 +71,21 @@ func DecodeRestoreOp(body []byte) (RestoreOp, error) {
 //	  64  series, backup, earlier, until, time, topics, partitions, bytes: u64 each
 //	 4+n  stream, topic, as_stream, as_topic: 1+n each
 //	 2+n  context  from level 5, and only if the schemas get a new one: the byte 2, and its name as 1+n
+//	   1  others   from level 5, and only if the schemas of other topics come too: the byte 3
 //	   1  encrypted: 0 or 1
 func appendRestoreSource(b []byte, s *RestoreSource) []byte {
 	b = stored.AppendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
 	if b = stored.AppendNames(b, s.Stream, s.Topic, s.AsStream, s.AsTopic); s.SchemaContext != "" {
 		b = stored.AppendName(append(b, schemaContextFollows), s.SchemaContext)
 	}
+	if s.OtherSchemas {
+		b = append(b, withOtherSchemas)
+	}
 	return stored.AppendBool(b, s.Encrypted)
 }
 
-// schemaContextFollows is no value of the field that comes otherwise.
-const schemaContextFollows = 2
+// These are no values of the field that comes otherwise.
+const schemaContextFollows, withOtherSchemas = 2, 3
 
 func readRestoreSource(r *stored.Reader) RestoreSource {
 	s := RestoreSource{
@@ -91,6 +95,10 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 	if ahead := *r; ahead.Uint8() == schemaContextFollows {
 		r.Uint8()
 		s.SchemaContext = r.Name(1, NameMax)
+	}
+	if ahead := *r; ahead.Uint8() == withOtherSchemas {
+		r.Uint8()
+		s.OtherSchemas = true
 	}
 	s.Encrypted = r.Bool()
 	return s

@@ -12,14 +12,16 @@ import (
 // schemaPlan is what a restore adds to the schema registry.
 type schemaPlan struct {
 	subjects.Batch
-	topics []string // the full names of the restored topics
+	topics  []string // the full names of the restored topics
+	backups []*registry
 }
 
 // registry is the schema registry of one backup.
 type registry struct {
 	*subjects.View
 	// topics has the full names of all topics of the backup, with the new ones of those that are restored.
-	topics map[string]string
+	topics     map[string]string
+	referredTo map[subjects.Name]bool // see isReferredTo
 }
 
 // relation says what a subject has to do with a restore. If subjects compete for a name, the first relation wins.
@@ -29,6 +31,7 @@ const (
 	selected      relation = iota // it is of a restored topic, or everything is restored
 	ofNoTopic                     // the records of any topic may use it
 	ofFormerTopic                 // which may have been renamed to a restored one
+	ofOtherTopic                  // whose records may have been copied to a restored one
 	unrelated
 )
 
@@ -40,17 +43,33 @@ func (r *registry) relate(n subjects.Name, whole bool) (relation, subjects.Name)
 		return selected, n
 	case as != "":
 		return selected, subjects.Name{Context: n.Context, Subject: as + n.Subject[len(topic):]}
-	case exists || n.Subject == "":
+	case n.Subject == "":
 		return unrelated, n
+	case exists:
+		return ofOtherTopic, n
 	case strings.HasSuffix(n.Subject, "-value") || strings.HasSuffix(n.Subject, "-key"):
 		return ofFormerTopic, n
 	}
 	return ofNoTopic, n
 }
 
+// isReferredTo reports whether a schema refers to a version of a subject.
+func (r *registry) isReferredTo(n subjects.Name) bool {
+	is, known := r.referredTo[n]
+	if !known {
+		for v := range r.Versions(n, 0, subjects.WithDeleted) {
+			for range r.Referrers(v) {
+				is = true
+			}
+		}
+		r.referredTo[n] = is
+	}
+	return is
+}
+
 // registryOf also notes the restored topics in the plan.
 func (p *planner) registryOf(backup *Contents) *registry {
-	r := &registry{backup.Registry(), map[string]string{}}
+	r := &registry{backup.Registry(), map[string]string{}, map[subjects.Name]bool{}}
 	for s := range backup.Streams() {
 		for t := range backup.Topics(s) {
 			name, as := topicname.Of(s.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), p.fullNames[t]
@@ -68,32 +87,60 @@ func (p *planner) registryOf(backup *Contents) *registry {
 // addSchemas plans every schema that a restored record may name. For a point in time those of both backups count, because
 // no backup says when a version was deleted.
 func (p *planner) addSchemas() error {
-	var backups []*registry
 	for _, c := range []*Contents{p.from, p.earlier} {
 		if c != nil && c.Registry().ChangedOp() > 0 {
-			backups = append(backups, p.registryOf(c))
+			p.schemas.backups = append(p.schemas.backups, p.registryOf(c))
 		}
 	}
 	slices.Sort(p.schemas.topics)
 	p.schemas.topics = slices.Compact(p.schemas.topics)
-	all, whole := newVersionList(backups), p.source.Whole()
-	for wanted := range unrelated {
+	p.schemas.Foreign = p.from.ClusterID() != p.target.ClusterID()
+	if p.schemas.fill(p.source); p.schemas.Contexts == nil {
+		return nil
+	}
+	return metadata.CheckRegistryLevel(p.target.Level())
+}
+
+// fill derives the batch from the backups.
+func (p *schemaPlan) fill(source *metadata.RestoreSource) {
+	all, whole := newVersionList(p.backups), source.Whole()
+	for wanted := range ofOtherTopic {
 		for _, filter := range []subjects.Filter{subjects.OnlyLive, subjects.OnlyDeleted} {
-			for _, r := range backups {
+			for _, r := range p.backups {
 				all.addSubjects(r, filter, wanted, whole)
 			}
 		}
 	}
-	if len(backups) == 0 || !whole && len(all.versions) == 0 {
-		return nil
+	if source.OtherSchemas {
+		for r, v := range p.ofOtherTopics {
+			all.addStandIn(r, v)
+		}
 	}
-	p.schemas.Batch = subjects.Batch{Foreign: p.from.ClusterID() != p.target.ClusterID(), Floor: backups[0].Floor(), Versions: all.versions}
-	p.schemas.addContexts(backups[0], whole)
-	p.schemas.addSettings(backups, all.origins, whole)
-	if p.source.SchemaContext != "" {
-		p.schemas.moveTo(p.source.SchemaContext)
+	if len(p.backups) == 0 || !whole && len(all.versions) == 0 {
+		return
 	}
-	return metadata.CheckRegistryLevel(p.target.Level())
+	p.Batch = subjects.Batch{Foreign: p.Foreign, Floor: p.backups[0].Floor(), Versions: all.versions}
+	p.addContexts(p.backups[0], whole)
+	p.addSettings(p.backups, all.origins, whole)
+	if source.SchemaContext != "" {
+		p.moveTo(source.SchemaContext)
+	}
+}
+
+// ofOtherTopics yields the versions of the topics that the restore of a stream or a topic leaves out.
+func (p *schemaPlan) ofOtherTopics(yield func(*registry, *subjects.Version) bool) {
+	for _, r := range p.backups {
+		for s := range r.SubjectsFrom(subjects.Name{}, subjects.WithDeleted) {
+			if relation, _ := r.relate(s.Name, false); relation != ofOtherTopic {
+				continue
+			}
+			for v := range r.Versions(s.Name, 0, subjects.WithDeleted) {
+				if !yield(r, v) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // addContexts always adds the default context, in which the producers of the restored topics go on.
@@ -115,7 +162,7 @@ func (p *schemaPlan) addSettings(backups []*registry, origins map[subjects.Name]
 	for i, r := range backups {
 		for c := range r.AllConfigured() {
 			relation, as := r.relate(c.Name, whole)
-			if from, exists := origins[as]; relation <= ofNoTopic && from == (origin{r, c.Name}) || relation == selected && !exists && i == 0 {
+			if from, exists := origins[as]; relation != ofFormerTopic && from == (origin{r, c.Name}) || relation == selected && !exists && i == 0 {
 				p.Settings = append(p.Settings, subjects.Configured{Name: as, Settings: c.Settings})
 			}
 		}
@@ -163,6 +210,22 @@ func (l *versionList) addSubjects(r *registry, f subjects.Filter, wanted relatio
 			}
 		}
 	}
+}
+
+// addStandIn lists a version of a topic that is not restored. Its number is its id, so that those of any two backups fit
+// together. A subject that schemas refer to needs its own name. It comes whole, or else an old version would be its latest.
+func (l *versionList) addStandIn(r *registry, v *subjects.Version) {
+	if r.isReferredTo(v.Name) {
+		l.add(r, v, v.Name, false)
+		return
+	}
+	standIn := *v
+	standIn.Number, standIn.Deleted = v.ID, true
+	standIn.Name.Subject = strings.TrimSuffix(v.Name.Subject, subjects.StandInSuffix) + subjects.StandInSuffix
+	if standIn.Name.Check() != nil { // It is too long.
+		standIn.Name, standIn.Number = v.Name, v.Number
+	}
+	l.add(r, &standIn, standIn.Name, false)
 }
 
 // add lists a version under a name, after all that it refers to, and returns its number there. A hidden one is deleted softly.

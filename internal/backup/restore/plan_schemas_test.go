@@ -53,7 +53,7 @@ func (c *catalog) restoreSchemas(line timeline, source metadata.RestoreSource) s
 	if err != nil {
 		return err.Error()
 	}
-	warnings, err := p.schemas.chooseContext(c.registry(), &source)
+	warnings, err := p.schemas.fitInto(c.m.View(), &source)
 	if err != nil {
 		return err.Error()
 	}
@@ -136,10 +136,37 @@ func TestAWholeRestoreHasAllSchemas(t *testing.T) {
 func TestATopicBringsTheSchemasThatItsRecordsMayName(t *testing.T) {
 	target := newRegistry(t, 2)
 	target.restoreSchemas(timeline{from: newShop(t).backup()}, ordersAs("copy"))
-	target.wantSchemas("Event 1=4:event shop.copy-value 1=3:order>user>money shop.former-value [1=5:former] shop.users-value 1=1:user " +
+	target.wantSchemas("Event 1=4:event shop.copy-value 1=3:order>user>money shop.former-value [1=5:former] shop.users-value 1=1:user 2=2:secret " +
 		":.lib:money 1=1:money shop.copy-value=FULL")
 	if used, _ := target.registry().MostBytes(); used > 0 {
 		t.Errorf("a user is charged %d bytes", used)
+	}
+}
+
+func TestDeadLettersBringTheSchemasOfOtherTopics(t *testing.T) {
+	source, empty, used := newRegistry(t, 1), newRegistry(t, 2), newRegistry(t, 3)
+	source.create("orders", 1)
+	source.create("dead", 1)
+	source.register("shop.orders-value", "old")
+	source.register("shop.orders-value", "new")
+	line, dead := timeline{from: source.backup()}, metadata.RestoreSource{Stream: "shop", Topic: "dead", AsStream: "shop", AsTopic: "copy"}
+
+	empty.restoreSchemas(line, dead)
+	empty.wantMeaning("shop.copy-value", 1, "old")
+	empty.restoreSchemas(line, ordersAs("orders"))
+	empty.wantSchemas("shop.orders-value 1=1:old 2=2:new shop.orders-value.restored [1=1:old] [2=2:new]")
+
+	used.register("shop.orders-value", "own")
+	used.restoreSchemas(line, dead)
+	used.wantMeaning("shop.copy-value", 1, "old")
+	used.wantMeaning("shop.orders-value", 1, "own")
+
+	source.purge("shop.orders-value", 1)
+	source.restoreSchemas(line, dead)
+	source.wantSchemas("shop.orders-value 2=2:new shop.orders-value.restored [1=1:old]")
+
+	if said := newCatalog(t, "root").restoreSchemas(line, dead); !strings.Contains(said, "left out") {
+		t.Errorf("at level 3: %q", said)
 	}
 }
 

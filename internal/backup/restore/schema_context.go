@@ -9,8 +9,29 @@ import (
 	"galgo/internal/metadata/subjects"
 )
 
-// chooseContext moves the schemas to a new context if they do not fit into those that they had. It enters that context into
-// source, because the other nodes must derive the same plan whatever has been registered by then.
+// fitInto adapts the plan to a cluster. It enters its choices into source, because the other nodes must derive the same plan
+// whatever has been registered by then.
+func (p *schemaPlan) fitInto(target *metadata.View, source *metadata.RestoreSource) (warnings []string, _ error) {
+	if !source.Whole() && p.lacksOthers(target.Registry()) {
+		if err := metadata.CheckRegistryLevel(target.Level()); err != nil {
+			return []string{fmt.Sprint("the schemas of other topics are left out, so messages that were copied from those cannot be decoded: ", err)}, nil
+		}
+		source.OtherSchemas = true
+		p.fill(source)
+	}
+	return p.chooseContext(target.Registry(), source)
+}
+
+func (p *schemaPlan) lacksOthers(target *subjects.View) bool {
+	for r, v := range p.ofOtherTopics {
+		if s := target.SchemaOf(v); s == nil || s.Sum != r.SchemaOf(v).Sum {
+			return true
+		}
+	}
+	return false
+}
+
+// chooseContext moves the schemas to a new context if they do not fit into those that they had.
 func (p *schemaPlan) chooseContext(target *subjects.View, source *metadata.RestoreSource) (warnings []string, _ error) {
 	if err := p.refuseAmbiguous(target, source); err != nil {
 		return nil, err

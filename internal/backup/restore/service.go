@@ -142,7 +142,7 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 	if all := uint64(view.Counts().Partitions) + begin.Source.Partitions; s.o.PartitionsMax > 0 && all > uint64(s.o.PartitionsMax) {
 		return begin, nil, galgo.Errorf(galgo.CodeTooManyPartitions, "the cluster would have %d partitions, and metadata.partitions_max is %d; raise that setting, or restore less", all, s.o.PartitionsMax)
 	}
-	moved, err := p.schemas.chooseContext(view.Registry(), &begin.Source)
+	moved, err := p.schemas.fitInto(view, &begin.Source)
 	if err != nil {
 		return begin, nil, err
 	}

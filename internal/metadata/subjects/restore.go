@@ -12,6 +12,10 @@ import (
 // RestoredContextPrefix begins the contexts that a restore makes for schemas whose ids or versions are taken.
 const RestoredContextPrefix = "restored-"
 
+// StandInSuffix ends a subject that holds the schemas of a topic which was not restored, because restored records such as
+// dead letters may name them. The topic's own subject stays free, for its clients and for its restore.
+const StandInSuffix = ".restored"
+
 // restoreOwners plus the number of a restore owns what that has added, so that no user is charged for it.
 const restoreOwners Owner = 1 << 63
 
@@ -100,6 +104,9 @@ func (t *Table) AddBatch(b *Batch, r Restore) error {
 		e.Deleted = e.Deleted || inUse[e.Name]
 		if err := t.checkFit(&e, b.Foreign && !r.Whole); err != nil {
 			return err
+		}
+		if s := t.Schema(e.Name.Context, e.ID); s != nil && s.owner != owner && !r.Whole && e.Deleted && strings.HasSuffix(e.Name.Subject, StandInSuffix) {
+			continue
 		}
 		if err := t.addRestored(&e, r.Op, owner); err != nil {
 			return err
