@@ -103,7 +103,7 @@ func (v *valueDecoder) warnOfForeignID(ref payload.Ref, lastID uint32) {
 	if v.warned != nil && !v.warned[ref.Topic] && !ref.IsKey && max(ref.ID, 1) <= lastID {
 		v.warned[ref.Topic] = true
 		v.e.say("Warning: values of %s seem to have %v, which the subject %s lacks, so they are searched and printed as bytes. "+
-			"If the topic was renamed or has records of another, register their schemas under that subject.", ref.Topic, ref, ref.Subject())
+			"If the topic has records of another, register their schemas under that subject.", ref.Topic, ref, ref.Subject())
 	}
 }
 

@@ -249,19 +249,22 @@ func TestConsumeWarnsOfTheSchemaOfAnotherTopic(t *testing.T) {
 	}
 }
 
-func TestARenameWarnsOfItsSubjects(t *testing.T) {
+func TestSubjectsFollowARename(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
-	must(t, environ, "topic create s.t")
+	must(t, environ, "topic create s.t --set value_schema_validation=full")
 	registerText(t, environ, "s.t-value", `"int"`)
-	for _, c := range []struct {
-		command string
-		warns   bool
-	}{{"topic update s.t s.t", false}, {"topic update s.t s.u", true}, {"topic update s.u s.t", false}, {"stream update s z", true}} {
-		if got := must(t, environ, c.command); strings.Contains(got.stderr, "old name: s.t-value") != c.warns {
-			t.Errorf("%s: %q", c.command, got.stderr)
+	registerText(t, environ, "s.taken-value", `"string"`)
+	registerText(t, environ, "taken.t-value", `"string"`)
+	for _, command := range []string{"topic update s.t s.taken", "stream update s taken"} {
+		if got := run(strings.Fields(command), environ, ""); got.status == 0 || !strings.Contains(got.stderr, "no other schemas") {
+			t.Errorf("%s: %+v", command, got)
 		}
 	}
+	for _, command := range []string{"produce s.t 1", "topic update s.t s.u", "produce s.u 2", "stream update s z", "produce z.u 3", "schema list --deleted"} {
+		must(t, environ, command)
+	}
+	wantExactly(t, environ, "consume z.u --from start --to end", "1\n2\n3\n")
 }
 
 func TestATombstoneIsSentInEachVersionOfItsKey(t *testing.T) {

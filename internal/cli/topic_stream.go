@@ -82,12 +82,7 @@ func streamGet(ctx context.Context, e *env, args []string) error {
 
 func streamUpdate(ctx context.Context, e *env, args []string) error {
 	return e.onStream(ctx, args[0], "Stream %s is renamed.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-		warn := subjectsLeftByStream(ctx, e, c, id, args[1])
-		err := c.UpdateStream(ctx, id, args[1])
-		if err == nil {
-			warn()
-		}
-		return err
+		return explainRename(c.UpdateStream(ctx, id, args[1]))
 	})
 }
 

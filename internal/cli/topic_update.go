@@ -74,11 +74,9 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 			}
 		}
 		if updates {
-			warn := subjectsLeftByTopic(ctx, e, c, stream, topic, name)
 			if err := updateTopic(ctx, e, c, stream, topic, orElse(name, d.Name), options); err != nil {
-				return err
+				return explainRename(err)
 			}
-			warn()
 		}
 		return growTopic(ctx, e, c, stream, d.Topic, partitions)
 	})

@@ -141,7 +141,16 @@ func TestTryRestoreNamesTheConflict(t *testing.T) {
 	}
 }
 
+var beginWithSchemas = RestoreOp{Step: RestoreBegin, Number: 2, Source: RestoreSource{Stream: "s", SchemaContext: "c", OtherSchemas: true, Encrypted: true}}
+
+func TestTheChoicesOfSchemasHaveTheirBytes(t *testing.T) {
+	if got := appendRestoreSource(nil, &beginWithSchemas.Source); !bytes.HasSuffix(got, []byte("\x01s\x00\x00\x00\x02\x01c\x03\x01")) {
+		t.Errorf("got %x", got)
+	}
+}
+
 func FuzzRestoreOp(f *testing.F) {
+	f.Add(beginWithSchemas.Encode())
 	for _, o := range wholeRestore(f, 1) {
 		f.Add(o.Encode())
 	}

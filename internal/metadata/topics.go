@@ -68,12 +68,16 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if owner, taken := cow.Get(s.catalog.topicNames, topicName(old.Stream, t.Name)); taken && owner != old.ID {
 		return rejected(galgo.CodeTopicNameAlreadyExists)
 	}
-	if owner, _ := cow.Get(s.catalog.streams, old.Stream); t.Name != old.Name && s.isReserved(owner.Name, t.Name) {
+	owner, _ := cow.Get(s.catalog.streams, old.Stream)
+	if t.Name != old.Name && s.isReserved(owner.Name, t.Name) {
 		return rejected(galgo.CodeInvalidTopicName)
 	}
 	var err error
 	if t.Options, err = update(old.Options); err != nil {
 		return rejected(codeOf(err))
+	}
+	if code := s.copySubjects(c, s.subjectCopies(old, owner.Name, t.Name), galgo.CodeInvalidTopicName); code != galgo.CodeOK {
+		return rejected(code)
 	}
 	s.catalog.putTopic(&t)
 	return result{changes: []Change{{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID}}}

@@ -113,11 +113,13 @@ func (c *schemaCheck) learn(p *vsr.Prepare, before, after *metadata.View) {
 	} else if is.Phase == metadata.RestoreDone && was.Phase != is.Phase {
 		c.checkRestored(before, c.w.backups.restores.check.from)
 	}
+	c.checkRenames(before, after)
 	if after.Registry().ChangedOp() != after.Op() {
 		return
 	}
 	c.checkIDs(after)
 	restores := p.Operation == uint8(schema.OperationRestore)
+	renames := p.Operation == uint8(schema.OperationUpdateTopic) || p.Operation == uint8(schema.OperationBundle)
 	for _, v := range versionsIn(before) {
 		if now, _ := after.Registry().Version(v.Name, v.Number, subjects.WithDeleted); restores && now != v {
 			c.w.fail("schemas", "op %d of a restore changes %+v to %+v", p.Op, v, now)
@@ -131,16 +133,48 @@ func (c *schemaCheck) learn(p *vsr.Prepare, before, after *metadata.View) {
 			continue
 		}
 		record := c.parse(after.Registry().SchemaOf(v))
-		if c.logged[versionOf(v)] = record.mark(); !restores {
+		if c.logged[versionOf(v)] = record.mark(); !restores && !renames {
 			c.noteEffect(record.mark(), true)
 			c.checkCompatible(before.Registry(), v.Name, record)
 		}
 	}
-	if change, err := subjects.DecodeChange(p.Body); err != nil && !restores {
+	if restores || renames {
+		return
+	}
+	if change, err := subjects.DecodeChange(p.Body); err != nil {
 		c.w.fail("log", "op %d changes the schemas: %v", p.Op, err)
-	} else if d, ok := change.(*subjects.Deletion); ok && !restores {
+	} else if d, ok := change.(*subjects.Deletion); ok {
 		c.noteEffect(deletionAt(d.Seen), true)
 	}
+}
+
+// checkRenames checks that a topic has its schemas under a new name.
+func (c *schemaCheck) checkRenames(before, after *metadata.View) {
+	if before.Registry().ChangedOp() == 0 {
+		return
+	}
+	for p := range before.AllPartitions() {
+		kept, exists := after.PartitionOf(p.Group)
+		if !exists {
+			continue
+		}
+		was, _ := before.TopicOf(p)
+		is, _ := after.TopicOf(kept)
+		from, to := valueSubject(before, was), valueSubject(after, is)
+		for v := range before.Registry().Versions(from, 0, subjects.WithDeleted) {
+			if from != to && after.Registry().VersionWith(before.Registry().SchemaOf(v), to.Subject, subjects.WithDeleted) == nil {
+				c.w.fail("schemas", "op %d renames the topic of %+v, and %v lacks that schema", after.Op(), v, to)
+			}
+		}
+	}
+}
+
+// hasHadSubjects reports whether each of the topics has had a schema, so that a rename of one to the other may be refused.
+func (c *schemaCheck) hasHadSubjects(stream string, topics ...string) bool {
+	logged := slices.Collect(maps.Keys(c.logged))
+	return !slices.ContainsFunc(topics, func(topic string) bool {
+		return !slices.ContainsFunc(logged, func(v schemaVersion) bool { own, _ := v.name.Topic(); return own == topicname.Join(stream, topic) })
+	})
 }
 
 func (c *schemaCheck) checkIDs(view *metadata.View) {

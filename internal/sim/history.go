@@ -85,6 +85,9 @@ func (h *history) note(r *changeRecord, outcomes []outcome, ended int64) {
 		if o.input.kind == joinGroup && o.code == galgo.CodeConsumerGroupMemberNotFound {
 			continue // The session was detached because its node has restarted, which the model does not cover.
 		}
+		if o.input.kind == renameTopic && o.code == galgo.CodeInvalidTopicName && r.client.w.schemas.hasHadSubjects(o.input.stream, o.input.topic, o.input.other) {
+			continue // The model has no schemas.
+		}
 		h.add(r.client.index, o.input, r.began, changeOutput{o.code == galgo.CodeOK, o.code}, ended)
 	}
 }

@@ -33,10 +33,7 @@ func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
 
 // LatestOfTopic returns the version that encodes the keys or the values of a topic, or nil.
 func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Version {
-	for v := range table.NewestFirst(table.DefaultOrRestored(payload.SubjectOf(topic, isKey)), subjects.OnlyLive) {
-		return v
-	}
-	return nil
+	return table.Encoding(payload.SubjectOf(topic, isKey))
 }
 
 // RecentOfTopic returns the newest of the versions that LatestOfTopic may have returned since a time in µs, with nil for

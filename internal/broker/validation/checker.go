@@ -171,7 +171,7 @@ func (k *check) unregistered(p *partRules, ref reference) *Mismatch {
 	m := mismatchf("the %s names %v, which is not a version of %s; register it there", p.name, ref, k.wanted(p))
 	if subject := k.fixedSubject(p); subject != "" {
 		if _, err := k.view.Subject(subjects.Name{Subject: subject}, subjects.WithDeleted); err != nil {
-			m.Reason += " (the subject does not exist yet; subjects do not follow a topic that is renamed)"
+			m.Reason += " (the subject does not exist yet)"
 		}
 	}
 	m.Unregistered = true

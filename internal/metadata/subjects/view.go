@@ -103,6 +103,11 @@ func (v *View) NewestFirst(n Name, f Filter) iter.Seq[*Version] {
 	})
 }
 
+// Encoding returns the version by which galgo encodes for a subject, or nil.
+func (v *View) Encoding(subject string) *Version {
+	return first(v.NewestFirst(v.DefaultOrRestored(subject), OnlyLive))
+}
+
 // Version finds a version by its number, or Latest.
 func (v *View) Version(n Name, number uint32, f Filter) (*Version, error) {
 	if _, err := v.Subject(n, f); err != nil {

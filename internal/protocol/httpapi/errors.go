@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
+	"galgo/internal/metadata/subjects"
 )
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
@@ -169,6 +170,9 @@ func (r *Request) refusal(code galgo.Code, detail string) *Error {
 	}
 	if e := r.restoringRefusal(code, things); e != nil && detail == "" {
 		return e
+	}
+	if (code == galgo.CodeInvalidTopicName || code == galgo.CodeInvalidStreamName) && detail == "" && r.Method != http.MethodPost && r.Conn.View().Registry().ChangedOp() > 0 {
+		return Coded(code, "%s%s", things, code.Text()).Advise(subjects.RenameAdvice)
 	}
 	if code == galgo.CodeTransientNotAccepted && r.whyFull != "" {
 		return Coded(code, "%s%s", things, r.whyFull).Advise(broker.FullDiskAdvice)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"galgo"
+	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
@@ -64,9 +66,11 @@ func TestSubjectsAndVersionsHavePages(t *testing.T) {
 
 func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
 	t.Parallel()
-	nodes := apitest.StartCluster(t)
+	nodes := apitest.StartCluster(t, func(c *config.Config) {
+		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
+	})
 	n := furnish(nodes[0])
-	n.Do("PUT /v1/subjects/s.t-value/config", `{"compatibility":"none"}`).Want(200)
+	n.Do("PATCH /v1/subjects/s.t-value/config", `{"compatibility":"none"}`).Want(204)
 	for i, c := range []struct{ message, subject, next string }{
 		{`"json":1`, "s.t-key", `"int"`},
 		{`"tombstone":true`, "s.t-key", `"long"`},
@@ -112,4 +116,20 @@ func TestATopicIsEncodedByItsRestoredSchema(t *testing.T) {
 	registerAvro(n, ":.restored-1:s.t-value", `"int"`)
 	n.Do("POST "+topic+"/payloads?partition=0", "21").Want(200)
 	equal(t, "the value", n.Do("GET "+topic+"/partitions/0/messages/0/payload", "").Want(200).Body, "\x00\x00\x00\x00\x01\x2a")
+}
+
+func TestARenameKeepsSchemasAndTheirDenials(t *testing.T) {
+	n := start(t)
+	registerAvro(n, "s.t-value", `"int"`)
+	registerAvro(n, "taken.t-value", `"string"`)
+	n.Do("PUT /streams/s", `{"name":"taken"}`).Want(400, "no other schemas")
+	manager := addUser(t, n, "manager", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageStreams: true}})
+	manager.Do("PUT /streams/s", `{"name":"z"}`).Want(204)
+	n.Do("POST /v1/topics/z.t/payloads", "true").Want(400, "z.t-value")
+
+	registerAvro(n, "z.t-value.restored", `"long"`)
+	manager.Do("GET /v1/subjects/z.t-value.restored/versions", "").Want(200)
+	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:manager","operation":"Read","resource":"subject","name":"z.t-value","deny":true}]}`).Want(200)
+	manager.Do("GET /v1/subjects/z.t-value.restored/versions", "").Want(403)
+	manager.Do("PUT /streams/z", `{"name":"y"}`).Want(403)
 }

@@ -61,10 +61,10 @@ func (c *encodingChoice) readFirst() (s *sending, _ error) {
 
 // readAgain reads a request that this node has tried. If that has failed, another node may have stored it since.
 func (c *encodingChoice) readAgain(earlier httpapi.Encoding) (*sending, error) {
-	if s, err := c.readIfStored(c.otherKeys(earlier.Key)...); s != nil || err != nil {
-		return s, err
+	s, err := c.readIfStored(c.otherKeys(earlier.Key)...)
+	if s == nil && err == nil {
+		s, err = c.read(earlier, true)
 	}
-	s, err := c.read(earlier, true)
 	if err != nil {
 		return nil, c.attempt.RefuseRetry(err)
 	}
