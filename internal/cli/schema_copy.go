@@ -111,6 +111,9 @@ func (f *schemaCopyFlags) report(e *env, source *schemacopy.Source, plan *schema
 	for _, text := range plan.Warnings {
 		e.say("Warning: %s.", text)
 	}
+	if f.Context != "" {
+		e.say("Warning: galgo produce and /v1 do not encode by the context .%s. Register a topic's latest schema in the default context too, or they store its JSON as it is.", f.Context)
+	}
 	if len(plan.Add)+plan.Present == 0 {
 		e.say("Warning: the source shows no subject to this login.")
 	}

@@ -122,12 +122,19 @@ func schemaRegisterCommand() *command {
 			}
 			if f.Check.Registered == 0 {
 				e.say("Registered %s as version %d of %s, with the id %d.", f.Path, f.Version, f.Subject, f.ID)
+				warnOfNewKeys(e, f)
 			} else {
 				e.say("%s is already version %d of %s, with the id %d.", f.Path, f.Version, f.Subject, f.ID)
 			}
 		}
 		return printIfJSON(e, set.Root().SchemaVersion)
 	})
+}
+
+func warnOfNewKeys(e *env, f *schemafile.File) {
+	if f.Check.Latest != 0 && strings.HasSuffix(f.Subject, "-key") {
+		e.say("Warning: the new version gives each key other bytes. Its messages may go to another partition, and compaction takes it for another key.")
+	}
 }
 
 func schemaDiffCommand() *command {

@@ -229,8 +229,8 @@ func TestSchemaCopyReservesTheIDsThatItLeavesOutOrMoves(t *testing.T) {
 	environ := startNode(t)
 	registerText(t, environ, "a-value", `"bytes"`)
 	source := serveSource(t, sourceVersion{Subject: "a-value", Version: 1, ID: 1, Schema: `"int"`}, sourceVersion{Subject: "broken", Version: 1, ID: 30, Schema: `{`})
-	if got := must(t, environ, "schema copy --into-context old --exclude broken "+source); !strings.Contains(got.stdout+got.stderr, "will misread") {
-		t.Errorf("no warning of the id 1: %+v", got)
+	if got := must(t, environ, "schema copy --into-context old --exclude broken "+source); !strings.Contains(got.stdout+got.stderr, "will misread") || !strings.Contains(got.stdout+got.stderr, "do not encode") {
+		t.Errorf("no warning of the id 1, or of sends: %+v", got)
 	}
 	registerText(t, environ, "new", `"long"`)
 	wantOutput(t, environ, "schema list new -o json", `"id":31`)
@@ -271,8 +271,11 @@ func TestATombstoneIsSentInEachVersionOfItsKey(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
 	must(t, environ, "topic create s.t 1 --compact")
-	registerText(t, environ, "s.t-key", `"int"`)
-	registerText(t, environ, "s.t-key", `"long"`)
+	for i, text := range []string{`"int"`, `"long"`} {
+		if got := run([]string{"schema", "register", "s.t-key", "-"}, environ, text); got.status != 0 || strings.Contains(got.stdout+got.stderr, "another partition") != (i > 0) {
+			t.Errorf("want a warning only for a later version, got %+v", got)
+		}
+	}
 	wantOutput(t, environ, "produce s.t --tombstone 1 5000000000 -o json", `"messages":3`)
 	wantOutput(t, environ, "consume s.t --to end -o json", `"key_base64":"AAAAAAEC"`, `"key_base64":"AAAAAAIC"`)
 }
