@@ -33,6 +33,21 @@ serve; openssl s_client -connect 127.0.0.1:9092 -CAfile ca.crt -verify_ip 10.0.0
 		taskPage{name: "operate/copy-a-directory", before: "rm -r local_data; serve --set system.shards=1\n" + ordersOfThePages},
 		quotas,
 		taskPage{name: "operate/tls"},
-		taskPage{name: "operate/sizing", before: checkCertificate, without: []string{"Many nodes"}},
+		taskPage{name: "operate/secure", before: checkCertificate},
+		taskPage{name: "operate/sizing", without: []string{"Many nodes"}},
 	)
+}
+
+// Both nodes read one file. At the end a third joins that knows only the new secret.
+func TestPageOnRotatingTheSecret(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const cluster = machinesOfThePages + `
+export GALGO_CLUSTER_AUTH_SECRET_FILE=secret GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1
+reloaded() { for n in 1 2; do until [ $(grep -c reloaded n$n.log) = $1 ]; do sleep 0.1; done; done; grep reloaded n1.log; }
+openssl rand -hex 32 > secret; NEW=$(openssl rand -hex 32)
+serve 1 --new-cluster; serve 2 --join 127.0.0.1:9090`
+	runTaskPages(t, strings.NewReplacer("/etc/galgo/", "", "# 1.", "; reloaded 1 #", "# 2.", "; reloaded 2 #",
+		"# 3.", "; reloaded 3; echo $NEW > new; GALGO_CLUSTER_AUTH_SECRET_FILE=new serve 3 --join 127.0.0.2:9090; galgo node list #"),
+		taskPage{name: "operate/rotate-the-secret", before: cluster, prints: []string{"n3"}})
 }

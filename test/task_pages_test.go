@@ -75,25 +75,27 @@ printf 'id\n2\n' > orders.csv`
 		taskPage{name: "guides/mcp"},
 		taskPage{name: "guides/transactions"},
 		taskPage{name: "guides/kafka", before: "galgo consume shop.orders --group billing --from start -n 1", without: []string{"SCRAM"}, prints: []string{"kcat reads hello"}},
+		taskPage{name: "guides/schema-validation"},
 	)
 }
 
 // Each machine of the pages becomes a loopback address and a directory.
-func TestTaskPagesOfACluster(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	const machines = `export GALGO_WAL_FILE_SIZE=4MiB GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX=100
+const machinesOfThePages = `export GALGO_WAL_FILE_SIZE=4MiB GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX=100
 machine() { echo --host 127.0.0.$1 --set system.path=n$1 --set cluster.node_name=n$1 --set admin.address=127.0.0.$1:9600; }
 start() { galgo server $(machine $1) "${@:2}" 2>> n$1.log & pid[$1]=$!; }
 serve() { start "$@"; until galgo ping --address 127.0.0.$1:8090; do sleep 0.5; done; }
 stop() { for n; do kill ${pid[n]}; done; for n; do wait ${pid[n]}; done; }
 settle() { until galgo cluster status && [ $(galgo cluster moves | wc -l) = 1 ]; do sleep 1; done; }`
+
+func TestTaskPagesOfACluster(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
 	const nodeDown = `stop 3; until [[ $(galgo cluster status 2>&1) = *"Under-replicated"*"These nodes are down"* ]]; do sleep 1; done
 galgo() { ! command galgo "$@"; }` // The status must fail.
 	runTaskPages(t, strings.NewReplacer(
 		"galgo server --host 10.0.0.", "serve ", "--host 10.0.0.1", "$(machine 1)", "10.0.0.", "127.0.0.",
 		"systemctl restart galgo", "stop 2; serve 2", "sleep 5", "sleep 1"),
-		taskPage{name: "operate/create-a-cluster", before: machines, without: []string{"From one file"}},
+		taskPage{name: "operate/create-a-cluster", before: machinesOfThePages, without: []string{"From one file"}},
 		taskPage{name: "operate/replicas", before: "settle\n" + ordersOfThePages},
 		taskPage{name: "operate/rebalance", without: []string{"Moving a partition"}},
 		taskPage{name: "operate/add-a-node", without: []string{"From a single node"}},
