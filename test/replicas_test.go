@@ -252,6 +252,15 @@ func (c *zoned) reassign(admin *kadm.Client, nodes []int32) string {
 	return fmt.Sprint(responses["s.t"][0].Err, " ", responses["s.t"][0].ErrMessage)
 }
 
+// leastPreferred returns the node that is the preferred leader of the fewest partitions.
+func (c *zoned) leastPreferred(nodes []int32) int32 {
+	leads := map[int32]int{}
+	for _, p := range c.metadata(0).Topics[0].Partitions {
+		leads[p.Replicas[0]]++
+	}
+	return slices.MinFunc(nodes, func(a, b int32) int { return leads[a] - leads[b] })
+}
+
 func (c *zoned) movesByHand() {
 	ctx := c.t.Context()
 	p, without := c.first()
@@ -259,11 +268,12 @@ func (c *zoned) movesByHand() {
 	check(c.t, err)
 	limited := kadm.NewClient(c.kafkaClient(c.kafka[0], "topics"))
 	c.want("a move without manage_servers", c.reassign(limited, []int32{without}), "CLUSTER_AUTHORIZATION_FAILED")
-	c.want("an assignment that is met", c.reassign(limited, p.Replicas[1:2]), "<nil>")
+	preferred := c.leastPreferred(p.Replicas[1:]) // This pins nothing, so the allocator would undo an order that is uneven.
+	c.want("an assignment that is met", c.reassign(limited, []int32{preferred}), "<nil>")
 	until(c.t, "it has put its node first", func() bool {
 		moves, err := c.kadmin.ListPartitionReassignments(ctx, kadm.TopicsSet{"s.t": {0: {}}})
 		return err == nil && moves["s.t"][0].Replicas == nil && !slices.ContainsFunc([]int32{0, 1, 2, 3, 4}, func(node int32) bool {
-			return c.metadata(node).Topics[0].Partitions[0].Replicas[0] != p.Replicas[1]
+			return c.metadata(node).Topics[0].Partitions[0].Replicas[0] != preferred
 		})
 	})
 	c.want("two replicas in a zone", c.reassign(c.kadmin, []int32{0, 3, 2}), `zone "a"`)
