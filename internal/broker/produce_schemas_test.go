@@ -103,9 +103,11 @@ func TestSchemaMustBelongToTheSubject(t *testing.T) {
 	inContext, _ := r.register(":.eu:s.t-value", subjects.Avro, orderSchema)
 	r.want("", inContext)
 	r.update("u", galgo.OptionKeySchemaValidation, "off")
-	r.want(`"s.u-value"`, inContext)
+	r.want("", inContext)
+	r.want(`"s.u-value"`, otherGUID)
 	r.node.AsRoot(t, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: stream, Name: "z"})
-	r.want(`"z.u-value"`, inContext)
+	r.want("", inContext)
+	r.want(`"z.u-value"`, otherGUID)
 }
 
 func TestSchemaValidationReadsWholeValues(t *testing.T) {
