@@ -37,6 +37,7 @@ var errStandIn = errors.New("it may be meant for a node that is down or removed;
 // javaClient is the state of a connection from Java's client. Only exclusive requests use it.
 type javaClient struct {
 	name    clientName
+	opened  time.Time
 	search  brokerSearch
 	offered *standIn // that this connection has listed; may be nil
 	dialed  *standIn // that this connection may be meant for; may be nil
@@ -48,7 +49,7 @@ func newJavaClient(r *request, q *kmsg.ApiVersionsRequest) *javaClient {
 		return nil
 	}
 	name := clientName{r.conn.Fetcher().Host, r.clientID}
-	return &javaClient{name: name, dialed: r.server.standIns.find(name, time.Now())}
+	return &javaClient{name: name, opened: time.Now(), dialed: r.server.standIns.find(name, time.Now())}
 }
 
 // brokerSearch is a series of Metadata requests without topics.
@@ -93,7 +94,8 @@ func (j *javaClient) admits(r *request) bool {
 	switch kmsg.Key(r.api.key) {
 	case kmsg.ListGroups, kmsg.ListTransactions:
 		// These calls begin with the same lookup, and then insist on a response from each broker that it has listed.
-		j.search, lists = brokerSearch{}, true
+		// On an older connection, the node for which they are meant may be back.
+		j.search, lists = brokerSearch{}, time.Since(j.opened) < searchTime
 	case kmsg.ListOffsets, kmsg.DeleteRecords, kmsg.DescribeProducers, kmsg.WriteTxnMarkers, kmsg.DescribeLogDirs, kmsg.DescribeConfigs:
 	default:
 		return true
