@@ -63,7 +63,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	m.log.deletedBelow = c.Low + c.deleted
 	m.Transactions = loadTransactions(&m.log, &c.transactions)
 	if m.Queues, err = queue.DecodeTable(c.queues, c.Next); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: group %d op %d: %v", ErrCheckpoint, c.Group, c.Op, err)
 	}
 	m.producers.load(c.producers)
 	m.producers.retired = c.retired.load()

@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/sys/clock"
@@ -16,6 +17,8 @@ import (
 const (
 	// stallTimeout is how long an op may take before workers avoid its partition.
 	stallTimeout = time.Second
+	// changesTimeout is how long acknowledgements wait for a scan. It is a small part of the shortest lease.
+	changesTimeout = queues.LeaseMin / 4
 	// recheckInterval bounds the age of a status on which a worker waits. Changes of the settings, of the wall clock and of
 	// the memory of a shard wake nobody.
 	recheckInterval = 5 * time.Second
@@ -67,6 +70,9 @@ type place struct {
 func newTake(r *Request) *call {
 	return &call{steps: []queue.Step{{Action: queue.Take, Holder: r.Holder}}, take: r, done: make(chan struct{})}
 }
+
+// lease returns that of a take which has gone into an op.
+func (c *call) lease() time.Duration { return time.Duration(c.steps[0].Time) * time.Millisecond }
 
 func (c *call) complete(code galgo.Code, results []queue.Result) {
 	if !c.completed {
@@ -128,11 +134,18 @@ func fitting(steps []queue.Step, weight uint64) int {
 	return len(steps)
 }
 
-// giveBack undoes a take.
-func (d *dispatcher) giveBack(c *call, taken []queue.Run) {
-	if len(taken) > 0 {
-		d.submit(stepsFor(queue.Step{Action: queue.GiveBack, Holder: c.take.Holder}, taken))
+// giveBack undoes a take. It goes first, because the Disconnect of the worker may be waiting, and would count the attempt.
+func (d *dispatcher) giveBack(c *call, taken queue.Result) {
+	if later := d.calls; len(taken.Runs) > 0 {
+		d.calls = nil
+		d.submit(stepsFor(queue.Step{Action: queue.GiveBack, Holder: c.take.Holder, Epoch: taken.Epoch}, taken.Runs))
+		d.calls = append(d.calls, later...)
 	}
+}
+
+// hasChanges reports whether a call other than a take is waiting.
+func (d *dispatcher) hasChanges() bool {
+	return slices.ContainsFunc(d.calls, func(c *call) bool { return c.take == nil })
 }
 
 func stepsFor(step queue.Step, runs []queue.Run) (steps []queue.Step) {

@@ -31,8 +31,7 @@ type Grant struct {
 func (c Caller) grant(take *call) (*Grant, galgo.Code) {
 	result := take.results[0]
 	g := &Grant{
-		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, caller: c,
-		Lease: time.Duration(take.steps[0].Time) * time.Millisecond,
+		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, Lease: take.lease(), caller: c,
 	}
 	var code galgo.Code
 	if g.Log, code = c.open(g.Source); code != galgo.CodeOK {

@@ -50,6 +50,12 @@ func (c Caller) Receive(request Request) (*Grant, galgo.Code) {
 	}
 	r := receive{Caller: c, Request: &request}
 	taken := r.takeAvailable()
+	if taken != nil && !r.changesEndBy(r.now().Add(taken.lease()/4)) { // The lease must not run out while another partition is down.
+		c.service.mu.Lock()
+		taken.at.giveBack(taken, taken.results[0])
+		c.service.mu.Unlock()
+		taken, r.failure = nil, galgo.CodeTransientNotAccepted
+	}
 	for r.awaitChanges(r.Changes); taken == nil && r.mayWait(); {
 		if taken = r.takeNext(); taken == nil {
 			if code := c.checkSources(r.Sources); code != galgo.CodeOK {
@@ -76,6 +82,10 @@ func (c Caller) checkSources(sources []Source) (code galgo.Code) {
 		}
 	}
 	return code
+}
+
+func (r *receive) changesEndBy(deadline time.Time) bool {
+	return !slices.ContainsFunc(r.Changes, func(c Change) bool { return len(c.calls) > 0 && !r.await(c.calls[len(c.calls)-1], deadline) })
 }
 
 func (r *receive) mayWait() bool {

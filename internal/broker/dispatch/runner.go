@@ -211,13 +211,16 @@ func (r *runner) succeed(calls []*call, reply *partition.OffsetReply, before *pa
 	}
 	r.service.mu.Lock()
 	defer r.service.mu.Unlock()
+	if reply.Queue.Status.Next != r.status.Next { // Another node or a seek may have passed what this one cannot read.
+		r.scanFailure = galgo.CodeOK
+	}
 	r.status, r.uncommitted, r.arrived, r.applied = reply.Queue.Status, r.settings.Uncommitted, before.Arrived, max(reply.Op, before.Applied)
 	r.dueAt, r.sentAt, r.failure = r.clock.Now().Add(max(valid, wakeMin)), time.Time{}, galgo.CodeOK
 	r.kept = r.kept && r.lookahead(before) > 0
 	results := reply.Queue.Results
 	for _, c := range calls {
 		if c.take != nil && c.abandoned {
-			r.giveBack(c, results[0].Runs)
+			r.giveBack(c, results[0])
 		}
 		c.complete(galgo.CodeOK, results[:len(c.steps)])
 		results = results[len(c.steps):]

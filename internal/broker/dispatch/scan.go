@@ -50,7 +50,9 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 			wanted, ahead = 1, 1 // One read at a time does not keep workers waiting.
 		}
 	}
-	s.scanning += ahead
+	if s.scanning += ahead; r.unscanned(stats) == 0 {
+		r.scanFailure = galgo.CodeOK
+	}
 	s.mu.Unlock()
 	// A node that is behind has acknowledged a send which its statistics lack. The read waits for it.
 	if wanted == 0 || r.unscanned(stats) == 0 && (!stats.Behind || r.status.Full) {
@@ -71,10 +73,8 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 }
 
 func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapshot) galgo.Code {
-	// Acknowledgements wait behind the scan, so it does not wait for memory for long.
-	ctx, cancel := context.WithCancel(r.ctx)
+	ctx, cancel := r.untilChangesWait()
 	defer cancel()
-	defer r.clock.AfterFunc(stallTimeout, cancel).Stop()
 	mean := fetch.MeanSize(stats) + 1
 	charge, capacity, ok := r.fetcher.Reserve(ctx, mean, min(scanReadBytes, mean*int64(min(r.unscanned(stats)+1, scanReadBytes))))
 	if !ok {
@@ -86,7 +86,7 @@ func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapsh
 	for range scanReadsMax {
 		from := found.To
 		r.waiter.Begin()
-		span, code := r.fetcher.ReadLog(r.ctx, &log, fromOffset(&log, from), queue.LeasedMax, int(min(capacity, scanReadBytes)), found.addMessages)
+		span, code := r.fetcher.ReadLog(ctx, &log, fromOffset(&log, from), queue.LeasedMax, int(min(capacity, scanReadBytes)), found.addMessages)
 		if code != galgo.CodeOK {
 			return code
 		}
@@ -99,6 +99,23 @@ func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapsh
 		}
 	}
 	return galgo.CodeOK
+}
+
+// untilChangesWait returns a context that ends a slow scan when acknowledgements wait behind it. Their leases run on meanwhile.
+func (r *runner) untilChangesWait() (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(r.ctx)
+	var check func()
+	check = func() {
+		r.service.mu.Lock()
+		defer r.service.mu.Unlock()
+		if r.hasChanges() {
+			cancel()
+		} else if ctx.Err() == nil {
+			r.clock.AfterFunc(changesTimeout, check)
+		}
+	}
+	first := r.clock.AfterFunc(changesTimeout, check)
+	return ctx, func() { first.Stop(); cancel() }
 }
 
 func fromOffset(log *fetch.Log, offset uint64) galgo.PollingStrategy {

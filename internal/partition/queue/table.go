@@ -57,7 +57,7 @@ func (t *Table) Apply(op *Op, log *Log) (_ *Reply, woke bool) {
 }
 
 // Needs reports whether an op must go through the log. Otherwise Respond has its reply, so that idle workers cause no ops.
-// settled says that all earlier ops of the partition's queues are applied; if not, one of them may be an attempt of this op.
+// settled says that no earlier attempt of the op is waiting to be applied.
 func (t *Table) Needs(op *Op, log *Log, settled bool) bool {
 	q := t.get(op.Queue)
 	switch {

@@ -2,6 +2,7 @@ package data
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 
 	"galgo"
@@ -21,11 +22,23 @@ type groupQueues struct {
 	bytes      uint64 // its part of queueOps.bytes
 	measuredAt uint64 // op
 
-	term     vsr.Term // in which the fields below were set; see leads
-	leads    bool     // this process has had a request as the primary
-	proposed bool     // an op of a queue, in this term
-	since    int64    // the monotonic time in µs of that op, or else of the first request
-	last     vsr.Op   // no later op in the log is of a queue
+	term      vsr.Term    // in which the fields below were set; see leads
+	leads     bool        // this process has had a request as the primary
+	proposed  bool        // an op of a queue, in this term
+	since     int64       // the monotonic time in µs of that op, or else of the first request
+	inherited vsr.Op      // the last op before that request
+	pending   []pendingOp // proposed in this term, oldest first
+}
+
+type pendingOp struct {
+	op     vsr.Op
+	sender queue.Sender
+}
+
+// isSettled reports whether no attempt of an op can be among those that are not applied yet.
+func (q *groupQueues) isSettled(sender queue.Sender, applied vsr.Op) bool {
+	q.pending = slices.DeleteFunc(q.pending, func(p pendingOp) bool { return p.op <= applied })
+	return applied >= q.inherited && !slices.ContainsFunc(q.pending, func(p pendingOp) bool { return p.sender == sender })
 }
 
 // measure updates the size of a group's queues.
@@ -48,15 +61,15 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 	q, core := &g.queues, g.replica.Core()
 	wall, now := qs.cfg.Clocks()
 	if !q.leads || q.term != core.View().Term() {
-		q.term, q.leads, q.proposed, q.since, q.last = core.View().Term(), true, false, now, core.Head()
+		q.term, q.leads, q.proposed, q.since, q.inherited, q.pending = core.View().Term(), true, false, now, core.Head(), nil
 	}
 	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
 	op.Crowded = qs.bytes.Load() >= cmp.Or(qs.cfg.QueueBytes, partition.ShardQueueBytesMax)
-	if !g.machine.Queues.Needs(op, log, g.machine.Op() >= uint64(q.last)) {
+	if !g.machine.Queues.Needs(op, log, q.isSettled(op.Sender, vsr.Op(g.machine.Op()))) {
 		return false
 	}
-	q.proposed, q.since, q.last = true, now, core.Head()+1
-	g.machine.Frontier().NoteQueueOp(uint64(q.last), op)
+	q.proposed, q.since, q.pending = true, now, append(q.pending, pendingOp{core.Head() + 1, op.Sender})
+	g.machine.Frontier().NoteQueueOp(uint64(core.Head()+1), op)
 	return true
 }
 
