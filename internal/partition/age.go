@@ -11,6 +11,9 @@ type age struct {
 	size         uint64 // size of the segment at the last Observe; 0 before the first
 	begun        uint64 // uptime in µs at which it was first observed
 	grown        uint64 // uptime in µs at which it was first observed with this size
+
+	thinned bool   // a pass has thinned it
+	pins    uint64 // of all queues at that pass
 }
 
 // agedSegment is a segment with its age.

@@ -10,12 +10,14 @@ import (
 //
 //	off  size  field
 //	  0     8  generation
-//	  8     8  below             each key has one message at most below this offset; 0 if the pass had no dirty segment
+//	  8     8  below             the segments below this offset are compacted; 0 if the pass had no dirty segment
 //	 16     8  tombstones below  the pass has removed the tombstones below this offset
-//	 24     1  tombstones        1 if the dirty segments had any, else 0
+//	 24     1  flags             1: tombstones or spared messages wait for a later pass; 2: a review, from level 5
 type Cleaned struct {
 	Generation, Below, TombstonesBelow uint64
 	Tombstones                         bool
+	// Review starts the retention of all tombstones anew. Both offsets are 0.
+	Review bool
 }
 
 const cleanedSize = 25
@@ -25,16 +27,16 @@ func (c Cleaned) Append(b []byte) []byte {
 	for _, v := range [...]uint64{c.Generation, c.Below, c.TombstonesBelow} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	return append(b, boolByte(c.Tombstones))
+	return append(b, boolByte(c.Tombstones)|boolByte(c.Review)<<1)
 }
 
 // DecodeCleaned reads the body of OpCleaned.
 func DecodeCleaned(b []byte) (Cleaned, error) {
-	if len(b) != cleanedSize || b[24] > 1 {
-		return Cleaned{}, fmt.Errorf("partition: cleaned body has %d bytes, want %d, of which the last is 0 or 1", len(b), cleanedSize)
+	if len(b) != cleanedSize || b[24] > 3 {
+		return Cleaned{}, fmt.Errorf("partition: cleaned body has %d bytes, want %d, of which the last is 0 to 3", len(b), cleanedSize)
 	}
 	le := binary.LittleEndian
-	return Cleaned{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), b[24] == 1}, nil
+	return Cleaned{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), b[24]&1 != 0, b[24]&2 != 0}, nil
 }
 
 // cleanerState is the replicated progress of compaction.
@@ -62,6 +64,9 @@ func (m *Machine) applyCleaned(e *Entry) Result {
 	c, s := decoded(m, e, DecodeCleaned), &m.cleaned
 	if !m.raised() || c.Generation != m.Generation() || c.Below > m.NextOffset() || c.TombstonesBelow > s.below {
 		return Result{Code: CodeOutdated}
+	}
+	if c.Review { // It counts as the first pass over the compacted segments.
+		c.Below, c.TombstonesBelow, *s = s.below, 0, cleanerState{}
 	}
 	s.tombstonesBelow, s.time = max(s.tombstonesBelow, c.TombstonesBelow), e.Timestamp
 	s.marks = slices.DeleteFunc(s.marks, func(k tombstoneMark) bool { return k.below <= s.tombstonesBelow })

@@ -2,7 +2,9 @@ package partition
 
 import (
 	"math"
+	"slices"
 
+	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 )
 
@@ -33,6 +35,15 @@ type Cleaning struct {
 	Aborted     Ranges
 	OnlyAborted bool
 
+	// Pins has the messages that the pass spares. It is nil if the partition has no queues.
+	Pins *queue.Pins
+	// Thins removes all other messages of the dirty segments. With ByKey, it keeps the later messages of each key that stays.
+	Thins, ByKey bool
+	// Review takes the compacted segments as dirty, to find what earlier passes have spared. With queues, only a review removes
+	// tombstones, and only those that follow no message of their key.
+	Review       bool
+	cleanedBelow uint64
+
 	// Segments are joined up to SegmentSize. Unless JoinPeriod is 0, their last batches must be in the same period of
 	// that many µs: a joined segment has the age of its newest part, and would otherwise never expire.
 	SegmentSize, JoinPeriod uint64
@@ -43,6 +54,11 @@ const (
 	dirtyMessagesMax = 1 << 28
 	// CleaningMessagesMax limits all messages of a pass, which numbers them with 32 bits.
 	CleaningMessagesMax = math.MaxUint32 - 1
+
+	// A segment is small, and worth joining, if it has less than 1/SmallFraction of Cleaning.SegmentSize.
+	SmallFraction = 8
+	// keptRangesMax bounds AbortedRemoved.Kept.
+	keptRangesMax = 1 << 14
 
 	joinPeriodsPerExpiry = 8
 	// joinedSizeMin is the size up to which segments are joined, however small Retention.RollBytes is. A segment without
@@ -60,6 +76,9 @@ func (c *Cleaning) Messages() (n uint64) {
 
 // Done returns the operation that records the end of the pass. tombstones says whether the dirty segments had any.
 func (c *Cleaning) Done(tombstones bool) Cleaned {
+	if c.Review {
+		return Cleaned{Generation: c.Generation, Tombstones: tombstones, Review: true}
+	}
 	done := Cleaned{Generation: c.Generation, TombstonesBelow: c.TombstonesBelow, Tombstones: tombstones}
 	if c.Clean < len(c.Segments) {
 		done.Below = c.Segments[len(c.Segments)-1].Last + 1
@@ -67,16 +86,39 @@ func (c *Cleaning) Done(tombstones bool) Cleaned {
 	return done
 }
 
-// Removed returns the operation that makes the partition forget the aborted offsets of the pass.
-func (c *Cleaning) Removed() AbortedRemoved {
-	return AbortedRemoved{Generation: c.Generation, Below: c.Segments[len(c.Segments)-1].Last + 1}
+// Removed returns the operation that makes the partition forget the aborted offsets of the pass, except the spared ones.
+func (c *Cleaning) Removed(spared []segment.Range) AbortedRemoved {
+	spared = slices.Clone(spared)
+	if first := c.Segments[0].Base; c.Pins != nil && first > 0 {
+		spared = append(spared, segment.Range{To: first})
+	}
+	kept := segment.NewRanges(spared)
+	if len(kept) > keptRangesMax {
+		kept[keptRangesMax-1].To = kept[len(kept)-1].To
+		kept = kept[:keptRangesMax]
+	}
+	return AbortedRemoved{Generation: c.Generation, Below: c.end(), Kept: kept}
+}
+
+// end returns the offset after the segments, or 0.
+func (c *Cleaning) end() uint64 {
+	if len(c.Segments) == 0 {
+		return 0
+	}
+	return c.Segments[len(c.Segments)-1].Last + 1
+}
+
+func (c *Cleaning) take(store *segment.Store, from, to int) {
+	for i := from; i < to; i++ {
+		c.Segments = append(c.Segments, store.At(i))
+	}
 }
 
 // DueCleaning returns the pass that the rules call for now, if any. No pass has a message of an open transaction.
 func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	t := &m.Transactions
 	manyAborted := r.Aborted > 0 && len(t.aborted) >= r.Aborted
-	if !r.Compaction.Enabled && !manyAborted || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
+	if !r.Compaction.Enabled && !manyAborted && m.Queues.Len() == 0 || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
 		return c, false
 	}
 	l, size := &m.log, m.log.store.Config().SegmentSize
@@ -85,7 +127,15 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	if r.RollBytes > 0 {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
-	due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, t.stable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
+	if m.Queues.Len() == 0 {
+		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, t.stable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
+	} else if due = c.planAroundQueues(queueRetention{m, &r}, manyAborted); due {
+		from := uint64(0)
+		if len(c.Segments) > 0 {
+			from = c.Segments[0].Base
+		}
+		c.Pins, c.cleanedBelow = m.Queues.Pins(from, c.end()), m.cleaned.below
+	}
 	if n := len(c.Segments); n > 0 {
 		c.Aborted = t.aborted.Within(c.Segments[0].Base, c.Segments[n-1].Last+1)
 	}
@@ -125,9 +175,7 @@ func (c *Cleaning) takeDue(l *messageLog, cleaned *cleanerState, stable uint64, 
 		}
 		clean = to
 	}
-	for i := from; i < to; i++ {
-		c.Segments = append(c.Segments, l.store.At(i))
-	}
+	c.take(l.store, from, to)
 	c.Clean = clean - from
 	return true
 }

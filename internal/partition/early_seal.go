@@ -15,7 +15,7 @@ const rollFraction = 1024
 const rollSegmentsMax = 1 << 14
 
 // Sealable returns the base offset of the active segment, and whether to seal it now. Expiry seals
-// it only when all older segments can be dropped, so that short segments do not pile up while a
+// it only when all older segments can be dropped or thinned, so that short segments do not pile up while a
 // consumer holds back retention.
 func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	s, ok := m.log.active()
@@ -31,7 +31,10 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	case !s.mayHaveExpired(r):
 		return 0, false
 	}
-	below, _ := m.Disposable(r)
+	if _, pinned := m.Queues.Floors(); pinned < s.Base && !(queueRetention{m, &r}).isSparse(s) {
+		return 0, false // It could be neither dropped nor thinned.
+	}
+	below, _ := m.released(&r)
 	return s.Base, max(m.log.store.Low(), below) == s.Base
 }
 

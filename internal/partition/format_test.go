@@ -42,8 +42,10 @@ func TestGoldenBytes(t *testing.T) {
 		{"truncate", AppendTruncate(nil, 4), "0400000000000000"},
 		{"rewrite", Rewrite{1, 2, []segment.Input{{Last: 3}, {Last: 5, Edition: 258}}}.Append([]byte{OpRewrite}),
 			"a8 0100000000000000 0200000000000000 0300000000000000 0000000000000000 0500000000000000 0201000000000000"},
+		{"review", Cleaned{Generation: 1, Tombstones: true, Review: true}.Append(nil), "0100000000000000 0000000000000000 0000000000000000 03"},
+		{"aborted kept", AbortedRemoved{1, 9, Ranges{{From: 2, To: 4}}}.Append(nil), "0100000000000000 0900000000000000 01000000 0200000000000000 0400000000000000"},
 		{"rewritten", []byte{OpRewritten}, "a9"},
-		{"cleaned", Cleaned{1, 258, 3, true}.Append([]byte{OpCleaned}), "aa 0100000000000000 0201000000000000 0300000000000000 01"},
+		{"cleaned", Cleaned{1, 258, 3, true, false}.Append([]byte{OpCleaned}), "aa 0100000000000000 0201000000000000 0300000000000000 01"},
 	}
 	for _, g := range golden {
 		if got := hex.EncodeToString(g.got); got != strings.Join(strings.Fields(g.want), "") {
@@ -182,10 +184,14 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(Fence{2, 4}.Append(nil))
 	f.Add(AppendPurge(nil, 9))
 	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}}.Append(nil))
-	f.Add(Cleaned{1, 3, 2, true}.Append(nil))
+	f.Add(Cleaned{1, 3, 2, true, true}.Append(nil))
+	f.Add(AbortedRemoved{1, 9, Ranges{{From: 2, To: 4}}}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, err := DecodeRewrite(b); err == nil && !bytes.Equal(r.Append(nil), b) {
 			t.Fatalf("%x decodes to %+v", b, r)
+		}
+		if a, err := DecodeAbortedRemoved(b); err == nil && !bytes.Equal(a.Append(nil), b) {
+			t.Fatalf("%x decodes to %+v", b, a)
 		}
 		if c, err := DecodeCleaned(b); err == nil && !bytes.Equal(c.Append(nil), b) {
 			t.Fatalf("%x decodes to %+v", b, c)

@@ -37,6 +37,7 @@ func (l *messageLog) appendRewritten(edition uint64, b segment.Batch) (ok bool) 
 	swap, ok := l.store.Rewriter().Append(edition, b)
 	if swap.To > 0 {
 		a := newest.age
+		a.thinned = false
 		if a.size = 0; newest.age.size == newest.Size { // otherwise the next Observe starts its age
 			a.size = l.store.At(swap.From).Size
 		}

@@ -30,6 +30,7 @@ type Machine struct {
 	// These fields are local to the replica.
 	frontier Frontier
 	scanWait scanWait
+	rests    struct{ review, aborted rest }
 	arrived  uint64 // see Snapshot.Arrived
 	stats    Stats
 }
@@ -139,7 +140,7 @@ func (m *Machine) dispatch(e *Entry) Result {
 		if removed.Generation != m.Generation() {
 			return Result{Code: CodeOutdated}
 		}
-		m.Transactions.forgetRemoved(removed.Below)
+		m.Transactions.forgetRemoved(removed.Below, removed.Kept)
 		return Result{}
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.group, e.Op, e.Operation))
@@ -211,7 +212,7 @@ func (m *Machine) applyDeleteOffset(e *Entry) Result {
 	claimed := false
 	if d.OwnerEpoch == GroupDeleted {
 		claimed = m.ownerEpochs.forget(d.Key)
-		claimed = m.Queues.Delete(d.Key) || claimed
+		claimed = m.deleteQueue(d.Key) || claimed
 	} else if code := m.ownerEpochs.fence(d.Kind, d.Key, d.OwnerEpoch); code != galgo.CodeOK {
 		return Result{Code: code}
 	}

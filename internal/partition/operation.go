@@ -178,7 +178,8 @@ func DecodePurge(b []byte) (generation uint64, err error) {
 
 // AppendTruncate appends the body of OpTruncate: an offset, u64. It drops the
 // sealed segments whose last message is at or below that offset. If compaction has joined such a
-// segment with the next one meanwhile, its messages are deleted as by OpDeleteRecords.
+// segment with the next one meanwhile, its messages are deleted as by OpDeleteRecords. Queues give up their backlog up to that
+// offset, and the segments from their first pinned message on stay.
 func AppendTruncate(b []byte, upTo uint64) []byte {
 	return binary.LittleEndian.AppendUint64(b, upTo)
 }

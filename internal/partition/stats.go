@@ -180,7 +180,7 @@ func (m *Machine) publish() {
 	if highest := uint64(m.consumers.charges.highest); s.offsetsOfUser.Load() != highest {
 		s.offsetsOfUser.Store(highest)
 	}
-	if s.cleanedAt.Load() != m.cleaned.time {
+	if s.cleanedAt.Load() != m.cleaned.time || s.cleanedBelow.Load() != m.cleaned.below {
 		s.cleanedBelow.Store(m.cleaned.below)
 		s.cleanedAt.Store(m.cleaned.time)
 	}

@@ -57,19 +57,29 @@ func DecodeTransactionEnd(b []byte) (TransactionEnd, error) {
 //	off  size  field
 //	  0     8  generation
 //	  8     8  below
-type AbortedRemoved struct{ Generation, Below uint64 }
+//	 16        kept        only if there are any, from level 5: count u32, and for each range its first and end offset, u64
+type AbortedRemoved struct {
+	Generation, Below uint64
+	// Kept has the exceptions. The aborted ranges that overlap it may have messages that were spared for queues.
+	Kept Ranges
+}
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
 func (a AbortedRemoved) Append(b []byte) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, a.Generation), a.Below)
+	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, a.Generation), a.Below)
+	if len(a.Kept) > 0 {
+		b = a.Kept.Append(b)
+	}
+	return b
 }
 
 // DecodeAbortedRemoved reads the body of OpAbortedRemoved.
 func DecodeAbortedRemoved(b []byte) (AbortedRemoved, error) {
-	if len(b) != 16 {
-		return AbortedRemoved{}, fmt.Errorf("partition: the removal of aborted messages has %d bytes, want 16", len(b))
+	kept, rest, err := segment.CutRanges(b[min(len(b), 16):], math.MaxUint64)
+	if len(b) != 16 && (err != nil || len(kept) == 0 || len(rest) > 0) {
+		return AbortedRemoved{}, fmt.Errorf("partition: the removal of aborted messages has %d bytes, want 16, and then nothing or ascending ranges", len(b))
 	}
-	return AbortedRemoved{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])}, nil
+	return AbortedRemoved{binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), kept}, nil
 }
 
 // OpenTransaction is a transaction that has messages in a partition, and whose end the partition has not applied.
@@ -192,10 +202,17 @@ func (t *Transactions) processed(offset uint64) uint64 {
 }
 
 // forgetRemoved forgets the aborted offsets below an offset. It keeps those after the last committed message, from which
-// ends derives where that message is.
-func (t *Transactions) forgetRemoved(below uint64) {
+// ends derives where that message is, and the ranges that overlap kept.
+func (t *Transactions) forgetRemoved(below uint64, kept Ranges) {
 	end, _ := t.ends()
-	t.aborted = slices.Clone(t.aborted.After(min(below, end)))
+	later := t.aborted.After(min(below, end))
+	var spared Ranges
+	for _, r := range t.aborted[:len(t.aborted)-len(later)] {
+		if len(kept.Within(r.From, r.To)) > 0 {
+			spared = append(spared, r)
+		}
+	}
+	t.aborted = append(spared, later...)
 }
 
 // purge keeps the highest decision, because a late batch of an ended transaction may still arrive.

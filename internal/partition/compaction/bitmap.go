@@ -20,3 +20,13 @@ func (b bitmap) count(from, to uint32) uint32 {
 	below := func(i uint32) int { return bits.OnesCount64(b[i/64] & (1<<(i%64) - 1)) }
 	return uint32(n - below(from) + below(to))
 }
+
+func (b bitmap) remove(i uint32) { b[i/64] &^= 1 << (i % 64) }
+
+// subtract removes the numbers of a set that is no longer than b, and reports whether b had any of them.
+func (b bitmap) subtract(other bitmap) (had bool) {
+	for i, word := range other {
+		had, b[i] = had || b[i]&word != 0, b[i]&^word
+	}
+	return had
+}

@@ -157,20 +157,9 @@ func (r *rig) pass(step func() error) (err error) {
 	if !due {
 		return nil
 	}
-	m := NewMarker(work, r.cfg)
-	defer func() { r.must(m.Close()) }()
-	for complete := false; !complete; {
-		if err := step(); err != nil {
-			return err
-		}
-		if at, ok := m.Next(r.m.Store().Low()); ok {
-			err = m.Read(r.m.Store().Scan(at))
-		} else {
-			complete, err = m.Merge()
-		}
-		if err != nil {
-			return err
-		}
+	m, err := r.mark(work, step)
+	if err != nil {
+		return err
 	}
 	for run := m.NextRun(0); run != nil; run = m.NextRun(run.End()) {
 		if err := r.rewrite(run, &work, step); err != nil {
@@ -187,7 +176,26 @@ func (r *rig) pass(step func() error) (err error) {
 	return nil
 }
 
-func (r *rig) rewrite(run *Run, work *partition.Cleaning, step func() error) error {
+func (r *rig) mark(work partition.Cleaning, step func() error) (_ *Marker, err error) {
+	m := NewMarker(work, r.cfg)
+	defer func() { r.must(m.Close()) }()
+	for complete := false; !complete; {
+		if err := step(); err != nil {
+			return nil, err
+		}
+		if at, ok := m.Next(r.m.Store().Low()); ok {
+			err = m.Read(r.m.Store().Scan(at))
+		} else {
+			complete, err = m.Merge()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return m, nil
+}
+
+func (r *rig) swap(run *Run, step func() error) error {
 	r.apply(partition.OpRewrite, 0, run.Begin().Append(nil))
 	edition := r.m.Op()
 	for at, more := run.Next(); more; at, more = run.Next() {
@@ -200,6 +208,13 @@ func (r *rig) rewrite(run *Run, work *partition.Cleaning, step func() error) err
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+func (r *rig) rewrite(run *Run, work *partition.Cleaning, step func() error) error {
+	if err := r.swap(run, step); err != nil {
+		return err
 	}
 	if removed := r.expect(work, run.Begin().Base, run.End()); removed != run.Removed() {
 		r.t.Fatalf("the run from offset %d removes %d messages, want %d", run.Begin().Base, run.Removed(), removed)

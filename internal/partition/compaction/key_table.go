@@ -38,6 +38,9 @@ type keyTable struct {
 	slots    []entry
 	used     int
 	slotsMax int
+
+	clean       uint32 // the messages below this number supersede none
+	superseding bitmap // unless nil, it gets the newest message of each key that has several
 }
 
 const (
@@ -77,8 +80,14 @@ func (t *keyTable) find(h keyHash) *entry {
 func (t *keyTable) put(e entry, obsolete bitmap) {
 	switch slot := t.find(keyHash{e.slot, e.part}); {
 	case slot.next != 0:
-		obsolete.add(min(slot.next, e.next) - 1)
-		slot.next = max(slot.next, e.next)
+		older, newer := min(slot.next, e.next)-1, max(slot.next, e.next)-1
+		if slot.next = newer + 1; newer >= t.clean {
+			obsolete.add(older)
+		}
+		if t.superseding != nil {
+			t.superseding.remove(older)
+			t.superseding.add(newer)
+		}
 	default:
 		*slot, t.used = e, t.used+1
 		if t.used >= capacityOf(len(t.slots)) && len(t.slots) < t.slotsMax {

@@ -42,7 +42,13 @@ type Marker struct {
 	table  keyTable
 	spill  *spill // nil unless the table has overflowed
 
-	// Tombstones reports whether the dirty segments have a tombstone, and Keyless counts their messages without a key.
+	// These are only for partitions with queues.
+	pins                pinWindow
+	pinned, superseding bitmap // see keyTable
+	keptKeys            keyFilter
+	keptAborted         []segment.Range
+
+	// Tombstones is partition.Cleaned.Tombstones. Keyless counts the messages without a key that no pass has seen before.
 	Tombstones bool
 	Keyless    uint64
 }
@@ -57,6 +63,15 @@ func NewMarker(work partition.Cleaning, cfg Config) *Marker {
 	}
 	m.obsolete = newBitmap(number)
 	order := slices.Concat(m.inputs[work.Clean:], m.inputs[:work.Clean])
+	switch m.pins.pins = work.Pins; {
+	case work.ByKey:
+		order, m.keptKeys = slices.Clone(m.inputs), newKeyFilter(&work, cfg.Memory)
+	case work.Review:
+		m.pinned, m.superseding = newBitmap(number), newBitmap(number)
+		m.table.superseding = m.superseding
+	case work.Pins != nil: // What was spared goes in a review, which restarts the retention of its tombstone.
+		m.pinned, m.table.clean = newBitmap(number), m.inputs[work.Clean].first
+	}
 	m.reader.start(slices.DeleteFunc(order, func(in input) bool { return work.OnlyAborted && len(work.Aborted.Within(in.Base, in.Last+1)) == 0 }))
 	return m
 }
@@ -74,7 +89,11 @@ func (m *Marker) Next(low uint64) (segment.Position, bool) {
 func (m *Marker) Read(from Source) error {
 	dirty := m.work.Clean < len(m.inputs) && m.reader.at.Base >= m.inputs[m.work.Clean].Base
 	return m.reader.step(from, func(stored batch.Batch, number uint32) error {
-		aborted := !stored.IsBlock() && m.work.Aborted.Has(stored.BaseOffset())
+		aborted := m.isAborted(stored)
+		if aborted && (m.pins.hasAnyOf(stored) || m.work.Thins && !dirty) {
+			m.Leave(stored.BaseOffset(), stored.BaseOffset()+1)
+			return nil
+		}
 		for i := uint32(0); aborted && i < stored.Messages(); i++ {
 			m.obsolete.add(number + i)
 		}
@@ -90,22 +109,33 @@ func (m *Marker) Read(from Source) error {
 	})
 }
 
+func (m *Marker) isAborted(stored batch.Batch) bool {
+	return !stored.IsBlock() && m.work.Aborted.Has(stored.BaseOffset())
+}
+
 func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) error {
+	if m.work.Thins {
+		m.thin(f, offset, number, dirty)
+		return nil
+	}
+	if m.pins.has(offset) {
+		m.pinned.add(number)
+	}
 	if offset < m.work.DeletedBelow && offset != m.work.Newest {
 		m.obsolete.add(number)
 		return nil
 	}
 	if m.record.Read(f.UserHeaders()); m.record.Key == nil {
-		if dirty {
+		if dirty && !m.work.Review {
 			m.Keyless++
 		}
 		return nil
 	}
 	if m.record.Null && len(f.Payload()) == 0 {
-		m.Tombstones = m.Tombstones || dirty
 		if offset < m.work.TombstonesBelow && offset != m.work.Newest {
 			m.obsolete.add(number)
 		}
+		m.Tombstones = m.Tombstones || dirty && !(m.work.Review && m.obsolete.has(number))
 	}
 	h := m.hasher.sum(m.record.Key)
 	if !dirty && m.spill == nil {
@@ -143,6 +173,7 @@ func (m *Marker) spillTable() (err error) {
 // Merge follows the last Read. It compares one part of the spilled keys, and reports whether the marks are complete.
 func (m *Marker) Merge() (complete bool, err error) {
 	if m.spill == nil || len(m.spill.parts) == 0 {
+		m.spare()
 		return true, m.Close()
 	}
 	if m.table.used > 0 {

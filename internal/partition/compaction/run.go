@@ -15,8 +15,6 @@ const (
 	blockSizeMax = 256 << 10
 	// A batch of at least aloneBytes starts a new block, whatever it keeps, so that no block exceeds segment.RecordMax.
 	aloneBytes = 8 << 20
-	// A segment is small if it has less than 1/smallFraction of the segment size.
-	smallFraction = 8
 )
 
 // Run rewrites some consecutive segments as one.
@@ -40,6 +38,9 @@ type Run struct {
 // A run has segments that lose messages, and small ones. Without joins, a partition would collect a segment for each
 // time that its active segment was sealed.
 func (m *Marker) NextRun(from uint64) *Run {
+	if m.work.Thins { // The clean segments were read only for their keys.
+		from = max(from, m.inputs[m.work.Clean].Base)
+	}
 	first, _ := slices.BinarySearchFunc(m.inputs, from, func(in input, from uint64) int {
 		if in.Base < from {
 			return -1
@@ -50,7 +51,7 @@ func (m *Marker) NextRun(from uint64) *Run {
 		n, size := m.joinable(left)
 		if n > 1 || m.obsoleteIn(&left[0]) > 0 {
 			r := &Run{marker: m, inputs: left[:n], reader: reader{generation: m.work.Generation}, from: left[0].Base, end: left[0].Base, left: size}
-			r.blockSize = int(min(m.work.SegmentSize/smallFraction, blockSizeMax))
+			r.blockSize = int(min(m.work.SegmentSize/partition.SmallFraction, blockSizeMax))
 			r.reader.start(r.inputs)
 			return r
 		}
@@ -66,7 +67,7 @@ func (m *Marker) joinable(segments []input) (n int, size uint64) {
 		in := &segments[n]
 		lost, all := uint64(m.obsoleteIn(in)), uint64(in.end-in.first)
 		kept := in.Size - uint64(float64(in.Size)*float64(lost)/float64(max(all, 1)))
-		if lost == 0 && in.Size >= m.work.SegmentSize/smallFraction {
+		if lost == 0 && in.Size >= m.work.SegmentSize/partition.SmallFraction {
 			break
 		}
 		if period := m.work.JoinPeriod; n > 0 && (size+kept > m.work.SegmentSize || period > 0 && in.Time/period != segments[0].Time/period) {
@@ -124,6 +125,7 @@ func (r *Run) add(b batch.Batch, number uint32) error {
 	}
 	kept := b.Messages() - obsolete.count(number, number+b.Messages())
 	copies, end := kept == b.Messages() && size >= r.blockSize/4, b.BaseOffset()+uint64(b.MessageCount())
+	copies = copies || kept > 0 && r.marker.isAborted(b) // Reads and passes hide only whole records.
 	added := size * int(kept) / int(max(b.Messages(), 1))
 	full := r.block.Size() > 0 && kept > 0 && (r.block.Size()+added > r.blockSize || b.PolledSize() >= aloneBytes)
 	if copies || full || end-r.from > math.MaxUint32 {

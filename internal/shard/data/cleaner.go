@@ -2,6 +2,7 @@ package data
 
 import (
 	"errors"
+	"fmt"
 
 	"galgo"
 	"galgo/internal/partition"
@@ -48,6 +49,7 @@ type groupCleaning struct {
 	listed   bool   // it is waiting or running
 	long     bool   // its next pass is a long one
 	sealed   uint64 // offset after the sealed segments at the last look
+	expired  bool   // a truncation since then may have left segments to thin
 	failures int    // consecutive passes
 	wait     peerWait
 	lost     lostPasses
@@ -56,8 +58,9 @@ type groupCleaning struct {
 // noteSealed looks at a group as soon as it has another sealed segment. A busy partition would otherwise grow until the
 // next pass of retention.
 func (c *cleaner) noteSealed(g *dataGroup) {
-	if r := c.retention.limitsOf(g); r.Compaction.Enabled && g.machine.SealedBelow() != g.cleaning.sealed {
-		g.cleaning.sealed = g.machine.SealedBelow()
+	r := c.retention.limitsOf(g)
+	if g.cleaning.expired || (r.Compaction.Enabled || g.machine.Queues.Len() > 0) && g.machine.SealedBelow() != g.cleaning.sealed {
+		g.cleaning.sealed, g.cleaning.expired = g.machine.SealedBelow(), false
 		c.consider(g, *r)
 	}
 }
@@ -69,7 +72,7 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 		return
 	}
 	c.dropReplacement(g)
-	if _, due := g.machine.DueCleaning(r); due {
+	if _, due := g.machine.DueCleaning(c.ruleOf(g, r)); due {
 		l := &c.short
 		if g.cleaning.long {
 			l = &c.long
@@ -77,6 +80,14 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 		g.cleaning.listed, l.waiting = true, append(l.waiting, g)
 		c.enter(l)
 	}
+}
+
+// ruleOf completes a rule for thinning, which must know all consumers that hold back retention.
+func (c *cleaner) ruleOf(g *dataGroup, r partition.Retention) partition.Retention {
+	if g.machine.Queues.Len() == 0 {
+		return r
+	}
+	return c.retention.currentRule(g)
 }
 
 // mayClean reports whether this replica may propose the ops of compaction. The cached rule of a group does not change
@@ -120,7 +131,7 @@ func (c *cleaner) begin(l *cleanerLane) {
 		g := l.waiting[0]
 		l.waiting[0], l.waiting = nil, l.waiting[1:]
 		if c.mayClean(g) {
-			r := *c.retention.limitsOf(g)
+			r := c.ruleOf(g, *c.retention.limitsOf(g))
 			if work, due := g.machine.DueCleaning(r); due {
 				l.running = newCleaning(c, l, g, work, r.Compaction)
 				l.running.begin()
@@ -153,6 +164,9 @@ var errNotShort = errors.New("the pass is not short")
 
 // errInterrupted ends a pass for a reason that is no failure, such as a view change or a purge.
 var errInterrupted = errors.New("the pass was interrupted")
+
+// errPinned gives up a run, because a message that it may remove is needed again.
+var errPinned = fmt.Errorf("%w by a queue", errInterrupted)
 
 var errViewChanges = errors.New("its primary changes more often than a pass takes; find the cause of the view changes in the log")
 

@@ -33,6 +33,8 @@ type cleaning struct {
 	rule    partition.Compaction
 	work    partition.Cleaning
 	marker  *compaction.Marker // nil until the segments are compared
+	run     *compaction.Run    // the current one
+	removed uint64             // messages
 
 	share  sched.Share
 	parked func() // the next step, while it waits for the share
@@ -62,6 +64,8 @@ func (p *cleaning) check() error {
 	case !p.mayClean(g), g.machine != p.machine, p.lostView(), g.machine.Generation() != p.work.Generation:
 		return errInterrupted
 	case p.retention.limitsOf(g).Compaction != p.rule:
+		return errInterrupted
+	case p.work.IsOutdated(p.machine):
 		return errInterrupted
 	case g.repair.ranges > 0:
 		return errUnderRepair
@@ -186,17 +190,41 @@ func (p *cleaning) mark() {
 			return
 		}
 		p.stats.BytesRead += p.marker.Bytes()
+		p.beginRewrites()
+	})
+}
+
+// beginRewrites first restarts the retention of tombstones if a review may remove their values, because it can end halfway. The
+// next review is then far off, so this one must not end for being long.
+func (p *cleaning) beginRewrites() {
+	switch {
+	case !p.marker.FoundSuperseded() || p.marker.NextRun(0) == nil:
 		p.rewriteFrom(0)
+	case !p.lane.long:
+		p.end(errNotShort)
+	default:
+		p.commitThenRewrite(partition.OpCleaned, p.work.Done(true).Append(nil), 0)
+	}
+}
+
+func (p *cleaning) commitThenRewrite(operation uint8, body []byte, from uint64) {
+	p.propose([]vsr.Request{{Operation: operation, Body: body}}, func(_ vsr.Op, err error) {
+		if err != nil {
+			p.end(err)
+		} else {
+			p.rewriteFrom(from)
+		}
 	})
 }
 
 // rewriteFrom begins the first run at or after an offset. After the last one it records the end of the pass.
 func (p *cleaning) rewriteFrom(offset uint64) {
 	run := p.marker.NextRun(max(offset, p.low()))
-	if run == nil {
+	if p.run = run; run == nil {
 		p.propose(p.results(), func(_ vsr.Op, err error) {
 			if err == nil {
 				p.stats.Keyless += p.marker.Keyless
+				p.work.Completed(p.machine, p.removed, p.retention.limitsOf(p.g).Uptime)
 			}
 			p.end(err)
 		})
@@ -211,9 +239,9 @@ func (p *cleaning) rewriteFrom(offset uint64) {
 // results returns the ops that record the end of the pass.
 func (p *cleaning) results() (ops []vsr.Request) {
 	if len(p.work.Aborted) > 0 {
-		ops = append(ops, vsr.Request{Operation: partition.OpAbortedRemoved, Body: p.work.Removed().Append(nil)})
+		ops = append(ops, vsr.Request{Operation: partition.OpAbortedRemoved, Body: p.marker.AbortedRemoved().Append(nil)})
 	}
-	if !p.work.OnlyAborted {
+	if !p.work.OnlyAborted && !p.work.Thins {
 		ops = append(ops, vsr.Request{Operation: partition.OpCleaned, Body: p.work.Done(p.marker.Tombstones).Append(nil)})
 	}
 	return ops
@@ -225,9 +253,13 @@ func (p *cleaning) rewrite(run *compaction.Run, base uint64, edition vsr.Op, err
 	switch {
 	case err == nil && !more:
 		p.stats.BytesRead, p.stats.Removed = p.stats.BytesRead+run.Bytes(), p.stats.Removed+run.Removed()
+		p.removed += run.Removed()
 		p.rewriteFrom(run.End())
 	case base < p.low() && p.check() == nil:
 		p.rewriteFrom(base)
+	case errors.Is(err, errPinned) && p.work.Pins != nil && !p.work.Thins: // Workers in one run must not stop the others.
+		p.marker.Leave(base, run.End())
+		p.commitThenRewrite(partition.OpRewrite, partition.Rewrite{}.Append(nil), run.End())
 	case err != nil:
 		p.end(err)
 	default:
@@ -282,12 +314,18 @@ func (p *cleaning) propose(requests []vsr.Request, done func(last vsr.Op, err er
 
 // enqueue queues an op even if the queue is full, because a busy partition needs compaction most.
 func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
+	record := batch.Batch(req.Body)
+	swaps := req.Operation == partition.OpRewritten && record.BaseOffset()+uint64(record.MessageCount()) == p.run.End()
 	p.g.takeOver()
 	p.groups.push(p.g, queuedRequest{
-		kind: bulkRequest,
+		kind: bulkRequest, afterPins: swaps || req.Operation == partition.OpCleaned,
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if err := p.check(); err != nil {
 				over(err)
+				return vsr.Request{}, false
+			}
+			if swaps && p.machine.MayPin() && !p.work.MaySwap(p.machine, p.retention.currentRule(p.g), p.run.Begin().Base, p.run.End()) {
+				over(errPinned)
 				return vsr.Request{}, false
 			}
 			req.Timestamp = ts

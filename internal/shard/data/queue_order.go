@@ -29,7 +29,7 @@ func (r *queuedRequest) follows(earlier queuedRequest) bool {
 // selectNext reports whether a request may be proposed now, and moves it to the front of the queue, which must not be empty.
 func (g *dataGroup) selectNext() bool {
 	if first := &g.queue[0]; !first.isPaced() || !g.replica.Flow.HoldsBack(first.queued) {
-		return true
+		return !first.afterPins || !g.machine.MayPin() || g.machine.Op() >= uint64(g.replica.Core().Head())
 	}
 	for i, r := range g.queue {
 		if r.kind == barrierRequest {

@@ -20,6 +20,7 @@ type queuedRequest struct {
 	refuse func(galgo.Code)
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
 	needsRaise    bool
+	afterPins     bool // admit must see all that earlier ops pin, so it waits until they are applied
 	transactional bool // a batch of a transaction, or its end
 	kind          requestKind
 	client        galgo.ClientID // zero for the ops that a primary proposes by itself

@@ -202,7 +202,10 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	case partition.OpImported:
 		g.sweeping = true // its offsets may be of consumer groups that were deleted
 		d.Eraser.noteDropped(g)
-	case partition.OpTruncate, partition.OpRewrite, partition.OpRewritten:
+	case partition.OpTruncate:
+		g.cleaning.expired = g.machine.Queues.Len() > 0
+		d.Eraser.noteDropped(g)
+	case partition.OpRewrite, partition.OpRewritten:
 		d.Eraser.noteDropped(g)
 	}
 	return result

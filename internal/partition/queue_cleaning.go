@@ -1,0 +1,89 @@
+package partition
+
+// rest delays a kind of pass that pinned messages have kept from removing anything, and that would be due again at once. It is
+// local to the replica. Its times are in µs of uptime.
+type rest struct{ until, length uint64 }
+
+const restMin, restMax = 1e6, 10 * 60 * 1e6
+
+func (r *rest) after(removed, uptime uint64) {
+	if removed > 0 {
+		*r = rest{}
+		return
+	}
+	r.length = min(max(2*r.length, restMin), restMax)
+	r.until = uptime + r.length
+}
+
+// planAroundQueues makes the pass of a partition that has queues, and reports whether it is due.
+func (c *Cleaning) planAroundQueues(q queueRetention, manyAborted bool) bool {
+	r, t := q.rule, &q.Transactions
+	if c.takeSparse(q) {
+		return true
+	}
+	if r.Compaction.Enabled {
+		// The state without marks leaves all tombstones to reviews.
+		if r.Uptime >= q.rests.review.until && c.takeReview(q) || c.takeDue(&q.log, &cleanerState{below: q.cleaned.below}, t.stable(), *r) {
+			return true
+		}
+	}
+	if !manyAborted || r.Uptime < q.rests.aborted.until {
+		return false
+	}
+	// A pass has a limited length, so it must not always begin at the same pinned range.
+	unpinned := *t
+	for range min(len(t.aborted)-1, r.Aborted) {
+		if pins, _ := q.Queues.Pinned(unpinned.aborted[0].From, unpinned.aborted[0].To); pins == 0 {
+			break
+		}
+		unpinned.aborted = unpinned.aborted[1:]
+	}
+	return c.takeAborted(&unpinned, c.Newest+1, r.Aborted)
+}
+
+// takeReview makes a review of all compacted segments, if any tombstones have expired.
+func (c *Cleaning) takeReview(q queueRetention) bool {
+	expired, store := q.cleaned.expiredBelow(*q.rule), q.log.store
+	if expired == q.cleaned.tombstonesBelow {
+		return false
+	}
+	if c.Review, c.TombstonesBelow = true, expired; store.Low() < q.cleaned.below {
+		c.take(store, 0, store.Find(q.cleaned.below-1)+1)
+	}
+	return true
+}
+
+// MayPin reports whether an op that is not applied yet could pin a message.
+func (m *Machine) MayPin() bool { return m.Queues.Len() > 0 || m.frontier.rewind.op > 0 }
+
+// IsOutdated reports whether the pass has spared messages for queues that have all been deleted since.
+func (c *Cleaning) IsOutdated(m *Machine) bool {
+	return c.Pins != nil && (m.Queues.Len() == 0 || m.cleaned.below != c.cleanedBelow)
+}
+
+// MaySwap reports whether the next op may replace the segments between two offsets. If MayPin, all earlier ops must be applied.
+func (c *Cleaning) MaySwap(m *Machine, r Retention, from, to uint64) bool {
+	return !m.Queues.PinnedSince(c.Pins, from, to) && (!c.Thins || to <= queueRetention{m, &r}.thinnable())
+}
+
+// Completed records that the pass has ended at an uptime, and how many messages it has removed.
+func (c *Cleaning) Completed(m *Machine, removed, uptime uint64) {
+	switch {
+	case c.Thins:
+		m.log.noteThinned(c)
+	case c.Review:
+		m.rests.review.after(removed, uptime)
+	case c.OnlyAborted:
+		m.rests.aborted.after(removed, uptime)
+	}
+}
+
+// deleteQueue reports whether there was such a queue. Without queues, passes rely on compacted segments to have each key once,
+// so all segments become dirty.
+func (m *Machine) deleteQueue(id uint32) bool {
+	found := m.Queues.Delete(id)
+	if found && m.Queues.Len() == 0 {
+		m.cleaned = cleanerState{time: m.cleaned.time}
+	}
+	return found
+}

@@ -1,0 +1,67 @@
+package partition
+
+// Retention drops only the oldest segments, so one pinned message would keep all later ones. Thinning rewrites the segments that
+// retention has released, so that they keep only their pinned messages.
+
+// thinnedBytesMax ends a pass at the next segment, because it frees no space before it has read all.
+const thinnedBytesMax = 1 << 30
+
+// thinnable returns the offset below which nothing but pins keeps messages.
+func (q queueRetention) thinnable() uint64 {
+	below, _ := q.released(q.rule)
+	return min(q.afterScans(below), q.Queues.ExpiredBelow(), q.Transactions.stable())
+}
+
+// isSparse reports whether thinning may remove half the messages of a segment. After a pass has shown what it must keep, that
+// takes the end of half its pins.
+func (q queueRetention) isSparse(s agedSegment) bool {
+	least, most := q.Queues.Pinned(s.Base, s.Last+1)
+	end, _ := q.Transactions.ends()
+	most += s.newestIn(end - 1)
+	return s.Messages() > 0 && 2*least <= s.Messages() && (!s.age.thinned || s.age.pins > 0 && 2*most <= s.age.pins)
+}
+
+// newestIn returns 1 if the segment has the newest message, which stays like a pinned one, and otherwise 0.
+func (s agedSegment) newestIn(newest uint64) uint64 {
+	return uint64(boolByte(s.Base <= newest && newest <= s.Last))
+}
+
+// takeSparse makes a pass that thins the first sparse segments, and reports whether there are any.
+func (c *Cleaning) takeSparse(q queueRetention) bool {
+	below, store := q.thinnable(), q.log.store
+	if q.unpinned(below) > 0 { // A truncation is cheaper, and comes first.
+		return false
+	}
+	from, end := 0, store.Find(below)
+	for from < end && !q.isSparse(q.log.at(from)) {
+		from++
+	}
+	to, bytes := from, uint64(0)
+	for ; to < end && bytes < thinnedBytesMax && q.isSparse(q.log.at(to)); to++ {
+		if bytes += store.At(to).Size; to > from && store.At(to).Last-store.At(from).Base >= dirtyMessagesMax {
+			break
+		}
+	}
+	if to == from {
+		return false
+	}
+	// Earlier remains join in while they are small, both as segments and beside the rest of the pass.
+	for from > 0 && store.At(from-1).Size < min(max(2*bytes, joinedSizeMin), c.SegmentSize/SmallFraction) {
+		from--
+		bytes += store.At(from).Size
+	}
+	if c.Thins, c.ByKey, c.JoinPeriod = true, q.rule.Compaction.Enabled, 0; c.ByKey {
+		c.Clean, from = from, 0
+	}
+	c.take(q.log.store, from, to)
+	return true
+}
+
+// noteThinned records the pins with which a pass has left its segments.
+func (l *messageLog) noteThinned(c *Cleaning) {
+	for i := l.store.Find(c.Segments[c.Clean].Base); i < l.store.Find(c.end()); i++ {
+		s, a := l.at(i), &l.ages[i]
+		_, a.pins = c.Pins.Pinned(s.Base, s.Last+1)
+		a.thinned, a.pins = true, a.pins+s.newestIn(c.Newest)
+	}
+}
