@@ -80,6 +80,9 @@ func (e *env) confirmOnStream(ctx context.Context, yes bool, arg, before, done s
 		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeStream(ctx, c, stream)
+			if d.TopicsCount > 0 {
+				queueLosses{e, c}.inStream(ctx, d.ID)
+			}
 			return fmt.Sprintf("%sstream %s: %s, %s, %s", before, escape.Text(d.Name),
 				human.Count(uint64(d.TopicsCount), "topic"), human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
 		}
@@ -101,6 +104,7 @@ func (e *env) confirmOnTopic(ctx context.Context, yes bool, args []string, befor
 		}
 		loss := func(ctx context.Context) (string, error) {
 			d, err := completeTopic(ctx, c, stream, topic)
+			queueLosses{e, c}.inTopic(ctx, stream, topic, partitionsFrom(0))
 			return fmt.Sprintf("%s%s: %s, %s, %s", before, topicIn(ctx, c, stream, d),
 				human.Count(uint64(d.PartitionsCount), "partition"), human.Count(d.MessagesCount, "message"), human.Size(d.Size)), err
 		}

@@ -81,6 +81,9 @@ func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []strin
 				}
 				text += fmt.Sprintf("\n  %s: %s, %s", t.Name, human.Count(d.MessagesCount, "message"), human.Size(d.Size))
 			}
+			for _, t := range found {
+				queueLosses{e, c}.inTopic(ctx, galgo.NamedID(t.Stream), galgo.NamedID(t.Topic), partitionsFrom(0))
+			}
 			return text, nil
 		}
 		return e.confirmThen(ctx, limited, yes || len(found) == 0, loss, func(ctx context.Context) error {

@@ -134,7 +134,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 		return err
 	}
 	return e.inTopic(ctx, args, func(limited context.Context, c *client.Client, stream, topic galgo.Identifier) error {
-		loss := func(ctx context.Context) (string, error) { return lastPartitions(ctx, c, stream, topic, n) }
+		loss := func(ctx context.Context) (string, error) { return lastPartitions(ctx, e, c, stream, topic, n) }
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
 			if err := c.DeletePartitions(ctx, stream, topic, n); err != nil {
 				if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidPartitionsCount || code == galgo.CodeTooManyPartitions {
@@ -153,7 +153,7 @@ func partitionDelete(ctx context.Context, e *env, yes bool, args []string) error
 }
 
 // lastPartitions describes the contents of the last n partitions of a topic.
-func lastPartitions(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, n uint32) (string, error) {
+func lastPartitions(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, n uint32) (string, error) {
 	d, err := completeTopic(ctx, c, stream, topic)
 	if err != nil {
 		return "", err
@@ -162,6 +162,7 @@ func lastPartitions(ctx context.Context, c *client.Client, stream, topic galgo.I
 	if n == 0 || n > all {
 		return "", usagef("COUNT %d: topic %s has %s; COUNT is how many of them to delete", n, argumentFor(topic), human.Count(uint64(all), "partition"))
 	}
+	queueLosses{e, c}.inTopic(ctx, stream, topic, partitionsFrom(all-n))
 	var messages, size uint64
 	for _, p := range d.Partitions[all-n:] {
 		messages += p.MessagesCount

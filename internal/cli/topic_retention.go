@@ -153,6 +153,11 @@ func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
 	if last.Lag > 0 {
 		e.say("Segments with unread messages stay: %s %s is at offset %d. See galgo offset list and galgo offset delete.", last.Kind, escape.Text(last.Name), last.Stored)
 	}
+	if ref, err := p.client.FindTopicIn(ctx, p.stream, p.topic); err == nil { // The deletion has succeeded, whatever happens here.
+		if queues, _ := p.client.Admin().Queues(ctx, ref.Name); len(queues) > 0 {
+			e.say("Segments stay from the first unfinished message or dead letter of a queue on. See galgo queue list.")
+		}
+	}
 	return err
 }
 

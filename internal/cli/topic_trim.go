@@ -80,6 +80,7 @@ func (f *trimFlags) run(ctx context.Context, e *env, yes bool, args []string) er
 		var shown []uint64 // nil without a prompt
 		loss := func(ctx context.Context) (_ string, err error) {
 			shown, err = newestTrimmed(ctx, c, steps)
+			queueLosses{e, c}.inTrim(ctx, steps)
 			return describeTrim(steps), err
 		}
 		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {
