@@ -78,6 +78,8 @@ var table = map[string]row{
 		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
 	"internal/protocol/kafka/coordinator": {internal: own("metadata metadata/schema"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "it decides the membership of a Kafka group, without I/O"},
+	"internal/protocol/kafka/share": {internal: own("metadata/queues metadata/schema partition/queue"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kerr"},
+		why: "it has the rules of share groups, without I/O"},
 	"internal/protocol/kafka/kafkatest": {internal: own("broker/auth config protocol/httpapi/apitest storage/disk testutil/inprocess"), external: []string{franz},
 		why: "it starts real nodes and a published client for tests"},
 	"internal/protocol/httpapi": {internal: own(aboveBroker + "protocol/issuer protocol/listener protocol/transport sys/socket"), external: []string{xxh3, xsync, jose, cors},

@@ -52,6 +52,14 @@ var apiNeeds = map[kmsg.Key]needs{
 	kmsg.OffsetDelete:           {group: policy.ACLDelete, topic: policy.ACLRead},
 	kmsg.DeleteGroups:           {group: policy.ACLDelete},
 
+	kmsg.ShareGroupHeartbeat:       {group: policy.ACLRead, topic: policy.ACLDescribe},
+	kmsg.ShareGroupDescribe:        {group: policy.ACLDescribe, topic: policy.ACLDescribe},
+	kmsg.ShareFetch:                {group: policy.ACLRead, topic: policy.ACLRead},
+	kmsg.ShareAcknowledge:          {group: policy.ACLRead, topic: policy.ACLRead},
+	kmsg.DescribeShareGroupOffsets: {group: policy.ACLDescribe, topic: policy.ACLDescribe},
+	kmsg.AlterShareGroupOffsets:    {group: policy.ACLRead, topic: policy.ACLRead},
+	kmsg.DeleteShareGroupOffsets:   {group: policy.ACLDelete, topic: policy.ACLRead},
+
 	kmsg.ListConfigResources:        {cluster: policy.ACLDescribeConfigs},
 	kmsg.DescribeLogDirs:            {cluster: policy.ACLDescribe},
 	kmsg.ListPartitionReassignments: {cluster: policy.ACLDescribe},

@@ -3,6 +3,7 @@ package kafka
 import (
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,6 +15,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/protocol/kafka/share"
 )
 
 func dataAPIs() []api {
@@ -24,6 +26,13 @@ func dataAPIs() []api {
 		handle(1, 10, broker.KindRead, listOffsets),
 		handle(0, 4, broker.KindRead, offsetForLeaderEpoch),
 		handle(0, 2, broker.KindChange, deleteRecords),
+		handle(1, 1, broker.KindRead, shareGroupHeartbeat),
+		handle(1, 1, broker.KindRead, shareGroupDescribe),
+		handle(1, 2, broker.KindPoll, shareFetch),
+		handle(1, 2, broker.KindOffset, shareAcknowledge),
+		handle(0, 1, broker.KindRead, describeShareGroupOffsets),
+		handle(0, 0, broker.KindChange, alterShareGroupOffsets),
+		handle(0, 0, broker.KindChange, deleteShareGroupOffsets),
 	}
 }
 
@@ -34,6 +43,8 @@ type dataState struct {
 	windows           *windows
 	sessionPartitions atomic.Int64 // partitions in fetch sessions
 	unconfirmed       sync.Map     // Its keys are the *unconfirmedSequences of all connections.
+	shareGroups       share.Groups
+	shareSessions     share.Budget
 }
 
 func newDataState(cfg *config.Config, b *broker.Broker) *dataState {
@@ -48,7 +59,11 @@ func (d *dataState) limits() []limits.Limit {
 	for u := range d.unconfirmed.Range {
 		most = max(most, u.(*unconfirmedSequences).count())
 	}
+	members, membersMax := d.shareGroups.Fullest(time.Now())
+	sessions, sessionsMax := d.shareSessions.Fullest()
 	return []limits.Limit{
+		{Name: limitShareMembers, Used: members, Max: membersMax},
+		{Name: limitShareSessions, Used: sessions, Max: sessionsMax},
 		{Name: limitFetchSessions, Used: uint64(d.sessionPartitions.Load()), Max: sessionPartitionsMax},
 		{Name: limitUnconfirmed, Used: uint64(most), Max: unconfirmedMax},
 	}

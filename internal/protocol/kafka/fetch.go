@@ -332,9 +332,14 @@ func (f *fetching) passAborted(p *fetched) {
 }
 
 func (f *fetching) take(p *fetched, m *fetch.Messages) {
-	f.takeBuffer()
 	style := p.log.style()
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
+	f.encode(p, m, style)
+}
+
+// encode appends messages to the buffer as the records of a partition.
+func (f *fetching) encode(p *fetched, m *fetch.Messages, style records.Style) {
+	f.takeBuffer()
 	style.Memos = m.Memos
 	memory, before := max(m.Trim(), m.Bytes), len(f.encoder.Shared)
 	style.Share = memory <= (fetchCopies-1)*m.Bytes // A read buffer may be far larger than its messages.

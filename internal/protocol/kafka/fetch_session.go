@@ -29,7 +29,9 @@ type fetchSession struct {
 	byName    map[partitionName]*fetchPartition
 	counted   int // this session's part of dataState.sessionPartitions
 
-	ahead fetchAhead // outlasts a session, and works without one
+	// These outlast a session, and work without one.
+	ahead  fetchAhead
+	shares shareSessions
 }
 
 // begin applies a request to the session, and returns the partitions in the order in which to read
@@ -121,11 +123,12 @@ func servedLast(parts []fetched) iter.Seq[*fetched] {
 
 func (s *fetchSession) forget(data *dataState) {
 	s.count(data, 0)
-	*s = fetchSession{ahead: s.ahead}
+	*s = fetchSession{ahead: s.ahead, shares: s.shares}
 }
 
 // close is for the end of the connection.
 func (s *fetchSession) close(data *dataState) {
 	s.forget(data)
 	s.ahead.logs.Drop()
+	s.shares.close()
 }

@@ -41,6 +41,11 @@ func listGroups(r *request, q *kmsg.ListGroupsRequest) kmsg.Response {
 			a.Groups = append(a.Groups, g)
 		}
 	}
+	for _, g := range listShareGroups(r) {
+		if states(g.GroupState) && types(g.GroupType) {
+			a.Groups = append(a.Groups, g)
+		}
+	}
 	return a
 }
 
@@ -81,9 +86,11 @@ func describeClassic(g *coordinator.Group, result *kmsg.DescribeGroupsResponseGr
 	}
 }
 
-// clientHost formats an address as Java does.
-func clientHost(m *coordinator.Member) string {
-	host, _, _ := net.SplitHostPort(m.Address)
+func clientHost(m *coordinator.Member) string { return hostText(m.Address) }
+
+// hostText formats an address as Java does.
+func hostText(address string) string {
+	host, _, _ := net.SplitHostPort(address)
 	return "/" + host
 }
 
@@ -145,6 +152,9 @@ func deleteGroups(r *request, q *kmsg.DeleteGroupsRequest) kmsg.Response {
 	s, a := r.readGroups(), new(kmsg.DeleteGroupsResponse)
 	for _, name := range q.Groups {
 		err := r.runOnGroup(name, func(h *groupHost) *kerr.Error { return groupErrors[h.Delete(r.session.Actor, r.conn.Address)] })
+		if err == kerr.GroupIDNotFound {
+			err = deleteShareGroup(r, name)
+		}
 		if err == kerr.GroupIDNotFound && len(s.native()[name]) > 0 { // Native groups have only their name in common, and are deleted topic by topic.
 			err = kerr.GroupAuthorizationFailed
 		}

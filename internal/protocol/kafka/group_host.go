@@ -34,7 +34,7 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, MayMix: g.mayMix, Refused: g.logRefusal,
 		InitialDelay: s.cfg.Kafka.InitialRebalanceDelay,
 		Timing: func() coordinator.Timing {
-			return timingOf(h.View().Configs().Of(metadata.ConfigsOfGroup, h.Name()))
+			return consumerTiming.in(h.View().Configs().Of(metadata.ConfigsOfGroup, h.Name()))
 		},
 	}
 	if s.adjustGroup != nil {

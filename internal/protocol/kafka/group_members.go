@@ -80,7 +80,7 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	case kind == ofTransaction && c.primary >= 0:
 		return n, nil, ""
 	case kind != ofGroup && kind != ofTransaction:
-		return n, kerr.InvalidRequest, "galgo has no share groups: use a consumer group"
+		return n, kerr.InvalidRequest, "only groups and transactions have coordinators; the state of a share group is in its partitions"
 	case c.primary < 0 && kind == ofGroup && r.link.franz:
 		// If a lookup fails after one at a stopped node, a classic member of franz-go gives up its partitions. Kafka names
 		// the former coordinator until it has a new one. This node makes the client ask again too, with NOT_COORDINATOR.
@@ -152,6 +152,8 @@ func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, w
 			err, why = kerr.GroupAuthorizationFailed, "was created by another user or through another protocol: give the user read_topic"
 		case t != nil && groups.HasNativeMembers(h.View(), t, h.Name()):
 			err, why = kerr.InconsistentGroupProtocol, "has members that are not Kafka clients: stop them first"
+		case t != nil && h.View().Queues().Has(t.Stream, t.ID, h.Name()):
+			err, why = kerr.InconsistentGroupProtocol, "is a share group or a queue: use a share consumer"
 		default:
 			continue
 		}

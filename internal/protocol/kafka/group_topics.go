@@ -40,7 +40,9 @@ func (g *hostedGroup) topicsOf(m *coordinator.Member) map[coordinator.TopicID]in
 	r, topics := g.as(m), map[coordinator.TopicID]int32{}
 	for _, name := range slices.Concat(m.Topics, r.matching(m.Regex)) {
 		if t := r.polled(g.host.ViewFrom(m.Address), name, [16]byte{}); t != nil && !groups.HasNativeMembers(g.host.View(), t, g.host.Name()) && !groups.IsForbidden(g.host.ViewFrom(m.Address), m.Actor(), t, g.host.Name()) {
-			topics[topicID(t)] = int32(t.Partitions)
+			if !g.host.View().Queues().Has(t.Stream, t.ID, g.host.Name()) { // The member could not commit there.
+				topics[topicID(t)] = int32(t.Partitions)
+			}
 		}
 	}
 	return topics

@@ -123,6 +123,13 @@ func (f *inFlight) close() {
 	f.wakeIfReady()
 }
 
+// isClosed reports whether the client has disconnected.
+func (f *inFlight) isClosed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.closed
+}
+
 func (f *inFlight) abandon() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

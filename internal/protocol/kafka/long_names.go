@@ -71,6 +71,22 @@ func eachRequestedName(q kmsg.Request, visit func(*string)) {
 		for i := range q.Groups {
 			visit(&q.Groups[i].Group)
 		}
+	case *kmsg.ShareGroupHeartbeatRequest:
+		visit(&q.GroupID)
+	case *kmsg.ShareFetchRequest:
+		visit(q.GroupID)
+	case *kmsg.ShareAcknowledgeRequest:
+		visit(q.GroupID)
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		visit(&q.GroupID)
+	case *kmsg.DeleteShareGroupOffsetsRequest:
+		visit(&q.GroupID)
+	case *kmsg.ShareGroupDescribeRequest:
+		list = q.GroupIDs
+	case *kmsg.DescribeShareGroupOffsetsRequest:
+		for i := range q.Groups {
+			visit(&q.Groups[i].GroupID)
+		}
 	case *kmsg.FindCoordinatorRequest:
 		visit(&q.CoordinatorKey)
 		list = q.CoordinatorKeys
@@ -119,6 +135,14 @@ func (long longNames) restoreIn(a kmsg.Response) {
 	case *kmsg.OffsetFetchResponse:
 		for i := range a.Groups {
 			restore(&a.Groups[i].Group)
+		}
+	case *kmsg.ShareGroupDescribeResponse:
+		for i := range a.Groups {
+			restore(&a.Groups[i].GroupID)
+		}
+	case *kmsg.DescribeShareGroupOffsetsResponse:
+		for i := range a.Groups {
+			restore(&a.Groups[i].GroupID)
 		}
 	case *kmsg.FindCoordinatorResponse:
 		for i := range a.Coordinators {

@@ -121,14 +121,18 @@ func (l *login) verify(r *request) (authn.Identity, error) {
 	return who, nil
 }
 
-// fetchWhileSignedIn withholds the response if the login was withdrawn during the wait, whose length the client chooses.
-// The wait ends before the login expires, so that the client can sign in again.
 func fetchWhileSignedIn(r *request, q *kmsg.FetchRequest) kmsg.Response {
+	return whileSignedIn(r, &q.MaxWaitMillis, func() kmsg.Response { return fetchAnyTopic(r, q) })
+}
+
+// whileSignedIn withholds the response if the login was withdrawn during the wait, whose length the client chooses.
+// The wait ends before the login expires, so that the client can sign in again.
+func whileSignedIn(r *request, waitMillis *int32, fetch func() kmsg.Response) kmsg.Response {
 	l, before := &r.link.login, r.conn.View().PermissionsOp()
 	if !l.deadline.IsZero() {
-		q.MaxWaitMillis = int32(min(int64(q.MaxWaitMillis), max(0, time.Until(l.deadline).Milliseconds())))
+		*waitMillis = int32(min(int64(*waitMillis), max(0, time.Until(l.deadline).Milliseconds())))
 	}
-	response := fetchAnyTopic(r, q)
+	response := fetch()
 	code := galgo.CodeOK
 	if r.conn.View().PermissionsOp() != before {
 		_, code = r.conn.Auth().Verify(r.ctx, &l.claims)

@@ -46,6 +46,8 @@ func allowedUsers() map[kmsg.Key][]string {
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,
 		kmsg.JoinGroup: seeGroups, kmsg.SyncGroup: seeGroups, kmsg.Heartbeat: seeGroups, kmsg.LeaveGroup: seeGroups, kmsg.ConsumerGroupHeartbeat: seeGroups,
 		kmsg.OffsetCommit: seeGroups, kmsg.OffsetDelete: seeGroups, kmsg.DescribeGroups: seeGroups, kmsg.ConsumerGroupDescribe: seeGroups, kmsg.DeleteGroups: seeGroups,
+		kmsg.ShareGroupHeartbeat: seeGroups, kmsg.ShareGroupDescribe: seeGroups, kmsg.ShareFetch: seeGroups, kmsg.ShareAcknowledge: seeGroups,
+		kmsg.DescribeShareGroupOffsets: seeGroups, kmsg.AlterShareGroupOffsets: seeGroups, kmsg.DeleteShareGroupOffsets: seeGroups,
 	}
 }
 
@@ -123,7 +125,7 @@ func aimAt(v reflect.Value, id [16]byte) {
 		return
 	}
 	for name, value := range map[string]any{
-		"TopicID": id, "Topic": new("t"), "ResourceType": kmsg.ConfigResourceTypeTopic, "NumPartitions": int32(-1), "ReplicationFactor": int16(-1),
+		"TopicID": id, "Topic": new("t"), "GroupID": new("t"), "ResourceType": kmsg.ConfigResourceTypeTopic, "NumPartitions": int32(-1), "ReplicationFactor": int16(-1),
 		"SessionEpoch": int32(-1), "ValidateOnly": true,
 	} {
 		if f := v.FieldByName(name); f.IsValid() && f.Type() == reflect.TypeOf(value) {

@@ -21,6 +21,7 @@ const (
 	probeTrimmed   = "probe-trimmed"
 	probeGroup     = "probe-group" // has an offset and no members
 	probeConsumers = "probe-consumers"
+	probeWorkers   = "probe-workers"
 	probeTxn       = "probe-txn"
 	probeOpenTxn   = "probe-open"
 	missingName    = "probe-missing"
@@ -107,6 +108,10 @@ func (s *prober) runProbes(table verdictTable, series bindingSeries, addition st
 	s.await("an assignment in "+probeConsumers, func() bool {
 		assigned := s.must(probeSubscribe(probeConsumers, probeTopic)).(*kmsg.ConsumerGroupHeartbeatResponse).Assignment
 		return assigned != nil && len(assigned.Topics) > 0
+	})
+	s.await("an assignment in "+probeWorkers, func() bool {
+		assigned := s.must(shareJoinOf(probeWorkers, probeTopic)).(*kmsg.ShareGroupHeartbeatResponse).Assignment
+		return assigned != nil && len(assigned.TopicPartitions) > 0
 	})
 	keepsAllOnTopics := addition != "" && strings.Contains(series.base, "topic:all") && !strings.Contains(addition, "topic:")
 	for _, p := range s.probes() {

@@ -36,7 +36,7 @@ func (s *prober) probes() []aclProbe {
 	return slices.Concat(
 		probesByName("", probeTopic), probesByName("of a missing topic", missingName, kerr.UnknownTopicOrPartition),
 		probesByID("by id", s.topicIDs[probeTopic]), probesByID("by an unknown id", [16]byte{1, 2, 3}, kerr.UnknownTopicID),
-		s.topicProbes(), configProbes(), s.groupProbes(), s.transactionProbes(), clusterProbes(), securityProbes(),
+		s.topicProbes(), configProbes(), s.groupProbes(), s.shareProbes(), s.transactionProbes(), clusterProbes(), securityProbes(),
 	)
 }
 
@@ -164,6 +164,24 @@ func (s *prober) groupProbes() []aclProbe {
 		{reset: func() { s.must(commit(probeGroup)) }, request: &kmsg.OffsetDeleteRequest{Group: probeGroup, Topics: []kmsg.OffsetDeleteRequestTopic{
 			{Topic: probeTopic, Partitions: []kmsg.OffsetDeleteRequestTopicPartition{{}}},
 		}}},
+	}
+}
+
+func (s *prober) shareProbes() []aclProbe {
+	const idle = "probe-idle"
+	w := &worker{group: probeWorkers, topic: s.topicIDs[probeTopic]}
+	return []aclProbe{
+		probeOf("", shareJoinOf(probeWorkers, probeTopic)),
+		probeOf("of a missing topic", shareJoinOf("probe-waiting", missingName)),
+		probeOf("", &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{probeWorkers}, IncludeAuthorizedOperations: true}).showing(operationsIn("AuthorizedOperations")),
+		probeOf("of a missing group", &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{missingName}}, kerr.GroupIDNotFound),
+		probeOf("of a share group", &kmsg.ListGroupsRequest{Version: 5}).showing(listedIn("Group", probeWorkers)),
+		probeOf("", w.fetchOf(1)),
+		probeOf("", w.acknowledgementOf(acks(1<<40, 1<<40, accept)), kerr.InvalidRecordState, kerr.InvalidRequest),
+		probeOf("", shareSeekOf(idle, probeTopic, 0)),
+		probeOf("", shareOffsetsOf(probeWorkers, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: probeTopic, Partitions: []int32{0}})),
+		probeOf("of all topics", shareOffsetsOf(probeWorkers)).showing(listedIn("Topic", probeTopic)),
+		{request: shareDeletionOf(idle, probeTopic), reset: func() { s.must(shareSeekOf(idle, probeTopic, 0)) }},
 	}
 }
 

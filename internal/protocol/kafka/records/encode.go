@@ -20,6 +20,10 @@ type Style struct {
 	Base       int64 // is added to all offsets
 	Share      bool  // records that are stored as Kafka encodes them may go to Encoder.Shared instead of being copied
 
+	// From and To, unless To is 0, are the stored offsets that the client wants, without To itself. A batch that is stored as
+	// uncompressed records is cut to them.
+	From, To uint64
+
 	// AppendTimeAt, if set, replaces AppendTime for the batch that was stored at a time in µs.
 	AppendTimeAt func(stored uint64) bool
 
@@ -159,8 +163,28 @@ func (e *Encoder) writeHeaderOf(b []byte, stored batch.Batch, s Style) []byte {
 	if s.Codec = compression.Codec(c.Codec); s.AppendTime { // Clients then give every record the maximum time.
 		e.maxTime = int64(stored.BaseTimestamp() / 1000)
 	}
+	first, end := stored.BaseOffset(), stored.BaseOffset()+uint64(e.count)
+	if from, to := max(s.From, first), min(s.To, end); s.Codec == compression.None && from < to && to-from < end-first {
+		// The records keep their deltas, so the batch looks like one that Kafka has compacted.
+		if compressed = skipRecords(compressed, from-first); to < end {
+			compressed = compressed[:len(compressed)-len(skipRecords(compressed, to-from))]
+		}
+		e.count, e.last, s.memo = int64(to-from), s.Base+int64(to)-1, nil
+	}
 	e.writeHeader(b, compressed, s)
 	return compressed
+}
+
+// skipRecords returns what follows the first n of some encoded records.
+func skipRecords(records []byte, n uint64) []byte {
+	for range n {
+		size, prefix := binary.Varint(records)
+		if prefix <= 0 || uint64(size) > uint64(len(records)-prefix) {
+			return nil
+		}
+		records = records[prefix+int(size):]
+	}
+	return records
 }
 
 // appendStored appends the records of the first stored batch.

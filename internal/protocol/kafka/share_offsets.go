@@ -1,0 +1,172 @@
+package kafka
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/api/permission"
+	"galgo/internal/broker/dispatch"
+	"galgo/internal/metadata"
+	"galgo/internal/partition/queue"
+	"galgo/internal/protocol/kafka/share"
+)
+
+func describeShareGroupOffsets(r *request, q *kmsg.DescribeShareGroupOffsetsRequest) kmsg.Response {
+	s, a := r.readGroups(), new(kmsg.DescribeShareGroupOffsetsResponse)
+	for item := range distinct(q.Groups, func(g kmsg.DescribeShareGroupOffsetsRequestGroup) string { return g.GroupID }) {
+		result := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: item.GroupID}
+		g, d := openShareGroup(r, item.GroupID)
+		if g != nil { // A missing group has no offsets.
+			result.Topics, d = g.offsets(s, item.Topics)
+		}
+		result.ErrorCode, result.ErrorMessage = d.code, d.text
+		a.Groups = append(a.Groups, result)
+	}
+	return a
+}
+
+// offsets describes the partitions of some topics, or with nil those of all that the user may describe.
+func (g *shareGroup) offsets(s *groupReader, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic) (all []kmsg.DescribeShareGroupOffsetsResponseGroupTopic, _ apiError) {
+	if topics == nil {
+		for _, q := range g.queues {
+			if e, code := s.lookUpID(topicID(g.view.TopicOfQueue(q))); code == galgo.CodeOK {
+				n := int(e.Topic.Partitions)
+				whole := share.Window{Topic: share.Topic{Partitions: n}, Count: n}
+				topics = append(topics, kmsg.DescribeShareGroupOffsetsRequestGroupTopic{Topic: e.FullName(), Partitions: whole.Indexes()})
+			}
+		}
+	}
+	for _, t := range topics {
+		if !s.spend(groupEntrySize * len(t.Partitions)) {
+			return nil, groupResponseTooLong
+		}
+		result := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Topic}
+		e, code := s.lookUp(t.Topic, [16]byte{})
+		for _, index := range t.Partitions {
+			p := kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: index, StartOffset: -1, LeaderEpoch: leaderEpoch, Lag: -1}
+			switch code {
+			case galgo.CodeOK:
+				result.TopicID = topicID(e.Topic)
+				p.ErrorCode = s.readCode(g.describePartition(s.request, e.Topic, &p))
+			case galgo.CodeUnauthorized:
+				p.ErrorCode = s.code(code)
+			}
+			result.Partitions = append(result.Partitions, p)
+		}
+		all = append(all, result)
+	}
+	return all, apiError{}
+}
+
+func (g *shareGroup) describePartition(r *request, t *metadata.Topic, p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition) galgo.Code {
+	source, found := findSource(g.view, t, p.Partition, g.name)
+	if !found {
+		return galgo.CodeOK
+	}
+	return r.conn.Retry(r.ctx, func() galgo.Code {
+		d, code := dispatchOf(r).Describe(source)
+		if code == galgo.CodeOK {
+			p.StartOffset, p.Lag = int64(source.Partition.EpochBase()+d.StartOffset()), int64(d.Ready+d.Leased+d.Delayed)
+		}
+		return code
+	})
+}
+
+// polledTopic finds a topic that the user may poll.
+func polledTopic(r *request, name string) (*metadata.Topic, apiError) {
+	e, code := r.topic(name, [16]byte{})
+	if code == kerr.TopicAuthorizationFailed.Code || code == 0 && !r.mayPoll(r.conn.View(), e.Topic) {
+		return nil, lacking(r, permission.PollMessages, name)
+	}
+	return e.Topic, topicError(code, name)
+}
+
+func alterShareGroupOffsets(r *request, q *kmsg.AlterShareGroupOffsetsRequest) kmsg.Response {
+	d := checkShareCoordinator(r, q.GroupID)
+	if !d.failed() {
+		d = findShareGroup(r, q.GroupID).checkUnused(r)
+	}
+	a, outcome := &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: d.code, ErrorMessage: d.text}, d.code
+	var offsets []string
+	for t, repeated := range distinct(q.Topics, func(t kmsg.AlterShareGroupOffsetsRequestTopic) string { return t.Topic }) {
+		refusal := d
+		if repeated {
+			refusal = cmp.Or(d, namedTwice)
+		}
+		result := seekQueue(r, q.GroupID, t, refusal)
+		for i, p := range t.Partitions {
+			if outcome = cmp.Or(outcome, result.Partitions[i].ErrorCode); len(offsets) < auditedOffsetsMax {
+				offsets = append(offsets, fmt.Sprintf("%.249s/%d=%d", t.Topic, p.Partition, p.StartOffset))
+			}
+		}
+		a.Topics = append(a.Topics, result)
+	}
+	r.auditGroup(q.GroupID, outcome, slog.String("offsets", strings.Join(offsets, " ")))
+	return a
+}
+
+var negativeStart = newAPIError(kerr.InvalidRequest, "a start offset cannot be negative")
+
+// seekQueue moves the start of partitions, in a queue that it creates if necessary. If d is an error, all partitions get that instead.
+func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequestTopic, d apiError) kmsg.AlterShareGroupOffsetsResponseTopic {
+	result := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: item.Topic}
+	t, missing := polledTopic(r, item.Topic)
+	if d = cmp.Or(d, missing); slices.ContainsFunc(item.Partitions, func(p kmsg.AlterShareGroupOffsetsRequestTopicPartition) bool { return p.StartOffset < 0 }) {
+		d = cmp.Or(d, negativeStart)
+	}
+	var changes []dispatch.Change
+	if !d.failed() {
+		q, refusal := ensureQueue(r, group, t)
+		if d, result.TopicID = refusal, topicID(t); !d.failed() {
+			changes = startsOf(r, t, q)
+		}
+	}
+	for _, p := range item.Partitions {
+		if uint(p.Partition) < uint(len(changes)) {
+			base := changes[p.Partition].Source.Partition.EpochBase()
+			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: max(uint64(p.StartOffset), base) - base}}
+		}
+	}
+	dispatchOf(r).Apply(changes)
+	for _, p := range item.Partitions {
+		outcome := cmp.Or(d, apiError{code: kerr.UnknownTopicOrPartition.Code})
+		if uint(p.Partition) < uint(len(changes)) {
+			outcome.code = r.code(changes[p.Partition].Code)
+		}
+		result.Partitions = append(result.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: outcome.code, ErrorMessage: outcome.text})
+	}
+	return result
+}
+
+func deleteShareGroupOffsets(r *request, q *kmsg.DeleteShareGroupOffsetsRequest) kmsg.Response {
+	g, d := openShareGroup(r, q.GroupID)
+	if !d.failed() {
+		d = g.checkUnused(r)
+	}
+	a := &kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: d.code, ErrorMessage: d.text}
+	if d.failed() {
+		r.auditGroup(q.GroupID, d.code)
+		return a
+	}
+	for _, item := range q.Topics {
+		result := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: item.Topic}
+		t, d := polledTopic(r, item.Topic)
+		switch {
+		case d.failed():
+		case r.conn.View().Queues().Has(t.Stream, t.ID, g.name):
+			result.TopicID, d = topicID(t), queueError(r, r.conn.DeleteQueue(r.ctx, &r.who, t, g.name))
+		default:
+			d = newAPIError(kerr.UnknownTopicOrPartition, "the share group has no offsets in this topic")
+		}
+		result.ErrorCode, result.ErrorMessage = d.code, d.text
+		a.Topics = append(a.Topics, result)
+	}
+	return a
+}
