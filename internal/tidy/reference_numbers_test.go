@@ -66,6 +66,8 @@ var quotedConstants = map[string][]struct{ constant, phrase string }{
 		{"httpapi.budgetPerWeight", "`http_idempotency_keys` | One for each #"},
 		{"kafka.unconfirmedMax", "`kafka_sequences_per_connection` | #"},
 		{"kafka.sessionPartitionsMax", "`kafka_fetch_session_partitions` | #"},
+		{"share.EntriesMax", "`kafka_share_members` | #"},
+		{"share.EntriesMax", "`kafka_share_sessions` | #"},
 		{"metadata.chargeMin", "group counts as at least #"},
 		{"metadata.chargeMinWithMembers", "or # with members"},
 		{"kafka.tokenMemoryMax", "`kafka_token_memory` | #"},

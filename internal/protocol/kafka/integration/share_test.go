@@ -169,7 +169,7 @@ func TestShareConsumersGetTheirPartOfALargeBatch(t *testing.T) {
 func TestShareLeasesOutlastTheirPrimary(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	nodes := kafkatest.StartCluster(t)
+	nodes := kafkatest.StartCluster(t, withSecret)
 	c := crewAt(t, nodes[newCrew(t, nodes[0]).coordinator()])
 	c.configure(fromEarliest, "share.record.lock.duration.ms=600000")
 	w := c.worker()
