@@ -154,6 +154,8 @@ type Options struct {
 	// Observe, if set, is called with each operation before a group applies it, also during WAL
 	// replay. It runs on the event loop of the group. The prepare is immutable.
 	Observe func(*vsr.Prepare)
+	// Applied is like Observe, but is called afterwards, and only for partitions. It must not change the machine.
+	Applied func(*vsr.Prepare, *partition.Machine, partition.Result)
 	// ChooseNodes: see meta.Config.
 	ChooseNodes metadata.ChooseNodes
 	// Revoking, if set, is called on an event loop after each change of the metadata while a consumer
@@ -320,7 +322,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		IsMemberIDIssued: func(id uint64) bool { return e.View().IsMemberIDIssued(id) },
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
-		Clocks: o.Clocks, QueueBytes: o.QueueBytes,
+		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
 		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,

@@ -38,6 +38,7 @@ func (b *checkedBackend) holdBack(most int64, write func()) {
 // Send implements backend.Backend.
 func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	b.open++
+	b.n.w.queues.replaceCopy(b, &req)
 	if w := b.n.w; req.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
 		b.holdBack(4*second, func() { b.send(req, done) })
 		return
@@ -62,7 +63,7 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
 			q := pollCheck{
 				n: b.n, process: b.process, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
-				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan,
+				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted,
 			}
 			q.op, q.remote = served()
 			if !q.remote || req.PassThrough == 0 { // Otherwise the other node has left batches compressed.
@@ -89,11 +90,37 @@ func (b *checkedBackend) Polled(req backend.PollRequest, last uint64, any bool) 
 // come between the broker's checks and the partition.
 func (b *checkedBackend) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	b.open++
+	if op, ok := body.(partition.QueueOp); ok {
+		b.writeQueue(req, op, done)
+		return
+	}
 	if w := b.n.w; partition.ProducerOf(req.Client).Shared() && !w.loadEnded && oneIn(b.rng, 8) {
 		b.holdBack(2*w.plan.work.replyTimeout, func() { b.write(req, body, done) })
 		return
 	}
 	b.write(req, body, done)
+}
+
+// writeQueue holds back some ops and some responses, so that the dispatcher repeats an op before or after it has taken effect.
+func (b *checkedBackend) writeQueue(req partition.WriteHeader, op partition.QueueOp, done func(partition.OffsetReply)) {
+	w := b.n.w
+	sent := w.queues.sends(b.n, vsr.GroupID(req.Group), op.Op)
+	mayStall := func(f func()) {
+		if w.plan.faults[faultClient] && !w.faultsEnded && oneIn(b.rng, 60) {
+			b.holdBack(2*w.plan.work.replyTimeout, f)
+		} else {
+			f()
+		}
+	}
+	mayStall(func() {
+		b.Backend.Write(req, op, func(r partition.OffsetReply) {
+			mayStall(func() {
+				b.open--
+				w.queues.responded(sent, &r)
+				done(r)
+			})
+		})
+	})
 }
 
 func (b *checkedBackend) write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {

@@ -283,10 +283,10 @@ func (c *backupCheck) checkCommit(b *checkedBackup, p *archive.Partition) error 
 func (c *backupCheck) comparePartition(b *checkedBackup, p *archive.Partition) error {
 	g := c.w.model.group(vsr.GroupID(p.Group))
 	first, last := c.opsAt(g.id, b.Time)
-	err := fmt.Errorf("generation %d with the offsets %d to %d and the stored offsets %v is not the state at any of the ops %d to %d",
+	err := fmt.Errorf("generation %d with the offsets %d to %d, its queues and the stored offsets %v is not the state at any of the ops %d to %d",
 		p.Generation, p.First, p.Next, p.Offsets, first, last)
 	for op := first; op <= last && err != nil; op++ {
-		if _, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) {
+		if _, next := g.at(op); next == p.Next && g.lowAt(op) == p.First && g.generationAt(op) == p.Generation && g.hasOffsetsAt(op, p.Offsets) && g.queues.areBackedUp(op, b, p) {
 			b.sends[p.Group] = c.w.model.transactions.backedUp(g, op, vsr.Op(b.view.Op()))
 			err = cmp.Or(g.compareBatches(op, c.batches(p)), g.compareAborted(op, b.sends[p.Group], p))
 		}

@@ -67,7 +67,7 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 				continue
 			}
 			for _, offset := range one.offsets {
-				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
+				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) && !g.pinsKeyOf(offset) {
 					count, viewChanges = count+1, max(viewChanges, len(g.viewStarts)-one.views)
 					if first == "" {
 						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)

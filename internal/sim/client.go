@@ -29,6 +29,7 @@ type workPlan struct {
 	compaction   compactionPlan
 	transactions transactionPlan
 	rebalances   rebalancePlan
+	queues       queuePlan
 	expiry       uint64 // µs, of all topics; 0: never
 	maxSize      uint64 // of all topics; 0: none
 	producers    int    // producers that a partition tracks before it evicts one; 0: enough for all

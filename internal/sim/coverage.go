@@ -102,6 +102,23 @@ type Coverage struct {
 	Restores, RestoresToATime, RestoresWhole, Imports       int // completed restores; ops with batches
 	RestoresRemoved                                         int // cancelled or failed
 	StoresAway, StoresEmpty, Clones                         int
+
+	// Most of these count messages.
+	QueueOps, QueueOpsRepeated, QueueOpsForgotten         int // logged; answered or logged again; lost with the power
+	QueueDelivered, QueueRemote, QueueScheduled           int // in all; by a node without a replica; with a time of delivery
+	QueueAccepted, QueueAcceptedLate, QueueGivenBack      int
+	QueueExpired, QueueDied, QueueRevived, QueueDiscarded int
+	QueueFormerHolder                                     int // acknowledgements of a message that another worker has by now
+	QueueRenewedLate                                      int // by the op in which the lease would have ended
+	QueueDisconnectLate                                   int // while the worker has leases on its next connection
+	QueueTakerDied                                        int // leases that ran out after their node had died with the messages
+	QueueFailovers, QueueClockAhead, QueueClockBack       int // leases that ran out after several new primaries; after a jump
+	QueueOldSeek, QueueOldPurge, QueueOldQueue            int // receipts from before a seek, a purge or a deletion
+	QueueSpared, QueueVanished, QueueGaps, QueueAborted   int // by rewrites; compacted before their turn; skipped by scans
+	QueueRemoved, QueueThinned, QueuePinned               int // by retention and deletions; by rewrites for retention; truncations that a queue has cut short
+	QueueFragmented, QueueFull                            int // large takes of which every second message failed; accepted at the memory limit
+	QueueRestored, QueueExported, QueueCopiedAgain        int // the last: stored copies that another process has sent again
+	QueuesDrained, QueueIdleChecks, QueueThousandsWait    int
 }
 
 // countFault counts an injected fault.

@@ -37,6 +37,7 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 	g.compaction.forget(op)
 	g.forgetImports(op)
 	g.gaps.forget(op)
+	m.w.cover.QueueOpsForgotten += g.queues.forget(op)
 	maps.DeleteFunc(g.ends, func(_ uint64, end storedEnd) bool { return end.op > op })
 	g.purges = slices.DeleteFunc(g.purges, func(p storedPurge) bool { return p.op > op })
 	g.truncations = slices.DeleteFunc(g.truncations, func(t storedTruncation) bool { return t.op > op })

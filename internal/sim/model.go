@@ -47,6 +47,7 @@ type groupModel struct {
 	compaction  compactionModel
 	imports     importModel
 	gaps        gapModel
+	queues      partitionQueues
 	sends       []storedSend
 	purges      []storedPurge
 	truncations []storedTruncation

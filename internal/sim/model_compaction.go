@@ -194,6 +194,9 @@ func (m *model) checkRewritten(g *groupModel, op vsr.Op, b batch.Batch) (rewritt
 		}
 	}
 	record.omitted = m.abortedIn(g, op, b.BaseOffset(), record.end, kept)
+	for _, offset := range m.thinned(g, op, b.BaseOffset(), record.end, kept) {
+		record.omitted, kept[offset] = append(record.omitted, offset), true // It needs no other reason.
+	}
 	all, newest := g.keyedMessages()
 	for i, message := range all {
 		if message.offset < b.BaseOffset() || message.offset >= record.end || kept[message.offset] || !g.has(op, message.offset) {

@@ -22,6 +22,7 @@ type importModel struct {
 	first, next uint64
 	committed   *metadata.Partition // for a point in time, the one in the earlier backup; may be nil
 	partial     *archive.Partition  // the backup that it starts with, if that is partial
+	queues      *archive.Partition  // has the state of its queues, if they get one
 	gaps        *rewriteModel       // the offsets that compaction had removed
 }
 
@@ -231,6 +232,9 @@ func (g *groupModel) takeOver(op vsr.Op, end *partition.ImportEnd, s importSourc
 	im := &g.imports
 	if im.first, im.next = end.First, end.Next; s.earlier != nil {
 		im.committed = s.earlier.described
+	}
+	if im.queues = new(archive.Partition); s.earlier != nil || s.until == 0 {
+		im.queues = &s.start().Partition
 	}
 	if start := s.start(); start.Partial {
 		im.partial = &start.Partition

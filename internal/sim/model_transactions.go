@@ -218,6 +218,9 @@ func (m *model) abortedIn(g *groupModel, op vsr.Op, from, to uint64, kept map[ui
 	for i := range sends {
 		open, aborted := g.fate(op, &sends[i])
 		for offset := max(sends[i].base, from); (open || aborted) && offset < min(sends[i].base+uint64(sends[i].send.count), to); offset++ {
+			if !open && kept[offset] && g.queues.applied > 0 { // Its batch is spared for a queue, and polls must still hide it.
+				continue
+			}
 			if open || kept[offset] {
 				m.w.fail("hidden", "op %d of group %d rewrites offset %d, whose transaction is open or aborted", op, g.id, offset)
 			}

@@ -224,6 +224,7 @@ func (n *node) start() {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
 		},
+		Applied: w.queues.observer(n), QueueBytes: p.work.queues.bytes,
 		Fail: func(err error) { n.failing = errors.Join(n.failing, err) },
 		Note: func(msg string, args ...any) {
 			w.logf("n%d notes: %s %v", n.id, msg, args)

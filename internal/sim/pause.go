@@ -24,6 +24,7 @@ func (n *node) clocks() (wall, monotonic int64) {
 	if n.paused && n.pause.suspended {
 		now = n.pause.since
 	}
+	n.w.latestWall = max(n.w.latestWall, n.Now())
 	return int64(n.Now()), now - n.pause.slept
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -127,7 +128,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -137,11 +138,22 @@ func (o *Options) takeFault(name string) bool {
 	return named
 }
 
+// takeLevel5 is takeFault for a feature that needs level 5, which only a single node and a cluster that grows reach.
+func (o *Options) takeLevel5(name string, p part) (named bool) {
+	if !o.takeFault(name) {
+		return false
+	}
+	if o.Replicas = cmp.Or(o.Replicas, pick(stream(o.Seed, p), 1, 3, 3, 4, 5)); o.Replicas > 1 {
+		o.Faults = append(o.Faults, growName)
+	}
+	return true
+}
+
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	unnamed := len(o.Faults) == 0
-	rebalances, schemas := o.takeFault(rebalanceName), o.takeSchemas()
+	rebalances, schemas, queues := o.takeFault(rebalanceName), o.takeLevel5(schemasName, partSchemas), o.takeLevel5(queuesName, partQueues)
 	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
@@ -235,6 +247,7 @@ func draw(o Options) (plan, error) {
 	p.drawGathering(o.Seed, gathers)
 	p.drawRebalances(o, unnamed, rebalances)
 	p.favorSchemas()
+	p.drawQueues(o, queues)
 	p.fitGrowth()
 	return p, nil
 }
@@ -361,6 +374,9 @@ func (p *plan) String() string {
 	}
 	if p.schemas {
 		on[len(on)-1] += "; schemas"
+	}
+	if q := p.work.queues; q.workers > 0 {
+		on[len(on)-1] += fmt.Sprintf("; queues with %+v", q)
 	}
 	if p.isSpread() {
 		on[len(on)-1] += fmt.Sprintf("; partitions have %v members", p.spread.sizes)

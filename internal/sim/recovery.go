@@ -28,15 +28,12 @@ var beforeRecovery = []fault{faultCrash, faultPower, faultDoom, faultPause, faul
 
 // playRecovery is play for a run with recoverName, which has been taken from its options.
 func playRecovery(o Options, traced bool) (*world, error) {
-	schemas := o.takeFault(schemasName)
+	features := slices.DeleteFunc([]string{schemasName, queuesName}, func(name string) bool { return !o.takeFault(name) })
 	if len(o.Faults) > 0 {
 		return nil, fmt.Errorf("%s chooses its own faults; leave out %s", recoverName, strings.Join(o.Faults, ", "))
 	}
 	rng := stream(o.Seed, partLostMajority)
-	o.Faults = []string{growName, "none"}
-	if schemas {
-		o.Faults = append(o.Faults, schemasName)
-	}
+	o.Faults = append(features, growName, "none")
 	for _, f := range beforeRecovery {
 		if oneIn(rng, 2) {
 			o.Faults = append(o.Faults, string(f))

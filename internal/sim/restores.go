@@ -199,7 +199,7 @@ func (r *restores) playSecondCluster(o Options, traced bool) {
 	p.faults[faultFork], p.faults[faultFailover] = false, false // Scenarios create streams.
 	p.steps, p.work.raiseAt = p.steps/3, 0
 
-	w := &world{seed: mix(first.seed), plan: p, now: first.now, trace: first.trace}
+	w := &world{seed: mix(first.seed), plan: p, now: first.now, latestWall: first.latestWall, trace: first.trace}
 	w.trace.on = traced
 	w.logf("a second cluster restores backup %v: %v", id, &w.plan)
 	w.assemble()

@@ -89,7 +89,7 @@ func newWorld(o Options, p plan, traced bool) *world {
 func (w *world) assemble() {
 	w.memberships = map[vsr.GroupID]membership.List{}
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
-	w.rebalances, w.schemas = newRebalances(w), newSchemaCheck(w)
+	w.rebalances, w.schemas, w.queues = newRebalances(w), newSchemaCheck(w), newQueueCheck(w)
 	w.reshards = reshards{w, stream(w.seed, partReshards+1)}
 	w.fullDisks = fullDisks{w, stream(w.seed, partFullDisks+1)}
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
@@ -145,6 +145,9 @@ func (w *world) beginLoad() {
 	if w.plan.schemas {
 		w.clientSet.beginSchemaClients()
 	}
+	if w.queues != nil {
+		w.clientSet.beginQueueClients()
+	}
 }
 
 // release ends the goroutines of all tasks.
@@ -191,7 +194,7 @@ func (w *world) converge() {
 		return
 	}
 	w.logf("all agree")
-	for _, phase := range []func(){w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.slowReplicaCatchesUp, w.fullDisks.checkWayOut, w.compactsWhenIdle, w.finish} {
+	for _, phase := range []func(){w.drainQueues, w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.slowReplicaCatchesUp, w.fullDisks.checkWayOut, w.compactsWhenIdle, w.finish} {
 		if w.failure == nil {
 			w.guard(phase)
 		}

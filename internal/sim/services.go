@@ -64,6 +64,9 @@ func (n *node) startServices(members *groups.Members) {
 	if w.plan.work.transactions.producers > 0 { // Its timers would only change the schedules of other runs.
 		n.tasks.Go(func() { n.broker.Transactions().Run(context.Background()) })
 	}
+	if w.queues != nil {
+		n.tasks.Go(func() { n.broker.Dispatch().Run(context.Background()) })
+	}
 	if w.backups != nil {
 		w.backups.start(n)
 	}

@@ -34,6 +34,7 @@ type aim struct {
 
 // The first aim that matches a counter is used. At least one run in twenty should reach it.
 var aims = []aim{
+	{"^Queue", queuesName, 0, nil},
 	{"^Ambushes/overwrite", "fork,ambush,cut,partition", 3, func(p *plan) bool { return p.config.Partition.WriteOnceFrom == 1 }},
 	{"^Ambushes/", "fork,ambush,cut,partition,checkpoint", 3, nil},
 	{"^Deeds/slow-disk", "slow-disk", 3, nil},

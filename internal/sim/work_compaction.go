@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"galgo"
 	"galgo/internal/config"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/schema"
@@ -72,5 +73,8 @@ func (s *sendRecord) headers(i int) []byte {
 		w.Null()
 	}
 	w.Key(s.key(i))
+	if at := s.deliveryHeader(i); at != nil {
+		w.Header([]byte(galgo.HeaderDeliverAt), at)
+	}
 	return w.Bytes
 }

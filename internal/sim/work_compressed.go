@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata/schema"
@@ -28,10 +29,12 @@ func (s *sendRecord) compressed(b batch.Batch) batch.Batch {
 	for it := b.Frames(); it.Next(); {
 		value := it.Frame().Payload()
 		r := binary.AppendVarint([]byte{0, 0}, int64(it.Index())) // after the attributes and the timestamp delta
-		for _, field := range [][]byte{s.key(it.Index()), value} {
-			r = append(binary.AppendVarint(r, int64(cmp.Or(len(field), -1))), field...)
+		r = appendRecordFields(r, s.key(it.Index()), value)
+		if at := s.deliveryHeader(it.Index()); at != nil {
+			r = appendRecordFields(binary.AppendVarint(r, 1), []byte(galgo.HeaderDeliverAt), at)
+		} else {
+			r = append(r, 0)
 		}
-		r = append(r, 0)
 		records = append(binary.AppendVarint(records, int64(len(r))), r...)
 	}
 	codec, stored := compression.None, records
@@ -42,6 +45,13 @@ func (s *sendRecord) compressed(b batch.Batch) batch.Batch {
 		Encoding: batch.EncodingRecords, Codec: uint8(codec), PlainSize: uint32(len(records)), PolledSize: uint32(len(b)),
 		Seed: s.serial, BaseTime: 1, MaxTime: 1,
 	}, stored, 1000, s.count)
+}
+
+func appendRecordFields(r []byte, fields ...[]byte) []byte {
+	for _, field := range fields {
+		r = append(binary.AppendVarint(r, int64(cmp.Or(len(field), -1))), field...)
+	}
+	return r
 }
 
 // decompressed returns a committed batch as a poll does. It fails the run unless OpRaise precedes a compressed one.

@@ -256,7 +256,7 @@ func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 // mayKeep reports whether a consumer explains why segments below an offset are left after the response to their deletion.
 func (k *checks) mayKeep(g *groupModel, below uint64) bool {
 	d := g.deletions[below]
-	return g.wasHeld(below, d.head) || k.w.excused(excuseDeletion, g.wasHeld(below, d.oldest))
+	return g.wasHeld(below, d.head) || g.queues.wasHeld(below, d.oldest) || k.w.excused(excuseDeletion, g.wasHeld(below, d.oldest))
 }
 
 // wasHeld reports whether a consumer had unread messages below an offset as of an op, or at any later time.

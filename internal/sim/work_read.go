@@ -130,6 +130,12 @@ func (q *pollCheck) from(next uint64) uint64 {
 	switch q.strategy.Kind {
 	case galgo.PollFromOffset:
 		return q.strategy.Value
+	case galgo.PollFromTimestamp:
+		sends, _ := q.n.w.model.group(q.group).at(q.op)
+		if i := slices.IndexFunc(sends, func(s storedSend) bool { return s.time >= q.strategy.Value }); i >= 0 {
+			return sends[i].base
+		}
+		return next
 	case galgo.PollLast:
 		from := q.end(next)
 		for left := q.count; left > 0 && from > 0; from-- {
@@ -232,7 +238,13 @@ func (q *pollCheck) read() {
 
 // isStored reports whether a message is the one that the model has at its offset.
 func isStored(sends []storedSend, m *galgo.Message) bool {
-	i, found := slices.BinarySearchFunc(sends, m.Offset, func(s storedSend, offset uint64) int {
+	at, i := sendAt(sends, m.Offset)
+	return at != nil && at.send.is(uint32(i), m.Payload) && m.ServerTimestamp == at.time && bytes.Equal(m.UserHeaders, at.send.headers(i))
+}
+
+// sendAt returns the batch that has an offset, or nil, and the index of the message in it.
+func sendAt(sends []storedSend, offset uint64) (_ *storedSend, index int) {
+	i, found := slices.BinarySearchFunc(sends, offset, func(s storedSend, offset uint64) int {
 		switch {
 		case s.base+uint64(s.send.count) <= offset:
 			return -1
@@ -242,10 +254,9 @@ func isStored(sends []storedSend, m *galgo.Message) bool {
 		return 0
 	})
 	if !found {
-		return false
+		return nil, 0
 	}
-	s, index := sends[i].send, m.Offset-sends[i].base
-	return s.is(uint32(index), m.Payload) && m.ServerTimestamp == sends[i].time && bytes.Equal(m.UserHeaders, s.headers(int(index)))
+	return &sends[i], int(offset - sends[i].base)
 }
 
 // readWithFault sometimes repeats a disk read with an injected read error. The nemesis's faults hit

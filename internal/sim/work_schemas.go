@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -18,17 +17,6 @@ const partSchemas part = 1 << 37
 
 // schemaClients compete for few subjects. Only the first deletes, so that the check knows whose deletion an op is.
 const schemaClients = 3
-
-// takeSchemas makes a run with schemasName one that reaches level 5: a single node, or a cluster that grows.
-func (o *Options) takeSchemas() (named bool) {
-	if !o.takeFault(schemasName) {
-		return false
-	}
-	if o.Replicas = cmp.Or(o.Replicas, pick(stream(o.Seed, partSchemas), 1, 3, 3, 4, 5)); o.Replicas > 1 {
-		o.Faults = append(o.Faults, growName)
-	}
-	return true
-}
 
 // favorSchemas leaves more steps of a run to the registry, in which each change takes three ops.
 func (p *plan) favorSchemas() {

@@ -33,6 +33,7 @@ type sendRecord struct {
 	sequence *sequence // of a Kafka producer or a strict one; else nil
 
 	transaction *sentTransaction // may be nil
+	deliveries  []uint64         // see delivery
 }
 
 // payloadHead is the length of the prefix of each payload: the batch's serial number and the
@@ -90,6 +91,7 @@ func (c *client) record(s *sendRecord) {
 		s.sizes = append(s.sizes, max(c.w.payloadWithinMemory(size), payloadHead))
 	}
 	s.drawKeys(p.compaction.keys)
+	s.drawDeliveries(c.w)
 	s.compress = c.w.compresses(s.serial)
 	c.clientSet.sends = append(c.clientSet.sends, s)
 	c.w.cover.Sends++

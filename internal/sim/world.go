@@ -42,6 +42,8 @@ type world struct {
 	seq   uint64
 	steps int
 
+	latestWall uint64 // the highest time that node.clocks has returned
+
 	nodes        []*node
 	net          *network
 	nemesis      *nemesis
@@ -57,6 +59,7 @@ type world struct {
 	backups      *backups // nil unless the run makes backups
 	rebalances   *rebalances
 	schemas      *schemaCheck
+	queues       *queueCheck // nil unless the run has queues
 	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf

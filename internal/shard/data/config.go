@@ -100,6 +100,8 @@ type Config struct {
 	// Moved reports that Shard.PartitionStats returns a new object for a group. It may be nil.
 	Moved   func(vsr.GroupID)
 	Observe func(*vsr.Prepare) // called before each op is applied, including during recovery; may be nil
+	// Applied is like Observe, but is called afterwards.
+	Applied func(*vsr.Prepare, *partition.Machine, partition.Result)
 	Fail    func(error)
 	Note    func(msg string, args ...any)
 

@@ -190,6 +190,9 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		entry.Direct = d.bodies.extentOf(p)
 	}
 	result := g.machine.Apply(entry)
+	if d.cfg.Applied != nil {
+		d.cfg.Applied(p, g.machine, result)
+	}
 	d.deleter.noteWritten(g, p)
 	switch p.Operation {
 	case partition.OpSend:

@@ -1,0 +1,165 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"galgo/internal/broker/dispatch"
+	"galgo/internal/metadata"
+	"galgo/internal/partition/queue"
+	"galgo/internal/vsr"
+)
+
+// queueDrain is the phase of a run in which its queues must finish their work. The faults and the load have ended.
+type queueDrain struct {
+	*queueCheck
+	sources []dispatch.Source
+	stops   []context.CancelFunc
+}
+
+func (w *world) drainQueues() {
+	if w.queues == nil {
+		return
+	}
+	d := queueDrain{queueCheck: w.queues, sources: sourcesIn(w.model.metadata.View())}
+	if len(d.sources) == 0 {
+		return
+	}
+	d.await("Q6", "without workers", queue.Leased, queue.Retrying)
+	if w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0])) {
+		return
+	}
+	d.hire(len(w.nodes), d.sources, (*workerConn).acceptAll)
+	unfinished := []queue.State{queue.Backlog, queue.Ready, queue.Leased, queue.Retrying, queue.Scheduled}
+	if w.plan.work.queues.bytes > 0 { // Dead letters may stop the queue.
+		d.hire(1, d.sources, (*workerConn).discardAll)
+	}
+	d.await("Q8", "with workers", unfinished...)
+	d.dismiss()
+	d.checkReturned()
+	w.cover.QueuesDrained += len(d.sources)
+	if w.failure == nil {
+		d.checkIdle()
+	}
+}
+
+func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
+	for q := range view.Queues().All() {
+		if t := view.TopicOfQueue(q); !view.IsRestoring(t) {
+			sources = append(sources, dispatch.SourcesOf(view, t, q)...)
+		}
+	}
+	return sources
+}
+
+// await waits until all queues have started, and have no message in some states. Unscanned messages count as backlog.
+func (d *queueDrain) await(rule, when string, states ...queue.State) {
+	d.w.logf("the queues go on %s", when)
+	if !d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
+		d.fail(rule, "after %d s %s: %s", convergeTimeout/second, when, d.waitsFor(states))
+	}
+}
+
+func (d *queueDrain) waitsFor(states []queue.State) string {
+	for _, s := range d.sources {
+		g := d.w.model.group(vsr.GroupID(s.Partition.Group))
+		q := g.queues.find(s.Queue.ID)
+		if !d.exists(g, s.Queue.ID) || d.isPurged(g, s.Partition.PurgeGeneration) {
+			continue
+		}
+		if q == nil || states[0] == queue.Backlog && q.next() < g.next {
+			return fmt.Sprintf("queue %d of group %d has not started, or not reached offset %d", s.Queue.ID, g.id, g.next)
+		}
+		exports := states[0] == queue.Backlog && d.mustExport(s.Queue)
+		for offset, m := range q.all() {
+			if slices.Contains(states, m.state) && m.time != distantTime || exports && m.state == queue.Dead {
+				return fmt.Sprintf("offset %d in queue %d of group %d is %+v", offset, q.id, g.id, *m)
+			}
+		}
+	}
+	return ""
+}
+
+// hire spreads workers over the nodes. Each repeats a request until it is dismissed.
+func (d *queueDrain) hire(workers int, sources []dispatch.Source, request func(*workerConn)) {
+	for i := range workers {
+		worker := d.w.clientSet.newQueueWorker()
+		worker.node = d.w.nodes[i%len(d.w.nodes)]
+		c := worker.open(sources)
+		d.stops = append(d.stops, c.cancel)
+		worker.begun()
+		worker.node.tasks.Go(func() {
+			defer worker.done()
+			defer c.hangUp()
+			for c.ctx.Err() == nil {
+				c.serve(func() bool { request(c); return true })
+			}
+		})
+	}
+}
+
+func (d *queueDrain) dismiss() {
+	for _, stop := range d.stops {
+		stop()
+	}
+	if d.stops = nil; !d.w.runUntil(convergeTimeout, func() bool { return d.w.waitsFor() == "" }) {
+		d.w.fail("liveness", "the cluster has not converged after its workers have gone: %s", d.w.waitsFor())
+	}
+}
+
+// checkIdle lets a crowd of workers wait at all nodes, and sends one message. Stalls of disks would cause retries, so they end.
+func (d *queueDrain) checkIdle() {
+	w, source, crowd := d.w, d.sources[0], d.w.plan.work.queues.crowd
+	defer func(stall int) { w.plan.nodes.stall = stall }(w.plan.nodes.stall)
+	w.plan.nodes.stall = 0
+	g := w.model.group(vsr.GroupID(source.Partition.Group))
+	q := g.queues.find(source.Queue.ID)
+	if q == nil {
+		return
+	}
+	epoch, logged, views, delivered := q.epoch, len(g.queues.logged), len(g.viewStarts), w.cover.QueueDelivered
+	allow := func(most int, when string) {
+		ops := slices.DeleteFunc(slices.Clone(g.queues.logged[logged:]), func(l loggedQueueOp) bool { return l.status.Epoch != epoch })
+		if len(ops) > most && len(g.viewStarts) == views {
+			d.fail("Q9", "%d workers on %d nodes cause %d ops in group %d %s", crowd, len(w.nodes), len(ops), g.id, when)
+		}
+	}
+	w.logf("%d workers wait for queue %d of group %d", crowd, q.id, g.id)
+	d.hire(crowd, d.sources[:1], (*workerConn).acceptAll)
+	w.runFor(200 * millisecond)
+	allow(0, "without a message")
+	s := w.clientSet.clients[0].newSend(g.id)
+	s.count, s.number = 1, s.serial
+	s.client.enter(s)
+	s.attempt()
+	w.runUntil(convergeTimeout, func() bool { return s.over })
+	// The status of a dispatcher lasts 5 s, after which it would find the message without having been woken.
+	if !w.runUntil(3*second, func() bool { return w.cover.QueueDelivered > delivered }) && len(s.stored) > 0 && len(g.viewStarts) == views {
+		d.fail("Q9", "no waiting worker gets the new message of group %d", g.id)
+	}
+	d.sources = d.sources[:1]
+	d.await("Q8", "with a crowd", queue.Backlog, queue.Ready, queue.Leased, queue.Retrying)
+	d.dismiss()
+	allow(len(w.nodes)+1, "for one message and its acceptance")
+	w.cover.QueueIdleChecks++
+	w.cover.QueueThousandsWait += crowd / 1000
+}
+
+// acceptAll waits for messages, and accepts them.
+func (c *workerConn) acceptAll() {
+	c.holder++
+	if r, ok := c.receive(dispatch.Request{Max: 500, Bytes: 1 << 20, Lease: 2 * time.Second, Until: c.tasks.Now().Add(time.Minute)}); ok {
+		c.apply(c.acknowledge(r, always(queue.Accept)))
+	} else {
+		c.sleep(100 * millisecond)
+	}
+}
+
+func (c *workerConn) discardAll() {
+	for _, source := range c.sources {
+		c.apply(c.change(source, queue.Step{Action: queue.Discard, To: queue.End}))
+	}
+	c.sleep(second)
+}

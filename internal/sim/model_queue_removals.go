@@ -1,0 +1,93 @@
+package sim
+
+import (
+	"galgo/internal/partition/queue"
+	"galgo/internal/vsr"
+)
+
+// truncate takes only the backlog, and corrects the truncation that the model has just learned if other messages stop it.
+func (a *appliedOp) truncate() {
+	t, first := &a.g.truncations[len(a.g.truncations)-1], a.machine.QueueLog(0).First
+	for i, below := 0, t.below; i < len(a.queues); i++ {
+		q := &a.queues[i]
+		a.remove(q, below, true)
+		if q.census(); q.first < first {
+			a.fail("Q10", "retention takes offset %d of queue %d, which is %+v", q.first, q.id, q.messages[q.first])
+		} else if q.first < below {
+			t.below = first
+			a.w.cover.QueuePinned++
+		}
+	}
+}
+
+// remove gives up the messages below an offset. The queue must count those that were unfinished.
+func (a *appliedOp) remove(q *queueModel, below uint64, onlyBacklog bool) {
+	least, before := uint64(0), a.p.Op-1
+	for _, m := range q.within(0, below) {
+		if m.state == queue.Exported {
+			a.change(m, finished, 0)
+		} else if m.state == queue.Backlog || !onlyBacklog {
+			a.change(m, finished, 0)
+			least++
+		}
+	}
+	most := least + below - min(below, q.next())
+	sends, _ := a.g.at(before)
+	for offset := q.next(); offset < below; offset++ {
+		if at, _ := sendAt(sends, offset); at != nil && a.g.has(before, offset) && !a.g.isAborted(before, offset) {
+			least++
+		}
+	}
+	q.skipTo(below)
+	got := a.machine.Queues.Status(q.id)
+	if counted := got.Removed - q.counters.Removed; counted < least || counted > most {
+		a.fail("Q10", "queue %d counts %d removed messages, want %d to %d", q.id, counted, least, most)
+	}
+	q.counters.Removed, q.counters.RemovedAt = got.Removed, got.RemovedAt
+	a.w.cover.QueueRemoved += int(least)
+}
+
+// checkSpared follows a record of a rewrite. Only compaction may take a message of the backlog, which the queue counts at its turn.
+func (a *appliedOp) checkSpared() {
+	for i := range a.queues {
+		for offset, m := range a.queues[i].all() {
+			switch kept := a.g.has(a.p.Op, offset); {
+			case m.state == queue.Exported || !a.g.has(a.p.Op-1, offset):
+			case !kept && (m.state != queue.Backlog || a.w.plan.work.compaction.keys == 0 && !a.g.isAborted(a.p.Op, offset)):
+				a.fail("Q10", "a rewrite removes offset %d of queue %d, which is %+v", offset, a.queues[i].id, *m)
+			case m.state != queue.Backlog && a.g.compaction.editionAt(a.p.Op, a.g.generation(), offset) != a.g.compaction.editionAt(a.p.Op-1, a.g.generation(), offset):
+				a.w.cover.QueueSpared++
+			}
+		}
+	}
+}
+
+// thinned returns the offsets that a rewritten record omits because retention has released them. Only queues cause that.
+func (m *model) thinned(g *groupModel, op vsr.Op, from, to uint64, kept map[uint64]bool) (omitted []uint64) {
+	if g.queues.applied == 0 {
+		return nil
+	}
+	sends, _ := g.at(op)
+	expiry := int64(m.w.plan.work.expiry)
+	for offset := max(from, g.lowAt(op)); offset < to; offset++ {
+		if at, _ := sendAt(sends, offset); at != nil && !kept[offset] && g.has(op, offset) && (expiry > 0 && m.w.now-at.taken >= expiry || m.keepsItsQuota(g, op, offset)) {
+			omitted = append(omitted, offset)
+			m.w.cover.QueueThinned++
+		}
+	}
+	return omitted
+}
+
+// pinsKeyOf reports whether a queue may keep compaction from removing the message at an offset.
+func (g *groupModel) pinsKeyOf(offset uint64) bool {
+	sends, _ := g.at(g.head())
+	own, index := sendAt(sends, offset)
+	for i := range g.queues.queues {
+		for pinned, m := range g.queues.queues[i].within(0, offset+1) {
+			if at, j := sendAt(sends, pinned); m.state != queue.Backlog && m.state != queue.Exported && at != nil && at.send.keys[j] == own.send.keys[index] {
+				return true
+			}
+		}
+	}
+	return false
+}
