@@ -35,6 +35,7 @@ type agedChaos struct {
 	ledgers  []*ledger
 	restored *ledger
 	schemas  *agedSchemas
+	queues   []*agedQueue
 	// afterStep has what the uses do and check when the cluster is healthy again.
 	afterStep []func()
 	// brokersVanish is set by a step that removes a node, or leaves none that serves. Only then may librdkafka's transactional
@@ -252,6 +253,9 @@ func (c *agedChaos) end() {
 	for _, l := range c.ledgers {
 		l.close()
 	}
+	for _, q := range c.queues {
+		q.finish()
+	}
 	k := c.pinned(c.nodes[0].machine)
 	c.clients.finish(k)
 	// A node checks ages once a minute, and its first pass may come only two checks after its start.
@@ -278,6 +282,9 @@ func (c *agedChaos) end() {
 	c.command("restore resume-retention")
 	c.eventually("cluster status")
 	c.schemas.verify(saved)
+	for _, q := range c.queues {
+		q.verifyRestored()
+	}
 	c.verify()
 	c.done["hangs of librdkafka"] = int(c.hangs.Load())
 	c.say("%v; %s; at most %d MiB in memory", c.done, c.clients.summary(), c.peak>>10)

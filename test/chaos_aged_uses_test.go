@@ -27,6 +27,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useIggy,
 	(*agedChaos).useRestoredTopic,
 	(*agedChaos).useSchemas,
+	(*agedChaos).useQueues,
 	(*agedChaos).useACLs,
 	(*agedChaos).useAudit,
 	(*agedChaos).useTokens,
@@ -76,7 +77,7 @@ func (c *agedChaos) useTransactions() {
 	byFranz, byRdkafka := c.newLedger("app.franz", ""), c.newLedger("app.rdkafka", "")
 	franzCopy, rdkafkaCopy := c.newLedger("app.franz-copier", ""), c.newLedger("app.rdkafka-copier", "--compact --set compaction_max_lag=30s")
 	franzCopy.source, rdkafkaCopy.source = byRdkafka, byFranz
-	c.writeWithFranz(byFranz)
+	c.writeWithFranz(byFranz, func(int) []kgo.RecordHeader { return nil })
 	c.copyWithFranz(franzCopy)
 	c.readWithFranz(rdkafkaCopy)
 	c.runRdkafka("write", byRdkafka, nil)
