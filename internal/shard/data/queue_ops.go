@@ -2,6 +2,7 @@ package data
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -28,6 +29,32 @@ type groupQueues struct {
 	since     int64       // the monotonic time in µs of that op, or else of the first request
 	inherited vsr.Op      // the last op before that request
 	pending   []pendingOp // proposed in this term, oldest first
+
+	// unlogged has the last op with steps that has got its response without the log. An earlier attempt may still arrive, and
+	// would take messages for which nobody waits.
+	unlogged map[dispatcherID]queue.Sender
+}
+
+type dispatcherID struct {
+	node  uint16
+	queue uint32
+}
+
+// isLate reports whether an op, or a later one of its sender, has got its response without the log.
+func (q *groupQueues) isLate(op *queue.Op) bool {
+	last := q.unlogged[dispatcherID{op.Sender.Node, op.Queue}]
+	return op.Sender.Number > 0 && op.Sender.Process == last.Process && op.Sender.Number <= last.Number
+}
+
+func (q *groupQueues) noteUnlogged(op *queue.Op, table *queue.Table) {
+	id := dispatcherID{op.Sender.Node, op.Queue}
+	if _, known := q.unlogged[id]; !known {
+		maps.DeleteFunc(q.unlogged, func(id dispatcherID, _ queue.Sender) bool { return !table.Has(id.queue) })
+	}
+	if q.unlogged == nil {
+		q.unlogged = map[dispatcherID]queue.Sender{}
+	}
+	q.unlogged[id] = op.Sender
 }
 
 type pendingOp struct {
@@ -65,7 +92,14 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 	}
 	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
 	op.Crowded = qs.bytes.Load() >= cmp.Or(qs.cfg.QueueBytes, partition.ShardQueueBytesMax)
-	if !g.machine.Queues.Needs(op, log, q.isSettled(op.Sender, vsr.Op(g.machine.Op()))) {
+	settled := q.isSettled(op.Sender, vsr.Op(g.machine.Op()))
+	if settled && q.isLate(op) {
+		return false
+	}
+	if !g.machine.Queues.Needs(op, log, settled) {
+		if len(op.Steps) > 0 && op.Sender.Number > 0 && op.Generation == log.Generation {
+			q.noteUnlogged(op, &g.machine.Queues)
+		}
 		return false
 	}
 	q.proposed, q.since, q.pending = true, now, append(q.pending, pendingOp{core.Head() + 1, op.Sender})
