@@ -91,6 +91,7 @@ type sentQueueOp struct {
 	op         *queue.Op
 	at         int64 // of the first attempt
 	answeredAt int64 // with success; 0 until then
+	primaries  int   // of queueClocks, at the first attempt
 	applied    bool
 	results    []queue.Result
 }
@@ -106,7 +107,7 @@ func (c *queueCheck) sends(n *node, group vsr.GroupID, op *queue.Op) *sentQueueO
 	if c.lanes[key] == nil {
 		c.lanes[key] = &queueLane{queueLaneKey: key}
 	}
-	sent := &sentQueueOp{queueLane: c.lanes[key], op: op, at: c.w.now}
+	sent := &sentQueueOp{queueLane: c.lanes[key], op: op, at: c.w.now, primaries: key.g.queues.clocks.primaries}
 	if !op.IsQuery() {
 		c.ops[op.Sender], sent.last = sent, sent
 	}
@@ -130,7 +131,7 @@ func (c *queueCheck) responded(sent *sentQueueOp, r *partition.OffsetReply) {
 		c.fail("Q11", "%+v of group %d fails with %v", op.Sender, sent.g.id, r.Code)
 	case sent.applied && !slices.EqualFunc(r.Queue.Results, sent.results, sameResult):
 		c.fail("Q5", "%+v of group %d gets %+v, but has had the results %+v", op.Sender, sent.g.id, r.Queue.Results, sent.results)
-	default:
+	case sent.answeredAt == 0:
 		sent.answeredAt = c.w.now
 	}
 }
@@ -174,16 +175,18 @@ type loggedTake struct {
 	holder uint64
 	clocks queueClocks
 
+	late     bool // see excuseLateTake
 	granted  bool
 	seen     []uint64 // by the worker
 	returned uint64   // messages that its node has tried to give back, or has not found
 }
 
 func (c *queueCheck) taken(sent *sentQueueOp, holder uint64, result *queue.Result, clocks queueClocks) *loggedTake {
-	if sent.answeredAt > 0 {
+	late := sent.answeredAt > 0
+	if late && !c.w.excused(excuseLateTake, clocks.primaries != sent.primaries) {
 		c.fail("Q5", "%+v of group %d takes %v, after its node was told that it has taken nothing", sent.op.Sender, sent.g.id, result.Runs)
 	}
-	t := &loggedTake{Result: result, sent: sent, op: sent.g.head(), holder: holder, clocks: clocks}
+	t := &loggedTake{Result: result, sent: sent, op: sent.g.head(), holder: holder, clocks: clocks, late: late}
 	c.takes, c.byHolder[holder] = append(c.takes, t), append(c.byHolder[holder], t)
 	return t
 }
@@ -242,7 +245,7 @@ func (c *queueCheck) delivered(t *loggedTake, m *galgo.Message, askedAt int64) {
 func (c *queueCheck) checkReturned() {
 	for _, t := range c.takes {
 		s := t.sent
-		hindered := s.hasDied() || s.answeredAt > 0 && s.failedAt > s.answeredAt || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
+		hindered := t.late || s.hasDied() || s.answeredAt > 0 && s.failedAt > s.answeredAt || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
 		if uint64(len(t.seen))+t.returned < queue.Count(t.Runs) && !hindered {
 			c.fail("Q2", "op %d of group %d has taken %v, of which %v has delivered %v and given back %d", t.op, s.g.id, t.Runs, s.n, t.seen, t.returned)
 		}

@@ -219,7 +219,7 @@ func (a *appliedOp) learn(reply *queue.Reply) {
 
 // restart begins a new epoch at an offset, below which only dead letters stay. Receipts of the old one count towards a counter.
 func (a *appliedOp) restart(q *queueModel, at uint64, counter *int) {
-	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters}
+	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters, takes: q.takes}
 	fresh.skipTo(at)
 	for offset, m := range q.within(0, at) {
 		if m.state >= queue.Dead {
