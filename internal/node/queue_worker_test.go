@@ -45,11 +45,24 @@ func (k *brokerWorker) caller() dispatch.Caller {
 	return k.conn.Dispatch(k.t.Context(), k.who.Actor)
 }
 
+// retry repeats a call after a retriable code, as clients do. A cluster that has just started gives some.
+func (k *brokerWorker) retry(call func(dispatch.Caller) galgo.Code) galgo.Code {
+	for end := time.Now().Add(10 * time.Second); ; time.Sleep(10 * time.Millisecond) {
+		if code := call(k.caller()); !code.Retriable() || time.Now().After(end) {
+			return code
+		}
+	}
+}
+
 // answer takes a message of a partition for each action, and answers it so. Delays and leases last an hour.
 func (k *brokerWorker) answer(partition int, actions ...leases.Action) {
 	k.t.Helper()
 	for _, action := range actions {
-		g, code := k.caller().Receive(dispatch.Request{Sources: k.sources[partition : partition+1], Holder: 1, Max: 1, Bytes: 1, Until: time.Now().Add(time.Minute)})
+		var g *dispatch.Grant
+		code := k.retry(func(c dispatch.Caller) (code galgo.Code) {
+			g, code = c.Receive(dispatch.Request{Sources: k.sources[partition : partition+1], Holder: 1, Max: 1, Bytes: 1, Until: time.Now().Add(time.Minute)})
+			return code
+		})
 		if g == nil {
 			k.t.Fatalf("no message: %v", code)
 		}
@@ -60,7 +73,7 @@ func (k *brokerWorker) answer(partition int, actions ...leases.Action) {
 func (k *brokerWorker) apply(partition int, step leases.Step) {
 	k.t.Helper()
 	changes := []dispatch.Change{{Source: k.sources[partition], Steps: []leases.Step{step}}}
-	if k.caller().Apply(changes); changes[0].Code != galgo.CodeOK {
+	if k.retry(func(c dispatch.Caller) galgo.Code { c.Apply(changes); return changes[0].Code }) != galgo.CodeOK {
 		k.t.Fatalf("%+v: %v", step, changes[0].Code)
 	}
 }
