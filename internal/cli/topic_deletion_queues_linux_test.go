@@ -7,7 +7,7 @@ import (
 
 func TestDeletingCountsWhatQueuesLose(t *testing.T) {
 	t.Parallel()
-	environ := startNode(t)
+	environ := live(t, 1)
 	for _, line := range []string{
 		"stream create shop", "stream create other", "topic create shop jobs 3",
 		"message send shop jobs -p 0 one two three",

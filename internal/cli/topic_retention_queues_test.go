@@ -44,9 +44,11 @@ func TestDeadLetterOutlastsRetentionAlone(t *testing.T) {
 	must(t, environ, send)
 	must(t, environ, send)
 	must(t, environ, send)
-	withinLimit := regexp.MustCompile(`"messages_count":(9|10|11|12)\b`)
-	for !withinLimit.MatchString(must(t, environ, "topic get orders small -o json").stdout) && !t.Failed() {
-		time.Sleep(10 * time.Millisecond)
+	withinLimit := regexp.MustCompile(`"messages":(9|10|11|12)\b`)
+	for shown, start := "", time.Now(); !withinLimit.MatchString(shown); time.Sleep(10 * time.Millisecond) {
+		if shown = must(t, environ, "topic get orders small -o json").stdout; time.Since(start) > 30*time.Second {
+			t.Fatalf("the topic stays above its limit: %s", shown)
+		}
 	}
 	if page, err := q.DeadLetters(t.Context(), client.DeadLetterQuery{}); err != nil || len(page.DeadLetters) != 1 || string(page.DeadLetters[0].Value) != "poison" {
 		t.Errorf("dead letters %+v: %v", page, err)

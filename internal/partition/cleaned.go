@@ -16,7 +16,7 @@ import (
 type Cleaned struct {
 	Generation, Below, TombstonesBelow uint64
 	Tombstones                         bool
-	// Review starts the retention of all tombstones anew. Both offsets are 0.
+	// Review restarts the retention of all tombstones. Both offsets are 0.
 	Review bool
 }
 

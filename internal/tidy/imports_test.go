@@ -161,7 +161,7 @@ var table = map[string]row{
 	"internal/partition": {internal: own(". partition/queue message/batch message/codec vsr/membership storage/segment"), external: []string{xxh3},
 		why: "the state machine of a partition leaves files to the segment store"},
 	"internal/partition/queue": {internal: own("message/codec"), external: []string{xxh3}, why: "the state of a queue knows offsets, and neither messages nor files"},
-	"internal/partition/compaction": {internal: own("message/batch message/compression partition message/record storage/disk storage/segment"), external: []string{xxh3},
+	"internal/partition/compaction": {internal: own("message/batch message/compression partition partition/queue message/record storage/disk storage/segment"), external: []string{xxh3},
 		why: "it turns segments into operations of a partition, and knows nothing of consensus"},
 	"internal/verify": {internal: own(". vsr vsr/membership storage/... replica/... message/batch metadata/... partition shard/..."), external: []string{xxh3},
 		why: "it opens data directories as a shard does, on an overlay, and compares the results"},
