@@ -29,6 +29,7 @@ type RestoreBatch struct {
 	Principals []policy.PrincipalChange
 	// Configs count only for groups and nodes that have none. They change no topic.
 	Configs []ConfigSet
+	Queues  []RestoredQueue
 	Schemas *subjects.Batch // may be nil
 }
 
@@ -116,6 +117,9 @@ func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, e
 		if err = CheckConfigsLevel(s.level); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
 			s.configs.put(c)
 		}
+	}
+	for i := 0; err == nil && i < len(b.Queues); i++ {
+		err = s.addRestoredQueue(&b.Queues[i])
 	}
 	if err == nil && b.Schemas != nil {
 		err = s.addRestoredSchemas(b.Schemas)

@@ -113,6 +113,7 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as AppendCommittedOffset says)
 //	principals  as PrincipalChange; an empty list at the end has no count either
 //	configs     from level 5, as in the snapshot; the same
+//	queues      from level 5, and only if there are any, after the byte 2: the names of stream, topic, creator and exporter, and the queue
 //	schemas     from level 5, and only if there are any: one subjects.Batch, without a count
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = stored.AppendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return stored.AppendName(le.AppendUint32(b, e.ID), e.Name) })
@@ -135,14 +136,14 @@ func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 		b = append(stored.AppendBool(le.AppendUint32(stored.AppendNames(b, e.Stream, e.Topic, e.Name), e.ID), e.Unused), uint8(e.Origin))
 		return stored.AppendList(stored.AppendNames(b, e.Owner, e.Creator, e.Payer), e.Offsets, stored.AppendCommittedOffset)
 	})
-	if len(batch.Principals)+len(batch.Configs) == 0 && batch.Schemas == nil {
+	if len(batch.Principals)+len(batch.Configs)+len(batch.Queues) == 0 && batch.Schemas == nil {
 		return b
 	}
 	b = stored.AppendList(b, batch.Principals, func(b []byte, c policy.PrincipalChange) []byte { return c.Append(b) })
-	if len(batch.Configs) == 0 && batch.Schemas == nil {
+	if len(batch.Configs)+len(batch.Queues) == 0 && batch.Schemas == nil {
 		return b
 	}
-	if b = stored.AppendList(b, batch.Configs, appendConfigSet); batch.Schemas == nil {
+	if b = appendRestoredQueues(stored.AppendList(b, batch.Configs, appendConfigSet), batch.Queues); batch.Schemas == nil {
 		return b
 	}
 	return subjects.AppendBatch(b, batch.Schemas)
@@ -157,7 +158,7 @@ func readRestoreBatch(r *stored.Reader) RestoreBatch {
 		}),
 		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredToken { return readRestoredToken(r) }),
 		stored.ReadList(r, RestoreBatchMax, 1, func() RestoredGroup { return readRestoredGroup(r) }),
-		nil, nil, nil,
+		nil, nil, nil, nil,
 	}
 	if r.Err() == nil && r.Left() > 0 {
 		if b.Principals = stored.ReadList(r, 1, 1, func() policy.PrincipalChange { return policy.ReadPrincipalChange(r) }); b.Principals == nil && r.Left() == 0 {
@@ -169,6 +170,7 @@ func readRestoreBatch(r *stored.Reader) RestoreBatch {
 			r.Fail(stored.ErrCorrupt, "the list of configs is empty")
 		}
 	}
+	b.Queues = readRestoredQueues(r)
 	if r.Err() == nil && r.Left() > 0 {
 		b.Schemas = subjects.ReadBatch(r, RestoreBatchMax)
 	}

@@ -29,6 +29,7 @@ type plan struct {
 	tokens     [][]metadata.RestoredToken // of each user
 	principals []policy.PrincipalChange
 	groups     []metadata.RestoredGroup
+	queues     []metadata.RestoredQueue
 	configs    []metadata.ConfigSet
 	schemas    schemaPlan
 }
@@ -61,6 +62,9 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 	streams, err := selectByName(streams, "stream", source.Stream, source)
 	for i := 0; err == nil && i < len(streams); i++ {
 		err = p.addStream(streams[i])
+	}
+	if err == nil && len(p.queues) > 0 {
+		err = metadata.CheckQueuesLevel(target.Level())
 	}
 	switch {
 	case err != nil:
@@ -124,15 +128,17 @@ func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 	p.restoredTopics[t.earlier], p.restoredTopics[t.from] = true, true
 	name := topicname.Join(stream, topic.Name)
 	p.fullNames[t.earlier], p.fullNames[t.from] = name, name
+	isQueue := p.addQueues(&topic, t)
 	for _, g := range p.consumerGroups(t) {
-		p.addGroup(&topic, g)
+		if !isQueue[g.name] { // The name has changed hands between the two backups.
+			p.addGroup(&topic, g)
+		}
 	}
 }
 
 func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGroup]) {
 	backup, first := of(p.timeline, g)
-	renamed := p.source.AsStream != p.source.Stream || p.source.AsTopic != p.source.Topic
-	group := metadata.RestoredGroup{Stream: topic.Stream, Topic: topic.Name, Name: g.name, ID: first.ID, Unused: renamed || backup.IsUnusedCopy(first)}
+	group := metadata.RestoredGroup{Stream: topic.Stream, Topic: topic.Name, Name: g.name, ID: first.ID, Unused: p.isRenamed() || backup.IsUnusedCopy(first)}
 	if first.KeepsOffsets() {
 		group.Origin, group.Owner, group.Offsets = first.Subscription.Origin, p.userName(first.Subscription.Owner.Born), p.commits(topic, g)
 		if k, ok := backup.CoordinatedGroup(g.name); ok {

@@ -52,6 +52,9 @@ func (p *plan) ops(number uint64) (ops []metadata.RestoreOp) {
 	for configs := range slices.Chunk(p.configs, most) {
 		add(metadata.RestoreBatch{Configs: configs})
 	}
+	for queues := range slices.Chunk(p.queues, most) {
+		add(metadata.RestoreBatch{Queues: queues})
+	}
 	return append(ops, metadata.RestoreOp{Step: metadata.RestoreImport, Number: number, Index: uint64(len(ops))})
 }
 
