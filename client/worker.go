@@ -171,7 +171,7 @@ func (w *queueWorker) received(got []Delivery, acks []Ack, err error) error {
 		if idle := w.cfg.IdleTimeout; idle > 0 && err == nil && w.waiting && w.isIdle() && time.Since(w.activeAt) >= idle {
 			w.stopping = true
 		}
-	case w.stopping, !w.waiting && time.Since(got[0].lease.requested) > got[0].lease.duration/2: // Slow acknowledgements have used up the lease.
+	case w.stopping:
 		w.giveBack(got)
 	default:
 		w.unstarted.add(got)

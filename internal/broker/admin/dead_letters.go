@@ -45,7 +45,7 @@ func ListDeadLetters(c Caller, r adminapi.DeadLettersRequest) (none adminapi.Dea
 	f, who := c.Conn().Fetcher(), c.Session().Actor
 	bytes, ok := f.AwaitQuota(c.Context(), who, min(deadLetterBytes, int(c.Options().ResponseMax/8)))
 	if !ok {
-		return none, cmp.Or(f.OverQuota(), broker.ErrorOf(galgo.CodeTransientNotAccepted))
+		return none, galgo.Errorf(galgo.CodeTransientNotAccepted, "cannot read the dead letters of queue %q now: %v", r.Name, f.OverQuota())
 	}
 	statuses := make([]*queue.Status, len(sources))
 	askSources(c, len(sources), func(d dispatch.Caller, i int) galgo.Code {

@@ -75,7 +75,7 @@ func TestDeadLettersOverHTTP(t *testing.T) {
 		send(n, partition, "a", "b")
 		n.Do(ackJobs, acksOf(`reject,"reason":"no"`, receiptsOf(n.Do(receiveJobs+"?max=9", ""), `"text":"b"`)...)).Want(200)
 	}
-	n.Do("GET "+deadJobs+"?limit=3", "").Want(200, `"text":"a"`, `"attempts":1,"cause":"rejected","reason":"no","died_at":"2`, `"cursor":"2-1"`).Into(new(any))
+	conforms(t, n, n.Do("GET "+deadJobs+"?limit=3", "").Want(200, `"text":"a"`, `"attempts":1,"cause":"rejected","reason":"no","died_at":"2`, `"cursor":"2-1"`), "DeadLetterPage")
 	n.Do("GET "+deadJobs+"?cursor=2-1", "").Want(200, `[{"partition":2,"offset":1,`, "}]}")
 	n.Do("GET "+deadJobs+"?partition=1", "").Want(200, `{"dead_letters":[]}`)
 	n.Do("DELETE "+jobQueue, "").Want(400, "dead letters (4)")
@@ -103,7 +103,7 @@ func TestQueueStartsAndMoves(t *testing.T) {
 	n.Do("POST "+jobQueue+"/seek", `{"to":"end","dry_run":true}`).Want(200, `"from":1,"to":2`)
 	n.Do("POST "+jobQueue+"/seek", `{"time":"1h ago","partitions":[0]}`).Want(200, `[{"partition":0,"from":1,"to":0}]`)
 	n.Do(ackJobs, acksOf("accept", held...)).Want(409)
-	n.Do(receiveJobs, "").Want(200, "old")
+	conforms(t, n, n.Do(receiveJobs, "").Want(200, "old"), "Deliveries")
 }
 
 func TestSendsWithATimeOfDelivery(t *testing.T) {
@@ -158,8 +158,13 @@ func TestThousandWorkersWaitUntilTheNodeStops(t *testing.T) {
 
 func TestWorkersRideOutTheLossOfTheirNode(t *testing.T) {
 	t.Parallel()
-	nodes := apitest.StartCluster(t)
+	nodes := apitest.StartCluster(t, func(c *config.Config) {
+		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
+	})
 	first, other := furnish(nodes[0]), nodes[1]
+	const fragile = "/v1/topics/s.fragile/queues"
+	first.Do("POST /v1/streams/s/topics", `{"name":"fragile","partition_count":3,"options":{"replicas":"1"}}`).Want(201)
+	first.Do("POST "+fragile, `{"name":"q"}`).Want(200)
 	send(first, 0, "held")
 	held := receiptsOf(first.Do(receiveJobs+"?lease=1h&wait=20", ""))
 	for partition := range 3 {
@@ -177,4 +182,7 @@ func TestWorkersRideOutTheLossOfTheirNode(t *testing.T) {
 	}))
 	nodes[2].Do(ackJobs, acksOf("accept", held...)).Want(200)
 	eventually(other, "GET "+jobQueue, `"accepted":31,"failed":0`).Want(200, `"accepted":31,"failed":0`)
+
+	conforms(t, other, other.Do("GET "+fragile+"/q", "").Want(200, `"unavailable_partitions":[`, `"unavailable":true}`, `"counts"`), "Queue")
+	other.Do("DELETE "+fragile+"/q", "").Want(503, "may have dead letters")
 }
