@@ -30,7 +30,7 @@ const (
 	AckDelay = AckAction(wire.AckDelay)
 	// AckReject makes it a dead letter.
 	AckReject = AckAction(wire.AckReject)
-	// AckRenew begins its lease anew.
+	// AckRenew begins its lease again.
 	AckRenew = AckAction(wire.AckRenew)
 	// AckGiveBack returns a message on which no work has begun. The attempt does not count.
 	AckGiveBack = AckAction(wire.AckGiveBack)

@@ -102,7 +102,7 @@ type QueueSeek struct {
 	DryRun     bool     // only returns the moves
 }
 
-// Seek makes the queue deliver all messages from a position on anew, and finishes the earlier ones unless they are dead
+// Seek makes the queue deliver all messages from a position on again, and finishes the earlier ones unless they are dead
 // letters. Workers lose their leases.
 func (q Queue) Seek(ctx context.Context, s QueueSeek) ([]QueueMove, error) {
 	r := adminapi.QueueSeek{NamedQueue: q.named, Partitions: s.Partitions, DryRun: s.DryRun}

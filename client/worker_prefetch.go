@@ -11,7 +11,7 @@ const (
 	prefetchMax      = 8192
 	prefetchBytesMax = 2 * receiveBytes
 	// prefetchGrowth is how many more it may hold for each that it has finished, so that a lucky first one proves little.
-	prefetchGrowth = 4
+	prefetchGrowth = 32
 	// prefetchAgeMax is when it gives them back. That is before the shortest lease ends, so they need no renewals.
 	prefetchAgeMax = 400 * time.Millisecond
 	// suspectAttempt is the attempt from which a message may be one that crashes its worker, and with it all that are held.

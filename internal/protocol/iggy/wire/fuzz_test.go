@@ -199,6 +199,19 @@ func FuzzLogin(f *testing.F) {
 	})
 }
 
+func FuzzReceive(f *testing.F) {
+	f.Add(goldenReceive)
+	f.Add(goldenReceived)
+	f.Fuzz(func(t *testing.T, body []byte) {
+		if r, err := DecodeReceiveRequest(body); err == nil && !bytes.Equal(r.Append(nil), body) {
+			t.Errorf("%+v has other bytes", r)
+		}
+		if r, batches, err := DecodeReceiveReply(body); err == nil && !bytes.Equal(append(r.Append(nil), batches...), body) {
+			t.Errorf("%+v has other bytes", r)
+		}
+	})
+}
+
 func TestFuzzTargetsReachEveryDecoder(t *testing.T) { codectest.FuzzedDecoders(t, 40) }
 
 func TestDecodersRefuseHugeCounts(t *testing.T) {

@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"bytes"
 	"encoding/hex"
 	"reflect"
 	"strings"
@@ -50,17 +49,4 @@ func TestReceiveChecksItsBounds(t *testing.T) {
 			t.Errorf("%s: no error", name)
 		}
 	}
-}
-
-func FuzzReceive(f *testing.F) {
-	f.Add(goldenReceive)
-	f.Add(goldenReceived)
-	f.Fuzz(func(t *testing.T, body []byte) {
-		if r, err := DecodeReceiveRequest(body); err == nil && !bytes.Equal(r.Append(nil), body) {
-			t.Errorf("%+v has other bytes", r)
-		}
-		if r, batches, err := DecodeReceiveReply(body); err == nil && !bytes.Equal(append(r.Append(nil), batches...), body) {
-			t.Errorf("%+v has other bytes", r)
-		}
-	})
 }
