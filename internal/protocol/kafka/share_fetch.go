@@ -110,6 +110,9 @@ func (x *shareExchange) receive(q *kmsg.ShareFetchRequest) {
 		Sources: x.of.sources, Holder: x.of.holder, Max: uint32(min(q.MaxRecords, shareRecordsMax)), Changes: x.changes,
 		Bytes: x.quotas.meter.ResponseMax(x.quotas.client, min(max(int(q.MaxBytes), 1), fetchBytesMax)),
 	}
+	if q.MaxBytes <= 0 { // Unlike a Fetch, it gets not even a first record from Kafka.
+		request.Sources = nil
+	}
 	if q.MaxWaitMillis > 0 {
 		request.Until = time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	}

@@ -32,6 +32,28 @@ func TestShareGroupStartsAtItsFirstHeartbeat(t *testing.T) {
 	w.takes("10-11#1", 100)
 }
 
+func TestShareFetchOfNoBytesLeasesNothing(t *testing.T) {
+	w := startShareGroup(t).worker()
+	q := w.fetchOf(100)
+	q.MaxBytes, q.MaxWaitMillis = 0, 10
+	w.succeeds(q)
+	w.takes("0-9#1", 100)
+}
+
+func TestShareConfigsSendDeadLettersToATopic(t *testing.T) {
+	w := startShareGroup(t).worker()
+	w.makeTopic("failed")
+	w.configure("errors.deadletterqueue.topic.name=shop.failed", "errors.deadletterqueue.copy.record.enable=true")
+	w.takes("0-9#1", 100)
+	w.succeeds(w.acknowledgementOf(acks(3, 3, reject)))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	fetches := w.Kafka(kgo.ConsumeTopics("shop.failed")).PollFetches(ctx)
+	w.ok(fetches.Err())
+	letter := fetches.Records()[0]
+	w.is([]any{string(letter.Value), strings.Contains(fmt.Sprintf("%s", letter.Headers), "{__dlq.errors.offset 3}")}, "[m true]")
+}
+
 func TestShareAcknowledgementsDecideWhatReturns(t *testing.T) {
 	w := startShareGroup(t, "share.delivery.count.limit=2").worker()
 	w.takes("0-9#1", 100)
