@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"strings"
 	"time"
 
 	"galgo/internal/api/position"
@@ -21,4 +22,20 @@ func timeOfMicros(µs uint64) time.Time { return time.UnixMicro(int64(min(µs, 1
 func registerClock(fs *flagSet, clock *position.Clock) {
 	*clock = position.ProducerClock
 	fs.Var(clock, "clock", "what a time means: producer for the message's own, as in Kafka, exact for that without sampling, or server for when it was stored")
+}
+
+// parseSpan reads a length of time, which may have days and weeks.
+func parseSpan(what, s string) (time.Duration, error) {
+	text := strings.ToLower(strings.TrimSpace(s))
+	if d, ok := when.ParseAge(text); text == "0" || text == "none" || ok && !strings.HasSuffix(text, "ago") {
+		return d, nil
+	}
+	return 0, usagef("%s %q: want a time with its unit, such as 500ms, 30s, 1h30m or 2d", what, s)
+}
+
+func registerSpan(fs *flagSet, to *time.Duration, name, usage string) {
+	fs.Func(name, usage, func(s string) (err error) {
+		*to, err = parseSpan("--"+name, s)
+		return err
+	})
 }

@@ -23,6 +23,7 @@
 //	topic    streams, topics, partitions, export and import, transactions
 //	schema   the schema registry
 //	group    consumer groups and offsets
+//	queue    queues, dead letters and work
 //	access   users, permissions, ACLs, tokens, the audit log
 //	cluster  status, nodes, moves, clients, recovery
 //	backup   backups, restores, the store

@@ -115,17 +115,24 @@ func (f *consumeFlags) readerConfig(topics []string) (cfg client.ReaderConfig, e
 	if f.group != "" && len(f.partitions) > 0 {
 		return cfg, usagef("a group assigns the partitions of its members: give either --group or --partition")
 	}
-	for _, text := range f.partitions {
-		p, err := parseUint32("--partition", strings.TrimSpace(text))
-		if err != nil {
-			return cfg, err
-		}
-		cfg.Partitions = append(cfg.Partitions, p)
+	if cfg.Partitions, err = parsePartitionList(f.partitions); err != nil {
+		return cfg, err
 	}
 	if cfg.Start, err = f.place("--from", f.from); err == nil && f.to != "" {
 		cfg.End, err = f.place("--to", f.to)
 	}
 	return cfg, err
+}
+
+func parsePartitionList(texts []string) (all []uint32, _ error) {
+	for _, text := range texts {
+		p, err := parseUint32("--partition", strings.TrimSpace(text))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, p)
+	}
+	return all, nil
 }
 
 // place reads the value of --from or --to.

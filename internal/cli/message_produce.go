@@ -19,6 +19,7 @@ type produceFlags struct {
 	input     produceInput
 	keys      produceKeys
 	schema    produceSchema
+	delay     produceDelay
 	codec     string
 	headers   []string
 	partition int64
@@ -54,6 +55,7 @@ it there. That may take a read of the topic, which --partition avoids.`,
 			f.input.register(fs)
 			f.keys.register(fs)
 			f.schema.register(fs)
+			f.delay.register(fs)
 			fs.StringVarP(&f.codec, "compression", "z", "none", "of each batch: none, gzip, snappy, lz4 or zstd")
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
@@ -89,6 +91,9 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 	var common galgo.Record
 	new(record.Decoder).Decode(galgo.Message{UserHeaders: headers}, &common)
 	common = galgo.Record{Topic: name, Partition: uint32(f.partition), Headers: common.Headers}
+	if err := f.delay.check(e, &common); err != nil {
+		return err
+	}
 	if f.dryRun && !f.schema.demandsCluster() {
 		return f.preview(ctx, e, common, values)
 	}
@@ -112,6 +117,7 @@ func (f *produceFlags) run(ctx context.Context, e *env, args []string) error {
 				return err
 			}
 		}
+		f.delay.noteNoQueue(limited, e, c, topic.Name)
 		var to recordSink
 		if f.checkKeys(limited, e, c, topic) {
 			to = newKeyDeleter(ctx, e, c, topic.Name)
@@ -151,6 +157,7 @@ func (f *produceFlags) fill(r *galgo.Record, text []byte) error {
 	if err := f.keys.fill(r, text); err != nil {
 		return err
 	}
+	f.delay.stamp(r)
 	return f.schema.encode(r)
 }
 

@@ -11,7 +11,7 @@ import (
 // signalEcho is the time in which a second signal is no second request: timeout(1) signals a process and then its group.
 const signalEcho = 500 * time.Millisecond
 
-// stopRequests has the signals that ask galgo dev to stop. None ends the process, which would leave its data and its command behind.
+// stopRequests has the signals that ask galgo dev or galgo work to stop. None ends the process, which would leave its data and its command behind.
 type stopRequests struct {
 	terminate, repeated chan struct{} // closed at the first signal that is not Ctrl-C, and at a second request
 }

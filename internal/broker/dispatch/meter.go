@@ -80,27 +80,30 @@ func (m *Meter) Measure(ctx context.Context) (loads []Load) {
 	fetcher := cfg.Fetch.NewFetcher(&waiter)
 	waiter.Begin()
 
-	began, sources := cfg.Clock.Now(), map[key]*metered{}
-	for source, status := range m.service.Led {
+	began, sources, totals := cfg.Clock.Now(), map[key]*metered{}, map[queueID]Totals{}
+	for source := range m.service.led(cfg.Backend.View()) {
 		q := source.Queue
 		if len(loads) == 0 || loads[len(loads)-1].Queue != q {
 			loads = append(loads, Load{Queue: q, Totals: m.totals[idOf(q)]})
 		}
-		k := key{group: source.Partition.Group, queue: q.ID} // The counters outlast a purge.
+		l, k := &loads[len(loads)-1], key{group: source.Partition.Group, queue: q.ID} // The counters outlast a purge.
 		if sources[k] = m.sources[k]; sources[k] == nil {
 			sources[k] = &metered{counting: int64(q.CreatedAt) >= m.at.UnixMicro()}
 		}
-		m.add(ctx, &fetcher, &loads[len(loads)-1], source, status, sources[k])
+		m.add(ctx, &fetcher, l, source, sources[k])
+		totals[idOf(q)] = l.Totals
 	}
-	m.at, m.sources, m.totals = began, sources, map[queueID]Totals{}
-	for _, l := range loads {
-		m.totals[idOf(l.Queue)] = l.Totals
-	}
+	m.at, m.sources, m.totals = began, sources, totals
 	return loads
 }
 
-func (m *Meter) add(ctx context.Context, f *fetch.Fetcher, l *Load, source Source, status queue.Status, last *metered) {
-	d, now := describe(ctx, f, source, status, &last.head), m.service.cfg.Clock.Now()
+func (m *Meter) add(ctx context.Context, f *fetch.Fetcher, l *Load, source Source, last *metered) {
+	now := m.service.cfg.Clock.Now()
+	status, recent, corrupt := m.service.condition(source, now)
+	if status.Epoch == 0 {
+		return
+	}
+	d := describe(ctx, f, source, status, &last.head)
 	l.Ready, l.Leased, l.Delayed, l.Dead = l.Ready+d.Ready, l.Leased+d.Leased, l.Delayed+d.Delayed, l.Dead+d.Dead
 	if !d.Oldest.IsZero() {
 		l.Age = max(l.Age, now.Sub(d.Oldest))
@@ -108,7 +111,6 @@ func (m *Meter) add(ctx context.Context, f *fetch.Fetcher, l *Load, source Sourc
 	if at := time.UnixMilli(int64(d.RemovedAt)); d.Removed > 0 && at.After(l.RemovedAt) {
 		l.RemovedAt = at
 	}
-	corrupt, recent := m.service.condition(source, now)
 	l.Corrupt, l.Full = l.Corrupt || corrupt, l.Full || d.Full
 	l.NearlyFull = l.NearlyFull || trackedLimit(d.Tracked()).NearlyReached() || reasonsLimit(d.ReasonBytes).NearlyReached()
 	l.AllLeased = l.AllLeased || d.Leased >= uint64(f.View().QueueSettings(source.Queue).LeasedMax)
@@ -118,12 +120,13 @@ func (m *Meter) add(ctx context.Context, f *fetch.Fetcher, l *Load, source Sourc
 	last.counters, last.counting = status.Counters, last.counting || recent
 }
 
-// condition reports whether corruption stops the scans of a source, and whether its status is recent. A node that has just become
-// the primary may have one from long ago.
-func (s *Service) condition(source Source, now time.Time) (corrupt, recent bool) {
+// condition returns the last status of a source, and whether corruption stops its scans. A node that has just become the
+// primary may have a status from long ago.
+func (s *Service) condition(source Source, now time.Time) (_ queue.Status, recent, corrupt bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := s.dispatcherOf(source)
 	stats := d.stats()
-	return d.scanFailure == galgo.CodeCannotReadMessage && d.unscanned(&stats) > 0, d.applied >= stats.Applied || now.Sub(d.dueAt) < keepInterval
+	recent = d.applied >= stats.Applied || now.Sub(d.dueAt) < keepInterval
+	return d.status, recent, d.scanFailure == galgo.CodeCannotReadMessage && d.unscanned(&stats) > 0
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"galgo/internal/cli/job"
 	"galgo/internal/sys/freeport"
 )
 
@@ -101,7 +102,7 @@ func (n *node) start() error {
 	defer log.Close() // the child has its own descriptor
 	n.cmd = exec.Command(self, "server")
 	n.cmd.Env, n.cmd.Stdout, n.cmd.Stderr = n.env, log, log
-	killWithParent(n.cmd)
+	job.KillWithParent(n.cmd)
 	if err := n.cmd.Start(); err != nil {
 		return err
 	}

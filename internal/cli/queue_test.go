@@ -1,0 +1,160 @@
+//go:build unix
+
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// queueShell runs commands against a node with the topic shop.jobs, which they call T.
+type queueShell struct {
+	*testing.T
+	environ []string
+}
+
+func newQueueShell(t *testing.T) queueShell {
+	t.Parallel()
+	s := queueShell{t, append(startNode(t), "PATH="+os.Getenv("PATH"))}
+	s.expect(0, "topic create T --partitions 1")
+	return s
+}
+
+// queueWords splits a command line. What follows "sh -c" is one word.
+func queueWords(line string) []string {
+	line, script, found := strings.Cut(line, "sh -c ")
+	words := strings.Fields(strings.Replace(line+" ", " T ", " shop.jobs ", 1))
+	if found {
+		words = append(words, "sh", "-c", script)
+	}
+	return words
+}
+
+// expect checks the status of a command, and that it prints texts, in which a space stands for any.
+func (s queueShell) expect(status Exit, line string, texts ...string) result {
+	s.Helper()
+	r := run(queueWords(line), s.environ, "")
+	if r.status != int(status) {
+		s.Fatalf("galgo %s: %+v, want status %d", line, r, status)
+	}
+	for _, text := range texts {
+		if !strings.Contains(strings.Join(strings.Fields(r.stdout+r.stderr), " "), text) {
+			s.Errorf("galgo %s: no %q in\n%s%s", line, text, r.stdout, r.stderr)
+		}
+	}
+	return r
+}
+
+func TestWorkObeysExitStatuses(t *testing.T) {
+	s := newQueueShell(t)
+	s.expect(0, "queue create T mail --attempts 2 --backoff 0", "mail 30s 2 0s")
+	s.expect(0, "produce T 0 65 3 --key $(ada) -H trace-id=7")
+	s.expect(0, `work T --queue mail -j 2 --drain -- sh -c echo "$JOB_QUEUE $JOB_OFFSET/$JOB_ATTEMPT $JOB_KEY $JOB_HEADER_TRACE_ID"; printf 'no\033[2J' >&2; exit $(cat)`,
+		"mail 0/1 $(ada) 7", "mail 2/2", "1 attempt succeeded, and 3 failed")
+	s.expect(0, "queue list", "mail 0 0 0 2")
+	s.expect(0, "queue dead T mail", "0:1 rejected after 1 attempt", "0:2 released after 2 attempts", `exit status 3: no\x1b[2J key $(ada) header trace-id=7 value 3`)
+	var first struct{ Key, Cause string }
+	if err := json.Unmarshal([]byte(s.expect(0, "queue dead T mail -n 1 -o json").stdout), &first); err != nil || first.Key != "$(ada)" || first.Cause != "rejected" {
+		t.Errorf("the first dead letter is %+v, %v", first, err)
+	}
+	s.expect(ExitError, "queue delete T mail", "force")
+	s.expect(ExitNotFound, "queue retry T mail 0:2 0:0", "Retrying 1 dead letter", "no dead letter at 0:0")
+	s.expect(0, "queue discard T mail --all", "Discarded 1 dead letter")
+	s.expect(0, "work T --queue mail -n 1 --timeout 50ms -- sleep 600", "Attempt 1 of message 0:2 has failed: timed out after 50ms")
+	s.expect(0, "queue seek T mail --to start --dry-run", "0 2 0")
+	s.expect(0, "queue list T", "mail 1 0 0 0")
+	s.expect(0, "queue seek T mail --to start")
+	s.expect(0, "queue update T mail --backoff 1s,2d --uncommitted")
+	s.expect(0, "queue get T mail", "30s 2 1s,48h0m0s 65536 true", "0 3 0 0 0")
+	s.expect(0, "queue delete T mail")
+	s.expect(ExitNotFound, "queue get T mail")
+}
+
+func TestProduceDelaysForQueues(t *testing.T) {
+	s := newQueueShell(t)
+	s.expect(0, "produce T a b --delay 2d", "has no queue")
+	s.expect(0, "produce T c --deliver-at 2100-01-31")
+	s.expect(0, "produce T due --deliver-at 2020-01-31", "has passed")
+	s.expect(0, "work T --queue mail -n 1 -- cat", "due")
+	s.expect(0, "queue list", "mail 0 0 3 0")
+}
+
+func TestWorkDecodesValues(t *testing.T) {
+	s := newQueueShell(t)
+	schema := filepath.Join(t.TempDir(), "job.avsc")
+	if err := os.WriteFile(schema, []byte(`{"type": "record", "name": "Job", "fields": [{"name": "id", "type": "long"}]}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.expect(0, "schema register shop.jobs-value "+schema)
+	s.expect(0, `produce T {"id":7}`)
+	s.expect(0, "work T --queue mail -n 1 -- sh -c cat; exit 65", `{"id":7}`)
+	s.expect(0, "queue dead T mail", `value {"id":7}`)
+	s.expect(0, "work T --queue raw --raw -n 1 -- cat", "\x0e")
+}
+
+func TestQueueCommandsNameMistakes(t *testing.T) {
+	s := queueShell{t, []string{"GALGO_ADDRESS=no address"}}
+	for line, text := range map[string]string{
+		"work T --queue q grep -n 3":                     "after two dashes",
+		"work T q -- cat":                                "give one topic",
+		"work T -- cat":                                  "--queue is missing",
+		"work T --queue q -j 0 -- cat":                   "want 1 to",
+		"queue create T q --backoff 1,5s":                `"1": want a time with its unit`,
+		"queue update T q":                               "nothing to change",
+		"queue seek T q --to -10":                        "want start, end",
+		"queue discard T q":                              "either --all",
+		"queue discard T q --all 0:1":                    "either --all",
+		"queue retry T q 17":                             "want PARTITION:OFFSET",
+		"produce T a --deliver-at 2h":                    "--delay takes",
+		"produce T a --delay 30":                         "with its unit",
+		"produce T a --delay 1s --deliver-at 2100-01-31": "only one of",
+	} {
+		s.expect(ExitUsage, line, text)
+	}
+	s.expect(exitNoCommand, "work T --queue q -- cat|wc", "No shell")
+}
+
+type outputFunc func([]byte) (int, error)
+
+func (f outputFunc) Write(b []byte) (int, error) { return f(b) }
+
+func (s queueShell) statusWith(ctx context.Context, line string, stdout outputFunc) Exit {
+	return Exit(Run(ctx, Program{Args: queueWords("galgo " + line), Environ: s.environ, Stdout: stdout, Stderr: io.Discard}))
+}
+
+func TestBrokenWorkerCostsOneAttempt(t *testing.T) {
+	s := newQueueShell(t)
+	s.expect(0, "queue create T mail --attempts 1")
+	s.expect(0, "produce T a b c d")
+	script := filepath.Join(t.TempDir(), "script")
+	if err := os.WriteFile(script, []byte("echo no first line\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	s.expect(exitNotExecutable, "work T --queue mail --drain -- "+script, "#!/bin/sh")
+	s.expect(0, "queue list", "mail 3 0 0 1")
+	if status := s.statusWith(t.Context(), "work T --queue mail --drain -- cat", func([]byte) (int, error) { return 0, io.ErrClosedPipe }); status != ExitError {
+		t.Errorf("status %d with a closed output", status)
+	}
+	s.expect(0, "queue list", "mail 2 0 0 2")
+}
+
+func TestInterruptedWorkerReportsItsJobs(t *testing.T) {
+	s := newQueueShell(t)
+	s.expect(0, "queue create T mail --backoff 1h")
+	s.expect(0, "produce T a b c")
+	for _, step := range [][2]string{
+		{"-- sh -c echo; sleep 0.1", "mail 2 0 0 0"},
+		{"--stop-timeout 0 -- sh -c echo; sleep 600", "mail 1 0 1 0"},
+	} {
+		ctx, interrupt := context.WithCancel(t.Context())
+		if status := s.statusWith(ctx, "work T --queue mail "+step[0], func(b []byte) (int, error) { interrupt(); return len(b), nil }); status != ExitOK {
+			t.Errorf("%s: status %d", step[0], status)
+		}
+		s.expect(0, "queue list", step[1])
+	}
+}

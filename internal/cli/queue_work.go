@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"time"
+
+	"galgo/client"
+	"galgo/internal/cli/job"
+)
+
+const (
+	// exitReject is the status with which a job rejects its message: EX_DATAERR of sysexits.h.
+	exitReject = 65
+	// jobsMax bounds --concurrency, because each job takes a process, a thread and three pipes.
+	jobsMax = 4096
+)
+
+type workFlags struct {
+	set                    *flagSet
+	queue                  string
+	config                 client.WorkerConfig
+	timeout                time.Duration
+	drain, passCredentials bool
+	decode                 decodeFlags
+}
+
+func workCommand() *command {
+	var f workFlags
+	return &command{
+		use: "work TOPIC --queue NAME -- COMMAND [ARGUMENT...]", short: "Run a command for each message of a queue",
+		long: `Run COMMAND for each message of a queue, with the value on its standard input and no
+shell between. A value that has a schema comes as JSON. The lease is renewed while
+the command runs, and its exit status decides:
+
+  0       accepts the message
+  65      rejects it, so it is a dead letter at once
+  other   releases it: it returns after the backoff, or is dead after its last attempt
+
+The status and the end of standard error are the reason of a dead letter. The command
+gets JOB_TOPIC, JOB_QUEUE, JOB_PARTITION, JOB_OFFSET, JOB_ATTEMPT, JOB_KEY, and
+JOB_HEADER_TRACE_ID for a header trace-id.
+
+Ctrl-C or SIGTERM lets the running commands finish, and a second one stops them.
+Messages that fail do not make galgo work fail.`,
+		example: `  galgo work shop.orders --queue mail --concurrency 8 --timeout 5m -- ./send-mail
+  galgo work shop.orders --queue files --drain -- sh -c 'cat > "$JOB_PARTITION-$JOB_OFFSET"'`,
+		args: atLeast(1), connects: true, plain: true, flags: f.register, run: f.run,
+	}
+}
+
+func (f *workFlags) register(fs *flagSet) {
+	f.set, f.config.StopTimeout = fs, childKillDelay
+	fs.StringVar(&f.queue, "queue", "", "name of the queue; a missing one is created, and begins at the first message")
+	fs.IntVarP(&f.config.Concurrency, "concurrency", "j", 1, "commands that run at a time")
+	fs.IntVarP(&f.config.Limit, "count", "n", 0, "stop after this many commands")
+	acceptCommas(fs, "count")
+	fs.BoolVar(&f.drain, "drain", false, "stop when the queue has no ready, leased or delayed message")
+	registerSpan(fs, &f.config.IdleTimeout, "idle", "stop after this `time` without a message")
+	registerSpan(fs, &f.timeout, "timeout", "`time` after which a command is stopped, and its attempt has failed (default: none)")
+	registerSpan(fs, &f.config.StopTimeout, "stop-timeout", "`time` for which commands may go on after a signal (default 30s)")
+	fs.BoolVar(&f.passCredentials, "pass-credentials", false, "give the command all GALGO_ and IGGY_ variables, also passwords and tokens")
+	f.decode.register(fs)
+}
+
+func (f *workFlags) check(command []string) error {
+	switch dash := f.set.ArgsLenAtDash(); {
+	case len(command) == 0 || dash < 0 || f.set.NArg()-dash != len(command): // Without the dashes, galgo would take the command's flags.
+		return usagef("give one topic, and the command after two dashes: galgo work TOPIC --queue NAME -- COMMAND")
+	case f.queue == "":
+		return usagef("--queue is missing: workers with the same queue share the messages")
+	case f.config.Concurrency < 1 || f.config.Concurrency > jobsMax:
+		return usagef("--concurrency %d: want 1 to %d", f.config.Concurrency, jobsMax)
+	case f.config.Limit < 0:
+		return usagef("--count %d: want %s", f.config.Limit, uint64Forms)
+	}
+	if _, err := exec.LookPath(command[0]); err != nil {
+		failure := &childError{fmt.Errorf("cannot run the command: %w", err), childStatus(nil, err)}
+		if strings.ContainsAny(command[0], " |;=") {
+			return withHint(failure, "No shell reads the command. Give its words apart, or write: -- sh -c 'COMMAND'")
+		}
+		return failure
+	}
+	return nil
+}
+
+func (f *workFlags) run(ctx context.Context, e *env, args []string) error {
+	values, err := f.decode.decoder(e)
+	if err := cmp.Or(f.check(args[1:]), err); err != nil {
+		return err
+	}
+	f.config.StopTimeout = cmp.Or(f.config.StopTimeout, -1) // The client takes 0 for its default.
+	return onQueue(ctx, e, args[0], f.queue, func(_ context.Context, q queueRef) error {
+		values.useCluster(q.client)
+		program := job.Program{Args: args[1:], Environ: job.Inherited(e.program.Environ, f.passCredentials), Timeout: f.timeout}
+		return (&commandWorker{e: e, queue: q, program: program, values: values}).run(ctx, f.config, f.drain) // without a deadline
+	})
+}
