@@ -12,6 +12,7 @@ import { ClientsPage } from './pages/clients.js';
 import { GroupPage } from './pages/group.js';
 import { GroupsPage } from './pages/groups.js';
 import { OverviewPage } from './pages/overview.js';
+import { QueuePage, QueuesPage } from './pages/queues.js';
 import { SchemasPage, SubjectPage } from './pages/schemas.js';
 import { SettingsPage } from './pages/settings.js';
 import { SignInPage } from './pages/sign-in.js';
@@ -32,6 +33,7 @@ const sections = {
   Streams: '#/streams',
   Topics: '#/topics',
   Groups: '#/groups',
+  Queues: '#/queues',
   Schemas: '#/schemas',
   Clients: '#/clients',
   Backups: '#/backups',
@@ -55,6 +57,8 @@ const routes = {
   '/groups': ['Groups', GroupsPage],
   '/groups/*': ['Groups', GroupPage],
   '/streams/*/topics/*/groups/*': ['Groups', GroupPage], // Earlier releases have given out this address.
+  '/queues': ['Queues', QueuesPage],
+  '/topics/*/queues/*': ['Queues', QueuePage],
   '/clients': ['Clients', ClientsPage],
   '/backups': ['Backups', BackupsPage],
   '/users': ['Users', UsersPage],

@@ -159,3 +159,12 @@ export {};
  */
 /** @typedef {{missing?: string[], found?: string[], undecided?: number, reason?: string}} SearchReport */
 /** @typedef {{columns?: string, key_as?: string, value_as?: string}} Layout */
+
+/** @typedef {{topic: string, name: string}} QueueName The topic has its full name. */
+/** @typedef {'ready' | 'leased' | 'delayed' | 'dead' | 'accepted' | 'failed' | 'removed'} QueueCount */
+/** @typedef {{counts?: Record<QueueCount, number> & {oldest_seconds: number, removed_at?: string, full?: boolean}}} Counted */
+/** @typedef {{lease_ms: number, attempts: number, backoff_ms: number[], leased_max: number, uncommitted: boolean, dead_letter_topic?: string}} QueueSettings */
+/** @typedef {Counted & {partition: number}} QueuePartition */
+/** @typedef {QueueName & Counted & {share_group: boolean, settings: QueueSettings, partitions?: QueuePartition[], unavailable_partitions?: number[]}} Queue */
+/** @typedef {{partition: number, offset: number}} Place */
+/** @typedef {Place & {attempts: number, cause: string, reason: string, died_at: string, exported?: boolean, unreadable?: string}} DeadLetter It is also a message. */

@@ -39,10 +39,11 @@ export function go(target, { replace = false } = {}) {
   address.set(read());
 }
 
-// Streams, topics and users have the same path in the console and below /v1.
+// Streams, topics, users and queues have the same path in the console and below /v1.
 export const streamPath = (stream) => ['streams', stream.name];
 export const topicPath = (topic) => ['streams', topic.stream, 'topics', topic.name];
 export const userPath = (user) => ['users', user.name];
+export const queuePath = (queue) => ['topics', queue.topic, 'queues', queue.name];
 export const groupPath = (group) => ['groups', group.name];
 
 export const streamOf = (thing) => ({ name: thing.stream, id: thing.stream_id });

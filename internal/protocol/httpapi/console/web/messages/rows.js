@@ -31,7 +31,7 @@ function excerpt(tokens, needle) {
 
 const notDecoded = (reason) => reason && html`<span class="badge warning" title=${reason}>not decoded</span>`;
 
-function content(message, needle, decoder) {
+export function content(message, needle, decoder) {
   if (message.size === 0) return html`<span class="badge">${message.tombstone ? 'tombstone' : 'empty'}</span>`;
   const bytes = fromBase64(message.base64);
   const chosen = decodeAs(decoder, bytes);
@@ -51,13 +51,13 @@ function recognised(message, bytes, needle) {
   return html`${failed}${text === undefined && html`<span class="badge">${format}</span>`}${coloured(excerpt(tokens, needle), needle)}`;
 }
 
-function headers(message, needle) {
+export function headers(message, needle) {
   const pair = ({ key, value, type = 'string' }) => html`
     <span title=${type}><span class="dim">${marked(key, needle)}=</span>${headerValue(value?.slice(0, headerLettersMax), needle)} </span>`;
   return message.headers?.slice(0, headersMax).map(pair);
 }
 
-function keyOf(message, needle, decoder) {
+export function keyOf(message, needle, decoder) {
   const stored = keyText(message);
   if (stored === undefined) return undefined;
   const { text = message.decoded_key?.json && joined(oneLine(message.decoded_key.json)), error } = decodeAs(decoder, keyBytes(message));

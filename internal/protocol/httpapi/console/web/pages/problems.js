@@ -1,7 +1,7 @@
 // @ts-check
 // The problems of the overview. Red is for what is broken, amber for what will be, and lag is only mentioned.
 /** @import {Overview, Problem, Subject} from '../api/types.js' */
-import { groupPath, href, topicPath } from '../lib/address.js';
+import { groupPath, href, queuePath, topicPath } from '../lib/address.js';
 import { count, label, sentence } from '../lib/format.js';
 import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
@@ -16,9 +16,10 @@ export const toneOf = ({ severity, code }) => (severity === 'error' || code === 
 
 /**
  * Links to what a problem or a log entry is about.
- * @param {{about: Subject}} props
+ * @param {{about: Subject & {code?: string}}} props
  */
-export function SubjectLinks({ about: { node, topics = [], partition } }) {
+export function SubjectLinks({ about: { node, topics = [], partition, group, code } }) {
+  if (code?.startsWith('queue_')) return html`<a href=${href(queuePath({ topic: topics[0].full_name, name: group }))}>Show the queue</a>`;
   const where = partition === undefined ? '' : `, partition ${partition}`;
   const links = topics.map((topic) => html`<a href=${href([...topicPath(topic), 'details'])}>${label(topicTitle(topic))}${where}</a>`);
   if (node) links.unshift(html`<a href=${href([], { node })}>Show ${label(node)}</a>`);

@@ -15,7 +15,7 @@ const typingPause = 200;
 
 /** Has a click anywhere in a row follow its link, unless the user selects text. */
 export function followRow(event) {
-  if (event.target.closest('a, button') || !getSelection().isCollapsed) return;
+  if (event.target.closest('a, button, input') || !getSelection().isCollapsed) return;
   const link = event.target.closest('tr')?.querySelector('[data-row]');
   link?.focus();
   link?.click();
@@ -75,10 +75,10 @@ export function Filter({ name }) {
     </div>`;
 }
 
-/** Shows a list that the server filters and cuts into pages. of names the member of the answer, and above is a component that gets the answer. */
-export function Listing({ of, action, kinds, columns, above, empty, children }) {
-  const { q, cursor } = useStore(address).query;
-  const request = withQuery(action, { q: q?.trim(), cursor, limit: pageSize });
+/** Reads the page of a list that the cursor of the address names. pager has the buttons that lead to the others. */
+export function usePages(action, kinds) {
+  const { cursor } = useStore(address).query;
+  const request = withQuery(action, { cursor, limit: pageSize });
   const result = useData(request, kinds);
   const before = useRef(new Map()).current; // cursors only lead on; without an entry, Previous is the first page
   const turn = (to) => {
@@ -86,10 +86,19 @@ export function Listing({ of, action, kinds, columns, above, empty, children }) 
     scrollTo(0, 0);
   };
   if (result.data && !result.stale) before.set(result.data.cursor, cursor);
+  const next = result.data?.cursor;
+  const pager = html`<${Pager} previous=${cursor && (() => turn(before.get(cursor)))} next=${next && (() => turn(next))} />`;
+  return { request, result, pager };
+}
+
+/** Shows a list that the server filters and cuts into pages. of names the member of the answer, and above is a component that gets the answer. */
+export function Listing({ of, action, kinds, columns, above, empty, children }) {
+  const { q } = useStore(address).query;
+  const { request, result, pager } = usePages(withQuery(action, { q: q?.trim() }), kinds);
   const page = (data) => html`
     ${above && html`<${above} ...${data} />`}
     <${Table} columns=${columns} rows=${data[of]} empty=${q ? `No ${of} match “${label(q)}”.` : empty} />
-    <${Pager} previous=${cursor && (() => turn(before.get(cursor)))} next=${data.cursor && (() => turn(data.cursor))} />`;
+    ${pager}`;
   return html`
     <div class="card" aria-busy=${result.stale}>
       <div class="top row"><${Filter} name="Filter ${of}" />${children}<${ShowCommand} action=${request} /></div>
