@@ -37,7 +37,7 @@ func queueSeekCommand() *command {
 	var f queueSeekFlags
 	return withFlags(destructive(&command{
 		use: "seek TOPIC QUEUE", short: "Make a queue replay or skip messages", args: exactly(2),
-		long: `Make a queue deliver all messages from a place on anew. Earlier messages count as
+		long: `Make a queue deliver all messages from a place on again. Earlier messages count as
 finished, even delayed ones, but earlier dead letters stay. Workers lose their leases.`,
 		example: `  galgo queue seek shop.orders mail --to "1h ago" --dry-run`,
 	}, f.run), func(fs *flagSet) {
@@ -61,7 +61,7 @@ func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []strin
 			for _, m := range moves {
 				skipped += m.To - min(m.From, m.To)
 			}
-			return fmt.Sprintf("the progress of %v in %s: it skips up to %s, and delivers all later ones anew",
+			return fmt.Sprintf("the progress of %v in %s: it skips up to %s, and delivers all later ones again",
 				q, human.Count(uint64(len(moves)), "partition"), human.Count(skipped, "unfinished message")), err
 		}
 		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {

@@ -54,7 +54,7 @@ func TestWorkObeysExitStatuses(t *testing.T) {
 	s := newQueueShell(t)
 	s.expect(0, "queue create T mail --attempts 2 --backoff 0", "mail 30s 2 0s")
 	s.expect(0, "produce T 0 65 3 --key $(ada) -H trace-id=7")
-	s.expect(0, `work T --queue mail -j 2 --drain -- sh -c echo "$JOB_QUEUE $JOB_OFFSET/$JOB_ATTEMPT $JOB_KEY $JOB_HEADER_TRACE_ID"; printf 'no\033[2J' >&2; exit $(cat)`,
+	s.expect(0, `work T --queue mail --concurrency 2 --drain -- sh -c echo "$JOB_QUEUE $JOB_OFFSET/$JOB_ATTEMPT $JOB_KEY $JOB_HEADER_TRACE_ID"; printf 'no\033[2J' >&2; exit $(cat)`,
 		"mail 0/1 $(ada) 7", "mail 2/2", "1 attempt succeeded, and 3 failed")
 	s.expect(0, "queue list", "mail 0 0 0 2")
 	s.expect(0, "queue dead T mail", "0:1 rejected after 1 attempt", "0:2 released after 2 attempts", `exit status 3: no\x1b[2J key $(ada) header trace-id=7 value 3`)
@@ -103,7 +103,7 @@ func TestQueueCommandsNameMistakes(t *testing.T) {
 		"work T --queue q grep -n 3":                     "after two dashes",
 		"work T q -- cat":                                "give one topic",
 		"work T -- cat":                                  "--queue is missing",
-		"work T --queue q -j 0 -- cat":                   "want 1 to",
+		"work T --queue q --concurrency 0 -- cat":        "want 1 to",
 		"queue create T q --backoff 1,5s":                `"1": want a time with its unit`,
 		"queue update T q":                               "nothing to change",
 		"queue seek T q --to -10":                        "want start, end",

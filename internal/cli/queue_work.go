@@ -55,7 +55,7 @@ Messages that fail do not make galgo work fail.`,
 func (f *workFlags) register(fs *flagSet) {
 	f.set, f.config.StopTimeout = fs, childKillDelay
 	fs.StringVar(&f.queue, "queue", "", "name of the queue; a missing one is created, and begins at the first message")
-	fs.IntVarP(&f.config.Concurrency, "concurrency", "j", 1, "commands that run at a time")
+	fs.IntVar(&f.config.Concurrency, "concurrency", 1, "commands that run at a time")
 	fs.IntVarP(&f.config.Limit, "count", "n", 0, "stop after this many commands")
 	acceptCommas(fs, "count")
 	fs.BoolVar(&f.drain, "drain", false, "stop when the queue has no ready, leased or delayed message")

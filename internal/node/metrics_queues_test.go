@@ -68,6 +68,7 @@ func TestClusterReportsAQueueOnce(t *testing.T) {
 		w.options.Config.Admin.ShowNames = true
 		nodes := []*running{w.start(0, empty()), w.start(1, empty()), w.start(2, empty())}
 		nodes[0].serves(w.T)
+		time.Sleep(30 * time.Second) // A new cluster raises its level after it has formed.
 		c, ctx := w.openShop(), w.Context()
 		w.must(c.CreateTopic(ctx, shop, client.TopicSpec{Name: "jobs", Partitions: 3}))
 		for p := range uint32(3) {

@@ -16,7 +16,7 @@ test('dead letters are shown as text, and chosen ones are retried and discarded'
   await tab.sees('mail/eu shop.jobs 3 0 0 52');
   await tab.go('#/');
   await tab.follow('Show the queue');
-  await tab.sees(/0:1 user-1 {"job": ?1} source=web Rejected after 1 attempt, at [-\d: ]+ exit status 65: <b>no address<\/b>/);
+  await tab.sees(/0:1 user-1 {job: 1} source=web Rejected after 1 attempt, at [-\d: ]+ exit status 65: <b>no address<\/b>/);
   await tab.click('Next');
   await tab.seesRows(['0:50', '0:51']);
   await tab.page.evaluate(axe.source);

@@ -47,7 +47,7 @@ export function DeadLetters({ queue, topic, query }) {
   const box = (name, some) => {
     const checked = some.every((letter) => chosen.includes(letter));
     const toggle = () => mark(letters.filter((letter) => (some.includes(letter) ? !checked : chosen.includes(letter))).map(idOf));
-    return html`<input type="checkbox" aria-label=${name} checked=${checked} onChange=${toggle} />`;
+    return html`<input type="checkbox" class="tick" aria-label=${name} checked=${checked} onChange=${toggle} />`;
   };
   /** @param {DeadLetter} letter */
   const link = (letter) => (topic ? html`<${RowLink} to=${here({ message: placeOf(letter) })} name=${placeText(letter)} />` : placeText(letter));

@@ -19,7 +19,7 @@ export const toneOf = ({ severity, code }) => (severity === 'error' || code === 
  * @param {{about: Subject & {code?: string}}} props
  */
 export function SubjectLinks({ about: { node, topics = [], partition, group, code } }) {
-  if (code?.startsWith('queue_')) return html`<a href=${href(queuePath({ topic: topics[0].full_name, name: group }))}>Show the queue</a>`;
+  if (group && code?.startsWith('queue_')) return html`<a href=${href(queuePath({ topic: topics[0].full_name, name: group }))}>Show the queue</a>`;
   const where = partition === undefined ? '' : `, partition ${partition}`;
   const links = topics.map((topic) => html`<a href=${href([...topicPath(topic), 'details'])}>${label(topicTitle(topic))}${where}</a>`);
   if (node) links.unshift(html`<a href=${href([], { node })}>Show ${label(node)}</a>`);
