@@ -9,6 +9,8 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/config"
 )
 
 func (w *watched) hasQueueProblems(c *client.Client, want ...string) {
@@ -66,9 +68,9 @@ func TestQueuesAreWatched(t *testing.T) {
 func TestClusterReportsAQueueOnce(t *testing.T) {
 	watch(t, 3, func(w *watched) {
 		w.options.Config.Admin.ShowNames = true
+		w.options.Config.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)} // for level 5
 		nodes := []*running{w.start(0, empty()), w.start(1, empty()), w.start(2, empty())}
 		nodes[0].serves(w.T)
-		time.Sleep(30 * time.Second) // A new cluster raises its level after it has formed.
 		c, ctx := w.openShop(), w.Context()
 		w.must(c.CreateTopic(ctx, shop, client.TopicSpec{Name: "jobs", Partitions: 3}))
 		for p := range uint32(3) {
