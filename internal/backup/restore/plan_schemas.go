@@ -20,8 +20,7 @@ type schemaPlan struct {
 type registry struct {
 	*subjects.View
 	// topics has the full names of all topics of the backup, with the new ones of those that are restored.
-	topics     map[string]string
-	referredTo map[subjects.Name]bool // see isReferredTo
+	topics map[string]string
 }
 
 // relation says what a subject has to do with a restore. If subjects compete for a name, the first relation wins.
@@ -47,29 +46,19 @@ func (r *registry) relate(n subjects.Name, whole bool) (relation, subjects.Name)
 		return unrelated, n
 	case exists:
 		return ofOtherTopic, n
-	case strings.HasSuffix(n.Subject, "-value") || strings.HasSuffix(n.Subject, "-key"):
+	case isKeyOrValue(n):
 		return ofFormerTopic, n
 	}
 	return ofNoTopic, n
 }
 
-// isReferredTo reports whether a schema refers to a version of a subject.
-func (r *registry) isReferredTo(n subjects.Name) bool {
-	is, known := r.referredTo[n]
-	if !known {
-		for v := range r.Versions(n, 0, subjects.WithDeleted) {
-			for range r.Referrers(v) {
-				is = true
-			}
-		}
-		r.referredTo[n] = is
-	}
-	return is
+func isKeyOrValue(n subjects.Name) bool {
+	return strings.HasSuffix(n.Subject, "-value") || strings.HasSuffix(n.Subject, "-key")
 }
 
 // registryOf also notes the restored topics in the plan.
 func (p *planner) registryOf(backup *Contents) *registry {
-	r := &registry{backup.Registry(), map[string]string{}, map[subjects.Name]bool{}}
+	r := &registry{backup.Registry(), map[string]string{}}
 	for s := range backup.Streams() {
 		for t := range backup.Topics(s) {
 			name, as := topicname.Of(s.Name, t.Name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)), p.fullNames[t]
@@ -110,11 +99,18 @@ func (p *schemaPlan) fill(source *metadata.RestoreSource) {
 				all.addSubjects(r, filter, wanted, whole)
 			}
 		}
+		all.selectedAreListed = true
 	}
-	if source.OtherSchemas {
-		for r, v := range p.ofOtherTopics {
+	for r, v := range p.ofOtherTopics {
+		if all.needed[v.Name] && !whole { // It comes whole, or else an old version would be its latest.
+			all.add(r, v, v.Name, false)
+		} else if source.OtherSchemas {
 			all.addStandIn(r, v)
 		}
+	}
+	for i := range all.versions {
+		e := &all.versions[i]
+		e.Deleted = e.Deleted && !all.liveStandIns[numbered{e.Name, e.Number}]
 	}
 	if len(p.backups) == 0 || !whole && len(all.versions) == 0 {
 		return
@@ -189,10 +185,15 @@ type versionList struct {
 	ids      map[numbered]uint32 // of the versions
 	defined  map[numbered]bool
 	highest  uint32 // of all numbers of versions
+
+	selectedAreListed bool
+	needed            map[subjects.Name]bool // what the selected subjects refer to
+	liveStandIns      map[numbered]bool      // what others refer to, so that clients must find it
 }
 
 func newVersionList(backups []*registry) *versionList {
 	l := &versionList{origins: map[subjects.Name]origin{}, ids: map[numbered]uint32{}, defined: map[numbered]bool{}}
+	l.needed, l.liveStandIns = map[subjects.Name]bool{}, map[numbered]bool{}
 	for _, r := range backups {
 		for s := range r.SubjectsFrom(subjects.Name{}, subjects.WithDeleted) {
 			last, _ := r.Version(s.Name, subjects.Latest, subjects.WithDeleted)
@@ -213,19 +214,30 @@ func (l *versionList) addSubjects(r *registry, f subjects.Filter, wanted relatio
 }
 
 // addStandIn lists a version of a topic that is not restored. Its number is its id, so that those of any two backups fit
-// together. A subject that schemas refer to needs its own name. It comes whole, or else an old version would be its latest.
-func (l *versionList) addStandIn(r *registry, v *subjects.Version) {
-	if r.isReferredTo(v.Name) {
-		l.add(r, v, v.Name, false)
-		return
-	}
+// together.
+func (l *versionList) addStandIn(r *registry, v *subjects.Version) numbered {
 	standIn := *v
 	standIn.Number, standIn.Deleted = v.ID, true
 	standIn.Name.Subject = strings.TrimSuffix(v.Name.Subject, subjects.StandInSuffix) + subjects.StandInSuffix
 	if standIn.Name.Check() != nil { // It is too long.
 		standIn.Name, standIn.Number = v.Name, v.Number
 	}
-	l.add(r, &standIn, standIn.Name, false)
+	return numbered{standIn.Name, l.add(r, &standIn, standIn.Name, false)}
+}
+
+// addTarget lists the version that a reference names, and adapts the reference. Only a selected schema brings the subject of
+// a topic under its own name, because a topic of that name in the cluster is then encoded by it.
+func (l *versionList) addTarget(r *registry, target *subjects.Version, reference *subjects.Reference, hidden bool) {
+	if !l.selectedAreListed {
+		l.needed[target.Name] = true
+	}
+	if relation, as := r.relate(target.Name, false); l.needed[target.Name] || relation == ofNoTopic || relation == selected && as == target.Name {
+		reference.Version = l.add(r, target, target.Name, hidden && relation != ofOtherTopic)
+		return
+	}
+	at := l.addStandIn(r, target)
+	l.liveStandIns[at] = true
+	reference.Subject, reference.Version = strings.TrimSuffix(reference.Subject, target.Name.Subject)+at.name.Subject, at.number
 }
 
 // add lists a version under a name, after all that it refers to, and returns its number there. A hidden one is deleted softly.
@@ -247,8 +259,7 @@ func (l *versionList) add(r *registry, v *subjects.Version, as subjects.Name, hi
 		l.defined[id] = true
 		e.Definition = &subjects.Definition{Type: s.Type, Text: s.Text, References: slices.Clone(s.References)}
 		for i, reference := range s.References {
-			target := r.Target(s, reference)
-			e.Definition.References[i].Version = l.add(r, target, target.Name, hidden)
+			l.addTarget(r, r.Target(s, reference), &e.Definition.References[i], hidden)
 		}
 	}
 	l.versions = append(l.versions, e)

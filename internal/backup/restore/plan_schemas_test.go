@@ -170,6 +170,26 @@ func TestDeadLettersBringTheSchemasOfOtherTopics(t *testing.T) {
 	}
 }
 
+func TestOnlyASelectedSchemaBringsTheSubjectOfAnotherTopic(t *testing.T) {
+	source, target := newShop(t), newRegistry(t, 2)
+	source.create("plain", 1)
+	source.register("Wrapper", "wrapper", "shop.orders-value", "shop.former-value")
+	target.register("own", "user") // The stand-in of this schema is needed all the same.
+	line := timeline{from: source.backup()}
+	said := target.restoreSchemas(line, metadata.RestoreSource{Stream: "shop", Topic: "plain", AsStream: "shop", AsTopic: "plain"})
+	for _, subject := range []string{"shop.users-value", "shop.orders-value", "shop.former-value"} {
+		if v := target.registry().Encoding(subject); v != nil || said != "" {
+			t.Errorf("%s is encoded by %v, and the plan says %q", subject, v, said)
+		}
+	}
+	target.wantMeaning("shop.plain-value", 3, "order")
+
+	said = target.restoreSchemas(line, ordersAs("orders"))
+	if v := target.registry().Encoding("shop.users-value"); v.SchemaID() != 2 || !strings.Contains(said, "come too: shop.users-value.") {
+		t.Errorf("the needed subject ends with %v, and the plan says %q", v, said)
+	}
+}
+
 func TestARestoreChangesNoSubjectThatIsInUse(t *testing.T) {
 	c := newRegistry(t, 1)
 	c.create("orders", 1)

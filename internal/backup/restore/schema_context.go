@@ -19,7 +19,30 @@ func (p *schemaPlan) fitInto(target *metadata.View, source *metadata.RestoreSour
 		source.OtherSchemas = true
 		p.fill(source)
 	}
-	return p.chooseContext(target.Registry(), source)
+	if !source.Whole() {
+		warnings = p.warnOfOtherTopics(target.Registry())
+	}
+	moved, err := p.chooseContext(target.Registry(), source)
+	return append(warnings, moved...), err
+}
+
+// warnOfOtherTopics names the subjects that will encode topics which are not restored.
+func (p *schemaPlan) warnOfOtherTopics(target *subjects.View) []string {
+	var names []string
+	for _, e := range p.Versions {
+		topic, _ := e.Name.Topic()
+		if _, restored := slices.BinarySearch(p.topics, topic); restored || e.Deleted || e.Name.Context != "" || !isKeyOrValue(e.Name) {
+			continue
+		}
+		if _, err := target.Subject(e.Name, subjects.OnlyLive); err != nil {
+			names = append(names, e.Name.Subject)
+		}
+	}
+	if slices.Sort(names); names == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("the restored schemas refer to subjects of other topics, which come too: %.500s. "+
+		"galgo produce and /v1 will encode the sends to those topics by them; see galgo schema show", strings.Join(slices.Compact(names), ", "))}
 }
 
 func (p *schemaPlan) lacksOthers(target *subjects.View) bool {

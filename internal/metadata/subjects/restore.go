@@ -100,12 +100,13 @@ func (t *Table) AddBatch(b *Batch, r Restore) error {
 			latest := first(t.NewestFirst(e.Name, OnlyLive))
 			inUse[e.Name] = !r.Whole && latest != nil && latest.owner != owner
 		}
+		optional := !r.Whole && e.Deleted && strings.HasSuffix(e.Name.Subject, StandInSuffix)
 		// A live version would change what the clients of that subject get, and nobody has checked its compatibility.
 		e.Deleted = e.Deleted || inUse[e.Name]
 		if err := t.checkFit(&e, b.Foreign && !r.Whole); err != nil {
 			return err
 		}
-		if s := t.Schema(e.Name.Context, e.ID); s != nil && s.owner != owner && !r.Whole && e.Deleted && strings.HasSuffix(e.Name.Subject, StandInSuffix) {
+		if s := t.Schema(e.Name.Context, e.ID); s != nil && s.owner != owner && optional {
 			continue
 		}
 		if err := t.addRestored(&e, r.Op, owner); err != nil {
