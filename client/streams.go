@@ -86,7 +86,7 @@ func (c *Client) UpdateStream(ctx context.Context, stream galgo.Identifier, name
 	if err := checkName(call, name); err != nil {
 		return err
 	}
-	return c.change(ctx, call, wire.CommandUpdateStream, schema.UpdateStreamRequest{Stream: stream, Name: name})
+	return explainRename(c.change(ctx, call, wire.CommandUpdateStream, schema.UpdateStreamRequest{Stream: stream, Name: name}), name)
 }
 
 // DeleteStream removes a stream and everything in it.

@@ -143,7 +143,7 @@ func (c *Client) UpdateTopic(ctx context.Context, stream, topic galgo.Identifier
 	if err != nil {
 		return err
 	}
-	return c.change(ctx, call, wire.CommandUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: topic, Name: name, Options: encoded})
+	return explainRename(c.change(ctx, call, wire.CommandUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: topic, Name: name, Options: encoded}), name)
 }
 
 func newTopicOptions(call, name string, options []galgo.Header) (codec.Options, error) {

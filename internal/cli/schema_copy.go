@@ -120,5 +120,6 @@ func (f *schemaCopyFlags) report(e *env, source *schemacopy.Source, plan *schema
 	count := func(n int, noun string) string { return human.Count(uint64(n), noun) }
 	e.say("%s %s, %s and %s. The cluster had %s already.", map[bool]string{false: "Copied", true: "Would copy"}[f.dryRun],
 		count(len(plan.Add), "version"), count(len(plan.Delete), "soft deletion"), count(len(plan.Configure), "config"), count(plan.Present, "version"))
+	e.say("Modes and the settings of subjects without versions are not copied. Set them with galgo schema mode and galgo schema compatibility.")
 	return printIfJSON(e, map[string]any{"dry_run": f.dryRun, "versions": len(plan.Add), "deletions": len(plan.Delete), "configs": len(plan.Configure), "present": plan.Present})
 }

@@ -236,6 +236,14 @@ func TestSchemaCopyReservesTheIDsThatItLeavesOutOrMoves(t *testing.T) {
 	wantOutput(t, environ, "schema list new -o json", `"id":31`)
 }
 
+func TestSchemaCopySaysWhatItLeavesOut(t *testing.T) {
+	t.Parallel()
+	got := must(t, startNode(t), "schema copy "+serveSource(t, sourceVersion{Subject: "b-value", Version: 1, ID: 1, Schema: `"int"`}))
+	if !strings.Contains(got.stdout+got.stderr, "without versions are not copied") {
+		t.Errorf("got %+v", got)
+	}
+}
+
 func TestConsumeWarnsOfTheSchemaOfAnotherTopic(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)

@@ -82,7 +82,7 @@ func streamGet(ctx context.Context, e *env, args []string) error {
 
 func streamUpdate(ctx context.Context, e *env, args []string) error {
 	return e.onStream(ctx, args[0], "Stream %s is renamed.", func(ctx context.Context, c *client.Client, id galgo.Identifier) error {
-		return explainRename(c.UpdateStream(ctx, id, args[1]))
+		return c.UpdateStream(ctx, id, args[1])
 	})
 }
 

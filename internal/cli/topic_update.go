@@ -75,7 +75,7 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 		}
 		if updates {
 			if err := updateTopic(ctx, e, c, stream, topic, orElse(name, d.Name), options); err != nil {
-				return explainRename(err)
+				return err
 			}
 		}
 		return growTopic(ctx, e, c, stream, d.Topic, partitions)

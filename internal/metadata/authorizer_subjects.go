@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"slices"
 	"strings"
 
 	"galgo/internal/api/topicname"
@@ -21,14 +22,12 @@ var subjectRules = map[policy.ACLOperation][]Rule{
 // MayUseSubject reports whether a user may Read, Write, Delete or AlterConfigs a subject. Unless an ACL on the subject decides,
 // the rights on its topic do. For a subject of no topic, and for changes outside the default context, they must hold on all topics.
 func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
-	allowed, denied := a.match(who.User, policy.ACLOnSubject, n.String())
+	allowed, _ := a.match(who.User, policy.ACLOnSubject, n.String())
 	switch {
-	case !a.s.users.exists(who), denied&(1<<op) != 0:
+	case !a.s.users.exists(who), a.DeniesSubject(who, op, n):
 		return false
 	case allowed&(1<<op) != 0, op == policy.ACLRead && allowed&(1<<policy.ACLWrite) != 0: // A serializer reads what it registers.
 		return true
-	case n.Context != "" && a.denies(who.User, op.On(policy.ACLOnSubject, n.Subject)): // A restore may have copied it there.
-		return false
 	}
 	if original, ok := strings.CutSuffix(n.Subject, subjects.StandInSuffix); ok && op == policy.ACLRead {
 		return a.MayUseSubject(who, op, subjects.Name{Context: n.Context, Subject: original})
@@ -43,12 +42,24 @@ func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n su
 	return false
 }
 
+// DeniesSubject reports whether an ACL denies an operation on a subject, or on one of which a restore may have made it a copy.
+func (a authorizer) DeniesSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
+	names := deniableNames(n)
+	return slices.ContainsFunc(slices.Compact(names[:]), func(name string) bool { return a.denies(who.User, op.On(policy.ACLOnSubject, name)) })
+}
+
+// deniableNames returns the name of a subject with and without its context and subjects.StandInSuffix.
+func deniableNames(n subjects.Name) [4]string {
+	full := n.String()
+	return [...]string{full, strings.TrimSuffix(full, subjects.StandInSuffix), n.Subject, strings.TrimSuffix(n.Subject, subjects.StandInSuffix)}
+}
+
 // CheckSubject is MayUseSubject with a *subjects.Error that says what the user lacks.
 func (a authorizer) CheckSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) error {
 	if a.MayUseSubject(who, op, n) {
 		return nil
 	}
-	if a.Denies(who, op.On(policy.ACLOnSubject, n.String())) {
+	if a.DeniesSubject(who, op, n) {
 		return subjects.Errorf(subjects.Forbidden, "an ACL denies the user %v on %s; see galgo acl list", op, n.Describe())
 	}
 	right, on := "manage", "all topics"

@@ -6,7 +6,6 @@ import (
 	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/subjects"
 )
 
 // The handlers of operations on streams. Each looks up its objects, checks permissions, and then
@@ -46,11 +45,11 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if req.Name != old.Name && s.isReserved(req.Name, OffsetsTopic) && cow.Has(s.catalog.topicNames, topicName(old.ID, OffsetsTopic)) {
 		return rejected(galgo.CodeInvalidStreamName)
 	}
-	var copies []subjects.Copy
+	names := newNames{}
 	for t := range s.catalog.Topics(old) {
-		copies = append(copies, s.subjectCopies(t, req.Name, t.Name)...)
+		names.add(s, t, req.Name, t.Name)
 	}
-	if code := s.copySubjects(c, copies, galgo.CodeInvalidStreamName); code != galgo.CodeOK {
+	if code := s.copySubjects(c, names, galgo.CodeInvalidStreamName); code != galgo.CodeOK {
 		return rejected(code)
 	}
 	renamed := *old

@@ -8,21 +8,29 @@ import (
 	"galgo/internal/metadata/subjects"
 )
 
-// subjectCopies returns what a topic needs under new names, so that its records are still checked, encoded and decoded.
-// Below level 5 the registry is empty.
-func (s *state) subjectCopies(t *Topic, stream, name string) []subjects.Copy {
+// newNames has the new full names of renamed topics, by their old ones.
+type newNames map[string]string
+
+// add does nothing while the registry is empty, as it is below level 5.
+func (n newNames) add(s *state, t *Topic, stream, name string) {
 	if s.registry.ChangedOp() == 0 {
-		return nil
+		return
 	}
-	from, to := s.authorizer().nameOf(t), topicname.Of(stream, name, topicname.NewID(t.CreatedAt, t.Stream, t.ID))
-	if from == to {
-		return nil
+	if from, to := s.authorizer().nameOf(t), topicname.Of(stream, name, topicname.NewID(t.CreatedAt, t.Stream, t.ID)); from != to {
+		n[from] = to
 	}
-	return s.registry.CopiesFor(from, to)
 }
 
-// copySubjects must be the last step of a rename that can fail. It returns refusal if the registry does not allow the copies.
-func (s *state) copySubjects(c call, copies []subjects.Copy, refusal galgo.Code) galgo.Code {
+// copySubjects lets the records of renamed topics be checked, encoded and decoded as before. It must be the last step of a
+// rename that can fail. It returns refusal if the registry or the size of the state does not allow the copies.
+func (s *state) copySubjects(c call, renamed newNames, refusal galgo.Code) galgo.Code {
+	if len(renamed) == 0 {
+		return galgo.CodeOK
+	}
+	copies, ok := s.registry.CopiesFor(renamed)
+	if !ok {
+		return refusal
+	}
 	if len(copies) == 0 {
 		return galgo.CodeOK
 	}
@@ -30,7 +38,12 @@ func (s *state) copySubjects(c call, copies []subjects.Copy, refusal galgo.Code)
 	if !ok || !s.authorizer().mayCopySubjects(c.user, copies) {
 		return galgo.CodeUnauthorized
 	}
+	before := s.registry.Clone()
 	if !s.registry.CopySubjects(copies, subjects.Stamp{Op: c.op, Owner: subjects.Owner(u.Born)}) {
+		return refusal
+	}
+	if s.IsFull() && s.registry.Size() > before.Size() { // That leaves growthMax for the rest of the op.
+		s.registry = before
 		return refusal
 	}
 	return galgo.CodeOK
@@ -40,9 +53,12 @@ func (s *state) copySubjects(c call, copies []subjects.Copy, refusal galgo.Code)
 func (a authorizer) mayCopySubjects(user uint32, copies []subjects.Copy) bool {
 	denials, may := a.denialsToKeep(user), true
 	for _, c := range copies {
-		for _, names := range [][2]string{{c.From.String(), c.To.String()}, {c.From.Subject, c.To.Subject}} {
-			denials.Each(policy.ACLOnSubject, names[0], func(acl policy.ACL) { may = may && acl.Matches(names[1]) })
-			may = may && !a.denies(user, policy.ACLWrite.On(policy.ACLOnSubject, names[1]))
+		from, configures := deniableNames(c.From), a.s.registry.ChangesSettings(c)
+		for i, to := range deniableNames(c.To) {
+			denials.Each(policy.ACLOnSubject, from[i], func(acl policy.ACL) { may = may && acl.Matches(to) })
+			if a.denies(user, policy.ACLWrite.On(policy.ACLOnSubject, to)) || configures && a.denies(user, policy.ACLAlterConfigs.On(policy.ACLOnSubject, to)) {
+				return false
+			}
 		}
 	}
 	return may

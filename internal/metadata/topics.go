@@ -76,7 +76,9 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if t.Options, err = update(old.Options); err != nil {
 		return rejected(codeOf(err))
 	}
-	if code := s.copySubjects(c, s.subjectCopies(old, owner.Name, t.Name), galgo.CodeInvalidTopicName); code != galgo.CodeOK {
+	names := newNames{}
+	names.add(s, old, owner.Name, t.Name)
+	if code := s.copySubjects(c, names, galgo.CodeInvalidTopicName); code != galgo.CodeOK {
 		return rejected(code)
 	}
 	s.catalog.putTopic(&t)

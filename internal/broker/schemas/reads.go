@@ -24,7 +24,7 @@ func (c *Caller) mayReadVersion(v *subjects.Version) bool {
 	if c.mayRead(v.Name) {
 		return true
 	}
-	if c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.String())) {
+	if c.view.DeniesSubject(c.who, policy.ACLRead, v.Name) {
 		return false
 	}
 	for s := range c.Table().Referrers(v) {

@@ -25,7 +25,7 @@ func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
 	case v == nil:
 	case c.mayReadVersion(v):
 		return c.entryOf(v), nil
-	case c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.String())), c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.Subject)):
+	case c.view.DeniesSubject(c.who, policy.ACLRead, v.Name):
 		return Entry{}, c.view.CheckSubject(c.who, policy.ACLRead, v.Name)
 	}
 	return Entry{}, nil
@@ -34,18 +34,6 @@ func (c *Caller) reveal(v *subjects.Version) (Entry, error) {
 // LatestOfTopic returns the version that encodes the keys or the values of a topic, or nil.
 func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Version {
 	return table.Encoding(payload.SubjectOf(topic, isKey))
-}
-
-// RecentOfTopic returns the newest of the versions that LatestOfTopic may have returned since a time in µs, with nil for
-// none. Deletions have no time, so each counts as recent.
-func RecentOfTopic(table *subjects.View, topic string, isKey bool, since uint64) (recent []*subjects.Version) {
-	const most = 16
-	for v := range table.NewestFirst(table.DefaultOrRestored(payload.SubjectOf(topic, isKey)), subjects.WithDeleted) {
-		if recent = append(recent, v); !v.Deleted && v.CreatedAt < since || len(recent) == most {
-			return recent
-		}
-	}
-	return append(recent, nil)
 }
 
 // OfTopic is LatestOfTopic with the user's rights. The entry is zero if there is none.
@@ -157,7 +145,7 @@ func (c *Caller) ReadableSources(s *subjects.Schema) ([]payload.Source, error) {
 		for _, r := range queue[0].References {
 			switch v := c.Table().Target(queue[0], r); {
 			case seen[v]:
-			case c.view.Denies(c.who, policy.ACLRead.On(policy.ACLOnSubject, v.Name.String())):
+			case c.view.DeniesSubject(c.who, policy.ACLRead, v.Name):
 				return nil, subjects.Errorf(subjects.Forbidden, "schema %d refers to %s, on which an ACL denies the user Read; see galgo acl list", s.ID, v.Name.Describe())
 			default:
 				seen[v], queue = true, append(queue, c.Table().SchemaOf(v))

@@ -1,7 +1,9 @@
 package subjects
 
 import (
+	"maps"
 	"slices"
+	"strings"
 
 	"galgo/internal/metadata/cow"
 )
@@ -9,51 +11,68 @@ import (
 // copiedPerOp bounds the work of a rename, as DeletedPerOp does that of a deletion.
 const copiedPerOp = 50_000
 
-// RenameAdvice explains why CopySubjects refuses, since the result of a rename is only a code.
-const RenameAdvice = "a rename copies the subjects of its topics, so those of the new name must be writable and have no other schemas, " +
-	"and the copy must fit " + LimitBytes + " and have at most 50,000 versions; see galgo schema list --deleted, and delete them permanently or choose another name"
+// contextsPerCopy is how many contexts can be searched in about the time that the copy of a version takes.
+const contextsPerCopy = 50
 
 // Copy is a subject of a renamed topic, with its new name. The old one stays, because other schemas may refer to it.
 type Copy struct{ From, To Name }
 
-// CopiesFor returns the subjects of a topic in all contexts, and its names that have only settings.
-func (v *View) CopiesFor(topic, renamed string) (copies []Copy) {
-	add := func(n Name) {
-		if own, _ := n.Topic(); own == topic {
-			copies = append(copies, Copy{n, Name{n.Context, renamed + n.Subject[len(topic):]}})
+// CopiesFor takes the new names of topics by their old ones. It returns their subjects in all contexts, and their names that
+// have only settings, or false if those are too many for one op. It searches each context once, for any number of topics.
+func (v *View) CopiesFor(renamed map[string]string) (copies []Copy, ok bool) {
+	left, prefix := copiedPerOp, sharedPrefix(renamed)
+	add := func(n Name, versions int) bool {
+		if topic, _ := n.Topic(); renamed[topic] != "" {
+			copies = append(copies, Copy{n, Name{n.Context, renamed[topic] + n.Subject[len(topic):]}})
+			if left -= versions; n.Context != "" { // Resolve may search all contexts for each of them.
+				left -= versions * (cow.Len(v.contexts) / contextsPerCopy)
+			}
 		}
+		return left >= 0
 	}
 	contexts := []string{""}
 	for c := range v.Contexts() {
 		contexts = append(contexts, c.Name)
 	}
 	for _, context := range slices.Compact(contexts) {
-		for s := range v.Subjects(Name{context, topic + "-"}, WithDeleted) {
-			add(s.Name)
+		for s := range v.Subjects(Name{context, prefix}, WithDeleted) {
+			if !add(s.Name, s.Live+s.Deleted) {
+				return nil, false
+			}
 		}
-		for c := range withPrefix(v.settings, context+"\x00"+topic+"-") {
-			if !cow.Has(v.subjects, c.Name.key()) {
-				add(c.Name)
+		for c := range withPrefix(v.settings, context+"\x00"+prefix) {
+			if !cow.Has(v.subjects, c.Name.key()) && !add(c.Name, 1) {
+				return nil, false
 			}
 		}
 	}
-	return copies
+	return copies, true
 }
 
-// CopySubjects gives the new names the versions and the settings that they lack. It changes nothing and returns false unless
+// sharedPrefix returns how the subjects of all the topics begin.
+func sharedPrefix(topics map[string]string) (prefix string) {
+	for i, topic := range slices.Sorted(maps.Keys(topics)) {
+		if topic += "-"; i == 0 {
+			prefix = topic
+		}
+		for !strings.HasPrefix(topic, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
+	}
+	return prefix
+}
+
+// CopySubjects gives the new names the versions that they lack, and the same settings. It changes nothing and returns false unless
 // records are then read and encoded as under the old names, and modes and limits allow the copy.
 func (t *Table) CopySubjects(copies []Copy, by Stamp) bool {
-	next, left := t.Clone(), copiedPerOp
+	next := t.Clone()
 	for _, c := range copies {
-		if s, exists := cow.Get(t.subjects, c.From.key()); exists {
-			left -= s.Live + s.Deleted
-		}
-		if left < 0 || c.To.Check() != nil || !next.copySubject(&t.View, c, by) {
+		if c.To.Check() != nil || !next.copyVersions(&t.View, c, by) || !next.copySettings(&t.View, c, by) {
 			return false
 		}
 	}
 	if next.accounts.total > t.accounts.total && next.accounts.checkRoom(by.Owner, 0) != nil ||
-		slices.ContainsFunc(copies, func(c Copy) bool { return !next.keepsMeaning(&t.View, c) }) {
+		slices.ContainsFunc(copies, func(c Copy) bool { return cow.Has(t.subjects, c.From.key()) && !next.keepsMeaning(&t.View, c) }) {
 		return false
 	}
 	next.changedOp = by.Op
@@ -61,8 +80,8 @@ func (t *Table) CopySubjects(copies []Copy, by Stamp) bool {
 	return true
 }
 
-// copySubject changes a subject that exists only if it is an earlier state of the other, as when a rename is undone.
-func (t *Table) copySubject(old *View, c Copy, by Stamp) bool {
+// copyVersions changes a subject that exists only if it is an earlier state of the other, as when a rename is undone.
+func (t *Table) copyVersions(old *View, c Copy, by Stamp) bool {
 	for v := range old.Versions(c.To, 0, WithDeleted) {
 		if same, ok := cow.Get(old.versions, versionKey(c.From, v.Number)); !ok || same.ID != v.ID {
 			return true
@@ -78,11 +97,17 @@ func (t *Table) copySubject(old *View, c Copy, by Stamp) bool {
 		}
 		t.putVersion(&copied, by.Op)
 	}
-	if !cow.Has(old.settings, c.To.key()) {
-		t.putSettings(Configured{c.To, old.OwnSettings(c.From), by.Owner})
-	}
 	return true
 }
+
+// copySettings replaces those of the new name, which may be left from the time when the topic had it before.
+func (t *Table) copySettings(old *View, c Copy, by Stamp) bool {
+	t.putSettings(Configured{c.To, old.OwnSettings(c.From), by.Owner})
+	return !old.ChangesSettings(c) || old.checkWritable(c.To) == nil
+}
+
+// ChangesSettings reports whether a copy gives the new name other settings than it has.
+func (v *View) ChangesSettings(c Copy) bool { return v.OwnSettings(c.From) != v.OwnSettings(c.To) }
 
 func (v *View) keepsMeaning(old *View, c Copy) bool {
 	from, to := Name{Subject: c.From.Subject}, Name{Subject: c.To.Subject}

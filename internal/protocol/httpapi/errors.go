@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
-	"galgo/internal/metadata/subjects"
 )
 
 // Error is an error response and its JSON body. Clients of Apache Iggy read the first four members.
@@ -172,7 +172,7 @@ func (r *Request) refusal(code galgo.Code, detail string) *Error {
 		return e
 	}
 	if (code == galgo.CodeInvalidTopicName || code == galgo.CodeInvalidStreamName) && detail == "" && r.Method != http.MethodPost && r.Conn.View().Registry().ChangedOp() > 0 {
-		return Coded(code, "%s%s", things, code.Text()).Advise(subjects.RenameAdvice)
+		return Coded(code, "%s%s", things, code.Text()).Advise(adminapi.RenameAdvice)
 	}
 	if code == galgo.CodeTransientNotAccepted && r.whyFull != "" {
 		return Coded(code, "%s%s", things, r.whyFull).Advise(broker.FullDiskAdvice)

@@ -115,8 +115,7 @@ func (c *encodingChoice) recent(isKey bool) []*subjects.Version {
 	if !c.attempt.MayBeStoredOtherwise() {
 		return nil
 	}
-	since := time.Now().Add(-c.in.r.Server.Config.HTTP.IdempotencyTTL)
-	return schemas.RecentOfTopic(c.schemas.registry.Table(), c.topic, isKey, uint64(max(since.UnixMicro(), 0)))
+	return c.schemas.registry.RecentOfTopic(c.topic, isKey, time.Now(), c.in.r.Server.Config.HTTP.IdempotencyTTL)
 }
 
 // recentValues has the latest version first, and so before any newer one that was withdrawn.
