@@ -72,7 +72,7 @@ func (b *Broker) CheckExports(l *problem.List) {
 	for source, err := range b.dispatch.FailedExports {
 		if source.Queue != last.Queue && left > 0 {
 			p := l.Add(problem.ExportFailed, "", "queue %q cannot export the dead letters of partition %d: %v", source.Queue.Name, source.Partition.ID, err)
-			p.Examples, p.Private = []uint64{source.Partition.Group}, true
+			p.Examples, p.Group, p.Private = []uint64{source.Partition.Group}, source.Queue.Name, true
 			last, left = source, left-1
 		}
 	}
