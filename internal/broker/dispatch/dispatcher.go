@@ -56,6 +56,7 @@ type call struct {
 	at        *dispatcher // nil while it waits for messages
 	places    []place     // where it does so
 	abandoned bool        // nobody will deliver what it takes
+	posted    bool        // nobody would repeat it, so it waits while the partition is unavailable
 
 	completed bool
 	code      galgo.Code
@@ -123,6 +124,18 @@ func (d *dispatcher) submit(steps []queue.Step) (calls []*call) {
 	return calls
 }
 
+// post is submit for steps whose outcome nobody awaits.
+func (d *dispatcher) post(steps []queue.Step) {
+	for _, c := range d.submit(steps) {
+		c.posted = len(steps) > 0
+	}
+}
+
+// postedOf returns the posted calls in a new slice.
+func postedOf(calls []*call) []*call {
+	return slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return !c.posted })
+}
+
 // fitting returns how many of the first steps stay within a weight.
 func fitting(steps []queue.Step, weight uint64) int {
 	for i := range steps {
@@ -138,7 +151,7 @@ func fitting(steps []queue.Step, weight uint64) int {
 func (d *dispatcher) giveBack(c *call, taken queue.Result) {
 	if later := d.calls; len(taken.Runs) > 0 {
 		d.calls = nil
-		d.submit(stepsFor(queue.Step{Action: queue.GiveBack, Holder: c.take.Holder, Epoch: taken.Epoch}, taken.Runs))
+		d.post(stepsFor(queue.Step{Action: queue.GiveBack, Holder: c.take.Holder, Epoch: taken.Epoch}, taken.Runs))
 		d.calls = append(d.calls, later...)
 	}
 }

@@ -189,7 +189,7 @@ func (s *Service) write(ctx context.Context, w *await.Waiter, to Source, op *que
 	return reply
 }
 
-// fail ends the calls of an op and those that wait for the next, and pauses.
+// fail ends the calls of an op and those that wait for the next, and pauses. Posted ones stay, in their order.
 func (r *runner) fail(calls []*call, code galgo.Code) {
 	r.service.mu.Lock()
 	for _, c := range calls {
@@ -197,7 +197,12 @@ func (r *runner) fail(calls []*call, code galgo.Code) {
 		c.complete(code, nil)
 	}
 	r.failure = galgo.CodeTransientNotAccepted
+	posted := postedOf(r.calls)
+	if code == galgo.CodeTransientNotAccepted { // Otherwise the op itself is repeated.
+		posted = append(postedOf(calls), posted...)
+	}
 	r.failCalls(r.failure)
+	r.calls = posted
 	r.service.mu.Unlock()
 	clock.Sleep(r.ctx, r.clock, r.backoff.Next(retryMin, retryMax))
 }

@@ -121,10 +121,10 @@ func (s *Service) dispatcherOf(source Source) *dispatcher {
 	return d
 }
 
-// Post runs valid steps without waiting for them, as for a worker that has disconnected. It checks no rights. If the steps
-// fail, the leases that they would have ended run out.
+// Post runs valid steps without waiting for them, as for a worker that has disconnected. It checks no rights. The steps outlast
+// a failover. If this node stops first, the leases that they would have ended run out.
 func (s *Service) Post(source Source, steps ...queue.Step) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.dispatcherOf(source).submit(steps)
+	s.dispatcherOf(source).post(steps)
 }
