@@ -106,7 +106,7 @@ func (r *receive) takeAvailable() *call {
 		}
 		s.mu.Lock()
 		// The scan may have found only messages for later. A request that waits leaves the rest to the dispatcher.
-		if stats := take.at.stats(); r.Until.IsZero() && take.at.hasMessages(&stats) && r.now().Sub(began) < stallTimeout {
+		if stats := take.at.stats(); r.Until.IsZero() && take.code == galgo.CodeOK && take.at.hasMessages(&stats) && r.now().Sub(began) < stallTimeout {
 			r.candidates = append(r.candidates, take.at.source)
 		}
 		r.failure = cmp.Or(r.failure, take.code, take.at.scanFailure)
