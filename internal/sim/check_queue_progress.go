@@ -19,6 +19,13 @@ type queueDrain struct {
 	stops   []context.CancelFunc
 }
 
+// queuesDeliver prolongs the load until queues are in use, which the faults may have prevented.
+func (w *world) queuesDeliver() {
+	if w.queues != nil {
+		w.runUntil(strictTimeout, func() bool { return w.cover.QueueAccepted > 20 })
+	}
+}
+
 func (w *world) drainQueues() {
 	if w.queues == nil {
 		return

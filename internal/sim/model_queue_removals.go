@@ -5,16 +5,18 @@ import (
 	"galgo/internal/vsr"
 )
 
-// truncate takes only the backlog, and corrects the truncation that the model has just learned if other messages stop it.
+// truncate takes only the backlog, and corrects the truncation that the model has just learned. It stops at the segment of a pinned
+// message, and may name an offset inside a segment, up to which the queues had scanned.
 func (a *appliedOp) truncate() {
 	t, first := &a.g.truncations[len(a.g.truncations)-1], a.machine.QueueLog(0).First
-	for i, below := 0, t.below; i < len(a.queues); i++ {
+	below := t.below
+	t.below = min(below, first)
+	for i := range a.queues {
 		q := &a.queues[i]
 		a.remove(q, below, true)
 		if q.census(); q.first < first {
 			a.fail("Q10", "retention takes offset %d of queue %d, which is %+v", q.first, q.id, q.messages[q.first])
 		} else if q.first < below {
-			t.below = first
 			a.w.cover.QueuePinned++
 		}
 	}

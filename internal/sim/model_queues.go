@@ -151,7 +151,7 @@ func (c *queueCheck) observer(n *node) func(*vsr.Prepare, *partition.Machine, pa
 	return func(p *vsr.Prepare, machine *partition.Machine, r partition.Result) {
 		g := c.w.model.group(p.Group)
 		switch pq := &g.queues; {
-		case c.w.failure != nil || len(pq.queues) == 0 && machine.Queues.Len() == 0 && p.Op != g.imports.ended:
+		case c.w.failure != nil || pq.applied == 0 && machine.Queues.Len() == 0 && p.Op != g.imports.ended:
 		case g.imports.ended > 0 && g.imports.queues == nil: // The partition was deleted during its import.
 		case p.Op > pq.applied:
 			pq.begin(p.Op, g.volatile && len(c.w.nodes) == 1)

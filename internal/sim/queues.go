@@ -45,6 +45,7 @@ func (p *plan) drawQueues(o Options, named bool) {
 		w.weights[rare] = min(w.weights[rare], rng.IntN(2))
 	}
 	w.weights[workCreate] *= 3
+	w.timeout, p.every = min(w.timeout, second), max(p.every, 400*millisecond)
 	if w.queues.bytes > 0 { // A small queue ignores the limit.
 		w.batchMax, w.payloadMax = 40, min(w.payloadMax, 32)
 	}

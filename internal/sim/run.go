@@ -130,7 +130,7 @@ func (w *world) run() {
 	w.begin()
 	for w.steps < w.plan.steps && w.step() {
 	}
-	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.schemas.progress, w.rebalances.endChurn, w.converge} {
+	for _, phase := range []func(){w.endFaults, w.withBackups((*backups).progress), w.progressUnderLoad, w.schemas.progress, w.queuesDeliver, w.rebalances.endChurn, w.converge} {
 		if w.failure == nil && !w.over {
 			phase()
 		}
