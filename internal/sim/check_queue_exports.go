@@ -63,11 +63,12 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 }
 
 func (c *queueCheck) isCopy(r *galgo.Record, offset string) bool {
+	const epochOffsets = 1e12
 	at, _ := strconv.ParseUint(offset, 10, 64)
 	serial, i := binary.LittleEndian.Uint64(r.Value), binary.LittleEndian.Uint32(r.Value[8:])
 	return slices.ContainsFunc(c.w.model.order, func(g *groupModel) bool {
-		return slices.ContainsFunc(g.sends, func(s storedSend) bool { // The upper half of the offset is its epoch.
-			return s.send.serial == serial && uint32(s.base)+i == uint32(at) && s.send.is(i, r.Value) && bytes.Equal(r.Key, s.send.key(int(i)))
+		return slices.ContainsFunc(g.sends, func(s storedSend) bool {
+			return s.send.serial == serial && s.base+uint64(i) == at%epochOffsets && s.send.is(i, r.Value) && bytes.Equal(r.Key, s.send.key(int(i)))
 		})
 	})
 }

@@ -72,8 +72,7 @@ type queueEpoch struct {
 // queueLane is the ops that one process sends for a queue in a partition.
 type queueLane struct {
 	queueLaneKey
-	last     *sentQueueOp
-	failedAt int64 // when an op has last been refused or late
+	last *sentQueueOp
 }
 
 type queueLaneKey struct {
@@ -121,9 +120,6 @@ func (c *queueCheck) sends(n *node, group vsr.GroupID, op *queue.Op) *sentQueueO
 
 // responded checks the response to an attempt.
 func (c *queueCheck) responded(sent *sentQueueOp, r *partition.OffsetReply) {
-	if r.Code != galgo.CodeOK || c.w.now-sent.at >= c.w.plan.work.replyTimeout {
-		sent.failedAt = c.w.now
-	}
 	switch op := sent.op; {
 	case r.Code.Retriable(), r.Code == partition.CodeOutdated && (sent.isSuperseded() || c.isPurged(sent.g, op.Generation)):
 	case !c.exists(sent.g, op.Queue):
@@ -245,7 +241,7 @@ func (c *queueCheck) delivered(t *loggedTake, m *galgo.Message, askedAt int64) {
 func (c *queueCheck) checkReturned() {
 	for _, t := range c.takes {
 		s := t.sent
-		hindered := t.late || s.hasDied() || s.answeredAt > 0 && s.failedAt > s.answeredAt || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
+		hindered := t.late || s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
 		if uint64(len(t.seen))+t.returned < queue.Count(t.Runs) && !hindered {
 			c.fail("Q2", "op %d of group %d has taken %v, of which %v has delivered %v and given back %d", t.op, s.g.id, t.Runs, s.n, t.seen, t.returned)
 		}

@@ -33,6 +33,7 @@ type rewrittenRecord struct {
 	op      vsr.Op
 	end     uint64
 	omitted []uint64 // offsets that had a message before
+	thinned []uint64 // those of them that retention would have dropped, but for a queue
 }
 
 func (r *rewriteModel) end() uint64 { return r.Inputs[len(r.Inputs)-1].Last + 1 }
@@ -194,7 +195,8 @@ func (m *model) checkRewritten(g *groupModel, op vsr.Op, b batch.Batch) (rewritt
 		}
 	}
 	record.omitted = m.abortedIn(g, op, b.BaseOffset(), record.end, kept)
-	for _, offset := range m.thinned(g, op, b.BaseOffset(), record.end, kept) {
+	record.thinned = m.thinned(g, op, b.BaseOffset(), record.end, kept)
+	for _, offset := range record.thinned {
 		record.omitted, kept[offset] = append(record.omitted, offset), true // It needs no other reason.
 	}
 	all, newest := g.keyedMessages()
@@ -240,7 +242,9 @@ func (m *model) mustStay(g *groupModel, older []keyedMessage, message keyedMessa
 		if r == nil {
 			return "it is a tombstone, and an older message of its key remains"
 		}
-		since = max(since, r.swappedAt)
+		if !slices.ContainsFunc(r.records, func(record rewrittenRecord) bool { return slices.Contains(record.thinned, o.offset) }) {
+			since = max(since, r.swappedAt)
+		}
 	}
 	if now-since < plan.tombstoneRetention*millisecond {
 		return "it is a tombstone, and delete.retention.ms has not passed since the older messages of its key were removed"

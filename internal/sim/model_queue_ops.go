@@ -43,13 +43,13 @@ func (a *appliedOp) learnQueueOp(reply *queue.Reply) {
 
 func (a *appliedOp) clamp(offset uint64) uint64 { return min(max(offset, a.g.lowAt(a.p.Op)), a.g.next) }
 
-// checkStart fails the run if a queue skips a message that is younger than itself, or any if it was not to start at the end.
+// checkStart fails the run if a queue skips a message that follows its start.
 func (a *appliedOp) checkStart(id uint32, from uint64) {
 	if q, ok := a.definition(a.g, id); ok && from > a.g.lowAt(a.p.Op) {
 		sends, _ := a.g.at(a.p.Op)
 		for _, s := range sends {
 			last := min(s.base+uint64(s.send.count), from) - 1
-			if s.base < from && last >= a.g.lowAt(a.p.Op) && (!q.Start.Latest || s.time >= q.CreatedAt) && a.isOwed(&s, last) {
+			if s.base < from && last >= a.g.lowAt(a.p.Op) && s.time >= q.Start.Time && (!q.Start.Latest || s.time >= q.CreatedAt) && a.isOwed(&s, last) {
 				a.fail("Q1", "queue %d starts at offset %d, and skips offset %d", id, from, last)
 			}
 		}

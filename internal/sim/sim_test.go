@@ -34,6 +34,10 @@ type aim struct {
 
 // The first aim that matches a counter is used. At least one run in twenty should reach it.
 var aims = []aim{
+	{"^QueueRestored", "queues,restore", 1, nil},
+	{"^QueueClock", "queues,clock", 1, nil},
+	{"^QueueOpsForgotten|^QueueCopiedAgain|^QueueFailovers|^QueueTakerDied", "queues,power,crash", 1, nil},
+	{"^QueueOpsRepeated", "queues,client,partition", 3, nil},
 	{"^Queue", queuesName, 0, nil},
 	{"^Ambushes/overwrite", "fork,ambush,cut,partition", 3, func(p *plan) bool { return p.config.Partition.WriteOnceFrom == 1 }},
 	{"^Ambushes/", "fork,ambush,cut,partition,checkpoint", 3, nil},

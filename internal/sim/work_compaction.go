@@ -69,12 +69,12 @@ func (s *sendRecord) isTombstone(i int) bool { return s.sizes[i] == 0 }
 // headers returns the user headers of message i.
 func (s *sendRecord) headers(i int) []byte {
 	var w record.Writer
+	if at := s.deliveryHeader(i); at != nil {
+		w.Header([]byte(galgo.HeaderDeliverAt), at)
+	}
 	if s.isTombstone(i) {
 		w.Null()
 	}
 	w.Key(s.key(i))
-	if at := s.deliveryHeader(i); at != nil {
-		w.Header([]byte(galgo.HeaderDeliverAt), at)
-	}
 	return w.Bytes
 }
