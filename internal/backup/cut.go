@@ -44,6 +44,8 @@ type snapshot struct {
 
 	lacking map[uint64]bool // the groups that cannot be backed up in full
 	reason  error           // for the first of them
+
+	withoutQueues []uint64 // the groups whose queues do not fit, the largest last
 }
 
 // lack notes that a group cannot be backed up in full.

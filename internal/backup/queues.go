@@ -1,43 +1,59 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"galgo/internal/metadata"
 )
 
-// queueBytesMax limits the states of queues in an index, so that they cannot cost the backup of everything else. A partition
-// may take half of what those before it have left.
+// queueBytesMax limits the states of queues in an index, so that they cannot cost the backup of everything else.
 const queueBytesMax = 1 << 30
 
-// addQueues gives a cut the states of the queues, up to so many bytes.
+// addQueues gives a cut the states of the queues, up to so many bytes. It leaves out the largest. That does not make the
+// backup partial: it has their messages, which the queues deliver again after a restore.
 func (c cutter) addQueues(ctx context.Context, s *snapshot, token, left uint64) {
-	for i, state := range s.states {
+	sizes := make([]uint64, len(s.states))
+	exceeds := func(i int, most uint64) bool {
 		group := s.groups[i]
-		if state == nil || !hasQueues(s.view, group) {
-			continue
-		}
-		encoded, size, ok := state.Queues, uint64(len(state.Queues)), true
-		if source, remote := s.sources[group]; remote {
-			encoded, size, ok = readQueues(queuesRequest{token: token, group: group}, left/2, func(request []byte) []byte {
-				if !c.cluster.Responsive(source) {
-					return nil
-				}
-				return c.call(ctx, source, request)
-			})
-		}
-		switch {
-		case !ok:
+		encoded, size, ok := c.queuesOf(ctx, s, i, token, most)
+		if sizes[i] = size; !ok {
 			s.states[i] = nil
 			s.lack(group, fmt.Errorf("%s does not send the queues of %s", s.describeSource(group), s.describe(group)))
-		case size > left/2:
-			s.lack(group, fmt.Errorf("the queues of %s take %d bytes, and the backup has %d left for them, so a restore would reset them; "+
-				"discard dead letters, or delete queues", s.describe(group), size, left/2))
-		default:
+		} else if size <= most {
 			s.queues[group], left = encoded, left-size
 		}
+		return ok && size > most
 	}
+	var large []int
+	share := left / uint64(max(len(s.states), 1))
+	for i, state := range s.states {
+		if state != nil && hasQueues(s.view, s.groups[i]) && exceeds(i, share) {
+			large = append(large, i)
+		}
+	}
+	slices.SortStableFunc(large, func(a, b int) int { return cmp.Compare(sizes[a], sizes[b]) })
+	for _, i := range large {
+		if sizes[i] > left || exceeds(i, left) {
+			s.withoutQueues = append(s.withoutQueues, s.groups[i])
+		}
+	}
+}
+
+// queuesOf is readQueues for the state at an index of the snapshot, which may be local.
+func (c cutter) queuesOf(ctx context.Context, s *snapshot, i int, token, most uint64) (encoded []byte, size uint64, ok bool) {
+	source, remote := s.sources[s.groups[i]]
+	if !remote {
+		return s.states[i].Queues, uint64(len(s.states[i].Queues)), true
+	}
+	return readQueues(queuesRequest{token: token, group: s.groups[i]}, most, func(request []byte) []byte {
+		if !c.cluster.Responsive(source) {
+			return nil
+		}
+		return c.call(ctx, source, request)
+	})
 }
 
 func hasQueues(view *metadata.View, group uint64) bool {

@@ -3,7 +3,7 @@ package backup
 import (
 	"bytes"
 	"encoding/hex"
-	"strings"
+	"slices"
 	"testing"
 
 	"galgo"
@@ -30,7 +30,7 @@ func FuzzQueuesRequest(f *testing.F) {
 	})
 }
 
-// queueNode has the same queues in groups 1 and 2, and no other group.
+// queueNode has queues in group 1, a byte less in group 2, and no other group.
 type queueNode struct {
 	emptyNode
 	queues []byte
@@ -39,12 +39,12 @@ type queueNode struct {
 func (n queueNode) Marked(groups []uint64, done func([]*partition.Export, []bool)) {
 	states := []*partition.Export{nil}
 	if groups[0] <= 2 {
-		states[0] = &partition.Export{Queues: n.queues}
+		states[0] = &partition.Export{Queues: n.queues[groups[0]-1:]}
 	}
 	done(states, []bool{false})
 }
 
-func TestACutHasTheQueuesOfAPartitionOrIsPartial(t *testing.T) {
+func TestACutLeavesOutOnlyTheLargestQueues(t *testing.T) {
 	node := brokertest.NewNode(t)
 	node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	node.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 4})
@@ -71,11 +71,11 @@ func TestACutHasTheQueuesOfAPartitionOrIsPartial(t *testing.T) {
 	s.time, s.states[3].Queues = clock.System{}.Now(), []byte("local")
 	c.addQueues(t.Context(), s, 7, uint64(2*len(large)))
 	for i, p := range newPlan(s, before).index.Partitions {
-		if want := [][]byte{large, nil, []byte("older"), []byte("local")}[i]; !bytes.Equal(p.Queues, want) || s.lacking[p.Group] != (i == 1 || i == 2) {
+		if want := [][]byte{nil, large[1:], []byte("older"), []byte("local")}[i]; !bytes.Equal(p.Queues, want) || s.lacking[p.Group] != (i == 2) {
 			t.Errorf("partition %d has %d bytes of queues, want %d; it is partial: %t", i, len(p.Queues), len(want), s.lacking[p.Group])
 		}
 	}
-	if !strings.Contains(s.reason.Error(), "reset them") {
-		t.Errorf("the reason is: %v", s.reason)
+	if !slices.Equal(s.withoutQueues, []uint64{1}) {
+		t.Errorf("it reports the groups %v", s.withoutQueues)
 	}
 }

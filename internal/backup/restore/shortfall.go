@@ -52,6 +52,11 @@ func (t *Task) endsEarly() bool {
 	return t.Earlier != nil && !t.isTransactional() && (t.From == nil || t.From.Partition.Generation != t.Earlier.Partition.Generation || t.From.Partition.First > t.Earlier.Partition.Next)
 }
 
+// resetsQueues reports whether a partition gets messages and queues, but not the state of these.
+func (t *Task) resetsQueues() bool {
+	return len(t.Queues) > 0 && t.bytes() > 0 && (t.Committed() == nil || len(t.Committed().Queues) == 0)
+}
+
 // refusePartial returns an error if a backup lacks messages of a partition that the plan restores.
 func (p *plan) refusePartial() error {
 	partial := p.describePartitions((*Task).isPartial)
@@ -116,6 +121,9 @@ func (p *plan) review(ctx context.Context, l shortlist, source *metadata.Restore
 	}
 	if early := p.describePartitions((*Task).endsEarly); early != "" {
 		warnings = append(warnings, fmt.Sprintf("the messages of %s end with backup %v of %s, because any later ones were deleted before the next backup", early, first.earlier.ID, formatTime(first.earlier.Time)))
+	}
+	if reset := p.describePartitions((*Task).resetsQueues); reset != "" {
+		warnings = append(warnings, fmt.Sprintf("the backup has no state for the queues of %s, so they begin again at their start, and deliver finished messages and dead letters again", reset))
 	}
 	warnings = append(warnings, p.warnOfCompaction(first)...)
 	if l.skipped != nil {
