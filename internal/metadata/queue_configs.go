@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"slices"
 
 	"galgo"
@@ -25,14 +26,17 @@ func (c *ConfigChange) checkQueues(s *state, who schema.Actor) error {
 	if c.Scope != ConfigsOfGroup || !queues.ConfigsDiffer(c.From, c.Values) {
 		return nil
 	}
-	a := s.authorizer()
+	// Without a topic in the configs each queue returns to its own, and a walk for each would take too long. ExportTarget finds those cycles.
+	a, changesExport, configured := s.authorizer(), c.changesExport(), c.Values.Get(queues.ConfigDeadLetterTopic)
+	route := s.routeFrom(s.topicNamed(configured))
 	for q := range s.queues.Named(c.Name) {
 		t := s.catalog.TopicOfQueue(q)
 		if !a.AllowsQueue(who, policy.ACLAlterConfigs, t, q.Name) { // The text must not name a topic that the user may not see.
 			return galgo.Errorf(galgo.CodeUnauthorized, "%q is a queue of another user; changing it needs the ACL AlterConfigs on the group, or the permission to read its topic", q.Name)
 		}
-		if c.changesExport() {
-			if _, err := a.exportTarget(who, t, q.Own.WithConfigs(c.Values).DeadLetterTopic); err != nil {
+		if changesExport {
+			_, err := a.exportTarget(who, t, cmp.Or(configured, q.Own.DeadLetterTopic))
+			if err = cmp.Or(err, route.checkSource(t, configured)); err != nil {
 				return err
 			}
 		}
@@ -56,12 +60,26 @@ func (s *state) handOverExports(group string, to schema.Actor) {
 	}
 }
 
-// configuredExporter returns the user who has set a dead-letter topic in the configs of a group, or zero.
-func (s *state) configuredExporter(group string) schema.Actor {
-	set, ok := cow.Get(s.configs.sets, (&ConfigSet{Scope: ConfigsOfGroup, Name: group}).key())
-	if ok && set.Values.Get(queues.ConfigDeadLetterTopic) != "" {
+// configuredTarget returns the dead-letter topic in the configs of a group, if any, and User.Born of who has set it.
+func (s *state) configuredTarget(group string) (name string, owner uint64) {
+	if set, ok := cow.Get(s.configs.sets, (&ConfigSet{Scope: ConfigsOfGroup, Name: group}).key()); ok {
+		return set.Values.Get(queues.ConfigDeadLetterTopic), set.owner
+	}
+	return "", 0
+}
+
+// inheritedExporter returns the exporter that a new queue gets from the configs of its group, or zero. Anybody may take a
+// name that is not reserved, so the name alone must not lend a user the rights of another, nor close a cycle.
+func (s *state) inheritedExporter(creator schema.Actor, source *Topic, group string) schema.Actor {
+	name, owner := s.configuredTarget(group)
+	if name == "" || creator == (schema.Actor{}) {
+		return schema.Actor{}
+	}
+	a := s.authorizer().atAnyHost()
+	entitled := a.allowsByName(creator, RuleSend, name) || a.Grants(creator, policy.ACLRead.On(policy.ACLOnGroup, group))
+	if entitled && !s.routeFrom(s.topicNamed(name))[source.key()] {
 		for u := range s.users.Users() {
-			if u.Born == set.owner {
+			if u.Born == owner {
 				return u.Actor()
 			}
 		}

@@ -63,8 +63,10 @@ func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, 
 	}
 	q.Own = q.Own.With(c.Patch)
 	if err = cmp.Or(err, c.CheckConfigs(c.Name, s.configs.Of(ConfigsOfGroup, c.Name))); err == nil && c.DeadLetterTopic != nil {
-		q.Exporter = who
-		_, err = a.exportTarget(who, t, *c.DeadLetterTopic)
+		var target *Topic
+		target, err = a.exportTarget(who, t, *c.DeadLetterTopic)
+		err = cmp.Or(err, s.routeFrom(target).checkSource(t, *c.DeadLetterTopic))
+		q.Exporter, q.Target = who, TargetID(target)
 	}
 	return q, err
 }
@@ -73,7 +75,7 @@ func (s *state) newQueue(who schema.Actor, t *Topic, d *queues.Definition) queue
 	return queues.Queue{
 		Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: d.Name, CreatedAt: s.timestamp,
 		Start: d.Start, ShareGroup: d.ShareGroup, Own: queues.Defaults(d.ShareGroup),
-		Creator: who, Owned: s.isOwnable(d.Name, who), Exporter: s.configuredExporter(d.Name),
+		Creator: who, Owned: s.isOwnable(d.Name, who), Exporter: s.inheritedExporter(who, t, d.Name),
 	}
 }
 

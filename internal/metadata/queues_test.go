@@ -136,12 +136,11 @@ func TestGroupConfigsOverrideTheSettingsOfAQueue(t *testing.T) {
 
 func TestDeadLettersGoWhereTheirExporterMaySend(t *testing.T) {
 	r := newQueueRig(t)
-	ann := r.userWith("ann", &galgo.Permissions{Global: pollsAll})
-	to := func(topic string) queues.Patch { return queues.Patch{DeadLetterTopic: &topic} }
-	r.alterQueue(galgo.CodeUnauthorized, ann, queues.Create, 0, "q", to("s.b"))
-	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 0, "q", to("s.missing"))
-	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 0, "q", to("s.a"))
-	r.alterQueue(galgo.CodeOK, r.admin, queues.Create, 0, "q", to("s.b"))
+	ann := r.userWith("ann", &galgo.Permissions{Global: pollsAll}, policy.ACLRead.On(policy.ACLOnGroup, "second").ACL())
+	r.alterQueue(galgo.CodeUnauthorized, ann, queues.Create, 0, "q", exportTo("s.b"))
+	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 0, "q", exportTo("s.missing"))
+	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 0, "q", exportTo("s.a"))
+	r.alterQueue(galgo.CodeOK, r.admin, queues.Create, 0, "q", exportTo("s.b"))
 
 	operator := r.userWith("operator", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageServers: true}})
 	r.configureGroup(galgo.CodeOK, operator, "second", "a=1\n")
@@ -150,7 +149,7 @@ func TestDeadLettersGoWhereTheirExporterMaySend(t *testing.T) {
 	if target, err := r.m.View().ExportTarget(r.queue(1, "second")); err != nil || target.Name != "c" {
 		t.Fatalf("got %v, %v", target, err)
 	}
-	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 2, "third", to("s.a"))
+	r.alterQueue(galgo.CodeInvalidOptionValue, r.admin, queues.Create, 2, "third", exportTo("s.a"))
 	r.configureGroup(galgo.CodeInvalidOptionValue, r.admin, "second", queues.ConfigDeadLetterTopic+"=s.a\n")
 	r.must(schema.OperationDeleteUser, schema.UserRequest{User: id(r.admin.ID)}.Append(nil))
 	if _, err := r.m.View().ExportTarget(r.queue(1, "second")); codeOf(err) != galgo.CodeUnauthorized {

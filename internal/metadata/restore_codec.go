@@ -113,7 +113,7 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as AppendCommittedOffset says)
 //	principals  as PrincipalChange; an empty list at the end has no count either
 //	configs     from level 5, as in the snapshot; the same
-//	queues      from level 5, and only if there are any, after the byte 2: the names of stream, topic, creator and exporter, and the queue
+//	queues      from level 5, and only if there are any, after the byte 2: the names of stream, topic, creator and exporter, with target, and the queue
 //	schemas     from level 5, and only if there are any: one subjects.Batch, without a count
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = stored.AppendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return stored.AppendName(le.AppendUint32(b, e.ID), e.Name) })

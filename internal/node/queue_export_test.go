@@ -46,6 +46,8 @@ func TestDeadLettersStayUntilTheyAreExported(t *testing.T) {
 		w.until(worker.has([leases.States]uint64{leases.Dead: jobs}))
 
 		w.addTopic(c, "failed")
+		worker.conn.Begin()
+		w.must(worker.conn.UpdateQueue(w.Context(), &worker.who, worker.conn.View().TopicOfQueue(worker.sources[0].Queue), "q", queues.Patch{DeadLetterTopic: new("shop.failed")}))
 		w.awaitProblems(c, "")
 		worker.apply(0, leases.Step{Action: leases.Revive, From: 3, To: 4})
 		worker.answer(0, leases.Reject)

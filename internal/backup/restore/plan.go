@@ -64,6 +64,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 		err = p.addStream(streams[i])
 	}
 	if err == nil && len(p.queues) > 0 {
+		p.markTargets()
 		err = metadata.CheckQueuesLevel(target.Level())
 	}
 	switch {

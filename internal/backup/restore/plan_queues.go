@@ -39,10 +39,28 @@ func (p *planner) restoredQueue(topic *plannedTopic, v versions[queues.Queue]) m
 			own.DeadLetterTopic = ""
 		}
 	}
+	if target, _ := backup.ExportTarget(q); target != nil && backup.QueueSettings(q).DeadLetterTopic == r.Queue.Own.DeadLetterTopic {
+		r.Queue.Target = metadata.TargetID(target)
+	}
 	if p.isRenamed() { // The cluster may have group configs with a dead-letter topic.
 		r.Exporter = ""
 	}
 	return r
+}
+
+// markTargets finds the queues whose dead-letter topics come back under the names by which they know them.
+func (p *planner) markTargets() {
+	names := make(map[queues.TopicID]string)
+	for t, name := range p.fullNames { // order-free: both versions of a topic have the same name
+		if t != nil {
+			names[metadata.TargetID(t)] = name
+		}
+	}
+	for i := range p.queues {
+		r := &p.queues[i]
+		name, restored := names[r.Queue.Target]
+		r.WithTarget = restored && name == r.Queue.Own.DeadLetterTopic
+	}
 }
 
 func (p *planner) isRenamed() bool {

@@ -146,3 +146,51 @@ func TestAQueueLargerThanTheWALIsImportedTransferredAndReopened(t *testing.T) {
 		}
 	})
 }
+
+func TestARestoredQueueExportsOnlyToTheTopicThatItHad(t *testing.T) {
+	c := newRegistry(t, 1)
+	c.create("failed", 1)
+	c.create("jobs", 1)
+	c.alterQueue(queues.Create, queues.Definition{Name: "q", Patch: queues.Patch{DeadLetterTopic: new("shop.failed")}})
+	exports := func(into *catalog, source metadata.RestoreSource) bool {
+		if refusal := into.restoreSchemas(timeline{from: c.backup()}, source); refusal != "" {
+			t.Fatal(refusal)
+		}
+		q, _ := into.m.View().Queues().Get(into.topic("jobs").Stream, into.topic("jobs").ID, "q")
+		target, _ := into.m.View().ExportTarget(q)
+		return target != nil
+	}
+	if !exports(newRegistry(t, 2), metadata.RestoreSource{}) {
+		t.Error("a whole restore ends the export")
+	}
+
+	other, p := newRegistry(t, 2), &plan{configs: []metadata.ConfigSet{{Scope: metadata.ConfigsOfGroup, Name: "q", Values: queues.ConfigDeadLetterTopic + "=shop.other\n"}}}
+	other.restore(metadata.RestoreSource{}, p, true)
+	other.create("other", 1)
+	if exports(other, metadata.RestoreSource{Stream: "shop", Topic: "jobs", AsStream: "shop", AsTopic: "jobs"}) {
+		t.Error("the exporter of the backup serves the configs of another cluster")
+	}
+
+	c.request(schema.OperationDeleteTopic, schema.TopicRequest{Stream: shop, Topic: galgo.NamedID("failed")})
+	c.create("failed", 1)
+	if exports(newRegistry(t, 2), metadata.RestoreSource{}) {
+		t.Error("the topic that has taken the name gets the dead letters")
+	}
+}
+
+func TestARestoreWarnsOfQueuesWithoutTheirState(t *testing.T) {
+	c, source := newRegistry(t, 1), metadata.RestoreSource{}
+	c.create("jobs", 1)
+	c.alterQueue(queues.Create, queues.Definition{Name: "q"})
+	p, err := newPlan(timeline{from: c.backup()}, &source, newRegistry(t, 2).m.View())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []bool{true, false} {
+		warnings, err := p.review(t.Context(), shortlist{choices: make([]choice, 1)}, &source)
+		if err != nil || strings.Contains(fmt.Sprint(warnings), `queues of partition 0 of topic "jobs"`) != want {
+			t.Errorf("got %q, %v", warnings, err)
+		}
+		p.topics[len(p.topics)-1].tasks[0].From.Partition.Queues = []byte("state")
+	}
+}

@@ -48,6 +48,7 @@ func (q *Queue) size() int { return len(q.Append(nil)) }
 func (q *Queue) Append(b []byte) []byte {
 	b = le.AppendUint64(le.AppendUint32(le.AppendUint32(le.AppendUint32(b, q.Stream), q.Topic), q.ID), q.CreatedAt)
 	b = stored.AppendActor(stored.AppendBool(stored.AppendActor(b, q.Creator), q.Owned), q.Exporter)
+	b = le.AppendUint64(le.AppendUint32(le.AppendUint32(b, q.Target.Stream), q.Target.Topic), q.Target.CreatedAt)
 	s := &q.Own
 	return appendDefinition(b, Definition{q.Name, q.Start, q.ShareGroup, Patch{&s.Lease, &s.Attempts, &s.Backoff, &s.LeasedMax, &s.Uncommitted, &s.DeadLetterTopic}})
 }
@@ -60,6 +61,7 @@ func (q *Queue) Append(b []byte) []byte {
 //	  12  creator      user and born; zero if there is none
 //	   1  owned
 //	  12  exporter
+//	  16  target       stream, topic and creation time of the dead-letter topic
 //	   n  definition:
 //	 1+n    name
 //	   9    start        latest, and the time
@@ -73,6 +75,7 @@ func (q *Queue) Append(b []byte) []byte {
 func Read(r *stored.Reader) Queue {
 	left := r.Left()
 	q := Queue{Stream: r.Uint32(), Topic: r.Uint32(), ID: r.Uint32(), CreatedAt: r.Uint64(), Creator: stored.ReadActor(r), Owned: r.Bool(), Exporter: stored.ReadActor(r)}
+	q.Target = TopicID{r.Uint32(), r.Uint32(), r.Uint64()}
 	d := readDefinition(r)
 	q.Name, q.Start, q.ShareGroup, q.Own = d.Name, d.Start, d.ShareGroup, Settings{}.With(d.Patch)
 	if left-r.Left() != q.size() {

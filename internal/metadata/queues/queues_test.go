@@ -32,9 +32,9 @@ func FuzzChange(f *testing.F) {
 
 func FuzzSection(f *testing.F) {
 	table := New()
-	table.Put(&Queue{1, 2, 3, "q", 4, Start{Latest: true}, true, Settings{1 << 32, 5, []time.Duration{6}, 7, true, "d", false}, schema.Actor{User: 8, Born: 9}, true, schema.Actor{User: 10, Born: 11}})
+	table.Put(&Queue{1, 2, 3, "q", 4, Start{Latest: true}, true, Settings{1 << 32, 5, []time.Duration{6}, 7, true, "d", false}, schema.Actor{User: 8, Born: 9}, true, schema.Actor{User: 10, Born: 11}, TopicID{12, 13, 14}})
 	wantGolden(f, table.AppendSection(nil), "01000000 01000000 02000000 03000000 0400000000000000 08000000 0900000000000000 01 0a000000 0b00000000000000"+
-		"0171 01 0000000000000000 01 010000000001000000 0105000000 01010000000600000000000000 0107000000 0101 010164")
+		"0c000000 0d000000 0e00000000000000 0171 01 0000000000000000 01 010000000001000000 0105000000 01010000000600000000000000 0107000000 0101 010164")
 	f.Fuzz(func(t *testing.T, b []byte) {
 		table, r := New(), stored.NewReader("section", b)
 		table.DecodeSection(r, func(*Queue) bool { return true })

@@ -22,8 +22,16 @@ type Queue struct {
 	// Creator is charged for the queue. If Owned, it may use the queue with only the permission to poll.
 	Creator schema.Actor
 	Owned   bool
-	// Exporter has set the dead-letter topic. Dead letters are read and sent with its permissions.
+	// Exporter has set the dead-letter topic. Dead letters are read and sent with its permissions, and not at all if it is zero.
 	Exporter schema.Actor
+	// Target is the topic that Own.DeadLetterTopic named when it was set. Another user may take that name later.
+	Target TopicID
+}
+
+// TopicID tells a topic from all that have had its name or its numbers.
+type TopicID struct {
+	Stream, Topic uint32
+	CreatedAt     uint64
 }
 
 // Start is where a queue begins. The zero value is the first message.
