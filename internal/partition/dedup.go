@@ -97,7 +97,7 @@ func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64
 			return Duplicate, p.ring[i].base
 		}
 	}
-	if p.anyForgotten && number <= p.floor && !ProducerOf(client).Sequenced() { // sequences wrap around
+	if p.anyForgotten && number <= p.floor && ProducerOf(client).ascends() {
 		return TooOld, 0
 	}
 	return Fresh, 0

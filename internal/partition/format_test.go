@@ -83,9 +83,9 @@ func TestCheckpointRefusesEveryFlippedBit(t *testing.T) {
 		t.Fatalf("with a byte behind it: %v", err)
 	}
 	future := bytes.Clone(good)
-	future[4] = 9
-	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 9") {
-		t.Fatalf("version 9: %v, want an error that says so", err)
+	future[4] = 99
+	if _, err := DecodeCheckpoint(future); err == nil || !strings.Contains(err.Error(), "version 99") {
+		t.Fatalf("version 99: %v, want an error that says so", err)
 	}
 }
 
@@ -158,6 +158,7 @@ func FuzzDecodeCheckpoint(f *testing.F) {
 	f.Add(good)
 	f.Add(raisedCheckpoint().Append(nil))
 	f.Add(compactedCheckpoint().Append(nil))
+	f.Add(checkpointWithQueues().Append(nil))
 	f.Add(good[:len(good)-1])
 	f.Add(newRig(f, smallConfig(newDisk())).m.State().Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -24,13 +24,16 @@ const (
 	// SharedProducer is a shared session of the metadata, by its number. Its client may repeat a write at any time, so the
 	// partition remembers it until the session has ended. Its offset writes are deduplicated too.
 	SharedProducer
+	// ExportProducer sends the dead letters of one partition of a queue. Its request numbers are hashes, so one that the
+	// partition has forgotten counts as new.
+	ExportProducer
 )
 
 // kindPrefixes holds the bytes with which the client ids of each kind start. They are stored in logs and checkpoints.
 // An id without one of these prefixes belongs to a SessionProducer, so the broker refuses logins that have one.
 var kindPrefixes = [...]string{
 	SessionlessProducer: "guest\x00", SequencedProducer: "kafka\x00\x00\x00",
-	StrictProducer: "strict\x00\x00", SharedProducer: "session\x00",
+	StrictProducer: "strict\x00\x00", SharedProducer: "session\x00", ExportProducer: "export\x00\x00",
 }
 
 // Producer identifies the sender of a batch. Only ID is sent and stored; its prefix encodes Kind.
@@ -94,3 +97,6 @@ func (p Producer) Sessionless() bool { return p.Kind == SessionlessProducer }
 
 // Sequenced reports whether the producer is a SequencedProducer or a StrictProducer.
 func (p Producer) Sequenced() bool { return p.Kind == SequencedProducer || p.Kind == StrictProducer }
+
+// ascends reports whether a low request number is an old one. Sequences wrap around, and hashes have no order.
+func (p Producer) ascends() bool { return !p.Sequenced() && p.Kind != ExportProducer }

@@ -45,7 +45,7 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 		c.fail("Q10", "the copy of the dead letter %v differs from its message", name)
 	}
 	if !strings.Contains(death, "#") || c.w.plan.faults[faultRestore] { // No reason tells it from other deaths.
-		death = fmt.Sprint(req.Client)
+		death = fmt.Sprint(req.Client, req.Request)
 	}
 	i := slices.IndexFunc(c.copies[name], func(s sentCopy) bool { return s.death == death && uint64(s.group) == req.Group })
 	if i < 0 {

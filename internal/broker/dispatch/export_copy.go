@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"time"
 
@@ -17,8 +18,9 @@ import (
 // Copy is a dead letter on its way to the dead-letter topic. Each is a batch of its own, so that one which the topic refuses
 // holds up no other, and a new primary repeats the same sends.
 type Copy struct {
-	// Producer identifies this death of the message. It sends nothing else.
+	// Producer identifies the source, and Number this death of the message.
 	Producer galgo.ClientID
+	Number   uint64
 	Records  batch.Batch
 	// Err says why the copy is not stored. If it is set already, there is nothing to send.
 	Err error
@@ -71,7 +73,9 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 	r.Time = c.now
 
 	death := sha256.Sum256(fmt.Append(nil, c.epoch, r.Offset, dead.Time))
-	copied := Copy{Producer: partition.NewProducer(partition.SessionlessProducer, death[:]).ID, offset: r.Offset, diedAt: dead.Time}
+	q := c.source.Queue
+	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
+	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), offset: r.Offset, diedAt: dead.Time}
 	var m galgo.Message
 	if m, _, copied.Err = record.Encode(nil, r); copied.Err == nil {
 		copied.Records, copied.Err = batch.Append(nil, []galgo.Message{m})
