@@ -1,12 +1,16 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"slices"
+	"time"
 
 	"galgo"
 	"galgo/internal/broker/audit"
 	"galgo/internal/broker/authn"
+	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
@@ -17,22 +21,57 @@ import (
 
 // CreateQueue creates a queue. If the topic has one of that name, the code is CodeConsumerGroupNameAlreadyExists.
 func (c *Conn) CreateQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
-	if err := alterQueue(ctx, c, who, queues.Create, t, d); err != nil {
+	refusal := alterQueue(ctx, c, who, queues.Create, t, d)
+	if refusal != nil && !isNameTaken(refusal) {
+		return nil, refusal
+	}
+	q, err := startedQueue(ctx, c, who.Actor, t, d.Name, refusal == nil) // A client that retries takes that refusal for success.
+	if err = cmp.Or(err, refusal); err != nil {
 		return nil, err
 	}
-	return findQueue(c.View(), who.Actor, policy.ACLRead, t, d.Name)
+	return q, nil
 }
 
-// EnsureQueue returns a queue from which the user may receive, and creates it if there is none. An existing queue keeps its
-// settings, and costs only a lookup.
+// EnsureQueue returns a queue from which the user may receive, and creates it if there is none. An existing queue keeps its settings.
 func (c *Conn) EnsureQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, d queues.Definition) (*queues.Queue, error) {
-	if !c.View().Queues().Has(t.Stream, t.ID, d.Name) {
-		err := alterQueue(ctx, c, who, queues.Create, t, d)
-		if code, _ := galgo.CodeOf(err); err != nil && code != galgo.CodeConsumerGroupNameAlreadyExists {
+	isNew := !c.View().Queues().Has(t.Stream, t.ID, d.Name)
+	if isNew {
+		if err := alterQueue(ctx, c, who, queues.Create, t, d); err != nil && !isNameTaken(err) {
 			return nil, err
 		}
 	}
-	return findQueue(c.View(), who.Actor, policy.ACLRead, t, d.Name)
+	return startedQueue(ctx, c, who.Actor, t, d.Name, isNew)
+}
+
+func isNameTaken(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code == galgo.CodeConsumerGroupNameAlreadyExists
+}
+
+// queueStartSkew is how far the clock of a partition may be behind that of the metadata. A queue that is older skips no new
+// message by a late start, so an unavailable partition no longer keeps workers from the others.
+const queueStartSkew = 5 * time.Minute
+
+// startedQueue returns a queue that will deliver all messages sent from now on. A start at the end compares the clocks of two
+// nodes, so it must be fixed in each partition first.
+func startedQueue(ctx context.Context, c *Conn, who schema.Actor, t *metadata.Topic, name string, isNew bool) (*queues.Queue, error) {
+	view := c.View()
+	q, err := findQueue(view, who, policy.ACLRead, t, name)
+	if err != nil || !q.Start.Latest || !isNew && c.broker.clock.Now().Sub(time.UnixMicro(int64(q.CreatedAt))) > queueStartSkew {
+		return q, err
+	}
+	left := Queue{Sources: dispatch.SourcesOf(view, view.TopicOfQueue(q), q)}.ChangeAll()
+	c.Retry(ctx, func() galgo.Code {
+		c.Dispatch(ctx, who).Apply(left)
+		if left = slices.DeleteFunc(left, func(start dispatch.Change) bool { return start.Code == galgo.CodeOK }); len(left) > 0 {
+			return left[0].Code
+		}
+		return galgo.CodeOK
+	})
+	if len(left) > 0 {
+		return nil, galgo.Errorf(galgo.CodeTransientNotCommitted, "queue %q is created, but cannot start in partition %d, which is unavailable; try again before you send to it", name, left[0].Source.Partition.ID)
+	}
+	return q, nil
 }
 
 // UpdateQueue changes the settings that are in the patch. Without the queue, the code is CodeConsumerGroupNameNotFound.

@@ -130,7 +130,7 @@ func refuseByShareLimit(r *request, err *kerr.Error, limit string) apiError {
 	return newAPIError(err, "the user has reached the limit %s on this node; run fewer share consumers, or give each fewer topics", limit)
 }
 
-// startQueues returns the topics to assign to a member, and creates their queues. One that cannot be created now is
+// startQueues returns the topics to assign to a member, and creates their queues. One that cannot be created or started now is
 // left to a later heartbeat.
 func startQueues(r *request, group string, m *share.Member) (topics []share.Topic, _ apiError) {
 	var found []*metadata.Topic
@@ -146,7 +146,12 @@ func startQueues(r *request, group string, m *share.Member) (topics []share.Topi
 	var starts []dispatch.Change
 	for _, t := range found {
 		topic := share.Topic{ID: topicID(t), Partitions: int(t.Partitions)}
-		if view := r.conn.View(); !r.mayPoll(view, t) && view.AllowsQueue(r.session.Actor, policy.ACLDescribe, t, group) {
+		view := r.conn.View()
+		if m.Reads(topic.ID) && view.Queues().Has(t.Stream, t.ID, group) && view.AllowsQueue(r.session.Actor, policy.ACLRead, t, group) {
+			topics = append(topics, topic) // It keeps the topic while a partition is unavailable.
+			continue
+		}
+		if !r.mayPoll(view, t) && view.AllowsQueue(r.session.Actor, policy.ACLDescribe, t, group) {
 			topics = append(topics, topic) // As in Kafka, the fetch is refused.
 			continue
 		}
@@ -160,7 +165,7 @@ func startQueues(r *request, group string, m *share.Member) (topics []share.Topi
 			starts = append(starts, startsOf(r, t, q)...)
 		}
 	}
-	dispatchOf(r).Apply(starts) // A partition that is unavailable starts later, by the time at which the queue was created.
+	dispatchOf(r).Apply(starts) // A partition that is unavailable starts later. EnsureQueue has refused if that could skip messages.
 	return topics, apiError{}
 }
 
