@@ -47,6 +47,7 @@ type ReceiveOptions struct {
 	Wait  time.Duration // how long to wait if there are none
 	Lease time.Duration // 0 means the setting of the queue
 	// Acks are applied first, as by [Queue.Acknowledge], but in the same request and commit. Only their Err tells of a failure.
+	// Once messages are received, the acknowledgements are retried for at most a tenth of their lease.
 	Acks []Ack
 }
 
@@ -64,6 +65,11 @@ func (q Queue) Receive(ctx context.Context, o ReceiveOptions) ([]Delivery, error
 	end := time.Now().Add(o.Wait)
 	if len(o.Acks) > 0 {
 		got, err := q.exchange(ctx, r, o.Acks)
+		if len(got) > 0 { // Their leases are running.
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, got[0].Lease/10)
+			defer cancel()
+		}
 		if q.repeatAcks(ctx, o.Acks); len(got) > 0 || o.Wait == 0 || err != nil && !isRetriable(err) {
 			return got, err
 		}

@@ -45,6 +45,8 @@ type cleanerState struct {
 	tombstonesBelow uint64          // see Cleaned; at most below
 	time            uint64          // of the last pass, in µs
 	marks           []tombstoneMark // ascending, above tombstonesBelow
+
+	reviewing bool // local to the replica; see KeepReviewDue
 }
 
 // tombstoneMark says when the older messages of the tombstones below an offset had been removed.
@@ -117,7 +119,7 @@ func (s *cleanerState) expiredBelow(r Retention) uint64 {
 // export returns a copy of the replicated part.
 func (s cleanerState) export() cleanerState {
 	marks := s.marks
-	s.marks = nil
+	s.marks, s.reviewing = nil, false
 	for _, k := range marks {
 		s.marks = append(s.marks, tombstoneMark{below: k.below, time: k.time})
 	}

@@ -128,7 +128,7 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
 	if m.Queues.Len() == 0 {
-		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, t.stable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
+		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, queueRetention{m, &r}.compactable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
 	} else if due = c.planAroundQueues(queueRetention{m, &r}, manyAborted); due {
 		from := uint64(0)
 		if len(c.Segments) > 0 {

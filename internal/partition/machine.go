@@ -28,11 +28,12 @@ type Machine struct {
 	Queues       queue.Table
 
 	// These fields are local to the replica.
-	frontier Frontier
-	scanWait scanWait
-	rests    struct{ review, aborted rest }
-	arrived  uint64 // see Snapshot.Arrived
-	stats    Stats
+	frontier       Frontier
+	scanWait       scanWait
+	compactionWait compactionWait
+	rests          struct{ review, aborted rest }
+	arrived        uint64 // see Snapshot.Arrived
+	stats          Stats
 }
 
 // Store returns the store of the partition's messages, for its jobs, its scrub and its memory limits. Only the machine
@@ -235,7 +236,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.Queues.Purge(m.QueueLog(e.Timestamp))
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
-	m.scanWait = scanWait{}
+	m.scanWait, m.compactionWait = scanWait{}, compactionWait{}
 	m.history.ResumeAt, m.history.producersKept = 0, e.Operation == OpPurgeMessages
 	if !m.history.producersKept {
 		m.producers.clear()

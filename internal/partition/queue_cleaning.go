@@ -15,6 +15,33 @@ func (r *rest) after(removed, uptime uint64) {
 	r.until = uptime + r.length
 }
 
+// compactionWait is the wait of compaction for scans. Unlike a truncation, a pass does not move a queue on, so the end of one wait
+// begins the next.
+type compactionWait struct {
+	scanWait
+	overBelow uint64
+}
+
+func (w *compactionWait) update(scanned, sealed, uptime uint64) {
+	switch {
+	case scanned >= sealed:
+		*w = compactionWait{}
+	case scanned >= w.below:
+		*w = compactionWait{scanWait{sealed, uptime}, 0}
+	case uptime >= w.since+scanWaitMax:
+		*w = compactionWait{scanWait{sealed, uptime}, w.below}
+	}
+}
+
+// compactable returns the offset below which compaction waits for no transaction and no scan.
+func (q queueRetention) compactable() uint64 {
+	stable, scanned := q.Transactions.stable(), q.scanned()
+	if scanned >= stable {
+		return stable
+	}
+	return min(stable, max(scanned, q.compactionWait.overBelow, q.farBeyond(0, 0)))
+}
+
 // planAroundQueues makes the pass of a partition that has queues, and reports whether it is due.
 func (c *Cleaning) planAroundQueues(q queueRetention, manyAborted bool) bool {
 	r, t := q.rule, &q.Transactions
@@ -23,7 +50,7 @@ func (c *Cleaning) planAroundQueues(q queueRetention, manyAborted bool) bool {
 	}
 	if r.Compaction.Enabled {
 		// The state without marks leaves all tombstones to reviews.
-		if r.Uptime >= q.rests.review.until && c.takeReview(q) || c.takeDue(&q.log, &cleanerState{below: q.cleaned.below}, t.stable(), *r) {
+		if r.Uptime >= q.rests.review.until && c.takeReview(q) || c.takeDue(&q.log, &cleanerState{below: q.cleaned.below}, q.compactable(), *r) {
 			return true
 		}
 	}
@@ -41,10 +68,10 @@ func (c *Cleaning) planAroundQueues(q queueRetention, manyAborted bool) bool {
 	return c.takeAborted(&unpinned, c.Newest+1, r.Aborted)
 }
 
-// takeReview makes a review of all compacted segments, if any tombstones have expired.
+// takeReview makes a review of all compacted segments, if any tombstones have expired or the last one is unfinished.
 func (c *Cleaning) takeReview(q queueRetention) bool {
 	expired, store := q.cleaned.expiredBelow(*q.rule), q.log.store
-	if expired == q.cleaned.tombstonesBelow {
+	if expired == q.cleaned.tombstonesBelow && !q.cleaned.reviewing || q.compactable() < q.cleaned.below {
 		return false
 	}
 	if c.Review, c.TombstonesBelow = true, expired; store.Low() < q.cleaned.below {
@@ -52,6 +79,9 @@ func (c *Cleaning) takeReview(q queueRetention) bool {
 	}
 	return true
 }
+
+// KeepReviewDue follows the op with which a review restarts the retention of tombstones. It lasts until the op that ends one.
+func (m *Machine) KeepReviewDue() { m.cleaned.reviewing = true }
 
 // MayPin reports whether an op that is not applied yet could pin a message.
 func (m *Machine) MayPin() bool { return m.Queues.Len() > 0 || m.frontier.rewind.op > 0 }
@@ -63,6 +93,9 @@ func (c *Cleaning) IsOutdated(m *Machine) bool {
 
 // MaySwap reports whether the next op may replace the segments between two offsets. If MayPin, all earlier ops must be applied.
 func (c *Cleaning) MaySwap(m *Machine, r Retention, from, to uint64) bool {
+	if !c.Thins && !c.OnlyAborted && to > (queueRetention{m, &r}).compactable() {
+		return false
+	}
 	return !m.Queues.PinnedSince(c.Pins, from, to) && (!c.Thins || to <= queueRetention{m, &r}.thinnable())
 }
 

@@ -99,10 +99,14 @@ func (q queueRetention) afterScans(below uint64) uint64 {
 		allowed = max(allowed, q.scanWait.below)
 	}
 	if r.Bytes > 0 && r.Bytes < math.MaxUint64-scanWaitBytes {
-		far := q.log.oversized(Retention{Bytes: r.Bytes + scanWaitBytes, Keep: r.Keep + scanWaitBytes})
-		allowed = max(allowed, q.log.endOf(far, math.MaxUint64))
+		allowed = max(allowed, q.farBeyond(r.Bytes, r.Keep))
 	}
 	return min(below, allowed)
+}
+
+// farBeyond returns the end of the segments that exceed a size limit by scanWaitBytes.
+func (q queueRetention) farBeyond(bytes, keep uint64) uint64 {
+	return q.log.endOf(q.log.oversized(Retention{Bytes: bytes + scanWaitBytes, Keep: keep + scanWaitBytes}), math.MaxUint64)
 }
 
 // truncation returns the offset below which an OpTruncate should be proposed, or 0 if it would change nothing.
@@ -119,9 +123,10 @@ func (q queueRetention) unpinned(below uint64) uint64 {
 	return q.log.before(below, pinned)
 }
 
-// AwaitScans begins or ends the wait of retention for scans, and reports whether it waits.
+// AwaitScans begins or ends the waits for scans, and reports whether retention waits.
 func (m *Machine) AwaitScans(r Retention) bool {
 	scanned := queueRetention{m, &r}.scanned()
+	m.compactionWait.update(scanned, m.SealedBelow(), r.Uptime)
 	if scanned == queue.End {
 		m.scanWait = scanWait{}
 		return false

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"maps"
+	"slices"
+
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
@@ -25,6 +28,10 @@ func (a *appliedOp) truncate() {
 // remove gives up the messages below an offset. The queue must count those that were unfinished.
 func (a *appliedOp) remove(q *queueModel, below uint64, onlyBacklog bool) {
 	least, before := uint64(0), a.p.Op-1
+	var kept []uint64
+	if onlyBacklog {
+		kept = q.replays(below)
+	}
 	for _, m := range q.within(0, below) {
 		if m.state == queue.Exported {
 			a.change(m, finished, 0)
@@ -41,6 +48,14 @@ func (a *appliedOp) remove(q *queueModel, below uint64, onlyBacklog bool) {
 		}
 	}
 	q.skipTo(below)
+	for _, offset := range kept {
+		m := &q.messages[offset]
+		a.change(m, finished, 0)
+		if *m = q.rewound[offset]; m.state == queue.Ready {
+			m.time = q.takes
+		}
+		least, most = max(least, 1)-1, most-1
+	}
 	got := a.machine.Queues.Status(q.id)
 	if counted := got.Removed - q.counters.Removed; counted < least || counted > most {
 		a.fail("Q10", "queue %d counts %d removed messages, want %d to %d", q.id, counted, least, most)
@@ -52,6 +67,11 @@ func (a *appliedOp) remove(q *queueModel, below uint64, onlyBacklog bool) {
 // checkSpared follows a record of a rewrite. Only compaction may take a message of the backlog, which the queue counts at its turn.
 func (a *appliedOp) checkSpared() {
 	for i := range a.queues {
+		for _, offset := range a.queues[i].replays(queue.End) {
+			if a.g.has(a.p.Op-1, offset) && !a.g.has(a.p.Op, offset) {
+				a.fail("Q10", "a rewrite removes offset %d of queue %d, which was pinned at a seek", offset, a.queues[i].id)
+			}
+		}
 		for offset, m := range a.queues[i].all() {
 			switch kept := a.g.has(a.p.Op, offset); {
 			case m.state == queue.Exported || !a.g.has(a.p.Op-1, offset):
@@ -85,8 +105,8 @@ func (g *groupModel) pinsKeyOf(offset uint64) bool {
 	sends, _ := g.at(g.head())
 	own, index := sendAt(sends, offset)
 	for i := range g.queues.queues {
-		for pinned, m := range g.queues.queues[i].within(0, offset+1) {
-			if at, j := sendAt(sends, pinned); m.state != queue.Backlog && m.state != queue.Exported && at != nil && at.send.keys[j] == own.send.keys[index] {
+		for _, pinned := range slices.Sorted(maps.Keys(g.queues.queues[i].pinsAtSeek())) {
+			if at, j := sendAt(sends, pinned); pinned <= offset && at != nil && at.send.keys[j] == own.send.keys[index] {
 				return true
 			}
 		}

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 
 	"galgo/internal/partition"
@@ -36,6 +37,8 @@ type queueModel struct {
 	messages []queuedMessage // by offset, as far as they are scanned
 	first    uint64          // all below it are finished
 	counters queue.Counters
+	// rewound has the messages that were pinned at a seek, as retention must leave them. See awaitsReplay. It never changes.
+	rewound map[uint64]queuedMessage
 
 	takes      uint64
 	passedOver [queue.Ready + 1]bool // the last take had nothing of a state, although it could have
@@ -55,6 +58,33 @@ func (q *queueModel) within(from, to uint64) iter.Seq2[uint64, *queuedMessage] {
 }
 
 func (q *queueModel) all() iter.Seq2[uint64, *queuedMessage] { return q.within(0, queue.End) }
+
+// awaitsReplay reports whether a message was pinned at a seek, and has been unscanned or in the backlog since.
+func (q *queueModel) awaitsReplay(offset uint64) bool {
+	_, was := q.rewound[offset]
+	return was && (offset >= q.next() || q.messages[offset].state == queue.Backlog)
+}
+
+// pinsAtSeek returns the next value of rewound.
+func (q *queueModel) pinsAtSeek() map[uint64]queuedMessage {
+	pins := map[uint64]queuedMessage{}
+	for _, offset := range q.replays(queue.End) {
+		pins[offset] = q.rewound[offset]
+	}
+	for offset, m := range q.all() {
+		if m.state == queue.Scheduled || m.state == queue.Dead && m.cause == queue.BadSchedule {
+			pins[offset] = *m
+		} else if m.state != queue.Backlog && m.state != queue.Exported {
+			pins[offset] = queuedMessage{state: queue.Ready}
+		}
+	}
+	return pins
+}
+
+// replays returns the offsets below one for which awaitsReplay holds.
+func (q *queueModel) replays(below uint64) []uint64 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(q.rewound)), func(o uint64) bool { return o >= below || !q.awaitsReplay(o) })
+}
 
 func (q *queueModel) skipTo(offset uint64) {
 	for q.next() < offset {
@@ -219,7 +249,7 @@ func (a *appliedOp) learn(reply *queue.Reply) {
 
 // restart begins a new epoch at an offset, below which only dead letters stay. Receipts of the old one count towards a counter.
 func (a *appliedOp) restart(q *queueModel, at uint64, counter *int) {
-	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters, takes: q.takes}
+	fresh := queueModel{id: q.id, epoch: a.machine.Queues.Status(q.id).Epoch, counters: q.counters, takes: q.takes, rewound: q.pinsAtSeek()}
 	fresh.skipTo(at)
 	for offset, m := range q.within(0, at) {
 		if m.state >= queue.Dead {

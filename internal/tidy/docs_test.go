@@ -280,6 +280,7 @@ var documented = []struct {
 	{formats, "metadata.TransactionOp", layout("txn.TransactionOp")},
 	{formats, "metadata.appendTransactions", layout("txn.AppendSection")},
 	{formats, "queue.Op", layout("queue.DecodeOp")},
+	{formats, "v1.receipt", layout("v1.receipt")},
 	{formats, "queue.Table", layout("queue.DecodeTable")},
 	{formats, "partition.TransactionEnd", layout("partition.TransactionEnd")},
 	{formats, "metadata.MemberCommit", layout("metadata.MemberCommit")},

@@ -23,7 +23,7 @@ func (q *queue) progress() Progress {
 // ExpireBelow makes all queues give up the messages below an offset that are not pinned, so that retention can remove them.
 func (t *Table) ExpireBelow(below uint64, log *Log) {
 	for _, q := range t.queues {
-		q.lose(below, Backlog+1, log)
+		q.lose(below, Backlog+1, q.keepRewound(below, t.clocks), log)
 		q.sets[Exported].remove(0, below)
 	}
 }

@@ -44,6 +44,7 @@ func (c *change) step(s *Step) Result {
 	case Revive, Discard, Export:
 		return c.changeDead(s)
 	case Seek:
+		c.rewind(c.log.clamp(s.From))
 		c.restart(c.log.clamp(s.From), c.log)
 	}
 	return Result{}
@@ -70,6 +71,9 @@ func (c *change) move(r, to Run) {
 func (c *change) add(r Run) {
 	if r.State == Dead && (c.sets[Dead].reasonBytes >= ReasonsMax || c.mustShrink(c.op)) {
 		r.Reason = ""
+	}
+	if r.State != Backlog {
+		c.rewound.remove(r.From, r.To)
 	}
 	set := &c.sets[r.State]
 	set.insert(r)
@@ -202,8 +206,11 @@ func (c *change) scan() {
 		case r.State == Dead && r.Time == 0:
 			r.Time, c.Died = now, c.Died+r.Len()
 		}
+		c.rewound.remove(c.next, r.From) // These offsets have no messages.
 		c.add(r)
+		c.next = r.To
 	}
+	c.rewound.remove(c.next, c.op.Scan.To)
 	c.next = c.op.Scan.To
 }
 

@@ -9,23 +9,31 @@ type Pins struct {
 }
 
 // pinned returns the sets whose messages retention and compaction never take.
-func (q *queue) pinned() []runSet { return q.sets[Backlog+1 : Exported] }
+func (q *queue) pinned() [6]*runSet {
+	s := &q.sets
+	return [...]*runSet{&s[Ready], &s[Leased], &s[Retrying], &s[Scheduled], &s[Dead], &q.rewound}
+}
 
 // Pins copies the pins between two offsets.
 func (t *Table) Pins(from, to uint64) *Pins {
 	p := &Pins{begun: map[uint32]uint64{}}
 	for _, q := range t.queues {
-		copied := &queue{id: q.id, epoch: q.epoch, next: q.next}
+		copied := &queue{id: q.id, epoch: q.epoch, next: q.next, rewound: q.rewound.copyPages(from, to)}
 		for s := Backlog + 1; s < States; s++ {
-			for _, shared := range q.sets[s].overlapping(from, to) {
-				own := *shared
-				own.unpacked = slices.Clone(own.unpacked)
-				copied.sets[s].pages = append(copied.sets[s].pages, &own)
-			}
+			copied.sets[s] = q.sets[s].copyPages(from, to)
 		}
 		p.queues, p.begun[q.id] = append(p.queues, copied), q.progress().Begun
 	}
 	return p
+}
+
+func (s *runSet) copyPages(from, to uint64) (copied runSet) {
+	for _, shared := range s.overlapping(from, to) {
+		own := *shared
+		own.unpacked = slices.Clone(own.unpacked)
+		copied.pages = append(copied.pages, &own)
+	}
+	return copied
 }
 
 // Mark sets each element of pinned to whether any queue pins the offset that is so far after from.

@@ -17,6 +17,7 @@ type queue struct {
 	usedAt uint64 // see Progress
 	Counters
 	responses []response // by node
+	rewound   runSet     // see rewind; in the backlog, or not scanned
 }
 
 // response holds the results of the last op of a node.
@@ -60,8 +61,10 @@ func (q *queue) restart(at uint64, log *Log) {
 	q.sets[Exported].remove(at, End)
 }
 
-// lose gives up the messages below an offset that are unscanned or in the first so many states, and counts them.
-func (q *queue) lose(below uint64, states State, log *Log) {
+// lose gives up the messages below an offset that are unscanned or in the first so many states, and counts them. kept is the
+// number of unscanned ones that stay.
+func (q *queue) lose(below uint64, states State, kept uint64, log *Log) {
+	q.rewound.remove(0, below)
 	lost := uint64(0)
 	for s := range states {
 		if removed := q.sets[s].remove(0, below); s != Exported {
@@ -69,7 +72,7 @@ func (q *queue) lose(below uint64, states State, log *Log) {
 		}
 	}
 	if q.next < below {
-		lost, q.next = lost+log.Messages(q.next, below), below
+		lost, q.next = lost+max(log.Messages(q.next, below), kept)-kept, below
 	}
 	if lost > 0 {
 		q.Removed, q.RemovedAt = q.Removed+lost, log.Timestamp/1000
@@ -85,7 +88,7 @@ func (q *queue) parkedSize() uint64 {
 // size estimates the bytes of the queue, in memory and in a checkpoint.
 func (q *queue) size() uint64 {
 	s := &q.sets
-	return q.parkedSize() + runSize*(s[Backlog].runs+s[Exported].runs) + s[Exported].reasonBytes + leaseSize*s[Leased].runs
+	return q.parkedSize() + runSize*(s[Backlog].runs+s[Exported].runs+q.rewound.runs) + s[Exported].reasonBytes + q.rewound.reasonBytes + leaseSize*s[Leased].runs
 }
 
 // mustShrink reports whether the queue may begin no more messages.

@@ -98,7 +98,7 @@ func (t *Table) respond(q *queue, op *Op, log *Log, pending Time) *Reply {
 // RemoveBelow is called before the partition deletes the messages below an offset.
 func (t *Table) RemoveBelow(below uint64, log *Log) {
 	for _, q := range t.queues {
-		q.lose(below, States, log)
+		q.lose(below, States, 0, log)
 	}
 }
 
@@ -170,13 +170,13 @@ func (t *Table) Runs(id uint32, from, to uint64) iter.Seq[Run] {
 	}
 }
 
-// Floors returns the lowest offset that any queue has yet to finish, and the lowest that is pinned, or End. All unfinished
-// messages are pinned but the backlog and the unscanned ones: retention never takes them.
+// Floors returns the lowest offset that any queue has yet to finish, and the lowest that is pinned, or End. Retention never
+// takes a pinned message.
 func (t *Table) Floors() (unfinished, pinned uint64) {
 	unfinished, pinned = End, End
 	for _, q := range t.queues {
-		for s := Backlog + 1; s < Exported; s++ {
-			pinned = min(pinned, q.sets[s].lowest())
+		for _, set := range q.pinned() {
+			pinned = min(pinned, set.lowest())
 		}
 		unfinished = min(unfinished, pinned, q.sets[Backlog].lowest(), q.next)
 	}

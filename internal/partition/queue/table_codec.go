@@ -1,6 +1,10 @@
 package queue
 
-import "galgo/internal/message/codec"
+import (
+	"slices"
+
+	"galgo/internal/message/codec"
+)
 
 // Append encodes the table, or nothing if it has no queue. DecodeTable has the layout.
 func (t *Table) Append(b []byte) []byte {
@@ -14,7 +18,7 @@ func (t *Table) Append(b []byte) []byte {
 		for s := range States {
 			b = q.sets[s].append(b)
 		}
-		b = appendNumbers(b, uint64(len(q.responses)))
+		b = appendNumbers(q.rewound.append(b), uint64(len(q.responses)))
 		for _, r := range q.responses {
 			b = appendResults(appendNumbers(b, uint64(r.Node), r.Process, r.Number), r.results)
 		}
@@ -31,6 +35,7 @@ func (t *Table) Append(b []byte) []byte {
 //	  accepted, failed, died, vanished, removed, removed at
 //	  time of the last start, seek or take
 //	  for each state, its runs: count, and each packed, ascending
+//	  the runs that stay pinned after a seek, likewise: ready, scheduled or dead
 //	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
 func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 	if len(b) == 0 {
@@ -49,6 +54,10 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 			d.FailIf("overlap", r.From < next || r.To > q.next)
 			next = r.To
 		}
+		for r := range q.rewound.within(0, End) {
+			scanned := Count(slices.Collect(q.sets[Backlog].within(r.From, r.To)))
+			d.FailIf("rewound run", r.To > end || scanned != min(r.To, q.next)-min(r.From, q.next))
+		}
 	}
 	err := d.endOf(b, t.Append)
 	return t, err
@@ -60,6 +69,7 @@ func (d *decoder) queue() *queue {
 	for s := range States {
 		d.runSet(&q.sets[s], s)
 	}
+	d.runSet(&q.rewound, Ready, Scheduled, Dead)
 	for range d.items {
 		q.remember(response{d.sender(), d.results()})
 	}
@@ -67,11 +77,11 @@ func (d *decoder) queue() *queue {
 }
 
 // runSet fills whole pages, which is many times faster than inserting each run.
-func (d *decoder) runSet(set *runSet, state State) {
+func (d *decoder) runSet(set *runSet, states ...State) {
 	var runs []Run
 	var previous Run
 	for r := range d.runs {
-		if r.State != state || r.From < previous.To || previous.Len() > 0 && previous.joins(r) {
+		if !slices.Contains(states, r.State) || r.From < previous.To || previous.Len() > 0 && previous.joins(r) {
 			d.Fail("run", "is in the wrong set, out of order, or a part of the previous one")
 			return
 		}

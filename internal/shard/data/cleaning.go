@@ -36,6 +36,8 @@ type cleaning struct {
 	run     *compaction.Run    // the current one
 	removed uint64             // messages
 
+	restarted bool // see beginRewrites
+
 	share  sched.Share
 	parked func() // the next step, while it waits for the share
 	size   uint64 // of the partition when the pass began
@@ -144,6 +146,9 @@ func (p *cleaning) read(at segment.Position, job func(*segment.Scanner) (bytes u
 // yieldsToSlowReplica reports whether the pass must end, because a replica could not take its writes too. If the pass waited
 // instead, it would keep the turn from the other partitions of the node.
 func (p *cleaning) yieldsToSlowReplica() bool {
+	if p.restarted {
+		return false
+	}
 	return p.g.replica.Flow.Limited() && p.check() == nil && p.cfg.Space.Level() == space.Ample &&
 		p.g.cleaning.wait.continues(p.term, p.host.Now(), p.machine.Store().Bytes())
 }
@@ -194,8 +199,8 @@ func (p *cleaning) mark() {
 	})
 }
 
-// beginRewrites first restarts the retention of tombstones if a review may remove their values, because it can end halfway. The
-// next review is then far off, so this one must not end for being long.
+// beginRewrites first restarts the retention of tombstones if a review may remove their values, because it can end halfway. A
+// repetition can then remove only the values, so this one must not end for being long, nor yield.
 func (p *cleaning) beginRewrites() {
 	switch {
 	case !p.marker.FoundSuperseded() || p.marker.NextRun(0) == nil:
@@ -203,16 +208,20 @@ func (p *cleaning) beginRewrites() {
 	case !p.lane.long:
 		p.end(errNotShort)
 	default:
-		p.commitThenRewrite(partition.OpCleaned, p.work.Done(true).Append(nil), 0)
+		p.commit(partition.OpCleaned, p.work.Done(true).Append(nil), func() {
+			p.restarted = true
+			p.machine.KeepReviewDue()
+			p.rewriteFrom(0)
+		})
 	}
 }
 
-func (p *cleaning) commitThenRewrite(operation uint8, body []byte, from uint64) {
+func (p *cleaning) commit(operation uint8, body []byte, next func()) {
 	p.propose([]vsr.Request{{Operation: operation, Body: body}}, func(_ vsr.Op, err error) {
 		if err != nil {
 			p.end(err)
 		} else {
-			p.rewriteFrom(from)
+			next()
 		}
 	})
 }
@@ -259,7 +268,7 @@ func (p *cleaning) rewrite(run *compaction.Run, base uint64, edition vsr.Op, err
 		p.rewriteFrom(base)
 	case errors.Is(err, errPinned) && p.work.Pins != nil && !p.work.Thins: // Workers in one run must not stop the others.
 		p.marker.Leave(base, run.End())
-		p.commitThenRewrite(partition.OpRewrite, partition.Rewrite{}.Append(nil), run.End())
+		p.commit(partition.OpRewrite, partition.Rewrite{}.Append(nil), func() { p.rewriteFrom(run.End()) })
 	case err != nil:
 		p.end(err)
 	default:

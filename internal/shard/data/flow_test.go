@@ -71,6 +71,18 @@ func TestPassThatYieldsToASlowReplicaFreesItsTurn(t *testing.T) {
 	}
 }
 
+func TestReviewThatHasRestartedTombstonesDoesNotYield(t *testing.T) {
+	_, d := slowedCluster(t)
+	g := d.groups.byID[1]
+	d.cfg.Cleaners = new(shard.CleanerQueues)
+	p := newCleaning(d.cleaner, &d.cleaner.long, g, partition.Cleaning{Review: true}, partition.Compaction{})
+	for _, p.restarted = range []bool{false, true} {
+		if yields := p.yieldsToSlowReplica(); yields == p.restarted {
+			t.Errorf("restarted: %t, yields: %t", p.restarted, yields)
+		}
+	}
+}
+
 // spentBudget returns a budget that allows no more work, because its clock stands still.
 func spentBudget() *sched.Budget {
 	b := sched.NewBudget(stillClock{})

@@ -280,3 +280,66 @@ func TestReviewsRestWhileTheyRemoveNothing(t *testing.T) {
 	s.retainAfter(pinsHour)
 	s.want(3)
 }
+
+func TestPinsOutlastASeek(t *testing.T) {
+	for _, rule := range []partition.Retention{{Bytes: 1}, {Compaction: compactedForAnHour}} {
+		s := newQueuedShard(t, "aaaa", deadAt(1))
+		s.write(queue.Scan{To: 4, Runs: []queue.Run{{To: 4}}}, queue.Step{Action: queue.Seek})
+		drive(s.Shard, s.exec)
+		s.rule = rule
+		s.retainAfter(0)
+		s.want(1, 3)
+	}
+}
+
+func TestCompactionWaitsForScans(t *testing.T) {
+	s := newQueuedShard(t, "")
+	s.send("aaaa")
+	s.rule.Compaction = compactedForAnHour
+	s.want(0, 1, 2, 3)
+	s.scan(4, queue.Run{From: 1, To: 2, State: queue.Scheduled, Time: 1e9})
+	s.retainAfter(0)
+	s.want(1, 3)
+	for last := uint64(3); last < 11; last += 4 { // The queue scans no more.
+		s.send("aaaa")
+		s.want(1, last, last+1, last+2, last+3, last+4)
+		s.retainAfter(pinsHour / 6)
+		s.retainAfter(pinsHour / 6)
+		s.want(1, last+4)
+	}
+}
+
+// dueForReview has a superseded message at offset 0, which is no longer pinned.
+func dueForReview(t *testing.T) *queuedShard {
+	s := newQueuedShard(t, "aAbbb", deadAt(0))
+	s.rule.Compaction = compactedForAnHour
+	s.retainAfter(0)
+	s.want(0, 1, 4)
+	s.discard(0)
+	s.rule.Uptime += pinsHour
+	return s
+}
+
+func TestReviewWaitsForScans(t *testing.T) {
+	s := dueForReview(t)
+	s.retainWith(1, func() { s.write(queue.Scan{}, queue.Step{Action: queue.Seek}) })
+	s.want(0, 1, 4)
+
+	s = dueForReview(t)
+	s.write(queue.Scan{}, queue.Step{Action: queue.Seek})
+	drive(s.Shard, s.exec)
+	s.want(0, 1, 4)
+	s.scan(5)
+	s.retainAfter(0)
+	s.want(1, 4)
+}
+
+func TestInterruptedReviewIsRepeated(t *testing.T) {
+	for jobs, running := 0, true; running; jobs++ {
+		s := dueForReview(t)
+		running = s.retainWith(jobs, func() { s.rule.Compaction.Enabled, s.revision = false, s.revision+1 })
+		s.rule.Compaction.Enabled = true
+		s.retainAfter(0)
+		s.want(1, 4)
+	}
+}
