@@ -63,7 +63,7 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 		}
 		for _, one := range goals {
 			g := one.g
-			if !w.model.exists(g.id) || g.generation() != one.generation {
+			if !w.model.exists(g.id) || g.generation() != one.generation || w.mayAwaitFullQueue(g) {
 				continue
 			}
 			for _, offset := range one.offsets {

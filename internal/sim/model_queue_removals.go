@@ -113,3 +113,8 @@ func (g *groupModel) pinsKeyOf(offset uint64) bool {
 	}
 	return false
 }
+
+// mayAwaitFullQueue reports whether compaction may be waiting for a queue that has no room to scan. That wait outlasts a run.
+func (w *world) mayAwaitFullQueue(g *groupModel) bool {
+	return w.plan.work.queues.bytes > 0 && slices.ContainsFunc(g.queues.queues, func(q queueModel) bool { return q.next() < g.next })
+}
