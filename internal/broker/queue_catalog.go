@@ -60,7 +60,7 @@ func startedQueue(ctx context.Context, c *Conn, who schema.Actor, t *metadata.To
 	if err != nil || !q.Start.Latest || !isNew && c.broker.clock.Now().Sub(time.UnixMicro(int64(q.CreatedAt))) > queueStartSkew {
 		return q, err
 	}
-	left := Queue{Sources: dispatch.SourcesOf(view, view.TopicOfQueue(q), q)}.ChangeAll()
+	left := Queue{Sources: slices.DeleteFunc(dispatch.SourcesOf(view, view.TopicOfQueue(q), q), c.broker.dispatch.HasStarted)}.ChangeAll()
 	c.Retry(ctx, func() galgo.Code {
 		c.Dispatch(ctx, who).Apply(left)
 		if left = slices.DeleteFunc(left, func(start dispatch.Change) bool { return start.Code == galgo.CodeOK }); len(left) > 0 {

@@ -121,6 +121,13 @@ func (s *Service) dispatcherOf(source Source) *dispatcher {
 	return d
 }
 
+// HasStarted reports whether this node has seen the queue in the partition.
+func (s *Service) HasStarted(source Source) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.dispatcherOf(source).status.Epoch != 0
+}
+
 // Post runs valid steps without waiting for them, as for a worker that has disconnected. It checks no rights. The steps outlast
 // a failover. If this node stops first, the leases that they would have ended run out.
 func (s *Service) Post(source Source, steps ...queue.Step) {
