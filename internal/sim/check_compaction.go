@@ -50,8 +50,9 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 	for _, g := range w.model.order {
 		all, newest := g.keyedMessages()
 		one, end := goal{g: g, generation: g.generation(), views: len(g.viewStarts)}, g.readableEnd(g.head())
+		pinned := g.pinnedKeys()
 		for _, m := range all {
-			if m.key != noKey && (m.offset < newest[m.key] || m.tombstone && m.offset+1 < end) {
+			if m.key != noKey && !pinned[m.key] && (m.offset < newest[m.key] || m.tombstone && m.offset+1 < end) {
 				one.offsets = append(one.offsets, m.offset)
 			}
 		}
@@ -63,11 +64,12 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 		}
 		for _, one := range goals {
 			g := one.g
-			if !w.model.exists(g.id) || g.generation() != one.generation || w.mayAwaitFullQueue(g) {
+			hasWorkers := g.queues.applied > 0 && !w.loadEnded // A pass leaves the segments from which they take messages.
+			if hasWorkers || !w.model.exists(g.id) || g.generation() != one.generation || w.mayAwaitFullQueue(g) {
 				continue
 			}
 			for _, offset := range one.offsets {
-				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) && !g.pinsKeyOf(offset) {
+				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
 					count, viewChanges = count+1, max(viewChanges, len(g.viewStarts)-one.views)
 					if first == "" {
 						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)

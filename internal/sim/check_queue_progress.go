@@ -142,7 +142,6 @@ func (d *queueDrain) checkIdle() {
 	s.client.enter(s)
 	s.attempt()
 	w.runUntil(convergeTimeout, func() bool { return s.over })
-	// The status of a dispatcher lasts 5 s, after which it would find the message without having been woken.
 	if !w.runUntil(3*second, func() bool { return w.cover.QueueDelivered > delivered }) && len(s.stored) > 0 && len(g.viewStarts) == views {
 		d.fail("Q9", "no waiting worker gets the new message of group %d", g.id)
 	}

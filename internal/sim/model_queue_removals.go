@@ -100,18 +100,18 @@ func (m *model) thinned(g *groupModel, op vsr.Op, from, to uint64, kept map[uint
 	return omitted
 }
 
-// pinsKeyOf reports whether a queue may keep compaction from removing the message at an offset.
-func (g *groupModel) pinsKeyOf(offset uint64) bool {
+// pinnedKeys returns the keys of which a queue keeps compaction from removing a message.
+func (g *groupModel) pinnedKeys() map[int]bool {
 	sends, _ := g.at(g.head())
-	own, index := sendAt(sends, offset)
+	keys := map[int]bool{}
 	for i := range g.queues.queues {
 		for _, pinned := range slices.Sorted(maps.Keys(g.queues.queues[i].pinsAtSeek())) {
-			if at, j := sendAt(sends, pinned); pinned <= offset && at != nil && at.send.keys[j] == own.send.keys[index] {
-				return true
+			if at, j := sendAt(sends, pinned); at != nil {
+				keys[at.send.keys[j]] = true
 			}
 		}
 	}
-	return false
+	return keys
 }
 
 // mayAwaitFullQueue reports whether compaction may be waiting for a queue that has no room to scan. That wait outlasts a run.
