@@ -32,5 +32,5 @@ func (c *Core) noteLogLength(m *Message) {
 func (c *Core) flawOfLength(m *Message) string {
 	lasts := c.shortLog.tick > 0 && c.shortLog.view == m.View && c.now > c.shortLog.tick+uint64(shortLogTimeouts*c.timing.ElectionTicks)
 	viewRuns := m.View == c.view && c.clocks.silent < c.timing.ElectionTicks
-	return unless(!lasts || !viewRuns || m.Op >= c.log.base || c.settled(), flawContradiction)
+	return unless(!lasts || !viewRuns || m.Op >= c.log.base || m.Op < c.shortLogEnd || c.settled(), flawContradiction)
 }
