@@ -190,10 +190,13 @@ func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) erro
 func (e *export) record(c Caller, sent *copier) (err error) {
 	var steps []queue.Step
 	for _, copied := range sent.copies {
+		code, _ := galgo.CodeOf(copied.Err)
 		switch n := len(steps); {
+		case n > 0 && code == galgo.CodeTransientNotAccepted: // The target has taken as many as fit its pipeline.
+			e.from = min(e.from, copied.offset)
 		case copied.Err != nil:
 			e.failure = cmp.Or(e.failure, fmt.Errorf("the copy of offset %d is not stored: %w", copied.offset, copied.Err))
-			if code, _ := galgo.CodeOf(copied.Err); code.Retriable() { // More sends could make the target forget this one.
+			if code.Retriable() { // More sends could make the target forget this one.
 				err = e.failure
 			}
 		case n > 0 && steps[n-1].To == copied.offset:
