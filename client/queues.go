@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -16,11 +17,13 @@ import (
 type Queue struct {
 	c     *Client
 	named adminapi.NamedQueue
+	// topicByID is nil except in a worker. From the first response on, it has a name of the topic that outlasts a rename.
+	topicByID *atomic.Pointer[string]
 }
 
 // Queue names a queue of a topic, which has its full name, such as "shop.orders". It makes no call.
 func (c *Client) Queue(topic, name string) Queue {
-	return Queue{c, adminapi.NamedQueue{Topic: topic, Name: name}}
+	return Queue{c: c, named: adminapi.NamedQueue{Topic: topic, Name: name}}
 }
 
 // askQueue checks the name first, because JSON would replace bytes that are not UTF-8.

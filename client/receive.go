@@ -3,12 +3,14 @@ package client
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"math"
 	"slices"
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/message/record"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -138,6 +140,9 @@ func (q Queue) exchange(ctx context.Context, r wire.ReceiveRequest, acks []Ack) 
 	if r.Acks = packed.ranges; r.Max == 0 {
 		name = verbAcknowledge
 	}
+	if q.topicByID != nil {
+		r.Topic = *cmp.Or(q.topicByID.Load(), &r.Topic)
+	}
 	k, requested := q.c.calls.newCall(name+r.Queue, wire.CommandReceive, r), time.Now()
 	k.waits = r.WaitMillis > 0
 	a, err := q.c.calls.do(ctx, k)
@@ -160,8 +165,11 @@ func (q Queue) exchange(ctx context.Context, r wire.ReceiveRequest, acks []Ack) 
 	case reply.Code != galgo.CodeOK:
 		return nil, &Error{Call: k.name, Err: &galgo.Error{Code: reply.Code, Detail: reply.Text}}
 	}
+	if q.topicByID != nil && q.topicByID.Load() == nil && reply.TopicID != (topicname.ID{}) {
+		q.topicByID.Store(new(topicname.EscapedMark + hex.EncodeToString(reply.TopicID[:])))
+	}
 	l := &lease{reply.Lease, time.Duration(reply.LeaseMillis) * time.Millisecond, requested, time.Now(), len(batches)}
-	return l.deliveries(r.Topic, reply.Ranges, &messages), nil
+	return l.deliveries(q.named.Topic, reply.Ranges, &messages), nil
 }
 
 // deliveries decodes the messages that lie in the ranges. They refer to the response, which is never reused.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -52,7 +53,7 @@ type queueWorker struct {
 }
 
 // Work calls a handler for the messages of the queue, which it creates if there is none. It renews leases while handlers run,
-// and rides out lost connections and failovers. A message may be handled more than once, as after a crash.
+// and rides out lost connections, failovers and a rename of the topic. A message may be handled more than once, as after a crash.
 //
 // When ctx ends, Work gives back the messages that it has not started, waits for the running handlers, acknowledges their
 // results, and returns nil. It returns an error if those are not confirmed, or if it cannot go on, as after the deletion of the queue.
@@ -62,6 +63,7 @@ func (q Queue) Work(ctx context.Context, cfg WorkerConfig, handle Handler) error
 		return err
 	}
 	cfg.Concurrency, cfg.StopTimeout, request.Create = max(cfg.Concurrency, 1), cmp.Or(cfg.StopTimeout, 30*time.Second), true
+	q.topicByID = new(atomic.Pointer[string])
 	w := &queueWorker{
 		queue: q, cfg: cfg, handle: handle, wake: clock.NewSignal(), request: request, activeAt: time.Now(),
 		runners: map[*runner]struct{}{}, lanes: map[uint32]*ackLane{},

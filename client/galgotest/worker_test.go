@@ -177,6 +177,32 @@ func TestWorkerEndsWithItsQueue(t *testing.T) {
 	}
 }
 
+func TestWorkerFollowsItsTopicUntilThatIsDeleted(t *testing.T) {
+	j := newJobs(t, client.QueueOptions{}, "first", "second")
+	ref, err := j.admin.FindTopic(t.Context(), orders)
+	j.must(err)
+	stream, topic, turn := galgo.NumericID(ref.StreamID), galgo.NumericID(ref.TopicID), make(chan struct{})
+	_, result := j.start(client.WorkerConfig{}, func(context.Context, *client.Delivery) error {
+		turn <- struct{}{}
+		<-turn
+		return nil
+	})
+	for _, name := range []string{"old", "older"} {
+		select {
+		case <-turn:
+		case err := <-result:
+			t.Fatalf("the worker has ended: %v", err)
+		}
+		j.must(j.admin.UpdateTopic(t.Context(), stream, topic, name))
+		turn <- struct{}{}
+	}
+	jobs{j.shop, j.admin.Queue(ref.Stream+".older", "q")}.await(client.QueueCounts{Accepted: 2})
+	j.must(j.admin.DeleteTopic(t.Context(), stream, topic))
+	if err := <-result; err == nil {
+		t.Error("the worker has outlived its topic")
+	}
+}
+
 func TestEachAcknowledgementHasItsOutcome(t *testing.T) {
 	const n = 5000 // more than one call, one page and one op hold
 	j := newJobs(t, client.QueueOptions{}, manyJobs(n)...)

@@ -39,7 +39,7 @@ func (e Entry) Path() Path {
 
 // FullName returns the full name of the entry's topic, such as "shop.orders".
 func (e Entry) FullName() string {
-	return topicname.Of(e.Stream.Name, e.Topic.Name, topicname.NewID(e.Topic.CreatedAt, e.Stream.ID, e.Topic.ID))
+	return topicname.Of(e.Stream.Name, e.Topic.Name, e.id())
 }
 
 // Level says whether an entry is a stream, a topic or a consumer group.

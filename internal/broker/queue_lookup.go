@@ -79,14 +79,19 @@ func lookUpOrRefresh(ctx context.Context, c *Conn, lookUp func(*metadata.View) e
 	return lookUp(c.View())
 }
 
+func (e Entry) id() topicname.ID {
+	return topicname.NewID(e.Topic.CreatedAt, e.Topic.Stream, e.Topic.ID)
+}
+
+// topicNamed also takes a name made of the id for any topic, with which workers follow a rename.
 func topicNamed(view *metadata.View, s *Session, name string) (Entry, error) {
 	e, code := Entry{}, galgo.CodeTopicIDNotFound
 	if stream, topic, ok := topicname.Split(name); ok {
 		e, code = FindTopic(view, s, galgo.NamedID(stream), galgo.NamedID(topic))
 	} else if id, ok := topicname.IDIn(name); ok {
 		stream, topic := topicname.Numbers(id)
-		if e, code = FindTopic(view, s, galgo.NumericID(stream), galgo.NumericID(topic)); code == galgo.CodeOK && e.FullName() != name {
-			code = galgo.CodeTopicIDNotFound
+		if e, code = FindTopic(view, s, galgo.NumericID(stream), galgo.NumericID(topic)); code == galgo.CodeTopicIDNotFound || code == galgo.CodeOK && e.id() != id {
+			return Entry{}, galgo.Errorf(galgo.CodeTopicIDNotFound, "the topic with the id %x has been deleted", id)
 		}
 	}
 	switch code {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/broker/fetch"
@@ -89,6 +90,14 @@ func (w *Work) Open(ctx context.Context) error {
 func (w *Work) find(ctx context.Context) (err error) {
 	w.found, err = FindQueue(ctx, w.Conn, w.Session, w.Topic, w.Queue, policy.ACLRead)
 	return err
+}
+
+// TopicID returns the id of the topic, or zeros if it was not found.
+func (w *Work) TopicID() (id topicname.ID) {
+	if w.found.Queue != nil {
+		id = w.found.In.id()
+	}
+	return id
 }
 
 func (w *Work) lacksPartition(a Ack) bool { return a.Partition >= uint32(len(w.found.Sources)) }

@@ -93,8 +93,12 @@ func (w *commandWorker) stopWhenDrained(ctx context.Context) {
 		if w.running.Load() > 0 {
 			continue
 		}
+		q := w.queue
+		if now, err := q.client.FindTopicIn(ctx, galgo.NumericID(q.topic.StreamID), galgo.NumericID(q.topic.TopicID)); err == nil {
+			q.Queue = q.client.Queue(now.Name, q.name) // The worker follows a rename.
+		}
 		// Work reports the other errors, and may not have created the queue yet.
-		if n, err := queueCounts(ctx, w.queue); isDenied(err) {
+		if n, err := queueCounts(ctx, q); isDenied(err) {
 			w.fail(fmt.Errorf("--drain: %w", err))
 		} else if err == nil && n.Ready+n.Leased+n.Delayed == 0 {
 			w.stop()

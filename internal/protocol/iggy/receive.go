@@ -65,7 +65,7 @@ func (v *receiving) serve(ctx, waiting context.Context, r *request) {
 		c.refuse(r, r.code)
 		return
 	}
-	v.reply.Code, v.reply.Text = r.code, refusal.Reason
+	v.reply.Code, v.reply.Text, v.reply.TopicID = r.code, refusal.Reason, w.TopicID()
 	for i, a := range w.Acks {
 		if !opened {
 			a.Code = r.code

@@ -127,7 +127,7 @@ type LeasedRange struct {
 }
 
 // ReceiveReply is [u32 code][u32 length][text][u32 count][failures][lease][u32 lease, ms][u32 count][leased ranges][u32
-// messages], and then batches as a poll has them. These may have messages outside the ranges, which are not leased.
+// messages][16 bytes topic id], and then batches as a poll has them. These may have messages outside the ranges, which are not leased.
 type ReceiveReply struct {
 	// Code and Text say why nothing was received. Only Failures tells of the acknowledgements.
 	Code     galgo.Code
@@ -137,6 +137,7 @@ type ReceiveReply struct {
 	LeaseMillis uint32
 	Ranges      []LeasedRange // ascending
 	Messages    uint32        // in the batches
+	TopicID     [16]byte      // as Kafka's clients see it; zeros if the queue was not found
 }
 
 // Append leaves out the batches.
@@ -149,7 +150,7 @@ func (r ReceiveReply) Append(b []byte) []byte {
 	for _, l := range r.Ranges {
 		b = le.AppendUint32(l.append(b), l.Attempt)
 	}
-	return le.AppendUint32(b, r.Messages)
+	return append(le.AppendUint32(b, r.Messages), r.TopicID[:]...)
 }
 
 // DecodeReceiveReply returns the batches as a slice of the input, and not validated.
@@ -164,6 +165,9 @@ func DecodeReceiveReply(body []byte) (r ReceiveReply, batches []byte, _ error) {
 	for range c.Count("ranges", rangeSize) {
 		r.Ranges = append(r.Ranges, LeasedRange{readRange(&c), c.Uint32("attempt")})
 	}
-	r.Messages, batches = c.Uint32("messages"), c.Rest()
+	r.Messages = c.Uint32("messages")
+	le.PutUint64(r.TopicID[:], c.Uint64("topic id"))
+	le.PutUint64(r.TopicID[8:], c.Uint64("topic id"))
+	batches = c.Rest()
 	return r, batches, c.Err()
 }

@@ -15,7 +15,7 @@ var (
 	goldenReceive, _ = hex.DecodeString("0174" + "0171" + "01" + "01000000" + "02000000" + "03000000" + "04000000" +
 		"01000000" + goldenLease + goldenRange + "03" + "0a000000" + "020000006e6f")
 	goldenReceived, _ = hex.DecodeString("01000000" + "020000006e6f" + "01000000" + "02000000" + goldenRange + "03000000" +
-		goldenLease + "0a000000" + "01000000" + goldenRange + "0b000000" + "0c000000" + "ff")
+		goldenLease + "0a000000" + "01000000" + goldenRange + "0b000000" + "0c000000" + "0d00000000000000000000000000000e" + "ff")
 )
 
 func TestReceiveBytes(t *testing.T) {
@@ -24,7 +24,7 @@ func TestReceiveBytes(t *testing.T) {
 	if got, err := DecodeReceiveRequest(goldenReceive); err != nil || !reflect.DeepEqual(got, request) {
 		t.Errorf("request: %+v, %v", got, err)
 	}
-	reply := ReceiveReply{1, "no", []AckFailure{{2, offsets, 3}}, lease, 10, []LeasedRange{{offsets, 11}}, 12}
+	reply := ReceiveReply{1, "no", []AckFailure{{2, offsets, 3}}, lease, 10, []LeasedRange{{offsets, 11}}, 12, [16]byte{0: 13, 15: 14}}
 	if got, batches, err := DecodeReceiveReply(goldenReceived); err != nil || !reflect.DeepEqual(got, reply) || string(batches) != "\xff" {
 		t.Errorf("reply: %+v, %v", got, err)
 	}
