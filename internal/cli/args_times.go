@@ -26,6 +26,9 @@ func registerClock(fs *flagSet, clock *position.Clock) {
 
 // parseSpan reads a length of time, which may have days and weeks.
 func parseSpan(what, s string) (time.Duration, error) {
+	if err := when.CheckUnits(s); err != nil {
+		return 0, usagef("%s %q: %v", what, s, err)
+	}
 	text := strings.ToLower(strings.TrimSpace(s))
 	if d, ok := when.ParseAge(text); text == "0" || text == "none" || ok && !strings.HasSuffix(text, "ago") {
 		return d, nil

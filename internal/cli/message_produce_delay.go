@@ -38,7 +38,12 @@ func (d *produceDelay) isSet() bool { return d.after != nil || !d.at.IsZero() }
 
 // check takes the headers that the user has given.
 func (d *produceDelay) check(e *env, common *galgo.Record) error {
-	header := common.Header(galgo.HeaderDeliverAt)
+	var header []byte
+	for _, h := range common.Headers {
+		if dispatch.IsDeliverAt(h) {
+			header = h.Value
+		}
+	}
 	if d.after != nil && !d.at.IsZero() || d.isSet() && header != nil {
 		return usagef("give only one of --delay, --deliver-at and the header %s", galgo.HeaderDeliverAt)
 	}
@@ -70,5 +75,5 @@ func (d *produceDelay) stamp(r *galgo.Record) {
 	if d.after != nil {
 		at = time.Now().Add(*d.after)
 	}
-	r.Headers = append(slices.DeleteFunc(r.Headers, func(h galgo.RecordHeader) bool { return h.Name == galgo.HeaderDeliverAt }), galgo.DeliverAt(at))
+	r.Headers = append(slices.DeleteFunc(r.Headers, dispatch.IsDeliverAt), galgo.DeliverAt(at))
 }

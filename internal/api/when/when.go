@@ -2,6 +2,7 @@
 package when
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -18,7 +19,7 @@ var localLayouts = []string{
 }
 
 var zonedLayouts = []string{time.RFC3339, "2006-01-02 15:04:05 UTC", "2006-01-02T15:04:05Z0700", "2006-01-02 15:04:05Z07:00", "2006-01-02T15:04Z07:00",
-	"2006-01-02 15:04:05 -0700", "Mon Jan _2 15:04:05 UTC 2006"}
+	"2006-01-02 15:04:05 -0700", "2006-01-02 15:04 UTC", "2006-01-02 15:04Z07:00", "2006-01-02 15:04 -0700", "Mon Jan _2 15:04:05 UTC 2006"}
 
 // Parse parses a time that a user has typed, and returns µs since the epoch. A time without a zone
 // is in the location of now.
@@ -132,6 +133,16 @@ func ParseAge(s string) (age time.Duration, ok bool) {
 		s, ok = s[len(part[0]):], true
 	}
 	return age, ok
+}
+
+var capitalM = regexp.MustCompile(`[0-9] *M($|[^A-Za-z])`)
+
+// CheckUnits refuses the unit M, which is a minute for ParseAge but a month in a retention.
+func CheckUnits(s string) error {
+	if capitalM.MatchString(s) {
+		return errors.New("the unit M could be minutes or months; write m for minutes, or days such as 30d")
+	}
+	return nil
 }
 
 // Unset is the formatted form of a time that is not set.

@@ -52,6 +52,11 @@ func newCopier(view *metadata.View, source Source, epoch uint64, now time.Time) 
 func (c *copier) addMessage(m galgo.Message, dead *queue.Run) {
 	var r galgo.Record
 	c.decoder.Decode(m, &r)
+	for i, h := range r.Headers {
+		if IsDeliverAt(h) && runOf(h.Value).State == queue.Dead { // The copy would die in the queues of its topic too.
+			r.Headers[i].Name = "__dlq.errors.deliver.at"
+		}
+	}
 	c.add(&r, dead)
 }
 

@@ -47,3 +47,16 @@ func TestAnExportOfHeadersReadsNoMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyHasNoMalformedTimeOfDelivery(t *testing.T) {
+	for value, name := range map[string]string{"soon": "__dlq.errors.deliver.at", "2020-01-31T09:00:00Z": "Galgo-Deliver-At"} {
+		c := copier{source: Source{Queue: &queues.Queue{}, Partition: &metadata.Partition{}}, now: time.Unix(1, 0)}
+		m, _, _ := record.Encode(nil, &galgo.Record{Headers: []galgo.RecordHeader{{Name: "Galgo-Deliver-At", Value: []byte(value)}}})
+		c.addMessage(m, &queue.Run{})
+		var r galgo.Record
+		new(record.Decoder).Decode(batch.AppendMessages(nil, c.copies[0].Records)[0], &r)
+		if h := r.Headers[0]; h.Name != name || string(h.Value) != value {
+			t.Errorf("the copy of %q has %+v", value, r.Headers)
+		}
+	}
+}

@@ -126,14 +126,12 @@ func fromOffset(log *fetch.Log, offset uint64) galgo.PollingStrategy {
 type scanner struct {
 	queue.Scan
 	backlog uint64
-	headers record.Record
+	header  HeaderFinder
 
 	// Neighbours often have the same time of delivery.
 	lastHeader []byte
 	lastRun    queue.Run
 }
-
-var deliverAt = []byte(galgo.HeaderDeliverAt)
 
 func (s *scanner) isFull() bool { return len(s.Runs) >= queue.ScanRunsMax }
 
@@ -143,11 +141,7 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 			s.addRecords(b)
 		}
 		for it := batch.FramesIn(frames); it.Next() && !s.isFull(); {
-			var header []byte
-			if all := it.Frame().UserHeaders(); bytes.Contains(all, deliverAt) {
-				s.headers.Read(all)
-				header = s.headers.LastHeader(galgo.HeaderDeliverAt)
-			}
+			header := s.header.In(it.Frame().UserHeaders())
 			s.add(b.BaseOffset()+uint64(it.Frame().OffsetDelta()), 1, header)
 		}
 	}
@@ -156,14 +150,14 @@ func (s *scanner) addMessages(m *fetch.Messages) {
 // addRecords adds a batch of Kafka's records that is not compressed.
 func (s *scanner) addRecords(b batch.Batch) {
 	described, body := b.Compressed()
-	if !bytes.Contains(body, deliverAt) {
+	if !s.header.search(body) {
 		s.add(b.BaseOffset(), uint64(b.MessageCount()), nil)
 		return
 	}
 	records := record.NewScanner(body, described.BaseTime)
 	for i := range uint64(b.MessageCount()) {
 		next := records.Next()
-		s.add(b.BaseOffset()+i, 1, next.LastHeader(galgo.HeaderDeliverAt))
+		s.add(b.BaseOffset()+i, 1, s.header.inRecord(&next))
 	}
 }
 

@@ -58,6 +58,7 @@ func TestWorkerOverHTTP(t *testing.T) {
 	n.Do(receiveJobs+"?wait=20", acksOf(`release,"delay":"2d"`, again...)).Want(200, `"text":"c"`, `"attempt":1`)
 	n.Do("GET /v1/queues", "").Want(200, `"topic":"s.t"`, `"ready":0,"leased":1,"delayed":1`, `"accepted":1,"failed":2`)
 	n.Do(receiveJobs, "").Want(200, `{"messages":[]}`)
+	n.Do(ackJobs, acksOf("accept")).Want(200, `{"acks":[]}`)
 
 	n.Do("POST /v1/topics/s.t/queues/other/receive", "").Want(200, `"text":"a"`)
 	n.Do("POST /v1/topics/s.t/queues/other/acknowledge", acksOf("accept", a...)).Want(409)
@@ -106,10 +107,22 @@ func TestQueueStartsAndMoves(t *testing.T) {
 	conforms(t, n, n.Do(receiveJobs, "").Want(200, "old"), "Deliveries")
 }
 
+func TestNoTimeOfDeliveryIsIgnored(t *testing.T) {
+	n := start(t)
+	const payloads, header = "POST " + topic + "/payloads?partition=0", "Galgo-Deliver-At: 2999-01-01T09:00:00Z"
+	n.Do("POST "+topic+"/messages", `{"messages":[{"json":1}]}`, header).Want(400, "each message")
+	n.Do(payloads+"&delay=1s", "1", header).Want(400, "only one")
+	n.Do(payloads+"&deliver_at=0", "1", header).Want(400, "only one")
+	n.Do(payloads, "1", header).Want(200)
+	n.Do(payloads+"&header=Galgo-Deliver-At=2999-01-01T09:00:00Z", "1").Want(200)
+	n.Do(payloads, "1").Want(200)
+	n.Do(receiveJobs+"?wait=20", "").Want(200, `"offset":2`)
+}
+
 func TestSendsWithATimeOfDelivery(t *testing.T) {
 	n := start(t)
 	const payloads = "POST " + topic + "/payloads?partition=0&"
-	for _, query := range []string{"deliver_at=2999-01-01T09:00:00", "deliver_at=", "delay=-1s", "delay=1h+ago", "delay=1&deliver_at=1", "header=galgo-deliver-at=soon"} {
+	for _, query := range []string{"deliver_at=2999-01-01T09:00:00", "deliver_at=", "delay=-1s", "delay=1M", "delay=1h+ago", "delay=1&deliver_at=1", "header=galgo-deliver-at=soon"} {
 		n.Do(payloads+query, "1").Want(400)
 	}
 	n.Do("POST "+topic+"/messages", `{"messages":[{"json":1,"headers":[{"key":"galgo-deliver-at","value":"soon"}]}]}`).Want(400, "messages[0]", "with its zone")

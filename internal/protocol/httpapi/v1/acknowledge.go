@@ -48,13 +48,15 @@ func durationOf(r *request, field, text string, least, most time.Duration) time.
 	if !ok && !strings.Contains(strings.ToLower(text), "ago") {
 		d, ok = when.ParseAge(text)
 	}
-	if !ok || d < least || d > most {
+	if err := when.CheckUnits(text); err != nil {
+		r.refuse(field, "%s is %.40q: %v", field, text, err)
+	} else if !ok || d < least || d > most {
 		r.refuse(field, "%s is %.40q, want a time such as 30s or 1h30m, from %v to %gh", field, text, least, most.Hours())
 	}
 	return d
 }
 
-// readAcks refuses all if one is malformed.
+// readAcks refuses all if one is malformed. It returns nil if the body has no list, not even an empty one.
 func readAcks(r *request) ([]broker.Ack, error) {
 	var body struct {
 		Acks []acknowledgement `json:"acks"`
@@ -63,6 +65,9 @@ func readAcks(r *request) ([]broker.Ack, error) {
 		return nil, err
 	}
 	defer r.ReleaseMemory() // The request may wait.
+	if body.Acks == nil {
+		return nil, nil
+	}
 	if len(body.Acks) > receiveMax {
 		return nil, httpapi.Invalid("acks", "acks has %d elements, want at most %d", len(body.Acks), receiveMax)
 	}
@@ -133,7 +138,7 @@ func acknowledge(r *request) (err error) {
 	if err := tryWork(r, func() error { return w.Open(r.Context()) }); err != nil {
 		return err
 	}
-	if len(w.Acks) == 0 {
+	if w.Acks == nil {
 		return httpapi.Invalid("acks", `the body has no acknowledgement, want {"acks": [{"receipt": "…", "action": "accept"}]}`)
 	}
 	if _, err := w.Run(r.Context(), r.Context()); err != nil {

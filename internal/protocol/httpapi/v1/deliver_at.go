@@ -1,30 +1,32 @@
 package v1
 
 import (
-	"bytes"
 	"strings"
 	"time"
 
 	"galgo"
 	"galgo/internal/broker/dispatch"
-	"galgo/internal/message/record"
 	"galgo/internal/protocol/httpapi"
 )
 
 const deliveryDelayMax = 10 * 365 * 24 * time.Hour
 
-// schedulePayloads is sendPayloads with the parameters deliver_at and delay, which stand for a header.
+// schedulePayloads is sendPayloads with the parameters deliver_at and delay, or a header of the request. They stand for one of each message.
 func schedulePayloads(r *request) error {
 	at, timed := r.value("deliver_at")
 	delay, delayed := r.value("delay")
 	headers := r.headers().Bytes
+	requested := r.Header.Values(galgo.HeaderDeliverAt)
+	if len(requested) == 1 && !timed {
+		at, timed, requested = requested[0], true, nil
+	}
 	switch {
-	case !timed && !delayed:
+	case !timed && !delayed && len(requested) == 0:
 		if err := checkDeliverAt("header", deliverAtIn(headers)); err != nil {
 			return err
 		}
 		return sendPayloads(r)
-	case timed && delayed, deliverAtIn(headers) != nil:
+	case timed && delayed, len(requested) > 0, deliverAtIn(headers) != nil:
 		return httpapi.Invalid("deliver_at", "want only one of deliver_at, delay and the header %s", galgo.HeaderDeliverAt)
 	case delayed:
 		at = string(galgo.DeliverAt(time.Now().Add(durationOf(r, "delay", delay, 0, deliveryDelayMax))).Value)
@@ -40,14 +42,7 @@ func schedulePayloads(r *request) error {
 }
 
 // deliverAtIn returns the value of galgo.HeaderDeliverAt in user headers, as a queue will read it, or nil.
-func deliverAtIn(headers []byte) []byte {
-	if !bytes.Contains(headers, []byte(galgo.HeaderDeliverAt)) {
-		return nil
-	}
-	var parsed record.Record
-	parsed.Read(headers)
-	return parsed.LastHeader(galgo.HeaderDeliverAt)
-}
+func deliverAtIn(headers []byte) []byte { return new(dispatch.HeaderFinder).In(headers) }
 
 // checkDeliverAt refuses a value that would make its message a dead letter.
 func checkDeliverAt(field string, value []byte) error {

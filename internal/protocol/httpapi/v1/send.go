@@ -86,6 +86,9 @@ func (in *sendInput) send() error {
 	case p.Present:
 		in.to = galgo.ToPartition(p.ID)
 	}
+	if r.Header.Get(galgo.HeaderDeliverAt) != "" && deliverAtIn(in.headers) == nil {
+		r.refuse("headers", "only /payloads takes %s as a header of the request; here, put it into the headers of each message", galgo.HeaderDeliverAt)
+	}
 	schemas, err := newSendSchemas(r) // It also reports the errors of parameters.
 	if err != nil {
 		return err
