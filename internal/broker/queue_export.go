@@ -6,9 +6,11 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 	"galgo/internal/partition"
@@ -68,12 +70,31 @@ const failedExportsMax = 10
 // CheckExports reports the queues whose dead letters this node cannot move to their dead-letter topics.
 func (b *Broker) CheckExports(l *problem.List) {
 	var last dispatch.Source
-	left := failedExportsMax
+	view, left := b.backend.View(), failedExportsMax
 	for source, err := range b.dispatch.FailedExports {
-		if source.Queue != last.Queue && left > 0 {
-			p := l.Add(problem.ExportFailed, "", "queue %q cannot export the dead letters of partition %d: %v", source.Queue.Name, source.Partition.ID, err)
+		if in, ok := entryOf(view, source.Queue.Stream, source.Queue.Topic); ok && source.Queue != last.Queue && left > 0 {
+			p := l.Add(problem.ExportFailed, "", "queue %q of topic %q cannot export the dead letters of partition %d: %v",
+				source.Queue.Name, in.FullName(), source.Partition.ID, cmp.Or(checkTargetName(view, source.Queue), err))
 			p.Examples, p.Group, p.Private = []uint64{source.Partition.Group}, source.Queue.Name, true
 			last, left = source, left-1
 		}
 	}
+}
+
+// checkTargetName returns an error if the dead-letter topic was renamed. It leaves out the new name, which the user may not see.
+func checkTargetName(view *metadata.View, q *queues.Queue) error {
+	name := view.QueueSettings(q).DeadLetterTopic
+	stream, topic, named := topicname.Split(name)
+	e, exists := entryOf(view, q.Target.Stream, q.Target.Topic)
+	if !named || !exists || name != q.Own.DeadLetterTopic || metadata.TargetID(e.Topic) != q.Target || e.Stream.Name == stream && e.Topic.Name == topic {
+		return nil
+	}
+	return fmt.Errorf("the dead-letter topic %q was renamed; run galgo queue update TOPIC QUEUE --dead-letter-topic NEW_NAME", name)
+}
+
+// entryOf checks no permission.
+func entryOf(view *metadata.View, stream, topic uint32) (Entry, bool) {
+	owner, _ := view.Stream(galgo.NumericID(stream))
+	t, err := view.Topic(galgo.NumericID(stream), galgo.NumericID(topic))
+	return Entry{Stream: owner, Topic: t}, err == nil
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -140,7 +141,10 @@ func queueDeleteCommand() *command {
 				n, err := queueCounts(ctx, q)
 				return fmt.Sprintf("%v, which has %s and %s", q, human.Count(n.Ready+n.Leased+n.Delayed, "unfinished message"), human.Count(n.Dead, "dead letter")), err
 			}
-			if err := e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error { return q.Delete(ctx, force) }); err != nil {
+			err := e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error { return q.Delete(ctx, force) })
+			if refusal, ok := errors.AsType[*galgo.Error](err); ok && refusal.Code == galgo.CodeConsumerGroupPartitionNotOwned { // The name of that code would mislead.
+				return withHint(errors.New(refusal.Detail), "galgo queue dead prints them, and --force deletes them with the queue.")
+			} else if err != nil {
 				return err
 			}
 			e.say("Deleted %v.", q)

@@ -57,12 +57,11 @@ func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []strin
 	return onQueue(ctx, e, args[0], args[1], func(limited context.Context, q queueRef) error {
 		loss := func(ctx context.Context) (string, error) {
 			moves, err := q.Seek(ctx, client.QueueSeek{To: to, Partitions: partitions, DryRun: true})
-			skipped := uint64(0)
-			for _, m := range moves {
-				skipped += m.To - min(m.From, m.To)
+			if err != nil {
+				return "", err
 			}
 			return fmt.Sprintf("the progress of %v in %s: it skips up to %s, and delivers all later ones again",
-				q, human.Count(uint64(len(moves)), "partition"), human.Count(skipped, "unfinished message")), err
+				q, human.Count(uint64(len(moves)), "partition"), describeSkipped(ctx, q, moves)), nil
 		}
 		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {
 			moves, err := q.Seek(ctx, client.QueueSeek{To: to, Partitions: partitions, DryRun: f.dryRun})
@@ -74,9 +73,29 @@ func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []strin
 				t.add(m.Partition, m.From, m.To)
 			}
 			if f.dryRun {
-				e.say("This is a dry run: nothing is changed.")
+				e.say("This is a dry run: nothing is changed. The seek would skip up to %s.", describeSkipped(ctx, q, moves))
 			}
 			return e.print(moves, t)
 		})
 	})
+}
+
+// describeSkipped gives upper bounds. It names delayed messages, because users think of those as later than any place.
+func describeSkipped(ctx context.Context, q queueRef, moves []client.QueueMove) string {
+	info, _ := q.Describe(ctx) // Without counts, any skipped message may be delayed.
+	var skipped, delayed uint64
+	for _, m := range moves {
+		passed := m.To - min(m.From, m.To)
+		if m.Partition < uint32(len(info.Partitions)) && info.Partitions[m.Partition].Counts != nil {
+			delayed += min(passed, info.Partitions[m.Partition].Counts.Delayed)
+		} else {
+			delayed += passed
+		}
+		skipped += passed
+	}
+	text := human.Count(skipped, "unfinished message")
+	if delayed > 0 {
+		text += fmt.Sprintf(" (up to %s delayed)", human.Number(delayed))
+	}
+	return text
 }

@@ -62,7 +62,7 @@ func TestWorkObeysExitStatuses(t *testing.T) {
 	if err := json.Unmarshal([]byte(s.expect(0, "queue dead T mail -n 1 -o json").stdout), &first); err != nil || first.Key != "$(ada)" || first.Cause != "rejected" {
 		t.Errorf("the first dead letter is %+v, %v", first, err)
 	}
-	s.expect(ExitError, "queue delete T mail", "force")
+	s.expect(ExitError, "queue delete T mail", "dead letters (2)", "--force")
 	s.expect(ExitNotFound, "queue retry T mail 0:2 0:0", "Retrying 1 dead letter", "no dead letter at 0:0")
 	s.expect(0, "queue discard T mail --all", "Discarded 1 dead letter")
 	s.expect(0, "work T --queue mail -n 1 --timeout 50ms -- sleep 600", "Attempt 1 of message 0:2 has failed: timed out after 50ms")
@@ -80,7 +80,8 @@ func TestProduceDelaysForQueues(t *testing.T) {
 	s.expect(0, "produce T a b --delay 2d", "has no queue")
 	s.expect(0, "produce T c --deliver-at 2100-01-31")
 	s.expect(0, "produce T due --deliver-at 2020-01-31", "has passed")
-	s.expect(0, "work T --queue mail -n 1 -- cat", "due")
+	s.expect(0, "work T --queue mail -n 1 -- cat", "due", `Created queue "mail"`)
+	s.expect(0, "queue seek T mail --to end --dry-run", "up to 3 delayed")
 	s.expect(0, "queue list", "mail 0 0 3 0")
 }
 
@@ -111,6 +112,7 @@ func TestQueueCommandsNameMistakes(t *testing.T) {
 		"queue discard T q --all 0:1":                    "either --all",
 		"queue retry T q 17":                             "want PARTITION:OFFSET",
 		"produce T a --deliver-at 2h":                    "--delay takes",
+		"produce T a --delay 1M":                         "minutes or months",
 		"produce T a --delay 30":                         "with its unit",
 		"produce T a --delay 1s --deliver-at 2100-01-31": "only one of",
 	} {

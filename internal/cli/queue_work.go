@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/job"
 )
@@ -93,9 +94,21 @@ func (f *workFlags) run(ctx context.Context, e *env, args []string) error {
 		return err
 	}
 	f.config.StopTimeout = cmp.Or(f.config.StopTimeout, -1) // The client takes 0 for its default.
-	return onQueue(ctx, e, args[0], f.queue, func(_ context.Context, q queueRef) error {
+	return onQueue(ctx, e, args[0], f.queue, func(limited context.Context, q queueRef) error {
+		createMissingQueue(limited, e, q)
 		values.useCluster(q.client)
 		program := job.Program{Args: args[1:], Environ: job.Inherited(e.program.Environ, f.passCredentials), Timeout: f.timeout}
 		return (&commandWorker{e: e, queue: q, program: program, values: values}).run(ctx, f.config, f.drain) // without a deadline
 	})
+}
+
+// createMissingQueue tells the user, because a mistyped name runs all jobs again. After an error the worker tries, and reports it.
+func createMissingQueue(ctx context.Context, e *env, q queueRef) {
+	_, err := q.Describe(ctx)
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeConsumerGroupNameNotFound {
+		return
+	}
+	if _, err := q.Create(ctx, client.Beginning(), client.QueueOptions{}); err == nil {
+		e.say("Created %v, which begins at the first message.", q)
+	}
 }

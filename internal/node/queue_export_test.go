@@ -76,3 +76,17 @@ func TestADeadLetterThatIsRefusedHoldsUpNoOther(t *testing.T) {
 		w.until(worker.has([leases.States]uint64{leases.Dead: 1, leases.Exported: 2}))
 	})
 }
+
+func TestAFailedExportTellsOfARename(t *testing.T) {
+	watch(t, 1, func(w *watched) {
+		p := w.start(0, empty())
+		p.serves(w.T)
+		c := w.openShop()
+		w.addTopic(c, "failed")
+		w.must(nil, w.send(c, orders, 1, 1))
+		worker := newBrokerWorker(w.T, p.node, "shop", "orders", queues.Patch{DeadLetterTopic: new("shop.failed")})
+		w.must(nil, c.UpdateTopic(w.Context(), shop, failedTopic, "other"))
+		worker.answer(0, leases.Reject)
+		w.wantText(w.awaitProblems(c, "queue_export_failed queue_dead_letters"), `"shop.orders" cannot export`, `"shop.failed" was renamed`, "--dead-letter-topic")
+	})
+}

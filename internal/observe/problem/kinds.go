@@ -34,7 +34,7 @@ const (
 var (
 	NoQuorum            = broken("no_quorum", "start the nodes that are down, and check the network between the nodes; if most are lost for good, the last resort is galgo cluster recover")
 	SecondCluster       = broken("second_cluster", "clients may be writing to both; stop the nodes of the wrong one, or give each cluster its own shared secret")
-	DiskFull            = broken("disk_low", space.Remedy+"; sends then resume by themselves")
+	DiskFull            = broken("disk_low", space.Remedy+"; sends then resume by themselves. Retention spares dead letters, which galgo queue list counts")
 	Unavailable         = broken("partitions_unavailable", "galgo partition list TOPIC shows their nodes; if those are lost, see galgo cluster recover --help")
 	Leaderless          = broken("partitions_leaderless", "if it lasts more than seconds: galgo cluster status --unwell")
 	Corruption          = broken("damage_waiting", "galgo cluster status and the node's log name them, and what to do")

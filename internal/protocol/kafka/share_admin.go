@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"log/slog"
 	"slices"
 	"time"
 
@@ -27,6 +28,8 @@ type shareGroup struct {
 	queues  []*queues.Queue
 	members []share.Member
 	foreign bool // there are other queues of that name
+
+	dead map[[16]byte]uint64 // the dead letters that checkUnused has seen, by the id of the topic
 }
 
 func findShareGroup(r *request, name string) *shareGroup {
@@ -77,8 +80,10 @@ func (g *shareGroup) state() string {
 
 // checkUnused also looks for leases, because the workers of other protocols are no members, and a new coordinator knows none yet.
 func (g *shareGroup) checkUnused(r *request) apiError {
+	g.dead = map[[16]byte]uint64{}
 	hasLeases := func(s dispatch.Source) bool {
 		_, status, _ := dispatchOf(r).List(s, queue.Leased, queue.End, 0)
+		g.dead[topicID(g.view.TopicOfQueue(s.Queue))] += status.Messages[queue.Dead]
 		return status.Messages[queue.Leased] > 0
 	}
 	if len(g.members) > 0 || slices.ContainsFunc(g.queues, func(q *queues.Queue) bool {
@@ -88,6 +93,17 @@ func (g *shareGroup) checkUnused(r *request) apiError {
 	}
 	r.conn.Begin()
 	return apiError{}
+}
+
+// deleteQueue follows checkUnused. Kafka's requests cannot be forced, so dead letters only cause a warning.
+func (g *shareGroup) deleteQueue(r *request, t *metadata.Topic) apiError {
+	err := r.conn.DeleteQueue(r.ctx, &r.who, t, g.name)
+	if dead := g.dead[topicID(t)]; err == nil && dead > 0 {
+		stream, _ := g.view.Stream(galgo.NumericID(t.Stream))
+		r.conn.Warn("a Kafka client has deleted a queue with dead letters; their messages stay in the topic until retention takes them",
+			slog.String("stream", stream.Name), slog.String("topic", t.Name), slog.String("queue", g.name), slog.Uint64("dead_letters", dead))
+	}
+	return queueError(r, err)
 }
 
 // listShareGroups returns the share groups that the user may describe, by name.
@@ -115,7 +131,7 @@ func deleteShareGroup(r *request, name string) *kerr.Error {
 		d = g.checkUnused(r)
 	}
 	for i := 0; !d.failed() && i < len(g.queues); i++ {
-		d = queueError(r, r.conn.DeleteQueue(r.ctx, &r.who, g.view.TopicOfQueue(g.queues[i]), name))
+		d = g.deleteQueue(r, g.view.TopicOfQueue(g.queues[i]))
 	}
 	return kerr.TypedErrorForCode(d.code)
 }

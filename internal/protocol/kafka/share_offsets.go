@@ -161,7 +161,7 @@ func deleteShareGroupOffsets(r *request, q *kmsg.DeleteShareGroupOffsetsRequest)
 		switch {
 		case d.failed():
 		case r.conn.View().Queues().Has(t.Stream, t.ID, g.name):
-			result.TopicID, d = topicID(t), queueError(r, r.conn.DeleteQueue(r.ctx, &r.who, t, g.name))
+			result.TopicID, d = topicID(t), g.deleteQueue(r, t)
 		default:
 			d = newAPIError(kerr.UnknownTopicOrPartition, "the share group has no offsets in this topic")
 		}

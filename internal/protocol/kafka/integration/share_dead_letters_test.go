@@ -1,0 +1,56 @@
+package integration
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/client"
+	"galgo/internal/protocol/kafka/kafkatest"
+)
+
+// loggingTo gives a node another place for its warnings.
+type loggingTo struct {
+	testing.TB
+	log io.Writer
+}
+
+func (l loggingTo) Output() io.Writer { return l.log }
+
+func TestDeletedDeadLettersAreLogged(t *testing.T) {
+	t.Parallel()
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = log.Close() })
+	c := newCrew(t, kafkatest.Start(loggingTo{t, log}))
+	for name, deletion := range map[string]kmsg.Request{"a": shareDeletionOf("a", crewTopic), "b": &kmsg.DeleteGroupsRequest{Groups: []string{"b"}}} {
+		q := c.own.Queue(crewTopic, name)
+		got, err := q.Receive(t.Context(), client.ReceiveOptions{Max: 3, Wait: time.Minute})
+		c.ok(err)
+		c.ok(q.Acknowledge(t.Context(), client.AckAll(got, client.AckReject)))
+		c.succeeds(deletion)
+		if text, _ := os.ReadFile(log.Name()); !strings.Contains(string(text), "topic=orders queue="+name+" dead_letters=3") {
+			t.Errorf("no warning about %s in:\n%s", name, text)
+		}
+	}
+}
+
+func TestARecordIsDelayedByAHeaderInAnyCase(t *testing.T) {
+	t.Parallel()
+	n := kafkatest.Start(t)
+	n.Topic("jobs", 1)
+	c, value := crewAt(t, n), make([]byte, 4096)
+	later := &kgo.Record{Topic: "jobs", Value: value, Headers: []kgo.RecordHeader{{Key: "Galgo-Deliver-At", Value: []byte("2999-01-31 09:00 UTC")}}}
+	c.ok(n.Kafka(kgo.ProducerBatchCompression(kgo.NoCompression())).ProduceSync(t.Context(), later, &kgo.Record{Topic: "jobs", Value: value}).FirstErr())
+	got, err := c.own.Queue("jobs", "q").Receive(t.Context(), client.ReceiveOptions{Wait: time.Minute})
+	c.ok(err)
+	c.is(got[0].Offset, "1")
+}
