@@ -51,7 +51,7 @@ func newOverlay(sources map[string][]byte) (_ *overlay, err error) {
 }
 
 func (o *overlay) pathFor(name string) string {
-	return filepath.Join(o.dir, strings.ReplaceAll(name, "/", "_"))
+	return filepath.Join(o.dir, strings.ReplaceAll(name, "/", "+")) // Names have underscores, so a/b.go and a_b.go would share one.
 }
 
 func (o *overlay) index() string { return o.pathFor("overlay.json") }
