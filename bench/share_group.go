@@ -128,8 +128,8 @@ func checkAcquired(p *kmsg.ShareFetchResponseTopicPartition) error {
 	for _, a := range p.AcquiredRecords {
 		next := a.FirstOffset
 		for b, rest := recordbatch.Cut(p.Records); b != nil && next <= a.LastOffset; b, rest = recordbatch.Cut(rest) {
-			if b.Offset() <= next && next < b.Offset()+b.Count() && b.Intact() {
-				next = b.Offset() + b.Count()
+			if b.End()-b.Count() <= next && next < b.End() && b.Intact() {
+				next = b.End()
 			}
 		}
 		if next <= a.LastOffset {

@@ -12,6 +12,7 @@ const (
 	lengthAt    = 8
 	checksumAt  = 17
 	checkedFrom = 21
+	lastDeltaAt = 23
 	firstTimeAt = 27
 	lastTimeAt  = 35
 	sequenceAt  = 53
@@ -47,6 +48,9 @@ func (b Batch) SetOffset(offset int64) { binary.BigEndian.PutUint64(b, uint64(of
 
 // Count is the number of records.
 func (b Batch) Count() int64 { return int64(binary.BigEndian.Uint32(b[countAt:])) }
+
+// End is the offset after the last record. A batch for a share consumer may lack its first records, and keep their Offset.
+func (b Batch) End() int64 { return b.Offset() + int64(binary.BigEndian.Uint32(b[lastDeltaAt:])) + 1 }
 
 // Intact reports whether the checksum is right.
 func (b Batch) Intact() bool {
