@@ -70,7 +70,9 @@ func (m *model) learnRewrite(g *groupModel, p *vsr.Prepare) error {
 	if !g.raised {
 		m.w.fail("level", "op %d of group %d begins a rewrite, but the partition is not at level 3", p.Op, g.id)
 	}
-	m.checkNotPaused(g, p.Op)
+	if m.w.plan.work.transactions.producers == 0 { // Aborted messages go even then, so checkRewritten looks at each message.
+		m.checkNotPaused(g, p.Op)
+	}
 	c := &g.compaction
 	if err != nil || len(r.Inputs) > 0 && !g.hasInputs(p.Op, r) {
 		m.w.cover.RewritesOutdated++
@@ -192,6 +194,12 @@ func (m *model) checkRewritten(g *groupModel, op vsr.Op, b batch.Batch) (rewritt
 			if kept[message.Offset] = true; !g.has(op, message.Offset) || !isStored(sends, &message) {
 				m.w.fail("compaction", "op %d of group %d has a message at offset %d that was removed, or that differs from the one that was sent", op, g.id, message.Offset)
 			}
+		}
+	}
+	for offset := max(b.BaseOffset(), g.lowAt(op)); offset < record.end; offset++ {
+		if !kept[offset] && g.has(op, offset) && !g.isAborted(op, offset) {
+			m.checkNotPaused(g, op)
+			break
 		}
 	}
 	record.omitted = m.abortedIn(g, op, b.BaseOffset(), record.end, kept)
