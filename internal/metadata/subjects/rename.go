@@ -80,12 +80,20 @@ func (t *Table) CopySubjects(copies []Copy, by Stamp) bool {
 	return true
 }
 
-// copyVersions changes a subject that exists only if it is an earlier state of the other, as when a rename is undone.
-func (t *Table) copyVersions(old *View, c Copy, by Stamp) bool {
-	for v := range old.Versions(c.To, 0, WithDeleted) {
-		if same, ok := cow.Get(old.versions, versionKey(c.From, v.Number)); !ok || same.ID != v.ID {
+// isUnrelated reports whether the new name has a subject that is no earlier state of the old one, as it is when a rename is undone.
+// A rename leaves such a subject as it is, because its user may have no right to change it.
+func (v *View) isUnrelated(c Copy) bool {
+	for there := range v.Versions(c.To, 0, WithDeleted) {
+		if same, ok := cow.Get(v.versions, versionKey(c.From, there.Number)); !ok || same.ID != there.ID {
 			return true
 		}
+	}
+	return false
+}
+
+func (t *Table) copyVersions(old *View, c Copy, by Stamp) bool {
+	if old.isUnrelated(c) {
+		return true
 	}
 	for v := range old.Versions(c.From, 0, WithDeleted) {
 		copied := Version{c.To, v.Number, v.ID, v.Deleted, v.CreatedAt, by.Op, by.Owner}
@@ -103,7 +111,7 @@ func (t *Table) copyVersions(old *View, c Copy, by Stamp) bool {
 // copySettings replaces those of the new name, which may be left from the time when the topic had it before.
 func (t *Table) copySettings(old *View, c Copy, by Stamp) bool {
 	t.putSettings(Configured{c.To, old.OwnSettings(c.From), by.Owner})
-	return !old.ChangesSettings(c) || old.checkWritable(c.To) == nil
+	return !old.ChangesSettings(c) || old.checkWritable(c.To) == nil && !old.isUnrelated(c)
 }
 
 // ChangesSettings reports whether a copy gives the new name other settings than it has.

@@ -81,3 +81,10 @@ func TestTheWorkOfARenameIsBounded(t *testing.T) {
 		t.Errorf("at the limit there are %d copies", len(copies))
 	}
 }
+
+func TestARenameDoesNotConfigureAnotherSubject(t *testing.T) {
+	r := newRig(t)
+	r.want(0, r.registration("b-value", "x"))
+	r.want(0, r.configuration("a-value", Settings{Compatibility: None}))
+	r.wantRename(false, "a", "b")
+}
