@@ -50,7 +50,7 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 	i := slices.IndexFunc(c.copies[name], func(s sentCopy) bool { return s.death == death && uint64(s.group) == req.Group })
 	if i < 0 {
 		s := c.w.clientSet.clients[0].newSend(vsr.GroupID(req.Group))
-		s.count, s.number, s.routed = 1, req.Request, true
+		s.count, s.number, s.routed, s.exporter = 1, req.Request, true, req.Client
 		s.client.record(s)
 		s.compress = false
 		i, c.copies[name] = len(c.copies[name]), append(c.copies[name], sentCopy{s, death, by})
@@ -60,6 +60,18 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 		c.w.cover.QueueCopiedAgain++
 	}
 	req.Batch = s.batch()
+}
+
+// mayHaveForgottenCopy reports whether the copy of a dead letter may be stored again. A partition remembers the last 64 sends of a
+// producer, and 8 once it has evicted that. It refuses older ones of other producers, but a refused copy would never be exported.
+func (k *checks) mayHaveForgottenCopy(g *groupModel, at storedSend) bool {
+	later := 0
+	for _, s := range g.sends[:len(g.sends)-1] { // The last one is being checked.
+		if s.op > at.op && s.send.exporter == at.send.exporter {
+			later++
+		}
+	}
+	return !at.send.exporter.IsZero() && (later >= 64 || later >= 8 && k.w.plan.work.producers > 0)
 }
 
 func (c *queueCheck) isCopy(r *galgo.Record, offset string) bool {

@@ -34,6 +34,8 @@ type sendRecord struct {
 
 	transaction *sentTransaction // may be nil
 	deliveries  []uint64         // see delivery
+
+	exporter galgo.ClientID // of the copy of a dead letter
 }
 
 // payloadHead is the length of the prefix of each payload: the batch's serial number and the
@@ -302,7 +304,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.w.fail("order", "batch %d is op %d of group %d, but op %d was acknowledged before the batch was sent", s.serial, op, g.id, s.floor)
 	case generation < s.purges:
 		k.w.fail("positions", "batch %d was sent after purge %d of group %d, but is stored before it, as op %d", s.serial, s.purges, g.id, op)
-	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.op > g.producersFrom() }):
+	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.op > g.producersFrom() && !k.mayHaveForgottenCopy(g, at) }):
 		k.w.fail("once", "batch %d, request number %d, is stored again as op %d of group %d; the earlier copy: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
 		k.inSequence(g, op, s)
