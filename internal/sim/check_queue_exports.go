@@ -64,6 +64,7 @@ func (c *queueCheck) replaceCopy(by *checkedBackend, req *partition.SendRequest)
 
 // mayHaveForgottenCopy reports whether the copy of a dead letter may be stored again. A partition remembers the last 64 sends of a
 // producer, and 8 once it has evicted that. It refuses older ones of other producers, but a refused copy would never be exported.
+// A run with a small table of producers is assumed to have evicted it.
 func (k *checks) mayHaveForgottenCopy(g *groupModel, at storedSend) bool {
 	later := 0
 	for _, s := range g.sends[:len(g.sends)-1] { // The last one is being checked.

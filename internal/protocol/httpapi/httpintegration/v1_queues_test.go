@@ -156,7 +156,7 @@ func TestWaitOfAWorkerEnds(t *testing.T) {
 }
 
 func TestThousandWorkersWaitUntilTheNodeStops(t *testing.T) {
-	n := start(t)
+	n := furnish(apitest.Start(t)) // Not in parallel, because all responses must leave within the grace of a stop.
 	conns := make([]*net.TCPConn, 1000)
 	for i := range conns {
 		conns[i] = begin(t, n, receiveJobs+"?wait=60", "")
