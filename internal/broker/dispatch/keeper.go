@@ -7,7 +7,6 @@ import (
 	"maps"
 	"time"
 
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/partition/queue"
 	"galgo/internal/sys/clock"
@@ -40,8 +39,8 @@ func (s *Service) Run(ctx context.Context) {
 func (s *Service) led(view *metadata.View) iter.Seq[Source] {
 	return func(yield func(Source) bool) {
 		for q := range view.Queues().All() {
-			t, err := view.Topic(galgo.NumericID(q.Stream), galgo.NumericID(q.Topic))
-			if err != nil || view.IsRestoring(t) {
+			t := view.TopicOfQueue(q)
+			if view.IsRestoring(t) {
 				continue
 			}
 			for p := range view.Partitions(t) {

@@ -119,7 +119,7 @@ func (r *runner) untilChangesWait() (context.Context, context.CancelFunc) {
 }
 
 func fromOffset(log *fetch.Log, offset uint64) galgo.PollingStrategy {
-	return galgo.PollingStrategy{Kind: galgo.PollFromOffset, Value: log.Base() + offset}
+	return galgo.FromOffset(log.Base() + offset)
 }
 
 // scanner turns messages into the runs of a scan.
