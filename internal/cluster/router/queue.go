@@ -153,12 +153,12 @@ func (q *queue) sendWaiting() {
 	}
 }
 
-// nothingRefused reports whether no request of this attempt was refused yet. All requests in
-// flight belong to this attempt.
-func (q *queue) nothingRefused() bool {
+// refusedBefore reports whether this attempt, to which all requests in flight belong, has had a refusal of an earlier request.
+// Later ones must not count: a burst that overflows the queue of a shard would otherwise fail as a whole, at every retry.
+func (q *queue) refusedBefore(number uint64) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return q.reason == outcomeDone
+	return len(q.refused) > 0 && q.refused[0].number() < number
 }
 
 // finished records the outcome of a request that was in flight, and sends the next ones.
@@ -168,7 +168,7 @@ func (q *queue) finished(v queuedRequest, o outcome) {
 }
 
 // record stores an outcome. For a local write it must run before the shard takes the next write,
-// because the shard then calls nothingRefused.
+// because the shard then calls refusedBefore.
 func (q *queue) record(v queuedRequest, o outcome) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -19,12 +19,20 @@ type remoteOrder struct {
 
 // nodeOrder is the state of remoteOrder for one other node.
 type nodeOrder struct {
-	process uint64              // A restart of that node changes it, and resets the state.
-	refused map[queueKey]uint64 // The last attempt in which a write was refused.
-	highest uint64              // The highest attempt seen.
+	process uint64 // A restart of that node changes it, and resets the state.
+	refused map[queueKey]refusedWrite
+	highest uint64 // The highest attempt seen.
 	// All attempts up to floor are refused. It is raised when refused reaches refusedMax, so that
 	// the map can be cleared. The other node then begins new attempts.
 	floor uint64
+}
+
+// refusedWrite is the first refused write of the last attempt that has had one.
+type refusedWrite struct{ attempt, arrival uint64 }
+
+// stops spares the earlier writes of its attempt, as queue.refusedBefore does.
+func (r refusedWrite) stops(w *remoteWrite) bool {
+	return w.attempt < r.attempt || w.attempt == r.attempt && w.arrival >= r.arrival
 }
 
 // remoteWrite is a write that another node has forwarded.
@@ -34,13 +42,14 @@ type remoteWrite struct {
 	process uint64 // Identifies the process that forwarded the write.
 	key     queueKey
 	attempt uint64
+	arrival uint64 // Increases in the order in which writes arrive.
 }
 
 // node returns the state for the process that forwarded the write. The caller holds the lock.
 func (w *remoteWrite) node() *nodeOrder {
 	n := &w.order.nodes[w.from]
 	if n.process != w.process {
-		*n = nodeOrder{process: w.process, refused: map[queueKey]uint64{}}
+		*n = nodeOrder{process: w.process, refused: map[queueKey]refusedWrite{}}
 	}
 	n.highest = max(n.highest, w.attempt)
 	return n
@@ -52,10 +61,12 @@ func (w *remoteWrite) Admit() bool {
 	defer w.order.mu.Unlock()
 	n := w.node()
 	refused, ok := n.refused[w.key]
-	if w.attempt <= n.floor || ok && w.attempt <= refused {
+	if w.attempt <= n.floor || ok && refused.stops(w) {
 		return false
 	}
-	delete(n.refused, w.key)
+	if w.attempt > refused.attempt {
+		delete(n.refused, w.key)
+	}
 	return true
 }
 
@@ -68,5 +79,7 @@ func (w *remoteWrite) refuse() {
 		n.floor = n.highest
 		clear(n.refused)
 	}
-	n.refused[w.key] = max(n.refused[w.key], w.attempt)
+	if !n.refused[w.key].stops(w) {
+		n.refused[w.key] = refusedWrite{w.attempt, w.arrival}
+	}
 }

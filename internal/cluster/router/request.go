@@ -59,7 +59,7 @@ func (req *request[T]) number() uint64       { return req.arrival }
 func (req *request[T]) deadline() *time.Time { return &req.until }
 
 // Admit implements partition.Gate.
-func (req *request[T]) Admit() bool { return req.queue.nothingRefused() }
+func (req *request[T]) Admit() bool { return !req.queue.refusedBefore(req.arrival) }
 
 func (req *request[T]) send(to membership.NodeID, attempt uint64) {
 	if to == req.router.self {

@@ -42,7 +42,7 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 			break
 		}
 		if process, attempt, rest, err := cutAttempt(body); err == nil && from < membership.NodesMax {
-			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt}
+			w := &remoteWrite{order: &r.remote, from: from, process: process, attempt: attempt, arrival: r.arrivals.Add(1)}
 			r.executeRemote(w, subject, rest, respond)
 			return
 		}
