@@ -111,6 +111,10 @@ func TestWorkerRenewsUntilItsLeaseIsLost(t *testing.T) {
 	_, err := j.q.Receive(t.Context(), client.ReceiveOptions{})
 	j.must(err)
 	j.await(client.QueueCounts{Leased: 1, Dead: 1, Died: 1, Failed: 1}) // The later lease has ended.
+	page, err := j.q.DeadLetters(t.Context(), client.DeadLetterQuery{})
+	if j.must(err); string(page.DeadLetters[0].Value) != "abandoned" {
+		t.Fatal("the lease of the running handler has ended")
+	}
 	_, err = j.q.Seek(t.Context(), client.QueueSeek{To: client.End()})
 	j.must(err)
 	if j.must(<-result); cause != client.ErrLeaseLost || !errors.Is(reported, client.ErrLeaseLost) {
