@@ -280,10 +280,7 @@ func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, e
 	if m.Partial > 0 {
 		op.Reason = fmt.Sprintf("it is partial, and lacks messages in %d of %d partitions: %v", m.Partial, m.Partitions, s.reason)
 	}
-	if n := len(s.withoutQueues); n > 0 {
-		a.Log.Warn("the backup leaves out the largest states of queues, so a restore would deliver their messages again; discard dead letters, or delete queues",
-			"id", m.ID, "limit_bytes", queueBytesMax, "partitions", n, "largest", s.describe(s.withoutQueues[n-1]))
-	}
+	s.warnOfQueues(a.Log.With("id", m.ID), queueBytesMax)
 	err := a.log.propose(ctx, op)
 	if _, recorded := a.Metadata.View().Backups().Find(index.Number); recorded { // even if the response was lost
 		err = nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"galgo/internal/metadata"
@@ -39,6 +40,20 @@ func (c cutter) addQueues(ctx context.Context, s *snapshot, token, left uint64) 
 		if sizes[i] > left || exceeds(i, left) {
 			s.withoutQueues = append(s.withoutQueues, s.groups[i])
 		}
+	}
+}
+
+// warnOfQueues logs if the states of queues are beyond their limit, or above four fifths of it.
+func (s *snapshot) warnOfQueues(log *slog.Logger, limit int) {
+	used := 0
+	for _, group := range s.groups {
+		used += len(s.queues[group])
+	}
+	if n := len(s.withoutQueues); n > 0 {
+		log.Warn("the backup leaves out the largest states of queues, so a restore would deliver their messages again; discard dead letters, or delete queues",
+			"limit_bytes", limit, "partitions", n, "largest", s.describe(s.withoutQueues[n-1]))
+	} else if used > limit/5*4 {
+		log.Warn("the states of queues are near their limit in a backup, beyond which it leaves out the largest; discard dead letters, or delete queues", "limit_bytes", limit, "bytes", used)
 	}
 }
 

@@ -3,7 +3,9 @@ package backup
 import (
 	"bytes"
 	"encoding/hex"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -77,5 +79,12 @@ func TestACutLeavesOutOnlyTheLargestQueues(t *testing.T) {
 	}
 	if !slices.Equal(s.withoutQueues, []uint64{1}) {
 		t.Errorf("it reports the groups %v", s.withoutQueues)
+	}
+	s.withoutQueues = nil
+	for limit, warns := range map[int]bool{len(large) + 100: true, 2 * len(large): false} {
+		var log strings.Builder
+		if s.warnOfQueues(slog.New(slog.NewTextHandler(&log, nil)), limit); strings.Contains(log.String(), "near their limit") != warns {
+			t.Errorf("with a limit of %d bytes it logs %q", limit, &log)
+		}
 	}
 }
