@@ -69,6 +69,14 @@ func queueSettingsTable(q *client.QueueInfo) table {
 	}
 }
 
+// printQueueSettings follows a change of some settings.
+func printQueueSettings(e *env, q *client.QueueInfo, changed client.QueueOptions) error {
+	if changed.Attempts != nil && *changed.Attempts == 1 {
+		e.say("Warning: with one attempt, a message whose delivery is cut off becomes a dead letter without having run. Allow 2 unless a job must never run twice.")
+	}
+	return e.print(q, queueSettingsTable(q))
+}
+
 func queueCreateCommand() *command {
 	var o client.QueueOptions
 	var from string
@@ -89,7 +97,7 @@ func queueCreateCommand() *command {
 				if err != nil {
 					return err
 				}
-				return e.print(info, queueSettingsTable(&info))
+				return printQueueSettings(e, &info, o)
 			})
 		},
 	}
@@ -110,7 +118,7 @@ func queueUpdateCommand() *command {
 				if err != nil {
 					return err
 				}
-				return e.print(info, queueSettingsTable(&info))
+				return printQueueSettings(e, &info, o)
 			})
 		},
 	}
