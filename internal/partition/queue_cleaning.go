@@ -99,6 +99,11 @@ func (c *Cleaning) MaySwap(m *Machine, r Retention, from, to uint64) bool {
 	return !m.Queues.PinnedSince(c.Pins, from, to) && (!c.Thins || to <= queueRetention{m, &r}.thinnable())
 }
 
+// OvertakesScans reports whether the pass compacts messages below an offset that a queue has not scanned.
+func (c *Cleaning) OvertakesScans(m *Machine, r *Retention, below uint64) bool {
+	return !c.Thins && !c.OnlyAborted && below > queueRetention{m, r}.scanned()
+}
+
 // Completed records that the pass has ended at an uptime, and how many messages it has removed.
 func (c *Cleaning) Completed(m *Machine, removed, uptime uint64) {
 	switch {

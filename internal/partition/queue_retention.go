@@ -46,7 +46,7 @@ type queueRetention struct {
 
 // upcoming returns the lowest offset at which a queue may be about to begin, or queue.End.
 func (q queueRetention) upcoming() uint64 {
-	if q.rule.Queues != nil && q.lacksQueue() {
+	if q.LacksQueue(q.rule.Queues) {
 		return q.log.first()
 	}
 	if q.frontier.rewind.op > 0 {
@@ -55,9 +55,14 @@ func (q queueRetention) upcoming() uint64 {
 	return queue.End
 }
 
-func (q queueRetention) lacksQueue() bool {
-	started := &q.Queues
-	for id := range q.rule.Queues.IDs {
+// LacksQueue reports whether a queue has yet to start in this partition. declared may be nil.
+func (m *Machine) LacksQueue(declared DeclaredQueues) bool {
+	return declared != nil && lacksAny(&m.Queues, declared)
+}
+
+// lacksAny allocates for its loop, which partitions without queues must not pay.
+func lacksAny(started *queue.Table, declared DeclaredQueues) bool {
+	for id := range declared.IDs {
 		if !started.Has(id) {
 			return true
 		}
@@ -91,6 +96,7 @@ func (q queueRetention) scanned() uint64 {
 
 // afterScans lowers the end of a truncation to what need not wait for scans.
 func (q queueRetention) afterScans(below uint64) uint64 {
+	below = min(below, q.Queues.ExpirableBelow())
 	r, allowed := q.rule, q.scanned()
 	if allowed >= below {
 		return below
@@ -123,7 +129,7 @@ func (q queueRetention) unpinned(below uint64) uint64 {
 	return q.log.before(below, pinned)
 }
 
-// AwaitScans begins or ends the waits for scans, and reports whether retention waits.
+// AwaitScans begins or ends the waits for scans, and reports whether retention must go on when the queues have changed.
 func (m *Machine) AwaitScans(r Retention) bool {
 	scanned := queueRetention{m, &r}.scanned()
 	m.compactionWait.update(scanned, m.SealedBelow(), r.Uptime)
@@ -131,11 +137,12 @@ func (m *Machine) AwaitScans(r Retention) bool {
 		m.scanWait = scanWait{}
 		return false
 	}
-	switch below, _ := m.released(&r); {
+	below, _ := m.released(&r)
+	switch {
 	case scanned >= below:
 		m.scanWait = scanWait{}
 	case scanned >= m.scanWait.below:
 		m.scanWait = scanWait{below, r.Uptime}
 	}
-	return m.scanWait.below > 0
+	return m.scanWait.below > 0 || m.Queues.ExpirableBelow() < below
 }

@@ -116,7 +116,7 @@ func (b *checkedBackend) writeQueue(req partition.WriteHeader, op partition.Queu
 		b.Backend.Write(req, op, func(r partition.OffsetReply) {
 			mayStall(func() {
 				b.open--
-				w.queues.responded(sent, &r)
+				w.queues.responded(sent, op.Op, &r)
 				done(r)
 			})
 		})

@@ -34,6 +34,7 @@ func (w *world) drainQueues() {
 	if len(d.sources) == 0 {
 		return
 	}
+	w.runFor(disconnectDelayMax)
 	d.await("Q6", "without workers", queue.Leased, queue.Retrying)
 	if w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0])) {
 		return
@@ -65,8 +66,19 @@ func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
 func (d *queueDrain) await(rule, when string, states ...queue.State) {
 	d.w.logf("the queues go on %s", when)
 	if !d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
-		d.fail(rule, "after %d s %s: %s", convergeTimeout/second, when, d.waitsFor(states))
+		d.fail(rule, "after %d s %s: %s%s", convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
 	}
+}
+
+func (d *queueDrain) failedExports() (text string) {
+	for _, n := range d.w.nodes {
+		if n.broker != nil {
+			for source, err := range n.broker.Dispatch().FailedExports {
+				text += fmt.Sprintf("; %v cannot export from group %d: %v", n, source.Partition.Group, err)
+			}
+		}
+	}
+	return text
 }
 
 func (d *queueDrain) waitsFor(states []queue.State) string {

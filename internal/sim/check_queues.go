@@ -88,9 +88,9 @@ func (l *queueLane) hasDied() bool { return l.n.process != l.process }
 type sentQueueOp struct {
 	*queueLane
 	op         *queue.Op
-	at         int64 // of the first attempt
-	answeredAt int64 // with success; 0 until then
-	primaries  int   // of queueClocks, at the first attempt
+	latest     *queue.Op // the only attempt for whose response the dispatcher may still wait
+	at         int64     // of the first attempt
+	answeredAt int64     // with success; 0 until then
 	applied    bool
 	results    []queue.Result
 }
@@ -100,18 +100,19 @@ func (s *sentQueueOp) isSuperseded() bool { return s.last != s || s.hasDied() }
 // sends records an attempt of a dispatcher.
 func (c *queueCheck) sends(n *node, group vsr.GroupID, op *queue.Op) *sentQueueOp {
 	if sent := c.ops[op.Sender]; sent != nil {
+		sent.latest, sent.answeredAt = op, 0
 		return sent
 	}
 	key := queueLaneKey{n, n.process, c.w.model.group(group), op.Queue}
 	if c.lanes[key] == nil {
 		c.lanes[key] = &queueLane{queueLaneKey: key}
 	}
-	sent := &sentQueueOp{queueLane: c.lanes[key], op: op, at: c.w.now, primaries: key.g.queues.clocks.primaries}
+	sent := &sentQueueOp{queueLane: c.lanes[key], op: op, latest: op, at: c.w.now}
 	if !op.IsQuery() {
 		c.ops[op.Sender], sent.last = sent, sent
 	}
 	for _, s := range op.Steps {
-		if s.Action == queue.GiveBack || s.Action == queue.Vanish {
+		if s.Action == queue.GiveBack || s.Action == queue.Vanish || s.Action == queue.Skip {
 			c.returns(sent.queueLane, s)
 		}
 	}
@@ -119,7 +120,7 @@ func (c *queueCheck) sends(n *node, group vsr.GroupID, op *queue.Op) *sentQueueO
 }
 
 // responded checks the response to an attempt.
-func (c *queueCheck) responded(sent *sentQueueOp, r *partition.OffsetReply) {
+func (c *queueCheck) responded(sent *sentQueueOp, attempt *queue.Op, r *partition.OffsetReply) {
 	switch op := sent.op; {
 	case r.Code.Retriable(), r.Code == partition.CodeOutdated && (sent.isSuperseded() || c.isPurged(sent.g, op.Generation)):
 	case !c.exists(sent.g, op.Queue):
@@ -127,7 +128,7 @@ func (c *queueCheck) responded(sent *sentQueueOp, r *partition.OffsetReply) {
 		c.fail("Q11", "%+v of group %d fails with %v", op.Sender, sent.g.id, r.Code)
 	case sent.applied && !slices.EqualFunc(r.Queue.Results, sent.results, sameResult):
 		c.fail("Q5", "%+v of group %d gets %+v, but has had the results %+v", op.Sender, sent.g.id, r.Queue.Results, sent.results)
-	case sent.answeredAt == 0:
+	case attempt == sent.latest:
 		sent.answeredAt = c.w.now
 	}
 }
@@ -171,25 +172,42 @@ type loggedTake struct {
 	holder uint64
 	clocks queueClocks
 
-	late     bool // see excuseLateTake
 	granted  bool
 	seen     []uint64 // by the worker
 	returned uint64   // messages that its node has tried to give back, or has not found
+	gapEnd   uint64   // of a gap in which the take ends, until its node has tried to skip that
+}
+
+func (t *loggedTake) end() uint64 { return t.Runs[len(t.Runs)-1].To }
+
+// foundNothing follows a read without messages from a replica that has applied the take. One step must pass the rest of the gap,
+// whatever its size.
+func (t *loggedTake) foundNothing() {
+	g := t.sent.g
+	_, end := g.at(t.op)
+	for offset := t.end(); offset < end && !g.has(t.op, offset); offset++ {
+		t.gapEnd = offset + 1
+	}
 }
 
 func (c *queueCheck) taken(sent *sentQueueOp, holder uint64, result *queue.Result, clocks queueClocks) *loggedTake {
-	late := sent.answeredAt > 0
-	if late && !c.w.excused(excuseLateTake, clocks.primaries != sent.primaries) {
+	if sent.answeredAt > 0 {
 		c.fail("Q5", "%+v of group %d takes %v, after its node was told that it has taken nothing", sent.op.Sender, sent.g.id, result.Runs)
 	}
-	t := &loggedTake{Result: result, sent: sent, op: sent.g.head(), holder: holder, clocks: clocks, late: late}
+	t := &loggedTake{Result: result, sent: sent, op: sent.g.head(), holder: holder, clocks: clocks}
 	c.takes, c.byHolder[holder] = append(c.takes, t), append(c.byHolder[holder], t)
 	return t
 }
 
 func (c *queueCheck) returns(lane *queueLane, s queue.Step) {
 	for _, t := range c.byHolder[s.Holder] {
-		if t.sent.queueLane == lane && hasOffset(t.Runs, s.From) {
+		switch {
+		case t.sent.queueLane != lane:
+		case s.Action == queue.Skip:
+			if s.From == t.end() && s.To >= t.gapEnd {
+				t.gapEnd = 0
+			}
+		case hasOffset(t.Runs, s.From):
 			t.returned += s.To - s.From
 		}
 	}
@@ -241,9 +259,12 @@ func (c *queueCheck) delivered(t *loggedTake, m *galgo.Message, askedAt int64) {
 func (c *queueCheck) checkReturned() {
 	for _, t := range c.takes {
 		s := t.sent
-		hindered := t.late || s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
+		hindered := s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
 		if uint64(len(t.seen))+t.returned < queue.Count(t.Runs) && !hindered {
 			c.fail("Q2", "op %d of group %d has taken %v, of which %v has delivered %v and given back %d", t.op, s.g.id, t.Runs, s.n, t.seen, t.returned)
+		}
+		if t.gapEnd > 0 && !hindered {
+			c.fail("Q12", "op %d of group %d has taken %v, and %v has not skipped the gap up to offset %d", t.op, s.g.id, t.Runs, s.n, t.gapEnd)
 		}
 	}
 }

@@ -114,6 +114,7 @@ type Coverage struct {
 	QueueTakerDied                                        int // leases that ran out after their node had died with the messages
 	QueueFailovers, QueueClockAhead, QueueClockBack       int // leases that ran out after several new primaries; after a jump
 	QueueOldSeek, QueueOldPurge, QueueOldQueue            int // receipts from before a seek, a purge or a deletion
+	QueueSkipped                                          int // vanished without a take
 	QueueSpared, QueueVanished, QueueGaps, QueueAborted   int // by rewrites; compacted before their turn; skipped by scans
 	QueueRemoved, QueueThinned, QueuePinned               int // by retention and deletions; by rewrites for retention; truncations that a queue has cut short
 	QueueFragmented, QueueFull                            int // large takes of which every second message failed; accepted at the memory limit

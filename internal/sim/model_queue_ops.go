@@ -125,6 +125,8 @@ func (c *queueChange) step(s *queue.Step, got *queue.Result) {
 	case void:
 	case s.Action == queue.Disconnect:
 		c.disconnect(s.Holder)
+	case s.Action == queue.Skip:
+		c.skip(s)
 	case s.Action == queue.Seek:
 		c.restart(c.q, c.clamp(s.From), &c.w.cover.QueueOldSeek)
 	case s.Action != queue.Start:
@@ -181,12 +183,25 @@ func (c *queueChange) acknowledgeHeld(s *queue.Step, offset uint64, m *queuedMes
 		c.makeReady(m)
 		m.attempts--
 	case queue.Vanish:
-		if c.g.has(c.p.Op, offset) && c.exists(c.g, c.q.id) && !c.isPurged(c.g, c.g.generation()) {
-			c.fail("Q10", "offset %d is said to have vanished, but the partition has it", offset)
+		c.vanish(offset, m)
+	}
+}
+
+func (c *queueChange) vanish(offset uint64, m *queuedMessage) {
+	if c.g.has(c.p.Op, offset) && c.exists(c.g, c.q.id) && !c.isPurged(c.g, c.g.generation()) {
+		c.fail("Q10", "offset %d is said to have vanished, but the partition has it", offset)
+	}
+	c.w.cover.QueueVanished++
+	c.q.counters.Vanished++
+	c.change(m, finished, 0)
+}
+
+func (c *queueChange) skip(s *queue.Step) {
+	for offset, m := range c.q.within(s.From, s.To) {
+		if m.state == queue.Backlog {
+			c.w.cover.QueueSkipped++
+			c.vanish(offset, m)
 		}
-		c.w.cover.QueueVanished++
-		c.q.counters.Vanished++
-		c.change(m, finished, 0)
 	}
 }
 

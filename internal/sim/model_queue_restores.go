@@ -58,6 +58,11 @@ func (a *appliedOp) restore() {
 				a.w.cover.QueueRestored++
 			}
 		}
+		for r := range table.Rewound(id, im.first, end) {
+			for offset := r.From; offset < r.To; offset++ {
+				q.rewound[offset] = queuedMessage{state: r.State, cause: r.Cause, time: r.Time}
+			}
+		}
 		a.compareMessages(q)
 	}
 }

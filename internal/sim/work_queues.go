@@ -17,6 +17,9 @@ import (
 // holderBits is the part of a holder that counts within its worker.
 const holderBits = 24
 
+// disconnectDelayMax bounds the time until a node notices that a worker has gone.
+const disconnectDelayMax = 300 * millisecond
+
 // queueWorker is a program that receives from queues, at one node after the other.
 type queueWorker struct {
 	*client
@@ -83,7 +86,7 @@ func (k *queueWorker) work() {
 		c.serve(pick(k.rng, c.process, c.process, c.process, c.process, c.useOldReceipt))
 	}
 	if service, holder := k.node.broker.Dispatch(), k.holder; c.lasting {
-		k.node.after(between(k.rng, 1, 300*millisecond), func() { // The node notices late that the connection has ended.
+		k.node.after(between(k.rng, 1, disconnectDelayMax), func() { // The node notices late that the connection has ended.
 			for _, source := range sources {
 				service.Post(source, queue.Step{Action: queue.Disconnect, Holder: holder})
 			}
@@ -175,10 +178,14 @@ func (c *workerConn) receive(request dispatch.Request) (r receipt, ok bool) {
 	if !c.w.loadEnded && oneIn(c.rng, 16) { // The protocol waits for memory.
 		c.sleep(between(c.rng, 1, 200*millisecond))
 	}
+	own, _ := c.node.status(take.sent.g.id)
 	code = grant.Read(request.Bytes, dispatch.EachMessage(grant.Runs, func(m galgo.Message, _ *queue.Run) { check.delivered(take, &m, askedAt) }))
 	c.w.logf("holder %d at %v reads %v of group %d: %v", c.holder, c.node, take.seen, grant.Partition.Group, code)
 	if queue.Count(grant.Runs) != uint64(len(take.seen)) {
 		check.fail("Q2", "holder %d has read %v, but is told that it has %v", c.holder, take.seen, grant.Runs)
+	}
+	if code == galgo.CodeOK && len(take.seen) == 0 && own.Readable && own.CommitMin >= take.op {
+		take.foundNothing()
 	}
 	r = receipt{grant.Source, grant.Holder, grant.Epoch, grant.Runs, micros(grant.Lease)}
 	if c.lasting {

@@ -48,13 +48,13 @@ type export struct {
 }
 
 // start runs the exports that are due. The keeper calls it.
-func (x *exports) start(s *Service) {
+func (x *exports) start(s *Service, withDead []Source) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	view, wanted, due := s.cfg.Backend.View(), map[key]*export{}, map[schema.Actor][]*export{}
 	var users []schema.Actor
-	for source, status := range s.Led {
-		if status.Messages[queue.Dead] == 0 || view.QueueSettings(source.Queue).DeadLetterTopic == "" {
+	for _, source := range withDead {
+		if view.QueueSettings(source.Queue).DeadLetterTopic == "" {
 			continue
 		}
 		e, who := cmp.Or(x.sources[source.key()], &export{source: source}), source.Queue.Exporter

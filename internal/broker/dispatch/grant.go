@@ -78,6 +78,9 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 		g.post(queue.Step{Action: queue.Release, Reason: "the message is corrupt on disk; see galgo cluster status"}, []queue.Run{first})
 	}
 	g.post(queue.Step{Action: queue.Vanish}, got.Missing)
+	if got.Gap.Len() > 0 {
+		g.post(queue.Step{Action: queue.Skip}, []queue.Run{got.Gap})
+	}
 	g.post(queue.Step{Action: queue.GiveBack}, got.Unread)
 	if g.Runs = got.Found; len(g.Runs) == 0 {
 		return got.Code
@@ -89,6 +92,7 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 // Reading divides runs by what a read has found of them.
 type Reading struct {
 	Found, Missing, Unread []queue.Run
+	Gap                    queue.Run // has no messages either, and follows the last of Missing; it may be empty
 	Bytes                  int
 	Code                   galgo.Code // of the read that has failed
 }
@@ -107,7 +111,7 @@ func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queu
 			}
 		})
 		if end := endOf(span, log.Uncommitted) - log.Base(); got.Code == galgo.CodeOK && empty {
-			if got.Missing = got.cut(got.Missing, end); len(got.Unread) > 0 { // This replica is behind.
+			if got.missBelow(end); len(got.Unread) > 0 { // This replica is behind.
 				got.Code = galgo.CodeTransientNotAccepted
 			}
 		}
@@ -119,7 +123,7 @@ func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queu
 func (got *Reading) note(m *fetch.Messages) (wanted bool) {
 	var from, to uint64 // consecutive messages
 	flush := func() {
-		got.Missing = got.cut(got.Missing, from)
+		got.missBelow(from)
 		wanted = wanted || len(got.Unread) > 0 && got.Unread[0].From < to
 		got.Found = got.cut(got.Found, to)
 	}
@@ -140,6 +144,14 @@ func (got *Reading) note(m *fetch.Messages) (wanted bool) {
 	}
 	flush()
 	return wanted
+}
+
+// missBelow records that there are no messages from the first unread offset up to another.
+func (got *Reading) missBelow(offset uint64) {
+	if len(got.Unread) > 0 && got.Unread[0].From < offset {
+		got.Missing = got.cut(got.Missing, offset)
+		got.Gap = queue.Run{From: got.Missing[len(got.Missing)-1].To, To: offset}
+	}
 }
 
 // cut moves the unread offsets below an offset to a list.

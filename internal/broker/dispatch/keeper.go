@@ -7,6 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
 	"galgo/internal/partition/queue"
 	"galgo/internal/sys/clock"
@@ -20,10 +22,13 @@ const keepInterval = time.Second
 func (s *Service) Run(ctx context.Context) {
 	for clock.Sleep(ctx, s.cfg.Clock, keepInterval) {
 		view := s.cfg.Backend.View()
+		var withDead []Source
 		for source := range s.led(view) {
-			s.keep(source)
+			if s.keep(source) {
+				withDead = append(withDead, source)
+			}
 		}
-		s.exports.start(s)
+		s.exports.start(s, withDead)
 		s.mu.Lock()
 		maps.DeleteFunc(s.dispatchers, func(_ key, d *dispatcher) bool {
 			_, exists := d.source.in(view)
@@ -58,7 +63,7 @@ func (s *Service) leads(p *metadata.Partition) bool {
 }
 
 // keep wakes a dispatcher if its partition has changed, or something is about to be due. An idle queue costs only this look.
-func (s *Service) keep(source Source) {
+func (s *Service) keep(source Source) (hasDeadLetters bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	d := s.dispatcherOf(source)
@@ -68,6 +73,7 @@ func (s *Service) keep(source Source) {
 		d.kept = true
 		d.wake()
 	}
+	return d.status.Messages[queue.Dead] > 0
 }
 
 // Led yields the sources whose primary is on this node, with a status that is about keepInterval old at most.
@@ -82,19 +88,23 @@ func (s *Service) Led(yield func(Source, queue.Status) bool) {
 	}
 }
 
-// reportChanges logs on the primary's node what an operator must know of a new status.
+// reportChanges logs what an operator must know of a new status.
 func (r *runner) reportChanges(now *queue.Status) {
-	s, was, p := r.service, &r.status, r.source.Partition
-	warn := func(message string, messages uint64) {
-		if t, ok := s.cfg.Backend.View().TopicOf(p); ok && s.leads(p) {
-			s.cfg.Warn(message, slog.String("topic", t.Name), slog.String("queue", r.source.Queue.Name), slog.Uint64("partition", uint64(p.ID)), slog.Uint64("messages", messages))
-		}
-	}
+	was := &r.status
 	if was.Epoch != 0 && now.Removed > was.Removed {
-		warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", now.Removed-was.Removed)
+		r.warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", slog.Uint64("messages", now.Removed-was.Removed))
 	}
-	if now.Full && !was.Full && s.leads(p) {
-		s.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
-		warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", now.Tracked())
+	if now.Full && !was.Full && r.service.leads(r.source.Partition) {
+		r.service.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
+		r.warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", slog.Uint64("messages", now.Tracked()))
+	}
+}
+
+// warn logs only on the primary's node, so that a cluster says it once.
+func (r *runner) warn(message string, detail slog.Attr) {
+	s, p, view := r.service, r.source.Partition, r.service.cfg.Backend.View()
+	if t, ok := view.TopicOf(p); ok && s.leads(p) {
+		stream, _ := view.Stream(galgo.NumericID(t.Stream))
+		s.cfg.Warn(message, slog.String("topic", topicname.Join(stream.Name, t.Name)), slog.String("queue", r.source.Queue.Name), slog.Uint64("partition", uint64(p.ID)), detail)
 	}
 }

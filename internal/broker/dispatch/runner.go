@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -95,6 +96,9 @@ func (r *runner) close() {
 func (r *runner) start(op *queue.Op, stats *partition.Snapshot) {
 	if !r.dueAt.IsZero() {
 		offset, code := r.startOffset()
+		if code == galgo.CodeCannotReadMessage {
+			r.warn("a queue cannot start, because it cannot find its first message; repair the partition, or create the queue again from the start", slog.Any("err", code))
+		}
 		if code != galgo.CodeOK {
 			r.fail(nil, galgo.CodeTransientNotAccepted)
 			return
@@ -162,7 +166,7 @@ func (r *runner) send(op *queue.Op, calls []*call, before *partition.Snapshot) {
 	s.mu.Lock()
 	r.sentAt = r.clock.Now()
 	s.mu.Unlock()
-	for unknown := false; ; {
+	for {
 		r.waiter.Begin()
 		reply := s.write(r.ctx, &r.waiter, r.source, op)
 		if reply.Code == galgo.CodeOK {
@@ -170,10 +174,11 @@ func (r *runner) send(op *queue.Op, calls []*call, before *partition.Snapshot) {
 			return
 		}
 		code := galgo.CodeTransientNotAccepted // also after a purge or a deletion, of which this node is about to learn
-		if unknown = unknown || reply.Code == galgo.CodeTransientNotCommitted; unknown {
+		if op.Repeated || reply.Code == galgo.CodeTransientNotCommitted {
 			code = galgo.CodeTransientNotCommitted
+			op = op.Again()
 		}
-		if r.fail(calls, code); !unknown || !reply.Code.Retriable() || !r.isAlive() {
+		if r.fail(calls, code); !op.Repeated || !reply.Code.Retriable() || !r.isAlive() {
 			return
 		}
 	}

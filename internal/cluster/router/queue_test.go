@@ -1,6 +1,7 @@
 package router
 
 import (
+	"io"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
+	queuestate "galgo/internal/partition/queue"
 	"galgo/internal/testutil/testenv"
 	"galgo/internal/vsr/membership"
 )
@@ -555,4 +557,66 @@ func TestForgottenLineForgetsNoOther(t *testing.T) {
 	if third != second {
 		t.Error("one client has two queues to one group at a time")
 	}
+}
+
+// queuingNode takes sends, and leaves their admission to the test.
+type queuingNode struct {
+	*fakeNode
+	gates   []partition.Gate
+	replies []func(partition.SendReply)
+}
+
+func (n *queuingNode) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	n.gates, n.replies = append(n.gates, req.Gate), append(n.replies, done)
+}
+
+// A shard refuses the end of a burst while its beginning still waits in the queue.
+func TestALocalRefusalStopsOnlyLaterWrites(t *testing.T) {
+	n := &queuingNode{fakeNode: &fakeNode{leader: []int{0}}}
+	r := newRouter(n, 0, nil)
+	for range 3 {
+		r.Send(partition.SendRequest{Client: galgo.ClientID{1}, Group: 5}, func(partition.SendReply) {})
+	}
+	n.replies[1](partition.SendReply{Code: refused})
+	if earlier, later := n.gates[0].Admit(), n.gates[2].Admit(); !earlier || later {
+		t.Errorf("the earlier write is admitted: %t; the later one: %t", earlier, later)
+	}
+}
+
+func TestARemoteRefusalStopsOnlyLaterWrites(t *testing.T) {
+	var all remoteOrder
+	at := func(arrival uint64) *remoteWrite {
+		return &remoteWrite{order: &all, process: 7, attempt: 3, arrival: arrival}
+	}
+	for _, arrival := range []uint64{4, 2, 5} {
+		at(arrival).refuse()
+	}
+	if earlier, later := at(1).Admit(), at(3).Admit(); !earlier || later {
+		t.Errorf("the earlier write is admitted: %t; the later one: %t", earlier, later)
+	}
+}
+
+// lossyPeers lose the response to the first op of a queue.
+type lossyPeers struct{ repeated []bool }
+
+func (p *lossyPeers) Call(_ membership.NodeID, _ peer.Channel, subject uint8, head, _ []byte, done func([]byte, error)) func() {
+	_, _, rest, _ := cutAttempt(head)
+	_, body, _ := decodeWrite(subject, rest)
+	if p.repeated = append(p.repeated, body.(partition.QueueOp).Repeated); len(p.repeated) == 1 {
+		done(nil, io.EOF)
+	} else {
+		done(appendOffsetReply(nil, &partition.OffsetReply{Op: 1}), nil)
+	}
+	return func() {}
+}
+
+func TestTheRetryOfAQueueOpSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, done := new(lossyPeers), make(chan struct{})
+		r := newRouter(&fakeNode{codes: []galgo.Code{refused}, leader: []int{1}, told: map[uint64]uint64{}}, 0, p)
+		r.Write(partition.WriteHeader{Group: 5}, partition.QueueOp{Op: new(queuestate.Op)}, func(partition.OffsetReply) { close(done) })
+		if <-done; !slices.Equal(p.repeated, []bool{false, true}) {
+			t.Errorf("the attempts are marked %v", p.repeated)
+		}
+	})
 }

@@ -210,20 +210,29 @@ func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply))
 	fwd.start()
 }
 
+// attemptOf returns the body for the next attempt of a write; see queue.Op.Repeated.
+func attemptOf(body partition.WriteBody, unknownOutcome bool) partition.WriteBody {
+	if op, ok := body.(partition.QueueOp); ok && unknownOutcome {
+		return partition.QueueOp{Op: op.Again()}
+	}
+	return body
+}
+
 // Write implements backend.Backend.
 func (r *Router) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
 	req.Seen = cmp.Or(req.Seen, r.View().Op())
 	subject, _ := wireFormOf(body)
-	fwd := &request[partition.OffsetReply]{
+	fwd := new(request[partition.OffsetReply])
+	*fwd = request[partition.OffsetReply]{
 		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: subject,
 		idempotent: subject == peer.SubjectFence || isOfNode(subject), direct: isOfNode(subject),
 		encode: func(attempt uint64) (head, _ []byte) {
-			return appendWrite(appendAttempt(nil, r.process, attempt), &req, body), nil
+			return appendWrite(appendAttempt(nil, r.process, attempt), &req, attemptOf(body, fwd.unknownOutcome)), nil
 		},
 		execute: func(gate partition.Gate, done func(partition.OffsetReply)) {
 			req := req
 			req.Gate = gate
-			r.Local.Write(req, body, done)
+			r.Local.Write(req, attemptOf(body, fwd.unknownOutcome), done)
 		},
 		decode:  decodeOffsetReply,
 		refused: func(v *partition.OffsetReply) bool { return v.Code == galgo.CodeTransientNotAccepted },

@@ -115,3 +115,22 @@ func TestPinnedAbortedMessageStaysHidden(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkersDoNotStopCompactionBehindThem(t *testing.T) {
+	r := newRig(t, 1, 1<<20, 1<<20)
+	for range 4 {
+		r.send(keyed("k", []byte("v")))
+		r.seal()
+	}
+	op := queue.Op{Rules: queue.Rules{LeasedMax: 1}, Steps: []queue.Step{{Action: queue.Start}}, Scan: queue.Scan{To: 4, Runs: []queue.Run{{From: 2, To: 4}}}}
+	r.apply(partition.OpQueue, 0, op.Append(nil))
+	r.wait(10)
+	work, _ := r.m.DueCleaning(r.rule)
+	m, err := r.mark(work, proceed)
+	r.must(err)
+	op.Steps = []queue.Step{{Action: queue.Take, Count: 1, Time: 1000}}
+	r.apply(partition.OpQueue, 0, op.Append(nil))
+	if run := m.NextRun(0); run.Removed() != 2 || !work.MaySwap(r.m, r.rule, 0, run.End()) {
+		t.Errorf("the first run ends at offset %d, and removes %d messages", run.End(), run.Removed())
+	}
+}

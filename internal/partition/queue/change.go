@@ -43,6 +43,9 @@ func (c *change) step(s *Step) Result {
 		}
 	case Revive, Discard, Export:
 		return c.changeDead(s)
+	case Skip:
+		c.rewound.remove(s.From, min(s.To, c.next))
+		c.Vanished += c.sets[Backlog].remove(s.From, s.To)
 	case Seek:
 		c.rewind(c.log.clamp(s.From))
 		c.restart(c.log.clamp(s.From), c.log)
@@ -69,7 +72,7 @@ func (c *change) move(r, to Run) {
 }
 
 func (c *change) add(r Run) {
-	if r.State == Dead && (c.sets[Dead].reasonBytes >= ReasonsMax || c.mustShrink(c.op)) {
+	if r.State == Dead && (c.reasonBytes() >= ReasonsMax || c.mustShrink(c.op)) {
 		r.Reason = ""
 	}
 	if r.State != Backlog {

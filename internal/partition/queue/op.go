@@ -19,10 +19,19 @@ type Op struct {
 	Rules      Rules
 	Scan       Scan
 	Steps      []Step
+	// Repeated means that an earlier attempt has an unknown outcome. That one may still reach this primary or a later one, and
+	// would take messages for which nobody waits. So this one goes through the log, even if it changes nothing else.
+	Repeated bool
 
 	// The primary sets these.
 	Time    Time
 	Crowded bool // the queues of its shard have reached their memory limit
+}
+
+// Again returns a copy of the op that is Repeated. Others may still be reading the original.
+func (op Op) Again() *Op {
+	op.Repeated = true
+	return &op
 }
 
 // Sender makes the retry of an op harmless: it gets the results of the first attempt. A node has one op of a queue in flight,
@@ -86,6 +95,9 @@ const (
 	Start
 	// Seek makes the queue deliver all messages from the offset From on again, and finishes the earlier ones unless they are dead.
 	Seek
+	// Skip finishes the backlog between two offsets, where a read has found no message. Takes would need an op for each few
+	// offsets of a gap that compaction has left.
+	Skip
 	// List returns up to Count messages in State, with times on the wall clock. An op that has it is never logged, and has no
 	// other actions.
 	List
@@ -113,6 +125,8 @@ func (s *Step) Weight() uint64 {
 	switch {
 	case s.Action == Take:
 		return least // All takes together are bounded by LeasedMax.
+	case s.Action == Skip:
+		return pageRunsMax
 	case s.Action.IsAcknowledgement():
 		return max(s.To-s.From, least)
 	}
@@ -166,7 +180,7 @@ func (op *Op) IsQuery() bool { return len(op.Steps) > 0 && op.Steps[0].Action ==
 // Append encodes the op. DecodeOp has the layout.
 func (op *Op) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(slices.Grow(b, 80+40*len(op.Steps)), op.Queue)
-	b = appendNumbers(b, op.Generation, uint64(op.Sender.Node), op.Sender.Process, op.Sender.Number)
+	b = appendNumbers(b, op.Generation, uint64(op.Sender.Node), op.Sender.Process, op.Sender.Number, bit(op.Repeated))
 	b = appendNumbers(b, op.Time.Wall, op.Time.Elapsed, bit(op.Time.NewPrimary), bit(op.Crowded))
 	b = appendNumbers(b, uint64(op.Rules.Attempts), uint64(op.Rules.LeasedMax), uint64(len(op.Rules.Backoff)))
 	b = appendNumbers(b, op.Rules.Backoff...)
@@ -183,14 +197,14 @@ func IDOf(op []byte) uint32 { return binary.LittleEndian.Uint32(op) }
 
 // DecodeOp decodes and validates an op. All fields after the first are varints.
 //
-//	queue u32, generation, node, process, number
+//	queue u32, generation, node, process, number, repeated 0 or 1
 //	wall time, elapsed time, new primary 0 or 1, crowded 0 or 1
 //	attempts, leased at most, backoffs: count and each
 //	scan: from, to, runs: count and each packed
 //	steps: count, and for each action, state, count, holder, epoch, from, to, time, reason: length and text
 func DecodeOp(b []byte) (*Op, error) {
 	d := decoder{codec.NewReader("queue op", b)}
-	op := &Op{Queue: d.Uint32("queue"), Generation: d.number(), Sender: d.sender()}
+	op := &Op{Queue: d.Uint32("queue"), Generation: d.number(), Sender: d.sender(), Repeated: d.number() == 1}
 	op.Time, op.Crowded = Time{d.number(), d.number(), d.number() == 1}, d.number() == 1
 	op.Rules = Rules{Attempts: uint32(d.number()), LeasedMax: uint32(d.number())}
 	for range d.items {

@@ -4,21 +4,24 @@ import "slices"
 
 // Pins is a copy of the pinned offsets in a part of a partition, which a pass of the cleaner reads off the event loop.
 type Pins struct {
-	Table // without backlogs; it shares the packed bytes, which never change
+	Table // without backlogs
 	begun map[uint32]uint64
 }
 
 // pinned returns the sets whose messages retention and compaction never take.
-func (q *queue) pinned() [6]*runSet {
+func (q *queue) pinned() []*runSet {
 	s := &q.sets
-	return [...]*runSet{&s[Ready], &s[Leased], &s[Retrying], &s[Scheduled], &s[Dead], &q.rewound}
+	return append([]*runSet{&s[Ready], &s[Leased], &s[Retrying], &s[Scheduled], &s[Dead]}, q.rewound...)
 }
 
 // Pins copies the pins between two offsets.
 func (t *Table) Pins(from, to uint64) *Pins {
 	p := &Pins{begun: map[uint32]uint64{}}
 	for _, q := range t.queues {
-		copied := &queue{id: q.id, epoch: q.epoch, next: q.next, rewound: q.rewound.copyPages(from, to)}
+		copied := &queue{id: q.id, epoch: q.epoch, next: q.next}
+		for _, set := range q.rewound {
+			copied.rewound = append(copied.rewound, new(set.copyPages(from, to)))
+		}
 		for s := Backlog + 1; s < States; s++ {
 			copied.sets[s] = q.sets[s].copyPages(from, to)
 		}
@@ -27,13 +30,9 @@ func (t *Table) Pins(from, to uint64) *Pins {
 	return p
 }
 
-func (s *runSet) copyPages(from, to uint64) (copied runSet) {
-	for _, shared := range s.overlapping(from, to) {
-		own := *shared
-		own.unpacked = slices.Clone(own.unpacked)
-		copied.pages = append(copied.pages, &own)
-	}
-	return copied
+// HasFrontIn reports whether the next take from the backlog of any queue would be between two offsets.
+func (p *Pins) HasFrontIn(from, to uint64) bool {
+	return p != nil && slices.ContainsFunc(p.queues, func(q *queue) bool { return from <= p.begun[q.id] && p.begun[q.id] < to })
 }
 
 // Mark sets each element of pinned to whether any queue pins the offset that is so far after from.

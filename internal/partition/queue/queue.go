@@ -17,7 +17,7 @@ type queue struct {
 	usedAt uint64 // see Progress
 	Counters
 	responses []response // by node
-	rewound   runSet     // see rewind; in the backlog, or not scanned
+	rewound   rewound
 }
 
 // response holds the results of the last op of a node.
@@ -88,7 +88,16 @@ func (q *queue) parkedSize() uint64 {
 // size estimates the bytes of the queue, in memory and in a checkpoint.
 func (q *queue) size() uint64 {
 	s := &q.sets
-	return q.parkedSize() + runSize*(s[Backlog].runs+s[Exported].runs+q.rewound.runs) + s[Exported].reasonBytes + q.rewound.reasonBytes + leaseSize*s[Leased].runs
+	return q.parkedSize() + runSize*(s[Backlog].runs+s[Exported].runs) + s[Exported].reasonBytes + q.rewound.size() + leaseSize*s[Leased].runs
+}
+
+// reasonBytes returns what counts towards ReasonsMax.
+func (q *queue) reasonBytes() uint64 {
+	bytes := q.sets[Dead].reasonBytes
+	for _, set := range q.rewound {
+		bytes += set.reasonBytes
+	}
+	return bytes
 }
 
 // mustShrink reports whether the queue may begin no more messages.
@@ -122,7 +131,7 @@ func (q *queue) takesScan(op *Op, log *Log) bool {
 func (q *queue) status(op *Op, c clocks, pending Time) Status {
 	status := Status{
 		Epoch: q.epoch, Next: q.next, Available: q.available(op), ReadySince: q.sets[Ready].earliest(), WakeIn: q.wakeIn(c, pending),
-		ReasonBytes: q.sets[Dead].reasonBytes, Full: q.isFull(op), Counters: q.Counters,
+		ReasonBytes: q.reasonBytes(), Full: q.isFull(op), Counters: q.Counters,
 	}
 	for s := range States {
 		status.Messages[s], status.Lowest[s] = q.sets[s].messages, q.sets[s].lowest()

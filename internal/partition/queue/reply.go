@@ -55,7 +55,7 @@ func (s *Status) StartOffset() uint64 { return min(s.Next, slices.Min(s.Lowest[:
 // Counters count messages since the start of a queue.
 type Counters struct {
 	Accepted, Failed, Died uint64 // Failed counts attempts, including those that end in a death
-	Vanished               uint64 // see Vanish
+	Vanished               uint64 // see Vanish and Skip
 	// Removed counts the unfinished messages that retention, a deletion or a purge has taken, last at RemovedAt, in ms.
 	Removed, RemovedAt uint64
 }

@@ -17,6 +17,8 @@ type Part struct {
 	Wall  uint64 // µs, of the last op of a queue in the backup
 	Counters
 	Scan
+	// Rewound marks the parts of a second round through the offsets, which has the runs of Table.Rewound.
+	Rewound bool
 }
 
 // Parts yields what a queue has between the offsets that are restored. Leases end, and their attempts count.
@@ -26,29 +28,37 @@ func (t *Table) Parts(id uint32, first, end uint64) iter.Seq[*Part] {
 		if q.epoch == 0 {
 			return
 		}
-		from := func(offset uint64) *Part { return &Part{id, t.clocks.wall, q.Counters, Scan{From: offset}} }
-		p, reasons := from(0), 0
-		for r := range t.Runs(id, first, end) {
-			if len(p.Runs) == ScanRunsMax || reasons >= partReasonBytes {
-				if p.To = r.From; !yield(p) {
-					return
+		round := func(runs iter.Seq[Run], to uint64, rewound bool) bool {
+			from := func(offset uint64) *Part { return &Part{id, t.clocks.wall, q.Counters, Scan{From: offset}, rewound} }
+			p, reasons := from(0), 0
+			for r := range runs {
+				if len(p.Runs) == ScanRunsMax || reasons >= partReasonBytes {
+					if p.To = r.From; !yield(p) {
+						return false
+					}
+					p, reasons = from(r.From), 0
 				}
-				p, reasons = from(r.From), 0
+				if r.State == Leased {
+					r.State, r.Holder, r.Time = Ready, 0, t.clocks.now(Ready)
+				}
+				p.Runs, reasons = AppendRun(p.Runs, r), reasons+len(r.Reason)
 			}
-			if r.State == Leased {
-				r.State, r.Holder, r.Time = Ready, 0, t.clocks.now(Ready)
-			}
-			p.Runs, reasons = AppendRun(p.Runs, r), reasons+len(r.Reason)
+			p.To = to
+			return yield(p)
 		}
-		p.To = min(max(q.next, first), end)
-		yield(p)
+		if round(t.Runs(id, first, end), min(max(q.next, first), end), false) && len(q.rewound) > 0 {
+			round(q.rewound.within(first, end), end, true)
+		}
 	}
 }
 
-// Restore adds a part to a table that has applied no Op, and ignores a repeated one. It returns false if an earlier part is missing.
+// Restore adds a part to a table that has applied no Op, and ignores a repeated one. It returns false if a part of the first round is missing.
 func (t *Table) Restore(p *Part, log *Log) bool {
 	q := t.get(p.Queue)
-	if p.From != q.next || p.To > log.End {
+	if p.Rewound {
+		return q.epoch != 0 && p.To <= log.End && q.restoreRewound(p)
+	}
+	if p.From != q.next || len(q.rewound) > 0 || p.To > log.End {
 		return q.epoch != 0 && p.To <= q.next
 	}
 	if i, found := t.index(p.Queue); !found {
@@ -64,10 +74,23 @@ func (t *Table) Restore(p *Part, log *Log) bool {
 	return true
 }
 
+func (q *queue) restoreRewound(p *Part) bool {
+	if slices.ContainsFunc(p.Runs, func(r Run) bool { return r.State == Backlog || r.State == Exported || !q.mayBeRewound(r) }) {
+		return false
+	}
+	if q.rewound.remove(p.From, p.To); len(q.rewound) == 0 && len(p.Runs) > 0 {
+		q.rewound = rewound{new(runSet)}
+	}
+	for _, r := range p.Runs {
+		q.rewound[0].insert(r)
+	}
+	return true
+}
+
 // Append encodes the part.
 func (p *Part) Append(b []byte) []byte {
 	b = p.Counters.append(appendNumbers(b, uint64(p.Queue), p.Wall))
-	return appendRuns(appendNumbers(b, p.From, p.To), p.Runs)
+	return appendNumbers(appendRuns(appendNumbers(b, p.From, p.To), p.Runs), bit(p.Rewound))
 }
 
 // DecodePart decodes and validates a part. All fields are varints.
@@ -75,9 +98,10 @@ func (p *Part) Append(b []byte) []byte {
 //	queue, wall clock
 //	counters, as in a checkpoint
 //	from, to, runs: count and each packed, with their times on the wall clock
+//	1 in a second round, which has the runs that stay pinned after seeks; otherwise 0
 func DecodePart(b []byte) (*Part, error) {
 	d := decoder{codec.NewReader("part of a queue", b)}
-	p := &Part{uint32(d.number()), d.number(), d.counters(), Scan{d.number(), d.number(), slices.Collect(d.runs)}}
+	p := &Part{uint32(d.number()), d.number(), d.counters(), Scan{d.number(), d.number(), slices.Collect(d.runs)}, d.number() == 1}
 	d.FailIf("range", p.From > p.To || p.Wall > TimeMax*1000)
 	if err := d.endOf(b, p.Append); err != nil {
 		return nil, err

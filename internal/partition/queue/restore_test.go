@@ -8,8 +8,8 @@ import (
 )
 
 func FuzzDecodePart(f *testing.F) {
-	b := (&Part{1, 2, Counters{Accepted: 3}, Scan{4, 9, []Run{{From: 5, To: 7, State: Dead, Cause: Rejected, Reason: "x"}}}}).Append(nil)
-	if got := hex.EncodeToString(b); got != "0102"+"030000000000"+"040901"+"63050205010178" {
+	b := (&Part{1, 2, Counters{Accepted: 3}, Scan{4, 9, []Run{{From: 5, To: 7, State: Dead, Cause: Rejected, Reason: "x"}}}, false}).Append(nil)
+	if got := hex.EncodeToString(b); got != "0102"+"030000000000"+"040901"+"63050205010178"+"00" {
 		f.Fatalf("the format has changed: %s", got)
 	}
 	f.Add(b)

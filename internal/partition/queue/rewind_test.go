@@ -1,6 +1,9 @@
 package queue
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // rewoundQueue has sought to offset 1 of 8. Offsets 0 and 2 were dead, 3 leased, and 6 scheduled.
 func rewoundQueue(t *testing.T) (p *primary, scan []Run) {
@@ -54,4 +57,72 @@ func TestPinsOfASeekEnd(t *testing.T) {
 	p, _ = rewoundQueue(t)
 	p.Purge(&p.log)
 	p.pins(0)
+}
+
+func TestRestoreKeepsThePinsOfASeek(t *testing.T) {
+	for scanned := range 3 {
+		p, scan := rewoundQueue(t)
+		if scanned > 0 {
+			p.scan(scan[:scanned]...)
+		}
+		p.log.End = 8
+		parts := slices.Collect(p.Parts(0, 0, 8))
+		p.Table = Table{}
+		for _, part := range slices.Repeat(parts, 2) {
+			if decoded, err := DecodePart(part.Append(nil)); err != nil || !p.Restore(decoded, &p.log) {
+				t.Fatalf("%+v is refused: %v", part, err)
+			}
+		}
+		p.ExpireBelow(8, &p.log)
+		p.pins(4)
+		p.holds(Scheduled, "6-7")
+	}
+}
+
+func TestManySeeksKeepTheirPins(t *testing.T) {
+	const messages = 2 * rewoundSetsMax
+	p := newPrimary(t, messages)
+	for i := range uint32(messages) { // Each seek leaves a set with one message.
+		p.do(take(1, messages-i))
+		p.do(Step{Action: Seek})
+		p.scan(Run{To: messages})
+		p.pins(messages)
+	}
+}
+
+// manyDeadLetters has a run for every second offset.
+func manyDeadLetters(t testing.TB, scans int) *primary {
+	p, runs := newPrimary(t, 0), make([]Run, ScanRunsMax)
+	for range scans {
+		for i := range runs {
+			from := p.status.Next + uint64(2*i+1)
+			runs[i] = Run{From: from, To: from + 1, State: Dead, Cause: Rejected}
+		}
+		p.scan(runs...)
+	}
+	return p
+}
+
+func TestManyPinsOfASeekAreMovedInPortions(t *testing.T) {
+	p := manyDeadLetters(t, 3)
+	packed := &p.get(0).sets[Dead].pages[0].packed[0]
+	if p.do(Step{Action: Seek}); packed != &p.get(0).rewound[0].pages[0].packed[0] {
+		t.Error("the seek has packed the runs again")
+	}
+	for ready := uint64(0); ready < 3*ScanRunsMax; {
+		p.ExpireBelow(min(p.ExpirableBelow(), p.log.End), &p.log)
+		moved := p.Status(0).Messages[Ready] - ready
+		if ready += moved; moved == 0 || moved > expiredPagesMax*pageRunsMax {
+			t.Fatalf("a truncation moves %d runs", moved)
+		}
+	}
+}
+
+func BenchmarkSeekOverAMillionDeadLetters(b *testing.B) {
+	for b.Loop() {
+		b.StopTimer()
+		p := manyDeadLetters(b, 1<<20/ScanRunsMax)
+		b.StartTimer()
+		p.do(Step{Action: Seek})
+	}
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"math"
@@ -81,6 +82,46 @@ func (s *runSet) within(from, to uint64) iter.Seq[Run] {
 			}
 		}
 	}
+}
+
+// merged is within for several sets, in ascending order.
+func merged(sets []*runSet, from, to uint64) iter.Seq[Run] {
+	type cursor struct {
+		Run
+		pull func() (Run, bool)
+	}
+	return func(yield func(Run) bool) {
+		var cursors []*cursor
+		for _, set := range sets {
+			pull, stop := iter.Pull(set.within(from, to))
+			defer stop()
+			if r, ok := pull(); ok {
+				cursors = append(cursors, &cursor{r, pull})
+			}
+		}
+		for more := true; len(cursors) > 0; {
+			lowest := slices.MinFunc(cursors, func(a, b *cursor) int { return cmp.Compare(a.From, b.From) })
+			if !yield(lowest.Run) {
+				return
+			}
+			if lowest.Run, more = lowest.pull(); !more {
+				cursors = slices.DeleteFunc(cursors, func(c *cursor) bool { return c == lowest })
+			}
+		}
+	}
+}
+
+// copyPages returns a set with the pages that may have runs between two offsets. It shares the packed bytes, which never change.
+func (s *runSet) copyPages(from, to uint64) (copied runSet) {
+	for _, shared := range s.overlapping(from, to) {
+		own := *shared
+		if own.unpacked, own.totals = slices.Clone(own.unpacked), (totals{}); own.unpacked != nil {
+			copied.open = append(copied.open, &own)
+		}
+		copied.recount(&own, shared.totals)
+		copied.pages = append(copied.pages, &own)
+	}
+	return copied
 }
 
 // lowest returns the first offset, or End.

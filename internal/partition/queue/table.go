@@ -57,13 +57,12 @@ func (t *Table) Apply(op *Op, log *Log) (_ *Reply, woke bool) {
 }
 
 // Needs reports whether an op must go through the log. Otherwise Respond has its reply, so that idle workers cause no ops.
-// settled says that no earlier attempt of the op is waiting to be applied.
-func (t *Table) Needs(op *Op, log *Log, settled bool) bool {
+func (t *Table) Needs(op *Op, log *Log) bool {
 	q := t.get(op.Queue)
 	switch {
 	case op.IsQuery(), q.earlier(op.Sender) != nil:
 		return false
-	case !settled && len(op.Steps) > 0:
+	case op.Repeated && len(op.Steps) > 0:
 		return true
 	case op.Generation != log.Generation:
 		return false
@@ -146,26 +145,14 @@ func (t *Table) Status(id uint32) Status { return t.get(id).status(&Op{}, t.cloc
 // Runs yields the runs of a queue between two offsets in ascending order, with their times on the wall clock.
 func (t *Table) Runs(id uint32, from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
-		var heads [States]Run
-		var pulls [States]func() (Run, bool)
-		advance := func(s State) {
-			var ok bool
-			if heads[s], ok = pulls[s](); !ok {
-				heads[s].From = End
-			}
-		}
+		var sets []*runSet
 		for s := range States {
-			pull, stop := iter.Pull(t.get(id).sets[s].within(from, to))
-			defer stop()
-			pulls[s] = pull
-			advance(s)
+			sets = append(sets, &t.get(id).sets[s])
 		}
-		for {
-			r := slices.MinFunc(heads[:], func(a, b Run) int { return cmp.Compare(a.From, b.From) })
-			if r.From == End || !yield(t.clocks.onWall(r)) {
+		for r := range merged(sets, from, to) {
+			if !yield(t.clocks.onWall(r)) {
 				return
 			}
-			advance(r.State)
 		}
 	}
 }

@@ -18,7 +18,11 @@ func (t *Table) Append(b []byte) []byte {
 		for s := range States {
 			b = q.sets[s].append(b)
 		}
-		b = appendNumbers(q.rewound.append(b), uint64(len(q.responses)))
+		b = appendNumbers(b, uint64(len(q.rewound)))
+		for _, set := range q.rewound {
+			b = set.append(b)
+		}
+		b = appendNumbers(b, uint64(len(q.responses)))
 		for _, r := range q.responses {
 			b = appendResults(appendNumbers(b, uint64(r.Node), r.Process, r.Number), r.results)
 		}
@@ -35,7 +39,7 @@ func (t *Table) Append(b []byte) []byte {
 //	  accepted, failed, died, vanished, removed, removed at
 //	  time of the last start, seek or take
 //	  for each state, its runs: count, and each packed, ascending
-//	  the runs that stay pinned after a seek, likewise: ready, scheduled or dead
+//	  the sets of runs that stay pinned after seeks: count, and each likewise
 //	  responses: count, and for each, ascending: node, process, number, and its results: count, and for each runs, epoch, count, next
 func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 	if len(b) == 0 {
@@ -54,9 +58,10 @@ func DecodeTable(b []byte, end uint64) (t Table, _ error) {
 			d.FailIf("overlap", r.From < next || r.To > q.next)
 			next = r.To
 		}
+		next = 0
 		for r := range q.rewound.within(0, End) {
-			scanned := Count(slices.Collect(q.sets[Backlog].within(r.From, r.To)))
-			d.FailIf("rewound run", r.To > end || scanned != min(r.To, q.next)-min(r.From, q.next))
+			d.FailIf("rewound run", r.From < next || r.To > end || !q.mayBeRewound(r))
+			next = r.To
 		}
 	}
 	err := d.endOf(b, t.Append)
@@ -69,7 +74,12 @@ func (d *decoder) queue() *queue {
 	for s := range States {
 		d.runSet(&q.sets[s], s)
 	}
-	d.runSet(&q.rewound, Ready, Scheduled, Dead)
+	for range d.items {
+		set := new(runSet)
+		d.runSet(set, Ready, Leased, Retrying, Scheduled, Dead)
+		q.rewound = append(q.rewound, set)
+		d.FailIf("rewound set", set.runs == 0 || len(q.rewound) > rewoundSetsMax)
+	}
 	for range d.items {
 		q.remember(response{d.sender(), d.results()})
 	}

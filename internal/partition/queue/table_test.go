@@ -46,7 +46,7 @@ func (p *primary) run(op Op) (reply *Reply) {
 	if err != nil {
 		p.Fatal(err)
 	}
-	if p.log.Timestamp++; p.Needs(decoded, &p.log, true) {
+	if p.log.Timestamp++; p.Needs(decoded, &p.log) {
 		reply, p.woke = p.Apply(decoded, &p.log)
 		p.time, p.ops = Time{Wall: p.time.Wall}, p.ops+1
 	} else {
@@ -193,6 +193,15 @@ func TestRetriesChangeNothing(t *testing.T) {
 		}
 	}
 	p.holds(Backlog, "4-9")
+}
+
+func TestAnAttemptThatFollowsItsRetryTakesNothing(t *testing.T) {
+	p := newPrimary(t, 0)
+	first := Op{Sender: Sender{1, 77, 5}, Steps: []Step{take(1, 2)}}
+	p.run(*first.Again())
+	p.scan(Run{To: 2})
+	p.run(first)
+	p.holds(Backlog, "0-2")
 }
 
 func TestLeasesIgnoreTheWallClock(t *testing.T) {

@@ -77,6 +77,7 @@ func (g *dataGroup) queueTruncation(generation, below, forced uint64, r partitio
 	g.truncated = below
 	over := func() { g.truncated = 0 }
 	g.queue = append(g.queue, queuedRequest{
+		afterPins: true, // The pins of a seek in flight may be too many for one op.
 		admit: func(ts uint64) (vsr.Request, bool) {
 			left := uint64(0)
 			if g.machine.Frontier().Generation() == generation {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -26,6 +27,7 @@ type queuedShard struct {
 	m                *partition.Machine
 	rule             partition.Retention
 	unread, revision uint64
+	notes            string
 	swappedAt        uint64 // the op that has replaced the first segment
 }
 
@@ -46,6 +48,7 @@ func newQueuedShard(t *testing.T, keys string, unfinished ...queue.Run) *queuedS
 				s.swappedAt = uint64(p.Op)
 			}
 		}
+		c.Note = func(message string, _ ...any) { s.notes += message }
 		c.Clocks = func() (int64, int64) { return 1e6, 0 }
 		c.Post = func(f func()) bool {
 			s.exec.jobs = append(s.exec.jobs, f)
@@ -300,6 +303,7 @@ func TestCompactionWaitsForScans(t *testing.T) {
 	s.scan(4, queue.Run{From: 1, To: 2, State: queue.Scheduled, Time: 1e9})
 	s.retainAfter(0)
 	s.want(1, 3)
+	s.wantNote("overtakes a queue", false)
 	for last := uint64(3); last < 11; last += 4 { // The queue scans no more.
 		s.send("aaaa")
 		s.want(1, last, last+1, last+2, last+3, last+4)
@@ -307,6 +311,29 @@ func TestCompactionWaitsForScans(t *testing.T) {
 		s.retainAfter(pinsHour / 6)
 		s.want(1, last+4)
 	}
+	s.wantNote("overtakes a queue", true)
+}
+
+func (s *queuedShard) wantNote(text string, want bool) {
+	s.t.Helper()
+	if strings.Contains(s.notes, text) != want {
+		s.t.Errorf("the log has %q, want %q in it: %t", s.notes, text, want)
+	}
+}
+
+// unstartedQueue declares the queue 1.
+type unstartedQueue struct{}
+
+func (unstartedQueue) IDs(yield func(uint32) bool) { yield(1) }
+func (unstartedQueue) Lapses(uint32) bool          { return false }
+
+func TestRetentionWarnsIfAQueueHasNotStarted(t *testing.T) {
+	s := newQueuedShard(t, "aaaaa")
+	s.rule.Bytes, s.rule.Queues = 1, unstartedQueue{}
+	s.retainAfter(0)
+	s.wantNote("before a new queue could start", false)
+	s.retainAfter(pinsHour)
+	s.wantNote("before a new queue could start", true)
 }
 
 // dueForReview has a superseded message at offset 0, which is no longer pinned.

@@ -2,8 +2,6 @@ package data
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"sync/atomic"
 
 	"galgo"
@@ -23,49 +21,10 @@ type groupQueues struct {
 	bytes      uint64 // its part of queueOps.bytes
 	measuredAt uint64 // op
 
-	term      vsr.Term    // in which the fields below were set; see leads
-	leads     bool        // this process has had a request as the primary
-	proposed  bool        // an op of a queue, in this term
-	since     int64       // the monotonic time in µs of that op, or else of the first request
-	inherited vsr.Op      // the last op before that request
-	pending   []pendingOp // proposed in this term, oldest first
-
-	// unlogged has the last op with steps that has got its response without the log. An earlier attempt may still arrive, and
-	// would take messages for which nobody waits.
-	unlogged map[dispatcherID]queue.Sender
-}
-
-type dispatcherID struct {
-	node  uint16
-	queue uint32
-}
-
-// isLate reports whether an op, or a later one of its sender, has got its response without the log.
-func (q *groupQueues) isLate(op *queue.Op) bool {
-	last := q.unlogged[dispatcherID{op.Sender.Node, op.Queue}]
-	return op.Sender.Number > 0 && op.Sender.Process == last.Process && op.Sender.Number <= last.Number
-}
-
-func (q *groupQueues) noteUnlogged(op *queue.Op, table *queue.Table) {
-	id := dispatcherID{op.Sender.Node, op.Queue}
-	if _, known := q.unlogged[id]; !known {
-		maps.DeleteFunc(q.unlogged, func(id dispatcherID, _ queue.Sender) bool { return !table.Has(id.queue) })
-	}
-	if q.unlogged == nil {
-		q.unlogged = map[dispatcherID]queue.Sender{}
-	}
-	q.unlogged[id] = op.Sender
-}
-
-type pendingOp struct {
-	op     vsr.Op
-	sender queue.Sender
-}
-
-// isSettled reports whether no attempt of an op can be among those that are not applied yet.
-func (q *groupQueues) isSettled(sender queue.Sender, applied vsr.Op) bool {
-	q.pending = slices.DeleteFunc(q.pending, func(p pendingOp) bool { return p.op <= applied })
-	return applied >= q.inherited && !slices.ContainsFunc(q.pending, func(p pendingOp) bool { return p.sender == sender })
+	term     vsr.Term // in which the fields below were set; see leads
+	leads    bool     // this process has had a request as the primary
+	proposed bool     // an op of a queue, in this term
+	since    int64    // the monotonic time in µs of that op, or else of the first request
 }
 
 // measure updates the size of a group's queues.
@@ -88,21 +47,14 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 	q, core := &g.queues, g.replica.Core()
 	wall, now := qs.cfg.Clocks()
 	if !q.leads || q.term != core.View().Term() {
-		q.term, q.leads, q.proposed, q.since, q.inherited, q.pending = core.View().Term(), true, false, now, core.Head(), nil
+		q.term, q.leads, q.proposed, q.since = core.View().Term(), true, false, now
 	}
 	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
 	op.Crowded = qs.bytes.Load() >= cmp.Or(qs.cfg.QueueBytes, partition.ShardQueueBytesMax)
-	settled := q.isSettled(op.Sender, vsr.Op(g.machine.Op()))
-	if settled && q.isLate(op) {
+	if !g.machine.Queues.Needs(op, log) {
 		return false
 	}
-	if !g.machine.Queues.Needs(op, log, settled) {
-		if len(op.Steps) > 0 && op.Sender.Number > 0 && op.Generation == log.Generation {
-			q.noteUnlogged(op, &g.machine.Queues)
-		}
-		return false
-	}
-	q.proposed, q.since, q.pending = true, now, append(q.pending, pendingOp{core.Head() + 1, op.Sender})
+	q.proposed, q.since = true, now
 	g.machine.Frontier().NoteQueueOp(uint64(core.Head()+1), op)
 	return true
 }

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/partition"
+	"galgo/internal/replica/sched"
 	"galgo/internal/vsr"
 )
 
@@ -56,6 +57,7 @@ type groupLimits struct {
 
 	awaitsScans   bool // see partition.Machine.AwaitScans
 	queuesChanged bool // since the last look at them
+	overtakings   int  // see warnOfOvertaking
 }
 
 // Retain starts a pass of retention, or gives the running one a new rule. Every partition records its current position for expiry by
@@ -185,9 +187,19 @@ func (rt *retention) mayRetain(g *dataGroup) bool {
 	return g.truncated == 0 && !g.gone && g.replica.Core().Serving() && !rt.writer.Full()
 }
 
+// warnOfOvertaking reports a removal of messages that a queue has not seen, and so cannot count.
+func (rt *retention) warnOfOvertaking(g *dataGroup, message string) {
+	if g.limits.overtakings++; sched.ShouldLog(g.limits.overtakings) {
+		rt.note(message, "group", g.spec.ID, "times", g.limits.overtakings)
+	}
+}
+
 // dropSegments queues the removal of the sealed segments that the rule no longer retains.
 func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
+		if g.machine.LacksQueue(r.Queues) {
+			rt.warnOfOvertaking(g, "retention deletes messages before a new queue could start, which will neither deliver nor count them; see galgo queue list")
+		}
 		g.takeOver()
 		g.queueTruncation(g.machine.Generation(), below, forced, r)
 		rt.groups.activate(g)

@@ -206,7 +206,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		g.sweeping = true // its offsets may be of consumer groups that were deleted
 		d.Eraser.noteDropped(g)
 	case partition.OpTruncate:
-		g.cleaning.expired = g.machine.Queues.Len() > 0
+		g.cleaning.expired, g.limits.queuesChanged = g.machine.Queues.Len() > 0, true
 		d.Eraser.noteDropped(g)
 	case partition.OpRewrite, partition.OpRewritten:
 		d.Eraser.noteDropped(g)
