@@ -22,15 +22,16 @@ var subjectRules = map[policy.ACLOperation][]Rule{
 // MayUseSubject reports whether a user may Read, Write, Delete or AlterConfigs a subject. Unless an ACL on the subject decides,
 // the rights on its topic do. For a subject of no topic, and for changes outside the default context, they must hold on all topics.
 func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
+	return a.s.users.exists(who) && !a.DeniesSubject(who, op, n) && a.grantsSubject(who, op, n)
+}
+
+func (a authorizer) grantsSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
 	allowed, _ := a.match(who.User, policy.ACLOnSubject, n.String())
-	switch {
-	case !a.s.users.exists(who), a.DeniesSubject(who, op, n):
-		return false
-	case allowed&(1<<op) != 0, op == policy.ACLRead && allowed&(1<<policy.ACLWrite) != 0: // A serializer reads what it registers.
+	if allowed&(1<<op) != 0 || op == policy.ACLRead && allowed&(1<<policy.ACLWrite) != 0 { // A serializer reads what it registers.
 		return true
 	}
 	if original, ok := strings.CutSuffix(n.Subject, subjects.StandInSuffix); ok && op == policy.ACLRead {
-		return a.MayUseSubject(who, op, subjects.Name{Context: n.Context, Subject: original})
+		return a.grantsSubject(who, op, subjects.Name{Context: n.Context, Subject: original})
 	}
 	topic, hasTopic := n.Topic()
 	for _, rule := range subjectRules[op] {
@@ -45,13 +46,17 @@ func (a authorizer) MayUseSubject(who schema.Actor, op policy.ACLOperation, n su
 // DeniesSubject reports whether an ACL denies an operation on a subject, or on one of which a restore may have made it a copy.
 func (a authorizer) DeniesSubject(who schema.Actor, op policy.ACLOperation, n subjects.Name) bool {
 	names := deniableNames(n)
-	return slices.ContainsFunc(slices.Compact(names[:]), func(name string) bool { return a.denies(who.User, op.On(policy.ACLOnSubject, name)) })
+	return slices.ContainsFunc(names, func(name string) bool { return a.denies(who.User, op.On(policy.ACLOnSubject, name)) })
 }
 
-// deniableNames returns the name of a subject with and without its context and subjects.StandInSuffix.
-func deniableNames(n subjects.Name) [4]string {
+// deniableNames returns the name of a subject with and without its context, and so for each subjects.StandInSuffix less.
+func deniableNames(n subjects.Name) (names []string) {
 	full := n.String()
-	return [...]string{full, strings.TrimSuffix(full, subjects.StandInSuffix), n.Subject, strings.TrimSuffix(n.Subject, subjects.StandInSuffix)}
+	context := len(full) - len(n.Subject)
+	for more := true; more; full, more = strings.CutSuffix(full, subjects.StandInSuffix) {
+		names = append(names, full, full[context:])
+	}
+	return slices.Compact(names)
 }
 
 // CheckSubject is MayUseSubject with a *subjects.Error that says what the user lacks.

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"slices"
+
 	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata/cow"
@@ -53,9 +55,11 @@ func (s *state) copySubjects(c call, renamed newNames, refusal galgo.Code) galgo
 func (a authorizer) mayCopySubjects(user uint32, copies []subjects.Copy) bool {
 	denials, may := a.denialsToKeep(user), true
 	for _, c := range copies {
-		from, configures := deniableNames(c.From), a.s.registry.ChangesSettings(c)
-		for i, to := range deniableNames(c.To) {
-			denials.Each(policy.ACLOnSubject, from[i], func(acl policy.ACL) { may = may && acl.Matches(to) })
+		names, configures := deniableNames(c.To), a.s.registry.ChangesSettings(c)
+		for _, from := range deniableNames(c.From) {
+			denials.Each(policy.ACLOnSubject, from, func(acl policy.ACL) { may = may && slices.ContainsFunc(names, acl.Matches) })
+		}
+		for _, to := range names {
 			if a.denies(user, policy.ACLWrite.On(policy.ACLOnSubject, to)) || configures && a.denies(user, policy.ACLAlterConfigs.On(policy.ACLOnSubject, to)) {
 				return false
 			}

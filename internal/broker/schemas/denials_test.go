@@ -12,7 +12,7 @@ func TestADenialCoversTheCopiesOfARestore(t *testing.T) {
 	denial := policy.ACLRead.On(policy.ACLOnSubject, "b-value").ACL()
 	denial.Deny = true
 	reader := c.as("reader", policy.ACLRead.On(policy.ACLOnSubject, policy.Wildcard).ACL(), denial)
-	copies := []string{"b-value.restored", ":.restored-1:b-value", ":.restored-1:b-value.restored"}
+	copies := []string{"b-value.restored", ":.restored-1:b-value", ":.restored-1:b-value.restored", "b-value.restored.restored"}
 	for _, name := range copies {
 		c.want(0, c.register(name, "int"))
 	}

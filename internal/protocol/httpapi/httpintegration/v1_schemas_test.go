@@ -133,3 +133,11 @@ func TestARenameKeepsSchemasAndTheirDenials(t *testing.T) {
 	manager.Do("GET /v1/subjects/z.t-value.restored/versions", "").Want(403)
 	manager.Do("PUT /streams/z", `{"name":"y"}`).Want(403)
 }
+
+func TestARenameKeepsADenialThroughEverySuffix(t *testing.T) {
+	n := start(t)
+	registerAvro(n, ":.c:s.t-value.restored.restored.restored", `"int"`)
+	manager := addUser(t, n, "manager", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageStreams: true}})
+	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:manager","operation":"Read","resource":"subject","name":"s.t-value","deny":true}]}`).Want(200)
+	manager.Do("PUT /streams/s", `{"name":"z"}`).Want(403)
+}
