@@ -13,15 +13,17 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// adminConn is a connection of Kafka's admin client to n1.
+// adminConn is a connection of Kafka's admin client.
 type adminConn struct {
 	g    growing
 	conn net.Conn
 	id   string
 }
 
-func dialAdmin(g growing, software, id string) adminConn {
-	c := adminConn{g, g.connect(g.nodes[1].cfg.Kafka.Address), id}
+func dialAdmin(g growing, software, id string) adminConn { return dialAdminAt(g, 1, software, id) }
+
+func dialAdminAt(g growing, node int, software, id string) adminConn {
+	c := adminConn{g, g.connect(g.nodes[node].cfg.Kafka.Address), id}
 	c.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: software, ClientSoftwareVersion: "4.1.1"}, &kmsg.DescribeClusterRequest{})
 	return c
 }
@@ -75,6 +77,7 @@ func TestJavaAdminIsFreedFromALeaderThatIsGone(t *testing.T) {
 		if stuck.search(6); !dialAdmin(g, java, "a").listsOffsets() {
 			t.Error("the stand-in does not end")
 		}
+		checkStandInsGiveNoWrongResponse(t, g, java)
 		g.must(nil, g.own.Admin().RemoveNode(t.Context(), client.NodeRemoval{Name: "n0", Dead: true, FewerReplicas: true}))
 		until(t, "the node is removed", func() bool {
 			nodes, err := g.own.Admin().Nodes(t.Context())
@@ -84,4 +87,29 @@ func TestJavaAdminIsFreedFromALeaderThatIsGone(t *testing.T) {
 			t.Errorf("the removed node is listed at %q, want n1", host)
 		}
 	})
+}
+
+// One of the two nodes is the coordinator.
+func checkStandInsGiveNoWrongResponse(t *testing.T, g growing, java string) {
+	g.initTransactions(1)
+	logDirs, transactions := &kmsg.DescribeLogDirsRequest{Version: 2}, &kmsg.ListTransactionsRequest{}
+	listed := 0
+	for node := 1; node <= 2; node++ {
+		dial := func() adminConn { return dialAdminAt(g, node, java, "d") }
+		stuck := dial()
+		if stuck.search(12) == "" || stuck.ask(logDirs) == nil {
+			t.Fatal("want a stand-in, and the log dirs on the earlier connection")
+		}
+		for _, c := range []adminConn{stuck, dial()} {
+			listed += len(c.ask(transactions).(*kmsg.ListTransactionsResponse).TransactionStates)
+		}
+		stuck.conn.Close()
+		time.Sleep(2 * time.Second)
+		if dial().ask(logDirs) != nil {
+			t.Error("a client that dials the stand-in late takes this node for the missing one")
+		}
+	}
+	if listed != 1 {
+		t.Errorf("the transaction is listed %d times", listed)
+	}
 }

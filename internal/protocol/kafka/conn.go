@@ -82,7 +82,6 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	defer c.forgetOffsets()
-	defer s.standIns.forget(c)
 	s.data.unconfirmed.Store(&c.unconfirmed, nil)
 	defer s.data.unconfirmed.Delete(&c.unconfirmed)
 	if c.serveProbe() {

@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"errors"
-	"net/netip"
+	"hash/crc32"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +20,9 @@ import (
 // A node that sees such a search stands in for the missing nodes: one response lists them at its own address. The client
 // connects and sends its request, the node closes that connection, and the client looks up the leader and the brokers again.
 // Serving the request would leave the client with its stale leader, and with a connection to another node than it believes.
+//
+// No request says for which node it is meant, and the client may get the true brokers from any node. So for as long as it may
+// keep the false ones, its new connections get only those responses that are right for this node and for the missing ones.
 
 const (
 	javaName = "apache-kafka-java"
@@ -28,28 +33,32 @@ const (
 	searchLookups = 5
 	searchTime    = time.Second
 	searchPause   = 5 * time.Second
-	// standInTime is how long a client may still dial a stand-in after that has closed a connection.
+	// standInTime is how long a stand-in goes on closing new connections at requests that any node can serve.
 	standInTime = 500 * time.Millisecond
+	// doubtTime exceeds the default of metadata.max.age.ms, after which even a client that has lost no connection reads the
+	// brokers again.
+	doubtTime = 6 * time.Minute
+	// standInsMax limits the clients that get a stand-in within doubtTime. Further ones wait as they do with Kafka.
+	standInsMax = 4096
 )
 
 var errStandIn = errors.New("it may be meant for a node that is down or removed; the client will look up the right node")
 
 // javaClient is the state of a connection from Java's client. Only exclusive requests use it.
 type javaClient struct {
-	name    clientName
-	opened  time.Time
-	search  brokerSearch
-	offered *standIn // that this connection has listed; may be nil
-	dialed  *standIn // that this connection may be meant for; may be nil
+	name   clientName
+	opened time.Time
+	search brokerSearch
+	dialed *standIn // that this connection may be meant for; may be nil
 }
 
-// newJavaClient returns nil for other clients.
+// newJavaClient returns nil for other clients. Java names itself only after its login.
 func newJavaClient(r *request, q *kmsg.ApiVersionsRequest) *javaClient {
 	if q.ClientSoftwareName != javaName {
 		return nil
 	}
-	name := clientName{r.conn.Fetcher().Host, r.clientID}
-	return &javaClient{name: name, opened: time.Now(), dialed: r.server.standIns.find(name, time.Now())}
+	name := clientName{r.who.Actor.User, crc32.ChecksumIEEE([]byte(r.clientID))}
+	return &javaClient{name: name, opened: time.Now(), dialed: r.server.standIns.find(name, r.correlation, time.Now())}
 }
 
 // brokerSearch is a series of Metadata requests without topics.
@@ -73,6 +82,9 @@ func standInBrokers(r *request, q *kmsg.MetadataRequest, c *cluster) (missing []
 	if j == nil || q.Version < leaderCacheFrom || wantsAllTopics(q) || len(q.Topics) > 0 || !j.search.record(now) {
 		return nil
 	}
+	if slices.ContainsFunc(c.live, func(n node) bool { return n.id != c.self.id && n.host == c.self.host && n.port == c.self.port }) {
+		return nil // The client could reach a node that does not know of the stand-in.
+	}
 	// The ids of removed nodes are not recorded, but each node has got the lowest free one.
 	view := r.conn.View()
 	given := view.CountNodes() + view.CountRemovedDisks()
@@ -81,96 +93,111 @@ func standInBrokers(r *request, q *kmsg.MetadataRequest, c *cluster) (missing []
 			missing = append(missing, node{id: int32(id), host: c.self.host, port: c.self.port})
 		}
 	}
-	if len(missing) == 0 || !r.server.standIns.offer(j, now) {
+	if len(missing) == 0 || !r.server.standIns.offer(j.name, r.correlation, missing, now) {
 		return nil
 	}
 	j.search = brokerSearch{}
 	return missing
 }
 
+// mayBeMisled reports whether the client may take this connection for one to another node. j may be nil.
+func (j *javaClient) mayBeMisled() bool { return j != nil && j.dialed != nil }
+
 // admits reports whether to serve a request. It ends a connection to a stand-in at a request that is meant for a certain node.
 func (j *javaClient) admits(r *request) bool {
-	lists := false
-	switch kmsg.Key(r.api.key) {
-	case kmsg.ListGroups, kmsg.ListTransactions:
+	var lists, aboutNode bool
+	switch r.body.(type) {
+	case *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest:
 		// These calls begin with the same lookup, and then insist on a response from each broker that it has listed.
-		// On an older connection, the node for which they are meant may be back.
-		j.search, lists = brokerSearch{}, time.Since(j.opened) < searchTime
-	case kmsg.ListOffsets, kmsg.DeleteRecords, kmsg.DescribeProducers, kmsg.WriteTxnMarkers, kmsg.DescribeLogDirs, kmsg.DescribeConfigs:
+		j.search, lists = brokerSearch{}, true
+	case *kmsg.DescribeLogDirsRequest:
+		aboutNode = true
+	case *kmsg.ListOffsetsRequest, *kmsg.DeleteRecordsRequest, *kmsg.DescribeProducersRequest, *kmsg.WriteTxnMarkersRequest, *kmsg.DescribeConfigsRequest:
+		// These name what they are about, so no response is wrong. Closing only makes the client look again.
 	default:
 		return true
 	}
-	if j.dialed == nil {
+	if !j.mayBeMisled() {
 		return true
 	}
-	r.server.standIns.expire(j.dialed, time.Now())
+	s := r.server.standIns.use(j.dialed, time.Now())
+	if !lists && !aboutNode && !j.opened.Before(s.closesUntil) {
+		return true
+	}
 	r.hangUp(errStandIn)
-	return lists
+	return lists && !s.mayCoordinate(r)
 }
 
-// clientName is all that relates the connections of a client. Another client with the same name may be taken for it, and
-// then has to connect again.
+// clientName relates the connections of a client, which a load balancer may bring from several hosts. Another client with the
+// same name may be taken for it.
 type clientName struct {
-	host netip.Addr
-	id   string
+	user uint32
+	id   uint32 // a checksum, because a client id can be long
 }
 
 // standIn records that a client may have this node's address under other ids. standIns.mu guards it.
 type standIn struct {
-	ends        time.Time // zero until a connection is closed
-	connections int       // that have listed it
+	ids membership.NodeSet
+	// correlation is the lowest id of a request that has got the stand-in. Java counts the requests of all its connections
+	// together, so a connection that begins with a lower one is of another client, such as a tool that has just started.
+	correlation int32
+	ends        time.Time
+	closesUntil time.Time // zero until a connection is closed
 }
 
-// standIns has at most one entry for each connection. A client that loses a connection reads the brokers again.
+// mayCoordinate reports whether one of the missing nodes may be back as the coordinator, so that its lists are not empty.
+func (s *standIn) mayCoordinate(r *request) bool {
+	r.refresh()
+	primary := r.cluster().primary
+	return primary < 0 || s.ids.Has(membership.NodeID(primary))
+}
+
+// isBefore compares correlation ids, which wrap around.
+func isBefore(a, b int32) bool { return a-b < 0 }
+
 type standIns struct {
 	mu       sync.Mutex
 	byClient map[clientName]*standIn
 }
 
 // offer begins a stand-in. It refuses for a while after the last one, so that other clients of that name can connect.
-func (all *standIns) offer(j *javaClient, now time.Time) bool {
+func (all *standIns) offer(name clientName, correlation int32, missing []node, now time.Time) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if j.offered == nil {
-		if j.offered = all.byClient[j.name]; j.offered == nil {
-			j.offered = new(standIn)
-			all.byClient[j.name] = j.offered
-		}
-		j.offered.connections++
+	maps.DeleteFunc(all.byClient, func(_ clientName, s *standIn) bool { return !now.Before(s.ends) })
+	s := all.byClient[name]
+	if s == nil && len(all.byClient) < standInsMax {
+		s = &standIn{correlation: correlation}
+		all.byClient[name] = s
 	}
-	if now.Before(j.offered.ends.Add(standInTime)) {
+	if s == nil || now.Before(s.closesUntil.Add(standInTime)) {
 		return false
 	}
-	j.offered.ends = time.Time{}
+	if isBefore(correlation, s.correlation) {
+		s.correlation = correlation
+	}
+	for _, n := range missing {
+		s.ids = s.ids.With(membership.NodeID(n.id))
+	}
+	s.ends, s.closesUntil = now.Add(doubtTime), time.Time{}
 	return true
 }
 
-func (all *standIns) find(name clientName, now time.Time) *standIn {
+func (all *standIns) find(name clientName, correlation int32, now time.Time) *standIn {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if s := all.byClient[name]; s != nil && (s.ends.IsZero() || now.Before(s.ends)) {
+	if s := all.byClient[name]; s != nil && now.Before(s.ends) && !isBefore(correlation, s.correlation) {
 		return s
 	}
 	return nil
 }
 
-func (all *standIns) expire(s *standIn, now time.Time) {
+// use records that a call has arrived, and returns a copy.
+func (all *standIns) use(s *standIn, now time.Time) standIn {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if s.ends.IsZero() {
-		s.ends = now.Add(standInTime)
+	if s.closesUntil.IsZero() {
+		s.closesUntil = now.Add(standInTime)
 	}
-}
-
-// forget is called when a connection has ended.
-func (all *standIns) forget(c *connection) {
-	j := c.java
-	if j == nil || j.offered == nil {
-		return
-	}
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if j.offered.connections--; j.offered.connections == 0 {
-		delete(all.byClient, j.name)
-	}
+	return *s
 }
