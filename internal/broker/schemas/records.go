@@ -36,6 +36,26 @@ func LatestOfTopic(table *subjects.View, topic string, isKey bool) *subjects.Ver
 	return table.Encoding(payload.SubjectOf(topic, isKey))
 }
 
+// RecentOfTopic returns the versions that have last encoded the values of a topic, the latest first. They end with nil, for
+// the time without a schema, only if no version before them is missing. It checks no permission.
+func (c *Caller) RecentOfTopic(topic string) []*subjects.Version {
+	const most = 16
+	table, oldest := c.Table(), uint32(1)
+	recent := []*subjects.Version{LatestOfTopic(table, topic, false)}
+	for v := range table.NewestFirst(table.DefaultOrRestored(payload.SubjectOf(topic, false)), subjects.WithDeleted) {
+		if len(recent) == most {
+			return recent
+		}
+		if oldest = v.Number; v != recent[0] {
+			recent = append(recent, v)
+		}
+	}
+	if oldest == 1 {
+		recent = append(recent, nil)
+	}
+	return recent
+}
+
 // OfTopic is LatestOfTopic with the user's rights. The entry is zero if there is none.
 func (c *Caller) OfTopic(topic string, isKey bool) (Entry, error) {
 	if err := c.refreshIfUsed(); err != nil {

@@ -22,7 +22,6 @@ type Service struct {
 	turns *limits.PerUser
 	// lastChecked is the bytes of the last transitive check, which grow with each version of its subject.
 	lastChecked atomic.Uint64
-	sightings   sightings
 
 	mu     sync.Mutex
 	parsed map[subjects.Hash]*payload.Schema // A sum covers the references too, so no entry is ever stale.

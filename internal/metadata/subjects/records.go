@@ -125,9 +125,6 @@ type Subject struct {
 	changedOp uint64
 }
 
-// ChangedOp is the op of the last change of its versions.
-func (s *Subject) ChangedOp() uint64 { return s.changedOp }
-
 // Context is a space of ids. It outlives its subjects, so that it never gives an id again.
 type Context struct {
 	Name   string

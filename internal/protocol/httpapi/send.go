@@ -209,9 +209,6 @@ func (r *Request) assignParts(into *sending, stream, topic galgo.Identifier, spl
 		if hash := s.partitioner.KeyHash; hash != galgo.KeyHashIggy { // Earlier releases must make the same id.
 			name += " " + hash.String()
 		}
-		if v := s.encoding.Key; v != nil {
-			name += fmt.Sprint(" key schema ", v.ID)
-		}
 		s.client = r.Conn.Sessionless(&r.Who, name).Client
 		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level() >= schema.Level3 {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))

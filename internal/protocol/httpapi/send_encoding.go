@@ -28,28 +28,20 @@ func (e EncodedSend) Earlier() (_ Encoding, exists bool) {
 	return s.encoding, s.parts != nil
 }
 
-// MayBeStoredOtherwise reports whether a try that this node does not know may have used another encoding.
-func (e EncodedSend) MayBeStoredOtherwise() bool {
-	return e.r.attempt.keyed && !e.r.attempt.send.storedAny()
-}
+// HasIdempotencyKey reports whether every node must recognise a retry.
+func (e EncodedSend) HasIdempotencyKey() bool { return e.r.attempt.keyed }
 
-// Use sets the encoding. Other keys go to other partitions, so those are then chosen again.
-func (e EncodedSend) Use(by Encoding) {
-	s := &e.r.attempt.send
-	if by.Key.SchemaID() != s.encoding.Key.SchemaID() {
-		*s = sending{}
-	}
-	s.encoding = by
-}
+// Use sets the encoding, which Earlier returns to a retry.
+func (e EncodedSend) Use(by Encoding) { e.r.attempt.send.encoding = by }
 
 // RefuseRetry returns the error for a request of which something may be stored.
 func (e EncodedSend) RefuseRetry(err error) error { return e.r.outcomeUnknown(err) }
 
-// IsStored asks the partitions whether one has its part of the request, with the keys encoded by a version. The request
-// must have an Idempotency-Key. The parts are not built.
-func (e EncodedSend) IsStored(stream, topic galgo.Identifier, key *subjects.Version, split func(broker.Partitioner) []Part) (stored bool, _ error) {
+// IsStored asks the partitions whether one has its part of the request, which must have an Idempotency-Key.
+// The parts are not built.
+func (e EncodedSend) IsStored(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (stored bool, _ error) {
 	code := e.r.retryWrite(func() galgo.Code {
-		s := sending{encoding: Encoding{Key: key}}
+		var s sending
 		parts, code := e.r.assignParts(&s, stream, topic, split)
 		if code != galgo.CodeOK {
 			return code

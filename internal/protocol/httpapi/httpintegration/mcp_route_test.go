@@ -136,6 +136,11 @@ func TestMCPSendingTakesTheWishAndTheRight(t *testing.T) {
 	ann.refused("read_messages", mcpTopic, "lacks the permission")
 	root.want("send_messages", one, `"offset":0`)
 	root.want("send_messages", one, `"offset":1`)
+
+	const keyed = mcpTopic + `, "messages": [{"key": "1", "text": "a"}]`
+	registerAvro(n, "s.t-key", `"int"`)
+	root.refused("send_messages", keyed, "key_schema_id=1")
+	root.want("send_messages", keyed+`, "key_schema_id": 1`, `"offset":2`)
 }
 
 func TestMCPArgumentsStayArguments(t *testing.T) {

@@ -71,19 +71,19 @@ func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
 	})
 	n := furnish(nodes[0])
 	n.Do("PATCH /v1/subjects/s.t-value/config", `{"compatibility":"none"}`).Want(204)
-	for i, c := range []struct{ message, subject, next string }{
-		{`"json":1`, "s.t-key", `"int"`},
-		{`"tombstone":true`, "s.t-key", `"long"`},
-		{`"json":1`, "s.t-value", `"boolean"`},
-		{`"json":true`, "s.t-value", `"int"`},
-		{`"json":1`, "s.t-key", ""},
+	for i, c := range []struct{ query, message, subject, next string }{
+		{"", `"json":1`, "s.t-key", `"int"`},
+		{"?key_schema_id=1", `"tombstone":true`, "s.t-key", `"long"`},
+		{"?key_schema_id=2", `"json":1`, "s.t-value", `"boolean"`},
+		{"?key_schema_id=2", `"json":true`, "s.t-value", `"int"`},
+		{"?key_schema_id=2", `"json":1`, "s.t-key", ""},
 	} {
 		send := func(n *apitest.Node, messages int) string {
 			var body strings.Builder
 			for key := range messages {
 				fmt.Fprintf(&body, "{\"key\":\"%d\",%s}\n", key, c.message)
 			}
-			return n.Do("POST "+topic+"/messages", body.String(), "Content-Type: application/x-ndjson", fmt.Sprint("Idempotency-Key: ", i, messages)).Want(200).Body
+			return n.Do("POST "+topic+"/messages"+c.query, body.String(), "Content-Type: application/x-ndjson", fmt.Sprint("Idempotency-Key: ", i, messages)).Want(200).Body
 		}
 		first := send(n, 1) + send(n, 20)
 		if c.next != "" {
@@ -96,15 +96,35 @@ func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
 		}
 	}
 	n.Do("POST "+topic+"/payloads", "true", "Idempotency-Key: new").Want(400, "version 2")
+
+	const keyed = "POST " + topic + "/payloads?key=1&key_schema_id=2"
+	n.Do(keyed, "1", "Idempotency-Key: last").Want(200)
+	nodes[1].Do("DELETE /v1/subjects/s.t-key?permanent=true", "").Want(200)
+	nodes[1].Do(keyed, "1", "Idempotency-Key: last").Want(409, "key_schema_id", "earlier try")
+}
+
+// Each request here is to the node as the retry of a first try that has reached no partition yet.
+func TestAKeyedSendNamesTheSchemaOfItsKeys(t *testing.T) {
+	const message = `{"messages":[{"key":"1","json":true}]}`
+	n := start(t)
+	registerAvro(n, "s.t-key", `"int"`)
+	registerAvro(n, "s.t-key", `"long"`)
+	registerAvro(n, "s.t-value", `"boolean"`)
+	n.Do("POST "+topic+"/messages", message, "Idempotency-Key: a").Want(400, "key_schema_id=2")
+	n.Do("POST "+topic+"/payloads?key=1", "true", "Idempotency-Key: a").Want(400, "key_schema_id=2")
+	n.Do("POST "+topic+"/messages?key_schema_id=3", message, "Idempotency-Key: a").Want(409, "s.t-key")
+	n.Do("POST "+topic+"/messages?key_schema_id=1", message, "Idempotency-Key: a").Want(200)
+	n.Do("GET "+topic+"/messages?decode=true", "").Want(200, `"schema":"int","json":1}`)
+	n.Do("POST "+topic+"/messages", `{"messages":[{"json":true},{"key_base64":"AAAAAAEC","json":true}]}`, "Idempotency-Key: b").Want(200)
 }
 
 func TestATombstoneNeedsTheOneEncodingOfItsKey(t *testing.T) {
 	const tombstone = `{"messages":[{"key":"1","tombstone":true}]}`
 	n := start(t)
 	registerAvro(n, "s.t-key", `"int"`)
-	n.Do("POST "+topic+"/messages", tombstone, "Idempotency-Key: k").Want(200)
+	n.Do("POST "+topic+"/messages?key_schema_id=1", tombstone, "Idempotency-Key: k").Want(200)
 	registerAvro(n, "s.t-key", `"long"`)
-	n.Do("POST "+topic+"/messages", tombstone, "Idempotency-Key: k").Want(200)
+	n.Do("POST "+topic+"/messages?key_schema_id=1", tombstone, "Idempotency-Key: k").Want(200)
 	n.Do("POST "+topic+"/messages?encode=true", `{"messages":[{"offset":0,"key":"1","tombstone":true}]}`).Want(400, "several versions")
 	n.Do("POST "+topic+"/messages", tombstone).Want(400, "several versions")
 	n.Do("POST "+topic+"/messages", `{"messages":[{"key_base64":"AAAAAAEC","tombstone":true}]}`).Want(200)

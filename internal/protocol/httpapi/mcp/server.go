@@ -22,6 +22,7 @@ import (
 const (
 	firstPartition = "first_partition"
 	idempotencyKey = "idempotency_key"
+	keySchemaID    = "key_schema_id"
 )
 
 // call is a request to the HTTP API. It is a POST if it has a body.
@@ -136,6 +137,9 @@ func queryOf(arguments object) url.Values {
 
 func (do api) send(ctx context.Context, path string, arguments object) (object, error) {
 	key := cmp.Or(arguments.take(idempotencyKey), rand.Text())
+	if id := arguments.takeNumber(keySchemaID); id > 0 {
+		path += fmt.Sprintf("?%s=%d", keySchemaID, id)
+	}
 	addNullValues(arguments)
 	response, err := do(ctx, call{path, string(encode(arguments)), key})
 	if err != nil {

@@ -130,6 +130,7 @@ func sendingTool() tool {
 				"partition":  number("Overrides key."),
 				"headers":    listOf(header),
 			})),
+			keySchemaID:    number("Only if an error asks for it. Keep it in a retry."),
 			idempotencyKey: {"type": "string", "pattern": "^[!-~]*$", "description": "Only to retry a send that failed: the key that its error names."},
 		})}
 }

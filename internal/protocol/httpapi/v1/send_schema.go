@@ -3,7 +3,9 @@ package v1
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"strings"
 
@@ -15,9 +17,12 @@ import (
 )
 
 const (
+	keyIDName = "key_schema_id"
 	csvType   = "text/csv"
 	bytesType = "application/octet-stream"
 	sendRaw   = "GET /schemas of the topic shows its schemas; encode=false stores the bytes as they are"
+
+	checkEarlierTry = "if this is a retry, check whether an earlier try is stored before you change the request"
 )
 
 // sendSchemas encodes the keys and values of a send by the schemas of its topic.
@@ -26,21 +31,24 @@ type sendSchemas struct {
 	key, value  *payload.SubjectEncoder
 	keyVersion  *subjects.Version // nil in a retry, whose first try has passed CheckTombstone
 	messageType string
-	demanded    bool // by encode=true
-	room        int  // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
+	keyID       uint32 // the schema that the request names for its keys, or 0
+	needsKeyID  bool   // it has an Idempotency-Key; see encodingChoice
+	demanded    bool   // by encode=true
+	room        int    // bytes that may yet be encoded. Defaults can make a value far longer than its JSON.
 }
 
 // newSendSchemas reads the parameters, and returns nil if nothing is to be encoded. A server that decodes with another registry
 // would misread this one's ids.
 func newSendSchemas(r *request) (*sendSchemas, error) {
 	messageType, demanded := r.name("message_type"), r.flag("encode", false)
-	if demanded = demanded || messageType != ""; r.paramErr != nil || !r.flag("encode", true) {
+	keyID := uint32(r.number(keyIDName, 0, 1, math.MaxInt32))
+	if demanded = demanded || messageType != "" || keyID != 0; r.paramErr != nil || !r.flag("encode", true) {
 		return nil, r.paramErr
 	}
 	if !demanded && (r.Conn.View().Registry().ChangedOp() == 0 || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
 		return nil, nil
 	}
-	return &sendSchemas{messageType: messageType, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
+	return &sendSchemas{messageType: messageType, keyID: keyID, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
 }
 
 // by returns a copy that encodes by some versions, or nil if there are none.
@@ -65,14 +73,33 @@ func blame(field string, err error) error {
 	return httpapi.Invalid(field, "%v", err).Advise(sendRaw)
 }
 
-// latest asks other nodes only if this one knows a schema or the request demands one, so that other topics pay nothing.
-func (s *sendSchemas) latest(topic string) (none httpapi.Encoding, _ error) {
+// namedKey returns the version of the keys that the request names, or nil if it names none.
+func (s *sendSchemas) namedKey(topic string) (*subjects.Version, error) {
+	if s.keyID == 0 {
+		return nil, nil
+	}
+	ref := payload.Ref{Topic: topic, IsKey: true, ID: s.keyID}
+	e, err := s.registry.OfRecord(ref)
+	if err != nil || e.Version != nil && e.Version.Name.Subject == ref.Subject() {
+		return e.Version, err
+	}
+	refusal := httpapi.Refuse(http.StatusConflict, "subject %q has no schema with the id %d that the user may read, so this try has stored nothing", ref.Subject(), s.keyID)
+	refusal.Field = keyIDName
+	return nil, refusal.Advise("GET /schemas of the topic shows the id; " + checkEarlierTry)
+}
+
+// latest prefers a named key. It asks other nodes only if this one knows a schema or the request demands one, so that other
+// topics pay nothing.
+func (s *sendSchemas) latest(topic string, namedKey *subjects.Version) (none httpapi.Encoding, _ error) {
 	if table := s.registry.Table(); !s.demanded && schemas.LatestOfTopic(table, topic, false) == nil && schemas.LatestOfTopic(table, topic, true) == nil {
 		return none, nil
 	}
 	value, err := s.registry.OfTopic(topic, false)
 	if err != nil {
 		return none, err
+	}
+	if namedKey != nil {
+		return httpapi.Encoding{Key: namedKey, Value: value.Version}, nil
 	}
 	key, err := s.registry.OfTopic(topic, true)
 	if err == nil && s.demanded && value.Version == nil && key.Version == nil {
@@ -109,9 +136,18 @@ func (s *sendSchemas) Encode(text, headers []byte, isKey, isCopy bool) ([]byte, 
 	case s == nil, isCopy && !s.demanded, bytes.Contains(headers, []byte(payload.RefHeader(isKey))):
 		return text, nil
 	case isKey:
-		return s.run(s.key.Key, text)
+		return s.encodeKey(text)
 	}
 	return s.run(s.value.Value, text)
+}
+
+func (s *sendSchemas) encodeKey(text []byte) ([]byte, error) {
+	encoded, err := s.run(s.key.Key, text)
+	if err == nil && s.needsKeyID && s.keyID == 0 && !bytes.Equal(encoded, text) {
+		return nil, httpapi.Invalid(keyIDName, "a send with an Idempotency-Key must name the schema of its keys, because that chooses their partitions").
+			Advise(fmt.Sprintf("add %s=%d, and keep it in every retry; %s", keyIDName, s.keyVersion.SchemaID(), checkEarlierTry))
+	}
+	return encoded, err
 }
 
 func (s *sendSchemas) run(with func([]byte) ([]byte, error), text []byte) ([]byte, error) {

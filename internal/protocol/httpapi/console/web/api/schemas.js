@@ -37,10 +37,10 @@ function produce(topic, message, flags) {
   return tombstone ? command : `printf %s ${quote(text)} | ${command}`;
 }
 
-/** @type {(topic: TopicName, message: Message, options: {format: string, type: string}) => Action} */
-export function sendBySchema(topic, message, { format, type }) {
+/** @type {(topic: TopicName, message: Message, options: {format: string, type: string, keyId?: number}) => Action} */
+export function sendBySchema(topic, message, { format, type, keyId }) {
   const command = produce(topic, message, { format, 'message-type': type });
-  const query = { encode: true, message_type: type || undefined };
+  const query = { encode: true, message_type: type || undefined, key_schema_id: keyId };
   if (format !== 'csv') return { method: 'POST', path: [...topicPath(topic), 'messages'], query, body: { messages: [message] }, command };
   return {
     method: 'POST',

@@ -6,7 +6,7 @@ import { count, label, sentence } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
 import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
 import { topicTitle } from '../lib/topic.js';
-import { html } from '../lib/view.js';
+import { html, useMemo } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { ReadFailure, tell } from '../ui/notice.js';
@@ -96,10 +96,12 @@ export function SendMessage({ topic, original }) {
   const encodes = encodesValue || (schemas.key && !original && (tombstone || (!schemas.value && encoding === 'text')));
   const ignoresSchema = !encodes && (schemas.key || (schemas.value && !tombstone));
   const hasHeaders = encoding !== 'csv';
+  // A newer version counts only after an edit, because a retry must be the same request.
+  const keyId = useMemo(() => schemas.key?.id, [JSON.stringify(draft), schemas.key?.subject]);
   const build = () => {
     if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
     const message = messageOf({ ...draft, encoding, ...(!hasHeaders && { headers: [] }) });
-    if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type: encodesValue ? draft.type.trim() : '' });
+    if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type: encodesValue ? draft.type.trim() : '', keyId });
     return withQuery(sendMessage(target, message), { encode: ignoresSchema ? 'false' : undefined });
   };
   const done = ({ partitions: [stored], note, count: sent }) => {
