@@ -70,7 +70,7 @@ var unspelled = []string{
 	// They belong to clients, or to features that galgo lacks.
 	"client.rack", "connection_creation_rate", "consume_messages", "from_connection_string", "get_metadata_changes", "iter_messages",
 	"read_committed", "request.timeout.ms", "socket.timeout.ms", "ssl.principal.mapping.rules", "sync.topic.acls.enabled",
-	"transaction.two.phase.commit.enable",
+	"metadata.max.age.ms", "transaction.two.phase.commit.enable",
 	// The code joins them from parts.
 	"confluent.value.schema.validation", "galgo.headers", "galgo.time",
 }
