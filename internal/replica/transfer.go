@@ -49,6 +49,8 @@ type TransferHooks struct {
 	// Fetch fetches and verifies a checkpoint in place of Staging, which collects all bytes in one
 	// file. It ends by calling TransferStored or TransferFailed of the VSR core.
 	Fetch func(source membership.NodeID, o vsr.Offer)
+	// Abandon ends a Fetch that the VSR core no longer waits for, as when the replica has entered another epoch.
+	Abandon func()
 	// Unreadable reports that the local checkpoint could not be read, so its files may be corrupt.
 	Unreadable func(Parts)
 }
@@ -84,6 +86,9 @@ func (c *Transfer) do(t vsr.Transfer) {
 		c.comparer.beforeInstall(func() { c.finishAndInstall(t.Offer, t.Reset) })
 	case vsr.TransferAbandon:
 		// Keep the staged data, because the next attempt may resume from it.
+		if c.hooks.Abandon != nil {
+			c.hooks.Abandon()
+		}
 	}
 }
 

@@ -94,6 +94,40 @@ func TestFetchComparesWithTheThirdReplica(t *testing.T) {
 	r.wantNothingStored(t)
 }
 
+// The VSR core gives up its transfer when it enters an epoch. A fetch that went on would get in the way of the next one.
+func TestAFetchEndsWithItsTransfer(t *testing.T) {
+	r := newFetchRig(t)
+	r.cfg.Transfers.SetLimit(1)
+	r.cfg.Transfers.Allow(1 << 20)
+	r.fetch()
+	g, before := r.groups.byID[1], len(r.fetcher.running)
+	g.replica.Core().TransferFailed(r.offer)
+	g.replica.Touch()
+	if r.settle(); before != 1 || len(r.fetcher.running) != 0 {
+		t.Errorf("%d of %d fetches go on", len(r.fetcher.running), before)
+	}
+}
+
+func TestAnOfferedMembershipHasAChecksum(t *testing.T) {
+	offer, b := sourceOfOne(t)
+	c, _ := decoded(b, spec(1), offer)
+	plain := len(encodeOffered(c.row))
+	c.row.membership = &vsr.Membership{Epoch: 1, Op: 1, View: 3, Members: []vsr.Member{{Node: 3, ID: 9}}}
+	b = encodeOffered(c.row)
+	for _, intact := range [][]byte{b, slices.Concat(b[:plain], make([]byte, 8), b[plain+8:])} { // Earlier releases send none.
+		if got, err := decodeOffered(intact, spec(1)); err != nil || got.row.memberID != 0 {
+			t.Fatalf("member id %d; %v", got.row.memberID, err)
+		}
+	}
+	for bit := 8 * plain; bit < 8*len(b); bit++ {
+		flipped := slices.Clone(b)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		if _, err := decodeOffered(flipped, spec(1)); err == nil {
+			t.Errorf("a flip of bit %d is not noticed", bit)
+		}
+	}
+}
+
 func TestFetchStoresNoCorruptBatch(t *testing.T) {
 	r := newFetchRig(t)
 	c, _ := decoded(r.bytes, spec(1), r.offer)

@@ -120,12 +120,19 @@ func (fr *fetcher) begin(g *dataGroup, source membership.NodeID, o vsr.Offer) {
 	fr.enqueueWhenSaved(f)
 }
 
+// cancel implements replica.TransferHooks.Abandon.
+func (fr *fetcher) cancel(g *dataGroup) {
+	if g.catchUp != nil && g.catchUp.fetch != nil {
+		fr.stop(g.catchUp.fetch)
+	}
+}
+
 // enqueueWhenSaved lets a fetch wait for its turn once a checkpoint table has what the group has
 // applied. Only then are its segments durable, and the staged files of its last installation unneeded.
 func (fr *fetcher) enqueueWhenSaved(f *fetch) {
 	g := f.g
 	switch {
-	case f.ended:
+	case f.ended.Load():
 	case g.install.unsaved == 0 && (f.checkpoints >= 2 || g.saved.head.Op == g.head.Op): // the first one may have been running already
 		queue := &fr.large
 		if g.catchUp.newFrom != nil {
@@ -181,7 +188,7 @@ func (fr *fetcher) turn() {
 func (fr *fetcher) admit(waiting *[]*fetch, most int) {
 	for len(*waiting) > 0 && len(fr.running) < most {
 		f := (*waiting)[0]
-		if *waiting = (*waiting)[1:]; !f.ended {
+		if *waiting = (*waiting)[1:]; !f.ended.Load() {
 			fr.running = append(fr.running, f)
 		}
 	}
@@ -255,7 +262,8 @@ func (fr *fetcher) sourceLost(source membership.NodeID) {
 
 // stop ends the work of a fetch, and leaves the VSR core waiting. What it has staged stays.
 func (fr *fetcher) stop(f *fetch) {
-	f.ended, f.g.catchUp.fetch = true, nil
+	f.ended.Store(true)
+	f.g.catchUp.fetch = nil
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
 	if t := f.transfer; t != nil {
@@ -265,7 +273,7 @@ func (fr *fetcher) stop(f *fetch) {
 
 // abandon ends a fetch, so that the VSR core tries the next replica.
 func (fr *fetcher) abandon(f *fetch) {
-	if !f.ended {
+	if !f.ended.Load() {
 		fr.stop(f)
 		f.giveUp()
 	}
@@ -345,9 +353,7 @@ func (fr *fetcher) endCatchUp(g *dataGroup) {
 	if c == nil || !g.gone && !g.caughtUp() {
 		return
 	}
-	if c.fetch != nil {
-		fr.stop(c.fetch)
-	}
+	fr.cancel(g)
 	fr.count(g, shard.TransferCounts{Partitions: -1, NoSpace: -c.counted.NoSpace, Left: -c.counted.Left})
 	g.catchUp = nil
 	fr.catching--

@@ -50,6 +50,7 @@ func (d *Shard) addGroup(s shard.GroupSpec, machine *partition.Machine, c groupC
 		Wake:  func() { d.groups.activate(g) }, ResumeLater: func() { d.resumer.add(g) }, Resumed: func() { d.resumer.count(g) },
 		Transfer: replica.TransferHooks{
 			Fetch:      func(source membership.NodeID, o vsr.Offer) { d.fetcher.begin(g, source, o) },
+			Abandon:    func() { d.fetcher.cancel(g) },
 			Unreadable: func(p replica.Parts) { d.offers.offerUnreadable(g, p) },
 		},
 	}, stateMachine{d, g})

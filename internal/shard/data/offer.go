@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path"
 
+	"github.com/zeebo/xxh3"
+
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
@@ -93,9 +95,19 @@ type peerCheckpoint struct {
 
 // encodeOffered returns the length and the table of a peerCheckpoint.
 func encodeOffered(row tableRow) []byte {
+	row.memberID = membershipSum(row.membership)
 	b := appendTable(make([]byte, 4), []tableRow{row})
 	binary.LittleEndian.PutUint32(b, uint32(len(b)-4))
 	return b
+}
+
+// membershipSum protects the only part of an offered row that has no checksum of its own. It takes the place of the member id,
+// which releases before 0.4.0 send as 0, and ignore.
+func membershipSum(m *vsr.Membership) uint64 {
+	if m == nil {
+		return 0
+	}
+	return xxh3.Hash(m.Append(nil))
 }
 
 func badOffer(format string, args ...any) error {
@@ -125,8 +137,11 @@ func decodeOffered(b []byte, s shard.GroupSpec) (c peerCheckpoint, err error) {
 		return c, badOffer("%v", err)
 	case len(rows) != 1 || rows[0].id != s.ID || rows[0].incarnation != s.Incarnation:
 		return c, badOffer("it belongs to another group")
+	case rows[0].memberID != 0 && rows[0].memberID != membershipSum(rows[0].membership):
+		return c, badOffer("its membership fails its checksum")
 	}
 	c.row = rows[0]
+	c.row.memberID = 0
 	if c.Checkpoint, err = partition.SkimCheckpoint(c.row.blob); err != nil {
 		return c, badOffer("%v", err)
 	}

@@ -25,7 +25,7 @@ import (
 //	 16   192  header       of the op that the checkpoint covers
 //	208     4  length       n; the highest bit is set if the member id or the epoch is not 0, and the rest follows
 //	212     n  checkpoint   of the partition, see partition.Checkpoint
-//	        8  member id    of the replica; 0 in a checkpoint for a peer
+//	        8  member id    of the replica; for a peer, the XXH3 of the membership, or 0
 //	        2  length       m
 //	        m  membership   at that op; see vsr.Membership.Append
 const (
