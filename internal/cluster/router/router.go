@@ -72,6 +72,7 @@ type Peers interface {
 type Connectivity interface {
 	Isolated() bool
 	Responsive(replica membership.NodeID) bool
+	MayServe(replica membership.NodeID) bool
 }
 
 // Remote is what the router needs for the partitions that this node lacks. Local.Leader asks other nodes for their
@@ -95,6 +96,8 @@ type Router struct {
 	stopped      atomic.Bool
 	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
+	electionTimeout time.Duration
+
 	arrivals atomic.Uint64
 	attempts atomic.Uint64 // The number of the last attempt of any queue.
 	queues   [queueShards]queueShard
@@ -109,11 +112,16 @@ type Options struct {
 	Clock        clock.Clock
 	Random       func() uint64 // Must be safe for concurrent use.
 	Remote       Remote        // May be nil if this node has every partition.
+
+	ElectionTimeout time.Duration
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
-	return &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
+	return &Router{
+		Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random(),
+		electionTimeout: o.ElectionTimeout,
+	}
 }
 
 // Stop ends all retries. A request still goes to a known primary once, because the node has yet to detach its sessions.
