@@ -103,12 +103,13 @@ type QueueSeek struct {
 	To         Position
 	Partitions []uint32 // none means all
 	DryRun     bool     // only returns the moves
+	Force      bool     // also skips unfinished messages, which is otherwise refused
 }
 
 // Seek makes the queue deliver all messages from a position on again, and finishes the earlier ones unless they are dead
 // letters. Workers lose their leases.
 func (q Queue) Seek(ctx context.Context, s QueueSeek) ([]QueueMove, error) {
-	r := adminapi.QueueSeek{NamedQueue: q.named, Partitions: s.Partitions, DryRun: s.DryRun}
+	r := adminapi.QueueSeek{NamedQueue: q.named, Partitions: s.Partitions, DryRun: s.DryRun, Force: s.Force}
 	switch s.To.kind {
 	case atBeginning, atTime:
 		r.To = s.To.strategy()

@@ -115,7 +115,7 @@ func TestWorkerRenewsUntilItsLeaseIsLost(t *testing.T) {
 	if j.must(err); string(page.DeadLetters[0].Value) != "abandoned" {
 		t.Fatal("the lease of the running handler has ended")
 	}
-	_, err = j.q.Seek(t.Context(), client.QueueSeek{To: client.End()})
+	_, err = j.q.Seek(t.Context(), client.QueueSeek{To: client.End(), Force: true})
 	j.must(err)
 	if j.must(<-result); cause != client.ErrLeaseLost || !errors.Is(reported, client.ErrLeaseLost) {
 		t.Errorf("the handler has ended with %v, and the worker reports %v", cause, reported)

@@ -18,12 +18,8 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-const (
-	// workerRecheck is how often a waiting worker's login, rights and partitions are looked up again.
-	workerRecheck = time.Second
-	// workerRetry is its pause while the queue is unavailable.
-	workerRetry = 50 * time.Millisecond
-)
+// workerRetry is the pause of a waiting worker while its queue is unavailable.
+const workerRetry = 50 * time.Millisecond
 
 // Clients cut reasons to the public limit.
 const _ = uint(queue.ReasonMax - galgo.QueueReasonMax)
@@ -107,7 +103,7 @@ func (w *Work) lacksPartition(a Ack) bool { return a.Partition >= uint32(len(w.f
 func (w *Work) Run(ctx, waiting context.Context) (*dispatch.Grant, error) {
 	if len(w.Acks) > 0 {
 		if g := w.acknowledge(ctx); g != nil {
-			return w.read(ctx, g)
+			return w.read(g)
 		}
 		if w.Wait == 0 || slices.ContainsFunc(w.Acks, Ack.Failed) {
 			return nil, nil
@@ -190,7 +186,18 @@ func noteOutcomes(changes []dispatch.Change, acks [][]*Ack) {
 
 // request has a new holder, so that an old acknowledgement never matches a later lease of the same message.
 func (w *Work) request(until time.Time, changes []dispatch.Change) dispatch.Request {
-	return dispatch.Request{Sources: w.found.Sources, Holder: w.Conn.broker.dispatch.NewHolder(), Max: w.Max, Bytes: w.Bytes, Lease: w.Lease, Until: until, Changes: changes}
+	return dispatch.Request{
+		Sources: w.found.Sources, Holder: w.Conn.broker.dispatch.NewHolder(), Max: w.Max, Bytes: w.Bytes, Lease: w.Lease,
+		Until: until, Stays: w.stays, Changes: changes,
+	}
+}
+
+// stays reports whether the login, the rights, the quota and the topic of a waiting worker are as they were.
+func (w *Work) stays() bool {
+	view := w.Conn.View()
+	e, err := topicNamed(view, w.Session, w.Topic)
+	return err == nil && e.Topic == w.found.In.Topic && view.AllowsQueue(w.Session.Actor, policy.ACLRead, e.Topic, w.Queue) &&
+		!w.Conn.Fetcher().IsThrottled(w.Session.Actor) && !w.Conn.broker.CannotServe() && w.Admit() == nil
 }
 
 func (w *Work) awaitQuota(ctx context.Context) bool {
@@ -206,7 +213,7 @@ func (w *Work) await(ctx context.Context) (*dispatch.Grant, error) {
 	timers := w.Conn.broker.clock
 	for end := timers.Now().Add(w.Wait); ; {
 		now := timers.Now()
-		g, err := w.receive(ctx, now.Add(min(end.Sub(now), workerRecheck)))
+		g, err := w.receive(ctx, end)
 		switch code, _ := galgo.CodeOf(err); {
 		case g != nil, ctx.Err() != nil:
 			return g, nil
@@ -227,7 +234,7 @@ func (w *Work) receive(ctx context.Context, until time.Time) (*dispatch.Grant, e
 		if g == nil {
 			return nil, ErrorOf(code)
 		}
-		if g, err := w.read(ctx, g); g != nil || err != nil {
+		if g, err := w.read(g); g != nil || err != nil {
 			return g, err
 		}
 	}
@@ -235,15 +242,17 @@ func (w *Work) receive(ctx context.Context, until time.Time) (*dispatch.Grant, e
 }
 
 // read returns neither a grant nor an error if the messages no longer exist.
-func (w *Work) read(ctx context.Context, g *dispatch.Grant) (*dispatch.Grant, error) {
+func (w *Work) read(g *dispatch.Grant) (*dispatch.Grant, error) {
 	if err := w.Admit(); err != nil {
 		g.GiveBack()
 		return nil, err
 	}
 	f, encode, size := w.Conn.Fetcher(), w.Encode(g), 0
-	charge, capacity, ok := f.Reserve(ctx, w.Growth*fetch.MeanSize(&g.Log.Stats), w.Growth*g.Size())
+	if len(g.Runs) == 0 { // Encode has given them back.
+		return nil, ErrorOf(galgo.CodeTransientNotAccepted)
+	}
+	charge, capacity, ok := g.Reserve(w.Growth*fetch.MeanSize(&g.Log.Stats), w.Growth*g.Size())
 	if !ok {
-		g.GiveBack()
 		return nil, ErrorOf(galgo.CodeTransientNotAccepted)
 	}
 	code := g.Read(min(w.Bytes, int(capacity/w.Growth)), func(m *fetch.Messages) {

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 
+	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
 	"galgo/internal/cli/human"
@@ -55,7 +56,9 @@ func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []strin
 		return err
 	}
 	return onQueue(ctx, e, args[0], args[1], func(limited context.Context, q queueRef) error {
+		asked := false
 		loss := func(ctx context.Context) (string, error) {
+			asked = true
 			moves, err := q.Seek(ctx, client.QueueSeek{To: to, Partitions: partitions, DryRun: true})
 			if err != nil {
 				return "", err
@@ -64,7 +67,10 @@ func (f *queueSeekFlags) run(ctx context.Context, e *env, yes bool, args []strin
 				q, human.Count(uint64(len(moves)), "partition"), describeSkipped(ctx, q, moves)), nil
 		}
 		return e.confirmThen(ctx, limited, yes || f.dryRun, loss, func(ctx context.Context) error {
-			moves, err := q.Seek(ctx, client.QueueSeek{To: to, Partitions: partitions, DryRun: f.dryRun})
+			moves, err := q.Seek(ctx, client.QueueSeek{To: to, Partitions: partitions, DryRun: f.dryRun, Force: yes || asked})
+			if code, _ := galgo.CodeOf(err); code == galgo.CodeConsumerGroupPartitionNotOwned {
+				return withHint(err, "--yes forces it.")
+			}
 			if err != nil {
 				return err
 			}

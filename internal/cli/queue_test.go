@@ -82,7 +82,10 @@ func TestProduceDelaysForQueues(t *testing.T) {
 	s.expect(0, "produce T due --deliver-at 2020-01-31", "has passed")
 	s.expect(0, "work T --queue mail -n 1 -- cat", "due", `Created queue "mail"`)
 	s.expect(0, "queue seek T mail --to end --dry-run", "up to 3 delayed")
+	s.expect(1, "queue seek T mail --to end", "would skip unfinished messages", "--yes")
 	s.expect(0, "queue list", "mail 0 0 3 0")
+	s.expect(0, "queue seek T mail --to end --yes")
+	s.expect(0, "queue list", "mail 0 0 0 0")
 }
 
 func TestWorkDecodesValues(t *testing.T) {

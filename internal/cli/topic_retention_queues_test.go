@@ -39,7 +39,7 @@ func TestDeadLetterOutlastsRetentionAlone(t *testing.T) {
 	if r := must(t, environ, "segment delete orders small 0 1 --yes"); !strings.Contains(r.stderr, "Deleted 0 segments") || !strings.Contains(r.stderr, "of a queue") {
 		t.Errorf("behind a queue: %s", r.stderr)
 	}
-	_, err := q.Seek(t.Context(), client.QueueSeek{To: client.End()})
+	_, err := q.Seek(t.Context(), client.QueueSeek{To: client.End(), Force: true})
 	noError(t, err)
 	must(t, environ, send)
 	must(t, environ, send)

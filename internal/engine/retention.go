@@ -139,6 +139,13 @@ func (t topicQueues) Lapses(id uint32) bool {
 	return ok && q.ShareGroup
 }
 
+func (t topicQueues) Creator(id uint32) uint32 {
+	if q, ok := t.engine.View().Queues().At(t.stream, t.topic, id); ok {
+		return q.Creator.User
+	}
+	return 0
+}
+
 // topicRetention returns the limits of each partition of a topic. A limit that was set through
 // Kafka's protocol has Kafka's meaning: the size is the minimum that is retained, and unread
 // messages are deleted too.

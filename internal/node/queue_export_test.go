@@ -49,6 +49,9 @@ func TestDeadLettersStayUntilTheyAreExported(t *testing.T) {
 		worker.conn.Begin()
 		w.must(worker.conn.UpdateQueue(w.Context(), &worker.who, worker.conn.View().TopicOfQueue(worker.sources[0].Queue), "q", queues.Patch{DeadLetterTopic: new("shop.failed")}))
 		w.awaitProblems(c, "")
+		if all, err := c.Queue("shop.orders", "q").RetryAll(w.Context()); err != nil || all.Count != 0 {
+			w.Fatalf("a retry of all takes %d that are exported; %v", all.Count, err)
+		}
 		worker.apply(0, leases.Step{Action: leases.Revive, From: 3, To: 4})
 		worker.answer(0, leases.Reject)
 		w.until(worker.has([leases.States]uint64{leases.Exported: jobs}))

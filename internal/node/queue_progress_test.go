@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/broker/dispatch"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/queues"
 	leases "galgo/internal/partition/queue"
@@ -70,14 +71,57 @@ func TestOneTakePassesAGapInTheBacklog(t *testing.T) {
 		})
 		var got []uint64
 		for range 2 {
-			g, code := k.caller().Receive(dispatch.Request{Sources: k.sources, Holder: 1, Max: 1, Bytes: 1000})
-			if g == nil {
-				w.Fatalf("no take: %v", code)
-			}
+			g := k.take(1, 1000)
 			g.Read(1000, dispatch.EachMessage(g.Runs, func(m galgo.Message, _ *leases.Run) { got = append(got, m.Offset) }))
 		}
 		if !slices.Equal(got, []uint64{messages - 1}) {
 			w.Errorf("two takes deliver the offsets %v", got)
+		}
+	})
+}
+
+// oneWorker starts a single node with a queue.
+func (w *watched) oneWorker() (*brokerWorker, *client.Client) {
+	p := w.start(0, empty())
+	p.serves(w.T)
+	c := w.openShop()
+	return newBrokerWorker(w.T, p.node, "shop", "orders", queues.Patch{}), c
+}
+
+// take leases messages, which must be there.
+func (k *brokerWorker) take(count uint32, bytes int) *dispatch.Grant {
+	k.t.Helper()
+	g, code := k.caller().Receive(dispatch.Request{Sources: k.sources, Holder: 1, Max: count, Bytes: bytes})
+	if g == nil {
+		k.t.Fatalf("no take: %v", code)
+	}
+	return g
+}
+
+func TestTakesShrinkToWhatFitsAResponse(t *testing.T) {
+	watch(t, 1, func(w *watched) {
+		const size, room = 10_000, 25_000
+		k, c := w.oneWorker()
+		w.must(nil, w.send(c, orders, 100, size))
+		w.must(c.SendMessages(w.Context(), shop, orders, galgo.ToPartition(0), slices.Repeat([]galgo.Message{{Payload: []byte("x")}}, 1000)))
+		for range 5 {
+			k.take(20, room).Read(room, func(*fetch.Messages) {})
+		}
+		if got := leases.Count(k.take(20, room).Runs); got != room/size {
+			w.Errorf("a later take has %d messages", got)
+		}
+	})
+}
+
+func TestAWaitForMemoryCostsNoAttempt(t *testing.T) {
+	watch(t, 1, func(w *watched) {
+		k, c := w.oneWorker()
+		w.must(nil, w.send(c, orders, 1, 1))
+		g, pool := k.take(1, 1000), k.conn.Fetcher().ResponsePool()
+		pool.Adjust(1 << 40)
+		_, _, ok := g.Reserve(1<<20, 1<<20)
+		if pool.Release(1 << 40); ok || k.take(1, 1000).Runs[0].Attempts != 1 {
+			w.Errorf("the message has lost an attempt; it has got memory: %t", ok)
 		}
 	})
 }

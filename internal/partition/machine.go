@@ -29,7 +29,7 @@ type Machine struct {
 
 	// These fields are local to the replica.
 	frontier       Frontier
-	scanWait       scanWait
+	scanWait       retentionWait
 	compactionWait compactionWait
 	rests          struct{ review, aborted rest }
 	arrived        uint64 // see Snapshot.Arrived
@@ -236,7 +236,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 	m.Queues.Purge(m.QueueLog(e.Timestamp))
 	m.log.purge(generation, e.Op)
 	m.consumers.clear()
-	m.scanWait, m.compactionWait = scanWait{}, compactionWait{}
+	m.scanWait, m.compactionWait = retentionWait{}, compactionWait{}
 	m.history.ResumeAt, m.history.producersKept = 0, e.Operation == OpPurgeMessages
 	if !m.history.producersKept {
 		m.producers.clear()

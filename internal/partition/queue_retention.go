@@ -1,6 +1,7 @@
 package partition
 
 import (
+	"cmp"
 	"math"
 
 	"galgo/internal/partition/queue"
@@ -11,17 +12,27 @@ type DeclaredQueues interface {
 	IDs(yield func(uint32) bool)
 	// Lapses reports whether a queue stops holding back retention when it is idle, like a consumer group.
 	Lapses(id uint32) bool
+	// Creator returns the user who has created a queue.
+	Creator(id uint32) uint32
 }
 
 // Only a scan tells whether a message has a time of delivery, so retention waits for the scans of all queues. A queue that cannot
-// scan must not fill the disk: the wait lasts for scanWaitMax µs, and exceeds a size limit by scanWaitBytes, at most.
+// scan must not fill the disk: the wait ends if the scans pass no segment in scanWaitMax µs, or if a partition above its size
+// limit grows by scanWaitBytes.
 const (
 	scanWaitMax   = 10 * 60 * 1e6
 	scanWaitBytes = 64 << 20
 )
 
-// scanWait says since which uptime retention waits for the scans below an offset. It is local to the replica.
+// scanWait says since which uptime something waits for the scans below an offset. It is local to the replica.
 type scanWait struct{ below, since uint64 }
+
+// retentionWait is the wait of retention for scans.
+type retentionWait struct {
+	scanWait
+	scanned uint64 // at the uptime since
+	bytes   uint64 // the least that the partition has had during this wait and those right before it
+}
 
 // rewind is the lowest offset at which the ops up to op start a queue or make it seek.
 type rewind struct{ op, offset uint64 }
@@ -104,8 +115,9 @@ func (q queueRetention) afterScans(below uint64) uint64 {
 	if r.Uptime >= q.scanWait.since+scanWaitMax {
 		allowed = max(allowed, q.scanWait.below)
 	}
-	if r.Bytes > 0 && r.Bytes < math.MaxUint64-scanWaitBytes {
-		allowed = max(allowed, q.farBeyond(r.Bytes, r.Keep))
+	if q.log.store.Len() > 0 && r.Bytes > 0 && r.Bytes < math.MaxUint64-scanWaitBytes {
+		excess := max(q.scanWait.bytes, r.Bytes) - r.Bytes // A limit that has just been lowered is no reason to hurry.
+		allowed = max(allowed, q.farBeyond(r.Bytes+excess, r.Keep+excess-min(excess, q.log.store.At(0).Size)))
 	}
 	return min(below, allowed)
 }
@@ -134,15 +146,19 @@ func (m *Machine) AwaitScans(r Retention) bool {
 	scanned := queueRetention{m, &r}.scanned()
 	m.compactionWait.update(scanned, m.SealedBelow(), r.Uptime)
 	if scanned == queue.End {
-		m.scanWait = scanWait{}
+		m.scanWait = retentionWait{}
 		return false
 	}
 	below, _ := m.released(&r)
+	w, store := &m.scanWait, m.log.store
+	w.bytes = min(cmp.Or(w.bytes, store.Bytes()), store.Bytes())
 	switch {
 	case scanned >= below:
-		m.scanWait = scanWait{}
-	case scanned >= m.scanWait.below:
-		m.scanWait = scanWait{below, r.Uptime}
+		*w = retentionWait{}
+	case scanned >= w.below:
+		w.scanWait, w.scanned = scanWait{below, r.Uptime}, scanned
+	case scanned > w.scanned && (w.scanned < m.log.first() || store.Find(scanned) > store.Find(w.scanned)):
+		w.since, w.scanned = r.Uptime, scanned
 	}
 	return m.scanWait.below > 0 || m.Queues.ExpirableBelow() < below
 }

@@ -14,6 +14,7 @@ import (
 type oneQueue struct{ lapses bool }
 
 func (oneQueue) IDs(yield func(uint32) bool) { yield(0) }
+func (oneQueue) Creator(uint32) uint32       { return 0 }
 func (q oneQueue) Lapses(uint32) bool        { return q.lapses }
 
 // withQueue starts a queue that has scanned up to an offset, and has not finished the runs.
@@ -72,6 +73,26 @@ func TestWaitForScansIsBounded(t *testing.T) {
 	}}), 0)
 	if below := m.Droppable(2, 2, Retention{Bytes: 1}); below != 1 {
 		t.Errorf("far above the size limit: below %d, want 1", below)
+	}
+}
+
+func TestRetentionWaitsForScansThatAdvance(t *testing.T) {
+	m, rule := fiveSegments(), Retention{Bytes: 1}
+	for scanned := uint64(0); scanned < 40; scanned += 10 {
+		rule.Uptime += scanWaitMax - 1
+		if withQueue(m, scanned); scanned > 10 { // A backup may apply the truncation before it looks again.
+			(&rig{m: m}).truncate(scanned - 1)
+		}
+		m.AwaitScans(rule)
+		if below := m.Droppable(40, 40, rule); below > scanned {
+			t.Errorf("scanned up to %d: below %d", scanned, below)
+		}
+	}
+	m = withQueue(loaded(segment.Manifest{Next: 2, Time: 2, Segments: []segment.Info{
+		{Size: 100, Time: 1, Sealed: true}, {Base: 1, Last: 1, Size: scanWaitBytes, Time: 2, Sealed: true},
+	}}), 0)
+	if m.AwaitScans(rule); m.Droppable(2, 2, rule) != 0 {
+		t.Error("a limit that is lowered by much waits for no scan")
 	}
 }
 

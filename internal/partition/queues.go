@@ -4,8 +4,8 @@ import (
 	"galgo/internal/partition/queue"
 )
 
-// ShardQueueBytesMax bounds the sum of queue.Table.Size in a shard, whose checkpoint table holds them all. Beyond it, the large
-// queues begin no more messages.
+// ShardQueueBytesMax is the sum of queue.Table.Size in a shard from which each queue has only a share. All shares together are
+// twice as much, which is half of what a checkpoint table holds.
 const ShardQueueBytesMax = 256 << 20
 
 // QueueOp is the body of OpQueue, which needs feature level 5. OpRaise must precede it. OffsetReply.Queue has the reply. The

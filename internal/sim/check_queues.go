@@ -126,9 +126,10 @@ func (c *queueCheck) responded(sent *sentQueueOp, attempt *queue.Op, r *partitio
 	case !c.exists(sent.g, op.Queue):
 	case r.Code != galgo.CodeOK:
 		c.fail("Q11", "%+v of group %d fails with %v", op.Sender, sent.g.id, r.Code)
+	case attempt != sent.latest:
 	case sent.applied && !slices.EqualFunc(r.Queue.Results, sent.results, sameResult):
 		c.fail("Q5", "%+v of group %d gets %+v, but has had the results %+v", op.Sender, sent.g.id, r.Queue.Results, sent.results)
-	case attempt == sent.latest:
+	default:
 		sent.answeredAt = c.w.now
 	}
 }

@@ -259,7 +259,7 @@ func (c *queueChange) disconnect(holder uint64) {
 func (c *queueChange) changeDead(s *queue.Step, below uint64) (changed uint64) {
 	for offset, m := range c.q.within(s.From, min(s.To, below)) {
 		switch {
-		case m.state < queue.Dead || s.Time != 0 && m.time > s.Time || m.state == queue.Exported && s.Action == queue.Export:
+		case m.state < queue.Dead || s.Time != 0 && m.time > s.Time || m.state == queue.Exported && (s.Action == queue.Export || s.State == queue.Dead):
 			continue
 		case s.Action == queue.Revive:
 			c.w.cover.QueueRevived++

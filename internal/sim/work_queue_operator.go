@@ -97,7 +97,7 @@ func (o *queueOperator) handleDead() {
 	if len(listed.Runs) > 0 {
 		r := pick(o.rng, listed.Runs...)
 		action := pick(o.rng, queue.Revive, queue.Revive, queue.Discard)
-		o.apply(o.change(o.source, queue.Step{Action: action, Epoch: status.Epoch, From: pick(o.rng, 0, r.From), To: listed.Next, Time: pick(o.rng, 0, r.Time)}))
+		o.apply(o.change(o.source, queue.Step{Action: action, State: pick(o.rng, 0, queue.Dead), Epoch: status.Epoch, From: pick(o.rng, 0, r.From), To: listed.Next, Time: pick(o.rng, 0, r.Time)}))
 	}
 }
 

@@ -30,7 +30,7 @@ var (
 	})
 	SeekQueue = define[QueueSeek, QueueMoves](Call{
 		Command: 9134, Name: "queue.seek", NoRetry: true, Body: BodyConfigs,
-		Routes: []string{"POST " + QueuePath + "/seek"}, Advice: SeeQueues,
+		Routes: []string{"POST " + QueuePath + "/seek"}, Advice: SeeQueues + "; force=true also skips unfinished messages",
 	})
 	DeleteQueue = define[QueueDeletion, None](Call{
 		Command: 9135, Name: "queue.delete", NoRetry: true, Body: BodyConfigs,
@@ -160,6 +160,7 @@ type QueueSeek struct {
 	To         galgo.PollingStrategy `json:"to"`    // galgo.PollLast is Value messages before the end
 	Clock      string                `json:"clock"` // a position.Clock
 	DryRun     bool                  `json:"dry_run"`
+	Force      bool                  `json:"force"` // also skips unfinished messages
 }
 
 // QueueMoves is the result of a seek.

@@ -163,8 +163,8 @@ func (c queueCall) choose(r adminapi.DeadLetterChoice, action queue.Action) (cha
 	switch {
 	case r.All == (len(r.Messages) > 0), len(r.Messages) > adminapi.PageMax:
 		return nil, galgo.Errorf(galgo.CodeInvalidCommand, "the request has %d messages, want either all, or 1 to %d messages", len(r.Messages), adminapi.PageMax)
-	case r.All:
-		return c.ChangeAll(queue.Step{Action: action, To: queue.End}), nil
+	case r.All: // It means those that the queue shows. Whoever reads the dead-letter topic may have handled the others.
+		return c.ChangeAll(queue.Step{Action: action, State: queue.Dead, To: queue.End}), nil
 	}
 	byPlace := func(a, b adminapi.PartitionOffset) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))

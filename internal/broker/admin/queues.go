@@ -176,6 +176,10 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 		if err != nil {
 			return nil, err
 		}
+		// Even a seek into the past skips delayed messages, because their offsets say when they were sent.
+		if now.StartOffset() < to && !r.Force && !r.DryRun {
+			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, now.StartOffset(), p.ID)
+		}
 		moves[i] = adminapi.QueueMove{Partition: p.ID, From: now.StartOffset(), To: to}
 	}
 	return moves, nil

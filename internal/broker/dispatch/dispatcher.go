@@ -32,6 +32,8 @@ type dispatcher struct {
 	signal  clock.Signal
 	running bool
 	watches atomic.Bool // the runner learns of new messages; a shard clears it, without the lock
+	// readSize is the bytes of a message in a read that had no room for its take. It fades with each read that had.
+	readSize atomic.Int64
 
 	calls   []*call
 	waiting list.List // of *call: the takes that wait for messages, oldest first
@@ -222,15 +224,34 @@ func (d *dispatcher) hasMessages(stats *partition.Snapshot) bool {
 	return d.status.Available > 0 || d.status.Messages[queue.Backlog] == 0 && d.unscanned(stats) > 0 && d.scanFailure == galgo.CodeOK
 }
 
+// count returns the size of a take, which has to guess how large the messages are. What does not fit is given back, and then
+// stays pinned. The stored size would cause that at each take if the worker gets the messages decompressed.
+func (d *dispatcher) count(r *Request, stats *partition.Snapshot) uint64 {
+	return uint64(max(min(int64(r.Max), int64(r.Bytes)/d.guessedSize(stats), queue.LeasedMax), 1))
+}
+
+func (d *dispatcher) guessedSize(stats *partition.Snapshot) int64 {
+	return max(fetch.MeanSize(stats), d.readSize.Load(), 1)
+}
+
+// noteRead at most doubles the guess, so that a single large message hardly shrinks the takes of all workers.
+func (d *dispatcher) noteRead(got *Reading, stats *partition.Snapshot) {
+	if len(got.Unread) > 0 && len(got.Found) > 0 && got.Code == galgo.CodeOK {
+		d.readSize.Store(min(int64(got.Bytes)/int64(queue.Count(got.Found)), 2*d.guessedSize(stats)))
+	} else if size := d.readSize.Load(); size > 0 {
+		d.readSize.Store(size * 7 / 8)
+	}
+}
+
 // demand returns the number of messages that the takes ask for, or at least as many as one op can lease.
 func (d *dispatcher) demand(stats *partition.Snapshot) (n uint64) {
 	for _, c := range d.calls {
 		if c.take != nil {
-			n += c.take.count(stats)
+			n += d.count(c.take, stats)
 		}
 	}
 	for e, enough := d.waiting.Front(), min(queue.LeasedMax, d.status.Messages[queue.Backlog]+d.unscanned(stats)); e != nil && n < enough; e = e.Next() {
-		n += e.Value.(*call).take.count(stats)
+		n += d.count(e.Value.(*call).take, stats)
 	}
 	return min(n, queue.LeasedMax)
 }

@@ -77,7 +77,8 @@ func (c *copier) add(r *galgo.Record, dead *queue.Run) {
 	header("message", cause)
 	r.Time = c.now
 
-	death := sha256.Sum256(fmt.Append(nil, c.epoch, r.Offset, dead.Time))
+	// The epoch is no part of a death, because dead letters outlast a seek.
+	death := sha256.Sum256(fmt.Append(nil, c.source.Partition.Group, c.source.Partition.PurgeGeneration, r.Offset, dead.Time, cause))
 	q := c.source.Queue
 	source := sha256.Sum256(fmt.Append(nil, q.Stream, q.Topic, q.ID, q.CreatedAt, c.source.Partition.ID))
 	copied := Copy{Producer: partition.NewProducer(partition.ExportProducer, source[:]).ID, Number: binary.LittleEndian.Uint64(death[:]), offset: r.Offset, diedAt: dead.Time}

@@ -14,8 +14,8 @@ import (
 
 func TestEachDeathHasOneNumberOnAllNodes(t *testing.T) {
 	producers := map[galgo.ClientID]bool{}
-	number := func(epoch, offset, diedAt uint64, now int64) uint64 {
-		c := copier{source: Source{Queue: &queues.Queue{}, Partition: &metadata.Partition{}}, epoch: epoch, now: time.Unix(now, 0)}
+	number := func(generation, offset, diedAt uint64, now int64) uint64 {
+		c := copier{source: Source{Queue: &queues.Queue{}, Partition: &metadata.Partition{PurgeGeneration: generation}}, epoch: uint64(now), now: time.Unix(now, 0)}
 		c.addMessage(galgo.Message{Offset: offset, UserHeaders: []byte("not a list")}, &queue.Run{Time: diedAt})
 		if err := c.copies[0].Err; err != nil {
 			t.Fatal(err)

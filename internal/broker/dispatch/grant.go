@@ -25,13 +25,14 @@ type Grant struct {
 	Runs []queue.Run
 
 	caller Caller
+	from   *dispatcher
 }
 
 // grant checks the rights again, because the take may have waited for long.
 func (c Caller) grant(take *call) (*Grant, galgo.Code) {
 	result := take.results[0]
 	g := &Grant{
-		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, Lease: take.lease(), caller: c,
+		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, Lease: take.lease(), caller: c, from: take.at,
 	}
 	var code galgo.Code
 	if g.Log, code = c.open(g.Source); code != galgo.CodeOK {
@@ -57,6 +58,26 @@ func (c Caller) open(source Source) (log fetch.Log, code galgo.Code) {
 // Size estimates the bytes of the messages, for which the protocol reserves memory before Read.
 func (g *Grant) Size() int64 { return int64(queue.Count(g.Runs)) * (fetch.MeanSize(&g.Log.Stats) + 1) }
 
+// Await runs a wait for what the response needs. If that fails, or would use up much of the lease, it gives the messages back.
+func (g *Grant) Await(wait func(context.Context) bool) (ok bool) {
+	ctx, cancel := context.WithCancel(g.caller.ctx)
+	defer cancel()
+	defer g.caller.service.cfg.Clock.AfterFunc(g.Lease/4, cancel).Stop()
+	if ok = wait(ctx); !ok {
+		g.GiveBack()
+	}
+	return ok
+}
+
+// Reserve is fetch.Fetcher.Reserve within Await.
+func (g *Grant) Reserve(least, expected int64) (charge, capacity int64, ok bool) {
+	g.Await(func(ctx context.Context) bool {
+		charge, capacity, ok = g.caller.fetcher.Reserve(ctx, least, expected)
+		return ok
+	})
+	return charge, capacity, ok
+}
+
 // GiveBack returns messages that the worker will not get. That costs them no attempt.
 func (g *Grant) GiveBack() {
 	g.post(queue.Step{Action: queue.GiveBack}, g.Runs)
@@ -73,6 +94,7 @@ func (g *Grant) post(step queue.Step, runs []queue.Run) {
 // or finished if they no longer exist. There is an error only if none was read.
 func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 	got := ReadRuns(g.caller.ctx, g.caller.fetcher, &g.Log, g.Runs, bytes, use)
+	g.from.noteRead(&got, &g.Log.Stats)
 	if got.Code == galgo.CodeCannotReadMessage { // If it were given back, it would be first in every take.
 		first := got.Unread[0].Within(0, got.Unread[0].From+1)
 		g.post(queue.Step{Action: queue.Release, Reason: "the message is corrupt on disk; see galgo cluster status"}, []queue.Run{first})

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/partition"
-	"galgo/internal/partition/queue"
 )
+
+// StayInterval is for Request.Stays. A new request each time would cost a visit of all sources, and its place in their lines.
+const StayInterval = time.Second
 
 // Request asks for the messages of one of several sources.
 type Request struct {
@@ -22,13 +22,10 @@ type Request struct {
 	Lease time.Duration
 	// Until is the end of the wait for messages; zero for none.
 	Until time.Time
+	// Stays, unless it is nil, is asked every StayInterval whether the wait goes on.
+	Stays func() bool
 	// Changes are applied first, if possible in the op of the take. They have their outcomes whatever Receive returns.
 	Changes []Change
-}
-
-// count returns the size of a take, which has to guess how large the messages are.
-func (r *Request) count(stats *partition.Snapshot) uint64 {
-	return uint64(max(min(int64(r.Max), int64(r.Bytes)/max(fetch.MeanSize(stats), 1), queue.LeasedMax), 1))
 }
 
 // receive is one call of Caller.Receive.
@@ -37,6 +34,7 @@ type receive struct {
 	*Request
 	candidates []Source // that are yet to be tried
 	failure    galgo.Code
+	askAt      time.Time // of Request.Stays
 }
 
 // Receive leases messages of one source. The caller must deliver them with Grant.Read, or call Grant.GiveBack. The grant is nil
@@ -48,7 +46,7 @@ func (c Caller) Receive(request Request) (*Grant, galgo.Code) {
 		c.Apply(request.Changes)
 		return nil, code
 	}
-	r := receive{Caller: c, Request: &request}
+	r := receive{Caller: c, Request: &request, askAt: c.now().Add(StayInterval)}
 	taken := r.takeAvailable()
 	if taken != nil && !r.changesEndBy(r.now().Add(taken.lease()/4)) { // The lease must not run out while another partition is down.
 		c.service.mu.Lock()
@@ -162,6 +160,12 @@ func (r *receive) takeNext() *call {
 		}
 	}
 	r.service.mu.Unlock()
+	for r.Stays != nil && !r.await(take, earlier(r.Until, r.askAt)) && r.mayWait() {
+		r.askAt = r.now().Add(StayInterval)
+		if r.waiter.Begin(); !r.Stays() {
+			r.Until = r.now()
+		}
+	}
 	if r.awaitTake(take, r.Until) {
 		return take
 	}

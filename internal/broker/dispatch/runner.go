@@ -134,7 +134,7 @@ func (r *runner) gather(op *queue.Op, stats *partition.Snapshot) (calls []*call,
 		}
 	}
 	for available > 0 && r.waiting.Len() > 0 && r.failure == galgo.CodeOK {
-		available -= min(available, r.claim().take.count(stats))
+		available -= min(available, r.count(r.claim().take, stats))
 	}
 	weight := uint64(queue.WeightMax)
 	for _, c := range r.calls {
@@ -142,7 +142,7 @@ func (r *runner) gather(op *queue.Op, stats *partition.Snapshot) (calls []*call,
 			break
 		}
 		if c.take != nil {
-			c.steps[0].Count, c.steps[0].Time = uint32(c.take.count(stats)), Millis(cmp.Or(c.take.Lease, r.settings.Lease))
+			c.steps[0].Count, c.steps[0].Time = uint32(r.count(c.take, stats)), Millis(cmp.Or(c.take.Lease, r.settings.Lease))
 		}
 		for i := range c.steps {
 			weight -= c.steps[i].Weight()

@@ -23,6 +23,9 @@ const (
 	// messages as ready, whenever they are due.
 	lookaheadMessages = 1 << 20
 	lookaheadBytes    = 256 << 20
+	// neglectedAfter is how long a pinned message may be ready in a queue without takes, before that is no longer scanned ahead.
+	// It would pin each delayed message of its topic for ever.
+	neglectedAfter = 7 * 24 * time.Hour
 	// scanningMax bounds the dispatchers of a node that scan ahead at a time.
 	scanningMax = 2
 
@@ -32,6 +35,9 @@ const (
 
 // lookahead returns the number of messages that should be scanned although no worker asks for them.
 func (d *dispatcher) lookahead(stats *partition.Snapshot) uint64 {
+	if max(d.status.ReadySince, d.status.UsedAt/1000) < uint64(d.service.cfg.Clock.Now().Add(-neglectedAfter).UnixMilli()) {
+		return 0
+	}
 	enough := uint64(min(lookaheadMessages, lookaheadBytes/(fetch.MeanSize(stats)+1)+1))
 	return min(enough-min(enough, d.status.Messages[queue.Backlog]), d.unscanned(stats))
 }

@@ -228,7 +228,7 @@ func (c *change) changeDead(s *Step) Result {
 		}
 		runs = append(runs, r)
 	}
-	if s.Action != Export {
+	if s.Action != Export && s.State != Dead {
 		runs = slices.AppendSeq(runs, c.sets[Exported].within(s.From, result.Next))
 	}
 	for _, r := range runs {

@@ -25,7 +25,7 @@ type Op struct {
 
 	// The primary sets these.
 	Time    Time
-	Crowded bool // the queues of its shard have reached their memory limit
+	Crowded bool // the queue has used up its share of the shard's memory
 }
 
 // Again returns a copy of the op that is Repeated. Others may still be reading the original.
@@ -85,6 +85,7 @@ const (
 	// These handle a portion of the offsets. If Result.Next is below To, the caller repeats the step from there.
 
 	// Revive makes dead letters ready, with no attempts. Unless Time is 0, it spares those that have died after that time.
+	// If State is Dead, it spares those that are Exported.
 	Revive
 	// Discard finishes dead letters, and spares like Revive.
 	Discard

@@ -131,7 +131,7 @@ func (q *queue) takesScan(op *Op, log *Log) bool {
 func (q *queue) status(op *Op, c clocks, pending Time) Status {
 	status := Status{
 		Epoch: q.epoch, Next: q.next, Available: q.available(op), ReadySince: q.sets[Ready].earliest(), WakeIn: q.wakeIn(c, pending),
-		ReasonBytes: q.reasonBytes(), Full: q.isFull(op), Counters: q.Counters,
+		ReasonBytes: q.reasonBytes(), UsedAt: q.usedAt, Full: q.isFull(op), Counters: q.Counters,
 	}
 	for s := range States {
 		status.Messages[s], status.Lowest[s] = q.sets[s].messages, q.sets[s].lowest()

@@ -36,6 +36,8 @@ type Status struct {
 	WakeIn uint64
 	// ReasonBytes counts towards ReasonsMax.
 	ReasonBytes uint64
+	// UsedAt is the time in µs of the last start, restore, seek or take.
+	UsedAt uint64
 	// Full means that the queue takes no scan, because of TrackedMax or Op.Crowded.
 	Full bool
 	Counters
@@ -72,7 +74,7 @@ func (d *decoder) counters() Counters {
 // and offsets of the states follow the counters.
 func (r *Reply) Append(b []byte) []byte {
 	s := &r.Status
-	b = s.Counters.append(appendNumbers(b, s.Epoch, s.Next, s.Available, s.ReadySince, s.WakeIn, s.ReasonBytes, bit(s.Full)))
+	b = s.Counters.append(appendNumbers(b, s.Epoch, s.Next, s.Available, s.ReadySince, s.WakeIn, s.ReasonBytes, s.UsedAt, bit(s.Full)))
 	return appendResults(appendNumbers(appendNumbers(b, s.Messages[:]...), s.Lowest[:]...), r.Results)
 }
 
@@ -81,7 +83,7 @@ func DecodeReply(b []byte) (*Reply, error) {
 	d := decoder{codec.NewReader("queue reply", b)}
 	r := &Reply{Status: Status{
 		Epoch: d.number(), Next: d.number(), Available: d.number(), ReadySince: d.number(), WakeIn: d.number(), ReasonBytes: d.number(),
-		Full: d.number() == 1, Counters: d.counters(),
+		UsedAt: d.number(), Full: d.number() == 1, Counters: d.counters(),
 	}}
 	for _, numbers := range [][]uint64{r.Status.Messages[:], r.Status.Lowest[:]} {
 		for i := range numbers {

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"cmp"
+	"container/heap"
 	"fmt"
 	"iter"
 	"math"
@@ -22,12 +23,10 @@ const (
 // runSet holds disjoint runs by offset, and joins those that could be one. All but the recently changed pages are packed, so
 // that a run takes a few bytes. Replicas may divide the same runs into different pages: nothing may depend on that.
 type runSet struct {
-	pages []*page
-	open  []*page // oldest first
+	pages  []*page
+	open   []*page // oldest first
+	byTime pageHeap
 	totals
-
-	earliestTime  uint64
-	earliestKnown bool
 }
 
 type totals struct{ runs, messages, reasonBytes uint64 }
@@ -37,6 +36,7 @@ type page struct {
 	unpacked    []Run  // all runs, if the page is open
 	packed      []byte // those after the first, if it is not
 	earliest    uint64
+	rank        int // in runSet.byTime
 	totals
 }
 
@@ -134,13 +134,10 @@ func (s *runSet) lowest() uint64 {
 
 // earliest returns the lowest Run.Time, or End.
 func (s *runSet) earliest() uint64 {
-	if !s.earliestKnown {
-		s.earliestTime, s.earliestKnown = End, true
-		for _, p := range s.pages {
-			s.earliestTime = min(s.earliestTime, p.earliest)
-		}
+	if len(s.byTime) == 0 {
+		return End
 	}
-	return s.earliestTime
+	return s.byTime[0].earliest
 }
 
 // due returns a portion of the runs whose time has come.
@@ -154,7 +151,13 @@ func (s *runSet) due(now uint64) (due []Run) {
 		}
 		return len(due) < portion
 	}
-	for _, p := range s.pages {
+	pages, complete := s.byTime.due(now, portion/pageRunsMax+len(s.pages)/64)
+	if complete {
+		slices.SortFunc(pages, func(a, b *page) int { return cmp.Compare(a.first.From, b.first.From) })
+	} else { // So many are due that a look at each page is cheap beside their runs.
+		pages = s.pages
+	}
+	for _, p := range pages {
 		if p.earliest <= now && !p.from(0, collect) {
 			break
 		}
@@ -288,11 +291,20 @@ func (s *runSet) fill(p *page, runs []Run) {
 	}
 }
 
+// recount follows each change of a page. One without runs leaves the set.
 func (s *runSet) recount(p *page, now totals) {
 	s.runs += now.runs - p.runs
 	s.messages += now.messages - p.messages
 	s.reasonBytes += now.reasonBytes - p.reasonBytes
-	p.totals, s.earliestKnown = now, false
+	switch {
+	case now.runs == 0:
+		heap.Remove(&s.byTime, p.rank)
+	case p.runs == 0:
+		heap.Push(&s.byTime, p)
+	default:
+		heap.Fix(&s.byTime, p.rank)
+	}
+	p.totals = now
 }
 
 func (p *page) appendRest(b []byte) []byte {

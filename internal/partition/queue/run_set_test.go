@@ -53,3 +53,24 @@ func TestRunSetAgreesWithAnArray(t *testing.T) {
 		t.Fatalf("with %d pages, hardly any was packed", mostPages)
 	}
 }
+
+func TestRunsAreDueInTheOrderOfTheirOffsets(t *testing.T) {
+	const runs = 10_000
+	rng := rand.New(rand.NewPCG(testenv.Seed(), 2))
+	var set runSet
+	for offset, time := range rng.Perm(runs) {
+		set.insert(Run{From: uint64(offset), To: uint64(offset + 1), Time: uint64(time)})
+	}
+	for now := uint64(0); now < runs-1; now += 1 + rng.Uint64N(100) {
+		want := slices.DeleteFunc(slices.Collect(set.within(0, End)), func(r Run) bool { return r.Time > now })
+		if got := set.due(now); !slices.Equal(got, want) {
+			t.Fatalf("at %d, %s are due, want %s", now, text(got), text(want))
+		}
+		for _, r := range want {
+			set.remove(r.From, r.To)
+		}
+		if set.earliest() != now+1 {
+			t.Fatalf("after %d, the earliest time is %d", now, set.earliest())
+		}
+	}
+}

@@ -177,3 +177,6 @@ func (t *Table) Size() (bytes uint64) {
 	}
 	return bytes
 }
+
+// SizeOf is Size for one queue.
+func (t *Table) SizeOf(id uint32) uint64 { return t.get(id).size() }

@@ -107,8 +107,8 @@ func (v *receiving) newWork(ctx context.Context, r *request) *broker.Work {
 		}
 		return nil
 	}
-	w.Encode = func(*dispatch.Grant) func(*fetch.Messages) {
-		v.reading = c.workers.beginRead(ctx)
+	w.Encode = func(g *dispatch.Grant) func(*fetch.Messages) {
+		v.reading = g.Await(c.workers.beginRead)
 		return v.addMessages
 	}
 	return w

@@ -177,9 +177,8 @@ func (x *shareExchange) deliver(p *sharePart, grant *dispatch.Grant, limit int) 
 // read encodes the messages of a grant into the buffer of a fetch.
 func (p *sharePartition) read(f *fetching, grant *dispatch.Grant, limit int) galgo.Code {
 	least := max(fetch.MeanSize(&grant.Log.Stats), int64(p.readBytes))
-	charge, capacity, ok := f.conn.Fetcher().Reserve(f.ctx, least, max(least, grant.Size()*fetchCopies))
+	charge, capacity, ok := grant.Reserve(least, max(least, grant.Size()*fetchCopies))
 	if f.charge = charge; !ok {
-		grant.GiveBack()
 		return galgo.CodeTransientNotAccepted
 	}
 	style := (&partitionLog{grant.Log, p.topic}).style()

@@ -131,7 +131,9 @@ func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequest
 	for _, p := range item.Partitions {
 		if uint(p.Partition) < uint(len(changes)) {
 			base := changes[p.Partition].Source.Partition.EpochBase()
-			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: max(uint64(p.StartOffset), base) - base}}
+			to := max(uint64(p.StartOffset), base) - base
+			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: to}}
+			warnOfSkip(r, item.Topic, changes[p.Partition].Source, to)
 		}
 	}
 	dispatchOf(r).Apply(changes)
@@ -143,6 +145,14 @@ func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequest
 		result.Partitions = append(result.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: outcome.code, ErrorMessage: outcome.text})
 	}
 	return result
+}
+
+// warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.
+func warnOfSkip(r *request, topic string, s dispatch.Source, to uint64) {
+	if _, status, _ := dispatchOf(r).List(s, queue.Scheduled, queue.End, 0); status.Epoch != 0 && status.StartOffset() < to {
+		r.conn.Warn("a Kafka client moves a queue past unfinished messages, which may be delayed ones; to have them delivered, seek to the first with galgo queue seek",
+			slog.String("topic", topic), slog.String("queue", s.Queue.Name), slog.Uint64("partition", uint64(s.Partition.ID)), slog.Uint64("first", status.StartOffset()))
+	}
 }
 
 func deleteShareGroupOffsets(r *request, q *kmsg.DeleteShareGroupOffsetsRequest) kmsg.Response {

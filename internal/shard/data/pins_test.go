@@ -325,6 +325,7 @@ func (s *queuedShard) wantNote(text string, want bool) {
 type unstartedQueue struct{}
 
 func (unstartedQueue) IDs(yield func(uint32) bool) { yield(1) }
+func (unstartedQueue) Creator(uint32) uint32       { return 0 }
 func (unstartedQueue) Lapses(uint32) bool          { return false }
 
 func TestRetentionWarnsIfAQueueHasNotStarted(t *testing.T) {

@@ -1,45 +1,27 @@
 package data
 
 import (
-	"cmp"
-	"sync/atomic"
-
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
 
-// queueOps writes into the ops of queues what only the primary knows: the time, and whether the queues of its shard are too large.
+// queueOps writes into the ops of queues what only the primary knows: the time, and whether a queue is too large.
 type queueOps struct {
-	cfg   *Config
-	bytes atomic.Uint64 // the sum of queue.Table.Size; written only by the event loop
+	cfg    *Config
+	memory *queueMemory
 }
 
-// groupQueues is the state of queueOps for one group.
+// groupQueues is the state of queueOps and queueMemory for one group.
 type groupQueues struct {
-	bytes      uint64 // its part of queueOps.bytes
+	bytes      uint64 // its part of queueMemory.bytes
 	measuredAt uint64 // op
 
 	term     vsr.Term // in which the fields below were set; see leads
 	leads    bool     // this process has had a request as the primary
 	proposed bool     // an op of a queue, in this term
 	since    int64    // the monotonic time in µs of that op, or else of the first request
-}
-
-// measure updates the size of a group's queues.
-func (qs *queueOps) measure(g *dataGroup) {
-	if q := &g.queues; q.measuredAt != g.machine.Op() {
-		q.measuredAt = g.machine.Op()
-		qs.resize(g, g.machine.Queues.Size())
-	}
-}
-
-func (qs *queueOps) resize(g *dataGroup, bytes uint64) {
-	if bytes != g.queues.bytes {
-		qs.bytes.Add(bytes - g.queues.bytes)
-		g.queues.bytes = bytes
-	}
 }
 
 // admit completes an op, and reports whether it must be proposed now.
@@ -50,7 +32,7 @@ func (qs *queueOps) admit(g *dataGroup, op *queue.Op, log *queue.Log) bool {
 		q.term, q.leads, q.proposed, q.since = core.View().Term(), true, false, now
 	}
 	op.Time = queue.Time{Wall: uint64(max(wall, 0)), Elapsed: uint64(now - q.since), NewPrimary: !q.proposed}
-	op.Crowded = qs.bytes.Load() >= cmp.Or(qs.cfg.QueueBytes, partition.ShardQueueBytesMax)
+	op.Crowded = qs.memory.isCrowded(g, op.Queue, now)
 	if !g.machine.Queues.Needs(op, log) {
 		return false
 	}

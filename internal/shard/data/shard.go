@@ -45,6 +45,7 @@ type Shard struct {
 	surplus      *surplusProducers
 	transactions *transactions
 	queueOps     *queueOps
+	queueMemory  *queueMemory
 	deleter      *deleter
 	retention    *retention
 	cleaner      *cleaner
@@ -98,8 +99,9 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
 	d.transactions = newTransactions(e, cfg)
-	d.queueOps = &queueOps{cfg: cfg}
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
+	d.queueMemory = &queueMemory{cfg: cfg, groups: e.groups, retention: d.retention}
+	d.queueOps = &queueOps{cfg: cfg, memory: d.queueMemory}
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
@@ -174,7 +176,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.memory.measure(g)
 	d.surplus.measure(&g.surplus, g.machine.Surplus())
 	d.transactions.measure(g, g.machine.Transactions.Ranges())
-	d.queueOps.measure(g)
+	d.queueMemory.measure(g)
 }
 
 // apply applies a committed op, both in normal operation and during recovery.

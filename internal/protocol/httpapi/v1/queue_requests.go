@@ -47,6 +47,7 @@ func readQueueRequest(r *request, request any) (err error) {
 		}
 		*in = adminapi.QueueSeek{
 			NamedQueue: queueOf(r), To: r.start("to", body.To, body.Offset, body.Time), Clock: string(r.clock(body.Clock)), Partitions: body.Partitions, DryRun: body.DryRun,
+			Force: r.flag("force", false),
 		}
 	case *adminapi.DeadLetterChoice:
 		err = readDeadLetterChoice(r, in)

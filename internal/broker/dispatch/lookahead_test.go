@@ -1,0 +1,25 @@
+package dispatch
+
+import (
+	"testing"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/partition"
+	"galgo/internal/partition/queue"
+	"galgo/internal/sys/clock"
+)
+
+func TestANeglectedQueueIsNotScannedAhead(t *testing.T) {
+	d := dispatcher{service: New(Config{Clock: clock.System{}}), source: Source{Partition: new(metadata.Partition)}}
+	ago := func(d time.Duration) uint64 { return uint64(time.Now().Add(-d).UnixMilli()) }
+	for since, want := range map[uint64]uint64{queue.End: 9, ago(neglectedAfter - time.Hour): 9, ago(neglectedAfter + time.Hour): 0} {
+		d.status = queue.Status{Epoch: 1, ReadySince: since}
+		if got := d.lookahead(&partition.Snapshot{EndOffset: 9}); got != want {
+			t.Errorf("ready since %d: it scans %d messages, want %d", since, got, want)
+		}
+		if d.status.UsedAt = 1000 * ago(time.Hour); d.lookahead(&partition.Snapshot{EndOffset: 9}) == 0 {
+			t.Errorf("ready since %d: it scans nothing although it has workers", since)
+		}
+	}
+}
