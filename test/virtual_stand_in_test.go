@@ -113,3 +113,35 @@ func checkStandInsGiveNoWrongResponse(t *testing.T, g growing, java string) {
 		t.Errorf("the transaction is listed %d times", listed)
 	}
 }
+
+func TestAStandInListsNothingForACoordinatorAndIsRecalled(t *testing.T) {
+	const java = "apache-kafka-java"
+	withGrowing(t, 3, func(t *testing.T, g growing) {
+		g.add(1, 2)
+		g.down(0, (*memdisk.Disk).Kill)
+		coordinator := func(at int) int {
+			if found, ok := g.askKafka(at, &kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: "g"}).(*kmsg.FindCoordinatorResponse); ok && found.ErrorCode == 0 {
+				return int(found.NodeID)
+			}
+			return -1
+		}
+		var next int
+		until(t, "another node coordinates", func() bool { next = coordinator(1); return next > 0 })
+		at := 3 - next
+		var stuck adminConn
+		until(t, "there is a stand-in", func() bool { stuck = dialAdminAt(g, at, java, "a"); return stuck.search(12) != "" })
+		offered := time.Now()
+		g.add(0)
+		g.leave(next)
+		until(t, "n0 coordinates", func() bool { return coordinator(at) == 0 })
+		for _, list := range []kmsg.Request{&kmsg.ListGroupsRequest{Version: 4}, &kmsg.ListTransactionsRequest{}} {
+			if dialAdminAt(g, at, java, "a").ask(list) != nil || stuck.ask(list) == nil {
+				t.Errorf("%T: want a response only on the earlier connection", list)
+			}
+		}
+		defer time.AfterFunc(6*time.Minute, func() { stuck.conn.Close() }).Stop()
+		if _, err := stuck.conn.Read(make([]byte, 1)); time.Since(offered) > 5*time.Minute+time.Second {
+			t.Errorf("the client may keep the stand-in for longer than the node does: %v", err)
+		}
+	})
+}

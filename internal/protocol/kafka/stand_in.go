@@ -35,9 +35,11 @@ const (
 	searchPause   = 5 * time.Second
 	// standInTime is how long a stand-in goes on closing new connections at requests that any node can serve.
 	standInTime = 500 * time.Millisecond
-	// doubtTime exceeds the default of metadata.max.age.ms, after which even a client that has lost no connection reads the
-	// brokers again.
-	doubtTime = 6 * time.Minute
+	// recallTime after a connection has listed a stand-in, the node closes it. A client that loses a connection reads the
+	// brokers again, whatever its metadata.max.age.ms.
+	recallTime = 5 * time.Minute
+	// doubtTime leaves the client time for that.
+	doubtTime = recallTime + time.Minute
 	// standInsMax limits the clients that get a stand-in within doubtTime. Further ones wait as they do with Kafka.
 	standInsMax = 4096
 )
@@ -97,7 +99,16 @@ func standInBrokers(r *request, q *kmsg.MetadataRequest, c *cluster) (missing []
 		return nil
 	}
 	j.search = brokerSearch{}
+	if r.link.recall == nil {
+		r.link.recall = time.AfterFunc(recallTime, r.link.Close)
+	}
 	return missing
+}
+
+func (c *connection) stopRecall() {
+	if c.recall != nil {
+		c.recall.Stop()
+	}
 }
 
 // mayBeMisled reports whether the client may take this connection for one to another node. j may be nil.
