@@ -58,3 +58,19 @@ test('Send encodes by the schemas of the topic, and so do the commands that it s
     ['ada1', 'ada1', 'ada2', 'ada2', 'ada', 'ada'],
   );
 });
+
+test('a retry is stored once although the topic has got a schema since', async (t) => {
+  const topic = await node.topic('late', 'orders', 1);
+  const tab = await visit(t, `${topic.address}/schema`);
+  await tab.click('Send…');
+  await tab.field('Payload').fill('{"id": 1}');
+  await tab.page.route(/messages$/, (route) => route.fetch().then(() => route.abort()), { times: 1 });
+  await tab.click('Send');
+  await tab.sees('does not answer');
+  await register('late.orders-value', order());
+  await tab.sees('Version 1 of late.orders-value');
+  await tab.settled();
+  await tab.click('Send');
+  await tab.dialog.waitFor({ state: 'detached' });
+  assert.equal((await topic.ask('GET', '/messages')).messages.length, 1);
+});

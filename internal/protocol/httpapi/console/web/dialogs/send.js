@@ -6,7 +6,7 @@ import { count, label, sentence } from '../lib/format.js';
 import { isJSON } from '../lib/json.js';
 import { fromBase64, fromHex, recognise, toBase64, toHex } from '../lib/payload.js';
 import { topicTitle } from '../lib/topic.js';
-import { html, useMemo } from '../lib/view.js';
+import { html, useState } from '../lib/view.js';
 import { Button, Field, Input, partitionOptions, Select, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { ReadFailure, tell } from '../ui/notice.js';
@@ -87,7 +87,10 @@ export function SendMessage({ topic, original }) {
   const topics = useTopics(elsewhere ? draft.to.trim() : undefined);
   const target = elsewhere ? topics.find((one) => one.full_name === draft.to.trim()) : topic;
   const found = useData(target && topicSchemas(target), ['metadata']);
-  const schemas = (!found.stale && found.data) || {};
+  // A retry must be the same request, so it keeps the schemas of the try that may be stored.
+  const [tried, setTried] = useState();
+  const schemas = tried?.draft === JSON.stringify(draft) ? tried.schemas : (!found.stale && found.data) || {};
+  const onDoubt = (inDoubt) => setTried(inDoubt ? { draft: JSON.stringify(draft), schemas } : undefined);
   const offered = [...(schemas.value ? Object.entries(bySchema) : []), ...encodings];
   const [encoding] = offered.find(([name]) => name === draft.encoding) ?? offered[0];
   const tombstone = encoding === 'tombstone';
@@ -96,8 +99,7 @@ export function SendMessage({ topic, original }) {
   const encodes = encodesValue || (schemas.key && !original && (tombstone || (!schemas.value && encoding === 'text')));
   const ignoresSchema = !encodes && (schemas.key || (schemas.value && !tombstone));
   const hasHeaders = encoding !== 'csv';
-  // A newer version counts only after an edit, because a retry must be the same request.
-  const keyId = useMemo(() => schemas.key?.id, [JSON.stringify(draft), schemas.key?.subject]);
+  const keyId = schemas.key?.id;
   const build = () => {
     if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
     const message = messageOf({ ...draft, encoding, ...(!hasHeaders && { headers: [] }) });
@@ -114,7 +116,7 @@ export function SendMessage({ topic, original }) {
   const doubtful = !tombstone && !encodesValue && /^\s*\{/.test(draft.payload) && !isJSON(draft.payload);
   return html`
     <${ActionDialog} title=${original ? 'Send a copy' : `Send a message to ${label(topicTitle(topic))}`} verb="Send" build=${build} done=${done}
-      ready=${!target || !found.stale}>
+      onDoubt=${onDoubt} ready=${!target || !found.stale}>
       ${original && html`<${TopicField} label="To topic" topics=${topics} value=${draft.to} onInput=${chooseTopic} />`}
       ${!tombstone && html`<${Field} label="Payload" tag="textarea" rows="8" ...${bind('payload')} />`}
       ${tombstone && html`<p class="dim">A tombstone deletes its key from a compacted topic.</p>`}

@@ -75,7 +75,7 @@ async function perform(action, once) {
 }
 
 /** Runs an action. After a lost answer the same action has the same key, so a second click does not do it twice. */
-function useAction(action, done) {
+function useAction(action, done, onDoubt) {
   const [{ busy, error }, setState] = useState({});
   const [refusals, setRefusals] = useState(0);
   const once = useMemo(() => toHex(crypto.getRandomValues(new Uint8Array(16)), ''), [JSON.stringify(action.value), refusals]);
@@ -83,6 +83,7 @@ function useAction(action, done) {
     if (action.error) return setState({ error: action.error });
     const dialog = shown.value;
     setState({ busy: true });
+    onDoubt?.(true);
     try {
       const answer = await perform(action.value, once);
       if (shown.value === dialog) closeDialog();
@@ -91,6 +92,7 @@ function useAction(action, done) {
     } catch (refusal) {
       if (shown.value !== dialog) tell(refusal.message);
       if (!refusal.passing) setRefusals(refusals + 1);
+      onDoubt?.(refusal.passing);
       setState({ error: refusal });
     }
   };
@@ -100,10 +102,13 @@ function useAction(action, done) {
 // A page does not show how many spaces a name has, nor how its accents are encoded.
 const asSeen = (name) => label(name).normalize().replace(/\s+/g, ' ').trim();
 
-/** build returns the action, or throws what is wrong with the form. confirm is a name that the user has to type. */
-export function ActionDialog({ title, verb, build, done, confirm, ready = true, children }) {
+/**
+ * build returns the action, or throws what is wrong with the form. confirm is a name that the user has to type.
+ * onDoubt learns whether the last try may have taken effect. While it may, only an edit must change what build returns.
+ */
+export function ActionDialog({ title, verb, build, done, onDoubt, confirm, ready = true, children }) {
   const action = attempt(build);
-  const { busy, error, run } = useAction(action, done);
+  const { busy, error, run } = useAction(action, done, onDoubt);
   const [typed, setTyped] = useState('');
   const allowed = ready && !busy && (!confirm || (typed !== '' && asSeen(typed) === asSeen(confirm)));
   const submit = (event) => {
