@@ -179,6 +179,9 @@ func (b *Broker) CommitOp() uint64 { return b.backend.CommitOp() }
 // AppliedOp returns the last metadata op that this node has applied.
 func (b *Broker) AppliedOp() uint64 { return b.backend.View().Op() }
 
+// Current is backend.Backend.Current. It asks no other node.
+func (b *Broker) Current() bool { return b.backend.Current() }
+
 // NodeID returns the id of this node.
 func (b *Broker) NodeID() membership.NodeID { return b.options.Home.Replica }
 

@@ -177,7 +177,11 @@ func (c Caller) getSubjectConfig(r adminapi.NamedSubject) (adminapi.SubjectConfi
 	return adminapi.SubjectConfig{Own: settingsRowOf(own), Effective: settingsRowOf(effective)}, err
 }
 
+// getTopicSchemas needs current metadata, as a send does. A producer that is told of no schema sends all its input unencoded.
 func (c Caller) getTopicSchemas(r adminapi.TopicSchemasRequest) (found adminapi.TopicSchemas, err error) {
+	if _, code := c.Conn().Query(c.Context(), c.Session()); code != galgo.CodeOK {
+		return found, broker.ErrorOf(code)
+	}
 	registry := c.registry()
 	row := func(isKey bool) (*adminapi.Schema, error) {
 		e, err := registry.OfTopic(r.Topic, isKey)

@@ -17,8 +17,18 @@ type Encoding struct{ Key, Value *subjects.Version }
 type EncodedSend struct{ r *Request }
 
 // BeginEncodedSend needs the body to be read. The route goes on with EncodedSend.Use and Send.
+//
+// A first try waits here until the metadata is current. Send would wait too, but then store what old schemas have encoded.
 func BeginEncodedSend(r *Request) (EncodedSend, error) {
-	_, err := r.beginAttempt()
+	a, err := r.beginAttempt()
+	if err == nil && a.send.parts == nil && !r.Server.Broker.Current() {
+		err = r.Refusal(r.Try(func() galgo.Code {
+			if !r.Server.Broker.Current() {
+				return galgo.CodeTransientNotAccepted
+			}
+			return galgo.CodeOK
+		}))
+	}
 	return EncodedSend{r}, err
 }
 
@@ -37,26 +47,33 @@ func (e EncodedSend) Use(by Encoding) { e.r.attempt.send.encoding = by }
 // RefuseRetry returns the error for a request of which something may be stored.
 func (e EncodedSend) RefuseRetry(err error) error { return e.r.outcomeUnknown(err) }
 
-// IsStored asks the partitions whether one has its part of the request, which must have an Idempotency-Key.
+// Extent is how many parts of a request are known to be stored.
+type Extent struct{ Any, All bool }
+
+// FindStored asks each partition whether it has its part of the request, which must have an Idempotency-Key.
 // The parts are not built.
-func (e EncodedSend) IsStored(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (stored bool, _ error) {
+func (e EncodedSend) FindStored(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (stored Extent, _ error) {
 	code := e.r.retryWrite(func() galgo.Code {
 		var s sending
 		parts, code := e.r.assignParts(&s, stream, topic, split)
 		if code != galgo.CodeOK {
 			return code
 		}
+		stored.All = true
 		for _, reply := range e.r.submit(&s, slices.Repeat([]batch.Batch{{}}, len(parts)), broker.Probe()) {
+			stored.All = stored.All && reply.Code == galgo.CodeOK
 			switch reply.Code {
 			case galgo.CodeOK:
-				stored = true
-				return galgo.CodeOK
+				stored.Any = true
 			case galgo.CodeSchemaMismatch, partition.KeyReused:
 			default:
 				if code != galgo.CodeTransientNotCommitted {
 					code = reply.Code
 				}
 			}
+		}
+		if stored.Any {
+			return galgo.CodeOK
 		}
 		return code
 	})

@@ -22,6 +22,7 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
+	"galgo/internal/message/payload"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/logging"
 	"galgo/internal/partition"
@@ -62,11 +63,7 @@ func inRig(t *testing.T, http2 bool, test func(*rig)) {
 		r.T = t
 		stop := r.serve(secure)
 		defer stop()
-		var login struct {
-			AccessToken struct{ Token string } `json:"access_token"`
-		}
-		must(t, json.Unmarshal([]byte(r.do("POST /users/login", `{"username":"iggy","password":"iggy"}`)), &login))
-		r.token = login.AccessToken.Token
+		r.signIn()
 		r.node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 		r.addTopic("t")
 		test(r)
@@ -89,7 +86,7 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 	c.HTTP.JWT.Expiry = 120e6
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log, ByteBudget: budget, ResponseMax: budget}, r.node)
 	r.server = httpapi.New(b, &c, issuer.NewSet(&c.HTTP.JWT, log), log)
-	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, new(groups.LagMeter), new(logging.Recent), nil)...)...)
+	r.server.Handle(append(iggyapi.Routes(), v1.Routes(b, new(groups.LagMeter), new(logging.Recent), new(payload.Schemas))...)...)
 	l, err := network.Host("localhost").Listen("tcp", ":1")
 	must(r.T, err)
 	r.transport.DialContext = network.Host("client").Dial
@@ -102,6 +99,14 @@ func (r *rig) serve(secure *tls.Config) (stop func()) {
 func inBothVersions(t *testing.T, test func(*rig)) {
 	t.Run("HTTP1", func(t *testing.T) { inRig(t, false, test) })
 	t.Run("HTTP2", func(t *testing.T) { inRig(t, true, test) })
+}
+
+func (r *rig) signIn() {
+	var login struct {
+		AccessToken struct{ Token string } `json:"access_token"`
+	}
+	must(r.T, json.Unmarshal([]byte(r.do("POST /users/login", `{"username":"iggy","password":"iggy"}`)), &login))
+	r.token = login.AccessToken.Token
 }
 
 func (r *rig) addTopic(name string) {

@@ -3,7 +3,9 @@ package httpintegration
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 
 	"galgo"
 	"galgo/internal/config"
@@ -101,6 +103,23 @@ func TestARetryIsEncodedAsItsFirstTry(t *testing.T) {
 	n.Do(keyed, "1", "Idempotency-Key: last").Want(200)
 	nodes[1].Do("DELETE /v1/subjects/s.t-key?permanent=true", "").Want(200)
 	nodes[1].Do(keyed, "1", "Idempotency-Key: last").Want(409, "key_schema_id", "earlier try")
+	checkRetriesWithoutTheirVersion(n, nodes[1], nodes[2])
+}
+
+func checkRetriesWithoutTheirVersion(first, second, third *apitest.Node) {
+	const route, both = "POST " + topic + "/messages", `{"messages":[{"partition":0,"json":1},{"partition":1,"json":1}]}`
+	const one = `{"messages":[{"partition":1,"json":true}]}`
+	third.Do(route+"?encode=false", one, "Idempotency-Key: half").Want(200) // so that partition 1 refuses its part
+	first.Do(route, both, "Idempotency-Key: half").Want(422, "stored for the partitions 0")
+	second.Do("DELETE /v1/subjects/s.t-value/versions/2", "").Want(200)
+	second.Do("DELETE /v1/subjects/s.t-value/versions/2?permanent=true", "").Want(200)
+	second.Do(route, both, "Idempotency-Key: half").Want(504, "version 1")
+
+	first.Do(route, one, "Idempotency-Key: whole").Want(200)
+	registerAvro(first, "s.t-value", `"int"`)
+	second.Do("DELETE /v1/subjects/s.t-value/versions/1", "").Want(200)
+	second.Do("DELETE /v1/subjects/s.t-value/versions/1?permanent=true", "").Want(200)
+	second.Do(route, one, "Idempotency-Key: whole").Want(504, "check whether it has taken effect")
 }
 
 // Each request here is to the node as the retry of a first try that has reached no partition yet.
@@ -160,4 +179,30 @@ func TestARenameKeepsADenialThroughEverySuffix(t *testing.T) {
 	manager := addUser(t, n, "manager", &galgo.Permissions{Global: galgo.GlobalPermissions{ManageStreams: true}})
 	n.Do("POST /v1/acls", `{"acls":[{"principal":"User:manager","operation":"Read","resource":"subject","name":"s.t-value","deny":true}]}`).Want(200)
 	manager.Do("PUT /streams/s", `{"name":"z"}`).Want(403)
+}
+
+func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
+	inRig(t, false, func(r *rig) {
+		r.addTopic("u")
+		r.node.RaiseToLevel5()
+		r.signIn()                                    // The cluster has got an id, which tokens must have.
+		for _, name := range []string{"s.t", "s.u"} { // The registry is unused, and then used.
+			path := "/v1/topics/" + name
+			r.node.OnFresh = func() { r.Error("a send to a topic without a schema asks other nodes") }
+			r.do("POST "+path+"/payloads", "1")
+			r.node.OnFresh = nil
+			r.node.Stale.Store(true)
+			refused := r.open("POST "+path+"/payloads", "2")
+			refused.Body.Close()
+			equal(r.T, "status while the node lags", refused.StatusCode, 503)
+			r.do("GET "+path+"/schemas", "", "transient_not_accepted")
+			var sending sync.WaitGroup
+			sending.Go(func() { r.do("POST "+path+"/payloads", "3") })
+			synctest.Wait()
+			r.node.Stale.Store(false) // No time passes until the schema is there.
+			r.do("POST /v1/subjects/"+name+"-value/versions", `{"schema":"\"int\""}`)
+			sending.Wait()
+			equal(r.T, name, r.do("GET "+path+"/partitions/0/messages/1/payload", ""), "\x00\x00\x00\x00\x01\x06")
+		}
+	})
 }

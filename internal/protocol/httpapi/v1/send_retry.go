@@ -54,10 +54,11 @@ func (c *encodingChoice) readFirst() (s *sending, _ error) {
 	if !isMisfit(refusal) || !c.attempt.HasIdempotencyKey() {
 		return s, refusal
 	}
-	if stored, err := c.isStored(key); err != nil || !stored {
+	stored, err := c.findStored(key)
+	if err != nil || !stored.Any {
 		return nil, cmp.Or(err, refusal)
 	}
-	return c.readStored(key)
+	return c.readStored(key, stored)
 }
 
 // readAgain reads a request that this node has tried.
@@ -70,9 +71,12 @@ func (c *encodingChoice) readAgain(earlier httpapi.Encoding) (*sending, error) {
 }
 
 // readStored reads a request of which another node has stored a part. The values of the other parts get the newest version
-// that they fit.
-func (c *encodingChoice) readStored(key *subjects.Version) (s *sending, err error) {
-	for _, value := range c.schemas.registry.RecentOfTopic(c.topic) {
+// that they fit. They never stay unencoded in a topic with a schema: the version of the first try may be deleted without a trace.
+func (c *encodingChoice) readStored(key *subjects.Version, stored httpapi.Extent) (s *sending, err error) {
+	for i, value := range c.schemas.registry.RecentOfTopic(c.topic) {
+		if i > 0 && value == nil && !stored.All {
+			break
+		}
 		by := httpapi.Encoding{Key: key, Value: value}
 		if s, err = c.read(by, true); err == nil {
 			c.attempt.Use(by)
@@ -84,15 +88,15 @@ func (c *encodingChoice) readStored(key *subjects.Version) (s *sending, err erro
 	return nil, c.attempt.RefuseRetry(err)
 }
 
-func (c *encodingChoice) isStored(key *subjects.Version) (bool, error) {
+func (c *encodingChoice) findStored(key *subjects.Version) (none httpapi.Extent, _ error) {
 	s, err := c.read(httpapi.Encoding{Key: key}, true) // Values do not choose the partition.
 	if isMisfit(err) {
-		return false, nil
+		return none, nil
 	} else if err != nil {
-		return false, err
+		return none, err
 	}
 	r := c.in.r
-	return c.attempt.IsStored(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(to broker.Partitioner) (parts []httpapi.Part) {
+	return c.attempt.FindStored(galgo.NamedID(r.path.Stream), galgo.NamedID(r.path.Topic), func(to broker.Partitioner) (parts []httpapi.Part) {
 		for _, id := range slices.Sorted(maps.Keys(s.split(to, nil))) {
 			parts = append(parts, httpapi.Part{Partitioning: partitioningOf(r, id, to)})
 		}

@@ -45,10 +45,15 @@ func newSendSchemas(r *request) (*sendSchemas, error) {
 	if demanded = demanded || messageType != "" || keyID != 0; r.paramErr != nil || !r.flag("encode", true) {
 		return nil, r.paramErr
 	}
-	if !demanded && (r.Conn.View().Registry().ChangedOp() == 0 || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
+	if !demanded && (isRegistryUnused(r) || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
 		return nil, nil
 	}
 	return &sendSchemas{messageType: messageType, keyID: keyID, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
+}
+
+// isRegistryUnused is false at a node that lags, because that cannot know.
+func isRegistryUnused(r *request) bool {
+	return r.Server.Broker.Current() && r.Conn.View().Registry().ChangedOp() == 0
 }
 
 // by returns a copy that encodes by some versions, or nil if there are none.
