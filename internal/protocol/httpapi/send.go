@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"galgo"
@@ -156,7 +157,7 @@ func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *E
 		e = r.outcomeUnknown(e)
 	}
 	if len(stored) > 0 {
-		e.Reason += "; the messages were stored for the partitions"
+		e.Reason = strings.TrimSuffix(e.Reason, "; nothing was done") + "; the messages were stored for the partitions"
 		for _, s := range stored {
 			e.Reason += fmt.Sprint(" ", s.Partition)
 		}

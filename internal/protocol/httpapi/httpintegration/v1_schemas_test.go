@@ -131,6 +131,7 @@ func TestAKeyedSendNamesTheSchemaOfItsKeys(t *testing.T) {
 	registerAvro(n, "s.t-value", `"boolean"`)
 	n.Do("POST "+topic+"/messages", message, "Idempotency-Key: a").Want(400, "key_schema_id=2")
 	n.Do("POST "+topic+"/payloads?key=1", "true", "Idempotency-Key: a").Want(400, "key_schema_id=2")
+	n.Do("POST "+topic+"/messages?key_schema_id=1&encode=false", message).Want(400, "no effect")
 	n.Do("POST "+topic+"/messages?key_schema_id=3", message, "Idempotency-Key: a").Want(409, "s.t-key")
 	n.Do("POST "+topic+"/messages?key_schema_id=1", message, "Idempotency-Key: a").Want(200)
 	n.Do("GET "+topic+"/messages?decode=true", "").Want(200, `"schema":"int","json":1}`)

@@ -42,6 +42,9 @@ type sendSchemas struct {
 func newSendSchemas(r *request) (*sendSchemas, error) {
 	messageType, demanded := r.name("message_type"), r.flag("encode", false)
 	keyID := uint32(r.number(keyIDName, 0, 1, math.MaxInt32))
+	if keyID != 0 && !r.flag("encode", true) {
+		r.refuse(keyIDName, "%s has no effect with encode=false; leave out one of them", keyIDName)
+	}
 	if demanded = demanded || messageType != "" || keyID != 0; r.paramErr != nil || !r.flag("encode", true) {
 		return nil, r.paramErr
 	}
