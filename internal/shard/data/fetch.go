@@ -3,7 +3,7 @@ package data
 import (
 	"errors"
 	"slices"
-	"sync/atomic"
+	"sync"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
@@ -30,8 +30,9 @@ type fetch struct {
 	g           *dataGroup
 	source      membership.NodeID
 	offer       vsr.Offer
-	checkpoints int         // that it has waited for; see fetcher.enqueueWhenSaved
-	ended       atomic.Bool // a job reads it too
+	checkpoints int // that it has waited for; see fetcher.enqueueWhenSaved
+	ended       bool
+	ending      sync.Mutex // see unlessEnded
 
 	table    []byte // as far as it has arrived
 	ckpt     peerCheckpoint
@@ -102,7 +103,7 @@ func (f *fetch) request(c *chunk) {
 
 // tick repeats the requests that have had no response, and finally gives the source up.
 func (f *fetch) tick() {
-	if f.ended.Load() || !slices.ContainsFunc(f.chunks, func(c *chunk) bool { return c.data == nil }) {
+	if f.ended || !slices.ContainsFunc(f.chunks, func(c *chunk) bool { return c.data == nil }) {
 		f.silent = 0
 		return
 	}
@@ -138,7 +139,7 @@ func (f *fetch) onChunk(m *membership.Frame) {
 func (f *fetch) advance() {
 	f.fr.due = true
 	switch {
-	case f.ended.Load():
+	case f.ended:
 	case f.transfer == nil:
 		f.readTable()
 	default:
@@ -218,8 +219,8 @@ func (f *fetch) plan() {
 		_, needed := t.Left()
 		if fr.cfg.checkSpace(f.use, needed) != nil {
 			removed, err = segment.RemoveDropped(cfg, &local, want)
-			if err == nil && full && covered && !f.ended.Load() { // After the end, the replica appends again.
-				err = segment.EmptyDroppedActive(cfg, &local, want)
+			if err == nil && full && covered {
+				err = f.unlessEnded(func() error { return segment.EmptyDroppedActive(cfg, &local, want) })
 			}
 		}
 		return errors.Join(err, fr.cfg.checkSpace(f.use, needed))
@@ -228,13 +229,23 @@ func (f *fetch) plan() {
 			fr.note("removed segments that the other replicas have dropped, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
 		}
 		switch {
-		case f.ended.Load():
+		case f.ended:
 		case invalid != nil:
 			fr.reject(f, nil, badOffer("%v", invalid))
 		default:
 			f.planned(t, err)
 		}
 	})
+}
+
+// unlessEnded runs a short step of a job that is safe only while the replica appends nothing. The end of the fetch waits for it.
+func (f *fetch) unlessEnded(step func() error) error {
+	f.ending.Lock()
+	defer f.ending.Unlock()
+	if f.ended {
+		return nil
+	}
+	return step()
 }
 
 func (f *fetch) planned(t *segment.Transfer, err error) {
@@ -292,7 +303,7 @@ func (f *fetch) verify() {
 		return err
 	}, func(err error) {
 		switch {
-		case f.ended.Load():
+		case f.ended:
 		case err != nil:
 			at := in.Next()
 			f.fr.peers.sendRange(f.g, f.source, vsr.MessageRequestSum, rangeOf(at, at.Pos+1)) // the source then finds the corruption, and repairs it
@@ -353,7 +364,7 @@ func (f *fetch) write() {
 			f.fr.count(f.g, shard.TransferCounts{Done: int64(size), Left: -min(int64(size), c.counted.Left)})
 		}
 		switch {
-		case f.ended.Load():
+		case f.ended:
 		case err != nil:
 			f.fr.diskFailed(f, err)
 		default:

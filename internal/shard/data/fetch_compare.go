@@ -16,7 +16,7 @@ func (f *fetch) requestSums(r *segment.Run, in *segment.Incoming, except members
 	f.fr.peers.request(vsr.MessageRequestSum, where, &rangeRequest{
 		g: f.g, wanted: vsr.MessageSum, except: except,
 		done: func(responses []membership.Frame, _ bool) {
-			if f.ended.Load() {
+			if f.ended {
 				return
 			}
 			confirmed := false
@@ -66,7 +66,7 @@ func (f *fetch) compareStaged(staged []*segment.Incoming, at segment.Position) {
 		return err
 	}, func(err error) {
 		switch {
-		case f.ended.Load():
+		case f.ended:
 		case err != nil:
 			f.fr.diskFailed(f, err)
 			if isCorruption(err) {

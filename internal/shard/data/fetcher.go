@@ -132,7 +132,7 @@ func (fr *fetcher) cancel(g *dataGroup) {
 func (fr *fetcher) enqueueWhenSaved(f *fetch) {
 	g := f.g
 	switch {
-	case f.ended.Load():
+	case f.ended:
 	case g.install.unsaved == 0 && (f.checkpoints >= 2 || g.saved.head.Op == g.head.Op): // the first one may have been running already
 		queue := &fr.large
 		if g.catchUp.newFrom != nil {
@@ -188,7 +188,7 @@ func (fr *fetcher) turn() {
 func (fr *fetcher) admit(waiting *[]*fetch, most int) {
 	for len(*waiting) > 0 && len(fr.running) < most {
 		f := (*waiting)[0]
-		if *waiting = (*waiting)[1:]; !f.ended.Load() {
+		if *waiting = (*waiting)[1:]; !f.ended {
 			fr.running = append(fr.running, f)
 		}
 	}
@@ -262,8 +262,9 @@ func (fr *fetcher) sourceLost(source membership.NodeID) {
 
 // stop ends the work of a fetch, and leaves the VSR core waiting. What it has staged stays.
 func (fr *fetcher) stop(f *fetch) {
-	f.ended.Store(true)
-	f.g.catchUp.fetch = nil
+	f.ending.Lock()
+	f.ended, f.g.catchUp.fetch = true, nil
+	f.ending.Unlock()
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
 	if t := f.transfer; t != nil {
@@ -273,7 +274,7 @@ func (fr *fetcher) stop(f *fetch) {
 
 // abandon ends a fetch, so that the VSR core tries the next replica.
 func (fr *fetcher) abandon(f *fetch) {
-	if !f.ended.Load() {
+	if !f.ended {
 		fr.stop(f)
 		f.giveUp()
 	}
