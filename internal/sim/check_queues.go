@@ -126,13 +126,15 @@ func (c *queueCheck) responded(sent *sentQueueOp, attempt *queue.Op, r *partitio
 	case !c.exists(sent.g, op.Queue):
 	case r.Code != galgo.CodeOK:
 		c.fail("Q11", "%+v of group %d fails with %v", op.Sender, sent.g.id, r.Code)
-	case attempt != sent.latest:
+	case attempt != sent.latest && !attempt.Repeated && !slices.ContainsFunc(r.Queue.Results, hasRuns): // Its retry may find more.
 	case sent.applied && !slices.EqualFunc(r.Queue.Results, sent.results, sameResult):
 		c.fail("Q5", "%+v of group %d gets %+v, but has had the results %+v", op.Sender, sent.g.id, r.Queue.Results, sent.results)
-	default:
+	case attempt == sent.latest:
 		sent.answeredAt = c.w.now
 	}
 }
+
+func hasRuns(r queue.Result) bool { return len(r.Runs) > 0 }
 
 func sameResult(a, b queue.Result) bool { return a.Count == b.Count && slices.Equal(a.Runs, b.Runs) }
 
