@@ -53,7 +53,7 @@ func (r *Router) awaitAllNodes(req *metadata.Request, done func(metadata.Respons
 		// node that is cut off has stopped serving.
 		wait, strict := revocationWait, req.Operation == schema.OperationAlterSubject
 		if strict {
-			wait += r.electionTimeout
+			wait += min(r.electionTimeout, retryTimeout) // The client must still get its response.
 		}
 		timeout := r.clock.AfterFunc(wait, respond)
 		var responses atomic.Int32

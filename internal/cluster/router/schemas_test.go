@@ -19,10 +19,10 @@ func (unconnectedPeers) Call(_ membership.NodeID, _ peer.Channel, _ uint8, _, _ 
 }
 
 func TestASchemaWaitsForANodeThatMayStillServe(t *testing.T) {
-	for longGone, want := range map[bool]time.Duration{false: time.Minute + revocationWait, true: 0} {
+	for longGone, want := range map[bool]time.Duration{false: 2*time.Second + revocationWait, true: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			r, began, done := newRouter(new(fakeNode), 0, unconnectedPeers{}), time.Now(), make(chan struct{})
-			r.electionTimeout = time.Minute
+			r.electionTimeout = 2 * time.Second
 			r.connectivity.(*fakeConnectivity).silent.Store(longGone)
 			respond := r.awaitAllNodes(&metadata.Request{Operation: schema.OperationAlterSubject}, func(metadata.Response) { close(done) })
 			respond(metadata.Response{Outcome: metadata.OutcomeReply, Op: 1})
