@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata/queues"
@@ -119,7 +120,7 @@ func (r *runner) startOffset() (uint64, galgo.Code) {
 		return 0, galgo.CodeOK
 	}
 	r.waiter.Begin()
-	spot, _, code := r.fetcher.Peek(r.ctx, p, galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: from}, false)
+	spot, _, code := r.fetcher.PeekAs(r.ctx, p, backend.PollRequest{Strategy: galgo.FromTimestamp(from), Uncommitted: r.settings.Uncommitted}, false)
 	return spot.Offset, code
 }
 

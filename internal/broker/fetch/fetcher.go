@@ -148,21 +148,28 @@ func (s Span) HighWatermark() uint64 { return s.End + s.Beyond.Total() }
 
 // Peek returns where a poll would begin; galgo.PollLast means the end of the partition. It reads a message only to
 // search for a time, or if withTime asks for the time of the first message.
-func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, withTime bool) (s position.Spot, span Span, code galgo.Code) {
-	request := backend.PollRequest{Strategy: from}
+func (f *Fetcher) Peek(ctx context.Context, p *metadata.Partition, from galgo.PollingStrategy, withTime bool) (position.Spot, Span, galgo.Code) {
+	return f.PeekAs(ctx, p, backend.PollRequest{Strategy: from}, withTime)
+}
+
+// PeekAs is Peek for a poll that may also read uncommitted messages.
+func (f *Fetcher) PeekAs(ctx context.Context, p *metadata.Partition, request backend.PollRequest, withTime bool) (s position.Spot, span Span, code galgo.Code) {
+	from := request.Strategy
 	if withTime || from.Kind == galgo.PollFromTimestamp {
 		request.Count = 1
 	}
 	span, code = f.scan(ctx, p, request, compression.All, func(m *Messages) { s.Offset, s.Time = m.First, batch.Batch(m.Chunks[0]).BaseTimestamp() })
-	s.End = span.End
+	if s.End = span.End; request.Uncommitted {
+		s.End = span.HighWatermark()
+	}
 	switch {
 	case s.Time > 0:
 	case from.Kind == galgo.PollFirst:
 		s.Offset = span.First
 	case from.Kind == galgo.PollFromOffset:
-		s.Offset = min(max(from.Value, span.First), span.End)
+		s.Offset = min(max(from.Value, span.First), s.End)
 	default:
-		s.Offset = span.End
+		s.Offset = s.End
 	}
 	return s, span, code
 }

@@ -32,6 +32,16 @@ func TestShareGroupStartsAtItsFirstHeartbeat(t *testing.T) {
 	w.takes("10-11#1", 100)
 }
 
+// A share group reads uncommitted records, so its start must count them too.
+func TestShareGroupStartsAfterAnOpenTransaction(t *testing.T) {
+	t.Parallel()
+	c := newCrew(t, kafkatest.Start(t))
+	c.transactor("a", 2, time.Minute).write("open")
+	c.worker()
+	p := c.conn.Ask(shareOffsetsOf("crew")).(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics[0].Partitions[1]
+	c.is(p.StartOffset, "1")
+}
+
 func TestShareFetchOfNoBytesLeasesNothing(t *testing.T) {
 	w := startShareGroup(t).worker()
 	q := w.fetchOf(100)
