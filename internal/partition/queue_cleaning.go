@@ -80,6 +80,20 @@ func (c *Cleaning) takeReview(q queueRetention) bool {
 	return true
 }
 
+// CleaningKinds is the number of values of Cleaning.Kind.
+const CleaningKinds = 3
+
+// Kind tells reviews, thinning and the other passes apart.
+func (c *Cleaning) Kind() uint8 { return boolByte(c.Review) + 2*boolByte(c.Thins) }
+
+// Progress returns a number that changes when any primary completes a pass. Reviews do not count for the other kinds.
+func (c *Cleaning) Progress(m *Machine) uint64 {
+	if c.Pins != nil && !c.Review {
+		return m.cleaned.below
+	}
+	return m.cleaned.time
+}
+
 // KeepReviewDue follows the op with which a review restarts the retention of tombstones. It lasts until the op that ends one.
 func (m *Machine) KeepReviewDue() { m.cleaned.reviewing = true }
 

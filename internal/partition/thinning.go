@@ -13,12 +13,12 @@ func (q queueRetention) thinnable() uint64 {
 }
 
 // isSparse reports whether thinning may remove half the messages of a segment. After a pass has shown what it must keep, that
-// takes the end of half its pins.
+// takes the end of half its pins. One that compaction has emptied counts too, so that a pass joins it with the earlier remains.
 func (q queueRetention) isSparse(s agedSegment) bool {
 	least, most := q.Queues.Pinned(s.Base, s.Last+1)
 	end, _ := q.Transactions.ends()
 	most += s.newestIn(end - 1)
-	return s.Messages() > 0 && 2*least <= s.Messages() && (!s.age.thinned || s.age.pins > 0 && 2*most <= s.age.pins)
+	return !s.IsGap() && 2*least <= s.Messages() && (!s.age.thinned || s.age.pins > 0 && 2*most <= s.age.pins)
 }
 
 // newestIn returns 1 if the segment has the newest message, which stays like a pinned one, and otherwise 0.
@@ -33,7 +33,8 @@ func (c *Cleaning) takeSparse(q queueRetention) bool {
 		return false
 	}
 	from, end := 0, store.Find(below)
-	for from < end && !q.isSparse(q.log.at(from)) {
+	isLone := func(i int) bool { return store.At(i).Messages() == 0 && (i == 0 || store.At(i-1).Messages() > 0) } // Nothing would change.
+	for from < end && (!q.isSparse(q.log.at(from)) || isLone(from)) {
 		from++
 	}
 	to, bytes := from, uint64(0)

@@ -47,12 +47,18 @@ const (
 // groupCleaning is the cleaner's state for one group.
 type groupCleaning struct {
 	listed   bool   // it is waiting or running
-	long     bool   // its next pass is a long one
 	sealed   uint64 // offset after the sealed segments at the last look
 	expired  bool   // a truncation since then may have left segments to thin
 	failures int    // consecutive passes
 	wait     peerWait
-	lost     lostPasses
+	kinds    [partition.CleaningKinds]passHistory
+}
+
+// passHistory is kept for each kind of pass. Quick reviews would otherwise make a long compaction begin as a short one, and
+// fail, every time.
+type passHistory struct {
+	long bool // the next pass is a long one
+	lost lostPasses
 }
 
 // noteSealed looks at a group as soon as it has another sealed segment. A busy partition would otherwise grow until the
@@ -72,9 +78,9 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 		return
 	}
 	c.dropReplacement(g)
-	if _, due := g.machine.DueCleaning(c.ruleOf(g, r)); due {
+	if work, due := g.machine.DueCleaning(c.ruleOf(g, r)); due {
 		l := &c.short
-		if g.cleaning.long {
+		if g.cleaning.kinds[work.Kind()].long {
 			l = &c.long
 		}
 		g.cleaning.listed, l.waiting = true, append(l.waiting, g)
@@ -172,36 +178,37 @@ var errViewChanges = errors.New("its primary changes more often than a pass take
 
 // lostPasses counts the passes that a view change has ended since any primary last completed one.
 type lostPasses struct {
-	cleanedAt uint64
-	count     int
+	progress uint64 // see partition.Cleaning.Progress
+	count    int
 }
 
 // lostPassesMax is the number of such passes that maintenance or a failure of a node can explain.
 const lostPassesMax = 2
 
-// add counts another pass, and reports whether there are too many.
-func (l *lostPasses) add(cleanedAt uint64) bool {
-	if l.cleanedAt != cleanedAt {
-		*l = lostPasses{cleanedAt: cleanedAt}
+// add counts another pass, and reports whether there are too many. A review that has restarted has moved progress itself.
+func (l *lostPasses) add(progress uint64, restarted bool) bool {
+	if l.progress != progress && !restarted {
+		l.count = 0
 	}
+	l.progress = progress
 	l.count++
 	return l.count > lostPassesMax
 }
 
 // ended is called once for each pass, when none of its jobs is running.
 func (c *cleaner) ended(p *cleaning, err error) {
-	g, k := p.g, &p.g.cleaning
+	g, k, h := p.g, &p.g.cleaning, &p.g.cleaning.kinds[p.work.Kind()]
 	k.listed = false
-	if errors.Is(err, errInterrupted) && !g.gone && (p.lostView() || !g.replica.Core().IsPrimary()) && k.lost.add(g.machine.Stats().Snapshot().CleanedAt) {
+	if errors.Is(err, errInterrupted) && !g.gone && (p.lostView() || !g.replica.Core().IsPrimary()) && h.lost.add(p.work.Progress(g.machine), p.restarted) {
 		err = errViewChanges
 	}
 	switch {
 	case err == nil:
 		c.stats.Passes++
-		k.failures, k.wait, k.long = 0, peerWait{}, p.ticks > shortPassTicks/2
+		k.failures, k.wait, *h = 0, peerWait{}, passHistory{long: p.ticks > shortPassTicks/2}
 		c.consider(g, *c.retention.limitsOf(g))
 	case errors.Is(err, errNotShort), errors.Is(err, compaction.ErrNeedsSpill):
-		k.long = true
+		h.long = true
 		c.consider(g, *c.retention.limitsOf(g))
 	case errors.Is(err, errPeerBehind) && k.wait.tries <= quickRetries:
 		c.host.Retries().Add(func() { c.consider(g, *c.retention.limitsOf(g)) })

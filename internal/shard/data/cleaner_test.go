@@ -152,8 +152,8 @@ func TestShortPassWaitsForNoLongOne(t *testing.T) {
 	}
 	long.Leave()
 	drive(s.Shard, s.exec)
-	if s.wantMessages(1, 1); s.Stats().Cleaner.Failures > 0 || s.groups.byID[1].cleaning.long {
-		t.Errorf("%+v; the next pass is long: %t", s.Stats().Cleaner, s.groups.byID[1].cleaning.long)
+	if s.wantMessages(1, 1); s.Stats().Cleaner.Failures > 0 || s.groups.byID[1].cleaning.kinds[0].long {
+		t.Errorf("%+v; the next pass is long: %t", s.Stats().Cleaner, s.groups.byID[1].cleaning.kinds[0].long)
 	}
 }
 
@@ -184,9 +184,12 @@ func TestViewChangesThatStarveCompactionAreAFailure(t *testing.T) {
 		cleanedAt uint64
 		failure   bool
 	}{{0, false}, {0, false}, {0, true}, {0, true}, {7, false}, {7, false}, {9, false}} {
-		if lost.add(c.cleanedAt) != c.failure {
+		if lost.add(c.cleanedAt, false) != c.failure {
 			t.Errorf("pass %d: a failure: %t", i, !c.failure)
 		}
+	}
+	if lost.add(10, true) || !lost.add(11, true) {
+		t.Error("the restart of a review counts as its end")
 	}
 }
 

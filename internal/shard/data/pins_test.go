@@ -194,6 +194,20 @@ func TestThinningKeepsTheSuccessorsOfPinnedKeys(t *testing.T) {
 	s.want(0, 5, 9)
 }
 
+func TestEmptySegmentsBehindAPinAreJoined(t *testing.T) {
+	s := newQueuedShard(t, "abbb", deadAt(0))
+	s.rule = partition.Retention{Expiry: 8, Compaction: compactedForAnHour} // so short that compaction joins nothing
+	for range 20 {
+		s.send("bbbb")
+		s.scan(s.m.NextOffset())
+		s.retainAfter(0)
+		s.retainAfter(3)
+	}
+	if segments := s.m.Store().Len(); segments > 8 {
+		t.Errorf("%d segments for the offsets %v", segments, s.offsets())
+	}
+}
+
 func TestRetentionFollowsScans(t *testing.T) {
 	s := newQueuedShard(t, "")
 	s.send("abcdefghi")
@@ -346,6 +360,16 @@ func dueForReview(t *testing.T) *queuedShard {
 	s.discard(0)
 	s.rule.Uptime += pinsHour
 	return s
+}
+
+func TestAReviewDoesNotMakeCompactionShortAgain(t *testing.T) {
+	s := dueForReview(t)
+	compaction := &s.groups.byID[1].cleaning.kinds[new(partition.Cleaning).Kind()]
+	compaction.long = true
+	s.retainAfter(0)
+	if s.want(1, 4); !compaction.long {
+		t.Error("the next compaction would run out of time again")
+	}
 }
 
 func TestReviewWaitsForScans(t *testing.T) {
