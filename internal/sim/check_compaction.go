@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/layout"
+	"galgo/internal/vsr"
 )
 
 // mayCompact reports whether the partitions of a run must get compacted. A single node cannot repair a segment, and does
@@ -26,11 +27,12 @@ func (w *world) compacts() {
 	}
 	defer func(stall int) { w.plan.nodes.stall = stall }(w.plan.nodes.stall)
 	remaining := w.obsoleteMessages()
-	before, _, _ := remaining()
+	before, _, _, _ := remaining()
 	w.awaitUnderLoad(func() string {
-		count, viewChanges, first := remaining()
-		// On an idle cluster only the passes can cause view changes, so they must first remove something in spite of those.
-		if w.excused(excuseStalls, viewChanges > viewChangesMax && (!w.loadEnded || count < before)) {
+		count, viewChanges, reported, first := remaining()
+		// On an idle cluster only the passes can cause view changes, so they must first remove something in spite of those,
+		// or say that they cannot.
+		if w.excused(excuseStalls, viewChanges > viewChangesMax && (!w.loadEnded || count < before) || w.loadEnded && reported) {
 			w.plan.nodes.stall = 0
 		}
 		return first
@@ -38,8 +40,9 @@ func (w *world) compacts() {
 }
 
 // obsoleteMessages returns a function that runs retention, counts the messages that are obsolete now and still remain,
-// and describes the first. It also returns the most view changes that any of their groups has had since.
-func (w *world) obsoleteMessages() func() (count, viewChanges int, first string) {
+// and describes the first. It also returns the most view changes that any of their groups has had since, and whether a
+// node has told the operator of each group that those starve its compaction.
+func (w *world) obsoleteMessages() func() (count, viewChanges int, reported bool, first string) {
 	type goal struct {
 		g          *groupModel
 		generation uint64
@@ -47,6 +50,7 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 		offsets    []uint64
 	}
 	var goals []goal
+	began := w.now
 	for _, g := range w.model.order {
 		all, newest := g.keyedMessages()
 		one, end := goal{g: g, generation: g.generation(), views: len(g.viewStarts)}, g.readableEnd(g.head())
@@ -58,10 +62,11 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 		}
 		goals = append(goals, one)
 	}
-	return func() (count, viewChanges int, first string) {
+	return func() (count, viewChanges int, reported bool, first string) {
 		for _, n := range w.nodes {
 			n.retain()
 		}
+		reported = true
 		for _, one := range goals {
 			g := one.g
 			hasWorkers := g.queues.applied > 0 && !w.loadEnded // A pass leaves the segments from which they take messages.
@@ -70,6 +75,7 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 			}
 			for _, offset := range one.offsets {
 				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
+					reported = reported && g.compaction.starvedAt > began
 					count, viewChanges = count+1, max(viewChanges, len(g.viewStarts)-one.views)
 					if first == "" {
 						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)
@@ -77,7 +83,14 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, first string)
 				}
 			}
 		}
-		return count, viewChanges, first
+		return count, viewChanges, reported && count > 0, first
+	}
+}
+
+// notedCompaction takes a line of a node's log.
+func (w *world) notedCompaction(msg string, args []any) {
+	if strings.HasPrefix(msg, "cannot compact") && strings.Contains(fmt.Sprint(args...), "primary changes more often") {
+		w.model.group(args[1].(vsr.GroupID)).compaction.starvedAt = w.now
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/replica"
 	"galgo/internal/replica/sched"
+	"galgo/internal/shard"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr"
 )
@@ -97,19 +98,11 @@ func (w *world) finish() {
 		return
 	}
 	w.cover.Linearized += len(w.history.ops)
-	w.checkpointAll()
-	w.checkpointAll() // The first call may have joined a checkpoint that was already running.
-	if w.retainsLog() && !w.runUntil(convergeTimeout, func() bool { return !w.retainsLog() }) {
-		w.fail("transfer", "a node keeps its log for a peer that has long stopped requesting it")
-	}
-	if w.backups != nil {
-		w.backups.cuts.awaitUnpinned()
-	}
-	if w.writesDirectly() { // A write that began on a slow disk may still keep the files of a removed replica.
-		w.runUntil(convergeTimeout, func() bool { return !w.writesDirectly() })
-	}
-	for until := w.now + 3*second; w.now < until && w.step(); {
-		continue // Let the nodes remove obsolete and spare files.
+	// A pass of the cleaner that waits for its retry looks like none.
+	for until := w.now + convergeTimeout; w.settleFiles() && w.failure == nil; {
+		if w.now > until || !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
+			w.fail("compaction", "the cleaners of an idle cluster do not come to rest")
+		}
 	}
 	w.checks.contacts.quiesces()
 	w.checkStagedRemoved()
@@ -126,6 +119,35 @@ func (w *world) finish() {
 	if w.failure == nil {
 		w.readAll()
 	}
+}
+
+// settleFiles waits until the nodes should have only the files that they need, and reports whether a cleaner has been busy.
+func (w *world) settleFiles() (cleaned bool) {
+	before := w.cleanerStats()
+	w.checkpointAll()
+	w.checkpointAll() // The first call may have joined a checkpoint that was already running.
+	if w.retainsLog() && !w.runUntil(convergeTimeout, func() bool { return !w.retainsLog() }) {
+		w.fail("transfer", "a node keeps its log for a peer that has long stopped requesting it")
+	}
+	if w.backups != nil {
+		w.backups.cuts.awaitUnpinned()
+	}
+	if w.writesDirectly() { // A write that began on a slow disk may still keep the files of a removed replica.
+		w.runUntil(convergeTimeout, func() bool { return !w.writesDirectly() })
+	}
+	for until := w.now + 3*second; w.now < until && w.step(); {
+		continue // Let the nodes remove obsolete and spare files.
+	}
+	return !slices.Equal(before, w.cleanerStats()) || slices.ContainsFunc(before, func(s shard.CleanerStats) bool { return s.Partitions > 0 })
+}
+
+func (w *world) cleanerStats() (all []shard.CleanerStats) {
+	for _, n := range w.nodes {
+		for i := 1; i < len(n.loops) && n.engine != nil; i++ {
+			all = append(all, n.engine.ShardStats(i).Cleaner)
+		}
+	}
+	return all
 }
 
 // writesDirectly reports whether a node has a direct write in flight.

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 
 	"galgo/internal/backend"
 	"galgo/internal/broker/groups"
@@ -47,6 +48,13 @@ func (n *node) reportHandOvers(scan func() []metadata.Completion) {
 			}
 		}
 		n.reportHandOvers(scan)
+	})
+}
+
+// allRespond reports whether the failure detector of each node has responses from all others.
+func (w *world) allRespond() bool {
+	return !slices.ContainsFunc(w.nodes, func(n *node) bool {
+		return n.cluster != nil && slices.ContainsFunc(w.nodes, func(other *node) bool { return other != n && !n.cluster.Monitor.Responsive(other.id) })
 	})
 }
 

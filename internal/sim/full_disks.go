@@ -110,6 +110,7 @@ func (f fullDisks) checkWayOut() {
 	for _, phase := range []func(){f.checkOneFull, f.checkAllFull} {
 		if f.w.failure == nil {
 			f.w.checkpointAll() // The simulated reserve is smaller than the batches that a shard may have in memory.
+			f.await("no link is cut", f.w.allRespond) // A full node goes by its failure detector.
 			f.wait()
 			phase()
 			f.free()

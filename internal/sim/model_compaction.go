@@ -15,6 +15,8 @@ import (
 type compactionModel struct {
 	rewrites []*rewriteModel
 	removed  map[messageID]*rewriteModel
+
+	starvedAt int64 // see notedCompaction
 }
 
 type messageID struct{ generation, offset uint64 }
@@ -172,6 +174,7 @@ type keyedMessage struct {
 func (g *groupModel) keyedMessages() (all []keyedMessage, newest map[int]uint64) {
 	sends, _ := g.at(g.head())
 	low, newest := g.lowAt(g.head()), map[int]uint64{}
+	all = make([]keyedMessage, 0, min(g.next-min(low, g.next), 1<<16))
 	for _, s := range sends {
 		if open, aborted := g.fate(g.head(), &s); open || aborted {
 			continue
