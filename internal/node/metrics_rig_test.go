@@ -18,6 +18,7 @@ import (
 	"galgo/client"
 	"galgo/internal/broker/auth"
 	"galgo/internal/config"
+	"galgo/internal/message/compression"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/testutil/memnet"
 )
@@ -42,6 +43,7 @@ func watch(t *testing.T, nodes int, test func(w *watched)) {
 	for i := 0; c.Cluster.Enabled && i < nodes; i++ {
 		c.Cluster.Nodes = append(c.Cluster.Nodes, config.Node{Name: hostOf(i), IP: hostOf(i), ReplicaID: i, Ports: config.Ports{TCP: 8090, HTTP: 3000, TCPReplica: 9090}})
 	}
+	compression.Zstd.Compress(nil, []byte{0}) // The encoder has a channel, which must not belong to the first bubble that compacts.
 	synctest.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // for the timers of closed connections
 		test(&watched{t, memnet.New(time.Millisecond), Options{Config: c, PasswordCost: auth.CheapParams(), Log: slog.New(slog.DiscardHandler)}})
