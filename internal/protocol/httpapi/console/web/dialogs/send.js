@@ -103,7 +103,8 @@ export function SendMessage({ topic, original }) {
   const build = () => {
     if (!target) throw new Error(`There is no topic "${draft.to}" that you may see.`);
     const message = messageOf({ ...draft, encoding, ...(!hasHeaders && { headers: [] }) });
-    if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type: encodesValue ? draft.type.trim() : '', keyId });
+    const type = encodesValue ? draft.type.trim() : '';
+    if (encodes) return sendBySchema(target, message, { format: encodesValue ? encoding : 'lines', type, keyId });
     return withQuery(sendMessage(target, message), { encode: ignoresSchema ? 'false' : undefined });
   };
   const done = ({ partitions: [stored], note, count: sent }) => {
