@@ -92,7 +92,7 @@ func (c *comparer) evaluate(r *round) {
 func (c *comparer) noteAgreement(r *round, own stateHash) {
 	if c.verdict&Disputed != 0 && r.isMajority(r.count(func(w vote) bool { return w.hash == own })) {
 		c.findings.Found(corruption.Finding{Kind: corruption.InState, Group: c.id, Detail: "the responding replicas agree now, but some have only copied their state from a peer, so their votes do not count; " +
-			"start the nodes that are down, or run galgo trust on a responding node"})
+			"start the nodes that are down, or stop this node and run galgo trust on it"})
 	}
 }
 

@@ -141,6 +141,7 @@ func (s *memoryFaults) operate() {
 func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	members, votes, furthest := s.w.membersOf(g.id), 0, vsr.Op(0)
 	all := len(members)
+	var learner *node                                                                       // Trust ends only its own dispute, so members come first.
 	members = slices.DeleteFunc(members, func(n *node) bool { return n.admission.pending }) // That needs the metadata.
 	for _, n := range members {
 		if n.engine == nil || !s.w.faultsEnded {
@@ -157,6 +158,9 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 		case !ok || is.CommitMin < furthest || is.Verdict&replica.Corrupt != 0:
 			continue
 		case !s.w.membershipOf(g.id).Has(vsr.Member{Node: uint8(n.id), ID: is.MemberID}): // The member was on its former disk.
+			if right && is.Verdict&replica.Disputed != 0 {
+				learner = n
+			}
 			continue
 		case right && is.Verdict&replica.Unconfirmed == 0:
 			votes++
@@ -167,6 +171,9 @@ func (s *memoryFaults) toTrust(g *corruptGroup) (best *node) {
 	}
 	if votes > all/2 {
 		return nil
+	}
+	if best == nil {
+		return learner
 	}
 	return best
 }
