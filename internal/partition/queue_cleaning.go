@@ -86,7 +86,7 @@ const CleaningKinds = 3
 // Kind tells reviews, thinning and the other passes apart.
 func (c *Cleaning) Kind() uint8 { return boolByte(c.Review) + 2*boolByte(c.Thins) }
 
-// Progress returns a number that changes when any primary completes a pass. Reviews do not count for the other kinds.
+// Progress returns a number that changes when any primary compacts. Reviews count only for reviews.
 func (c *Cleaning) Progress(m *Machine) uint64 {
 	if c.Pins != nil && !c.Review {
 		return m.cleaned.below

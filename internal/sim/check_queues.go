@@ -258,16 +258,22 @@ func (c *queueCheck) delivered(t *loggedTake, m *galgo.Message, askedAt int64) {
 	t.seen = append(t.seen, m.Offset)
 }
 
-// checkReturned fails the run if a node that could have given back unseen messages has let them lose an attempt.
+// checkReturned fails the run if a node that could have given back unseen messages has let them lose an attempt, or has not
+// skipped a gap. A node that was slow may still be in the pause before its retry, which is shorter than heldBackMax.
 func (c *queueCheck) checkReturned() {
-	for _, t := range c.takes {
-		s := t.sent
-		hindered := s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
-		if uint64(len(t.seen))+t.returned < queue.Count(t.Runs) && !hindered {
-			c.fail("Q2", "op %d of group %d has taken %v, of which %v has delivered %v and given back %d", t.op, s.g.id, t.Runs, s.n, t.seen, t.returned)
-		}
-		if t.gapEnd > 0 && !hindered {
+	for until := c.w.now + heldBackMax; slices.ContainsFunc(c.takes, c.isUnsettled) && c.w.now < until && c.w.runFor(second); {
+	}
+	if i := slices.IndexFunc(c.takes, c.isUnsettled); i >= 0 {
+		t, s := c.takes[i], c.takes[i].sent
+		if t.gapEnd > 0 {
 			c.fail("Q12", "op %d of group %d has taken %v, and %v has not skipped the gap up to offset %d", t.op, s.g.id, t.Runs, s.n, t.gapEnd)
 		}
+		c.fail("Q2", "op %d of group %d has taken %v, of which %v has delivered %v and given back %d", t.op, s.g.id, t.Runs, s.n, t.seen, t.returned)
 	}
+}
+
+func (c *queueCheck) isUnsettled(t *loggedTake) bool {
+	s := t.sent
+	hindered := s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
+	return !hindered && (t.gapEnd > 0 || uint64(len(t.seen))+t.returned < queue.Count(t.Runs))
 }

@@ -51,10 +51,12 @@ func (n *node) reportHandOvers(scan func() []metadata.Completion) {
 	})
 }
 
-// allRespond reports whether the failure detector of each node has responses from all others.
-func (w *world) allRespond() bool {
+// allAreHealthy reports whether the failure detector of each node has responses from all others, and none lags.
+func (w *world) allAreHealthy() bool {
 	return !slices.ContainsFunc(w.nodes, func(n *node) bool {
-		return n.cluster != nil && slices.ContainsFunc(w.nodes, func(other *node) bool { return other != n && !n.cluster.Monitor.Responsive(other.id) })
+		return n.cluster != nil && slices.ContainsFunc(w.nodes, func(other *node) bool {
+			return other != n && !n.cluster.Monitor.Responsive(other.id) || n.cluster.Monitor.Lagging(other.id)
+		})
 	})
 }
 

@@ -110,7 +110,6 @@ func (f fullDisks) checkWayOut() {
 	for _, phase := range []func(){f.checkOneFull, f.checkAllFull} {
 		if f.w.failure == nil {
 			f.w.checkpointAll() // The simulated reserve is smaller than the batches that a shard may have in memory.
-			f.await("no link is cut", f.w.allRespond) // A full node goes by its failure detector.
 			f.wait()
 			phase()
 			f.free()
@@ -147,6 +146,11 @@ func (f fullDisks) send(members int, before func(vsr.GroupID)) *sendRecord {
 
 // checkOneFull checks that a partition goes on without a primary whose disk is full, and that this takes no messages.
 func (f fullDisks) checkOneFull() {
+	// A full node rightly takes messages while another member lags or does not respond.
+	defer func(stall int) { f.w.plan.nodes.stall = stall }(f.w.plan.nodes.stall)
+	f.w.plan.nodes.stall = 0
+	f.wait()
+	f.await("no link is cut", f.w.allAreHealthy)
 	var full *node
 	s := f.send(3, func(group vsr.GroupID) {
 		if full = f.w.primaryOf(group); full == nil {

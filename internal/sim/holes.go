@@ -35,6 +35,27 @@ func (a atlas) allows(n *node, key opOfGroup) bool {
 		slices.ContainsFunc(n.w.nodes, func(o *node) bool { return lost&(1<<o.id) == 0 && o.applied[key.group] >= key.op })
 }
 
+// injectedHole is an op whose body was corrupted on a node.
+type injectedHole struct {
+	opOfGroup
+	node *node
+	view vsr.View // of the prepare
+}
+
+// mayHole adds a rule for diverged logs to atlas.allows. Nobody may be able to fill their holes, and each hides the later ops of
+// its replica from a view change too (H4). With two such replicas, a group waits rather than guess.
+func (s *nemesis) mayHole(n *node, r *logged) bool {
+	return s.holes.allows(n, opOfGroup{r.Group, r.Op}) && !slices.ContainsFunc(s.injected, func(h injectedHole) bool {
+		return h.group == r.Group && h.node != n && h.view != r.view && min(h.op, r.Op) > s.w.model.group(r.Group).head()
+	})
+}
+
+func (s *nemesis) noteHole(n *node, r *logged) {
+	key := opOfGroup{r.Group, r.Op}
+	s.holes[key] |= 1 << n.id
+	s.injected = append(s.injected, injectedHole{key, n, r.view})
+}
+
 // beginHoles periodically crashes one, two or all nodes, and corrupts their WALs. The nodes must
 // start and repair the corrupt ops (holes).
 func (s *nemesis) beginHoles() {
@@ -80,7 +101,8 @@ func (w *world) healthy() bool {
 // logged is a WAL record.
 type logged struct {
 	wal.Item
-	batch extent // The batch of a direct write that the WAL still refers to.
+	view  vsr.View // Of a prepare. The Header does not outlast the inspection.
+	batch extent   // The batch of a direct write that the WAL still refers to.
 }
 
 // durableRecords returns the records of a valid WAL that a sync marker would still cover after a
@@ -93,6 +115,9 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 			return nil
 		}
 		r := logged{Item: i}
+		if i.Header != nil {
+			r.view = i.Header.View
+		}
 		switch {
 		case i.Kind == wal.KindDirect:
 			name := segment.Extent{Generation: i.BodyRef.Generation, Base: i.BodyRef.Base}.File(uint64(i.Group))
@@ -119,12 +144,11 @@ func durableRecords(n *node, durable *memdisk.Disk, dir string) (records []logge
 
 // corruptLog corrupts up to three locations of a WAL, each by a bit flip or by zeroing a range.
 func (s *nemesis) corruptLog(n *node, records []logged) {
-	a, rng := s.holes, s.damageRand
+	rng := s.damageRand
 	for range min(len(records), rng.IntN(4)) {
 		r := records[len(records)-1-rng.IntN(min(len(records), pick(rng, 2, 8, 30, len(records))))]
-		key := opOfGroup{r.Group, r.Op}
-		if r.batch.size > 0 && r.batch.off+r.batch.size <= int64(len(n.disk.Bytes(r.batch.name))) && a.allows(n, key) {
-			a[key] |= 1 << n.id
+		if r.batch.size > 0 && r.batch.off+r.batch.size <= int64(len(n.disk.Bytes(r.batch.name))) && s.mayHole(n, &r) {
+			s.noteHole(n, &r)
 			s.w.cover.PlacedRotten++
 			s.corruptExtent(n, extent{r.batch.name, r.batch.off + rng.Int64N(r.batch.size), 1})
 			continue
@@ -140,16 +164,16 @@ func (s *nemesis) corruptLog(n *node, records []logged) {
 // repairable returns how many bytes of a WAL extent may be corrupted so that a repair stays
 // possible, and records the affected ops in the atlas.
 func (s *nemesis) repairable(n *node, records []logged, e extent) (size int64) {
-	a, copies := s.holes, strings.TrimSuffix(e.name, ".wal")+".heads"
+	copies := strings.TrimSuffix(e.name, ".wal") + ".heads"
 	content, heads := n.disk.Bytes(e.name), n.disk.Bytes(copies)
 	hits := func(from, to int64) bool { return max(from, e.off) < min(to, e.off+e.size) }
 	for _, r := range records {
-		at, key := r.At.Offset, opOfGroup{r.Group, r.Op}
+		at := r.At.Offset
 		if r.File != e.name || !hits(at, at+r.Size) {
 			continue
 		}
 		head, body := hits(at, at+r.Head), hits(at+r.Head, at+r.Head+r.Body)
-		if head && !bytes.Contains(heads, content[at:at+r.Head]) || body && !a.allows(n, key) {
+		if head && !bytes.Contains(heads, content[at:at+r.Head]) || body && !s.mayHole(n, &r) {
 			break
 		}
 		if head {
@@ -160,7 +184,7 @@ func (s *nemesis) repairable(n *node, records []logged, e extent) (size int64) {
 			s.w.cover.HeadsRotten++
 		}
 		if body {
-			a[key] |= 1 << n.id
+			s.noteHole(n, &r)
 			s.w.cover.BodiesRotten++
 		}
 		size = min(e.size, at+r.Size-e.off)

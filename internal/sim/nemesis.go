@@ -25,6 +25,7 @@ type nemesis struct {
 	damageRand     *rand.Rand
 	doubtRand      *rand.Rand
 	holes          atlas
+	injected       []injectedHole
 }
 
 // injector injects one class of fault. do reports whether it injected a fault.
