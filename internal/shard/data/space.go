@@ -42,7 +42,7 @@ func (c *Config) declines(g *dataGroup, op vsr.Op) bool {
 		return false
 	case g.replica.IsLearner():
 		return true
-	case members.Node(core.Primary()) == c.Node: // Its view cannot begin without the op.
+	case g.replica.IsPrimaryOfView(): // Its view cannot begin without the op.
 		return false
 	case !nodes.LacksSpace(members):
 		return true

@@ -124,6 +124,17 @@ func TestWhichMessagesAFullReplicaDrops(t *testing.T) {
 	}
 }
 
+// The metadata may already have recorded a shorter list of members, which has no place for the index of the old primary.
+func TestFullReplicaOfAnEarlierEpochDeclines(t *testing.T) {
+	backup := newIdleCluster(t, 1).shards[0]
+	g := backup.groups.byID[1]
+	g.replica.Assign(membership.Assignment{Epoch: 1, Recorded: membership.NewList(2)}, membership.NodeSet{})
+	backup.cfg.Space, backup.cfg.Liveness = spaceAtLevel(t, space.Critical), fixedLiveness(threeWithFull(0))
+	if !backup.cfg.declines(g, g.replica.Core().Head()+1) {
+		t.Error("it takes messages")
+	}
+}
+
 func TestReplicaThatDropsMessagesServesNoReads(t *testing.T) {
 	cluster := newIdleCluster(t, 1)
 	backup := cluster.shards[0]
