@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
@@ -35,8 +36,13 @@ func (w *world) drainQueues() {
 		return
 	}
 	w.runFor(disconnectDelayMax)
-	d.await("Q6", "without workers", queue.Leased, queue.Retrying)
-	if w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0])) {
+	corrupt := w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0]))
+	if corrupt { // A start at a time has to read messages.
+		d.sources = slices.DeleteFunc(d.sources, func(s dispatch.Source) bool {
+			return s.Queue.Start != queues.Start{} && w.model.group(vsr.GroupID(s.Partition.Group)).queues.find(s.Queue.ID) == nil
+		})
+	}
+	if d.await("Q6", "without workers", queue.Leased, queue.Retrying); corrupt {
 		return
 	}
 	d.hire(len(w.nodes), d.sources, (*workerConn).acceptAll)
