@@ -172,7 +172,7 @@ func (q Queue) Retry(ctx context.Context, chosen ...PartitionOffset) (DeadLetter
 	return q.changeChosen(ctx, verbRetry, adminapi.RetryDeadLetters, chosen)
 }
 
-// RetryAll is [Queue.Retry] for all dead letters, each once.
+// RetryAll is [Queue.Retry] for all dead letters that have not moved to a dead-letter topic, each once.
 func (q Queue) RetryAll(ctx context.Context) (DeadLetterResult, error) {
 	return askQueue[DeadLetterResult](ctx, q, verbRetry, adminapi.RetryDeadLetters, adminapi.DeadLetterChoice{NamedQueue: q.named, All: true})
 }
