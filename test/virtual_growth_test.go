@@ -108,16 +108,9 @@ func (g growing) askKafka(i int, requests ...kmsg.Request) kmsg.Response {
 	g.t.Helper()
 	conn := g.connect(g.nodes[i].cfg.Kafka.Address)
 	defer conn.Close()
-	return g.askKafkaOn(conn, "", requests...)
-}
-
-func (g growing) askKafkaOn(conn net.Conn, clientID string, requests ...kmsg.Request) kmsg.Response {
-	g.t.Helper()
 	var frame []byte
 	for _, q := range requests {
-		if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)).AppendRequest(nil, q, 1)); err != nil {
-			return nil
-		}
+		g.must(conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)))
 		size := kbin.Reader{Src: make([]byte, 4)}
 		if _, err := io.ReadFull(conn, size.Src); err != nil {
 			return nil

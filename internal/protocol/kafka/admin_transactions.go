@@ -60,8 +60,6 @@ func listTransactions(r *request, q *kmsg.ListTransactionsRequest) kmsg.Response
 		response.ErrorCode = kerr.InvalidRegularExpression.Code
 	case !r.refresh():
 		response.ErrorCode = kerr.CoordinatorLoadInProgress.Code
-	case s.here && r.link.java.mayBeMisled(): // Java merges the lists of groups by name, but would show each transaction twice.
-		response.ErrorCode = kerr.CoordinatorNotAvailable.Code
 	}
 	response.UnknownStateFilters = slices.DeleteFunc(slices.Clone(q.StateFilters), func(state string) bool { return slices.Contains(transactionStates, state) })
 	if response.ErrorCode != 0 || !s.here {

@@ -25,9 +25,6 @@ func handle[Q kmsg.Request](oldest, newest int16, kind broker.Kind, serve func(*
 	var none Q
 	return api{key: none.Key(), oldest: oldest, newest: newest, kind: kind,
 		serve: func(r *request) kmsg.Response {
-			if j := r.link.java; j != nil && !j.admits(r) {
-				return nil
-			}
 			long := shortenNames(r.body)
 			response := serve(r, r.body.(Q))
 			long.restoreIn(response)
@@ -78,9 +75,6 @@ const (
 
 func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
 	r.link.librdkafka, r.link.franz = isLibrdkafka(q), q.ClientSoftwareName == franzName
-	if r.link.java == nil {
-		r.link.java = newJavaClient(r, q)
-	}
 	response := kmsg.NewPtrApiVersionsResponse()
 	for _, key := range slices.Sorted(maps.Keys(r.server.apis)) {
 		a := r.server.apis[key]

@@ -53,8 +53,6 @@ type connection struct {
 	transactions transactions.Connection
 	offsetsDue   *time.Timer // see awaitOffsets
 	searches     [len(searchTimesOf)]coordinatorSearch
-	java         *javaClient // nil for other clients
-	recall       *time.Timer // see recallTime
 
 	committedIn string // the group of the last commit from outside a group; see isSeek
 	librdkafka  bool   // according to ApiVersions
@@ -83,7 +81,6 @@ func (s *Server) Serve(ctx context.Context, id uint32, socket transport.Conn) {
 	defer c.conn.Disconnect()
 	defer c.fetches.close(s.data)
 	defer c.forgetOffsets()
-	defer c.stopRecall()
 	s.data.unconfirmed.Store(&c.unconfirmed, nil)
 	defer s.data.unconfirmed.Delete(&c.unconfirmed)
 	if c.serveProbe() {

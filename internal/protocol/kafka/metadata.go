@@ -43,7 +43,7 @@ func describeMetadata(r *request, q *kmsg.MetadataRequest) kmsg.Response {
 	}
 	c, leaders := r.cluster(), r.conn.Leaders(r.ctx, found)
 	response.ClusterID, response.ControllerID = &c.id, c.orSelf(c.primary)
-	brokers := slices.Concat(c.live, standInBrokers(r, q, &c))
+	brokers := c.live
 	if needsOfflineBrokers(r, q) {
 		brokers = slices.Concat(c.live, c.down)
 	}

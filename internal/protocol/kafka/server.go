@@ -26,7 +26,6 @@ type Server struct {
 	issuers        *issuer.Set
 	ports          PortMap // may be nil
 	offsetsCursors offsetsCursors
-	standIns       standIns
 
 	// requestMemory limits the encoded requests in memory, and decodedMemory their decoded form.
 	// Both are separate from the broker's memory budget, because handlers wait for that budget
@@ -46,7 +45,6 @@ func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Lo
 	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)
 	s.tokenMemory = b.Limits().NewMemoryPool("kafka_token_memory", tokenMemoryMax)
 	s.reservationMax = most / 2
-	s.standIns.byClient = map[clientName]*standIn{}
 	s.add(frontAPIs())
 	s.data = newDataState(cfg, b)
 	b.Limits().Watch(s.data.limits)
