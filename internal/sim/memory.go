@@ -18,6 +18,7 @@ const (
 // TuneGC prepares a process for playing seeds. Runs allocate much and mostly keep little, so collections are
 // rare until the heap is large. GOGC and GOMEMLIMIT override this.
 func TuneGC() {
+	preferHugePages()
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400)
 	}
