@@ -188,12 +188,12 @@ func noteOutcomes(changes []dispatch.Change, acks [][]*Ack) {
 func (w *Work) request(until time.Time, changes []dispatch.Change) dispatch.Request {
 	return dispatch.Request{
 		Sources: w.found.Sources, Holder: w.Conn.broker.dispatch.NewHolder(), Max: w.Max, Bytes: w.Bytes, Lease: w.Lease,
-		Until: until, Stays: w.stays, Changes: changes,
+		Until: until, KeepsWaiting: w.keepsWaiting, Changes: changes,
 	}
 }
 
-// stays reports whether the login, the rights, the quota and the topic of a waiting worker are as they were.
-func (w *Work) stays() bool {
+// keepsWaiting reports whether the login, the rights, the quota and the topic of a waiting worker are as they were.
+func (w *Work) keepsWaiting() bool {
 	view := w.Conn.View()
 	e, err := topicNamed(view, w.Session, w.Topic)
 	return err == nil && e.Topic == w.found.In.Topic && view.AllowsQueue(w.Session.Actor, policy.ACLRead, e.Topic, w.Queue) &&

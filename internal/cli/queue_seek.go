@@ -39,7 +39,8 @@ func queueSeekCommand() *command {
 	return withFlags(destructive(&command{
 		use: "seek TOPIC QUEUE", short: "Make a queue replay or skip messages", args: exactly(2),
 		long: `Make a queue deliver all messages from a place on again. Earlier messages count as
-finished, even delayed ones, but earlier dead letters stay. Workers lose their leases.`,
+finished, even delayed ones, but earlier dead letters stay. Workers lose their leases.
+Without a terminal, a seek that skips unfinished messages needs --yes.`,
 		example: `  galgo queue seek shop.orders mail --to "1h ago" --dry-run`,
 	}, f.run), func(fs *flagSet) {
 		fs.StringVar(&f.to, "to", "", `start, end, an offset (17) or a time ("1h ago")`)

@@ -174,7 +174,7 @@ func (d *queueDrain) checkIdle() {
 // acceptAll waits for messages, and accepts them.
 func (c *workerConn) acceptAll() {
 	c.holder++
-	if r, ok := c.receive(dispatch.Request{Max: 500, Bytes: 1 << 20, Lease: 2 * time.Second, Until: c.tasks.Now().Add(time.Minute), Stays: func() bool { return !oneIn(c.rng, 4) }}); ok {
+	if r, ok := c.receive(dispatch.Request{Max: 500, Bytes: 1 << 20, Lease: 2 * time.Second, Until: c.tasks.Now().Add(time.Minute), KeepsWaiting: func() bool { return !oneIn(c.rng, 4) }}); ok {
 		c.apply(c.acknowledge(r, always(queue.Accept)))
 	} else {
 		c.sleep(100 * millisecond)

@@ -47,6 +47,7 @@ type dispatcher struct {
 	sentAt      time.Time // of the op in flight, or zero
 	failure     galgo.Code
 	scanFailure galgo.Code
+	neglected   bool // see becomesNeglected
 }
 
 // call is steps that go into one op.

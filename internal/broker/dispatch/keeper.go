@@ -94,10 +94,20 @@ func (r *runner) reportChanges(now *queue.Status) {
 	if was.Epoch != 0 && now.Removed > was.Removed {
 		r.warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", slog.Uint64("messages", now.Removed-was.Removed))
 	}
+	if r.becomesNeglected(now) {
+		r.warn("a queue has had no workers for days; after 7, retention no longer spares its later delayed messages; start workers, or delete the queue", slog.Uint64("messages", now.Tracked()))
+	}
 	if now.Full && !was.Full && r.service.leads(r.source.Partition) {
 		r.service.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
 		r.warn("a queue has reached a limit on its delayed and dead messages, and begins no new ones; retry or discard dead letters, or add partitions", slog.Uint64("messages", now.Tracked()))
 	}
+}
+
+// becomesNeglected is true once, a day before the queue is no longer scanned ahead. Only a runner calls it.
+func (d *dispatcher) becomesNeglected(now *queue.Status) bool {
+	was := d.neglected
+	d.neglected = now.Epoch != 0 && d.service.isNeglected(now, neglectedAfter-24*time.Hour)
+	return d.neglected && !was
 }
 
 // warn logs only on the primary's node, so that a cluster says it once.

@@ -18,6 +18,9 @@ func TestANeglectedQueueIsNotScannedAhead(t *testing.T) {
 		if got := d.lookahead(&partition.Snapshot{EndOffset: 9}); got != want {
 			t.Errorf("ready since %d: it scans %d messages, want %d", since, got, want)
 		}
+		if d.neglected = false; d.becomesNeglected(&d.status) != (since != queue.End) || d.becomesNeglected(&d.status) {
+			t.Errorf("ready since %d: want one warning in the last day or later, and otherwise none", since)
+		}
 		if d.status.UsedAt = 1000 * ago(time.Hour); d.lookahead(&partition.Snapshot{EndOffset: 9}) == 0 {
 			t.Errorf("ready since %d: it scans nothing although it has workers", since)
 		}

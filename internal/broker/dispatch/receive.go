@@ -9,8 +9,8 @@ import (
 	"galgo/internal/metadata/policy"
 )
 
-// StayInterval is for Request.Stays. A new request each time would cost a visit of all sources, and its place in their lines.
-const StayInterval = time.Second
+// askInterval is for Request.KeepsWaiting. A new request each time would cost a visit of all sources, and its place in their lines.
+const askInterval = time.Second
 
 // Request asks for the messages of one of several sources.
 type Request struct {
@@ -22,8 +22,8 @@ type Request struct {
 	Lease time.Duration
 	// Until is the end of the wait for messages; zero for none.
 	Until time.Time
-	// Stays, unless it is nil, is asked every StayInterval whether the wait goes on.
-	Stays func() bool
+	// KeepsWaiting, unless it is nil, is asked every askInterval whether the wait goes on.
+	KeepsWaiting func() bool
 	// Changes are applied first, if possible in the op of the take. They have their outcomes whatever Receive returns.
 	Changes []Change
 }
@@ -34,7 +34,7 @@ type receive struct {
 	*Request
 	candidates []Source // that are yet to be tried
 	failure    galgo.Code
-	askAt      time.Time // of Request.Stays
+	askAt      time.Time // of Request.KeepsWaiting
 }
 
 // Receive leases messages of one source. The caller must deliver them with Grant.Read, or call Grant.GiveBack. The grant is nil
@@ -46,7 +46,7 @@ func (c Caller) Receive(request Request) (*Grant, galgo.Code) {
 		c.Apply(request.Changes)
 		return nil, code
 	}
-	r := receive{Caller: c, Request: &request, askAt: c.now().Add(StayInterval)}
+	r := receive{Caller: c, Request: &request, askAt: c.now().Add(askInterval)}
 	taken := r.takeAvailable()
 	if taken != nil && !r.changesEndBy(r.now().Add(taken.lease()/4)) { // The lease must not run out while another partition is down.
 		c.service.mu.Lock()
@@ -160,9 +160,9 @@ func (r *receive) takeNext() *call {
 		}
 	}
 	r.service.mu.Unlock()
-	for r.Stays != nil && !r.await(take, earlier(r.Until, r.askAt)) && r.mayWait() {
-		r.askAt = r.now().Add(StayInterval)
-		if r.waiter.Begin(); !r.Stays() {
+	for r.KeepsWaiting != nil && !r.await(take, earlier(r.Until, r.askAt)) && r.mayWait() {
+		r.askAt = r.now().Add(askInterval)
+		if r.waiter.Begin(); !r.KeepsWaiting() {
 			r.Until = r.now()
 		}
 	}

@@ -35,11 +35,15 @@ const (
 
 // lookahead returns the number of messages that should be scanned although no worker asks for them.
 func (d *dispatcher) lookahead(stats *partition.Snapshot) uint64 {
-	if max(d.status.ReadySince, d.status.UsedAt/1000) < uint64(d.service.cfg.Clock.Now().Add(-neglectedAfter).UnixMilli()) {
+	if d.service.isNeglected(&d.status, neglectedAfter) {
 		return 0
 	}
 	enough := uint64(min(lookaheadMessages, lookaheadBytes/(fetch.MeanSize(stats)+1)+1))
 	return min(enough-min(enough, d.status.Messages[queue.Backlog]), d.unscanned(stats))
+}
+
+func (s *Service) isNeglected(status *queue.Status, period time.Duration) bool {
+	return max(status.ReadySince, status.UsedAt/1000) < uint64(s.cfg.Clock.Now().Add(-period).UnixMilli())
 }
 
 // scan reads new messages for an op, if the workers or the keeper want more than the backlog has.

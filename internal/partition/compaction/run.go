@@ -70,7 +70,7 @@ func (m *Marker) joinable(segments []input) (n int, size uint64) {
 		if lost == 0 && in.Size >= m.work.SegmentSize/partition.SmallFraction {
 			break
 		}
-		if n > 0 && m.work.Pins.HasFrontIn(in.Base, in.Last+1) { // A take cancels its run, which must not cost the segments that workers have passed.
+		if n > 0 && m.work.Pins.BacklogStartsIn(in.Base, in.Last+1) { // A take cancels its run, which must not cost the segments that workers have passed.
 			break
 		}
 		if period := m.work.JoinPeriod; n > 0 && (size+kept > m.work.SegmentSize || period > 0 && in.Time/period != segments[0].Time/period) {

@@ -30,8 +30,8 @@ func (t *Table) Pins(from, to uint64) *Pins {
 	return p
 }
 
-// HasFrontIn reports whether the next take from the backlog of any queue would be between two offsets.
-func (p *Pins) HasFrontIn(from, to uint64) bool {
+// BacklogStartsIn reports whether the next take from the backlog of any queue would be between two offsets.
+func (p *Pins) BacklogStartsIn(from, to uint64) bool {
 	return p != nil && slices.ContainsFunc(p.queues, func(q *queue) bool { return from <= p.begun[q.id] && p.begun[q.id] < to })
 }
 

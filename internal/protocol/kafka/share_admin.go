@@ -29,7 +29,7 @@ type shareGroup struct {
 	members []share.Member
 	foreign bool // there are other queues of that name
 
-	dead map[[16]byte]uint64 // the dead letters that checkUnused has seen, by the id of the topic
+	seen map[uint64]queue.Status // by checkUnused, for the group of each partition
 }
 
 func findShareGroup(r *request, name string) *shareGroup {
@@ -80,10 +80,10 @@ func (g *shareGroup) state() string {
 
 // checkUnused also looks for leases, because the workers of other protocols are no members, and a new coordinator knows none yet.
 func (g *shareGroup) checkUnused(r *request) apiError {
-	g.dead = map[[16]byte]uint64{}
+	g.seen = map[uint64]queue.Status{}
 	hasLeases := func(s dispatch.Source) bool {
 		_, status, _ := dispatchOf(r).List(s, queue.Leased, queue.End, 0)
-		g.dead[topicID(g.view.TopicOfQueue(s.Queue))] += status.Messages[queue.Dead]
+		g.seen[s.Partition.Group] = status
 		return status.Messages[queue.Leased] > 0
 	}
 	if len(g.members) > 0 || slices.ContainsFunc(g.queues, func(q *queues.Queue) bool {
@@ -98,7 +98,11 @@ func (g *shareGroup) checkUnused(r *request) apiError {
 // deleteQueue follows checkUnused. Kafka's requests cannot be forced, so dead letters only cause a warning.
 func (g *shareGroup) deleteQueue(r *request, t *metadata.Topic) apiError {
 	err := r.conn.DeleteQueue(r.ctx, &r.who, t, g.name)
-	if dead := g.dead[topicID(t)]; err == nil && dead > 0 {
+	var dead uint64
+	for p := range g.view.Partitions(t) {
+		dead += g.seen[p.Group].Messages[queue.Dead]
+	}
+	if err == nil && dead > 0 {
 		stream, _ := g.view.Stream(galgo.NumericID(t.Stream))
 		r.conn.Warn("a Kafka client has deleted a queue with dead letters; their messages stay in the topic until retention takes them",
 			slog.String("stream", stream.Name), slog.String("topic", t.Name), slog.String("queue", g.name), slog.Uint64("dead_letters", dead))

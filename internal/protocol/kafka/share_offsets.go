@@ -89,9 +89,9 @@ func polledTopic(r *request, name string) (*metadata.Topic, apiError) {
 }
 
 func alterShareGroupOffsets(r *request, q *kmsg.AlterShareGroupOffsetsRequest) kmsg.Response {
-	d := checkShareCoordinator(r, q.GroupID)
+	d, g := checkShareCoordinator(r, q.GroupID), findShareGroup(r, q.GroupID)
 	if !d.failed() {
-		d = findShareGroup(r, q.GroupID).checkUnused(r)
+		d = g.checkUnused(r)
 	}
 	a, outcome := &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: d.code, ErrorMessage: d.text}, d.code
 	var offsets []string
@@ -100,7 +100,7 @@ func alterShareGroupOffsets(r *request, q *kmsg.AlterShareGroupOffsetsRequest) k
 		if repeated {
 			refusal = cmp.Or(d, namedTwice)
 		}
-		result := seekQueue(r, q.GroupID, t, refusal)
+		result := g.seekQueue(r, t, refusal)
 		for i, p := range t.Partitions {
 			if outcome = cmp.Or(outcome, result.Partitions[i].ErrorCode); len(offsets) < auditedOffsetsMax {
 				offsets = append(offsets, fmt.Sprintf("%.249s/%d=%d", t.Topic, p.Partition, p.StartOffset))
@@ -115,7 +115,7 @@ func alterShareGroupOffsets(r *request, q *kmsg.AlterShareGroupOffsetsRequest) k
 var negativeStart = newAPIError(kerr.InvalidRequest, "a start offset cannot be negative")
 
 // seekQueue moves the start of partitions, in a queue that it creates if necessary. If d is an error, all partitions get that instead.
-func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequestTopic, d apiError) kmsg.AlterShareGroupOffsetsResponseTopic {
+func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsRequestTopic, d apiError) kmsg.AlterShareGroupOffsetsResponseTopic {
 	result := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: item.Topic}
 	t, missing := polledTopic(r, item.Topic)
 	if d = cmp.Or(d, missing); slices.ContainsFunc(item.Partitions, func(p kmsg.AlterShareGroupOffsetsRequestTopicPartition) bool { return p.StartOffset < 0 }) {
@@ -123,7 +123,7 @@ func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequest
 	}
 	var changes []dispatch.Change
 	if !d.failed() {
-		q, refusal := ensureQueue(r, group, t)
+		q, refusal := ensureQueue(r, g.name, t)
 		if d, result.TopicID = refusal, topicID(t); !d.failed() {
 			changes = startsOf(r, t, q)
 		}
@@ -133,7 +133,7 @@ func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequest
 			base := changes[p.Partition].Source.Partition.EpochBase()
 			to := max(uint64(p.StartOffset), base) - base
 			changes[p.Partition].Steps = []queue.Step{{Action: queue.Seek, From: to}}
-			warnOfSkip(r, item.Topic, changes[p.Partition].Source, to)
+			g.warnOfSkip(r, item.Topic, changes[p.Partition].Source, to)
 		}
 	}
 	dispatchOf(r).Apply(changes)
@@ -148,8 +148,8 @@ func seekQueue(r *request, group string, item kmsg.AlterShareGroupOffsetsRequest
 }
 
 // warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.
-func warnOfSkip(r *request, topic string, s dispatch.Source, to uint64) {
-	if _, status, _ := dispatchOf(r).List(s, queue.Scheduled, queue.End, 0); status.Epoch != 0 && status.StartOffset() < to {
+func (g *shareGroup) warnOfSkip(r *request, topic string, s dispatch.Source, to uint64) {
+	if status := g.seen[s.Partition.Group]; status.Epoch != 0 && status.StartOffset() < to {
 		r.conn.Warn("a Kafka client moves a queue past unfinished messages, which may be delayed ones; to have them delivered, seek to the first with galgo queue seek",
 			slog.String("topic", topic), slog.String("queue", s.Queue.Name), slog.Uint64("partition", uint64(s.Partition.ID)), slog.Uint64("first", status.StartOffset()))
 	}

@@ -338,7 +338,7 @@ func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
 				return vsr.Request{}, false
 			}
 			if swaps && p.run.Removed() > 0 && p.work.OvertakesScans(p.machine, p.retention.limitsOf(p.g), p.run.End()) {
-				p.retention.warnOfOvertaking(p.g, "compaction overtakes a queue that is full or far behind, which misses superseded messages even if they have a time of delivery; add workers, or raise compaction_min_lag")
+				p.retention.warnOfOvertaking(p.g, &p.g.limits.overtakenScans, "compaction overtakes a queue that is full or far behind, which misses superseded messages even if they have a time of delivery; find it with galgo queue list, and add workers, or raise compaction_min_lag")
 			}
 			req.Timestamp = ts
 			return req, true

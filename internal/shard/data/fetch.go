@@ -238,7 +238,8 @@ func (f *fetch) plan() {
 	})
 }
 
-// unlessEnded runs a short step of a job that is safe only while the replica appends nothing. The end of the fetch waits for it.
+// unlessEnded runs a short step of a job that is safe only while the replica appends nothing. The end of the fetch waits for it,
+// even on the event loop, because the VSR core may end a fetch by itself and then append at once. Only a full disk has such a step.
 func (f *fetch) unlessEnded(step func() error) error {
 	f.ending.Lock()
 	defer f.ending.Unlock()

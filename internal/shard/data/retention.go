@@ -57,7 +57,8 @@ type groupLimits struct {
 
 	awaitsScans   bool // see partition.Machine.AwaitScans
 	queuesChanged bool // since the last look at them
-	overtakings   int  // see warnOfOvertaking
+
+	overtakenStarts, overtakenScans int // see warnOfOvertaking
 }
 
 // Retain starts a pass of retention, or gives the running one a new rule. Every partition records its current position for expiry by
@@ -188,9 +189,9 @@ func (rt *retention) mayRetain(g *dataGroup) bool {
 }
 
 // warnOfOvertaking reports a removal of messages that a queue has not seen, and so cannot count.
-func (rt *retention) warnOfOvertaking(g *dataGroup, message string) {
-	if g.limits.overtakings++; sched.ShouldLog(g.limits.overtakings) {
-		rt.note(message, "group", g.spec.ID, "times", g.limits.overtakings)
+func (rt *retention) warnOfOvertaking(g *dataGroup, times *int, message string) {
+	if *times++; sched.ShouldLog(*times) {
+		rt.note(message, "group", g.spec.ID, "times", *times)
 	}
 }
 
@@ -198,7 +199,7 @@ func (rt *retention) warnOfOvertaking(g *dataGroup, message string) {
 func (rt *retention) dropSegments(g *dataGroup, r partition.Retention) {
 	if below, forced := g.machine.Disposable(r); below > 0 {
 		if g.machine.LacksQueue(r.Queues) {
-			rt.warnOfOvertaking(g, "retention deletes messages before a new queue could start, which will neither deliver nor count them; see galgo queue list")
+			rt.warnOfOvertaking(g, &g.limits.overtakenStarts, "retention deletes messages before a new queue could start, which will neither deliver nor count them; see galgo queue list")
 		}
 		g.takeOver()
 		g.queueTruncation(g.machine.Generation(), below, forced, r)
