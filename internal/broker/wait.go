@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 // Await is await.Call for the request that the connection is serving.
@@ -24,6 +25,14 @@ func MeasureWaits(c *Conn) *await.Stopwatch { return c.waiter.MeasureWaits() }
 // Refresh waits until the metadata of this node includes everything that any node acknowledged before the call.
 func (c *Conn) Refresh(ctx context.Context) bool {
 	return await.True(ctx, &c.waiter, c.broker.backend.Fresh)
+}
+
+// RefreshSchemas is Conn.Refresh for the schemas alone.
+func RefreshSchemas(ctx context.Context, c *Conn) bool {
+	if current := c.broker.Current(); c.View().Level() < schema.Level5 { // There are none, and the primary may not know the request.
+		return current
+	}
+	return await.True(ctx, &c.waiter, c.broker.backend.FreshSchemas)
 }
 
 // Reach waits until this node has applied a metadata op that a client has seen, possibly at another node.

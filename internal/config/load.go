@@ -199,6 +199,9 @@ func (l *loader) finish() {
 	if e := l.cfg.System.Encryption; !e.Enabled && e.Key+e.KeyFile != "" {
 		l.warn("a key for encryption is set, but the data are not encrypted: system.encryption.enabled is false; remove the key if that is intended")
 	}
+	if l.cfg.Schemas.Registry.Username != "" {
+		l.warn("every user who may send to a topic and read it can learn the fields of each schema that schemas.registry.username may read; limit that login, or move the schemas into galgo")
+	}
 	slices.SortStableFunc(l.problems, func(a, b *Problem) int {
 		return strings.Compare(a.Where, b.Where)
 	})

@@ -46,6 +46,9 @@ func (e *Engine) Fresh(done func(ok bool)) {
 	}
 }
 
+// FreshSchemas implements backend.Backend for a single node.
+func (e *Engine) FreshSchemas(done func(ok bool)) { e.Fresh(done) }
+
 // setLeader is called by the metadata group to report its primary, and whether the local metadata
 // may be read.
 func (e *Engine) setLeader(primary membership.NodeID, known, readable bool) {

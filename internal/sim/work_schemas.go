@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/broker"
 	"galgo/internal/broker/schemas"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -55,10 +56,23 @@ func (s *schemaClient) connect() {
 			s.password = s.w.model.users.password[metadata.RootUser]
 			who, ok := a.authenticate()
 			if ok {
+				s.refresh(a)
 				pick(s.rng, s.register, s.register, s.register, s.registerAgain, s.readLatest, s.read, s.read, s.manage, s.manage)(a.conn.Schemas(a.ctx, &who))
 			}
 			return ok
 		})
+	}
+}
+
+// refresh does what a send to /v1 does before it concludes that its topic has no schema.
+func (s *schemaClient) refresh(a *appConn) {
+	all := s.check.acknowledged
+	if len(all) == 0 || !oneIn(s.rng, 3) || !broker.RefreshSchemas(a.ctx, a.conn) {
+		return
+	}
+	want := all[len(all)-1]
+	if _, err := a.conn.View().Registry().Version(want.name, want.number, subjects.WithDeleted); err != nil && !s.check.removed[want.schemaVersion] {
+		s.w.fail("schemas", "%v was acknowledged, but %v lacks it after a refresh: %v", want, s.node, err)
 	}
 }
 

@@ -166,12 +166,6 @@ func (m *Monitor) Unreachable(id membership.NodeID) bool {
 	return m.unreachable.Load().Has(id)
 }
 
-// MayServe reports whether an id is that of another node which is not Unreachable yet.
-func (m *Monitor) MayServe(id membership.NodeID) bool {
-	all, _ := m.o.Nodes()
-	return id != m.o.Self && all.Has(id) && !m.Unreachable(id)
-}
-
 // Lagging reports whether a node, which may be this one, says that it has been far behind for an election timeout.
 func (m *Monitor) Lagging(id membership.NodeID) bool {
 	m.mu.Lock()

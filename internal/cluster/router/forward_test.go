@@ -14,9 +14,8 @@ import (
 
 type fakeConnectivity struct{ isolated, silent atomic.Bool }
 
-func (c *fakeConnectivity) Isolated() bool                     { return c.isolated.Load() }
-func (c *fakeConnectivity) MayServe(id membership.NodeID) bool { return id == 1 && !c.silent.Load() }
-func (c *fakeConnectivity) Responsive(membership.NodeID) bool  { return !c.silent.Load() }
+func (c *fakeConnectivity) Isolated() bool                    { return c.isolated.Load() }
+func (c *fakeConnectivity) Responsive(membership.NodeID) bool { return !c.silent.Load() }
 
 // silentPeers never respond, as behind a cut link.
 type silentPeers struct{}

@@ -28,7 +28,7 @@ func mustReachAllNodes(req *metadata.Request) bool {
 		return true
 	case schema.OperationAlterQueue: // A node that lagged would lease from a deleted queue, or by old settings.
 		return true
-	case schema.OperationAlterSubject: // A node that lacked the schema of a topic would store its JSON unencoded.
+	case schema.OperationAlterSubject: // A node that lagged would let records of a deleted schema pass validation.
 		return true
 	}
 	return req.Revokes
@@ -49,17 +49,11 @@ func (r *Router) awaitAllNodes(req *metadata.Request, done func(metadata.Respons
 		}
 		r.AnnounceCommit()
 		respond := sync.OnceFunc(func() { done(v) })
-		// A withdrawal must not wait for long. But a value that is stored unencoded stays so, and therefore a schema waits until a
-		// node that is cut off has stopped serving.
-		wait, strict := revocationWait, req.Operation == schema.OperationAlterSubject
-		if strict {
-			wait += min(r.electionTimeout, retryTimeout) // The client must still get its response.
-		}
-		timeout := r.clock.AfterFunc(wait, respond)
+		timeout := r.clock.AfterFunc(revocationWait, respond)
 		var responses atomic.Int32
 		for replica := range membership.NodeID(membership.NodesMax) { // A request to this node, or to one that does not exist, fails at once.
-			r.peers.Call(replica, peer.Control, peer.SubjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func(_ []byte, err error) {
-				if inDoubt := strict && err != nil && r.connectivity.MayServe(replica); !inDoubt && responses.Add(1) == membership.NodesMax {
+			r.peers.Call(replica, peer.Control, peer.SubjectApplied, binary.LittleEndian.AppendUint64(nil, v.Op), nil, func([]byte, error) {
+				if responses.Add(1) == membership.NodesMax {
 					timeout.Stop()
 					respond()
 				}

@@ -72,7 +72,6 @@ type Peers interface {
 type Connectivity interface {
 	Isolated() bool
 	Responsive(replica membership.NodeID) bool
-	MayServe(replica membership.NodeID) bool
 }
 
 // Remote is what the router needs for the partitions that this node lacks. Local.Leader asks other nodes for their
@@ -96,12 +95,11 @@ type Router struct {
 	stopped      atomic.Bool
 	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
-	electionTimeout time.Duration
-
 	arrivals atomic.Uint64
 	attempts atomic.Uint64 // The number of the last attempt of any queue.
 	queues   [queueShards]queueShard
 	remote   remoteOrder
+	schemas  sharedBarrier
 }
 
 // Options connect a router to its environment.
@@ -112,16 +110,13 @@ type Options struct {
 	Clock        clock.Clock
 	Random       func() uint64 // Must be safe for concurrent use.
 	Remote       Remote        // May be nil if this node has every partition.
-
-	ElectionTimeout time.Duration
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
-	return &Router{
-		Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random(),
-		electionTimeout: o.ElectionTimeout,
-	}
+	r := &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
+	r.schemas.run = func(done func(bool)) { r.catchUp(peer.SubjectFreshSchemas, done) }
+	return r
 }
 
 // Stop ends all retries. A request still goes to a known primary once, because the node has yet to detach its sessions.

@@ -29,10 +29,12 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 	case peer.SubjectApplied:
 		r.serveApplied(body, respond)
 		return
-	case peer.SubjectFresh:
+	case peer.SubjectFresh, peer.SubjectFreshSchemas:
 		if len(body) == 0 {
-			r.localFreshness(func(v freshness) {
-				r.AnnounceCommit()
+			r.localFreshness(subject, func(v freshness) {
+				if subject == peer.SubjectFresh { // A change of schemas is announced when it commits.
+					r.AnnounceCommit()
+				}
 				respond(appendFreshness(nil, &v))
 			})
 			return

@@ -76,7 +76,7 @@ func New(o Options) *Services {
 		reads = o.Taps.Reads(reads)
 	}
 	e.Locator.Connect(reads)
-	s.Router = router.New(e, router.Options{Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote, ElectionTimeout: o.Timeout})
+	s.Router = router.New(e, router.Options{Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote})
 
 	r := o.Resize
 	r.Engine, r.Metadata, r.Call, r.Responsive, r.Clock = e, s.Router.Metadata, o.Peers.Call, s.Monitor.Responsive, o.Clock

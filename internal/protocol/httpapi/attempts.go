@@ -188,7 +188,7 @@ func (r *Request) beginAttempt() (*attempt, error) {
 }
 
 func keyReused() *Error {
-	e := Refuse(http.StatusUnprocessableEntity, "the %s was used for another request; nothing was done", idempotencyHeader)
+	e := Refuse(http.StatusUnprocessableEntity, "the %s was used for another request"+nothingDone, idempotencyHeader)
 	e.Field = idempotencyHeader
 	return e.Advise("give each write a key of its own, such as a UUID")
 }

@@ -116,7 +116,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidOffset:                    {field: "offset"},
 
 	galgo.CodeHistoryUnavailable: {status: http.StatusConflict, field: "context",
-		reason: "the partition was purged, or deleted and created again, so its offsets have begun anew; nothing was done", next: "read the topic for its current context"},
+		reason: "the partition was purged, or deleted and created again, so its offsets have begun anew" + nothingDone, next: "read the topic for its current context"},
 	galgo.CodeDeferredPollCapacityExceeded: {status: http.StatusServiceUnavailable,
 		reason: "too many polls of this user, or of all users, are waiting at this node", next: "try again, or poll without a wait"},
 

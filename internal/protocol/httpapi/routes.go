@@ -221,5 +221,5 @@ func overQuota(r *Request, err error) error {
 		return r.refusal(galgo.CodeTransientNotAccepted, "")
 	}
 	r.w.Header().Set("Retry-After", fmt.Sprint(int(min(exceeded.Delay, quota.WaitMax).Seconds())+1))
-	return Refuse(http.StatusTooManyRequests, "%v; nothing was done", exceeded).Advise("try again later, or have the quota raised")
+	return Refuse(http.StatusTooManyRequests, "%v"+nothingDone, exceeded).Advise("try again later, or have the quota raised")
 }

@@ -144,6 +144,9 @@ func FindSuspects(r *Request, stream, topic galgo.Identifier, to broker.Partitio
 	return *s.keys
 }
 
+// nothingDone ends the reasons of some refusals. That of a send which is partly stored must lose it.
+const nothingDone = "; nothing was done"
+
 // sendRefusal returns the error of a produce request, which lists the partitions that stored their part nevertheless.
 func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *Error {
 	e := r.refusal(code, "")
@@ -157,7 +160,7 @@ func (r *Request) sendRefusal(code galgo.Code, parts []Part, stored []Stored) *E
 		e = r.outcomeUnknown(e)
 	}
 	if len(stored) > 0 {
-		e.Reason = strings.TrimSuffix(e.Reason, "; nothing was done") + "; the messages were stored for the partitions"
+		e.Reason = strings.TrimSuffix(e.Reason, nothingDone) + "; the messages were stored for the partitions"
 		for _, s := range stored {
 			e.Reason += fmt.Sprint(" ", s.Partition)
 		}

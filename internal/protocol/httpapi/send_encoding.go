@@ -17,19 +17,19 @@ type Encoding struct{ Key, Value *subjects.Version }
 type EncodedSend struct{ r *Request }
 
 // BeginEncodedSend needs the body to be read. The route goes on with EncodedSend.Use and Send.
-//
-// A first try waits here until the metadata is current. Send would wait too, but then store what old schemas have encoded.
 func BeginEncodedSend(r *Request) (EncodedSend, error) {
-	a, err := r.beginAttempt()
-	if err == nil && a.send.parts == nil && !r.Server.Broker.Current() {
-		err = r.Refusal(r.Try(func() galgo.Code {
-			if !r.Server.Broker.Current() {
-				return galgo.CodeTransientNotAccepted
-			}
-			return galgo.CodeOK
-		}))
-	}
+	_, err := r.beginAttempt()
 	return EncodedSend{r}, err
+}
+
+// AwaitSchemas waits until this node has every schema whose registration any node has acknowledged.
+func (e EncodedSend) AwaitSchemas() error {
+	return e.r.Refusal(e.r.Try(func() galgo.Code {
+		if !broker.RefreshSchemas(e.r.Context(), e.r.Conn) {
+			return galgo.CodeTransientNotAccepted
+		}
+		return galgo.CodeOK
+	}))
 }
 
 // Earlier returns the encoding of an earlier try at this node.
@@ -47,12 +47,12 @@ func (e EncodedSend) Use(by Encoding) { e.r.attempt.send.encoding = by }
 // RefuseRetry returns the error for a request of which something may be stored.
 func (e EncodedSend) RefuseRetry(err error) error { return e.r.outcomeUnknown(err) }
 
-// Extent is how many parts of a request are known to be stored.
-type Extent struct{ Any, All bool }
+// StoredParts says which parts of a request are known to be stored.
+type StoredParts struct{ Any, All bool }
 
 // FindStored asks each partition whether it has its part of the request, which must have an Idempotency-Key.
 // The parts are not built.
-func (e EncodedSend) FindStored(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (stored Extent, _ error) {
+func (e EncodedSend) FindStored(stream, topic galgo.Identifier, split func(broker.Partitioner) []Part) (stored StoredParts, _ error) {
 	code := e.r.retryWrite(func() galgo.Code {
 		var s sending
 		parts, code := e.r.assignParts(&s, stream, topic, split)

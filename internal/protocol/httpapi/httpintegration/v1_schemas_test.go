@@ -189,7 +189,7 @@ func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
 		r.signIn()                                    // The cluster has got an id, which tokens must have.
 		for _, name := range []string{"s.t", "s.u"} { // The registry is unused, and then used.
 			path := "/v1/topics/" + name
-			r.node.OnFresh = func() { r.Error("a send to a topic without a schema asks other nodes") }
+			r.node.OnFresh = func() { r.Error("a send to a topic without a schema waits for all of the metadata") }
 			r.do("POST "+path+"/payloads", "1")
 			r.node.OnFresh = nil
 			r.node.Stale.Store(true)
@@ -205,5 +205,15 @@ func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
 			sending.Wait()
 			equal(r.T, name, r.do("GET "+path+"/partitions/0/messages/1/payload", ""), "\x00\x00\x00\x00\x01\x06")
 		}
+	})
+}
+
+func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
+	inRig(t, false, func(r *rig) {
+		r.node.RaiseToLevel5()
+		r.signIn()
+		r.node.OnFreshSchemas = func() { r.do("POST /v1/subjects/s.t-value/versions", `{"schema":"\"int\""}`) }
+		r.do("POST /v1/topics/s.t/payloads", "3")
+		equal(r.T, "payload", r.do("GET /v1/topics/s.t/partitions/0/messages/0/payload", ""), "\x00\x00\x00\x00\x01\x06")
 	})
 }

@@ -37,6 +37,12 @@ func readEncoded(in *sendInput, with *sendSchemas) (*sending, error) {
 	if earlier, exists := attempt.Earlier(); exists {
 		return c.readAgain(earlier)
 	}
+	if !with.knowsAnyOf(c.topic) { // JSON that is stored unencoded stays so.
+		if err := attempt.AwaitSchemas(); err != nil {
+			return nil, err
+		}
+		with.registry = in.r.Conn.Schemas(in.r.Context(), &in.r.Who)
+	}
 	return c.readFirst()
 }
 
@@ -72,7 +78,7 @@ func (c *encodingChoice) readAgain(earlier httpapi.Encoding) (*sending, error) {
 
 // readStored reads a request of which another node has stored a part. The values of the other parts get the newest version
 // that they fit. They never stay unencoded in a topic with a schema: the version of the first try may be deleted without a trace.
-func (c *encodingChoice) readStored(key *subjects.Version, stored httpapi.Extent) (s *sending, err error) {
+func (c *encodingChoice) readStored(key *subjects.Version, stored httpapi.StoredParts) (s *sending, err error) {
 	for i, value := range c.schemas.registry.RecentOfTopic(c.topic) {
 		if i > 0 && value == nil && !stored.All {
 			break
@@ -88,7 +94,7 @@ func (c *encodingChoice) readStored(key *subjects.Version, stored httpapi.Extent
 	return nil, c.attempt.RefuseRetry(err)
 }
 
-func (c *encodingChoice) findStored(key *subjects.Version) (none httpapi.Extent, _ error) {
+func (c *encodingChoice) findStored(key *subjects.Version) (none httpapi.StoredParts, _ error) {
 	s, err := c.read(httpapi.Encoding{Key: key}, true) // Values do not choose the partition.
 	if isMisfit(err) {
 		return none, nil

@@ -48,15 +48,16 @@ func newSendSchemas(r *request) (*sendSchemas, error) {
 	if demanded = demanded || messageType != "" || keyID != 0; r.paramErr != nil || !r.flag("encode", true) {
 		return nil, r.paramErr
 	}
-	if !demanded && (isRegistryUnused(r) || r.schemas.HasRegistry() || r.MediaType() == bytesType) {
+	if !demanded && (r.schemas.HasRegistry() || r.MediaType() == bytesType) {
 		return nil, nil
 	}
 	return &sendSchemas{messageType: messageType, keyID: keyID, demanded: demanded, room: int(r.Server.Config.HTTP.MaxRequestSize)}, nil
 }
 
-// isRegistryUnused is false at a node that lags, because that cannot know.
-func isRegistryUnused(r *request) bool {
-	return r.Server.Broker.Current() && r.Conn.View().Registry().ChangedOp() == 0
+// knowsAnyOf reports whether this node has a schema for the keys or the values of a topic.
+func (s *sendSchemas) knowsAnyOf(topic string) bool {
+	table := s.registry.Table()
+	return table.ChangedOp() != 0 && (schemas.LatestOfTopic(table, topic, false) != nil || schemas.LatestOfTopic(table, topic, true) != nil)
 }
 
 // by returns a copy that encodes by some versions, or nil if there are none.
@@ -96,10 +97,9 @@ func (s *sendSchemas) namedKey(topic string) (*subjects.Version, error) {
 	return nil, refusal.Advise("GET /schemas of the topic shows the id; " + checkEarlierTry)
 }
 
-// latest prefers a named key. It asks other nodes only if this one knows a schema or the request demands one, so that other
-// topics pay nothing.
+// latest prefers a named key.
 func (s *sendSchemas) latest(topic string, namedKey *subjects.Version) (none httpapi.Encoding, _ error) {
-	if table := s.registry.Table(); !s.demanded && schemas.LatestOfTopic(table, topic, false) == nil && schemas.LatestOfTopic(table, topic, true) == nil {
+	if !s.demanded && !s.knowsAnyOf(topic) {
 		return none, nil
 	}
 	value, err := s.registry.OfTopic(topic, false)
