@@ -2,13 +2,12 @@ package sim
 
 import (
 	"runtime"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // preferHugePages makes runs about a fifth faster in a virtual machine whose kernel gives huge pages only on request. The advice
 // stays with the addresses, which the heap reuses once the untouched slice is collected.
 func preferHugePages() {
-	_ = unix.Madvise(make([]byte, 1<<30), unix.MADV_HUGEPAGE) // It only saves time.
+	_ = syscall.Madvise(make([]byte, 1<<30), syscall.MADV_HUGEPAGE) // It only saves time.
 	runtime.GC()
 }

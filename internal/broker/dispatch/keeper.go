@@ -95,6 +95,7 @@ func (r *runner) reportChanges(now *queue.Status) {
 		r.warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", slog.Uint64("messages", now.Removed-was.Removed))
 	}
 	if r.becomesNeglected(now) {
+		r.neglected = r.service.leads(r.source.Partition) // Another node must still warn when it becomes the primary.
 		r.warn("a queue has had no workers for days; after 7, retention no longer spares its later delayed messages; start workers, or delete the queue", slog.Uint64("messages", now.Tracked()))
 	}
 	if now.Full && !was.Full && r.service.leads(r.source.Partition) {

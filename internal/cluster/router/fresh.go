@@ -10,7 +10,7 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// freshness is the last op that the metadata primary has applied, of those that a request is about.
+// freshness is the last op that the metadata primary has applied.
 type freshness struct {
 	op uint64
 	ok bool // The responding node is the primary, and its metadata is current.
@@ -18,33 +18,16 @@ type freshness struct {
 
 // Fresh implements backend.Backend. It requests the last applied op from the metadata primary, and
 // waits until this node has applied that op too.
-func (r *Router) Fresh(done func(ok bool)) { r.catchUp(peer.SubjectFresh, done) }
-
-// FreshSchemas implements backend.Backend. Other changes of the metadata do not delay it.
-func (r *Router) FreshSchemas(done func(ok bool)) {
-	r.localFreshness(peer.SubjectFreshSchemas, func(v freshness) {
-		if v.ok { // Runs that end at once would keep one caller working for all later ones.
-			done(true)
-		} else {
-			r.schemas.join(done)
-		}
-	})
-}
-
-func (r *Router) catchUp(subject uint8, done func(ok bool)) {
+func (r *Router) Fresh(done func(ok bool)) {
 	fwd := &request[freshness]{
-		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: subject, idempotent: true,
+		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: peer.SubjectFresh, idempotent: true,
 		encode:  func(uint64) (head, body []byte) { return nil, nil },
-		execute: func(_ partition.Gate, done func(freshness)) { r.localFreshness(subject, done) },
+		execute: func(_ partition.Gate, done func(freshness)) { r.localFreshness(done) },
 		decode:  decodeFreshness,
 		refused: func(v *freshness) bool { return !v.ok },
 		pending: func(*freshness) bool { return false },
 		failure: func(galgo.Code) freshness { return freshness{} },
 		beforeResponse: func(v freshness, respond func(freshness)) {
-			if subject == peer.SubjectFreshSchemas && r.View().Op() >= v.op { // A send must not wait for the metadata's event loop.
-				respond(v)
-				return
-			}
 			r.reach(v.op, reachAttempts, func(there bool) { respond(freshness{v.op, there}) })
 		},
 		done: func(v freshness) { done(v.ok) },
@@ -75,14 +58,10 @@ func (r *Router) reach(op uint64, attempts int, done func(there bool)) {
 
 // localFreshness reports this node's last applied op. The result is ok only on a primary whose metadata
 // is current.
-func (r *Router) localFreshness(subject uint8, done func(freshness)) {
+func (r *Router) localFreshness(done func(freshness)) {
 	r.Local.Fresh(func(current bool) {
 		r.Leader(uint64(vsr.MetadataGroup), func(leader membership.NodeID, known bool) {
-			op := r.View().Op()
-			if subject == peer.SubjectFreshSchemas {
-				op = r.View().Registry().ChangedOp()
-			}
-			done(freshness{op, known && leader == r.self && current})
+			done(freshness{r.View().Op(), known && leader == r.self && current})
 		})
 	})
 }

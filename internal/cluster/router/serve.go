@@ -29,12 +29,10 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 	case peer.SubjectApplied:
 		r.serveApplied(body, respond)
 		return
-	case peer.SubjectFresh, peer.SubjectFreshSchemas:
+	case peer.SubjectFresh:
 		if len(body) == 0 {
-			r.localFreshness(subject, func(v freshness) {
-				if subject == peer.SubjectFresh { // A change of schemas is announced when it commits.
-					r.AnnounceCommit()
-				}
+			r.localFreshness(func(v freshness) {
+				r.AnnounceCommit()
 				respond(appendFreshness(nil, &v))
 			})
 			return

@@ -139,7 +139,6 @@ func (c *cleaner) begin(l *cleanerLane) {
 		if c.mayClean(g) {
 			r := c.ruleOf(g, *c.retention.limitsOf(g))
 			if work, due := g.machine.DueCleaning(r); due {
-				g.cleaning.kinds[work.Kind()].lost.observe(work.Progress(g.machine))
 				l.running = newCleaning(c, l, g, work, r.Compaction)
 				l.running.begin()
 				return
@@ -186,17 +185,10 @@ type lostPasses struct {
 // lostPassesMax is the number of such passes that maintenance or a failure of a node can explain.
 const lostPassesMax = 2
 
-// observe forgets the passes if another has completed since.
-func (l *lostPasses) observe(progress uint64) {
-	if l.progress != progress {
-		*l = lostPasses{progress: progress}
-	}
-}
-
 // add counts another pass, and reports whether there are too many. A review that has restarted has moved progress itself.
 func (l *lostPasses) add(progress uint64, restarted bool) bool {
-	if !restarted {
-		l.observe(progress)
+	if l.progress != progress && !restarted {
+		l.count = 0
 	}
 	l.progress = progress
 	l.count++

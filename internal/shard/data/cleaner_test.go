@@ -191,9 +191,6 @@ func TestViewChangesThatStarveCompactionAreAFailure(t *testing.T) {
 	if lost.add(10, true) || !lost.add(11, true) {
 		t.Error("the restart of a review counts as its end")
 	}
-	if lost.observe(12); lost.add(13, true) {
-		t.Error("a review that another primary has completed does not count")
-	}
 }
 
 // Nothing but the pass reads or writes the partition, so nothing else would find the corruption.
