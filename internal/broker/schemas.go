@@ -24,6 +24,11 @@ type registryConn struct {
 	who *authn.Identity
 }
 
+// Refresh also covers the rights.
+func (c registryConn) Refresh(ctx context.Context) bool {
+	return RefreshSchemas(ctx, c.Conn) && c.Conn.Refresh(ctx)
+}
+
 func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]byte, galgo.Code) {
 	return proposeAs(ctx, c.Conn, c.who, ChangeOf(schema.OperationAlterSubject, change))
 }

@@ -6,7 +6,6 @@ import (
 	"galgo"
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // Await is await.Call for the request that the connection is serving.
@@ -29,9 +28,6 @@ func (c *Conn) Refresh(ctx context.Context) bool {
 
 // RefreshSchemas is Conn.Refresh for the schemas alone.
 func RefreshSchemas(ctx context.Context, c *Conn) bool {
-	if current := c.broker.Current(); c.View().Level() < schema.Level5 { // There are none, and the primary may not know the request.
-		return current
-	}
 	return await.True(ctx, &c.waiter, c.broker.backend.FreshSchemas)
 }
 

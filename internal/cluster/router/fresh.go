@@ -10,7 +10,7 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// freshness is the last op that the metadata primary has applied.
+// freshness is the last op that the metadata primary has applied, of those that a request is about.
 type freshness struct {
 	op uint64
 	ok bool // The responding node is the primary, and its metadata is current.
@@ -18,8 +18,10 @@ type freshness struct {
 
 // Fresh implements backend.Backend. It requests the last applied op from the metadata primary, and
 // waits until this node has applied that op too.
-func (r *Router) Fresh(done func(ok bool)) {
-	fwd := &request[freshness]{
+func (r *Router) Fresh(done func(ok bool)) { r.freshRequest(done).start() }
+
+func (r *Router) freshRequest(done func(ok bool)) *request[freshness] {
+	return &request[freshness]{
 		router: r, group: uint64(vsr.MetadataGroup), channel: peer.Control, subject: peer.SubjectFresh, idempotent: true,
 		encode:  func(uint64) (head, body []byte) { return nil, nil },
 		execute: func(_ partition.Gate, done func(freshness)) { r.localFreshness(done) },
@@ -32,7 +34,6 @@ func (r *Router) Fresh(done func(ok bool)) {
 		},
 		done: func(v freshness) { done(v.ok) },
 	}
-	fwd.start()
 }
 
 // reachAttempts is how many timeouts of Local.Reached, of a second each, Fresh waits for its op.

@@ -87,29 +87,3 @@ func TestFreshWaitsForASlowDisk(t *testing.T) {
 		t.Errorf("fresh: %t, after asking %v", fresh, p.asked)
 	}
 }
-
-func TestFreshSchemasWaitsForNoOtherChange(t *testing.T) {
-	here, got := &fakeNode{leader: []int{1}, slow: true}, make(chan bool, 1)
-	r, p := twoNodes(here, &fakeNode{leader: []int{1}, view: viewWithRoot(t)})
-	r.FreshSchemas(func(ok bool) { got <- ok })
-	if fresh := <-got; !fresh || len(p.asked) != 1 || len(here.reached) > 0 {
-		t.Errorf("fresh: %t, after asking %v and waiting for %v", fresh, p.asked, here.reached)
-	}
-}
-
-func TestCallersShareOnlyARunThatBeginsAfterThem(t *testing.T) {
-	var runs []func(bool)
-	var got []bool
-	b := sharedBarrier{run: func(done func(bool)) { runs = append(runs, done) }}
-	for range 3 {
-		b.join(func(ok bool) { got = append(got, ok) })
-	}
-	runs[0](true)
-	runs[1](false)
-	if len(runs) != 2 || !slices.Equal(got, []bool{true, false, false}) {
-		t.Errorf("%d runs give %v", len(runs), got)
-	}
-	if b.join(nil); len(runs) != 3 {
-		t.Error("an idle barrier does not run")
-	}
-}

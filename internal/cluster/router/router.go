@@ -51,6 +51,8 @@ const (
 // Local is what the router needs from the engine of this node.
 type Local interface {
 	backend.Backend
+	// MetadataLeader returns the primary of the metadata group.
+	MetadataLeader() (node membership.NodeID, known bool)
 	// Reached calls done when this node has applied a metadata op, or after a timeout.
 	Reached(op uint64, done func(there bool))
 	// Acknowledged records that a client has received the response to an op. Reads of the group then wait until
@@ -92,6 +94,7 @@ type Router struct {
 	clock        clock.Clock
 	random       func() uint64
 	partitions   Remote
+	voters       func() membership.NodeSet
 	stopped      atomic.Bool
 	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
@@ -110,12 +113,14 @@ type Options struct {
 	Clock        clock.Clock
 	Random       func() uint64 // Must be safe for concurrent use.
 	Remote       Remote        // May be nil if this node has every partition.
+
+	Voters func() membership.NodeSet // The members of the metadata group.
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
 	r := &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
-	r.schemas.run = func(done func(bool)) { r.catchUp(peer.SubjectFreshSchemas, done) }
+	r.voters, r.schemas.clock, r.schemas.run = o.Voters, o.Clock, r.refreshSchemas
 	return r
 }
 

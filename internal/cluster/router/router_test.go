@@ -99,6 +99,10 @@ func (n *fakeNode) Leader(_ uint64, done func(membership.NodeID, bool)) {
 	done(membership.NodeID(max(l, 0)), l >= 0)
 }
 
+func (n *fakeNode) MetadataLeader() (membership.NodeID, bool) {
+	return membership.NodeID(max(n.leader[0], 0)), n.leader[0] >= 0
+}
+
 func (n *fakeNode) Reached(op uint64, done func(bool)) {
 	n.reached = append(n.reached, op)
 	done(!n.slow)

@@ -29,6 +29,12 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 	case peer.SubjectApplied:
 		r.serveApplied(body, respond)
 		return
+	case peer.SubjectFollowed:
+		respond(r.followed())
+		return
+	case peer.SubjectFreshSchemas:
+		r.serveFreshSchemas(from, body, respond)
+		return
 	case peer.SubjectFresh:
 		if len(body) == 0 {
 			r.localFreshness(func(v freshness) {

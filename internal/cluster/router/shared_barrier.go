@@ -1,11 +1,16 @@
 package router
 
-import "sync"
+import (
+	"sync"
+
+	"galgo/internal/sys/clock"
+)
 
 // sharedBarrier lets concurrent callers share the runs of a read barrier. A caller never joins the run in progress, because
 // that may have begun before a write which the caller must see.
 type sharedBarrier struct {
-	run func(done func(ok bool))
+	clock clock.Clock
+	run   func(done func(ok bool))
 
 	mu      sync.Mutex
 	running bool
@@ -25,15 +30,16 @@ func (b *sharedBarrier) join(done func(ok bool)) {
 func (b *sharedBarrier) runNext() {
 	b.mu.Lock()
 	callers := b.waiting
-	b.running, b.waiting = len(callers) > 0, nil
+	b.waiting = nil
 	b.mu.Unlock()
-	if len(callers) == 0 {
-		return
-	}
 	b.run(func(ok bool) {
+		b.mu.Lock()
+		if b.running = len(b.waiting) > 0; b.running {
+			b.clock.AfterFunc(0, b.runNext) // Runs that end at once would otherwise recurse for as long as callers arrive.
+		}
+		b.mu.Unlock()
 		for _, done := range callers {
 			done(ok)
 		}
-		b.runNext()
 	})
 }

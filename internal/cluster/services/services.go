@@ -76,7 +76,13 @@ func New(o Options) *Services {
 		reads = o.Taps.Reads(reads)
 	}
 	e.Locator.Connect(reads)
-	s.Router = router.New(e, router.Options{Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote})
+	s.Router = router.New(e, router.Options{
+		Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote,
+		Voters: func() membership.NodeSet {
+			all, voters := e.Replicas().Nodes()
+			return cmp.Or(voters, all)
+		},
+	})
 
 	r := o.Resize
 	r.Engine, r.Metadata, r.Call, r.Responsive, r.Clock = e, s.Router.Metadata, o.Peers.Call, s.Monitor.Responsive, o.Clock

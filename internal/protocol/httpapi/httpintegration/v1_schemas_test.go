@@ -212,7 +212,10 @@ func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
 	inRig(t, false, func(r *rig) {
 		r.node.RaiseToLevel5()
 		r.signIn()
-		r.node.OnFreshSchemas = func() { r.do("POST /v1/subjects/s.t-value/versions", `{"schema":"\"int\""}`) }
+		r.node.OnFreshSchemas = func() {
+			r.node.OnFreshSchemas = nil
+			r.do("POST /v1/subjects/s.t-value/versions", `{"schema":"\"int\""}`)
+		}
 		r.do("POST /v1/topics/s.t/payloads", "3")
 		equal(r.T, "payload", r.do("GET /v1/topics/s.t/partitions/0/messages/0/payload", ""), "\x00\x00\x00\x00\x01\x06")
 	})

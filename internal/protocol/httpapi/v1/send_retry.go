@@ -41,7 +41,7 @@ func readEncoded(in *sendInput, with *sendSchemas) (*sending, error) {
 		if err := attempt.AwaitSchemas(); err != nil {
 			return nil, err
 		}
-		with.registry = in.r.Conn.Schemas(in.r.Context(), &in.r.Who)
+		with.registry, c.topic = in.r.Conn.Schemas(in.r.Context(), &in.r.Who), topicNameOf(in.r)
 	}
 	return c.readFirst()
 }
@@ -70,10 +70,10 @@ func (c *encodingChoice) readFirst() (s *sending, _ error) {
 // readAgain reads a request that this node has tried.
 func (c *encodingChoice) readAgain(earlier httpapi.Encoding) (*sending, error) {
 	s, err := c.read(earlier, true)
-	if err != nil {
-		return nil, c.attempt.RefuseRetry(err)
+	if err != nil && earlier != (httpapi.Encoding{}) { // Without schemas, only a lack of memory can fail, which invites a retry.
+		err = c.attempt.RefuseRetry(err)
 	}
-	return s, nil
+	return s, err
 }
 
 // readStored reads a request of which another node has stored a part. The values of the other parts get the newest version

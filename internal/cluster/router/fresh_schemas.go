@@ -1,0 +1,100 @@
+package router
+
+import (
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/cluster/peer"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
+)
+
+// confirmTimeout is how long a primary waits for the voters to confirm it. The request is then tried again.
+const confirmTimeout = 2 * time.Second
+
+// FreshSchemas implements backend.Backend.
+func (r *Router) FreshSchemas(done func(ok bool)) { r.schemas.join(done) }
+
+func (r *Router) refreshSchemas(done func(ok bool)) {
+	fwd := r.freshRequest(done)
+	if r.View().Level() >= schema.Level5 { // Otherwise other nodes may not know the subjects, or this one has missed the upgrade.
+		catchUp := fwd.beforeResponse
+		fwd.subject = peer.SubjectFreshSchemas
+		fwd.encode = func(uint64) (head, body []byte) { return r.followed(), nil }
+		fwd.execute = func(_ partition.Gate, done func(freshness)) { r.schemaFreshness(membership.SetOf(r.self), done) }
+		fwd.beforeResponse = func(v freshness, respond func(freshness)) {
+			if r.View().Op() >= v.op { // A send must not wait for the metadata's event loop.
+				respond(v)
+			} else {
+				catchUp(v, respond)
+			}
+		}
+	}
+	fwd.start()
+}
+
+// followed encodes the metadata's primary, if this node hears one.
+func (r *Router) followed() []byte {
+	if primary, known := r.MetadataLeader(); known {
+		return []byte{byte(primary)}
+	}
+	return nil
+}
+
+func (r *Router) isSelf(followed []byte) bool {
+	return len(followed) == 1 && membership.NodeID(followed[0]) == r.self
+}
+
+// serveFreshSchemas serves a request with peer.SubjectFreshSchemas. Of three voters, its sender completes the quorum.
+func (r *Router) serveFreshSchemas(from membership.NodeID, followed []byte, respond func([]byte)) {
+	followers := membership.SetOf(r.self)
+	if r.isSelf(followed) {
+		followers = followers.With(from)
+	}
+	r.schemaFreshness(followers, func(v freshness) { respond(appendFreshness(nil, &v)) })
+}
+
+// schemaFreshness is localFreshness for the last change of the schemas.
+//
+// A primary that is cut off takes itself for current during an election timeout, but the others may replace it at once. So a
+// replication quorum, which overlaps the quorum of every view change, must have followed it since the caller began. The state
+// is read only afterwards, because they may follow it in a later view.
+func (r *Router) schemaFreshness(followers membership.NodeSet, done func(freshness)) {
+	if !r.isSelf(r.followed()) {
+		done(freshness{})
+		return
+	}
+	voters := r.voters()
+	r.confirm(voters, followers, func(confirmed bool) {
+		r.localFreshness(func(v freshness) {
+			done(freshness{r.View().Registry().ChangedOp(), v.ok && confirmed && r.voters() == voters})
+		})
+	})
+}
+
+// confirm reports whether a replication quorum of the voters follows this node. It asks those that are not known to.
+func (r *Router) confirm(voters, followers membership.NodeSet, done func(confirmed bool)) {
+	needed, others := vsr.QuorumsOf(max(voters.Len(), 1)).Replication-followers.Intersect(voters).Len(), voters.Minus(followers)
+	for id := range others.Nodes() {
+		if others.Len() > needed && !r.connectivity.Responsive(id) { // Requests would pile up there.
+			others = others.Without(id)
+		}
+	}
+	if needed <= 0 || others.Len() < needed {
+		done(needed <= 0)
+		return
+	}
+	var yes, no atomic.Int32
+	timeout := r.clock.AfterFunc(confirmTimeout, func() { done(false) })
+	for id := range others.Nodes() {
+		r.peers.Call(id, peer.Control, peer.SubjectFollowed, nil, nil, func(followed []byte, _ error) {
+			follows := r.isSelf(followed)
+			decides := follows && int(yes.Add(1)) == needed || !follows && int(no.Add(1)) == others.Len()-needed+1
+			if decides && timeout.Stop() {
+				done(follows)
+			}
+		})
+	}
+}
