@@ -107,5 +107,8 @@ func (r *Replicas) Nodes() (all, voters membership.NodeSet) {
 	return all.Union(voters), voters
 }
 
+// Voters returns the members of the metadata group. During a change of them it is ahead of Nodes.
+func (r *Replicas) Voters() membership.NodeSet { return r.engine.meta.Voters() }
+
 // LimitTransfers sets the cluster's limit on the bytes per second that this node copies. 0 means none.
 func (r *Replicas) LimitTransfers(bytes uint64) { r.engine.transfers.SetClusterLimit(bytes) }

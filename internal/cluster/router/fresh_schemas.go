@@ -19,18 +19,18 @@ func (r *Router) FreshSchemas(done func(ok bool)) { r.schemas.join(done) }
 
 func (r *Router) refreshSchemas(done func(ok bool)) {
 	fwd := r.freshRequest(done)
+	catchUp := fwd.beforeResponse
+	fwd.beforeResponse = func(v freshness, respond func(freshness)) {
+		if r.View().Op() >= v.op { // A send must not wait for the metadata's event loop.
+			respond(v)
+		} else {
+			catchUp(v, respond)
+		}
+	}
 	if r.View().Level() >= schema.Level5 { // Otherwise other nodes may not know the subjects, or this one has missed the upgrade.
-		catchUp := fwd.beforeResponse
 		fwd.subject = peer.SubjectFreshSchemas
 		fwd.encode = func(uint64) (head, body []byte) { return r.followed(), nil }
 		fwd.execute = func(_ partition.Gate, done func(freshness)) { r.schemaFreshness(membership.SetOf(r.self), done) }
-		fwd.beforeResponse = func(v freshness, respond func(freshness)) {
-			if r.View().Op() >= v.op { // A send must not wait for the metadata's event loop.
-				respond(v)
-			} else {
-				catchUp(v, respond)
-			}
-		}
 	}
 	fwd.start()
 }
@@ -77,10 +77,14 @@ func (r *Router) schemaFreshness(followers membership.NodeSet, done func(freshne
 // confirm reports whether a replication quorum of the voters follows this node. It asks those that are not known to.
 func (r *Router) confirm(voters, followers membership.NodeSet, done func(confirmed bool)) {
 	needed, others := vsr.QuorumsOf(max(voters.Len(), 1)).Replication-followers.Intersect(voters).Len(), voters.Minus(followers)
+	var responsive membership.NodeSet
 	for id := range others.Nodes() {
-		if others.Len() > needed && !r.connectivity.Responsive(id) { // Requests would pile up there.
-			others = others.Without(id)
+		if r.connectivity.Responsive(id) {
+			responsive = responsive.With(id)
 		}
+	}
+	if responsive.Len() >= needed { // Requests would pile up at the rest.
+		others = responsive
 	}
 	if needed <= 0 || others.Len() < needed {
 		done(needed <= 0)

@@ -78,10 +78,7 @@ func New(o Options) *Services {
 	e.Locator.Connect(reads)
 	s.Router = router.New(e, router.Options{
 		Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote,
-		Voters: func() membership.NodeSet {
-			all, voters := e.Replicas().Nodes()
-			return cmp.Or(voters, all)
-		},
+		Voters: e.Replicas().Voters,
 	})
 
 	r := o.Resize

@@ -43,6 +43,9 @@ func (m *Shard) WhenCaughtUp(f func(applied bool)) { m.When(m.group.Core().Commi
 // concurrent use.
 func (m *Shard) LastSchemaOp() uint64 { return m.lastSchemaOp.Load() }
 
+// Voters returns the members of this replica's epoch, which the metadata records only later. It is safe for concurrent use.
+func (m *Shard) Voters() membership.NodeSet { return m.voters.Load() }
+
 // Primary returns the primary of the metadata group, and whether this replica has heard from it
 // recently.
 func (m *Shard) Primary() (membership.NodeID, bool) { return m.group.Primary() }

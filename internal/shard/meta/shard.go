@@ -14,6 +14,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
+	"galgo/internal/sys/atomicvalue"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -119,6 +120,7 @@ type Shard struct {
 	liveness         liveness
 	readers          replica.Readers
 	lastSchemaOp     atomic.Uint64
+	voters           atomicvalue.Of[membership.NodeSet]
 	unsound          atomic.Bool // see Sound
 }
 
@@ -142,6 +144,7 @@ func (m *Shard) Turn() {
 	m.verifyStaged()
 	m.unsound.Store(!m.group.Verdict().Sound())
 	m.readers.RunApplied(m.group.Core().CommitMin())
+	m.voters.Store(m.group.Members().Set())
 	if m.cfg.OnPrimary != nil {
 		primary, known := m.Primary()
 		m.cfg.OnPrimary(primary, known, m.Readable())
