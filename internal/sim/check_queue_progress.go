@@ -45,18 +45,25 @@ func (w *world) drainQueues() {
 	if d.await("Q6", "without workers", queue.Leased, queue.Retrying); corrupt {
 		return
 	}
-	d.hire(len(w.nodes), d.sources, (*workerConn).acceptAll)
-	unfinished := []queue.State{queue.Backlog, queue.Ready, queue.Leased, queue.Retrying, queue.Scheduled}
-	if w.plan.work.queues.bytes > 0 { // Dead letters may stop the queue.
-		d.hire(1, d.sources, (*workerConn).discardAll)
+	if d.finishAll(); w.failure == nil && d.waitsFor(unfinishedStates) != "" { // The copies of discarded dead letters were still on their way.
+		d.finishAll()
 	}
-	d.await("Q8", "with workers", unfinished...)
-	d.dismiss()
 	d.checkReturned()
 	w.cover.QueuesDrained += len(d.sources)
 	if w.failure == nil {
 		d.checkIdle()
 	}
+}
+
+var unfinishedStates = []queue.State{queue.Backlog, queue.Ready, queue.Leased, queue.Retrying, queue.Scheduled}
+
+func (d *queueDrain) finishAll() {
+	d.hire(len(d.w.nodes), d.sources, (*workerConn).acceptAll)
+	if d.w.plan.work.queues.bytes > 0 { // Dead letters may stop the queue.
+		d.hire(1, d.sources, (*workerConn).discardAll)
+	}
+	d.await("Q8", "with workers", unfinishedStates...)
+	d.dismiss()
 }
 
 func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
