@@ -47,7 +47,7 @@ var (
 	kafkaPrograms = &published{language: "kafka-programs", version: "4.1.1", kafka: "programs", build: mavenBuild}
 	kafkaBroker   = &published{language: "kafka-broker", version: "4.4.0", kafka: "broker", build: mavenBuild}
 	// Connect 4.1 waits a minute for a leader that was killed, with any broker (KAFKA-20673).
-	kafkaConnect = &published{language: "kafka-connect", version: "4.4.0", kafka: "connect", build: mavenBuild}
+	kafkaConnect = &published{language: "kafka-connect", version: "4.3.2", kafka: "connect", build: mavenBuild}
 	// otherPrograms has the scenarios that need another version of Kafka.
 	otherPrograms = map[string]*published{
 		"flink":   {language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild},
