@@ -23,8 +23,9 @@ func (c *client) raiseLevel() {
 		c.done()
 		return
 	}
-	raise := c.w.highestRaise(metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())})
+	id := metadata.ClusterID{1, byte(c.rng.Uint64()), byte(c.rng.Uint64())}
 	try(c, "raise level", func(e *engine.Engine, done func(metadata.Response)) {
+		raise := c.w.highestRaise(id) // It names the disk, which is formatted only now for certain.
 		e.Metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}, done)
 	}, func(metadata.Response, attemptResult) {
 		c.move()
