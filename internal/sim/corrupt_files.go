@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"galgo/internal/replica"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -99,11 +100,17 @@ func syncedRecords(d *memdisk.Disk, dir string) []wal.Item {
 	return records
 }
 
+// heldLog is the end of a group's log on a disk, and the member that has written it.
+type heldLog struct {
+	op     vsr.Op
+	member uint64
+}
+
 // heldBy returns the last op of each group that the WALs on a node's disk hold durably.
-func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
+func (w *world) heldBy(n *node) map[vsr.GroupID]heldLog {
 	held, durable := w.heads(n, n.disk), w.heads(n, n.disk.Durable())
-	for id, op := range held { // order-free: the groups are independent.
-		held[id] = min(op, durable[id])
+	for id, log := range held { // order-free: the groups are independent.
+		held[id] = heldLog{min(log.op, durable[id].op), log.member}
 	}
 	return held
 }
@@ -111,8 +118,8 @@ func (w *world) heldBy(n *node) map[vsr.GroupID]vsr.Op {
 // heads reads the last op of each group from the WALs of a disk. For a topic with durability memory
 // it stops before the first direct write that is not recorded as synced: corruption there looks
 // like a torn write, and recovery truncates it.
-func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
-	held, doubtful := map[vsr.GroupID]vsr.Op{}, unsyncedDirectOps{}
+func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]heldLog {
+	held, doubtful := map[vsr.GroupID]heldLog{}, unsyncedDirectOps{}
 	for _, dir := range logDirs(n.shards) {
 		damage := wal.Inspect(d, dir, n.vault(), func(i wal.Item) error {
 			if !i.Record || i.Problem != nil {
@@ -121,7 +128,11 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 			doubtful.follow(&i)
 			switch i.Kind {
 			case wal.KindPrepare, wal.KindDirect, wal.KindReset, wal.KindFloor, wal.KindTruncate:
-				held[i.Group] = i.Op
+				held[i.Group] = heldLog{i.Op, held[i.Group].member}
+			case wal.KindState:
+				if p, err := replica.DecodePromise(i.State); err == nil {
+					held[i.Group] = heldLog{held[i.Group].op, p.MemberID}
+				}
 			case wal.KindForget:
 				delete(held, i.Group)
 			}
@@ -133,7 +144,7 @@ func (w *world) heads(n *node, d *memdisk.Disk) map[vsr.GroupID]vsr.Op {
 	}
 	for id, ops := range doubtful { // order-free: the groups are independent.
 		if len(ops) > 0 {
-			held[id] = ops[0] - 1
+			held[id] = heldLog{ops[0] - 1, held[id].member}
 		}
 	}
 	return held
@@ -163,8 +174,10 @@ func (u unsyncedDirectOps) follow(i *wal.Item) {
 func (k *checks) startedCorrupt(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
-			if had := n.had[s.Group]; s.Head < had {
-				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d, but its WAL had op %d before the corruption", n.id, s.Head, s.Group, had)
+			had := n.had[s.Group]
+			member, _ := n.engine.View().MemberID(uint64(s.Group), n.id)
+			if isSuccessor := had.member != 0 && member > had.member; s.Head < had.op && !isSuccessor { // A new member begins empty.
+				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d, but its WAL had op %d before the corruption", n.id, s.Head, s.Group, had.op)
 			}
 		}
 	}

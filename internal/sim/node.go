@@ -93,11 +93,11 @@ type node struct {
 	doubted       string // a file whose name or contents a failed sync has left not durable; see doubtName
 
 	// These fields track the data that the node's disk may have lost; see world.mayLose.
-	corrupt  bool                   // its disk was corrupted in a way that may need a replacement
-	holed    bool                   // its WALs have corrupt ops that it must repair
-	cuts     []cut                  // truncations of such ops that may not be durable yet
-	replaced bool                   // its disk was replaced, and it has not caught up yet
-	had      map[vsr.GroupID]vsr.Op // the last op of each group before the corruption
+	corrupt  bool                    // its disk was corrupted in a way that may need a replacement
+	holed    bool                    // its WALs have corrupt ops that it must repair
+	cuts     []cut                   // truncations of such ops that may not be durable yet
+	replaced bool                    // its disk was replaced, and it has not caught up yet
+	had      map[vsr.GroupID]heldLog // the last op of each group before the corruption
 	goals    []goal
 	doubting map[vsr.GroupID]bool // groups that were in doubt since its disk was replaced
 	// trusted is the head of the metadata log when the metadata group stopped being in doubt (see

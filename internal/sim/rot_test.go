@@ -31,7 +31,7 @@ func TestHeadsEndBeforeWhatNothingVouchesFor(t *testing.T) {
 		{wal.Record{Kind: wal.KindTruncate, Group: handGroup, Op: 1}, 1},
 	} {
 		err := log.Write([]wal.Record{step.rec}, true)
-		if got := w.heads(&node{disk: d, shards: 1}, d)[handGroup]; err != nil || got != step.want {
+		if got := w.heads(&node{disk: d, shards: 1}, d)[handGroup].op; err != nil || got != step.want {
 			t.Errorf("after record %d: op %d, %v; want op %d", i, got, err, step.want)
 		}
 	}
