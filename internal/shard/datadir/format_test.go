@@ -74,3 +74,15 @@ func TestFormatFollowsTheKey(t *testing.T) {
 		t.Errorf("after the change: %v", err)
 	}
 }
+
+// A start on a full disk asks for this before it repairs the log.
+func TestADamagedLogCountsAsUsed(t *testing.T) {
+	d, cfg := memdisk.New(memdisk.Options{}), Config{Identity: superblock.Identity{Cluster: [16]byte{1}, ReplicaCount: 3}, Shards: 1, WALFileSize: 64 << 10}
+	if err := Format(d, cfg); err != nil {
+		t.Fatal(err)
+	}
+	d.FlipBit(LogDir(0)+"/00000000000000000001.wal", 100, 0)
+	if unused, err := Unused(d, cfg); unused || err != nil {
+		t.Errorf("unused: %t, %v", unused, err)
+	}
+}
