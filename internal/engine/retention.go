@@ -81,10 +81,11 @@ func (l limits) Unread(id vsr.GroupID, now uint64) (offset uint64, groups int) {
 }
 
 // transactionForgotten implements data.Config.TransactionForgotten.
-func (l limits) transactionForgotten(begun uint64) (op uint64, forgotten bool) {
+func (l limits) transactionForgotten(in vsr.GroupID, begun uint64) (op uint64, forgotten bool) {
 	view := l.View()
 	_, unfinished := view.Unfinished(begun)
-	return view.Op(), l.meta.Sound() && view.Op() >= begun && !unfinished
+	_, exists := view.PartitionOf(uint64(in)) // A deleted one gets no commit, but nodes that lag still read it.
+	return view.Op(), l.meta.Sound() && exists && view.Op() >= begun && !unfinished
 }
 
 // retentionOf returns the retention limits of a partition, from the current options of its topic.

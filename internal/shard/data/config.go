@@ -67,9 +67,9 @@ type Config struct {
 	// EndedSessions returns a function that reports whether a shared session had ended at the time of this call. It may
 	// be nil.
 	EndedSessions func() func(session uint64) bool
-	// TransactionForgotten reports whether the metadata is sound, has passed the op that began a transaction, and does not
-	// have that transaction. op is the last one of the metadata. It may be nil.
-	TransactionForgotten func(begun uint64) (op uint64, forgotten bool)
+	// TransactionForgotten reports whether the metadata is sound, has passed the op that began a transaction, and has
+	// its partition but not that transaction. op is the last one of the metadata. It may be nil.
+	TransactionForgotten func(in vsr.GroupID, begun uint64) (op uint64, forgotten bool)
 	// Ranges, unless it is zero, overrides partition.DefaultRangeLimits, so that a simulation reaches them.
 	Ranges partition.RangeLimits
 	// MetadataSound reports whether this node's metadata is trustworthy enough to delete data

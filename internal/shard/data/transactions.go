@@ -15,7 +15,7 @@ import (
 type transactions struct {
 	*env
 	limits    partition.RangeLimits
-	forgotten func(begun uint64) (op uint64, forgotten bool) // see Config.TransactionForgotten
+	forgotten func(in vsr.GroupID, begun uint64) (op uint64, forgotten bool) // see Config.TransactionForgotten
 
 	ranges   atomic.Int64 // written only by the event loop
 	refusals int
@@ -93,7 +93,7 @@ func (t *transactions) abortOrphans(g *dataGroup) {
 		return
 	}
 	for begun := range g.machine.Transactions.Open {
-		if op, forgotten := t.forgotten(begun); forgotten {
+		if op, forgotten := t.forgotten(g.spec.ID, begun); forgotten {
 			g.takeOver()
 			t.enqueueEnd(g, partition.TransactionEnd{Begun: begun, Decided: op}, nil, func(galgo.Code) {}) // The next pass of retention tries again.
 		}
