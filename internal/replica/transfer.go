@@ -28,15 +28,6 @@ type Transfer struct {
 	// comparison and perhaps a checksum.
 	requesters []vsr.Transfer
 	failures   int // consecutive failures; see Retry
-	reading    map[chunkRead]bool
-}
-
-// chunkRead identifies the request of a peer for a chunk.
-type chunkRead struct {
-	to     uint8
-	offer  vsr.Offer
-	offset uint64
-	length uint32
 }
 
 // offered is an offer with its content.
@@ -193,14 +184,6 @@ func (c *Transfer) read(t vsr.Transfer) {
 	}
 	p := c.offers[i].parts
 	c.usedAt = c.host.now
-	request := chunkRead{t.To, t.Offer, t.Offset, t.Length}
-	if c.reading[request] { // Repeated requests would queue up at a slow disk, until each new one times out too.
-		return
-	}
-	if c.reading == nil {
-		c.reading = map[chunkRead]bool{}
-	}
-	c.reading[request] = true
 	data := make([]byte, min(uint64(t.Length), t.Offer.Size-t.Offset))
 	c.host.cfg.Background.Spend(uint64(len(data)))
 	c.Run(func() error {
@@ -209,9 +192,6 @@ func (c *Transfer) read(t vsr.Transfer) {
 		_, err := r.ReadAt(data, int64(t.Offset))
 		return err
 	}, func(err error) {
-		if delete(c.reading, request); len(c.reading) == 0 {
-			c.reading = nil // A node has many groups.
-		}
 		if err != nil {
 			c.readFailed(t.Offer, p, err)
 			data = nil

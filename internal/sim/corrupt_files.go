@@ -175,8 +175,7 @@ func (k *checks) startedCorrupt(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			had := n.had[s.Group]
-			member, _ := n.engine.View().MemberID(uint64(s.Group), n.id)
-			if isSuccessor := had.member != 0 && member > had.member; s.Head < had.op && !isSuccessor { // A new member begins empty.
+			if isSuccessor := had.member != 0 && s.MemberID > had.member; s.Head < had.op && !isSuccessor { // A new member begins empty.
 				k.w.fail("rot", "node %d starts from a corrupt disk with op %d of group %d, but its WAL had op %d before the corruption", n.id, s.Head, s.Group, had.op)
 			}
 		}

@@ -236,6 +236,7 @@ type Core struct {
 	reading []Read // those of them that are for prepares
 	// transferReads counts offers and chunks apart from reads, so that the repairs of some peers cannot shut out the transfer of another.
 	transferReads int
+	readingChunks []chunkRequest
 	nacked        int // see Nacked
 	out           Ready
 	spare         Ready // empty slices from Reuse, for the next Ready

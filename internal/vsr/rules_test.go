@@ -318,8 +318,19 @@ func TestRepairIsBounded(t *testing.T) {
 		t.Fatalf("%d reads at once, limit %d", len(r.Read), readsMax)
 	}
 	chunk := told(MessageRequestChunk, 1, 0)
-	chunk.Length, chunk.Rest = 1, &Rest{Offer: Offer{Op: 1, Size: 1}}
+	chunk.Length, chunk.Rest = 1, &Rest{Offer: Offer{Op: 1, Size: 3 * readsMax}}
 	for range 3 * readsMax {
+		server.Step(chunk)
+	}
+	once := server.Ready().Transfer
+	if len(once) != 1 {
+		t.Fatalf("a repeated request is read %d times at once", len(once))
+	}
+	server.ChunkRead(once[0], nil)
+	if server.Step(chunk); server.transferReads != 1 {
+		t.Fatal("a request that is repeated after its response is not read")
+	}
+	for chunk.Offset = range uint64(3 * readsMax) {
 		server.Step(chunk)
 	}
 	if r := server.Ready(); len(r.Transfer) != readsMax {

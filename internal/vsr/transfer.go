@@ -1,6 +1,9 @@
 package vsr
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // transferStage is the progress of a checkpoint transfer to this replica.
 type transferStage uint8
@@ -178,11 +181,24 @@ func (c *Core) contradicts(o Offer) bool {
 	return known && id != o.Identity
 }
 
-// onRequestChunk requests a chunk of a checkpoint from the host.
+// chunkRequest identifies a TransferRead.
+type chunkRequest struct {
+	to     uint8
+	offer  Offer
+	offset uint64
+	length uint32
+}
+
+// onRequestChunk requests a chunk of a checkpoint from the host. As in read, one response serves a request and its repetitions.
 func (c *Core) onRequestChunk(m *Message) {
 	if m.Length == 0 || m.Length > ChunkMax || m.Offset > m.Offer.Size || uint64(m.Length) > m.Offer.Size-m.Offset || c.transferReads >= readsMax {
 		return
 	}
+	request := chunkRequest{m.From, m.Offer, m.Offset, m.Length}
+	if slices.Contains(c.readingChunks, request) {
+		return
+	}
+	c.readingChunks = append(c.readingChunks, request)
 	c.transferReads++
 	c.out.Transfer = append(c.out.Transfer, Transfer{Action: TransferRead, To: m.From, Offer: m.Offer, Offset: m.Offset, Length: m.Length})
 }
@@ -190,6 +206,10 @@ func (c *Core) onRequestChunk(m *Message) {
 // ChunkRead completes a TransferRead. Empty data means that the checkpoint no longer exists.
 func (c *Core) ChunkRead(r Transfer, data []byte) {
 	c.transferReads--
+	request := chunkRequest{r.To, r.Offer, r.Offset, r.Length}
+	if c.readingChunks = slices.DeleteFunc(c.readingChunks, func(o chunkRequest) bool { return o == request }); len(c.readingChunks) == 0 {
+		c.readingChunks = nil // an idle group must not keep the memory
+	}
 	if len(data) > int(r.Length) {
 		panic(fmt.Sprintf("vsr: bug: group %d: chunk of %d bytes, %d were requested", c.cfg.Group, len(data), r.Length))
 	}
