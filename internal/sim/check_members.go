@@ -71,6 +71,8 @@ func (k *checks) isOnQuorum(group vsr.GroupID, a topology.Assignment) {
 			lost++
 		} else if s, err := n.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
 			entered++
+		} else if n.holed { // Only a start reads past that corruption.
+			lost++
 		}
 	}
 	if quorum := vsr.QuorumsOf(a.Recorded.Len()).Replication; entered < quorum && !k.w.excused(excuseLostMember, entered+lost >= quorum) {

@@ -139,7 +139,7 @@ var table = map[string]row{
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". api/adminapi sys/atomicvalue vsr vsr/membership storage/... replica/... backend message/batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
-	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/clock"), external: []string{xxh3},
+	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/atomicvalue sys/clock"), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
 	"internal/replica": {internal: own(". vsr vsr/membership storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},

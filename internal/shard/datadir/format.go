@@ -272,7 +272,7 @@ func checkUnusedLogs(d disk.Disk, cfg Config, lost func(string) error) error {
 			return nil
 		})
 		if errors.Is(err, wal.ErrDamaged) { // Only a start can tell whether that is repairable.
-			return lost(fmt.Sprintf("%s may hold records (%v)", dir, err))
+			return errors.Join(lost(dir+" may hold records"), err)
 		}
 		if err != nil && !errors.Is(err, disk.ErrNotExist) {
 			return err
