@@ -106,6 +106,7 @@ func listDir(d disk.Disk, dir string) (dirNames, error) {
 			n.strays = append(n.strays, e.Name)
 		}
 	}
+	(&Log{d: d, dir: dir}).demoteReturnedSpares(&n)
 	return n, nil
 }
 

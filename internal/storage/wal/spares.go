@@ -23,24 +23,51 @@ func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 		}
 	}
 	for i, sequence := range slices.Backward(names.sequences) {
-		// Open needs the evidence of a loss: a gap before the file, or a heads file, which shows that it has had records.
-		if i == 0 || names.sequences[i-1] != sequence-1 || slices.Contains(names.heads, sequence) {
+		if i == 0 || names.sequences[i-1] != sequence-1 { // Open needs the evidence of a loss.
 			break
 		}
-		f, err := openFile(d, l.fileName(sequence, fileSuffix))
-		if err != nil {
+		size, err := l.spareSize(&names, sequence)
+		if err != nil || size == 0 {
 			return freed, err
 		}
-		s := newScanner([]*file{f}, &l.o, nil)
-		found, err := s.summarize(f, blockSize)
-		s.win.release()
-		if err := errors.Join(err, f.f.Close()); err != nil || found.frames > 0 || f.sequence != sequence {
-			return freed, err
-		}
-		if err := l.remove(f.name); err != nil {
+		if err := l.remove(l.fileName(sequence, fileSuffix)); err != nil {
 			return freed, fmt.Errorf("remove a spare file: %w", err)
 		}
-		freed += f.size
+		freed += size
 	}
 	return freed, nil
+}
+
+// spareSize returns the size of a file, or 0 if it has records, or if a heads file shows that it has had some.
+func (l *Log) spareSize(names *dirNames, sequence uint64) (int64, error) {
+	if slices.Contains(names.heads, sequence) {
+		return 0, nil
+	}
+	f, err := openFile(l.d, l.fileName(sequence, fileSuffix))
+	if err != nil {
+		return 0, err
+	}
+	s := newScanner([]*file{f}, &l.o, nil)
+	found, err := s.summarize(f, blockSize)
+	s.win.release()
+	if err := errors.Join(err, f.f.Close()); err != nil || found.frames > 0 || f.sequence != sequence {
+		return 0, err
+	}
+	return f.size, nil
+}
+
+// demoteReturnedSpares counts the spares after a gap as temporary files, if a spare also precedes the gap. Files are used in
+// order, so the missing ones never had a record. A power loss brings a removed spare back if the sync of that removal has failed.
+func (l *Log) demoteReturnedSpares(names *dirNames) {
+	mayHaveRecords := func(sequence uint64) bool {
+		size, _ := l.spareSize(names, sequence) // The gap then stays, and is judged as any other.
+		return size == 0
+	}
+	for len(names.sequences) > 0 {
+		before, after := splitAtGap(names.sequences)
+		if len(before) == 0 || slices.ContainsFunc(names.sequences[len(before)-1:], mayHaveRecords) {
+			return
+		}
+		names.sequences, names.temps = before, append(names.temps, l.fileNames(after)...)
+	}
 }

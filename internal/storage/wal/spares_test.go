@@ -36,3 +36,17 @@ func TestRemovalThatIsNotDurablePoisons(t *testing.T) {
 		t.Errorf("got %v, want %v", err, ErrPoisoned)
 	}
 }
+
+func TestOnlyAGapBetweenSparesIsNoLoss(t *testing.T) {
+	for missing, want := range map[uint64]error{2: ErrMissing, 3: nil} {
+		d := memdisk.New(memdisk.Options{})
+		l, _ := mustOpen(t, d)
+		must(t, l.Write([]Record{newPrepares().next(1, 10)}, true))
+		must(t, l.EnsureSpare(3))
+		d = d.Kill()
+		d.Delete(l.fileName(missing, fileSuffix))
+		if _, rec, err := Open(d, testDir, l.o); !errors.Is(err, want) || err == nil && rec.Groups[0].Last != 1 {
+			t.Errorf("without file %d: recovered %+v, %v; want %v", missing, rec, err, want)
+		}
+	}
+}
