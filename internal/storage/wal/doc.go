@@ -46,7 +46,8 @@
 // marker, so call Mark when the log becomes idle.
 //
 // The log also cannot detect that its newest files were removed. The caller must compare the recovered
-// ops with its own checkpoint.
+// ops with its own checkpoint. Open refuses a gap between the last records and a spare, because it could
+// be such a loss, although a failed directory fsync can also cause it. It accepts a gap between spares.
 //
 // # After a crash
 //

@@ -65,7 +65,11 @@ func (l *Log) demoteReturnedSpares(names *dirNames) {
 	}
 	for len(names.sequences) > 0 {
 		before, after := splitAtGap(names.sequences)
-		if len(before) == 0 || slices.ContainsFunc(names.sequences[len(before)-1:], mayHaveRecords) {
+		if len(before) < 2 { // The first file is no spare, and may have been left while it was empty.
+			return
+		}
+		spares := names.sequences[len(before)-1:]
+		if len(names.heads) > 0 && slices.Max(names.heads) >= spares[0] || slices.ContainsFunc(spares, mayHaveRecords) {
 			return
 		}
 		names.sequences, names.temps = before, append(names.temps, l.fileNames(after)...)

@@ -50,3 +50,16 @@ func TestOnlyAGapBetweenSparesIsNoLoss(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyFirstFileIsNoSpare(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	l, _ := mustOpen(t, d)
+	must(t, l.Leave(1))
+	must(t, l.Write([]Record{newPrepares().next(1, 10)}, true))
+	must(t, l.EnsureSpare(1))
+	d = d.Kill()
+	d.Delete(l.fileName(2, fileSuffix))
+	if _, rec, err := Open(d, testDir, l.o); !errors.Is(err, ErrMissing) {
+		t.Errorf("recovered %+v, %v; want %v", rec, err, ErrMissing)
+	}
+}
