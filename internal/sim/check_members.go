@@ -7,6 +7,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
+	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -71,7 +72,7 @@ func (k *checks) isOnQuorum(group vsr.GroupID, a topology.Assignment) {
 			lost++
 		} else if s, err := n.durableState(n.disk.Durable(), group); err == nil && s.Epoch == a.Epoch {
 			entered++
-		} else if n.holed { // Only a start reads past that corruption.
+		} else if n.holed && wal.Inspect(n.disk.Durable(), logDirOf(group, n.shards), nil, func(wal.Item) error { return nil }) != nil { // Only a start reads past that corruption.
 			lost++
 		}
 	}

@@ -299,7 +299,7 @@ func (t *transferCheck) exemptFromRateLimit(batches []committedBatch) (size int6
 // notInSegments returns the bytes of the batches that a node lacks at its start, and of those that it
 // has replayed from its log, and so writes to its segments again.
 //
-// That includes a partition whose deletion the node has yet to learn. It replays such a partition if it has it, and may
+// That includes a partition whose deletion or move the node has yet to learn. It replays such a partition if it has it, and may
 // fetch it as long as another node has it.
 func (t *transferCheck) notInSegments(n *node) (missed, replayed int64) {
 	for _, b := range t.batches {
@@ -310,8 +310,8 @@ func (t *transferCheck) notInSegments(n *node) (missed, replayed int64) {
 			_, has := other.status(b.group)
 			return has
 		}
-		switch s, _ := n.status(b.group); {
-		case b.op <= s.Saved, !n.isMember(b.group):
+		switch s, has := n.status(b.group); {
+		case b.op <= s.Saved, !n.isMember(b.group) && !has:
 		case b.op <= s.CommitMin:
 			replayed += b.size
 		case t.w.model.exists(b.group) || slices.ContainsFunc(t.w.nodes, offers):

@@ -330,6 +330,10 @@ func TestRepairIsBounded(t *testing.T) {
 	if server.Step(chunk); server.transferReads != 1 {
 		t.Fatal("a request that is repeated after its response is not read")
 	}
+	chunk.From = 0
+	if server.Step(chunk); server.transferReads != 2 {
+		t.Fatal("the same request of another peer is not read")
+	}
 	for chunk.Offset = range uint64(3 * readsMax) {
 		server.Step(chunk)
 	}
