@@ -35,7 +35,7 @@ func (w *world) drainQueues() {
 	if len(d.sources) == 0 {
 		return
 	}
-	w.runFor(disconnectDelayMax)
+	w.runFor(max(disconnectDelayMax, w.queues.lastDisconnect-w.now))
 	corrupt := w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0]))
 	if corrupt { // A start at a time has to read messages.
 		d.sources = slices.DeleteFunc(d.sources, func(s dispatch.Source) bool {

@@ -23,6 +23,8 @@ type queueCheck struct {
 	copies   map[deadLetterName][]sentCopy
 	// steps has the results of the steps of clients, each of which has a reason of its own. A refused one has nil.
 	steps map[string]*queue.Result
+
+	lastDisconnect int64 // when the nodes will have noticed all workers that have gone
 }
 
 func newQueueCheck(w *world) *queueCheck {

@@ -17,7 +17,7 @@ import (
 // holderBits is the part of a holder that counts within its worker.
 const holderBits = 24
 
-// disconnectDelayMax bounds the time until a node notices that a worker has gone.
+// disconnectDelayMax bounds the time until a node that is not slow notices that a worker has gone.
 const disconnectDelayMax = 300 * millisecond
 
 // queueWorker is a program that receives from queues, at one node after the other.
@@ -86,7 +86,9 @@ func (k *queueWorker) work() {
 		c.serve(pick(k.rng, c.process, c.process, c.process, c.process, c.useOldReceipt))
 	}
 	if service, holder := k.node.broker.Dispatch(), k.holder; c.lasting {
-		k.node.after(between(k.rng, 1, disconnectDelayMax), func() { // The node notices late that the connection has ended.
+		delay := between(k.rng, 1, disconnectDelayMax)
+		k.w.queues.lastDisconnect = max(k.w.queues.lastDisconnect, k.w.now+delay*k.node.slow)
+		k.node.after(delay, func() { // The node notices late that the connection has ended.
 			for _, source := range sources {
 				service.Post(source, queue.Step{Action: queue.Disconnect, Holder: holder})
 			}
