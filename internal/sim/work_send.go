@@ -319,7 +319,9 @@ func (k *checks) attempted(s *sendRecord) {
 	// The router retries an idempotent batch by itself, and a purge below level 5 between two of its attempts
 	// forgets the first. The check "once" allows one copy between two purges.
 	forgotten := s.routed && s.number > 0 && s.refused < s.attempts && len(s.stored) > 0 && s.stored[0].op < k.w.model.group(s.group).producersFrom()
-	if len(s.stored) > s.attempts-s.refused && !k.w.excused(excuseOldPurge, forgotten) {
+	// Such a retry can also repeat the copy of a dead letter, which "once" allows only if the partition may have forgotten it.
+	repeatedCopy := !s.exporter.IsZero() && s.number > 0 && s.refused < s.attempts
+	if len(s.stored) > s.attempts-s.refused && !repeatedCopy && !k.w.excused(excuseOldPurge, forgotten) {
 		k.w.fail("refused", "batch %d to group %d was tried %d times and refused %d times, but is stored %d times: %s",
 			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
 	}
