@@ -63,3 +63,16 @@ func TestAnEmptyFirstFileIsNoSpare(t *testing.T) {
 		t.Errorf("recovered %+v, %v; want %v", rec, err, ErrMissing)
 	}
 }
+
+func TestHeadsShowALossBetweenSpares(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	l, _ := mustOpen(t, d)
+	must(t, l.Write([]Record{newPrepares().next(1, 10)}, true))
+	must(t, l.EnsureSpare(3))
+	d = d.Kill()
+	d.Delete(l.fileName(3, fileSuffix))
+	d.Put(l.fileName(3, headsSuffix), nil)
+	if _, rec, err := Open(d, testDir, l.o); !errors.Is(err, ErrMissing) {
+		t.Errorf("recovered %+v, %v; want %v", rec, err, ErrMissing)
+	}
+}
