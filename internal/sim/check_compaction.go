@@ -41,7 +41,7 @@ func (w *world) compacts() {
 
 // obsoleteMessages returns a function that runs retention, counts the messages that are obsolete now and still remain,
 // and describes the first. It also returns the most view changes that any of their groups has had since, and whether a
-// node has told the operator of each group that those starve its compaction.
+// node has told the operator of each group that those, or peers that stall, starve its compaction.
 func (w *world) obsoleteMessages() func() (count, viewChanges int, reported bool, first string) {
 	type goal struct {
 		g          *groupModel
@@ -75,7 +75,8 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, reported bool
 			}
 			for _, offset := range one.offsets {
 				if offset >= g.lowAt(g.head()) && offset < g.next && g.has(g.head(), offset) {
-					reported = reported && g.compaction.starvedAt > began
+					peersStall := g.compaction.unconfirmedAt > began && w.now-began > progressTimeout/2
+					reported = reported && (g.compaction.starvedAt > began || peersStall)
 					count, viewChanges = count+1, max(viewChanges, len(g.viewStarts)-one.views)
 					if first == "" {
 						first = fmt.Sprintf("compaction has not removed offset %d of group %d", offset, g.id)
@@ -91,6 +92,9 @@ func (w *world) obsoleteMessages() func() (count, viewChanges int, reported bool
 func (w *world) notedCompaction(msg string, args []any) {
 	if strings.HasPrefix(msg, "cannot compact") && strings.Contains(fmt.Sprint(args...), "primary changes more often") {
 		w.model.group(args[1].(vsr.GroupID)).compaction.starvedAt = w.now
+	}
+	if strings.HasPrefix(msg, "cannot compact") && strings.Contains(fmt.Sprint(args...), "too few nodes") {
+		w.model.group(args[1].(vsr.GroupID)).compaction.unconfirmedAt = w.now
 	}
 }
 

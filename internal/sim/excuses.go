@@ -6,7 +6,7 @@ type excuse string
 
 const (
 	excuseOrder      excuse = "prepare order"  // progress is slow, so links stop reordering prepares
-	excuseStalls     excuse = "disk stalls"    // disks stop stalling, because the view changes have ended every pass of compaction
+	excuseStalls     excuse = "disk stalls"    // disks stop stalling, because that keeps ending the passes of compaction
 	excuseSpoiled    excuse = "spoiled state"  // no progress under load is demanded, because a corrupt state may need an operator
 	excuseDamaged    excuse = "damaged disk"   // no node is taken out for a transfer, because it may have the last good copy
 	excuseOnlyCopy   excuse = "only copy"      // a single node cannot repair a segment, so it need not compact, and its files are not compared

@@ -16,7 +16,8 @@ type compactionModel struct {
 	rewrites []*rewriteModel
 	removed  map[messageID]*rewriteModel
 
-	starvedAt int64 // see notedCompaction
+	starvedAt     int64 // see notedCompaction
+	unconfirmedAt int64 // when a node last logged that too few peers confirm a pass
 }
 
 type messageID struct{ generation, offset uint64 }
