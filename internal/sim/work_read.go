@@ -287,7 +287,7 @@ func (q *pollCheck) failed(err error) {
 		w.cover.PollsStale++
 	case w.atlas.mayFail(q, err):
 		w.cover.PollsDamaged++
-	case q.n.faulted:
+	case q.n.faulted, q.n.tap.dead && errors.Is(err, memdisk.ErrCrashed): // The process ends a moment after its disk.
 		w.cover.PollsFailed++
 	default:
 		w.fail("polls", "group %d at node %d: %v", q.group, q.n.id, err)
