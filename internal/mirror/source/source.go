@@ -1,0 +1,157 @@
+// Package source is the contract between a mirror and the cluster that it follows. Package kafkasource implements it over
+// Kafka's protocol, and the simulator in memory. All offsets are those that Kafka's clients see.
+package source
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
+)
+
+// Config says how to reach a source.
+type Config struct {
+	Brokers     []string
+	Security    adminapi.MirrorSecurity
+	Credentials adminapi.MirrorCredentials
+}
+
+// Cluster reads a source, and never writes to it. It is safe for concurrent use. Each call has a timeout of its own. Errors say
+// what to do next, and contain no credentials.
+type Cluster interface {
+	// Describe lists the topics, without Kafka's internal ones. A source hides those that the login may not see, so it asks by
+	// name for the known ones that the list lacks. These are left out only if they do not exist.
+	Describe(ctx context.Context, known []string) (Description, error)
+	// Configs returns the effective configs of each topic.
+	Configs(ctx context.Context, topics []string) ([]Configs, error)
+	// Offsets returns a bound of each partition, from its present leader.
+	Offsets(ctx context.Context, of []Partition, bound Bound) ([]Offset, error)
+	// Sizes returns the bytes of one replica of each partition.
+	Sizes(ctx context.Context, of []Partition) ([]uint64, error)
+	// Groups returns the consumer groups by name. It fails rather than leave out one that the login may see, or a known one.
+	Groups(ctx context.Context, q GroupQuery) ([]Group, error)
+	// ACLs returns all ACLs.
+	ACLs(ctx context.Context) ([]ACL, error)
+	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.
+	Fetch(ctx context.Context, req FetchRequest) ([]Fetched, error)
+	Close()
+}
+
+// Description is the metadata of a source, as one of its brokers knows it.
+type Description struct {
+	ClusterID string
+	IsGalgo   bool
+	Topics    []Topic // by name
+}
+
+// Topic is a topic of the source. With an Err it has only a name.
+type Topic struct {
+	Name    string
+	ID      topicname.ID
+	Leaders []Leader // by partition
+	Err     error
+}
+
+// Leader is the broker that serves a partition, or -1, and its leader epoch, or -1.
+type Leader struct{ Broker, Epoch int32 }
+
+// Configs are those of one topic.
+type Configs struct {
+	Values map[string]string
+	Set    []string // the names of those that somebody has set, for the topic or for the brokers; sorted
+	Err    error
+}
+
+// Partition names a partition of the source.
+type Partition struct {
+	Topic   string
+	TopicID topicname.ID
+	Index   int32
+}
+
+// Bound selects an offset of a partition.
+type Bound uint8
+
+// The bounds.
+const (
+	First         Bound = iota
+	HighWatermark       // includes open transactions
+)
+
+// Offset is a bound of one partition.
+type Offset struct {
+	Value uint64
+	Err   error
+}
+
+// GroupQuery selects what Cluster.Groups returns.
+type GroupQuery struct {
+	Known []string
+	// Final asks only for the commits in these partitions, but also for Group.Pending and Group.Reads.
+	Final []Partition
+}
+
+// Group is a consumer group of the source.
+type Group struct {
+	Name    string
+	Commits []Commit // by topic and partition
+	// Pending means that a transaction has a commit which is not decided yet.
+	Pending bool
+	// Reads lists the topics that its members may be reading. If that is unknown, it has those of its commits.
+	Reads []string
+}
+
+// Commit is the offset that a group reads next.
+type Commit struct {
+	Topic     string
+	Partition int32
+	Offset    uint64
+	Text      string
+}
+
+// ACL has the numbers of Kafka's protocol.
+type ACL struct {
+	Principal, Host, Name                    string
+	Resource, Pattern, Operation, Permission int8
+}
+
+// FetchRequest reads from one broker. The first batch is returned even if it exceeds the limits.
+type FetchRequest struct {
+	Broker                int32
+	Positions             []Position
+	Bytes, PartitionBytes int
+	Wait                  time.Duration // for the first byte
+}
+
+// NoEpoch is the epoch of a copy that has nothing which a truncation could contradict.
+const NoEpoch = -1
+
+// Position is the end of a copy.
+type Position struct {
+	Partition
+	LeaderEpoch int32 // as Describe has returned it
+	Offset      uint64
+	// Epoch identifies the history that the copy belongs to. It is the leader epoch of its last batch, or of the one that was
+	// about to follow. A galgo source has none, and gives Fetched.Epoch instead.
+	Epoch int64
+}
+
+// ErrTruncated means that the source has certainly lost records below a position.
+var ErrTruncated = errors.New("the source has lost records that were copied")
+
+// Fetched continues the history of a position, in the topic with its id. If that is not certain, it has only an Err. Each
+// error but ErrTruncated may pass, perhaps with another leader.
+type Fetched struct {
+	Err error
+	// First is the first offset. If it is above the position, that is no error, and Records and Stable mean nothing.
+	First, Stable uint64
+	// Epoch is NoEpoch if the batches have their own.
+	Epoch   int64
+	Records []byte // record batches; the first may begin below the position, and the last may be cut off
+	Aborted []Aborted
+}
+
+// Aborted is an aborted transaction with records in a response.
+type Aborted struct{ Producer, First int64 }
