@@ -117,7 +117,7 @@ func (p *partitionImport) propose(ctx context.Context, req partition.ImportReque
 	if err := p.limiter.Wait(ctx, len(req.Batches)); err != nil {
 		return err
 	}
-	if err := p.proposed.acquire(ctx, size); err != nil {
+	if err := p.proposed.Acquire(ctx, size); err != nil {
 		return err
 	}
 	p.mu.Lock()
@@ -125,7 +125,7 @@ func (p *partitionImport) propose(ctx context.Context, req partition.ImportReque
 	err := p.err
 	p.mu.Unlock()
 	done := func(err error) {
-		p.proposed.release(size)
+		p.proposed.Release(size)
 		if err == nil {
 			p.delay.Store(nil)
 		}

@@ -29,7 +29,7 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 		cancel()
 		_ = group.Wait() // The reads keep their errors.
 		for _, read := range reads {
-			r.reading.release(read.Length)
+			r.reading.Release(read.Length)
 		}
 	}()
 	visitOldest := func() (more bool, err error) {
@@ -38,7 +38,7 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 			return false, context.Cause(ctx)
 		}
 		reads[0], reads = nil, reads[1:]
-		defer r.reading.release(read.Length)
+		defer r.reading.Release(read.Length)
 		if read.err != nil {
 			return false, read.err
 		}
@@ -46,13 +46,13 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 	}
 	for e := range t.extents(from) {
 		// To wait for the budget while holding some of it could deadlock.
-		for len(reads) == readsMax || len(reads) > 0 && !r.reading.tryAcquire(e.Length) {
+		for len(reads) == readsMax || len(reads) > 0 && !r.reading.TryAcquire(e.Length) {
 			if more, err := visitOldest(); !more {
 				return err
 			}
 		}
 		if len(reads) == 0 {
-			if err := r.reading.acquire(ctx, e.Length); err != nil {
+			if err := r.reading.Acquire(ctx, e.Length); err != nil {
 				return err
 			}
 		}

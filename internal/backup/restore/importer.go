@@ -61,14 +61,14 @@ func NewImporter(o ImporterOptions) *Importer {
 // importRun holds what the imports of one call of Run share.
 type importRun struct {
 	*Importer
-	reading, proposed *budget
+	reading, proposed *clock.Semaphore
 }
 
 // Run imports the tasks whose primary is this node, also those that it comes to lead. It returns nil once all tasks are
 // imported, on the local replica or, without one, on another node. Any other result is the cause of ctx's end, or an error that waiting does not cure.
 func (im *Importer) Run(ctx context.Context, tasks []Task) error {
 	defer im.delay.Store(nil)
-	run := importRun{im, newBudget(im.Clock, im.readAhead()), newBudget(im.Clock, proposedBytesMax)}
+	run := importRun{im, clock.NewSemaphore(im.Clock, im.readAhead()), clock.NewSemaphore(im.Clock, proposedBytesMax)}
 	group, groupCtx := clock.NewGroup(ctx, im.Clock, importsMax)
 	left, running := make([]int, len(tasks)), make([]atomic.Bool, len(tasks))
 	for i := range left {
