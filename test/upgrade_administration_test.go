@@ -10,6 +10,8 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/testutil/subprocess"
+	"galgo/internal/testutil/testenv"
 )
 
 // Node 0 holds the level back. It runs the earlier release, if there is one.
@@ -59,4 +61,31 @@ func TestAdministrationInAMixedCluster(t *testing.T) {
 		c.Close()
 	}
 	r.killAndVerify(t)
+}
+
+// A send to /v1 asks for schemas, which the primary or its quorum may not know. Only one node runs this release.
+func TestRollingUpgradeServesSendsOverHTTP(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for upgraded := range 2 { // Node 0 is the first primary.
+		t.Run(fmt.Sprint("node ", upgraded), func(t *testing.T) {
+			var addresses, ports []string
+			for i := range 3 {
+				addresses = append(addresses, freeAddress(t))
+				_, port, _ := strings.Cut(addresses[i], ":")
+				ports = append(ports, subprocess.MemberSetting(i, "PORTS_HTTP")+port)
+			}
+			f := newFleet(t, 3, ports...)
+			for i, s := range f {
+				if i == upgraded {
+					s.env = append(s.env, "GALGO_HTTP_ENABLED=true", heldAtLevel2)
+				} else {
+					s.binary = earlierRelease
+				}
+			}
+			f.start()
+			createTopic(t, f.dial(upgraded), 1)
+			postAsRoot(t, addresses[upgraded], "/v1/topics/s.t/payloads", "1")
+		})
+	}
 }

@@ -247,6 +247,8 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 		Self: c.self, Engine: e, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64, Note: c.node.note, Timeout: cfg.Timing.HeartbeatTimeout,
 		Balancer: balancer.Options{Enabled: cfg.Rebalance.Enabled, MovesPerMinute: cfg.Rebalance.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Rebalance.Settled)},
 		Resize:   c.resizeOptions(),
+
+		LinkVersion: func(id membership.NodeID) uint16 { return c.links.Status(id).Version },
 	})
 	c.updateTable() // The engine must get no frame of a disk that its metadata has removed.
 	c.engine.Store(e)

@@ -26,7 +26,9 @@ const (
 	VersionNodes = 5
 	// VersionEncrypted starts TLS after the challenge, and adds the generations of disks.
 	VersionEncrypted = 6
-	VersionMax       = VersionEncrypted
+	// VersionSchemas is that of the first release with a schema registry.
+	VersionSchemas = VersionEncrypted
+	VersionMax     = VersionEncrypted
 )
 
 // Phase is a node's progress in joining its cluster, which it reports to its peers.

@@ -14,8 +14,8 @@ const (
 	SubjectReadBarrier    uint8 = 17
 	SubjectEndTransaction uint8 = 18 // needs feature level 3
 	SubjectQueue          uint8 = 19 // needs feature level 5
-	SubjectFreshSchemas   uint8 = 20 // needs feature level 5
-	SubjectFollowed       uint8 = 21 // needs feature level 5
+	SubjectFreshSchemas   uint8 = 20 // from VersionSchemas on
+	SubjectFollowed       uint8 = 21 // from VersionSchemas on
 	SubjectApplied        uint8 = 32 // responds once a given metadata op is applied
 
 	// Package node serves these.

@@ -22,6 +22,10 @@ type voterPeers struct {
 
 func (p voterPeers) Call(to membership.NodeID, _ peer.Channel, subject uint8, head, _ []byte, done func([]byte, error)) func() {
 	if r := p.routers[to]; r != nil {
+		if n := r.Local.(*fakeNode); n.unserved {
+			done(nil, n.err)
+			return func() {}
+		}
 		r.HandleCall(p.self, subject, head, func(b []byte) { done(b, nil) })
 	}
 	return func() {}
@@ -37,6 +41,7 @@ func hasFreshSchemas(t *testing.T, nodes ...*fakeNode) (fresh bool) {
 			if voters = voters.With(id); n != nil {
 				routers[i] = newRouter(n, id, voterPeers{id, routers})
 				routers[i].voters = func() membership.NodeSet { return voters }
+				routers[i].linkVersion = func(id membership.NodeID) uint16 { return nodes[id].version }
 			}
 		}
 		routers[0].FreshSchemas(func(ok bool) { got <- ok })
@@ -65,6 +70,29 @@ func TestFreshSchemasNeedAPrimaryThatAQuorumFollows(t *testing.T) {
 		}
 		if hasFreshSchemas(t, nodes...) != c.want {
 			t.Errorf("the voters follow %v: fresh: %t", c.followed, !c.want)
+		}
+	}
+}
+
+func TestFreshSchemasDuringAnUpgrade(t *testing.T) {
+	state := brokertest.NewNode(t)
+	before := state.View()
+	state.RaiseToLevel5()
+	for name, c := range map[string]struct {
+		view   *metadata.View
+		others *fakeNode
+		want   bool
+	}{
+		"have replaced the primary and raised the level": {before, &fakeNode{version: peer.VersionMax, leader: []int{2}, view: state.View()}, false},
+		"run an earlier release":                         {before, &fakeNode{version: peer.VersionNodes, unserved: true}, true},
+		"ran an earlier release when last seen":          {before, &fakeNode{version: peer.VersionNodes, unserved: true, err: peer.ErrNotSent}, false},
+		"are starting":                                   {before, &fakeNode{version: peer.VersionMax, unserved: true}, false},
+		"were downgraded after the raise":                {state.View(), &fakeNode{version: peer.VersionNodes, unserved: true}, false},
+	} {
+		for primary := range 2 {
+			if hasFreshSchemas(t, &fakeNode{leader: []int{primary}, view: c.view}, c.others, c.others) != c.want {
+				t.Errorf("node 0 follows node %d, and the others %s: fresh: %t", primary, name, !c.want)
+			}
 		}
 	}
 }

@@ -35,6 +35,10 @@ type fakeNode struct {
 	slow    bool // Reached fails: ops of other nodes are not applied in time
 	view    *metadata.View
 	stats   partition.Snapshot
+
+	version  uint16 // of its last handshake
+	unserved bool   // voterPeers gets no bytes from it
+	err      error  // of such a call
 }
 
 func (n *fakeNode) Stats(uint64) (partition.Snapshot, bool) { return n.stats, true }

@@ -30,7 +30,7 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 		r.serveApplied(body, respond)
 		return
 	case peer.SubjectFollowed:
-		respond(r.followed())
+		respond(r.encodePrimary())
 		return
 	case peer.SubjectFreshSchemas:
 		r.serveFreshSchemas(from, body, respond)

@@ -36,6 +36,8 @@ type Options struct {
 	Random func() uint64
 	Note   func(msg string, args ...any)
 
+	LinkVersion func(membership.NodeID) uint16 // see router.Options
+
 	Timeout time.Duration // of elections
 	// Balancer and Resize need only their settings. New adds the connections to the other services.
 	Balancer balancer.Options
@@ -78,7 +80,7 @@ func New(o Options) *Services {
 	e.Locator.Connect(reads)
 	s.Router = router.New(e, router.Options{
 		Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote,
-		Voters: e.Replicas().Voters,
+		Voters: e.Replicas().Voters, LinkVersion: o.LinkVersion,
 	})
 
 	r := o.Resize
