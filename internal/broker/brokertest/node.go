@@ -380,10 +380,22 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if code != galgo.CodeOK {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
 	}
+	if placed, ok := n.View().Place(op, body, onFirstNode); ok {
+		body = placed
+	}
 	logged := metadata.Request{Operation: op, Body: body, Audit: req.Audit, Host: req.Host}.WithAudit()
 	in.Operation, in.Body = logged.Operation, logged.Body
 	out := n.Apply(in)
 	return metadata.Response{Outcome: metadata.OutcomeReply, Body: out.Body, Operation: op, Op: n.CommitOp(), Timestamp: n.Now()}
+}
+
+func onFirstNode(_ *metadata.View, topics []metadata.NewPartitions) (nodes [][]membership.NodeID) {
+	for _, t := range topics {
+		for range t.Count {
+			nodes = append(nodes, []membership.NodeID{0})
+		}
+	}
+	return nodes
 }
 
 func (n *Node) Send(req partition.SendRequest, done func(partition.SendReply)) {

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 
 	"galgo"
+	"galgo/internal/api/topicname"
 	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 )
@@ -218,5 +219,28 @@ func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
 		}
 		r.do("POST /v1/topics/s.t/payloads", "3")
 		equal(r.T, "payload", r.do("GET /v1/topics/s.t/partitions/0/messages/0/payload", ""), "\x00\x00\x00\x00\x01\x06")
+	})
+}
+
+func TestARecreatedTopicWithALongNameIsEncodedByItsOwnSubject(t *testing.T) {
+	inRig(t, false, func(r *rig) {
+		r.node.RaiseToLevel5()
+		r.signIn()
+		name := strings.Repeat("n", topicname.Max)
+		path := "/v1/topics/s." + name
+		create := func(avroType string) {
+			r.addTopic(name)
+			topic, _ := r.node.View().Topic(streamID, galgo.NamedID(name))
+			full := topicname.Of("s", name, topicname.NewID(topic.CreatedAt, topic.Stream, topic.ID))
+			r.do("POST /v1/subjects/"+full+"-value/versions", `{"schema":"\"`+avroType+`\""}`)
+		}
+		create("int")
+		r.node.OnFreshSchemas = func() {
+			r.node.OnFreshSchemas = nil
+			r.do("DELETE "+path, "")
+			create("long")
+		}
+		r.do("POST "+path+"/payloads", "3")
+		equal(r.T, "payload", r.do("GET "+path+"/partitions/0/messages/0/payload", ""), "\x00\x00\x00\x00\x02\x06")
 	})
 }

@@ -43,6 +43,12 @@ func readEncoded(in *sendInput, with *sendSchemas) (*sending, error) {
 		}
 		with.registry, c.topic = in.r.Conn.Schemas(in.r.Context(), &in.r.Who), topicNameOf(in.r)
 	}
+	if with.knowsAnyOf(c.topic) {
+		if err := with.registry.Refresh(); err != nil {
+			return nil, c.explain(err)
+		}
+		c.topic = topicNameOf(in.r) // It may have been re-created, and a very long name is made of the id.
+	}
 	return c.readFirst()
 }
 
