@@ -94,9 +94,8 @@ func (r *runner) reportChanges(now *queue.Status) {
 	if was.Epoch != 0 && now.Removed > was.Removed {
 		r.warn("retention or a deletion has removed messages that a queue had not finished; add workers, or keep the topic's messages for longer", slog.Uint64("messages", now.Removed-was.Removed))
 	}
-	if r.becomesNeglected(now) {
-		r.neglected = r.service.leads(r.source.Partition) // Another node must still warn when it becomes the primary.
-		r.warn("a queue has had no workers for days; after 7, retention no longer spares its later delayed messages; start workers, or delete the queue", slog.Uint64("messages", now.Tracked()))
+	if r.becomesNeglected(now, r.service.leads) {
+		r.warn("a queue has had no workers for 6 days or more; after 7 days, retention may delete its new delayed messages before they are delivered; start workers, or delete the queue", slog.Uint64("messages", now.Tracked()))
 	}
 	if now.Full && !was.Full && r.service.leads(r.source.Partition) {
 		r.service.cfg.Refused(limitOf(now), slog.String("queue", r.source.Queue.Name))
@@ -104,10 +103,11 @@ func (r *runner) reportChanges(now *queue.Status) {
 	}
 }
 
-// becomesNeglected is true once, a day before the queue is no longer scanned ahead. Only a runner calls it.
-func (d *dispatcher) becomesNeglected(now *queue.Status) bool {
+// becomesNeglected is true once, a day before the queue is no longer scanned ahead. Only the primary's node warns, so on
+// another it is not true until that leads the partition. Only a runner calls it.
+func (d *dispatcher) becomesNeglected(now *queue.Status, leads func(*metadata.Partition) bool) bool {
 	was := d.neglected
-	d.neglected = now.Epoch != 0 && d.service.isNeglected(now, neglectedAfter-24*time.Hour)
+	d.neglected = now.Epoch != 0 && d.service.isNeglected(now, neglectedAfter-24*time.Hour) && (was || leads(d.source.Partition))
 	return d.neglected && !was
 }
 

@@ -13,12 +13,15 @@ import (
 func TestANeglectedQueueIsNotScannedAhead(t *testing.T) {
 	d := dispatcher{service: New(Config{Clock: clock.System{}}), source: Source{Partition: new(metadata.Partition)}}
 	ago := func(d time.Duration) uint64 { return uint64(time.Now().Add(-d).UnixMilli()) }
+	warns := func(leads bool) bool {
+		return d.becomesNeglected(&d.status, func(*metadata.Partition) bool { return leads })
+	}
 	for since, want := range map[uint64]uint64{queue.End: 9, ago(neglectedAfter - time.Hour): 9, ago(neglectedAfter + time.Hour): 0} {
 		d.status = queue.Status{Epoch: 1, ReadySince: since}
 		if got := d.lookahead(&partition.Snapshot{EndOffset: 9}); got != want {
 			t.Errorf("ready since %d: it scans %d messages, want %d", since, got, want)
 		}
-		if d.neglected = false; d.becomesNeglected(&d.status) != (since != queue.End) || d.becomesNeglected(&d.status) {
+		if d.neglected = false; warns(false) || warns(true) != (since != queue.End) || warns(false) || warns(true) {
 			t.Errorf("ready since %d: want one warning in the last day or later, and otherwise none", since)
 		}
 		if d.status.UsedAt = 1000 * ago(time.Hour); d.lookahead(&partition.Snapshot{EndOffset: 9}) == 0 {
