@@ -24,9 +24,11 @@ type registryConn struct {
 	who *authn.Identity
 }
 
-// Refresh also covers the rights.
-func (c registryConn) Refresh(ctx context.Context) bool {
-	return RefreshSchemas(ctx, c.Conn) && c.Conn.Refresh(ctx)
+func (c registryConn) Refresh(ctx context.Context) bool { return refreshRegistry(ctx, c.Conn) }
+
+// refreshRegistry waits for the schemas, and for the topics and rights that decide on their use.
+func refreshRegistry(ctx context.Context, c *Conn) bool {
+	return RefreshSchemas(ctx, c) && c.Refresh(ctx)
 }
 
 func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]byte, galgo.Code) {
