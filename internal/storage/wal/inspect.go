@@ -48,6 +48,7 @@ func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) erro
 	if err != nil {
 		return err
 	}
+	names.markLeftoverSpares(d, dir)
 	if len(names.sequences) == 0 {
 		return fmt.Errorf("wal: no log in %s: %w", dir, disk.ErrNotExist)
 	}

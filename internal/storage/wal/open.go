@@ -58,6 +58,7 @@ func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	names.markLeftoverSpares(d, dir)
 	rec := &Recovered{Strays: names.strays}
 	if len(names.sequences) == 0 {
 		rec.Fresh = true
@@ -106,7 +107,6 @@ func listDir(d disk.Disk, dir string) (dirNames, error) {
 			n.strays = append(n.strays, e.Name)
 		}
 	}
-	(&Log{d: d, dir: dir}).demoteReturnedSpares(&n)
 	return n, nil
 }
 

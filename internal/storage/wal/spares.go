@@ -16,6 +16,7 @@ func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 	if err != nil {
 		return 0, err
 	}
+	names.markLeftoverSpares(d, dir)
 	l := &Log{d: d, dir: dir}
 	for _, name := range names.temps {
 		if err := l.remove(name); err != nil {
@@ -56,9 +57,10 @@ func (l *Log) spareSize(names *dirNames, sequence uint64) (int64, error) {
 	return f.size, nil
 }
 
-// demoteReturnedSpares counts the spares after a gap as temporary files, if a spare also precedes the gap. Files are used in
+// markLeftoverSpares counts the spares after a gap as temporary files, if a spare also precedes the gap. Files are used in
 // order, so the missing ones never had a record. A power loss brings a removed spare back if the sync of that removal has failed.
-func (l *Log) demoteReturnedSpares(names *dirNames) {
+func (names *dirNames) markLeftoverSpares(d disk.Disk, dir string) {
+	l := &Log{d: d, dir: dir}
 	mayHaveRecords := func(sequence uint64) bool {
 		size, _ := l.spareSize(names, sequence) // The gap then stays, and is judged as any other.
 		return size == 0
