@@ -90,6 +90,19 @@ func (b Batch) Compressed() (Compressed, []byte) {
 func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint32) Batch {
 	var header [CompressedHeaderSize]byte
 	b := Batch(bytes.Join([][]byte{header[:], compressed}, nil)) // Unlike make, it does not clear the memory first.
+	b.writeCompressedHeader(c, origin, messages)
+	return b
+}
+
+// AppendCompressed appends what NewCompressed returns.
+func AppendCompressed(dst []byte, c Compressed, compressed []byte, origin uint64, messages uint32) []byte {
+	start := len(dst)
+	dst = append(append(dst, make([]byte, CompressedHeaderSize)...), compressed...)
+	Batch(dst[start:]).writeCompressedHeader(c, origin, messages)
+	return dst
+}
+
+func (b Batch) writeCompressedHeader(c Compressed, origin uint64, messages uint32) {
 	h := b[HeaderSize:]
 	le.PutUint64(h[8:], c.Seed)
 	le.PutUint64(h[16:], uint64(c.BaseTime))
@@ -100,7 +113,6 @@ func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint
 	le.PutUint32(h[44:], c.Span|c.Messages)
 	le.PutUint64(h, xxh3.Hash(h[8:]))
 	b.WriteHeader(origin, messages)
-	return b
 }
 
 // SavingMin is the inverse of the part that compression must save. Otherwise a batch stays uncompressed, because every

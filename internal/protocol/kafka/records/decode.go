@@ -37,18 +37,10 @@ type Decoder struct {
 // Measure validates all records and returns the size of the batch that Build will allocate. Without
 // compression, the batch must not exceed limit.
 func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
-	portable := true
-	if d.stored = p.records; p.Codec != compression.None {
-		d.plain, portable, err = p.Codec.DecompressProduced(d.plain[:0], p.records, limit)
-		switch {
-		case errors.Is(err, compression.ErrTooLarge) && p.Count == 1:
-			return 0, recordTooLarge(0, limit)
-		case errors.Is(err, compression.ErrTooLarge):
-			return 0, tooLarge(limit)
-		case err != nil:
-			return 0, invalid("%v", err)
-		}
-		p.records = d.plain
+	var portable bool
+	d.stored = p.records
+	if p.records, portable, err = p.decompress(&d.plain, limit); err != nil {
+		return 0, err
 	}
 	d.from, d.unknown = p, false
 	if err := d.measureRecords(limit); err != nil {
@@ -68,6 +60,23 @@ func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
 		d.stored, size = nil, d.size
 	}
 	return size, nil
+}
+
+// decompress returns the records, in the buffer if they have a codec. portable means that all clients can read them as they came.
+func (p *Produced) decompress(buffer *[]byte, limit int) (plain []byte, portable bool, err error) {
+	if p.Codec == compression.None {
+		return p.records, true, nil
+	}
+	*buffer, portable, err = p.Codec.DecompressProduced((*buffer)[:0], p.records, limit)
+	switch {
+	case errors.Is(err, compression.ErrTooLarge) && p.Count == 1:
+		return nil, false, recordTooLarge(0, limit)
+	case errors.Is(err, compression.ErrTooLarge):
+		return nil, false, tooLarge(limit)
+	case err != nil:
+		return nil, false, invalid("%v", err)
+	}
+	return *buffer, portable, nil
 }
 
 // HasUnknown reports whether the measured batch has a record that its Screen does not know.
@@ -128,24 +137,34 @@ func (d *Decoder) measureRecord(r *record.Encoded, index int32, limit int) error
 
 // Build returns the measured records as a newly allocated batch. Message ids are derived from seed
 // and the record's position. now, in ms, is the origin time if no record has a timestamp.
-func (d *Decoder) Build(seed uint64, now int64) batch.Batch {
+func (d *Decoder) Build(seed uint64, now int64) batch.Batch { return d.appendBatch(nil, seed, now) }
+
+func (d *Decoder) appendBatch(b []byte, seed uint64, now int64) []byte {
 	if d.newest == 0 {
 		d.oldest, d.newest = now, now
 	}
 	p, origin := &d.from, uint64(d.oldest)*1000
 	if d.stored != nil {
-		return batch.NewCompressed(batch.Compressed{
+		c := batch.Compressed{
 			Encoding: batch.EncodingRecords, Codec: uint8(p.StoredCodec), PlainSize: uint32(len(p.records)), PolledSize: uint32(d.size),
 			Seed: seed, BaseTime: p.baseTime, MaxTime: d.maxTime, Span: uint32(d.newest - d.oldest),
-		}, d.stored, origin, uint32(p.Count))
+		}
+		if b == nil {
+			return batch.NewCompressed(c, d.stored, origin, uint32(p.Count))
+		}
+		return batch.AppendCompressed(b, c, d.stored, origin, uint32(p.Count))
 	}
 	converter := record.Converter{Seed: seed, Codec: uint8(p.Codec), Oldest: d.oldest, Newest: d.newest}
-	b, all := make([]byte, batch.HeaderSize, d.size), record.NewScanner(p.records, p.baseTime)
+	start, all := len(b), record.NewScanner(p.records, p.baseTime)
+	if cap(b) < start+d.size {
+		b = append(make([]byte, 0, 2*start+d.size), b...)
+	}
+	b = b[:start+batch.HeaderSize]
 	for range p.Count {
 		r := all.Next()
 		b = converter.AppendFrame(b, &r)
 	}
-	batch.Batch(b).WriteHeader(origin, uint32(p.Count))
+	batch.Batch(b[start:]).WriteHeader(origin, uint32(p.Count))
 	return b
 }
 

@@ -136,12 +136,7 @@ func Parse(b []byte) (Produced, error) {
 	case len(b) < HeaderSize:
 		return Produced{Producer: -1}, invalid("it has %d bytes, less than a header", len(b))
 	}
-	attributes := be.Uint16(b[atAttributes:])
-	p := Produced{
-		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
-		Count: int32(be.Uint32(b[atCount:])), Codec: compression.Codec(attributes & codecBits),
-		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[HeaderSize:], Transactional: attributes&transactionalBit != 0,
-	}
+	p, attributes := readHeader(b)
 	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
 	case length != int64(len(b)):
 		return p, invalid("its header declares %d bytes, but %d were sent; want exactly one batch", length, len(b))
@@ -159,6 +154,15 @@ func Parse(b []byte) (Produced, error) {
 		return p, invalid("it has a producer id with epoch %d and sequence %d, and neither may be negative", p.Epoch, p.Sequence)
 	}
 	return p, nil
+}
+
+func readHeader(b []byte) (_ Produced, attributes uint16) {
+	attributes = be.Uint16(b[atAttributes:])
+	return Produced{
+		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
+		Count: int32(be.Uint32(b[atCount:])), Codec: compression.Codec(attributes & codecBits),
+		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[HeaderSize:], Transactional: attributes&transactionalBit != 0,
+	}, attributes
 }
 
 // TransactionalProducer returns the producer of a transactional batch, without validating the batch.
