@@ -8,9 +8,9 @@ import (
 
 	"galgo/client"
 	"galgo/internal/cli/human"
-	"galgo/internal/cli/schemacopy"
 	"galgo/internal/message/payload"
 	"galgo/internal/metadata/subjects"
+	"galgo/internal/mirror/schemacopy"
 )
 
 type schemaCopyFlags struct {
@@ -56,15 +56,16 @@ func (f *schemaCopyFlags) run(ctx context.Context, e *env, args []string) error 
 		if err != nil {
 			return withHint(fmt.Errorf("read the source: %w", err), "Nothing was copied.")
 		}
-		plan, err := schemacopy.Compare(ctx, source, c.Admin().Schemas())
+		target := schemaTarget{c.Admin().Schemas()}
+		plan, err := schemacopy.Compare(ctx, source, target)
 		if err == nil {
 			err = f.refusal(source, plan)
 		}
 		if err == nil && !f.dryRun {
-			err = source.ReserveIDs(ctx, c.Admin().Schemas())
+			err = source.ReserveIDs(ctx, target)
 		}
 		if err == nil && !f.dryRun && !plan.IsEmpty() {
-			err = applySchemaCopy(ctx, source, plan, c.Admin().Schemas())
+			err = applySchemaCopy(ctx, source, plan, target)
 		}
 		if err != nil {
 			return err
@@ -74,14 +75,18 @@ func (f *schemaCopyFlags) run(ctx context.Context, e *env, args []string) error 
 }
 
 func (f *schemaCopyFlags) refusal(source *schemacopy.Source, plan *schemacopy.Plan) error {
-	reasons, hint := plan.Conflicts, "--exclude leaves out a subject."
+	var reasons []string
+	for _, note := range plan.Conflicts {
+		reasons = append(reasons, note.Text)
+	}
+	hint := "--exclude leaves out a subject."
 	if len(reasons) > 0 {
 		hint += " --into-context avoids ids that are taken."
 	}
 	if !f.dropUnsupported && len(source.Unsupported) > 0 {
 		hint += " --drop-unsupported copies without rules, metadata and unknown settings."
-		for _, text := range source.Unsupported {
-			reasons = append(reasons, text+", which galgo does not support")
+		for _, note := range source.Unsupported {
+			reasons = append(reasons, note.Text+", which galgo does not support")
 		}
 	}
 	if len(reasons) == 0 {
@@ -91,7 +96,7 @@ func (f *schemaCopyFlags) refusal(source *schemacopy.Source, plan *schemacopy.Pl
 }
 
 // applySchemaCopy reads everything back, because others may have changed the registry meanwhile.
-func applySchemaCopy(ctx context.Context, source *schemacopy.Source, plan *schemacopy.Plan, target client.Schemas) error {
+func applySchemaCopy(ctx context.Context, source *schemacopy.Source, plan *schemacopy.Plan, target schemaTarget) error {
 	err := plan.Apply(ctx, target)
 	if err == nil {
 		if plan, err = schemacopy.Compare(ctx, source, target); err == nil && !plan.IsEmpty() {
@@ -105,8 +110,8 @@ func applySchemaCopy(ctx context.Context, source *schemacopy.Source, plan *schem
 }
 
 func (f *schemaCopyFlags) report(e *env, source *schemacopy.Source, plan *schemacopy.Plan) error {
-	for _, text := range source.Unsupported {
-		e.say("Warning: %s, which is left out.", text)
+	for _, note := range source.Unsupported {
+		e.say("Warning: %s, which is left out.", note.Text)
 	}
 	for _, text := range plan.Warnings {
 		e.say("Warning: %s.", text)

@@ -126,12 +126,12 @@ func (s *Set) need(ctx context.Context, f *File, name string) (err error) {
 			return fmt.Errorf("%s needs %q, as a file near it or as a subject: %w", f.Path, name, err)
 		}
 	}
-	f.needs, f.Imports = append(f.needs, needed), WithImport(f.Imports, name, needed.Schema)
+	f.needs, f.Imports = append(f.needs, needed), withImport(f.Imports, name, needed.Schema)
 	return err
 }
 
-// WithImport adds a schema under a name, after its own imports. Of two with one name, the first counts.
-func WithImport(imports []client.SchemaImport, name string, s client.Schema) []client.SchemaImport {
+// withImport adds a schema under a name, after its own imports. Of two with one name, the first counts.
+func withImport(imports []client.SchemaImport, name string, s client.Schema) []client.SchemaImport {
 	for _, each := range append(slices.Clip(s.Imports), client.SchemaImport{Name: name, Text: s.Text}) {
 		if !slices.ContainsFunc(imports, func(i client.SchemaImport) bool { return i.Name == each.Name }) {
 			imports = append(imports, each)

@@ -78,6 +78,7 @@ type Registry struct {
 	URL                string // may hold a user and a password
 	Username, Password string
 	CAFile             string // empty: the system's certificates
+	ExtraCA            string // PEM; without a CAFile, it is trusted beside those
 	// Timeout is how long after the start of a lookup readers wait for it. Zero is until it ends.
 	Timeout time.Duration
 }

@@ -73,10 +73,15 @@ func newSRClient(settings Registry, responseMax int64) (*sr.Client, error) {
 		if secure.RootCAs = x509.NewCertPool(); !secure.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("%s has no certificate in PEM form", settings.CAFile)
 		}
+	} else if settings.ExtraCA != "" {
+		if secure.RootCAs, err = x509.SystemCertPool(); err != nil {
+			secure.RootCAs = x509.NewCertPool()
+		}
+		secure.RootCAs.AppendCertsFromPEM([]byte(settings.ExtraCA))
 	}
 	// Neither a proxy nor a redirect is used, so that only the named address is ever dialled.
 	options := []sr.ClientOpt{sr.URLs(u.String()), sr.UserAgent("galgo"), sr.HTTPClient(&http.Client{
-		Transport:     boundedTransport{&http.Transport{TLSClientConfig: secure, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10}, responseMax},
+		Transport:     boundedTransport{&http.Transport{TLSClientConfig: secure, MaxIdleConnsPerHost: 4, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10}, responseMax},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	})}
 	if settings.Username != "" {

@@ -9,26 +9,27 @@ import (
 	"strings"
 
 	"galgo"
-	"galgo/client"
-	"galgo/internal/cli/schemafile"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/message/payload"
 	"galgo/internal/metadata/subjects"
 )
 
 // Plan is what makes the cluster's registry include a source.
 type Plan struct {
-	Conflicts []string // With any of them, the plan must not be applied.
+	Conflicts []Note // The changes leave these out, and all that refers to them.
 	Warnings  []string
 	Present   int // versions that the cluster has
 
-	Add       []*client.Schema // each after those that it refers to
-	Delete    []*client.Schema // softly; in the same order
-	Configure []client.SubjectChange
+	Add       []*adminapi.Schema // each after those that it refers to
+	Delete    []*adminapi.Schema // softly; in the same order
+	Configure []adminapi.SubjectChange
 }
 
 // IsEmpty reports whether the cluster has all of the source.
-func (p *Plan) IsEmpty() bool {
-	return len(p.Conflicts)+len(p.Add)+len(p.Delete)+len(p.Configure) == 0
-}
+func (p *Plan) IsEmpty() bool { return len(p.Conflicts) == 0 && !p.HasChanges() }
+
+// HasChanges reports whether Apply would do anything.
+func (p *Plan) HasChanges() bool { return len(p.Add)+len(p.Delete)+len(p.Configure) > 0 }
 
 // numbered is a version of a subject, or an id of a context.
 type numbered struct {
@@ -36,31 +37,31 @@ type numbered struct {
 	number uint32
 }
 
-func keyOf(v client.SchemaVersion) numbered {
+func keyOf(v adminapi.SchemaVersion) numbered {
 	return numbered{subjects.ParseName(v.Subject), v.Version}
 }
 
 type planner struct {
 	Plan
 	source *Source
-	target client.Schemas
+	target Target
 
-	versions map[numbered]*client.Schema
-	usable   map[*client.Schema]bool // false while its references are visited, and after a conflict
-	ordered  []*client.Schema
+	versions map[numbered]*adminapi.Schema
+	usable   map[*adminapi.Schema]bool // false while its references are visited, and after a conflict
+	ordered  []*adminapi.Schema
 
 	// These are the cluster's.
-	configs  map[subjects.Name]client.SubjectConfig
-	existing map[numbered]client.SchemaVersion
-	ids      map[numbered]client.Schema // with those that the plan adds
-	shared   map[string]bool            // contexts with subjects that the source does not have
+	configs  map[subjects.Name]adminapi.SubjectConfig
+	existing map[numbered]adminapi.SchemaVersion
+	ids      map[numbered]adminapi.Schema // with those that the plan adds
+	shared   map[string]bool              // contexts with subjects that the source does not have
 }
 
 // Compare changes nothing.
-func Compare(ctx context.Context, source *Source, target client.Schemas) (*Plan, error) {
+func Compare(ctx context.Context, source *Source, target Target) (*Plan, error) {
 	p := &planner{
-		source: source, target: target, versions: map[numbered]*client.Schema{}, usable: map[*client.Schema]bool{},
-		configs: map[subjects.Name]client.SubjectConfig{}, existing: map[numbered]client.SchemaVersion{}, ids: map[numbered]client.Schema{}, shared: map[string]bool{},
+		source: source, target: target, versions: map[numbered]*adminapi.Schema{}, usable: map[*adminapi.Schema]bool{},
+		configs: map[subjects.Name]adminapi.SubjectConfig{}, existing: map[numbered]adminapi.SchemaVersion{}, ids: map[numbered]adminapi.Schema{}, shared: map[string]bool{},
 	}
 	for _, v := range source.versions {
 		p.versions[keyOf(v.SchemaVersion)] = v
@@ -83,19 +84,40 @@ func Compare(ctx context.Context, source *Source, target client.Schemas) (*Plan,
 	return &p.Plan, nil
 }
 
-func (p *planner) conflict(v *client.Schema, format string, args ...any) {
-	p.Conflicts = append(p.Conflicts, describe(v.SchemaVersion)+": "+fmt.Sprintf(format, args...))
+func (p *planner) conflict(v *adminapi.Schema, format string, args ...any) {
+	p.usable[v], p.Conflicts = false, append(p.Conflicts, Note{v.Subject, describe(v.SchemaVersion) + ": " + fmt.Sprintf(format, args...)})
+}
+
+// referred returns nil if the source lacks the version.
+func (p *planner) referred(by *adminapi.Schema, r adminapi.SchemaReference) *adminapi.Schema {
+	return p.versions[numbered{subjects.NameIn(subjects.ParseName(by.Subject).Context, r.Subject), r.Version}]
+}
+
+// parse parses a version, whose Imports may have duplicates, and removes those.
+func parse(v *adminapi.Schema) (*payload.Schema, error) {
+	var sources []payload.Source
+	all := v.Imports
+	v.Imports = nil
+	for _, each := range all {
+		if !slices.ContainsFunc(sources, func(s payload.Source) bool { return s.Name == each.Name }) {
+			v.Imports, sources = append(v.Imports, each), append(sources, payload.Source(each))
+		}
+	}
+	if _, err := subjects.ParseType(v.Type); err != nil {
+		return nil, err
+	}
+	return payload.Parse(payload.FormatOf(v.Type), append(sources, payload.Source{Text: v.Text}))
 }
 
 // visit checks a version after its references, and gives it the text that the cluster would store.
-func (p *planner) visit(v *client.Schema) (usable bool) {
+func (p *planner) visit(v *adminapi.Schema) (usable bool) {
 	if usable, seen := p.usable[v]; seen {
 		return usable
 	}
 	p.usable[v], v.Imports = false, nil
 	name := subjects.ParseName(v.Subject)
 	for _, r := range v.References {
-		switch needed := p.versions[numbered{subjects.NameIn(name.Context, r.Subject), r.Version}]; {
+		switch needed := p.referred(v, r); {
 		case needed == nil || !p.visit(needed) || needed.Type != v.Type:
 			p.conflict(v, "it refers to version %d of subject %q, which is missing, excluded or unusable", r.Version, r.Subject)
 			return false
@@ -103,10 +125,10 @@ func (p *planner) visit(v *client.Schema) (usable bool) {
 			p.conflict(v, "it refers to version %d of subject %q, which is deleted", r.Version, r.Subject)
 			return false
 		default:
-			v.Imports = schemafile.WithImport(v.Imports, r.Name, *needed)
+			v.Imports = append(append(v.Imports, needed.Imports...), adminapi.SchemaImport{Name: r.Name, Text: needed.Text})
 		}
 	}
-	parsed, err := schemafile.Parse(*v)
+	parsed, err := parse(v)
 	if _, isGUID := subjects.ParseHash(v.GUID); min(v.ID, v.Version) == 0 || max(v.ID, v.Version) > subjects.NumberMax || v.GUID != "" && !isGUID {
 		err = fmt.Errorf("it has the id %d and the GUID %.40q; want numbers from 1 to %d, and a UUID", v.ID, v.GUID, subjects.NumberMax)
 	}
@@ -119,17 +141,17 @@ func (p *planner) visit(v *client.Schema) (usable bool) {
 }
 
 func (p *planner) readTarget(ctx context.Context) error {
-	all, err := p.target.Subjects(ctx, "", true)
+	all, err := p.target.Subjects(ctx)
 	if err != nil {
 		return err
 	}
 	for _, s := range all {
-		n := subjects.ParseName(s.Subject)
+		n := subjects.ParseName(s)
 		if _, copied := p.source.settings[n]; !copied {
 			p.shared[n.Context] = true
 			continue
 		}
-		versions, err := p.target.Versions(ctx, s.Subject)
+		versions, err := p.target.Versions(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -149,7 +171,7 @@ func (p *planner) readTarget(ctx context.Context) error {
 }
 
 // holderOfID returns the schema that has the id of a version. If there is none, that is the version from now on.
-func (p *planner) holderOfID(ctx context.Context, v *client.Schema) (holder client.Schema, err error) {
+func (p *planner) holderOfID(ctx context.Context, v *adminapi.Schema) (holder adminapi.Schema, err error) {
 	id := numbered{subjects.Name{Context: subjects.ParseName(v.Subject).Context}, v.ID}
 	if holder, known := p.ids[id]; known {
 		return holder, nil
@@ -163,7 +185,7 @@ func (p *planner) holderOfID(ctx context.Context, v *client.Schema) (holder clie
 	return holder, err
 }
 
-func (p *planner) compare(ctx context.Context, v *client.Schema) error {
+func (p *planner) compare(ctx context.Context, v *adminapi.Schema) error {
 	holder, err := p.holderOfID(ctx, v)
 	key := keyOf(v.SchemaVersion)
 	has, exists := p.existing[key]
@@ -178,21 +200,23 @@ func (p *planner) compare(ctx context.Context, v *client.Schema) error {
 		p.conflict(v, "it has the id %d in the cluster, and %d in the source", has.ID, v.ID)
 	case has.Deleted && !v.Deleted:
 		p.conflict(v, "it is deleted in the cluster, but not in the source")
+	case slices.ContainsFunc(v.References, func(r adminapi.SchemaReference) bool { return !p.usable[p.referred(v, r)] }):
+		p.conflict(v, "it refers to a version that cannot be copied")
 	case exists:
 		p.Present++
+	case !p.demandWritable(key.name):
+		p.usable[v] = false
 	default:
 		p.Add = append(p.Add, v)
-		p.demandWritable(key.name)
 	}
-	if v.Deleted && !has.Deleted {
+	if v.Deleted && !has.Deleted && p.usable[v] && p.demandWritable(key.name) {
 		p.Delete = append(p.Delete, v)
-		p.demandWritable(key.name)
 	}
 	return p.warnIfHidden(ctx, v, key.name)
 }
 
 // warnIfHidden finds a version that is moved out of the default context, in which its subject has its id for another schema.
-func (p *planner) warnIfHidden(ctx context.Context, v *client.Schema, n subjects.Name) error {
+func (p *planner) warnIfHidden(ctx context.Context, v *adminapi.Schema, n subjects.Name) error {
 	if n.Context == "" || n.Context != p.source.options.Context {
 		return nil
 	}
@@ -212,24 +236,28 @@ func isNotFound(err error) bool {
 	return code == galgo.CodeResourceNotFound
 }
 
-func (p *planner) demandWritable(n subjects.Name) {
+func (p *planner) demandWritable(n subjects.Name) bool {
 	if mode := p.configs[n].Effective.Mode; strings.HasPrefix(mode, subjects.ReadOnly.String()) {
-		p.Conflicts = append(p.Conflicts, fmt.Sprintf("%s is in the mode %s; see galgo schema mode", n.Describe(), mode))
+		p.Conflicts = append(p.Conflicts, Note{n.String(), fmt.Sprintf("%s is in the mode %s; see galgo schema mode", n.Describe(), mode)})
+		return false
 	}
+	return true
 }
 
 // compareSettings leaves a context alone that has other subjects too. The copied ones then get its settings as their own.
 func (p *planner) compareSettings(n subjects.Name) {
 	wanted, config := p.source.settings[n], p.configs[n]
-	if config.Own.Mode == subjects.Import.String() {
+	if importing := config.Own.Mode == subjects.Import.String(); importing && p.source.options.EndImports && n.Subject != "" {
+		p.Configure = append(p.Configure, adminapi.SubjectChange{Subject: n.String(), Mode: "inherit"})
+	} else if importing {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("%s is in the mode IMPORT, in which serializers cannot register; see galgo schema mode", n.Describe()))
 	}
-	var inherited client.SubjectSettings
+	var inherited adminapi.SubjectSettings
 	if isContext := n.Subject == ""; isContext != p.shared[n.Context] {
 		inherited = p.source.settings[subjects.Name{Context: n.Context}]
 	}
 	if n.Subject == "" {
-		wanted = client.SubjectSettings{}
+		wanted = adminapi.SubjectSettings{}
 	}
 	needed := func(wanted, own, inherited, effective string) string {
 		switch {
@@ -240,15 +268,14 @@ func (p *planner) compareSettings(n subjects.Name) {
 		}
 		return ""
 	}
-	change := client.SubjectChange{
+	change := adminapi.SubjectChange{
 		Subject:       n.String(),
 		Compatibility: needed(wanted.Compatibility, config.Own.Compatibility, inherited.Compatibility, config.Effective.Compatibility),
 		Normalize:     needed(wanted.Normalize, config.Own.Normalize, inherited.Normalize, config.Effective.Normalize),
 	}
 	if _, err := subjects.ParseCompatibility(change.Compatibility); err != nil && change.Compatibility != "" {
-		p.Conflicts = append(p.Conflicts, fmt.Sprintf("%s: %v", n.Describe(), err))
-	} else if change.Compatibility+change.Normalize != "" {
+		p.Conflicts = append(p.Conflicts, Note{n.String(), fmt.Sprintf("%s: %v", n.Describe(), err)})
+	} else if change.Compatibility+change.Normalize != "" && p.demandWritable(n) {
 		p.Configure = append(p.Configure, change)
-		p.demandWritable(n)
 	}
 }

@@ -1,5 +1,5 @@
 // Package schemacopy copies a registry with Confluent's API into the cluster's, with its ids. It reads all of the source, compares
-// that with the cluster, and writes only if nothing conflicts.
+// that with the cluster, and plans what does not conflict. It serves galgo schema copy and mirrors.
 package schemacopy
 
 import (
@@ -13,35 +13,54 @@ import (
 	"strconv"
 	"strings"
 
-	"galgo/client"
-	"galgo/internal/cli/schemafile"
-	"galgo/internal/message/payload"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/subjects"
+	"galgo/internal/sys/clock"
 )
+
+// API is the part of payload.RegistryAPI that reads a source. It is safe for concurrent use.
+type API interface {
+	Get(ctx context.Context, path string, query url.Values, into any) (found bool, _ error)
+}
+
+// readsMax is how many subjects are read at a time.
+const readsMax = 4
+
+// Note is about a subject or a context, which its text names.
+type Note struct{ Subject, Text string }
 
 // Options choose what is copied, and where to.
 type Options struct {
 	Context string   // takes the place of the source's default context
 	Exclude []string // subjects, as the source names them
+	// EndImports takes the source's subjects out of the mode IMPORT, in which a crash during Apply leaves one.
+	EndImports bool
 }
 
 // Source is the content of a registry, under the names that it will have in the cluster.
 type Source struct {
 	// Unsupported names the rules, metadata and settings that a copy would lose.
-	Unsupported []string
+	Unsupported []Note
 	warnings    []string
 
-	versions []*client.Schema
-	lastIDs  map[string]uint32                        // by context, with those of excluded subjects
-	settings map[subjects.Name]client.SubjectSettings // the own ones of each subject, and the effective ones of each context
+	versions []*adminapi.Schema
+	lastIDs  map[string]uint32                          // by context, with those of excluded subjects
+	settings map[subjects.Name]adminapi.SubjectSettings // the own ones of each subject, and the effective ones of each context
 
-	api     payload.RegistryAPI
+	api     API
 	options Options
 }
 
+func newSource(api API, o Options) *Source {
+	return &Source{api: api, options: o, lastIDs: map[string]uint32{}, settings: map[subjects.Name]adminapi.SubjectSettings{}}
+}
+
+// LastIDs returns the highest id of each context.
+func (s *Source) LastIDs() map[string]uint32 { return maps.Clone(s.lastIDs) }
+
 // Read reads a whole registry.
-func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, error) {
-	s := &Source{api: api, options: o, lastIDs: map[string]uint32{}, settings: map[subjects.Name]client.SubjectSettings{}}
+func Read(ctx context.Context, api API, o Options) (*Source, error) {
+	s := newSource(api, o)
 	names, err := s.listSubjects(ctx)
 	if err != nil {
 		return nil, err
@@ -54,21 +73,43 @@ func Read(ctx context.Context, api payload.RegistryAPI, o Options) (*Source, err
 	if err := s.readSettings(ctx, subjects.Name{}); err != nil {
 		return nil, err
 	}
-	for _, text := range names {
-		if slices.ContainsFunc(o.Exclude, func(excluded string) bool { return subjects.ParseName(excluded).String() == text }) {
-			s.readIDsOnly(ctx, subjects.ParseName(text))
+	parts := make([]*Source, len(names))
+	group, reading := clock.NewGroup(ctx, clock.System{}, readsMax)
+	for i, text := range names {
+		group.Go(func() error {
+			parts[i] = newSource(api, o)
+			if slices.ContainsFunc(o.Exclude, func(excluded string) bool { return subjects.ParseName(excluded).String() == text }) {
+				parts[i].readIDsOnly(reading, subjects.ParseName(text))
+				return nil
+			}
+			return parts[i].readSubject(reading, subjects.ParseName(text))
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, err
+	}
+	for i, part := range parts {
+		if s.merge(part); len(part.versions) == 0 {
 			continue
 		}
-		if err := s.readSubject(ctx, subjects.ParseName(text)); err != nil {
+		if err := s.readSettings(ctx, subjects.Name{Context: subjects.ParseName(names[i]).Context}); err != nil {
 			return nil, err
 		}
 	}
 	return s, nil
 }
 
+func (s *Source) merge(part *Source) {
+	s.Unsupported, s.warnings, s.versions = append(s.Unsupported, part.Unsupported...), append(s.warnings, part.warnings...), append(s.versions, part.versions...)
+	maps.Copy(s.settings, part.settings)
+	for context, id := range part.lastIDs {
+		s.lastIDs[context] = max(s.lastIDs[context], id)
+	}
+}
+
 // readIDsOnly reads an excluded subject, whose records still have its ids. It may be excluded because it cannot be read.
 func (s *Source) readIDsOnly(ctx context.Context, n subjects.Name) {
-	apart := Source{api: s.api, options: s.options, lastIDs: s.lastIDs, settings: map[subjects.Name]client.SubjectSettings{}}
+	apart := Source{api: s.api, options: s.options, lastIDs: s.lastIDs, settings: map[subjects.Name]adminapi.SubjectSettings{}}
 	if err := apart.readSubject(ctx, n); err != nil {
 		s.warnings = append(s.warnings, fmt.Sprintf("the ids of subject %q are unknown, so the cluster may give them to other schemas: %v", n, err))
 	}
@@ -82,7 +123,7 @@ func (s *Source) noteID(context string, id uint32) {
 }
 
 // list reads pages until one has nothing new, because some registries limit a list and others ignore the offset.
-func list[T cmp.Ordered](ctx context.Context, api payload.RegistryAPI, path string, query url.Values) (_ []T, found bool, _ error) {
+func list[T cmp.Ordered](ctx context.Context, api API, path string, query url.Values) (_ []T, found bool, _ error) {
 	const pageMin = 100 // No registry's limit is lower.
 	all := map[T]bool{}
 	for offset := 0; ; query.Set("offset", strconv.Itoa(offset)) {
@@ -141,38 +182,38 @@ func (s *Source) readSubject(ctx context.Context, n subjects.Name) error {
 	live, _, err := list[uint32](ctx, s.api, path, url.Values{})
 	for i := 0; i < len(all) && err == nil; i++ {
 		_, isLive := slices.BinarySearch(live, all[i])
-		err = s.readVersion(ctx, path, client.SchemaVersion{Subject: s.renamed(n).String(), Version: all[i], Deleted: !isLive})
+		err = s.readVersion(ctx, path, adminapi.SchemaVersion{Subject: s.renamed(n).String(), Version: all[i], Deleted: !isLive})
 	}
 	if err != nil {
 		return err
 	}
-	return cmp.Or(s.readSettings(ctx, subjects.Name{Context: n.Context}), s.readSettings(ctx, n))
+	return s.readSettings(ctx, n)
 }
 
-func (s *Source) readVersion(ctx context.Context, path string, v client.SchemaVersion) error {
+func (s *Source) readVersion(ctx context.Context, path string, v adminapi.SchemaVersion) error {
 	var got struct {
 		ID                       uint32
 		GUID, SchemaType, Schema string
-		References               []client.SchemaReference
+		References               []adminapi.SchemaReference
 		RuleSet, Metadata        any
 	}
 	found, err := s.api.Get(ctx, fmt.Sprint(path, "/", v.Version), url.Values{"deleted": {"true"}}, &got)
 	if err != nil || !found {
 		return cmp.Or(err, fmt.Errorf("it lists %s, but does not serve it; try again", describe(v)))
 	}
-	v.ID, v.GUID, v.Type = got.ID, strings.ToLower(got.GUID), strings.ToUpper(cmp.Or(got.SchemaType, schemafile.Avro))
+	v.ID, v.GUID, v.Type = got.ID, strings.ToLower(got.GUID), strings.ToUpper(cmp.Or(got.SchemaType, subjects.Avro.String()))
 	for i, r := range got.References {
 		if strings.HasPrefix(r.Subject, ":.:") && s.options.Context != "" {
 			got.References[i].Subject = s.renamed(subjects.ParseName(r.Subject)).String()
 		}
 	}
 	s.noteID(subjects.ParseName(v.Subject).Context, v.ID)
-	s.noteUnsupported(describe(v), map[string]any{"ruleSet": got.RuleSet, "metadata": got.Metadata})
-	s.versions = append(s.versions, &client.Schema{SchemaVersion: v, Text: got.Schema, References: got.References})
+	s.noteUnsupported(v.Subject, describe(v), map[string]any{"ruleSet": got.RuleSet, "metadata": got.Metadata})
+	s.versions = append(s.versions, &adminapi.Schema{SchemaVersion: v, Text: got.Schema, References: got.References})
 	return nil
 }
 
-func describe(v client.SchemaVersion) string {
+func describe(v adminapi.SchemaVersion) string {
 	return fmt.Sprintf("version %d of subject %q", v.Version, v.Subject)
 }
 
@@ -192,15 +233,15 @@ func (s *Source) readSettings(ctx context.Context, n subjects.Name) error {
 		}
 		return fmt.Sprint(value)
 	}
-	s.settings[s.renamed(n)] = client.SubjectSettings{Compatibility: strings.ToUpper(cmp.Or(take("compatibilityLevel"), take("compatibility"))), Normalize: take("normalize")}
-	s.noteUnsupported("the config of "+n.Describe(), config)
+	s.settings[s.renamed(n)] = adminapi.SubjectSettings{Compatibility: strings.ToUpper(cmp.Or(take("compatibilityLevel"), take("compatibility"))), Normalize: take("normalize")}
+	s.noteUnsupported(n.String(), "the config of "+n.Describe(), config)
 	return nil
 }
 
-func (s *Source) noteUnsupported(owner string, members map[string]any) {
+func (s *Source) noteUnsupported(subject, owner string, members map[string]any) {
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if isSet(members[name]) {
-			s.Unsupported = append(s.Unsupported, fmt.Sprintf("%s has %q", owner, name))
+			s.Unsupported = append(s.Unsupported, Note{subject, fmt.Sprintf("%s has %q", owner, name)})
 		}
 	}
 }
