@@ -47,13 +47,6 @@ func (r *Reader) Next() (*Fetched, error) {
 // Size returns the bytes of key, value and headers with their lengths.
 func (f *Fetched) Size() int { return len(f.fields) }
 
-// Content returns nil for a null key or value.
-func (f *Fetched) Content() (key, value []byte) {
-	key, rest, _ := cutBytes(f.fields)
-	value, _, _ = cutBytes(rest)
-	return key, value
-}
-
 // Difference names the first of time, key, value and headers in which two records differ. It is empty if there is none.
 func (f *Fetched) Difference(other *Fetched) string {
 	a, b := f.fields, other.fields
