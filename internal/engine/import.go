@@ -5,9 +5,10 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
+	"galgo/internal/vsr"
 )
 
-// imports is the part of the engine that a restore uses. Any goroutine may call its methods.
+// imports is the part of the engine that restores and mirrors use. Any goroutine may call its methods.
 type imports struct{ engine *Engine }
 
 // Leads reports whether this node was the primary of a partition when its shard last looked.
@@ -27,11 +28,28 @@ func (im imports) CheckImportSpace(n uint64) error {
 
 // Import is data.Importer.Import. Requests for one partition keep their order.
 func (im imports) Import(req partition.ImportRequest, done func(error)) {
-	if level := im.engine.View().Level(); level < schema.Level3 {
-		done(galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d", schema.Level3, level))
+	what, needed := "a restore", schema.Level3
+	if req.IsOfCopy() {
+		what, needed = "a mirror", schema.Level5
+	}
+	if level := im.engine.View().Level(); level < needed {
+		done(galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs feature level %d, and the cluster has level %d", what, needed, level))
 		return
 	}
 	im.engine.onData(req.Group, func(d *data.Shard) { data.Importer{Shard: d}.Import(req, done) }, func() {
 		done(galgo.Errorf(galgo.CodeTransientNotAccepted, "the node is stopping"))
 	})
+}
+
+// CopyOf is data.Importer.CopyOf. It does not wait for the requests that are queued.
+func (im imports) CopyOf(group uint64, done func(c partition.Copy, ok bool)) {
+	im.engine.onData(group, func(d *data.Shard) { done(data.Importer{Shard: d}.CopyOf(vsr.GroupID(group))) }, func() { done(partition.Copy{}, false) })
+}
+
+// HoldFrom lets retention by age and size delete the messages of a mirrored partition below the first offset of its source.
+// A restart or a state transfer forgets it.
+func (im imports) HoldFrom(group, sourceFirst uint64) {
+	if s := im.engine.Locator.localStats(group); s != nil {
+		s.SourceFirst.Store(sourceFirst)
+	}
 }

@@ -8,6 +8,7 @@ import "galgo/internal/storage/segment"
 type age struct {
 	inherited    bool   // the segment started before this process did, or came with a state transfer
 	appendedHere bool   // its last batch was applied after that
+	copiedHere   bool   // the same for a batch of a mirror, which is as old as its timestamp says
 	size         uint64 // size of the segment at the last Observe; 0 before the first
 	begun        uint64 // uptime in µs at which it was first observed
 	grown        uint64 // uptime in µs at which it was first observed with this size
@@ -65,7 +66,7 @@ func (s agedSegment) mayHaveExpired(r Retention) bool {
 	switch {
 	case r.Expiry == 0 || s.age.size == 0:
 		return false
-	case s.age.inherited && s.age.appendedHere && r.Now > 0:
+	case s.age.inherited && (s.age.appendedHere || s.age.copiedHere) && r.Now > 0:
 		// The checkpoint does not record when the segment started. Counting from the process start
 		// would keep the segment open for ever on a node that restarts more often than its messages
 		// expire.

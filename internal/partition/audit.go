@@ -25,6 +25,8 @@ func (c *Checkpoint) Difference(o *Checkpoint) string {
 		return "the progress of compaction"
 	case c.imports != o.imports:
 		return "the progress of the restore"
+	case c.history != o.history:
+		return "gaps, or the source of the mirror"
 	case !reflect.DeepEqual(c.transactions, o.transactions):
 		return "open or aborted transactions"
 	case !slices.Equal(c.queues, o.queues):

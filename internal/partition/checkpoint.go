@@ -43,7 +43,8 @@ type Checkpoint struct {
 //	off  size  field
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
-//	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues
+//	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues;
+//	                         10 after OpSource or a gap
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -79,7 +80,8 @@ type Checkpoint struct {
 //	           from version 6: as TransactionState.Append says
 //	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
 //	           from version 8: for each consumer, its payer or 0, u64
-//	           version 9: the length of the queues u64, and as queue.DecodeTable says
+//	           from version 9: the length of the queues u64, and as queue.DecodeTable says
+//	           version 10: the last Source, or zeros; the end of the gap before the last, and the start and end of the last, u64 each
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -92,6 +94,7 @@ const (
 	checkpointHistory    = 7
 	checkpointCharged    = 8
 	checkpointQueues     = 9
+	checkpointCopied     = 10
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -138,6 +141,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointCopied:
+		n += sourceSize + LastGapSize
+		fallthrough
 	case checkpointQueues:
 		n += 8 + len(c.queues)
 		fallthrough
@@ -186,7 +192,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues:
+	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	if c.version() >= checkpointHistory {
@@ -197,6 +203,9 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	}
 	if c.version() >= checkpointQueues {
 		b = append(le.AppendUint64(b, uint64(len(c.queues))), c.queues...)
+	}
+	if c.version() >= checkpointCopied {
+		b = c.history.gap.Append(c.history.source.Append(b))
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -268,7 +277,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		d.raised(c)
 		d.compacted(c)
 		d.FailIf("compaction", !c.compacted())
-	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
@@ -281,7 +290,10 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 			d.payers(c)
 		}
 		if le.Uint32(b[4:]) >= checkpointQueues {
-			c.queues = slices.Clone(d.Bytes("queues", d.Uint64("queues")))
+			c.queues = append([]byte(nil), d.Bytes("queues", d.Uint64("queues"))...)
+		}
+		if le.Uint32(b[4:]) >= checkpointCopied {
+			d.sourceAndGap(c)
 		}
 		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
@@ -303,8 +315,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointQueues {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointQueues)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCopied {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCopied)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -473,6 +485,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.history.source.Version > 0 || c.history.gap.To > 0:
+		return checkpointCopied
 	case len(c.queues) > 0:
 		return checkpointQueues
 	case c.hasPayers():

@@ -26,6 +26,7 @@ type Frontier struct {
 	open       openSegment // the segment that takes the next batch
 	raised     bool        // OpRaise is applied or in the replicated log
 	imports    importPhase
+	source     Source
 	ended      recentEnds
 	history    History
 	rewind     rewind // zero if none is in flight
@@ -178,7 +179,7 @@ func (f *Frontier) Inherit(e Entry) {
 		if end, err := DecodeTransactionEnd(e.Body); err == nil {
 			f.NoteEnd(end, e.Timestamp)
 		}
-	case OpImport, OpImportQueue, OpImported:
+	case OpImport, OpImportQueue, OpImported, OpSource:
 		f.inheritImport(&e)
 	}
 }
@@ -195,6 +196,7 @@ func (m *Machine) ResetFrontier() {
 	}
 	f.inFlight = f.inFlight[:0]
 	f.rewind = rewind{}
+	f.source = m.history.source
 }
 
 // CheckIdempotent reports whether an idempotent batch is new or a retry. With the verdict

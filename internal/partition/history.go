@@ -119,12 +119,12 @@ func (f *Frontier) DueHistory(c Circumstances) (h History, due bool) {
 	return h, true
 }
 
-// GapDue reports whether the next batch that m applies follows a gap. It ignores c.Now and c.Gap.
+// GapDue reports whether the next batch that m applies follows a gap, or may, because m is a copy. It ignores c.Now and c.Gap.
 func (c Circumstances) GapDue(m *Machine) bool {
 	applied := Frontier{next: m.NextOffset(), imports: m.imports, history: m.history.History}
 	c.Gap = GapSize
 	h, _ := applied.DueHistory(c)
-	return max(h.ResumeAt, applied.NextBase()) > applied.next
+	return isCopying(m) || max(h.ResumeAt, applied.NextBase()) > applied.next
 }
 
 // NoteHistory records that an OpHistory was appended to the replicated log.
@@ -135,8 +135,10 @@ func (f *Frontier) NextBase() uint64 { return max(f.next, f.history.ResumeAt) }
 
 // historyState is what level 5 adds to the state of a partition.
 type historyState struct {
-	History            // the last one
-	producersKept bool // by a purge, so their offsets may be beyond the end
+	History              // the last one
+	producersKept bool   // by a purge, so their offsets may be beyond the end
+	source        Source // the last one
+	gap           LastGap
 }
 
 const historyStateSize = historySize + 1
@@ -152,5 +154,36 @@ func (d *decoder) history() historyState {
 	h, err := DecodeHistory(d.Fixed("history", historySize))
 	kept := d.Uint8("kept")
 	d.FailIf("history", err != nil || kept > 1)
-	return historyState{h, kept == 1}
+	return historyState{History: h, producersKept: kept == 1}
+}
+
+// LastGap is the last gap that a send has left since the last purge, from which a mirror of the partition learns of losses.
+// Previous is the end of the gap before it. The offsets of a gap that does not exist are 0.
+type LastGap struct{ Previous, From, To uint64 }
+
+// LastGapSize is the length of an encoded LastGap.
+const LastGapSize = 24
+
+// Append appends the three offsets, u64 each.
+func (g LastGap) Append(b []byte) []byte {
+	le := binary.LittleEndian
+	return le.AppendUint64(le.AppendUint64(le.AppendUint64(b, g.Previous), g.From), g.To)
+}
+
+// ReadLastGap decodes the first LastGapSize bytes of b.
+func ReadLastGap(b []byte) LastGap {
+	le := binary.LittleEndian
+	return LastGap{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:])}
+}
+
+// sourceAndGap decodes what version 10 adds to a checkpoint.
+func (d *decoder) sourceAndGap(c *Checkpoint) {
+	if !d.fits(1, sourceSize+LastGapSize) {
+		return
+	}
+	source, err := DecodeSource(d.Fixed("source", sourceSize))
+	d.FailIf("source", err != nil || source != Source{} && (source.Version == 0 || c.imports == notImported))
+	gap := ReadLastGap(d.Fixed("gap", LastGapSize))
+	d.FailIf("gap", gap.Previous > gap.From || gap.From > gap.To || gap.To > c.Next)
+	c.history.source, c.history.gap = source, gap
 }

@@ -14,7 +14,7 @@ import (
 // CodeNotImportable refuses an import into a partition that has taken a send instead.
 const CodeNotImportable = galgo.CodeInvalidCommand
 
-// importPhase says how far a partition has come with a restore. Checkpoints store it.
+// importPhase says how far a partition has come with a restore or a copy. Checkpoints store it.
 type importPhase uint8
 
 const (
@@ -36,6 +36,7 @@ type importTarget struct {
 	phase      importPhase
 	raised     bool
 	next, time uint64
+	version    uint64 // of the Source
 }
 
 // check returns the code of an Import whose prepare has the offset after.
@@ -43,6 +44,12 @@ func (t importTarget) check(after uint64, s *Import) galgo.Code {
 	switch {
 	case t.phase == notImported && t.time > 0:
 		return CodeNotImportable
+	case s.source != nil:
+		if t.phase == imported || t.phase == importing && t.version == 0 || !t.raised || after != t.next || s.source.Version != t.version+1 {
+			return CodeOutdated
+		}
+	case t.version > 0 && s.isOnlyForRestores(), t.version == 0 && s.end != nil && s.end.isOfCopy():
+		return CodeOutdated
 	case s.queue != nil: // It has no span, and follows the batches.
 		if t.phase != importing || after != t.next {
 			return CodeOutdated
@@ -62,7 +69,7 @@ func applyImport(m *Machine, e *Entry) Result {
 		panic(fmt.Sprintf("partition: group %d: op %d: %v", m.group, e.Op, err))
 	}
 	store := segment.Importer{Store: m.log.store}
-	if code := (importTarget{m.imports, m.raised(), store.Next(), store.Time()}).check(e.Offset, &op); code != galgo.CodeOK {
+	if code := (importTarget{m.imports, m.raised(), store.Next(), store.Time(), m.history.source.Version}).check(e.Offset, &op); code != galgo.CodeOK {
 		return Result{Code: code}
 	}
 	if op.queue != nil {
@@ -72,6 +79,10 @@ func applyImport(m *Machine, e *Entry) Result {
 		return Result{}
 	}
 	defer func() { m.frontier.imports = max(m.frontier.imports, m.imports) }() // as in Frontier.applied
+	if op.source != nil || isCopying(m) {
+		applyCopy(m, e, &op)
+		return Result{}
+	}
 	if m.imports == notImported {
 		store.SkipTo(op.base)
 		m.imports, m.log.deletedBelow = importing, op.base
@@ -96,8 +107,11 @@ func applyImport(m *Machine, e *Entry) Result {
 	return Result{}
 }
 
-// LacksImport reports whether m has yet to apply the end of an import: of one that it has begun, or that is expected.
+// LacksImport reports whether m has yet to apply the end of a restore: of one that it has begun, or that is expected.
 func LacksImport(m *Machine, expected bool) bool {
+	if isCopying(m) {
+		return false
+	}
 	return m.imports == importing || expected && m.imports == notImported
 }
 
@@ -106,7 +120,7 @@ func (f *Frontier) Importing() bool { return f.imports == importing }
 
 // CheckImport returns the code that an import would get if it were appended to the replicated log now.
 func (f *Frontier) CheckImport(after uint64, op *Import) galgo.Code {
-	return importTarget{f.imports, f.raised, f.next, f.time}.check(after, op)
+	return importTarget{f.imports, f.raised, f.next, f.time, f.source.Version}.check(after, op)
 }
 
 // NoteImport records that an import which has passed CheckImport was appended to the replicated log.
@@ -115,6 +129,14 @@ func (f *Frontier) NoteImport(op *Import) {
 		f.imports, f.next, f.time = imported, op.base, max(f.time, op.end.Time)
 		if f.open.gaps {
 			f.open = openSegment{}
+		}
+		if f.source.Version > 0 {
+			f.open, f.history = openSegment{}, op.end.history()
+		}
+	}
+	if op.source != nil {
+		if f.source = *op.source; f.time == 0 {
+			f.next = max(f.next, f.source.Start)
 		}
 	}
 	for b := range op.batches() {

@@ -15,20 +15,29 @@ import (
 // importedMax bounds imported offsets and timestamps, so that those of later batches cannot overflow.
 const importedMax = 1 << 62
 
-// ImportRequest asks the primary of a partition for the next operation of a restore.
+// ImportRequest asks the primary of a partition for the next operation of a restore or a mirror.
 type ImportRequest struct {
 	Group uint64
 	After uint64 // the end offset that the partition must have; 0 for its first request
 	Seal  bool   // the segment that is active before the request takes no more batches
+	// SourceVersion is the Source.Version that the partition must have; 0 for a restore.
+	SourceVersion uint64
 
 	// One of these is set. Batches are valid, stamped and consecutive, and the partition keeps them.
 	Batches []byte
 	Queue   *queue.Part
 	End     *ImportEnd
+	Source  *Source
 }
+
+// IsOfCopy reports whether the request comes from a mirror.
+func (r *ImportRequest) IsOfCopy() bool { return r.Source != nil || r.SourceVersion > 0 }
 
 // Operation returns the operation of the request, and its body.
 func (r *ImportRequest) Operation() (operation uint8, body []byte) {
+	if r.Source != nil {
+		return OpSource, r.Source.Append(nil)
+	}
 	if r.Queue != nil {
 		return OpImportQueue, r.Queue.Append(nil)
 	}
@@ -46,21 +55,33 @@ func (r *ImportRequest) Operation() (operation uint8, body []byte) {
 //	 16     8  time   later batches get a higher timestamp, µs
 //	 24        only if messages are aborted: a zero byte, and their offsets as Ranges.Append says
 //	           stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
+//	           a copy has neither, but unless both are 0: a byte 255, complete u8, the end of the source u64
 type ImportEnd struct {
 	First, Next, Time uint64
 	Aborted           Ranges
 	Offsets           []StoreOffset // only Kind, Key and Offset count
+
+	// Complete says that a copy has all of its source. SourceEnd is the last known end of that source.
+	Complete  bool
+	SourceEnd uint64
 }
+
+func (e *ImportEnd) isOfCopy() bool { return e.Complete || e.SourceEnd > 0 }
 
 const (
 	importEndSize      = 24
 	importedOffsetSize = 13
+	copyEndSize        = 10
+	copyEndMark        = 255
 )
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
 func (e *ImportEnd) Append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, e.First), e.Next), e.Time)
+	if e.isOfCopy() {
+		b = le.AppendUint64(append(b, copyEndMark, boolByte(e.Complete)), e.SourceEnd)
+	}
 	if len(e.Aborted) > 0 {
 		b = e.Aborted.Append(append(b, 0))
 	}
@@ -80,7 +101,12 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	if e.First > e.Next || e.Next > importedMax || e.Time > importedMax {
 		return nil, fmt.Errorf("partition: the end of an import has the offsets %d to %d and the time %d, which are out of range", e.First, e.Next, e.Time)
 	}
-	if b = b[importEndSize:]; len(b) > 0 && b[0] == 0 {
+	if b = b[importEndSize:]; len(b) == copyEndSize && b[0] == copyEndMark && b[1] <= 1 {
+		if e.Complete, e.SourceEnd = b[1] == 1, le.Uint64(b[2:]); e.isOfCopy() {
+			return e, nil
+		}
+	}
+	if len(b) > 0 && b[0] == 0 {
 		var err error
 		if e.Aborted, b, err = segment.CutRanges(b[1:], e.Next); err != nil || len(e.Aborted) == 0 {
 			return nil, fmt.Errorf("partition: the end of an import has no valid list of aborted offsets below %d", e.Next)
@@ -100,12 +126,18 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	return e, nil
 }
 
-// Import is a decoded OpImport, OpImportQueue or OpImported.
+// Import is a decoded OpImport, OpImportQueue, OpImported or OpSource.
 type Import struct {
 	importSpan
-	body  []byte      // of OpImport
-	queue *queue.Part // of OpImportQueue
-	end   *ImportEnd  // of OpImported
+	body   []byte      // of OpImport
+	queue  *queue.Part // of OpImportQueue
+	end    *ImportEnd  // of OpImported
+	source *Source     // of OpSource
+}
+
+// isOnlyForRestores reports whether the op brings state that a copy keeps by itself.
+func (op *Import) isOnlyForRestores() bool {
+	return op.queue != nil || op.end != nil && (op.end.First > 0 || len(op.end.Aborted)+len(op.end.Offsets) > 0)
 }
 
 // importSpan says where an import starts, and the times that it covers.
@@ -120,6 +152,10 @@ func (op *Import) batches() iter.Seq[batch.Batch] { return batch.All(op.body) }
 // DecodeImport reads the body of an Import for a partition. It checks the headers of batches, but not their
 // checksums.
 func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error) {
+	if operation == OpSource {
+		source, err := DecodeSource(body)
+		return Import{source: &source}, err
+	}
 	if operation == OpImportQueue {
 		part, err := queue.DecodePart(body)
 		return Import{queue: part}, err
@@ -129,7 +165,8 @@ func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error
 		if err != nil {
 			return Import{}, err
 		}
-		return Import{importSpan: importSpan{end.Next, math.MaxUint64, end.Time}, end: end}, nil
+		blocks := segment.GapBlocks(max(end.history().ResumeAt, end.Next) - end.Next) // Each needs a timestamp.
+		return Import{importSpan: importSpan{end.Next, math.MaxUint64, end.Time + blocks}, end: end}, nil
 	}
 	if len(body) < batch.HeaderSize || len(body) > segment.RecordMax {
 		return Import{}, fmt.Errorf("partition: an import has %d bytes, want %d to %d", len(body), batch.HeaderSize, segment.RecordMax)

@@ -3,6 +3,7 @@ package partition
 import (
 	"math"
 	"slices"
+	"sync/atomic"
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/segment"
@@ -13,8 +14,9 @@ import (
 // step with the store.
 type messageLog struct {
 	store        *segment.Store
-	deletedBelow uint64 // set by OpDeleteRecords; a segment may still hold messages below it
-	ages         []age  // one for each segment of the store
+	deletedBelow uint64         // set by OpDeleteRecords; a segment may still hold messages below it
+	ages         []age          // one for each segment of the store
+	sourceFirst  *atomic.Uint64 // points to Stats.SourceFirst
 }
 
 func (l *messageLog) append(b segment.Batch) {
@@ -81,7 +83,8 @@ func (l *messageLog) active() (s agedSegment, ok bool) {
 
 // due counts the oldest segments that exceed a retention limit. unheld counts those that no consumer can hold back.
 func (l *messageLog) due(r Retention) (all, unheld int) {
-	expired, oversized := l.expired(r), l.oversized(r)
+	most := l.expendable(&r)
+	expired, oversized := min(l.expired(r), most), min(l.oversized(r), most)
 	unheld = l.store.Find(l.deletedBelow)
 	if !r.HoldExpiry {
 		unheld = max(unheld, expired)

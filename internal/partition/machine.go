@@ -129,7 +129,7 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRewritten(e)
 	case OpCleaned:
 		return m.applyCleaned(e)
-	case OpImport, OpImportQueue, OpImported:
+	case OpImport, OpImportQueue, OpImported, OpSource:
 		return applyImport(m, e)
 	case OpEndTransaction:
 		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd)) {
@@ -153,6 +153,9 @@ func (m *Machine) applySend(e *Entry) Result {
 	m.checkSend(e)
 	from := m.NextOffset()
 	m.log.append(e.Batch())
+	if e.Offset > from {
+		m.history.gap = LastGap{Previous: m.history.gap.To, From: from, To: e.Offset}
+	}
 	if e.Begun > 0 { // The range includes any gap, so that the end for readers stays just after a message.
 		m.Transactions.add(e.Begun, segment.Range{From: from, To: m.NextOffset()})
 	}
@@ -242,6 +245,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 		m.producers.clear()
 	}
 	m.Transactions.purge()
+	m.history.gap = LastGap{}
 	m.cleaned, m.imports = cleanerState{}, m.imports.purged()
 	return Result{}
 }

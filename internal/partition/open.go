@@ -67,6 +67,7 @@ func load(cfg Config, c *Checkpoint) (*Machine, error) {
 	}
 	m.producers.load(c.producers)
 	m.producers.retired = c.retired.load()
+	m.log.sourceFirst = &m.stats.SourceFirst
 	m.stats.usage = store.Usage()
 	m.Recovered()
 	m.ResetFrontier()

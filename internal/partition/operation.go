@@ -34,6 +34,7 @@ const (
 	OpPurgeMessages  uint8 = 177 // body: AppendPurge; an OpPurge that keeps the producers. It needs level 5, and OpRaise
 	OpQueue          uint8 = 178 // body: QueueOp
 	OpImportQueue    uint8 = 179 // body: queue.Part
+	OpSource         uint8 = 180 // body: Source
 )
 
 // Lengths in bytes of the encoded operations.

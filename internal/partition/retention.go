@@ -25,6 +25,8 @@ type Retention struct {
 	OffsetQuotas bool
 	// GroupsExpire ends the hold of an idle consumer group like that of a single consumer.
 	GroupsExpire bool
+	// Mirrored keeps the messages from Stats.SourceFirst on, whatever Expiry and Bytes say.
+	Mirrored bool
 
 	Expiry uint64 // drop segments whose last batch is older than this, in µs; 0 means never
 	Bytes  uint64 // drop segments while the partition is larger than this; 0 means no limit
@@ -66,10 +68,10 @@ func (m *Machine) released(r *Retention) (below, forced uint64) {
 }
 
 // Exceeds reports whether the oldest segment may exceed the size limit, or holds only deleted records.
-// It takes constant time.
+// It scans no segments.
 func (m *Machine) Exceeds(r *Retention) bool {
 	store := m.log.store
-	return store.Len() > 0 && (store.At(0).Last < m.log.deletedBelow || r.exceeded(store.Bytes(), store.At(0)))
+	return store.Len() > 0 && (store.At(0).Last < m.log.deletedBelow || r.exceeded(store.Bytes(), store.At(0)) && m.log.expendable(r) > 0)
 }
 
 // exceeded reports whether a partition of the given size must drop its oldest segment.

@@ -23,7 +23,8 @@ type Stats struct {
 	offsetsOfUser             atomic.Uint64
 	imported                  atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
-	usage                     *segment.Usage // nil in a zero Stats
+	gap                       atomic.Pointer[LastGap] // nil until there is one
+	usage                     *segment.Usage          // nil in a zero Stats
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// Snapshot.Behind is set. The engine sets Expected.
@@ -37,6 +38,8 @@ type Stats struct {
 	LacksImport atomic.Bool
 	// Learner means that the replica is no member of its group. The node then reads from those that are.
 	Learner atomic.Bool
+	// SourceFirst is the first offset of the source of a mirror, when this node last asked. The engine sets it.
+	SourceFirst atomic.Uint64
 
 	primary atomic.Uint64 // see SetPrimary
 }
@@ -87,7 +90,7 @@ type Snapshot struct {
 	Behind        bool   // see Stats.Expected
 	CatchingUp    bool   // see Stats.CatchingUp
 	LacksImport   bool   // see Stats.LacksImport
-	Imported      bool   // a restore has filled the partition, and has finished; the offsets and sizes are at least as new
+	Imported      bool   // a restore or a mirror has filled the partition, and has finished; the offsets and sizes are at least as new
 	Remote        bool   // the values are a copy from another node; Behind is also set once that is a second old
 	Unknown       bool   // no member has confirmed the copy, so the values mean nothing
 	Primary       Primary
@@ -107,6 +110,7 @@ type Snapshot struct {
 	Held       uint64     // see Machine.MeasureHeld
 	Shard      ShardUsage // the engine sets it
 	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
+	Gap        LastGap    // at least as new as the offsets
 
 	OffsetsOfUser uint64 // the most offsets that are charged to one user; 0 if Remote
 }
@@ -143,6 +147,7 @@ func (s *Stats) Snapshot() Snapshot {
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	stable := snapshot.StableOffset()
 	snapshot.EarlyOffsets = min(max(s.earlyStable.Load(), stable)-stable, snapshot.Beyond.Unstable)
+	snapshot.Gap = s.lastGap()
 	primary := s.primary.Load()
 	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
 	if s.usage != nil {
@@ -157,8 +162,18 @@ func (s *Stats) beyond(end uint64) Beyond {
 	return Beyond{Aborted: stable - end, Unstable: max(s.next.Load(), stable) - stable}
 }
 
+func (s *Stats) lastGap() LastGap {
+	if g := s.gap.Load(); g != nil {
+		return *g
+	}
+	return LastGap{}
+}
+
 func (m *Machine) publish() {
 	s := &m.stats
+	if s.lastGap() != m.history.gap {
+		s.gap.Store(new(m.history.gap))
+	}
 	s.size.Store(m.log.store.Bytes())
 	s.messages.Store(m.log.store.Messages(m.log.first()))
 	s.segments.Store(max(1, uint64(m.log.store.Len())))

@@ -9,5 +9,5 @@ type Copy struct {
 	PurgeGeneration uint64
 	// NextConsumerGroup is above the id of every consumer group that the partition knows.
 	NextConsumerGroup uint64
-	Importing         bool // It has only a part of a restore.
+	Importing         bool // It has only a part of a restore. A mirror's copy is valid wherever it ends.
 }

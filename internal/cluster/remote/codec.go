@@ -84,6 +84,7 @@ const (
 	flagPrimary = 1 << iota
 	flagImported
 	flagRanges
+	flagGap
 
 	flagUncommitted = 1 << 7
 )
@@ -100,8 +101,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //
 //	off  size  field
 //	  0     1  outcome   0 absent, 1 behind, 2 served
-//	  1     1  flags     1: the replica has heard the primary recently; 2: a restore has filled the partition;
-//	                     4, from level 5 on: it has ranges of open or aborted transactions
+//	  1     1  flags     1: the replica has heard the primary recently; 2: an import has filled the partition;
+//	                     4, from level 5 on: it has ranges of open or aborted transactions; 8: it has had a gap
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
@@ -109,6 +110,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	136     8  purged    the generation that the last purge of any messages has ended
 //	144     8  end       of that generation; 0 if the replica knows of no such purge
 //	152     4  length    of the body, which follows
+//	156    24  gap       only with flag 8, and counted in the length: the end of the gap before the last, and the start and end of the last
 //
 // Only a served read has a body. Its content depends on the kind:
 //
@@ -118,7 +120,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
-	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges), byte(s.Primary.Node), 0)
+	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Gap.To > 0, flagGap), byte(s.Primary.Node), 0)
 	b = le.AppendUint32(b, s.Primary.View)
 	for _, n := range counters(s) {
 		b = le.AppendUint64(b, *n)
@@ -129,6 +131,9 @@ func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks
 	}
 	b = le.AppendUint32(le.AppendUint64(le.AppendUint64(b, purged.Generation), purged.End), 0)
 	body := len(b)
+	if s.Gap.To > 0 {
+		b = s.Gap.Append(b)
+	}
 	if r.Outcome == backend.ReadServed {
 		b = appendBody(b, what, r, chunks)
 	}
@@ -166,7 +171,7 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 
 // cutResult decodes the first result of a response, and returns the rest. The batches of a poll share the memory of b.
 func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []byte, _ error) {
-	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
+	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagGap) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
 		return r, nil, errMalformed
 	}
 	s := &r.Stats
@@ -181,6 +186,12 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 		s.Purged = &purged
 	}
 	length, rest := uint64(le.Uint32(b[152:])), b[resultSize:]
+	if b[1]&flagGap != 0 {
+		if min(length, uint64(len(rest))) < partition.LastGapSize || partition.ReadLastGap(rest).To == 0 {
+			return backend.ReadResult{}, nil, errMalformed
+		}
+		s.Gap, length, rest = partition.ReadLastGap(rest), length-partition.LastGapSize, rest[partition.LastGapSize:]
+	}
 	if length > uint64(len(rest)) || !decodeBody(rest[:length:length], what, &r) {
 		return backend.ReadResult{}, nil, errMalformed
 	}

@@ -26,9 +26,11 @@ type throttle struct {
 }
 
 // tooFarBehind reports whether the group's segments, or the shard's segments or checkpoints, lag
-// too far behind the WAL. A restore stops sooner than producers, so that it does not make them wait.
+// too far behind the WAL. An importRequest stops sooner than producers, so that it does not make them wait.
 func (t *throttle) tooFarBehind(g *dataGroup) bool {
-	if g.machine.Frontier().Importing() && (t.ckpt.bytes > logLimitFactor/2*t.ckpt.walLimit || t.memory.all.bytes > t.memory.all.limit) {
+	f := g.machine.Frontier()
+	yields := f.Importing() && (!f.Copying() || g.importsNext())
+	if yields && (t.ckpt.bytes > logLimitFactor/2*t.ckpt.walLimit || t.memory.all.bytes > t.memory.all.limit) {
 		return true
 	}
 	return t.ckpt.overdue() || g.machine.Store().Unwritten() > unwrittenMax || t.memory.all.bytes > t.memory.all.limit+unwrittenMax

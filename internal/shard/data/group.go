@@ -51,9 +51,10 @@ type dataGroup struct {
 	synced     groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
 	saved      groupCheckpoint // checkpoint in the current checkpoint table
 
-	ledTerm vsr.Term // last view in which takeOver ran
-	purged  uint64   // generation of the last purge that was queued or found in the WAL
-	waiting []waitingCall
+	ledTerm  vsr.Term // last view in which takeOver ran
+	copyRead bool     // Importer.CopyOf was called in that view
+	purged   uint64   // generation of the last purge that was queued or found in the WAL
+	waiting  []waitingCall
 	deletions
 	limits   groupLimits
 	queues   groupQueues

@@ -15,9 +15,15 @@ type Histories struct {
 	Cache func() uint64
 	// Gap is partition.GapSize outside a simulation.
 	Gap func(since, now uint64) uint64
+	// Mirrored reports whether the metadata has the topic of a partition as mirrored. It may be nil.
+	Mirrored func(vsr.GroupID) bool
 }
 
 func (hs *Histories) enabled() bool { return hs != nil && hs.Enabled() }
+
+func (hs *Histories) isMirrored(g *dataGroup) bool {
+	return hs.Mirrored != nil && hs.Mirrored(g.spec.ID)
+}
 
 func (hs *Histories) circumstances(g *dataGroup, now uint64) partition.Circumstances {
 	recoveries := uint32(g.replica.Core().View().Epoch / replica.ForcedEpochJump)
@@ -28,8 +34,9 @@ func (hs *Histories) circumstances(g *dataGroup, now uint64) partition.Circumsta
 }
 
 // gapDue reports whether the next message of a group follows a gap. A new primary may have yet to apply the end of an import.
+// A consumer that is ahead of a mirror must wait in the same way.
 func (hs *Histories) gapDue(g *dataGroup) bool {
-	return hs.enabled() && (g.lacksImport() || hs.circumstances(g, 0).GapDue(g.machine))
+	return hs.enabled() && (g.lacksImport() || hs.isMirrored(g) || hs.circumstances(g, 0).GapDue(g.machine))
 }
 
 // propose proposes an op that must precede the next send, and reports whether there was one.
@@ -40,7 +47,7 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 		return false
 	}
 	h, due := f.DueHistory(hs.circumstances(g, now))
-	if !due {
+	if !due || f.Copying() {
 		return false
 	}
 	ts := g.replica.Core().NextTimestamp(now)
@@ -55,5 +62,20 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 	h.Time = max(h.Time, ts)
 	f.NoteHistory(h)
 	g.mustPropose(vsr.Request{Operation: partition.OpHistory, Timestamp: h.Time, Body: h.Append(nil)}, nil, func(galgo.Code) {})
+	return true
+}
+
+// endCopy proposes the end of a copy whose topic has been promoted, and reports whether it did. The partition has had that op
+// before, so a recovery has taken it, and perhaps messages too.
+func (hs *Histories) endCopy(d *Shard, g *dataGroup, now uint64) bool {
+	f := g.machine.Frontier()
+	if !f.Copying() || !hs.enabled() || hs.isMirrored(g) || d.cfg.MetadataSound != nil && !d.cfg.MetadataSound() {
+		return false
+	}
+	end := f.IncompleteEnd()
+	d.note("a partition has lost the end of its mirror in a recovery, and repeats it; its next message leaves a gap", "group", g.spec.ID, "offset", end.Next)
+	req := vsr.Request{Operation: partition.OpImported, Timestamp: g.replica.Core().NextTimestamp(now), Offset: end.Next, Body: end.Append(nil)}
+	f.Inherit(partition.Entry{Operation: req.Operation, Offset: req.Offset, Body: req.Body})
+	g.mustPropose(req, nil, func(galgo.Code) {})
 	return true
 }

@@ -7,7 +7,7 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Importer proposes the operations of a restore in the partitions of a shard.
+// Importer proposes the operations of restores and mirrors in the partitions of a shard.
 type Importer struct{ *Shard }
 
 // CheckSpace returns an error unless the disk can take n more bytes, and still has the room that other partitions need.
@@ -30,6 +30,15 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 		done(galgo.Errorf(galgo.CodeInvalidFormat, "%v", err))
 		return
 	}
+	kind := importRequest
+	if req.IsOfCopy() && len(body) < smallCopyBelow {
+		kind = copyRequest
+	}
+	// Another primary may have given the version of the request to another Source.
+	if req.IsOfCopy() && !g.copyRead {
+		refuse(partition.CodeOutdated)
+		return
+	}
 	if req.Seal {
 		g.queue = append(g.queue, queuedRequest{
 			admit: func(ts uint64) (vsr.Request, bool) {
@@ -49,22 +58,52 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 				refuse(code)
 				return vsr.Request{}, false
 			}
-			if !im.cfg.admitsBytes(g, len(body)) {
+			if req.SourceVersion != g.machine.Frontier().SourceVersion() {
+				refuse(partition.CodeOutdated)
+				return vsr.Request{}, false
+			}
+			// A full disk must not prevent a promotion, after which the topic can be purged.
+			if (req.Batches != nil || !req.IsOfCopy()) && !im.cfg.admitsBytes(g, len(body)) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}
 			g.machine.Frontier().NoteImport(&op)
-			im.direct.window.proposed += len(body)
+			if kind == importRequest {
+				im.direct.window.proposed += len(body)
+			}
 			return vsr.Request{Operation: operation, Timestamp: max(ts, op.Time()), Offset: req.After, Body: body}, true
 		},
 		done:   func(_ *vsr.Prepare, r partition.Result) { done(importError(r.Code)) },
-		refuse: refuse, needsRaise: true, kind: bulkRequest,
+		refuse: refuse, needsRaise: true, kind: kind,
 	})
 }
 
-// importsNext reports whether the next request is an import. Compaction has the same kind, but not in an empty partition.
+// CopyOf returns what the next request of a mirror has to continue, or false unless this replica takes writes. After each
+// change of the primary, Import refuses such requests until it is called.
+func (im Importer) CopyOf(id vsr.GroupID) (partition.Copy, bool) {
+	g, ok := im.ready(id, func(galgo.Code) {})
+	if !ok {
+		return partition.Copy{}, false
+	}
+	g.copyRead = true
+	r := *im.retention.limitsOf(g)
+	r.Now = max(r.Now, im.clock.Now()) // Retention may not trust the clock yet, but soon will.
+	return partition.CopyOf(g.machine, r), true
+}
+
+// smallCopyBelow is the size in bytes below which the import of a mirror is a copyRequest.
+const smallCopyBelow = 64 << 10
+
+func (g *dataGroup) belongsToCopy(p *vsr.Prepare) bool {
+	return p.Operation == partition.OpSource || p.Operation == partition.OpImport && g.machine.Frontier().SourceVersion() > 0
+}
+
+func (g *dataGroup) isSmallCopy(p *vsr.Prepare) bool {
+	return g.belongsToCopy(p) && len(p.Body) < smallCopyBelow
+}
+
 func (g *dataGroup) importsNext() bool {
-	return len(g.queue) > 0 && g.queue[0].kind == bulkRequest && (g.machine.Frontier().Importing() || g.machine.NextOffset() == 0)
+	return len(g.queue) > 0 && g.queue[0].kind == importRequest
 }
 
 func importError(code galgo.Code) error {

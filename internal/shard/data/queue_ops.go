@@ -56,7 +56,7 @@ func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.Offset
 				refuse(galgo.CodeInvalidCommand)
 			case d.deleter.consumerGroupDeleted(g, op.Queue):
 				refuse(galgo.CodeConsumerGroupIDNotFound)
-			case g.lacksImport() || op.Generation > g.machine.Generation():
+			case g.lacksImport() || op.Generation > g.machine.Generation(), g.machine.Frontier().Copying():
 				refuse(galgo.CodeTransientNotAccepted)
 			case d.queueOps.admit(g, &op, log):
 				return vsr.Request{Operation: partition.OpQueue, Timestamp: ts, Body: op.Append(nil)}, true
@@ -68,6 +68,6 @@ func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.Offset
 			return vsr.Request{}, false
 		},
 		done:   func(p *vsr.Prepare, r partition.Result) { respond(uint64(p.Op), r) },
-		refuse: refuse, needsRaise: true,
+		refuse: refuse, needsRaise: true, endsCopy: true,
 	})
 }

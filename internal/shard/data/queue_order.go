@@ -9,8 +9,12 @@ const (
 	// A plainRequest overtakes the waiting requests of other clients, as it could have on the network.
 	plainRequest requestKind = iota
 	sendRequest
-	// A bulkRequest has the bytes of a restore or of compaction.
+	// A bulkRequest has the bytes of compaction.
 	bulkRequest
+	// An importRequest belongs to a restore, or to a mirror that is catching up. It gives way to producers.
+	importRequest
+	// A copyRequest belongs to a mirror, and is so small that it waits like a send.
+	copyRequest
 	// A lateRequest may be overtaken but overtakes nothing. It forgets producers, whose retries may be queued.
 	lateRequest
 	// A barrierRequest neither overtakes nor is overtaken, because it changes the effect of other requests.
@@ -18,7 +22,9 @@ const (
 )
 
 // isPaced reports whether flow control may hold the request back.
-func (r *queuedRequest) isPaced() bool { return r.kind == sendRequest || r.kind == bulkRequest }
+func (r *queuedRequest) isPaced() bool {
+	return r.kind == sendRequest || r.kind == bulkRequest || r.kind == importRequest || r.kind == copyRequest
+}
 
 // follows reports whether the request must stay behind an earlier one. A partition remembers the ends of transactions for less
 // time than a send may wait, and refuses the batches that it can no longer tell from late ones.

@@ -21,6 +21,7 @@ type queuedRequest struct {
 	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
 	needsRaise    bool
 	afterPins     bool // admit must see all that earlier ops pin, so it waits until they are applied
+	endsCopy      bool // a copy cannot take it; see Histories.endCopy
 	transactional bool // a batch of a transaction, or its end
 	kind          requestKind
 	client        galgo.ClientID // zero for the ops that a primary proposes by itself
@@ -182,6 +183,7 @@ func (g *dataGroup) takeOver() {
 		return
 	}
 	g.ledTerm, g.purged, g.truncated, g.offsetDeletions = term, 0, 0, 0
+	g.copyRead = false
 	g.machine.ResetFrontier()
 	g.replica.Uncommitted(func(p *vsr.Prepare) { g.machine.Frontier().Inherit(entryOf(p)) })
 }
@@ -199,6 +201,9 @@ func (d *Shard) propose(g *dataGroup) {
 	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) && g.selectNext() {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
+		}
+		if g.queue[0].endsCopy && d.cfg.Histories.endCopy(d, g, now) {
+			continue
 		}
 		if d.retention.proposeFirst(g, now) || g.queue[0].kind == sendRequest && d.cfg.Histories.propose(d.env, g, now) {
 			continue

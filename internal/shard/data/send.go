@@ -30,7 +30,7 @@ func (d *Shard) PrepareSend(req *partition.SendRequest, done func(partition.Send
 	s, _ := sends.Get().(*send)
 	if s == nil {
 		s = new(send)
-		s.run, s.queued = s.enqueue, queuedRequest{admit: s.admit, done: s.applied, refuse: s.refuse, kind: sendRequest}
+		s.run, s.queued = s.enqueue, queuedRequest{admit: s.admit, done: s.applied, refuse: s.refuse, kind: sendRequest, endsCopy: true}
 	}
 	s.d, s.req, s.done = d, *req, done
 	return s.run

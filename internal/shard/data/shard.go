@@ -199,6 +199,10 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	switch p.Operation {
 	case partition.OpSend:
 		d.produced += uint64(p.Size)
+	case partition.OpImport:
+		if g.isSmallCopy(p) {
+			d.produced += uint64(p.Size)
+		}
 	case partition.OpPurge, partition.OpPurgeMessages, partition.OpDeleteRecords:
 		g.limits.recheckAt = 0
 		d.Eraser.noteDropped(g)

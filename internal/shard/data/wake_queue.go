@@ -29,7 +29,7 @@ const (
 
 // admits reports whether a group may propose its next request. If not, a later turn activates it.
 func (q *wakeQueue) admits(g *dataGroup, now uint64) bool {
-	if len(g.queue) == 0 || g.queue[0].kind != sendRequest || !g.replica.Stopped() {
+	if len(g.queue) == 0 || g.queue[0].kind != sendRequest && g.queue[0].kind != copyRequest || !g.replica.Stopped() {
 		return true
 	}
 	switch {

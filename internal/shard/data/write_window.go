@@ -43,7 +43,7 @@ func (w *writeWindow) delaysImports() bool { return w.full() && w.led+w.proposed
 // covers reports whether a prepare is written within the window: an import, an op that the others have committed without this
 // replica, or one that must not overtake those.
 func (w *writeWindow) covers(p *directWriter, prepare *vsr.Prepare) bool {
-	return len(p.held) > 0 || p.g.sync && (prepare.Operation == partition.OpImport || prepare.Op <= p.g.replica.Core().CommitMax())
+	return len(p.held) > 0 || p.g.sync && (prepare.Operation == partition.OpImport && !p.g.isSmallCopy(prepare) || prepare.Op <= p.g.replica.Core().CommitMax())
 }
 
 // add starts a write, now or when it has its turn. A primary must not fall behind its backups, so it waits before it proposes.

@@ -23,8 +23,11 @@ func (im Importer) AppendGap(before batch.Batch) {
 	im.sealActive()
 }
 
-// IsGap reports whether AppendGap has made the segment: it has no messages although no rewrite has produced it.
-func (s Info) IsGap() bool { return s.Edition == 0 && s.Messages() == 0 }
+// IsGap reports whether AppendGap has made the segment: it has no messages although no rewrite has produced it. The markers
+// of a mirror have none either, but take more blocks than their offsets need.
+func (s Info) IsGap() bool {
+	return s.Edition == 0 && s.Messages() == 0 && s.Size <= GapBlocks(s.Removed)*batch.CompressedHeaderSize
+}
 
 func (im Importer) sealActive() {
 	if s := im.segments.active(); s != nil {

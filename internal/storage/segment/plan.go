@@ -29,7 +29,7 @@ type Plan struct {
 	count  uint32
 	bytes  int
 	spans  []span      // on disk, in order
-	memory []tailBatch // whole records that follow those of the spans; only hidden ones are left out
+	memory []tailBatch // whole records that follow those of the spans; only hidden and empty ones are left out
 
 	received *Received // replaces spans and memory if another node has read the messages
 
@@ -59,7 +59,7 @@ type span struct {
 	size     uint64 // average size of a message, in bytes
 	patches  []Patch
 	// unwritten holds the records after end that are only in memory. For a plan, it leaves out those that the tail
-	// serves, so it is empty except shortly after a swap.
+	// serves, so it is empty except shortly after a swap, and in a backSearch.
 	unwritten []tailBatch
 }
 
@@ -133,10 +133,16 @@ func (st *Store) Plan(q Query, p *Plan) {
 		return
 	}
 	p.want = want
-	if i, ok := st.tail.find(want); ok {
-		p.takeMemory(st.tail.served()[i:])
-	} else if p.takeSpans(st) {
-		p.takeMemory(st.tail.served())
+	t := &st.tail
+	if served := t.served(); p.search.wanted > 0 && len(served) > 0 && served[0].base < p.search.below {
+		unserved := *t // searchBack looks only at spans.
+		unserved.hidden = t.end()
+		t = &unserved
+	}
+	if i, ok := t.find(want); ok {
+		p.takeMemory(t.served()[i:])
+	} else if p.takeSpans(st, t) {
+		p.takeMemory(t.served())
 	}
 }
 
@@ -148,17 +154,17 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 		if r.base >= p.limit {
 			return
 		}
-		if p.hidden.Has(r.base) {
+		if p.hidden.Has(r.base) || r.removed == r.count {
 			continue
 		}
 		r.prepareCheck()
 		p.memory = append(p.memory, *r)
 		bytes += len(r.body)
-		messages += uint64(r.count)
+		messages += uint64(r.count - r.removed)
 		if i == 0 && p.want.offset() > r.base {
-			messages -= p.want.offset() - r.base
+			messages -= min(messages, p.want.offset()-r.base)
 		}
-		if messages >= uint64(p.count) || bytes >= p.bytes {
+		if messages >= uint64(p.count) || messages > 0 && bytes >= p.bytes {
 			return
 		}
 	}
@@ -166,14 +172,14 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 
 // takeSpans adds segments from the target up to the tail. It returns false if they satisfy
 // the request without the tail.
-func (p *Plan) takeSpans(st *Store) bool {
+func (p *Plan) takeSpans(st *Store, t *tail) bool {
 	messages, bytes := uint64(0), uint64(0)
 	for _, s := range st.segments[st.segments.find(p.want):] {
-		end := st.tail.fileEnd(s)
+		end := t.fileEnd(s)
 		if end == 0 || s.base >= p.limit {
 			return true
 		}
-		p.spans = append(p.spans, s.span(end, st.tail.hiddenUnwritten(), st.rewriter.tail.unwritten()))
+		p.spans = append(p.spans, s.span(end, t.hiddenUnwritten(), st.rewriter.tail.unwritten()))
 		if len(p.spans) > 1 && s.base >= p.search.below { // the first span may contribute no message, and so may those that are searched
 			hidden := min(s.messages(), p.hidden.count(s.base, s.next()))
 			messages += s.messages() - hidden

@@ -201,6 +201,9 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 // having been committed. It may be a direct write whose operation was then lost or replaced, or old
 // content of a reused file. Extra index entries rule out both, because they are written only for
 // committed batches.
+//
+// During an import any size is excused, because any batch of a replaced operation can be at that point. For a mirror that lasts,
+// but it can hide only the loss of copied batches, which are copied again; see Importer.FinishCopy.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
 	gathered := !r.st.cfg.NeverGathered && (size >= GatherFloor || r.st.cfg.allowsDirectWrite(size))

@@ -7,16 +7,19 @@ import (
 
 // tailBatch is a committed batch that the store keeps in memory; see tail.
 type tailBatch struct {
-	body   []byte // shared with readers; never modified
-	base   uint64
-	count  uint32
-	time   uint64
-	seg    *segment
-	pos    uint64   // of the record in its segment
-	direct bool     // a direct write has already stored it
-	sum    [16]byte // see Batch.Sum
-	op     uint64
-	// imported is the size of the operation that has imported the batch among others, or 0. The batch then has no sum.
+	body    []byte // shared with readers; never modified
+	base    uint64
+	count   uint32 // offsets
+	removed uint32 // those of them without a message
+	time    uint64
+	seg     *segment
+	pos     uint64 // of the record in its segment
+	direct  bool   // a direct write has already stored it
+	// fleeting means that the batch must not stay as the oldest in memory, because it keeps that of its whole operation.
+	fleeting bool
+	sum      [16]byte // see Batch.Sum
+	op       uint64
+	// imported is the size of the operation that has imported the batch among others, or 0. sum is that of the operation.
 	imported int
 	check    *sharedCheck // nil until the batch is polled, and for a small one
 }
@@ -58,7 +61,7 @@ func (t *tail) hiddenUnwritten() []tailBatch {
 }
 
 // hideThrough stops serving the batches up to an offset, because a swap has replaced the newest of them, or because
-// they are imported. They cannot be dropped, since some may still have to be written. time is the timestamp of the last one.
+// they are restored. They cannot be dropped, since some may still have to be written. time is the timestamp of the last one.
 func (t *tail) hideThrough(last, time uint64) {
 	t.hidden, t.before = max(t.hidden, t.first+uint64(findOffset(t.live(), last+1))), max(t.before, time)
 	t.evict(t.bytes)
@@ -111,7 +114,7 @@ func (t *tail) markWritten(end uint64) {
 
 // evict drops written batches from the front until at most keep bytes are left, and no hidden one.
 func (t *tail) evict(keep int) {
-	for (t.bytes > keep || t.first < t.hidden) && t.first < t.written {
+	for t.first < t.written && (t.bytes > keep || t.first < t.hidden || t.front().fleeting) {
 		t.pop()
 	}
 }

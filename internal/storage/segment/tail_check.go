@@ -20,7 +20,7 @@ var ErrTailCorrupt = errors.New("segment: a batch is corrupt in memory, and will
 // changed reports whether a batch no longer matches the hash in its prepare. One hash over all
 // bytes is faster than the checksums of its messages.
 func (r *tailBatch) changed() bool {
-	if r.imported > 0 {
+	if r.imported > len(r.body) || r.imported > 0 && r.sum == [16]byte{} {
 		return batch.Batch(r.body).ValidateStored() != nil
 	}
 	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()

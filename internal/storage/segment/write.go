@@ -70,8 +70,8 @@ func (st *Store) NextWrite(force bool) *WriteJob {
 func (st *Store) busy() bool { return st.job != nil || st.failure != nil || st.closed }
 
 // WriteDue reports whether a write is due and may start. A write is due when the unwritten messages or bytes reach their
-// thresholds, when they fill a segment, when direct writes need index entries, when a file needs a truncation, after an
-// import, or when force is set.
+// thresholds, when they fill a segment, when direct writes need index entries, when a file needs a truncation, after the
+// import of a restore, or when force is set.
 func (st *Store) WriteDue(force bool) bool {
 	if st.busy() {
 		return false
@@ -84,7 +84,7 @@ func (st *Store) WriteDue(force bool) bool {
 		return false
 	}
 	return force ||
-		unwritten[0].imported > 0 || // it keeps the memory of its whole operation
+		unwritten[0].fleeting ||
 		st.tail.unwrittenMessages >= uint64(st.cfg.MessagesToSave) ||
 		st.tail.unwrittenBytes >= st.cfg.BytesToSave ||
 		unwritten[0].seg.sealed && !st.cfg.short(unwritten[0].seg) ||

@@ -1,0 +1,146 @@
+package partition
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"galgo/internal/storage/segment"
+)
+
+// A mirror's copy is an import that OpSource has begun. Unlike a restore it is read, cleaned and backed up while it lasts. See
+// docs/internals/decisions/0051-mirrors.md.
+
+// Source is the body of OpSource, which needs feature level 5. OpRaise must precede it. The partition only stores the fields
+// between the first and the last.
+//
+//	off  size  field
+//	  0     8  version              1 begins the copy, and each later one is higher by 1
+//	  8     8  epoch                of the source's history, signed
+//	 16     8  current              when the copy last had all of the source, µs
+//	 24     8  tombstone retention  the lowest of the source since then, µs
+//	 32     8  start                a copy that has never had a batch moves forward to this offset
+type Source struct {
+	Version                     uint64
+	Epoch                       int64
+	Current, TombstoneRetention uint64
+	Start                       uint64
+}
+
+const sourceSize = 40
+
+// Append encodes the operation as the body of a log entry, and appends it to b.
+func (s Source) Append(b []byte) []byte {
+	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start} {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+// DecodeSource reads the body of OpSource.
+func DecodeSource(b []byte) (Source, error) {
+	le := binary.LittleEndian
+	if len(b) != sourceSize || le.Uint64(b[32:]) > importedMax {
+		return Source{}, fmt.Errorf("partition: the source of a copy has %d bytes, want %d, with a start of at most %d", len(b), sourceSize, uint64(importedMax))
+	}
+	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:])}, nil
+}
+
+// Copy is what the next request of a mirror has to continue.
+type Copy struct {
+	Source     Source // the last one; zero if the copy has not begun
+	Next, Time uint64 // the end, and the last stamp in µs
+	Ended      bool   // the partition takes no more imports
+	Held       bool   // retention would delete messages now, if the source did not have them
+}
+
+// CopyOf returns the copy as of the frontier.
+func CopyOf(m *Machine, r Retention) Copy {
+	f := &m.frontier
+	c := Copy{Source: f.source, Next: f.next, Time: f.time, Ended: f.imports == imported || f.imports == notImported && f.time > 0}
+	from, _ := m.log.due(r)
+	r.Mirrored = false
+	for to, _ := m.log.due(r); from < to && !c.Held; from++ {
+		c.Held = m.log.store.At(from).Messages() > 0
+	}
+	return c
+}
+
+// SourceVersion returns that of the last OpSource, or 0 if the partition has never been a copy.
+func (f *Frontier) SourceVersion() uint64 { return f.source.Version }
+
+// Copying reports whether a copy has begun and not ended.
+func (f *Frontier) Copying() bool { return f.Importing() && f.source.Version > 0 }
+
+// IncompleteEnd returns the end of a copy that may lack messages.
+func (f *Frontier) IncompleteEnd() *ImportEnd { return &ImportEnd{Next: f.next, Time: f.time} }
+
+func isCopying(m *Machine) bool { return m.imports == importing && m.history.source.Version > 0 }
+
+// applyCopy applies an Import that begins or continues a copy.
+func applyCopy(m *Machine, e *Entry, op *Import) {
+	switch store := (segment.Importer{Store: m.log.store}); {
+	case op.source != nil:
+		m.imports, m.history.source = importing, *op.source
+		if op.source.Version > m.frontier.source.Version { // as in Frontier.applied
+			m.frontier.source = *op.source
+		}
+		if store.Time() == 0 && op.source.Start > store.Next() {
+			store.SkipTo(op.source.Start)
+			m.arrived++ // This wakes the readers that wait at the former end.
+		}
+	case op.end != nil:
+		store.FinishCopy(op.end.Time)
+		m.imports, m.history.History = imported, op.end.history()
+	default:
+		m.log.appendCopied(e.Batch())
+		end := uint64(0)
+		for b := range op.batches() {
+			if b.Messages() > 0 {
+				end = b.BaseOffset() + uint64(b.MessageCount())
+			} else { // It may stand for a marker, so a restore to a time must treat the partition as one with transactions.
+				m.Transactions.decided = max(m.Transactions.decided, 1)
+			}
+			m.arrived += uint64(max(b.PolledSize(), 1))
+		}
+		m.Transactions.noteCopied(op.base, max(end, op.base))
+	}
+}
+
+// noteCopied counts the empty blocks after the last message of a copy as aborted, so that readers reach the end (M2). The
+// import began at base, and its messages end at end. A block that has messages must end with one.
+//
+// Earlier empty blocks need no range, except for abortedBefore. So a copy has at most two.
+func (t *Transactions) noteCopied(base, end uint64) {
+	if end > base {
+		t.aborted = t.aborted.Within(t.log.first()-1, t.log.first())
+	}
+	if next := t.log.store.Next(); end < next {
+		t.aborted = t.aborted.Union(Ranges{{From: end, To: next}})
+	}
+}
+
+// history returns the History with which a copy ends. Unless it says Restored already, the first send leaves a gap above its
+// ResumeAt (M14). A recovery during the copy causes one too, because it may have come after the copy was found complete.
+func (e *ImportEnd) history() History {
+	if e.SourceEnd > e.Next {
+		return History{ResumeAt: min(e.SourceEnd, e.Next+epochOffsets)}
+	}
+	return History{Lineage: Lineage{Restored: e.Complete}}
+}
+
+// appendCopied adds the batches of a copy. Their timestamps decide when they expire.
+func (l *messageLog) appendCopied(b segment.Batch) {
+	segment.Importer{Store: l.store}.AppendServed(b)
+	for len(l.ages) < l.store.Len() {
+		l.ages = append(l.ages, age{})
+	}
+	l.ages[len(l.ages)-1].copiedHere = true
+}
+
+// expendable counts the oldest segments that the limits of age and size may drop (M4).
+func (l *messageLog) expendable(r *Retention) int {
+	if r.Mirrored {
+		return l.store.Find(l.sourceFirst.Load())
+	}
+	return l.store.Len()
+}
