@@ -330,7 +330,7 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 // Send implements backend.Backend.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	view := e.View()
-	if isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) {
+	if isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) || view.IsMirroredGroup(req.Group) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}

@@ -106,6 +106,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		if ok && view.Queues().Len() > 0 {
 			r.Queues = topicQueues{e, t.Stream, t.ID}
 		}
+		r.Mirrored = view.IsMirroredGroup(p.Group)
 		r.GroupsExpire = ok && t.CreatedAtLevel5
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}

@@ -173,12 +173,12 @@ const goldenHistory = "0100000000000000" + "0200000000000000" + "030000000000000
 
 func TestHistoryBytes(t *testing.T) {
 	h := History{Lineage{Restored: true, Recoveries: 4, Cache: 3}, 1, 2}
-	b := (&Checkpoint{retired: new(retiredState), history: historyState{h, true}}).Append(nil)
+	b := (&Checkpoint{retired: new(retiredState), history: historyState{History: h, producersKept: true}}).Append(nil)
 	const want = goldenHistory + "01"
 	if got := hex.EncodeToString(b[len(b)-checkpointTrailer-historyStateSize : len(b)-checkpointTrailer]); got != want || b[4] != 7 {
 		t.Errorf("a checkpoint of version %d ends with %s, want 7 and %s", b[4], got, want)
 	}
-	if c, err := DecodeCheckpoint(b); err != nil || c.history != (historyState{h, true}) {
+	if c, err := DecodeCheckpoint(b); err != nil || c.history != (historyState{History: h, producersKept: true}) {
 		t.Errorf("it decodes as %+v, %v", c, err)
 	}
 }

@@ -97,6 +97,15 @@ func TestGoldenResults(t *testing.T) {
 	}
 }
 
+var goldenGap = "02 0f" + goldenStats[5:] + "20000000 0100000000000000 0200000000000000 0300000000000000 0400000000000000"
+
+func TestGoldenGap(t *testing.T) {
+	r, _, err := cutResult(unhex(t, goldenGap), backend.ReadOffset)
+	if err != nil || r.Stats.Gap != (partition.LastGap{Previous: 1, From: 2, To: 3}) || r.Stored != 4 {
+		t.Errorf("decoded as %+v, %v", r, err)
+	}
+}
+
 func FuzzRequest(f *testing.F) {
 	f.Add(unhex(f, goldenRead))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -112,6 +121,7 @@ func FuzzRequest(f *testing.F) {
 }
 
 func FuzzResult(f *testing.F) {
+	f.Add(uint8(backend.ReadOffset), unhex(f, goldenGap))
 	for _, c := range goldenResults {
 		f.Add(uint8(c.what), unhex(f, goldenStats+c.body))
 	}

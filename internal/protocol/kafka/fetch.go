@@ -14,6 +14,7 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/records"
 )
 
@@ -64,6 +65,7 @@ type fetched struct {
 	nearer   int32            // the replica that the consumer should read instead, or -1
 	from, to int              // the range of its records in the buffer
 	shared   []records.Shared // those of its records that are not in the buffer
+	gaps     *gaps.Field      // nil unless a mirror has asked
 }
 
 // fetching is a fetch in progress. It reads all its partitions. If they yield less than MinBytes,
@@ -122,10 +124,13 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	for f.readAll(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.readAll(all, last) {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
+	if asksForGaps(q) {
+		f.findGaps()
+	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
 	r.quotas.charge(policy.Consume, float64(f.stored))
 	for i := range f.parts {
-		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported {
+		if p := &f.parts[i]; q.SessionEpoch <= 0 || p.code != 0 || p.nearer >= 0 || p.to > p.from || p.has != p.reported || p.gaps != nil {
 			f.appendPartition(response, p, q.IsFlexible())
 		}
 	}
@@ -394,6 +399,9 @@ func (f *fetching) appendPartition(response *kmsg.FetchResponse, p *fetched, fle
 	a.Partition, a.ErrorCode, a.RecordBatches = p.index, p.code, []byte{} // some clients fail on null
 	a.LogStartOffset, a.HighWatermark, a.LastStableOffset = p.has.first, p.has.high, p.has.stable
 	a.PreferredReadReplica, p.reported = p.nearer, p.has
+	if p.gaps != nil {
+		a.UnknownTags.Set(gaps.Tag, p.gaps.Append(nil))
+	}
 	if len(p.shared) > 0 {
 		a.RecordBatches = f.shared.add(f.bytes[:p.to], p.from, p.shared, flexible)
 	} else if p.to > p.from {

@@ -1,5 +1,14 @@
 package kafka
 
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/kafka/gaps"
+)
+
 // dueGapsMax limits dueGaps, which never learns that a partition was deleted.
 const dueGapsMax = 1 << 14
 
@@ -23,4 +32,42 @@ func (g *dueGaps) cover(p *fetched) bool {
 // mayBeInGap reports whether a gap at the end of the partition can reach the offset. No gap leaves its offset epoch.
 func (p *fetched) mayBeInGap() bool {
 	return p.offset > p.has.high && p.log.Partition().InEpoch(uint64(p.offset))
+}
+
+func asksForGaps(q *kmsg.FetchRequest) (asks bool) {
+	q.UnknownTags.Each(func(tag uint32, _ []byte) { asks = asks || tag == gaps.Tag })
+	return asks
+}
+
+// findGaps gives each partition that has been read its gaps, or else an error in place of its records.
+func (f *fetching) findGaps() {
+	if f.conn.View().Level() < schema.Level5 {
+		return
+	}
+	for i := range f.parts {
+		if p := &f.parts[i]; p.code == 0 {
+			if p.gaps = f.gapsOf(p); p.gaps == nil {
+				p.code, p.has, p.to, p.shared = f.code(galgo.CodeTransientNotAccepted), noOffsets, p.from, nil
+			}
+		}
+	}
+}
+
+// gapsOf returns nil unless this node has statistics that are as new as the read. A gap comes with a batch, so their ends show that.
+func (f *fetching) gapsOf(p *fetched) *gaps.Field {
+	covers := func(l *partitionLog) bool {
+		return l.Group() == p.log.Group() && l.Base() == p.log.Base() && !l.Stats.Unknown &&
+			l.Stats.Generation == l.Partition().PurgeGeneration && int64(l.Stats.HighWatermark()) >= p.has.high
+	}
+	l := &p.log
+	if !covers(l) {
+		newer, code := f.openLog(p.partitionName, metadata.RulePoll)
+		if l = &newer; code != 0 || !covers(l) {
+			return nil
+		}
+	}
+	base, last := l.Base(), l.Stats.Gap
+	// A mirror gets the same records again after a loss.
+	due := f.link.gaps.cover(p) && !f.conn.View().IsMirroredGroup(l.Group())
+	return &gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Due: due}
 }

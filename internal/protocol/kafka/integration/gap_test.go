@@ -11,6 +11,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
+	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/testutil/testenv"
 )
@@ -75,6 +76,8 @@ func fetchAcrossARestore(t *testing.T, nodes ...*kafkatest.Node) {
 	must(nil, own.DeleteTopic(t.Context(), stream, topic))
 	must(own.Admin().StartRestore(t.Context(), client.RestoreRequest{Stream: "kafka", Topic: "t"}))
 	want(5, "p0 0 of 0..2")
+	wantGaps(t, readers, 2, gaps.Field{})
+	wantGaps(t, readers, 5, gaps.Field{Due: true})
 	want(epochOffset+5, "p0 error 1")
 
 	q := fetchOf(5)
@@ -87,13 +90,29 @@ func fetchAcrossARestore(t *testing.T, nodes ...*kafkatest.Node) {
 	for _, response := range waiting {
 		wantFetched(t, response(), fmt.Sprint("p0 1 of 0..", end))
 	}
+	wantGaps(t, readers, 5, gaps.Field{From: 2, To: uint64(end - 1)})
 	want(end+1, "p0 error 1")
 
 	const base int64 = 17 * epochOffset
 	must(nil, own.PurgeTopic(t.Context(), stream, topic))
 	mustProduce(t, writer, 0, plainBatch(4))
 	readers = readers[:1] // The others may not know of the purge yet.
+	b := uint64(base)
+	wantGaps(t, readers, base, gaps.Field{Base: b, Previous: b, From: b, To: b})
 	want(end-1, "p0 error 1")
 	want(end, fmt.Sprintf("p0 1 of %d..%d", base, base+1))
 	want(epochOffset+5, fmt.Sprintf("p0 1 of %d..%d", base, base+1))
+}
+
+func wantGaps(t *testing.T, readers []*kafkatest.Conn, offset int64, want gaps.Field) {
+	t.Helper()
+	q := fetchOf(offset)
+	q.UnknownTags.Set(gaps.Tag, nil)
+	for i, c := range readers {
+		var field []byte
+		c.Ask(q).(*kmsg.FetchResponse).Topics[0].Partitions[0].UnknownTags.Each(func(_ uint32, b []byte) { field = b })
+		if got, err := gaps.Decode(field); err != nil || got != want {
+			t.Errorf("node %d tells a mirror at offset %d of %+v, %v; want %+v", i, offset, got, err, want)
+		}
+	}
 }
