@@ -299,6 +299,8 @@ var documented = []struct {
 	{formats, "partition.Rewrite", layout("partition.Rewrite")},
 	{formats, "metadata.TopicDeletion", layout("metadata.TopicDeletion")},
 	{formats, "partition.History", layout("partition.History")},
+	{formats, "partition.Source", layout("partition.Source")},
+	{formats, "gaps.Field", layout("gaps.Field")},
 	{formats, "datadir.PageCache", layout("datadir.PageCache")},
 	{formats, "partition.ImportEnd", layout("partition.ImportEnd")},
 	{formats, "partition.Cleaned", layout("partition.Cleaned")},
