@@ -64,6 +64,10 @@ const (
 // that Iggy's SDKs know, and that galgo sends for nothing else.
 const CodeSchemaMismatch = CodeCannotReadMessagePayload
 
+// CodeTopicMirrored refuses a send to a topic that a mirror copies from another cluster, and a change that would make it differ
+// from its source. It too has the number of a code that galgo sends for nothing else.
+const CodeTopicMirrored = CodeCannotAppendMessage
+
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
 	DurabilityReplicated = "replicated" // the server's partition.durability applies

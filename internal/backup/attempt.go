@@ -262,7 +262,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 // that confirms it, because a directory that has lost its mount also returns what was written to it.
 func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
 	x, index := *a.base.Index, a.newObject()
-	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeState(), s.view.EncodeClients()
+	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeBackup(), s.view.EncodeClients()
 	if err := a.series.WriteIndex(ctx, index, &x); err != nil {
 		return nil, err
 	}

@@ -108,9 +108,10 @@ func (s *state) addPlaced(created []Change, t topicPlacement) {
 	}
 }
 
-// dropRemoved forgets the members of deleted partitions.
+// dropRemoved forgets the members and the stops of deleted partitions.
 func (s *state) dropRemoved(removed []Change) {
 	for i := 0; s.topology.HasFounders() && i < len(removed); i++ {
 		s.topology.RemovePartition(removed[i].Group)
+		s.mirrors.RemoveStop(removed[i].Group)
 	}
 }

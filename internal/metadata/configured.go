@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
@@ -70,7 +71,7 @@ func (a TopicAlteration) Append(b []byte) []byte {
 func decodeTopicAlteration(body []byte) (TopicAlteration, error) {
 	r := stored.NewReader("alter topic body", body)
 	r.Version(stored.BodyVersion)
-	a := TopicAlteration{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), r.Uint32(), readTopicOptions(r), readTopicOptions(r), nil}
+	a := TopicAlteration{r.Uint32(), r.Uint32(), r.Uint64(), r.Uint32(), r.Uint32(), stored.ReadTopicOptions(r), stored.ReadTopicOptions(r), nil}
 	a.Nodes = readRequestedNodes(r, a.Added)
 	return a, r.End()
 }
@@ -95,6 +96,8 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		return rejected(CodeRestoring)
 	case old.CreatedAt != a.CreatedAt || old.Partitions != a.Partitions || old.Options != a.From:
 		return outdated()
+	case m.s.isMirrored(old) && mirrors.Overwrites(&a.From, &a.To):
+		return rejected(galgo.CodeTopicMirrored)
 	case err != nil:
 		return rejected(codeOf(err))
 	case a.Added > 0:

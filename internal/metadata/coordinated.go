@@ -80,6 +80,8 @@ type Subscription struct {
 	Members []Subscriber
 	Offsets []schema.CommittedOffset // ascending by partition; see rewoundFrom for deleted partitions
 	Owner   schema.Actor             // see OwnsGroup; zero below Level3, and unless the origin is OriginCoordinator
+	// Copied is set while the topic is mirrored, and only its mirror has stored or forgotten offsets. They do not expire then.
+	Copied bool
 }
 
 // Subscriber is a member of a coordinated group that reads a topic. It is stored for display.
@@ -104,7 +106,7 @@ func (g *ConsumerGroup) isAbandoned(now uint64) bool {
 }
 
 func (g *ConsumerGroup) isIdle(now uint64) bool {
-	return g.MemberCount() == 0 && g.Subscription.Used+OffsetsRetention <= now
+	return g.MemberCount() == 0 && g.Subscription.Used+OffsetsRetention <= now && !g.isCopied()
 }
 
 // HoldsMessages reports whether retention waits for a group that keeps its offsets in the metadata. now is in µs.
@@ -148,6 +150,7 @@ func (k *Subscription) find(partition uint32) (int, bool) {
 }
 
 func (k *Subscription) store(o schema.CommittedOffset) {
+	k.Copied = false
 	if i, ok := k.find(o.Partition); ok {
 		k.Offsets[i] = o
 	} else {
@@ -156,6 +159,7 @@ func (k *Subscription) store(o schema.CommittedOffset) {
 }
 
 func (k *Subscription) forget(partition uint32) {
+	k.Copied = false
 	if i, ok := k.find(partition); ok {
 		k.Offsets = slices.Delete(k.Offsets, i, i+1)
 	}
@@ -163,7 +167,7 @@ func (k *Subscription) forget(partition uint32) {
 
 // copied returns a copy whose offsets may be modified.
 func (k *Subscription) copied() *Subscription {
-	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner}
+	return &Subscription{k.Origin, k.Used, k.Members, slices.Clone(k.Offsets), k.Owner, k.Copied}
 }
 
 // FirstUnread returns the lowest committed offset above 0 in a partition, for retention, or 0 if
@@ -228,7 +232,7 @@ func (k *Subscription) within(partitions uint32) *Subscription {
 		return nil
 	}
 	n, _ := k.find(partitions)
-	return &Subscription{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner}
+	return &Subscription{k.Origin, k.Used, k.Members, k.Offsets[:n], k.Owner, k.Copied}
 }
 
 // Abandoned reports whether the group has been unused for longer than Kafka retains offsets. now is

@@ -118,7 +118,7 @@ func (s *state) decodeSubscriptions(r *stored.Reader, name string) {
 		if s.level < schema.Level3 {
 			partitions = s.catalog.TopicOfGroup(g).Partitions
 		}
-		k := &Subscription{Origin(r.Uint8()), r.Uint64(), readSubscribers(r), readCommittedOffsets(r, partitions), owner}
+		k := &Subscription{Origin(r.Uint8()), r.Uint64(), readSubscribers(r), readCommittedOffsets(r, partitions), owner, false}
 		if k.Origin > OriginCoordinator || k.Origin == OriginExisting && len(k.Offsets) > 0 {
 			r.Fail(stored.ErrCorrupt, "coordinated group %q has %d offsets with origin %d: the origin is unknown or allows no offsets", name, len(k.Offsets), k.Origin)
 		}
@@ -192,6 +192,9 @@ func (k *Subscription) size() int {
 		return 0
 	}
 	n := subscriptionSizeMin
+	if k.Copied {
+		n += groupKeySize
+	}
 	for _, m := range k.Members {
 		n += subscriberSizeMin + len(m.Client) + len(m.Address) + 4*len(m.Partitions)
 	}

@@ -88,6 +88,7 @@ func (s *state) decodeState(b []byte) error {
 	if version == stateVersionCreatedOps || version == stateVersionSections && r.Left() > 0 {
 		s.decodeCreatedOps(r)
 	}
+	s.checkMirroredTopics(r)
 	return r.End()
 }
 
@@ -213,7 +214,7 @@ func readTopic(r *stored.Reader, stream, topicsMax uint32, level schema.Level) *
 			r.Fail(stored.ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
 		}
 	}
-	t.Options = readTopicOptions(r)
+	t.Options = stored.ReadTopicOptions(r)
 	return t
 }
 
@@ -414,17 +415,4 @@ func readPermissions(r *stored.Reader) *galgo.Permissions {
 		r.Fail(stored.ErrCorrupt, "permissions are not sorted, or have flags other than 0 and 1")
 	}
 	return &p
-}
-
-func readTopicOptions(r *stored.Reader) schema.TopicOptions {
-	if r.Err() != nil {
-		return schema.TopicOptions{}
-	}
-	o, rest, err := schema.DecodeTopicOptionsState(r.Peek())
-	if err != nil {
-		r.Fail(stored.ErrCorrupt, "%v", err)
-		return schema.TopicOptions{}
-	}
-	r.Bytes(uint64(r.Left() - len(rest)))
-	return o
 }

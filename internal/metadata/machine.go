@@ -154,6 +154,8 @@ func (m *Machine) Apply(in Input) Output {
 		return m.onBackup(&in)
 	case schema.OperationRestore:
 		return m.onRestore(&in)
+	case schema.OperationMirror:
+		return m.onMirror(&in)
 	case schema.OperationBalance:
 		return m.onBalance(&in)
 	case schema.OperationAudit:

@@ -54,6 +54,8 @@ func (v *View) addedPartitions(op schema.Operation, body []byte) int {
 		if o, err := DecodeRestoreOp(body); err == nil && o.Index == v.s.restore.last.Batches { // A retry adds none.
 			return o.Batch.partitions()
 		}
+	case schema.OperationMirror:
+		return v.s.newMirroredPartitions(body).Count
 	case schema.OperationAlterTopic:
 		if req, err := decodeTopicAlteration(body); err == nil {
 			return int(req.Added)

@@ -18,6 +18,8 @@ func (m *Machine) createPartitions(c call, req schema.PartitionsRequest, countMa
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)
+	case s.isMirrored(old):
+		return rejected(galgo.CodeTopicMirrored)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
 	case count < 1 || count > countMax:
@@ -48,6 +50,8 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(galgo.CodeUnauthorized)
 	case s.restore.has(old):
 		return rejected(CodeRestoring)
+	case s.isMirrored(old):
+		return rejected(galgo.CodeTopicMirrored)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
 	case count > old.Partitions:

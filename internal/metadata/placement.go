@@ -65,7 +65,7 @@ func splitPlacement(op schema.Operation, body []byte) (placement, []byte, error)
 func createsPartitions(op schema.Operation) bool {
 	switch op {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic, schema.OperationCreatePartitionsWithAssignments,
-		schema.OperationAlterTopic, schema.OperationBundle, schema.OperationRestore:
+		schema.OperationAlterTopic, schema.OperationBundle, schema.OperationRestore, schema.OperationMirror:
 		return true
 	}
 	return false
@@ -140,6 +140,8 @@ func (v *View) newPartitionsOfTopic(op schema.Operation, body []byte) NewPartiti
 		if t, code := v.s.catalog.topic(req.Stream, req.Topic); code == galgo.CodeOK {
 			return NewPartitions{t, t.Options, int(req.Count), nil}
 		}
+	case schema.OperationMirror:
+		return v.s.newMirroredPartitions(body)
 	case schema.OperationAlterTopic:
 		req, _ := decodeTopicAlteration(body)
 		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= ConfiguredPartitionsAt(v.s.level) {

@@ -50,6 +50,8 @@ func (a authorizer) exportTarget(who schema.Actor, source *Topic, name string) (
 		return nil, galgo.Errorf(galgo.CodeUnauthorized, "the user who sets the dead-letter topic %q must be allowed to send to it, and to poll the topic of the queue; grant that, or set it as another user", name)
 	case target == nil:
 		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "the dead-letter topic %q does not exist; create it", name)
+	case a.s.isMirrored(target):
+		return nil, a.s.mirrorRefusal(target)
 	default:
 		return target, nil
 	}

@@ -54,6 +54,8 @@ func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, 
 	switch old, exists := s.queues.Get(t.Stream, t.ID, c.Name); {
 	case s.restore.has(t): // Workers create their queues when they start, so they must retry and not fail.
 		return q, galgo.Errorf(galgo.CodeTransientNotAccepted, "topic %q is being restored; %v queue %q afterwards", a.nameOf(t), c.Action, c.Name)
+	case s.isMirrored(t):
+		return q, s.mirrorRefusal(t)
 	case c.Action == queues.Create:
 		q, err = s.newQueue(who, t, &c.Definition), s.checkNewQueue(who, t, &c.Definition)
 	case !exists || old.ID != c.ID:

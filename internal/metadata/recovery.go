@@ -61,6 +61,9 @@ func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	s.catalog.nextGroup += uint64(r.Attempt) * groupJump
 	s.raiseGenerations(jump)
 	s.transactions.FenceAll(s)
+	for _, mirror := range slices.Collect(s.mirrors.All()) {
+		s.mirrors.MarkIncomplete(mirror.ID, s.applied)
+	}
 	for _, k := range r.Known {
 		s.catchUp(k)
 	}
@@ -145,6 +148,7 @@ func (s *state) lowerOffsets(p *Partition, end uint64) (highest uint64) {
 		if o, _ := g.Subscription.Offset(p.ID); o.Next > int64(end) {
 			k := g.Subscription.copied()
 			k.store(schema.CommittedOffset{Partition: p.ID, Next: int64(end), Epoch: NoEpoch})
+			k.Copied = g.isCopied()
 			s.groups.setSubscription(g, k)
 			highest = max(highest, uint64(o.Next))
 		}
@@ -169,6 +173,10 @@ func (s *state) replaceEmptied(g EmptiedGroup) {
 		Group: s.catalog.nextGroup, CreatedAt: s.timestamp, CreatedRevision: s.revision - s.revision%counterJump,
 		OffsetEpoch: old.nextEpoch(schema.Level4) + t.epochsToSkip(old),
 	}
+	if _, e := s.mirroredPartition(old.Group); isFollowing(e) { // It is copied again, with the same offsets (M1).
+		p.OffsetEpoch = old.OffsetEpoch
+	}
+	s.mirrors.RemoveStop(old.Group)
 	s.catalog.nextGroup++
 	s.topology.RemovePartition(old.Group)
 	s.catalog.removePartition(old)

@@ -95,7 +95,7 @@ type restoreTable struct {
 	streams, users cow.Map[uint32, struct{}]
 	topics         cow.Map[topicKey, struct{}]
 	// paused holds the restored topics whose retention waits for the operator. An old backup of a topic with a short
-	// expiry would otherwise be deleted at once.
+	// expiry would otherwise be deleted at once. A promotion adds mirrored topics for the same reason.
 	paused cow.Map[topicKey, struct{}]
 	// denials undoes what the running restore has added to principals that it has not created.
 	denials cow.Map[uint32, *policy.PrincipalChange]

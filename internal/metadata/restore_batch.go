@@ -199,6 +199,7 @@ func (s *state) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 	case cow.Has(s.catalog.topics, t.key()):
 		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "a client has created a topic with the id %d in stream %q, which topic %q needs; stop the client and delete that stream", e.ID, stream.Name, e.Name)
 	}
+	t.Options.Configs = t.Options.Configs.CopiedUntil(s.timestamp)
 	stream.Topics++
 	s.catalog.putStream(&stream)
 	s.catalog.putTopic(t)

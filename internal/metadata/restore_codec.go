@@ -190,7 +190,7 @@ func readBelow(r *stored.Reader, limit uint32) uint32 {
 }
 
 func readRestoredTopic(r *stored.Reader) RestoredTopic {
-	e := RestoredTopic{r.Name(1, NameMax), r.Name(1, NameMax), readBelow(r, TopicsMax), r.Uint32(), r.Uint64(), readTopicOptions(r), r.Uint32(), stored.ReadList(r, RestoreBatchMax, 4, r.Uint32)}
+	e := RestoredTopic{r.Name(1, NameMax), r.Name(1, NameMax), readBelow(r, TopicsMax), r.Uint32(), r.Uint64(), stored.ReadTopicOptions(r), r.Uint32(), stored.ReadList(r, RestoreBatchMax, 4, r.Uint32)}
 	if e.NextConsumerGroup > ConsumerGroupsMax {
 		r.Fail(stored.ErrCorrupt, "the next consumer group id is %d, at most %d", e.NextConsumerGroup, uint64(ConsumerGroupsMax))
 	}
@@ -248,7 +248,7 @@ func (s *state) decodeRestore(r *stored.Reader) {
 	readMarks(r, &rt.topics, isTopic)
 	readMarks(r, &rt.paused, isTopic)
 	marks := cow.Len(rt.streams) + cow.Len(rt.users) + cow.Len(rt.topics)
-	if phase := rt.last.Phase; phase < RestoreCreating || phase > RestoreCancelled || marks > 0 && !rt.last.Running() {
+	if phase := rt.last.Phase; (phase < RestoreCreating) != (rt.last.Number == 0) || phase > RestoreCancelled || marks > 0 && !rt.last.Running() {
 		r.Fail(stored.ErrCorrupt, "a restore in phase %d has %d unfinished objects: the phase is unknown or allows none", phase, marks)
 	}
 }

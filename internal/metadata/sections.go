@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
 
@@ -21,7 +22,9 @@ type section struct {
 
 var sections = []section{
 	{1, func(s *state) bool { return s.backups.used() }, (*state).appendBackups, (*state).decodeBackups},
-	{2, func(s *state) bool { return s.restore.last.Number > 0 }, (*state).appendRestore, (*state).decodeRestore},
+	{2, func(s *state) bool {
+		return s.restore.last.Number > 0 || s.level >= schema.Level5 && cow.Len(s.restore.paused) > 0
+	}, (*state).appendRestore, (*state).decodeRestore},
 	{3, func(s *state) bool { return cow.Len(s.groups.unused) > 0 }, (*state).appendUnusedCopies, (*state).decodeUnusedCopies},
 	{4, func(s *state) bool { return s.topology.HasFounders() },
 		func(s *state, b []byte) []byte { return s.topology.AppendSection(b) },
@@ -46,6 +49,7 @@ var sections = []section{
 		func(s *state, b []byte) []byte { return s.registry.AppendSection(b) }, (*state).decodeRegistry},
 	{18, func(s *state) bool { return s.queues.Len() > 0 },
 		func(s *state, b []byte) []byte { return s.queues.AppendSection(b) }, (*state).decodeQueues},
+	{19, func(s *state) bool { return s.mirrors.Len() > 0 }, (*state).appendMirrors, (*state).decodeMirrors},
 }
 
 // listSectionSize is the number of bytes that a section of Level5 adds to a snapshot, if it is one list with entries of so many bytes.

@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
@@ -40,6 +41,7 @@ type state struct {
 	transactions txn.Table
 	registry     subjects.Table
 	queues       queues.Table
+	mirrors      mirrors.Table
 
 	backups Backups
 	restore restoreTable
@@ -70,6 +72,7 @@ func newState() state {
 		transactions: txn.New(),
 		registry:     subjects.New(),
 		queues:       queues.New(),
+		mirrors:      mirrors.New(),
 	}
 }
 
@@ -86,6 +89,7 @@ func (s *state) copied() state {
 	c.transactions = s.transactions.Clone()
 	c.registry = s.registry.Clone()
 	c.queues = s.queues.Clone()
+	c.mirrors = s.mirrors.Clone()
 	c.restore = s.restore.copied()
 	c.audit = s.audit.copied()
 	c.topology = s.topology.Clone()

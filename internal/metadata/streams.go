@@ -39,6 +39,9 @@ func (m *Machine) updateStream(c call, req schema.UpdateStreamRequest) result {
 	if s.restore.touches(old) {
 		return rejected(CodeRestoring)
 	}
+	if _, mirrored := s.mirrors.ReadOnlyIn(old.ID); mirrored && req.Name != old.Name {
+		return rejected(galgo.CodeTopicMirrored)
+	}
 	if owner, taken := cow.Get(s.catalog.streamNames, req.Name); taken && owner != old.ID {
 		return rejected(galgo.CodeStreamNameAlreadyExists)
 	}
@@ -93,6 +96,9 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	if s.restore.touches(stream) {
 		return rejected(CodeRestoring)
 	}
+	if _, mirrored := s.mirrors.ReadOnlyIn(stream.ID); mirrored {
+		return rejected(galgo.CodeTopicMirrored)
+	}
 	var changes []Change
 	for _, t := range slices.Collect(s.catalog.Topics(stream)) {
 		changes = s.purge(t, changes)
@@ -124,6 +130,7 @@ func (s *state) removeTopic(t *Topic, changes []Change) []Change {
 		s.queues.Remove(q)
 	}
 	s.restore.forgetTopic(t)
+	s.forgetMirrored(t)
 	earlier := len(changes)
 	changes = s.catalog.removeTopic(t, changes)
 	s.dropRemoved(changes[earlier:])

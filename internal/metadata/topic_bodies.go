@@ -38,7 +38,7 @@ func decodeNewTopic(body []byte) (newTopic, error) {
 	n := newTopic{Partitions: r.Uint32()}
 	n.Name = r.Name(1, NameMax)
 	n.Stream = readIdentifier(r)
-	n.Options = readTopicOptions(r)
+	n.Options = stored.ReadTopicOptions(r)
 	n.Nodes = readRequestedNodes(r, n.Partitions)
 	return n, r.End()
 }

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 )
 
@@ -76,6 +77,9 @@ func (m *Machine) changeTopic(c call, stream, topic galgo.Identifier, name *stri
 	if t.Options, err = update(old.Options); err != nil {
 		return rejected(codeOf(err))
 	}
+	if s.isMirrored(old) && (t.Name != old.Name || mirrors.Overwrites(&old.Options, &t.Options)) {
+		return rejected(galgo.CodeTopicMirrored)
+	}
 	names := newNames{}
 	names.add(s, old, owner.Name, t.Name)
 	if code := s.copySubjects(c, names, galgo.CodeInvalidTopicName); code != galgo.CodeOK {
@@ -119,6 +123,9 @@ func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
 	}
 	if s.restore.has(t) {
 		return rejected(CodeRestoring)
+	}
+	if s.isMirrored(t) {
+		return rejected(galgo.CodeTopicMirrored)
 	}
 	changes := s.purge(t, nil)
 	if len(changes) > 0 {

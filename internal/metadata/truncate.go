@@ -55,6 +55,9 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	if s.restore.has(t) {
 		return rejected(CodeRestoring)
 	}
+	if s.isMirrored(t) {
+		return rejected(galgo.CodeTopicMirrored)
+	}
 	old, ok := s.catalog.Partition(t, req.PartitionID)
 	if !ok {
 		return rejected(galgo.CodePartitionNotFound)

@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
 	"galgo/internal/metadata/schema"
@@ -70,6 +71,8 @@ func (v *View) Limits() []Limit {
 		{LimitConsumersPerUser, uint64(s.consumers.highestCount()), ConsumersPerUserMax},
 		{queues.LimitPerTopic, uint64(topicQueues.Used), uint64(topicQueues.Max)},
 		{queues.LimitPerUser, uint64(userQueues.Used), uint64(userQueues.Max)},
+		{mirrors.LimitMirrors, uint64(s.mirrors.Len()), mirrors.MirrorsMax},
+		{mirrors.LimitTopics, uint64(s.mirrors.MostTopics()), mirrors.TopicsMax},
 	}
 }
 

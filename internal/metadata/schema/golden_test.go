@@ -225,6 +225,7 @@ func TestOperationNumbers(t *testing.T) {
 		OperationReassign:              106,
 		OperationLogin:                 114,
 		OperationClaimConsumer:         116,
+		OperationMirror:                118,
 		OperationGroupBatch:            117,
 		OperationBalance:               107,
 		OperationAudit:                 108,

@@ -90,6 +90,8 @@ const (
 	OperationClaimConsumer Operation = 116
 	// OperationGroupBatch commits offsets of several coordinated groups. It needs Level5.
 	OperationGroupBatch Operation = 117
+	// OperationMirror changes a mirror, or what it has copied. It needs Level5.
+	OperationMirror Operation = 118
 )
 
 // The changes within a session that Iggy's protocol has no command for.
@@ -187,6 +189,7 @@ var operationNames = map[Operation]string{
 	OperationReportSessions:                  "report sessions",
 	OperationBackup:                          "backup",
 	OperationRestore:                         "restore",
+	OperationMirror:                          "mirror",
 	OperationNode:                            "change node",
 	OperationReassign:                        "reassign",
 	OperationBalance:                         "balance",

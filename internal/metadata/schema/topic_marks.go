@@ -15,15 +15,22 @@ const (
 	MarkCatchingUp = "catching_up"
 	// MarkRestoring says that the topic is being restored from a backup.
 	MarkRestoring = "restoring"
+	// MarkMirror has the name of the mirror that copies the topic, until it is promoted.
+	MarkMirror = "mirror"
 )
 
 // IsMark reports whether the key of an option is that of a mark.
-func IsMark(key string) bool { return key == MarkCatchingUp || key == MarkRestoring }
+func IsMark(key string) bool {
+	return key == MarkCatchingUp || key == MarkRestoring || key == MarkMirror
+}
 
 // AddMark adds a mark to the derived options.
-func (t *TopicInfo) AddMark(mark string) {
+func (t *TopicInfo) AddMark(mark string) { t.SetMark(mark, galgo.BoolValue(true)) }
+
+// SetMark is AddMark with a value.
+func (t *TopicInfo) SetMark(mark string, value galgo.Value) {
 	if derived, err := t.DerivedOptions.Entries(); err == nil {
-		t.DerivedOptions = encodeSorted(append(derived, galgo.Header{Key: galgo.StringValue(mark), Value: galgo.BoolValue(true)}))
+		t.DerivedOptions = encodeSorted(append(derived, galgo.Header{Key: galgo.StringValue(mark), Value: value}))
 	}
 }
 

@@ -105,3 +105,24 @@ func (k TopicConfigs) Succeeding(old TopicConfigs, now uint64) (TopicConfigs, er
 	}
 	return k, k.CheckSize()
 }
+
+// whileCopied is a time of noteTimestampChanges that no batch reaches. No other is longer, so that replacing it needs no space.
+const whileCopied = "18446744073709551615"
+
+// WhileCopied returns the configs of a topic that a mirror fills. Its records have the times that the source has shown, so
+// LogAppendTime applies only to those after CopiedUntil.
+func (k TopicConfigs) WhileCopied() TopicConfigs {
+	configs := maps.Collect(k.All)
+	if delete(configs, noteTimestampChanges); k.HasAppendTime() {
+		configs[noteTimestampChanges] = whileCopied
+	}
+	return NewTopicConfigs(configs)
+}
+
+// CopiedUntil ends WhileCopied at a time in µs. It leaves other configs as they are.
+func (k TopicConfigs) CopiedUntil(now uint64) TopicConfigs {
+	if k.Get(noteTimestampChanges) != whileCopied {
+		return k
+	}
+	return k.with(noteTimestampChanges, strconv.FormatUint(now, 10))
+}

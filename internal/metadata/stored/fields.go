@@ -89,3 +89,16 @@ func ReadCommittedOffset(r *Reader) schema.CommittedOffset {
 	}
 	return o
 }
+
+func ReadTopicOptions(r *Reader) schema.TopicOptions {
+	if r.Err() != nil {
+		return schema.TopicOptions{}
+	}
+	o, rest, err := schema.DecodeTopicOptionsState(r.Peek())
+	if err != nil {
+		r.Fail(ErrCorrupt, "%v", err)
+		return schema.TopicOptions{}
+	}
+	r.Bytes(uint64(r.Left() - len(rest)))
+	return o
+}

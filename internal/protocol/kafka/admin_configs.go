@@ -65,7 +65,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	case kmsg.ConfigResourceTypeBroker:
 		return describeNode(r, name)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return describeGroupConfigs(r, storedName(name))
+		return describeGroupConfigs(r, metadata.StoredName(name))
 	}
 	return nil, cmp.Or(checkOtherConfigs(r, policy.ACLDescribeConfigs, kind, name), noSuchConfigs)
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"cmp"
+	"errors"
 	"log/slog"
 	"maps"
 	"math"
@@ -122,6 +123,15 @@ func (specs configSpecs) set(configs map[string]string, name string, value *stri
 	}
 	configs[name] = strings.Join(items, ",")
 	return apiError{}
+}
+
+// CheckTopicConfig returns a value in canonical form, or why no topic can have it.
+func CheckTopicConfig(name, value string) (string, error) {
+	configs := map[string]string{}
+	if d := topicConfigs.set(configs, name, &value); d.failed() {
+		return "", errors.New(*d.text)
+	}
+	return configs[name], nil
 }
 
 // itemsOf splits a comma-separated list and removes duplicates.

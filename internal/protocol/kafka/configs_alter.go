@@ -65,7 +65,7 @@ func (a *configAlteration) run(r *request) apiError {
 	if a.kind == kmsg.ConfigResourceTypeTopic {
 		return a.alterTopic(r)
 	}
-	switch d := checkOtherConfigs(r, policy.ACLAlterConfigs, a.kind, storedName(a.name)); {
+	switch d := checkOtherConfigs(r, policy.ACLAlterConfigs, a.kind, metadata.StoredName(a.name)); {
 	case d.failed():
 		return d
 	case a.kind == kmsg.ConfigResourceTypeBroker:

@@ -108,7 +108,7 @@ func describeGroupConfigs(r *request, group string) (all []describedConfig, _ ap
 }
 
 func alterGroupConfigs(r *request, a *configAlteration) apiError {
-	set := metadata.ConfigSet{Scope: metadata.ConfigsOfGroup, Name: storedName(a.name)}
+	set := metadata.ConfigSet{Scope: metadata.ConfigsOfGroup, Name: metadata.StoredName(a.name)}
 	if galgo.ValidateName(set.Name) != nil {
 		return noGroupName
 	}

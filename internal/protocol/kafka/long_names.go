@@ -1,31 +1,12 @@
 package kafka
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
-	"unicode/utf8"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/metadata"
 )
 
-// storedName returns the name under which a group or a transactional id is stored. One that is too long keeps its start,
-// so that prefixed ACLs apply, and ends in a hash of the whole.
-func storedName(name string) string {
-	if len(name) <= metadata.NameMax {
-		return name
-	}
-	sum := sha256.Sum256([]byte(name))
-	suffix := "~" + hex.EncodeToString(sum[:16])
-	end := metadata.NameMax - len(suffix)
-	for end > 0 && !utf8.RuneStart(name[end]) {
-		end--
-	}
-	return name[:end] + suffix
-}
-
-// longNames has the names of a request that were too long, by their storedName.
+// longNames has the names of a request that were too long, by their metadata.StoredName.
 type longNames map[string]string
 
 // shortenNames replaces the long names of a request, so that no handler meets one.
@@ -37,7 +18,7 @@ func shortenNames(q kmsg.Request) (long longNames) {
 		if long == nil {
 			long = longNames{}
 		}
-		stored := storedName(*name)
+		stored := metadata.StoredName(*name)
 		long[stored], *name = *name, stored
 	})
 	return long

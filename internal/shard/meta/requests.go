@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/metadata/txn"
@@ -91,6 +92,12 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+	case schema.OperationMirror:
+		if view.Level() < schema.Level5 {
+			return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
+		}
+		_, err := mirrors.DecodeOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationTransaction:
 		_, err := txn.DecodeTransactionOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
@@ -265,7 +272,7 @@ func committedReply(p *vsr.Prepare, out metadata.Output) metadata.Response {
 		refusal, refused = responseOfLogin(out.Login)
 	case schema.OperationLogout, schema.OperationDetach, schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart,
 		schema.OperationRaiseLevel, schema.OperationReportSessions, schema.OperationBackup, schema.OperationRestore, schema.OperationNode, schema.OperationReassign,
-		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer:
+		schema.OperationBalance, schema.OperationAudit, schema.OperationTransaction, schema.OperationLogin, schema.OperationClaimConsumer, schema.OperationMirror:
 	default:
 		refusal, refused = responseOf(out.Verdict, op)
 	}

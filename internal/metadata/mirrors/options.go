@@ -1,0 +1,134 @@
+package mirrors
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"galgo"
+	"galgo/internal/metadata/schema"
+)
+
+// A mirrored topic stores the effective configs of its source as its own, and does not follow the defaults of this cluster.
+// So no default here, present or future, can shorten its retention.
+
+// NativeOptions are the options without a Kafka config that a galgo source lists among the configs, if a mirror asks.
+var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnforceFsync, galgo.OptionKeyHash, galgo.OptionPartitionResizePolicy}
+
+const (
+	configInSync    = "min.insync.replicas"
+	configTimeAhead = "message.timestamp.after.max.ms"
+)
+
+// isAboutReplicas reports whether a config belongs to this cluster, whose replicas are not those of the source.
+func isAboutReplicas(name string) bool {
+	return name == configInSync || strings.HasSuffix(name, ".replication.throttled.replicas")
+}
+
+func followedConfigs(o *schema.TopicOptions) map[string]string {
+	configs := maps.Collect(o.Configs.WithoutNotes().All)
+	maps.DeleteFunc(configs, func(name, _ string) bool { return isAboutReplicas(name) })
+	return configs
+}
+
+// Overwrites reports whether options differ in anything that follows the source.
+func Overwrites(a, b *schema.TopicOptions) bool {
+	return a.MessageExpiry != b.MessageExpiry || a.MaxTopicSize != b.MaxTopicSize || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
+		a.Configs != b.Configs && !maps.Equal(followedConfigs(a), followedConfigs(b))
+}
+
+// Defaults has what the options of a mirrored topic need from a node. The zero value serves for tests.
+type Defaults struct {
+	MinReplicas int  // cluster.min_replicas
+	Unsynced    bool // partition.durability is memory
+	// CheckConfig returns the canonical form of a value, or why a topic cannot have it. It is kafka.CheckTopicConfig.
+	CheckConfig func(name, value string) (string, error)
+}
+
+// Translation derives the options of a topic from the configs of its source.
+type Translation struct {
+	Defaults
+	Rules  schema.ReplicaRules
+	Values map[string]string
+	Set    []string // the names that somebody has set
+}
+
+// Initial returns the options that a new topic needs before Follow.
+func (t *Translation) Initial() (schema.TopicOptions, error) {
+	var block []byte
+	if t.Values[galgo.OptionEnforceFsync] == "true" || slices.ContainsFunc(t.Set, t.asksForSyncs) {
+		block = schema.AppendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true))
+	}
+	if t.Values[galgo.OptionPartitionResizePolicy] == galgo.ResizeFixed {
+		block = schema.AppendOption(block, galgo.OptionPartitionResizePolicy, galgo.StringValue(galgo.ResizeFixed))
+	}
+	o, err := schema.ParseTopicOptions(block, 0)
+	if err != nil {
+		return o, err
+	}
+	return t.Rules.Complete(o)
+}
+
+func isFlush(name string) bool { return name == "flush.messages" || name == "flush.ms" }
+
+func (t *Translation) asksForSyncs(name string) bool {
+	n, err := strconv.ParseInt(t.Values[name], 10, 64)
+	return isFlush(name) && err == nil && n < math.MaxInt64
+}
+
+// Follow replaces all in o that follows the source. It also describes the configs that somebody has set, and that it leaves out.
+func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema.TopicOptions, omitted []string, err error) {
+	configs := maps.Collect(o.Configs.All)
+	for name := range followedConfigs(&o) {
+		delete(configs, name)
+	}
+	if t.Values["message.timestamp.difference.max.ms"] == "" { // A source with neither config has no limit, unlike a new topic here.
+		configs[configTimeAhead] = strconv.FormatInt(math.MaxInt64, 10)
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Values)) {
+		switch err := t.copyConfig(configs, name, &o); {
+		case err == nil:
+		case name == schema.ConfigCleanupPolicy: // The default would delete what the source may keep.
+			return o, nil, fmt.Errorf("%s=%.100s cannot follow: %w", name, t.Values[name], err)
+		case slices.Contains(t.Set, name):
+			omitted = append(omitted, fmt.Sprintf("%.100s=%.100s: %v", name, t.Values[name], err))
+		}
+	}
+	o.Configs = schema.NewTopicConfigs(configs).WhileCopied()
+	if o, err = o.Reconfigured("", partitions, false, false); err != nil {
+		return o, nil, err
+	}
+	block := schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(cmp.Or(t.Values[galgo.OptionKeyHash], galgo.KeyHashKafka.String())))
+	if codec := cmp.Or(t.Values[galgo.OptionCompressionAlgorithm], galgo.CompressionNone.String()); codec != o.Compression.String() {
+		block = schema.AppendOption(block, galgo.OptionCompressionAlgorithm, galgo.StringValue(codec))
+	}
+	o, err = o.Update(block)
+	return o, omitted, err
+}
+
+func (t *Translation) copyConfig(into map[string]string, name string, o *schema.TopicOptions) (err error) {
+	value, majority := t.Values[name], t.Rules.Of(o)/2+1
+	switch n, _ := strconv.ParseInt(value, 10, 64); {
+	case name == configInSync && n > int64(majority) && t.Rules.Nodes > 1:
+		return fmt.Errorf("a batch is acknowledged here when %d of the %d replicas have it", majority, t.Rules.Of(o))
+	case isAboutReplicas(name), slices.Contains(NativeOptions, name):
+		return nil
+	case !slices.Contains(t.Set, name) && (schema.ConfigEffect(name) == "" || isFlush(name) || schema.IsValidationConfig(name)):
+		return nil
+	case t.asksForSyncs(name) && !t.Rules.Placed && !o.Syncs(!t.Unsynced):
+		return fmt.Errorf("the topic was created here without %s; change partition.durability", galgo.OptionEnforceFsync)
+	case n < 0 && (name == schema.ConfigDeleteRetention || name == schema.ConfigSegmentMs): // Redpanda's way to say never.
+		value = strconv.FormatInt(math.MaxInt64, 10)
+	}
+	if t.CheckConfig != nil {
+		value, err = t.CheckConfig(name, value)
+	}
+	if err == nil {
+		into[name] = value
+	}
+	return err
+}

@@ -1,0 +1,127 @@
+package mirrors
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"galgo"
+	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/stored"
+)
+
+var le = binary.LittleEndian
+
+// Size returns the bytes that AppendSection appends.
+func (t *Table) Size() int { return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes }
+
+func (m *Mirror) size() int {
+	return 32 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4
+}
+
+func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 3 }
+func (s *Stop) size() int  { return 32 + 1 + 4 + len(s.Detail) }
+
+// AppendSection appends what DecodeSection reads.
+func (t *Table) AppendSection(b []byte) []byte {
+	b = stored.AppendList(b, slices.Collect(t.All()), func(b []byte, m *Mirror) []byte {
+		b = stored.AppendBool(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt), m.Promoted)
+		b = Create{m.Name, m.ClusterID, m.IsGalgo, m.Creator, m.Settings, m.Sealed}.append(b)
+		return stored.AppendList(b, slices.Collect(t.Topics(m.ID)), appendTopic)
+	})
+	return stored.AppendList(b, slices.Collect(cow.From(t.stops, 0)), func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
+}
+
+// DecodeSection fills an empty table.
+//
+//	size  field
+//	   4  mirrors         count; each, ascending by id:
+//	  32    id, version, created at, complete at
+//	   1    promoted
+//	 1+n    name
+//	 1+n    cluster id    of the source
+//	   1    is galgo
+//	  12    creator       user and born
+//	 4+n    settings
+//	 4+n    credentials   encrypted
+//	   4    topics        count; each, ascending by name:
+//	 1+n      name
+//	  16      source id
+//	   8      stream, topic
+//	  16      added, end sum
+//	   1      phase       0: following; 1: closing; 2: open
+//	   1      gone        0, or the reason 1 or 2
+//	   1      lost
+//	   4  stops           count; each, ascending by group:
+//	  32    group, offset, to, accepted at
+//	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable
+//	 4+n    detail
+func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) bool) {
+	var id, group uint64
+	for range r.Count(MirrorsMax, 1) {
+		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), Promoted: r.Bool()}
+		readCreate(r).Fill(&m)
+		if _, taken := t.Named(m.Name); taken || m.ID <= id || m.ID == math.MaxUint64 {
+			r.Fail(stored.ErrCorrupt, "mirror %q is out of order, or its name is taken", m.Name)
+			return
+		}
+		id = m.ID
+		t.Put(m)
+		t.decodeTopics(r, id)
+	}
+	for range r.Count(math.MaxUint32, 1) {
+		s := readStop(r)
+		if s.Group <= group || s.Reason == 0 || !hasPartition(s.Group) {
+			r.Fail(stored.ErrCorrupt, "the stop of group %d is out of order, or lacks its reason or its partition", s.Group)
+			return
+		}
+		group = s.Group
+		t.PutStop(s)
+	}
+}
+
+func appendTopic(b []byte, t *Topic) []byte {
+	b = le.AppendUint32(le.AppendUint32(append(stored.AppendName(b, t.Name), t.SourceID[:]...), t.Stream), t.Topic)
+	return stored.AppendBool(append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone)), t.Lost)
+}
+
+func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
+	before := ""
+	for range r.Count(TopicsMax, 1) {
+		e := Topic{
+			Mirror: mirror, Name: r.Name(1, galgo.NameMax), SourceID: r.Array16(), Stream: r.Uint32(), Topic: r.Uint32(),
+			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated), Lost: r.Bool(),
+		}
+		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || e.Phase != Open && taken {
+			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase, or has no topic of its own", e.Name)
+			return
+		}
+		before = e.Name
+		t.PutTopic(e)
+	}
+}
+
+func appendStop(b []byte, s Stop) []byte {
+	return appendTexts(append(stored.AppendUint64s(b, s.Group, s.Offset, s.To, s.AcceptedAt), uint8(s.Reason)), s.Detail)
+}
+
+func readStop(r *stored.Reader) Stop {
+	return Stop{Group: r.Uint64(), Offset: r.Uint64(), To: r.Uint64(), AcceptedAt: r.Uint64(), Reason: readReason(r, Unreadable), Detail: readText(r, DetailMax)}
+}
+
+func readReason(r *stored.Reader, most Reason) Reason {
+	reason := Reason(r.Uint8())
+	if reason > most {
+		r.Fail(stored.ErrCorrupt, "the reason is %d, want at most %d", reason, most)
+	}
+	return reason
+}
+
+func appendTexts(b []byte, texts ...string) []byte {
+	for _, text := range texts {
+		b = append(le.AppendUint32(b, uint32(len(text))), text...)
+	}
+	return b
+}
+
+func readText(r *stored.Reader, most uint64) string { return string(r.Bytes(uint64(r.Count(most, 1)))) }
