@@ -1,6 +1,7 @@
 package records
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -96,6 +97,9 @@ func (c *Copier) Next() (_ Run, err error) {
 	}
 	c.run.skipTo(c.to.Partition, c.to.Next)
 	run := c.run
+	if cap(run.Batches) > 2*len(run.Batches) { // Much was aborted. The partition keeps the memory, and counts only the length.
+		run.Batches = bytes.Clone(run.Batches)
+	}
 	c.run, c.to.Time = Run{}, run.Time
 	return run, nil
 }

@@ -320,3 +320,13 @@ func BenchmarkCopy(b *testing.B) {
 	run("append time", usualResponse(appendTimeBit, 1))
 	run("holes", usualResponse(0, 2))
 }
+
+func TestDifferenceOfHeaders(t *testing.T) {
+	const nulls = "\x01\x01" // key and value
+	one := Fetched{fields: []byte(nulls + "\x02\x02h\x00")}
+	for headers, want := range map[string]string{"\x82\x00\x02h\x80\x00": "", "\x02\x02h\x01": "headers", "\x02\x02i\x00": "headers", "\x00": "headers", "\x02\x02": "headers"} {
+		if got := one.Difference(&Fetched{fields: []byte(nulls + headers)}); got != want {
+			t.Errorf("%q: got %q, want %q", headers, got, want)
+		}
+	}
+}
