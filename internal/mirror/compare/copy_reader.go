@@ -1,0 +1,82 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/message/compression"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	readBytes   = 1 << 20
+	readTimeout = 5 * time.Second
+	// plansMax is how often a read is planned, if its files are replaced or repaired meanwhile.
+	plansMax = 4
+)
+
+// copyReader reads a copy through the encoder that serves Kafka's fetches.
+type copyReader struct {
+	pair  *pair
+	bytes int // of a poll
+
+	// As of the last poll, the messages are between first and end, and a consumer gets as far as stable.
+	first, end, stable uint64
+
+	encoded []byte
+	records records.Reader
+	current *records.Fetched
+	atEnd   bool
+}
+
+// from returns the first record at or after an offset, or nil. The offsets of its calls must not decrease.
+func (r *copyReader) from(ctx context.Context, offset uint64) (_ *records.Fetched, err error) {
+	for polled := false; err == nil && !r.atEnd && (r.current == nil || r.current.Offset < offset); {
+		switch r.current, err = r.records.Next(); {
+		case r.current != nil || err != nil:
+		case !polled:
+			polled, err = true, r.poll(ctx, offset, math.MaxUint32)
+		case max(offset, r.first) < r.end || r.stable < r.pair.end:
+			err = fmt.Errorf("the copy returns nothing at offset %d", offset)
+		default:
+			r.atEnd = true
+		}
+	}
+	return r.current, err
+}
+
+func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) (err error) {
+	p, base := r.pair, r.pair.here.EpochBase()
+	request := backend.PollRequest{
+		Group: p.here.Group, Kind: galgo.ConsumerSingle, PassThrough: compression.All,
+		Strategy: galgo.FromOffset(max(offset, base) - base), Count: count, Bytes: max(r.bytes, 1), Plan: new(partition.Plan),
+	}
+	for range plansMax {
+		planned, ok := clock.Await(ctx, p.Clock, p.Clock.Now().Add(readTimeout), func(done func(backend.PollReply)) { p.Backend.Poll(request, done) })
+		if !ok || planned.Code != galgo.CodeOK {
+			return errors.New("the copy cannot be read now; galgo cluster status shows why")
+		}
+		plan, reply := request.Plan, new(partition.Reply)
+		plan.Decompression, plan.Now = partition.Decompression{PassThrough: compression.All}, p.Clock.Now()
+		if request.Suspect, err = plan.ReadOrSuspect(reply); err != nil || request.Suspect != nil {
+			continue
+		}
+		if plan.Generation != p.here.PurgeGeneration {
+			return errors.New("the copy has just been purged")
+		}
+		r.first, r.end, r.stable = base+plan.First, base+plan.End, base+plan.End+plan.Beyond.Aborted
+		style := records.Style{Base: int64(base), AppendTimeAt: p.topic.Options.Configs.TimestampTypes().IsAppendTime}
+		r.encoded, _ = new(records.Encoder).Append(r.encoded[:0], reply.Chunks, style)
+		r.records.Reset(r.encoded, nil, offset, batchMax)
+		return nil
+	}
+	return fmt.Errorf("read the copy: %w", cmp.Or(err, errors.New("it is being repaired")))
+}

@@ -1,0 +1,96 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"galgo/internal/mirror/source"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// windowMax is how many partitions share their first requests to the source. Small ones need no others.
+	windowMax = 256
+	// fetchBytes limits a fetch, and readsMax the reads of local partitions at a time.
+	fetchBytes = 8 << 20
+	readsMax   = 8
+)
+
+// begin finds the offsets to compare, and compares the first of them. The failure of a partition is in its pair.
+func (s *step) begin(ctx context.Context, window []*pair) error {
+	fresh := slices.DeleteFunc(slices.Clone(window), func(p *pair) bool { return p.here == nil || p.resumed })
+	if len(fresh) > 0 {
+		if err := s.measure(ctx, fresh); err != nil {
+			return err
+		}
+	}
+	byLeader := map[int32][]*pair{}
+	for _, p := range window {
+		if p.err == nil && !p.isDone() {
+			byLeader[p.leader.Broker] = append(byLeader[p.leader.Broker], p)
+		}
+	}
+	for _, broker := range slices.Sorted(maps.Keys(byLeader)) {
+		s.fetch(ctx, byLeader[broker])
+	}
+	return nil
+}
+
+// measure asks the source last, so that a sound copy cannot be ahead of it.
+func (s *step) measure(ctx context.Context, pairs []*pair) error {
+	s.each(ctx, pairs, func(_ int, p *pair) error { return p.measureCopy(ctx) })
+	var partitions []source.Partition
+	for _, p := range pairs {
+		partitions = append(partitions, p.there)
+	}
+	firsts, err := s.Source.Offsets(ctx, partitions, source.First)
+	if err != nil {
+		return err
+	}
+	ends, err := s.Source.Offsets(ctx, partitions, source.HighWatermark)
+	if err != nil {
+		return err
+	}
+	for i, p := range pairs {
+		p.err = cmp.Or(p.err, firsts[i].Err, ends[i].Err)
+		p.fitSource(firsts[i].Value, ends[i].Value)
+	}
+	return nil
+}
+
+// fetch compares the next records of partitions that have the same leader. The first of them advances or fails.
+func (s *step) fetch(ctx context.Context, pairs []*pair) {
+	request := source.FetchRequest{Broker: pairs[0].leader.Broker, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(pairs)}
+	for _, p := range pairs {
+		request.Positions = append(request.Positions, source.Position{Partition: p.there, LeaderEpoch: p.leader.Epoch, Offset: p.next, Epoch: source.NoEpoch})
+	}
+	all, err := []source.Fetched(nil), errors.New("it has no leader at the source")
+	if request.Broker >= 0 {
+		all, err = s.Source.Fetch(ctx, request)
+	}
+	s.each(ctx, pairs, func(i int, p *pair) error {
+		if err != nil {
+			return err
+		}
+		before := p.next
+		if err := p.compare(ctx, &all[i]); err != nil || i > 0 || p.next > before {
+			return err
+		}
+		return fmt.Errorf("the source returns nothing at offset %d, and its last stable offset is %d", p.next, all[i].Stable)
+	})
+}
+
+func (s *step) each(ctx context.Context, pairs []*pair, do func(int, *pair) error) {
+	group, _ := clock.NewGroup(ctx, s.Clock, readsMax)
+	for i, p := range pairs {
+		group.Go(func() error {
+			p.err = do(i, p)
+			return nil
+		})
+	}
+	group.Wait()
+}
