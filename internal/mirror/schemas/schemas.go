@@ -1,0 +1,145 @@
+// Package schemas makes the cluster's registry follow that of a mirror's source, with its ids. It leaves out what conflicts with
+// the schemas here, and deletes nothing permanently, because the copied records may still need it.
+package schemas
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/permission"
+	"galgo/internal/broker"
+	"galgo/internal/message/payload"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/creator"
+	"galgo/internal/mirror/schemacopy"
+	"galgo/internal/mirror/source"
+)
+
+// appliesMax is how often one call writes, if others keep changing the same subjects.
+const appliesMax = 3
+
+// Follower serves all mirrors of a node. It is safe for concurrent use.
+type Follower struct {
+	broker *broker.Broker
+
+	mu     sync.Mutex
+	copies map[uint64]*finished // by mirror; a call takes its entry out while it runs
+}
+
+// finished is a copy that stays complete until one of the registries changes.
+type finished struct {
+	from      payload.Registry
+	watch     watch
+	lastIDs   map[string]uint32
+	overtaken bool   // a schema may have been added during the read
+	changedOp uint64 // of the registry here
+	omissions []adminapi.MirrorOmission
+}
+
+// New does no I/O.
+func New(b *broker.Broker) *Follower { return &Follower{broker: b, copies: map[uint64]*finished{}} }
+
+// Follow copies what has changed. It finds new subjects and new schemas at once, and other changes within 60 calls.
+func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, _ source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	if s.Registry == "" || m.Promoted {
+		return nil, nil
+	}
+	login, err := creator.Open(ctx, f.broker, m, metadata.RuleManageServer, permission.ManageServers, "schemas")
+	if err != nil {
+		return nil, err
+	}
+	from := payload.Registry{URL: s.Registry, Username: c.RegistryUsername, Password: c.RegistryPassword, ExtraCA: s.Security.CA}
+	last := f.swap(login.View(), m.ID, new(finished))
+	if last.from != from || last.overtaken || last.changedOp != login.View().Registry().ChangedOp() || !last.watch.looksUnchanged(ctx) {
+		if last, err = copyAll(ctx, from, target{login}, last.lastIDs, dryRun); err != nil {
+			return nil, err
+		}
+	}
+	if !dryRun {
+		f.swap(login.View(), m.ID, last)
+	}
+	return slices.Clone(last.omissions), nil
+}
+
+// Finish is Follow before a promotion. It reads all of the source.
+func (f *Follower) Finish(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	return New(f.broker).Follow(ctx, m, s, c, from, dryRun)
+}
+
+// swap replaces the entry of a mirror, and drops those of deleted ones.
+func (f *Follower) swap(view *metadata.View, id uint64, next *finished) *finished {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	last := cmp.Or(f.copies[id], new(finished))
+	maps.DeleteFunc(f.copies, func(id uint64, _ *finished) bool {
+		_, exists := view.Mirrors().Get(id)
+		return !exists
+	})
+	f.copies[id] = next
+	return last
+}
+
+func copyAll(ctx context.Context, from payload.Registry, to target, formerIDs map[string]uint32, dryRun bool) (*finished, error) {
+	if strings.Contains(from.URL, "@") {
+		return nil, galgo.Errorf(galgo.CodeInvalidFormat, "the URL of the schema registry has a login, which the mirror's status would show; give it as registry_username and registry_password")
+	}
+	api, err := payload.NewRegistryAPI(from)
+	if err != nil {
+		return nil, galgo.Errorf(galgo.CodeInvalidFormat, "the source's schema registry: %v", err)
+	}
+	done := &finished{from: from, watch: watch{api: api}}
+	all, err := schemacopy.Read(ctx, &done.watch, schemacopy.Options{EndImports: true})
+	if err != nil {
+		return nil, fmt.Errorf("read the schema registry at %s: %w", from.URL, err)
+	}
+	// A higher id that a second read misses too is of a subject that the login may not see.
+	done.lastIDs = all.LastIDs()
+	done.overtaken = done.watch.probe(ctx, done.lastIDs) && !maps.Equal(done.lastIDs, formerIDs)
+	plan, err := done.apply(ctx, all, to, dryRun)
+	if err != nil {
+		return nil, fmt.Errorf("copy the schemas of %s: %w", from.URL, err)
+	}
+	for _, note := range plan.Conflicts {
+		done.omit(note, "")
+	}
+	for _, note := range all.Unsupported {
+		done.omit(note, ", which galgo does not support; the rest is copied")
+	}
+	return done, nil
+}
+
+func (f *finished) omit(note schemacopy.Note, suffix string) {
+	f.omissions = append(f.omissions, adminapi.MirrorOmission{Kind: "schema", Name: cmp.Or(note.Subject, ":.:"), Reason: note.Text + suffix})
+}
+
+// apply returns the plan that is left. It compares again after writing, because another node may be doing the same.
+func (f *finished) apply(ctx context.Context, all *schemacopy.Source, to target, dryRun bool) (*schemacopy.Plan, error) {
+	if !dryRun {
+		if err := all.ReserveIDs(ctx, to); err != nil {
+			return nil, err
+		}
+	}
+	for range appliesMax {
+		view, err := to.FreshView(ctx)
+		if err != nil {
+			return nil, err
+		}
+		f.changedOp = view.Registry().ChangedOp()
+		plan, err := schemacopy.Compare(ctx, all, to)
+		if err != nil || dryRun || !plan.HasChanges() {
+			return plan, err
+		}
+		if err := plan.Apply(ctx, to); err != nil {
+			return nil, err
+		}
+	}
+	return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the same subjects here; galgo audit shows who")
+}

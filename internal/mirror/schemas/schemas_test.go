@@ -1,0 +1,176 @@
+package schemas
+
+import (
+	"encoding/pem"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/subjects"
+	"galgo/internal/mirror/creator"
+)
+
+var login = adminapi.MirrorCredentials{RegistryUsername: "ann", RegistryPassword: "31415926535"}
+
+// rig has a registry that answers by path.
+type rig struct {
+	*testing.T
+	*Follower
+	node     *brokertest.Node
+	mirror   *mirrors.Mirror
+	settings adminapi.MirrorSettings
+	local    target
+
+	answers  sync.Map
+	requests atomic.Int64
+	names    []string
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{T: t, node: brokertest.NewNode(t)}
+	r.node.RaiseToLevel5()
+	root, _ := r.node.View().User(galgo.NumericID(metadata.RootUser))
+	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
+	r.mirror, r.Follower = r.node.AddMirror(t, "m", root.Actor()), New(broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, r.node))
+	t.Cleanup(r.broker.Serve())
+	r.local.Login, _ = creator.Open(t.Context(), r.broker, r.mirror, metadata.RuleManageServer, "", "")
+	server := httptest.NewTLSServer(r)
+	t.Cleanup(server.Close)
+	r.settings.Registry, r.settings.Security.CA = server.URL, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	return r
+}
+
+func (r *rig) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	r.requests.Add(1)
+	answer, ok := r.answers.Load(q.URL.RequestURI() + "$")
+	if !ok {
+		answer, ok = r.answers.Load(q.URL.Path)
+	}
+	switch _, password, _ := q.BasicAuth(); {
+	case password != login.RegistryPassword:
+		http.Error(w, password, http.StatusUnauthorized)
+	case !ok:
+		http.NotFound(w, q)
+	case answer == "redirect":
+		http.Redirect(w, q, "/moved/"+password, http.StatusFound)
+	default:
+		fmt.Fprint(w, answer)
+	}
+}
+
+func fixed(size int) string { return fmt.Sprintf(`{"type":"fixed","name":"F%d","size":%[1]d}`, size) }
+
+func (r *rig) add(subject string, version, id int, more string) {
+	r.names = append(r.names, `"`+subject+`"`)
+	slices.Sort(r.names)
+	r.names = slices.Compact(r.names)
+	r.answers.Store("/subjects", "["+strings.Join(r.names, ",")+"]")
+	r.answers.Store("/subjects/"+subject+"/versions", "[1,2,3"[:2*version]+"]")
+	r.answers.Store(fmt.Sprint("/subjects/", subject, "/versions/", version), fmt.Sprintf(`{"id":%d,"schema":%q%s}`, id, fixed(id), more))
+	r.answers.Store(fmt.Sprint("/schemas/ids/", id), "{}")
+}
+
+func (r *rig) follow(dryRun bool) (omitted []string) {
+	r.Helper()
+	omissions, err := r.Follow(r.Context(), r.mirror, r.settings, login, nil, dryRun)
+	if err != nil {
+		r.Fatal(err)
+	}
+	for _, o := range omissions {
+		omitted = append(omitted, o.Name)
+	}
+	return omitted
+}
+
+// want checks the id of the latest version that is not deleted.
+func (r *rig) want(subject string, id uint32) {
+	r.Helper()
+	if v, _ := r.node.View().Registry().Version(subjects.ParseName(subject), subjects.Latest, subjects.OnlyLive); v.SchemaID() != id {
+		r.Errorf("subject %q has the id %d, want %d", subject, v.SchemaID(), id)
+	}
+}
+
+func TestFollowsCheaply(t *testing.T) {
+	r := newRig(t)
+	for i := range 20 {
+		r.add(fmt.Sprint("s", i), 1, 100+i, "")
+	}
+	r.follow(true)
+	r.want("s9", 0)
+	r.follow(false)
+	r.want("s9", 109)
+	requests, op := r.requests.Load(), r.node.View().Registry().ChangedOp()
+	if r.follow(false); r.requests.Load()-requests > 3+idsProbed+sampleMin || r.node.View().Registry().ChangedOp() != op {
+		t.Errorf("without a change, it has made %d requests or an op", r.requests.Load()-requests)
+	}
+	r.add("s9", 2, 121, "")
+	r.follow(false)
+	r.want("s9", 121)
+
+	r.answers.Store("/subjects/s9/versions$", "[1]")
+	for range 5 {
+		r.follow(false)
+	}
+	r.want("s9", 109)
+	r.add("s8", 2, 100, "") // It needs no new id.
+	if _, err := r.Finish(t.Context(), r.mirror, r.settings, login, nil, false); err != nil {
+		t.Fatal(err)
+	}
+	r.want("s8", 100)
+}
+
+func TestLeavesOutConflicts(t *testing.T) {
+	r := newRig(t)
+	if _, err := call(t.Context(), r.local, adminapi.RegisterSchema, adminapi.SchemaProposal{Subject: "a", Type: "AVRO", Text: fixed(77)}); err != nil {
+		t.Fatal(err)
+	}
+	r.add("a", 1, 1, "")
+	r.add("b", 1, 2, `,"references":[{"name":"F1","subject":"a","version":1}]`)
+	r.add("c", 1, 3, `,"ruleSet":{"domainRules":[{}]}`)
+	for _, dryRun := range []bool{true, false, false} {
+		if got := r.follow(dryRun); !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("it omits %v", got)
+		}
+	}
+	r.want("b", 0)
+	r.want("c", 3)
+
+	if err := r.local.Configure(t.Context(), adminapi.SubjectChange{Subject: "c", Mode: "IMPORT", Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	if r.follow(false); r.node.View().Registry().Settings(subjects.ParseName("c")).Mode == subjects.Import {
+		t.Error("an interrupted copy leaves the mode IMPORT")
+	}
+}
+
+func TestKeepsCredentialsToItself(t *testing.T) {
+	r := newRig(t)
+	fails := func(with adminapi.MirrorCredentials, text string) {
+		t.Helper()
+		if _, err := r.Follow(t.Context(), r.mirror, r.settings, with, nil, false); !strings.Contains(fmt.Sprint(err), text) || strings.Contains(err.Error(), with.RegistryPassword) {
+			t.Errorf("got %v, want %q without the password", err, text)
+		}
+	}
+	r.answers.Store("/subjects", "redirect")
+	if fails(login, "redirects"); r.requests.Load() != 1 {
+		t.Error("it has followed a redirect")
+	}
+	fails(adminapi.MirrorCredentials{RegistryUsername: "ann", RegistryPassword: "outdated"}, "401")
+	r.add("a", 1, 1, `,"id":`+login.RegistryPassword)
+	fails(login, "not that of a schema registry")
+	r.settings.Registry = strings.Replace(r.settings.Registry, "//", "//ann:"+login.RegistryPassword+"@", 1)
+	fails(login, "has a login")
+}
