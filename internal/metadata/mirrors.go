@@ -233,6 +233,10 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 		err = s.putCopiedCommits(&m, c.Commits)
 	case mirrors.Trim:
 		changes = s.trimMirrored(m.ID, c.Firsts)
+	case mirrors.ClaimACLs:
+		if !c.Apply(&m) {
+			err = mirrorExceeds(galgo.CodeInvalidOptionValue, mirrors.LimitACLs, mirrors.ACLsMax)
+		}
 	case mirrors.Complete:
 		m.CompleteAt = max(m.CompleteAt, c.At)
 	case mirrors.Close:

@@ -32,6 +32,7 @@ const PartitionsMax = 10_000
 //	       10 close            version, u64; list of: topic, and end sum, u64; lost and whole, u8
 //	       11 pause retention  topic
 //	       12 open             list of topics
+//	       13 claim ACLs       list of sums, 16; release, u8
 type Op struct {
 	Mirror uint64
 	Change Change
@@ -220,6 +221,8 @@ func readChange(r *stored.Reader) Change {
 		return PauseRetention{ref()}
 	case OpenTopics{}.kind():
 		return OpenTopics{stored.ReadList(r, TopicsMax, 1, ref)}
+	case ClaimACLs{}.kind():
+		return ClaimACLs{stored.ReadList(r, BatchMax, 16, r.Array16), r.Bool()}
 	default:
 		r.Fail(stored.ErrVersion, "the change of a mirror has the unknown kind %d", kind)
 		return nil

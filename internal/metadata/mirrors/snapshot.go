@@ -16,7 +16,7 @@ var le = binary.LittleEndian
 func (t *Table) Size() int { return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes }
 
 func (m *Mirror) size() int {
-	return 32 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4
+	return 32 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
 }
 
 func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 3 }
@@ -27,7 +27,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 	b = stored.AppendList(b, slices.Collect(t.All()), func(b []byte, m *Mirror) []byte {
 		b = stored.AppendBool(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt), m.Promoted)
 		b = Create{m.Name, m.ClusterID, m.IsGalgo, m.Creator, m.Settings, m.Sealed}.append(b)
-		return stored.AppendList(b, slices.Collect(t.Topics(m.ID)), appendTopic)
+		return stored.AppendList(appendSums(b, m.ACLs), slices.Collect(t.Topics(m.ID)), appendTopic)
 	})
 	return stored.AppendList(b, slices.Collect(cow.From(t.stops, 0)), func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
 }
@@ -44,6 +44,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  12    creator       user and born
 //	 4+n    settings
 //	 4+n    credentials   encrypted
+//	 4+n    claimed ACLs  count; their sums of 16 bytes, ascending
 //	   4    topics        count; each, ascending by name:
 //	 1+n      name
 //	  16      source id
@@ -61,6 +62,7 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 	for range r.Count(MirrorsMax, 1) {
 		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), Promoted: r.Bool()}
 		readCreate(r).Fill(&m)
+		m.ACLs = readClaims(r)
 		if _, taken := t.Named(m.Name); taken || m.ID <= id || m.ID == math.MaxUint64 {
 			r.Fail(stored.ErrCorrupt, "mirror %q is out of order, or its name is taken", m.Name)
 			return

@@ -39,6 +39,8 @@ type Mirror struct {
 	Creator  schema.Actor
 	// Settings and Sealed are opaque here. Sealed has the encrypted credentials.
 	Settings, Sealed string
+	// ACLs are those that it claims, ascending.
+	ACLs []ACLSum
 }
 
 // Phase says how far the promotion of a topic is. The numbers are stored.

@@ -1,0 +1,232 @@
+// Package acls makes the cluster's ACLs follow those of a mirror's source.
+//
+// A mirror claims an ACL in the metadata before it adds it, and gives up the claim after it has removed it. It claims none that
+// exists without a claim. So after any crash it removes what the source has withdrawn, and nothing that was made by hand.
+// Changes that take rights away come first, and an allow binding is left out with any denial that limits it.
+package acls
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/permission"
+	"galgo/internal/backend"
+	"galgo/internal/broker"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/creator"
+	"galgo/internal/mirror/source"
+)
+
+// passesMax is how often one call compares and writes. A refused denial costs a pass, and so does a concurrent change.
+const passesMax = 5
+
+// Follower serves all mirrors of a node. It is safe for concurrent use.
+type Follower struct {
+	broker  *broker.Broker
+	backend backend.Backend
+}
+
+// New does no I/O. The backend is that of the broker.
+func New(b *broker.Broker, to backend.Backend) *Follower { return &Follower{b, to} }
+
+// Follow copies all ACLs of the source, whichever topics the mirror has. It proposes nothing if nothing has changed.
+func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	if !s.ACLs || m.Promoted {
+		return nil, nil
+	}
+	login, err := creator.Open(ctx, f.broker, m, metadata.RuleManageUsers, permission.ManageUsers, "ACLs")
+	if err != nil {
+		return nil, err
+	}
+	listed, err := from.ACLs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(listed) > mirrors.ACLsMax {
+		return nil, galgo.Errorf(galgo.CodeInvalidOptionValue, "the source has %d ACLs, and a mirror copies at most %d; replace single names by prefixes", len(listed), mirrors.ACLsMax)
+	}
+	c := copying{Login: login, backend: f.backend, mirror: m.ID, added: map[policy.Binding]bool{}}
+	for _, a := range listed {
+		c.entries = append(c.entries, entryOf(a, login.View().Level()))
+	}
+	slices.SortFunc(c.entries, func(a, b entry) int {
+		return cmp.Or(strings.Compare(a.Principal, b.Principal), policy.CompareACLs(a.ACL, b.ACL))
+	})
+	for range passesMax {
+		view, err := c.FreshView(ctx)
+		if err != nil {
+			return nil, err
+		}
+		p := c.plan(view)
+		if now, exists := view.Mirrors().Get(m.ID); dryRun || !exists || now.Promoted || p.isEmpty() {
+			return p.omissions, nil
+		}
+		if err := c.apply(ctx, &p); err != nil {
+			return p.omissions, fmt.Errorf("copy the ACLs of mirror %q: %w", m.Name, err)
+		}
+	}
+	return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the ACLs that mirror %q copies; galgo audit shows who", m.Name)
+}
+
+// sumOf is stored, so it hashes an encoding that never changes.
+func sumOf(b policy.Binding) mirrors.ACLSum {
+	sum := sha256.Sum256(policy.PrincipalChange{Name: policy.StoredName(b.Principal), Add: []policy.ACL{b.ACL}}.Append(nil))
+	return mirrors.ACLSum(sum[:])
+}
+
+// copying is one call of Follow.
+type copying struct {
+	creator.Login
+	backend backend.Backend
+	mirror  uint64
+	entries []entry
+	// added are claimed again if another node, which has read the source later, has given up their claims meanwhile.
+	added map[policy.Binding]bool
+}
+
+// plan has the changes in the order in which they are made.
+type plan struct {
+	oldAllows            []policy.Binding
+	newDenies, newAllows []*entry // each lacks its claim, its ACL or both
+	oldDenies            []policy.Binding
+	released             []mirrors.ACLSum
+	omissions            []adminapi.MirrorOmission
+}
+
+func (p *plan) isEmpty() bool {
+	return len(p.oldAllows)+len(p.newDenies)+len(p.newAllows)+len(p.oldDenies)+len(p.released) == 0
+}
+
+func (c *copying) plan(view *metadata.View) (p plan) {
+	table := view.Mirrors()
+	wanted, omissions := choose(c.entries, func(b policy.Binding) bool {
+		own, others := table.ACLClaims(c.mirror, sumOf(b))
+		return !own && !others && !c.added[b] && view.HasBinding(b)
+	})
+	kept := map[mirrors.ACLSum]bool{}
+	for _, e := range wanted {
+		sum := sumOf(e.Binding)
+		switch own, _ := table.ACLClaims(c.mirror, sum); {
+		case e.refusal != nil || own && view.HasBinding(e.Binding):
+		case e.Deny:
+			p.newDenies = append(p.newDenies, e)
+		default:
+			p.newAllows = append(p.newAllows, e)
+		}
+		kept[sum] = true
+	}
+	p.released, p.omissions = slices.DeleteFunc(table.ClaimedACLs(c.mirror), func(sum mirrors.ACLSum) bool { return kept[sum] }), omissions
+	if len(p.released) == 0 {
+		return p
+	}
+	for b := range view.Bindings("") {
+		sum := sumOf(b)
+		switch own, others := table.ACLClaims(c.mirror, sum); {
+		case b.IsPermission || !own || others || kept[sum]:
+		case b.Deny:
+			p.oldDenies = append(p.oldDenies, b)
+		default:
+			p.oldAllows = append(p.oldAllows, b)
+		}
+	}
+	return p
+}
+
+// apply returns early if a denial is refused, because that needs another plan.
+func (c *copying) apply(ctx context.Context, p *plan) error {
+	if err := c.remove(ctx, p.oldAllows); err != nil {
+		return err
+	}
+	if err := c.add(ctx, p.newDenies); err != nil || slices.ContainsFunc(p.newDenies, func(e *entry) bool { return e.refusal != nil }) {
+		return err
+	}
+	if err := c.add(ctx, p.newAllows); err != nil {
+		return err
+	}
+	if err := c.remove(ctx, p.oldDenies); err != nil {
+		return err
+	}
+	for sums := range slices.Chunk(p.released, mirrors.BatchMax) {
+		if code := c.claim(ctx, mirrors.ClaimACLs{Sums: sums, Release: true}); code != galgo.CodeOK {
+			return broker.ErrorOf(code)
+		}
+	}
+	return nil
+}
+
+func (c *copying) remove(ctx context.Context, bindings []policy.Binding) error {
+	for _, change := range policy.ChangesOfBindings(bindings, true) {
+		if code := c.alter(ctx, change.PrincipalChange); code != galgo.CodeOK {
+			return fmt.Errorf("remove %v: %w", bindings[change.Indexes[0]], broker.ErrorOf(code))
+		}
+	}
+	return nil
+}
+
+var errFull = fmt.Errorf("a principal may have %d ACLs, a mirror %d, and the metadata %d bytes; replace single names by prefixes", policy.ACLsMax, mirrors.ACLsMax, metadata.StateMax)
+
+// add gives the entries that exceed a limit their refusal.
+func (c *copying) add(ctx context.Context, entries []*entry) error {
+	bindings := make([]policy.Binding, len(entries))
+	for i, e := range entries {
+		bindings[i] = e.Binding
+	}
+	for _, change := range policy.ChangesOfBindings(bindings, false) {
+		var claim mirrors.ClaimACLs
+		for _, i := range change.Indexes {
+			sum := sumOf(bindings[i])
+			if own, _ := c.View().Mirrors().ACLClaims(c.mirror, sum); !own {
+				claim.Sums = append(claim.Sums, sum)
+			}
+		}
+		code := c.claim(ctx, claim)
+		if code == galgo.CodeOK {
+			code = c.alter(ctx, change.PrincipalChange)
+		}
+		for _, i := range change.Indexes {
+			switch code {
+			case galgo.CodeOK:
+				c.added[bindings[i]] = true
+			case galgo.CodeInvalidOptionValue:
+				entries[i].refusal = errFull
+			default:
+				return fmt.Errorf("add %v: %w", bindings[i], broker.ErrorOf(code))
+			}
+		}
+	}
+	return nil
+}
+
+func (c *copying) alter(ctx context.Context, change policy.PrincipalChange) galgo.Code {
+	c.Begin()
+	return codeOf(c.ChangeOnce(ctx, c.Who, "", [16]byte{}, func(s *broker.Session, once broker.RequestID) metadata.Response {
+		return c.Change(ctx, s, once, broker.ChangeOf(schema.OperationAlterPrincipal, change))
+	}))
+}
+
+func (c *copying) claim(ctx context.Context, change mirrors.ClaimACLs) galgo.Code {
+	if len(change.Sums) == 0 {
+		return galgo.CodeOK
+	}
+	c.Begin()
+	request := metadata.Request{Operation: schema.OperationMirror, Body: mirrors.Op{Mirror: c.mirror, Change: change}.Append(nil)}
+	response, ok := broker.Await(ctx, c.Conn, func(done func(metadata.Response)) { c.backend.Metadata(request, done) }, nil)
+	if !ok {
+		return galgo.CodeTransientNotCommitted
+	}
+	return codeOf(response)
+}
+
+func codeOf(r metadata.Response) galgo.Code {
+	_, code := backend.Result(r, galgo.CodeTransientNotCommitted, galgo.CodeTransientNotCommitted)
+	return code
+}

@@ -1,0 +1,180 @@
+package acls
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/source"
+)
+
+// listed is a source with the ACLs of parse.
+type listed struct {
+	source.Cluster
+	text string
+}
+
+func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
+	for word := range strings.FieldsSeq(l.text) {
+		all = append(all, parse(word))
+	}
+	return all, nil
+}
+
+// parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix.
+func parse(word string) source.ACL {
+	at := strings.IndexAny(word, "+-")
+	a := source.ACL{Principal: word[:at], Host: "*", Name: word[at+1:], Resource: 2, Pattern: literal, Operation: 3, Permission: map[byte]int8{'+': allow, '-': deny}[word[at]]}
+	if !strings.Contains(a.Principal, ":") {
+		a.Principal = policy.UserPrefix + a.Principal
+	}
+	if strings.HasSuffix(a.Name, ".") {
+		a.Pattern = prefixed
+	}
+	return a
+}
+
+type rig struct {
+	*testing.T
+	*Follower
+	node   *brokertest.Node
+	mirror *mirrors.Mirror
+}
+
+func newRig(t *testing.T) *rig {
+	n := brokertest.NewNode(t)
+	n.RaiseToLevel5()
+	m := n.AddMirror(t, "m", n.UserWith(t, "admin", galgo.GlobalPermissions{ManageUsers: true}))
+	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
+	b := broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, n)
+	t.Cleanup(b.Serve())
+	return &rig{t, New(b, n), n, m}
+}
+
+func (r *rig) stored() string {
+	var all []string
+	for b := range r.node.View().Bindings("") {
+		if !b.IsPermission {
+			all = append(all, policy.StoredName(b.Principal)+map[bool]string{false: "+", true: "-"}[b.Deny]+b.Name)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
+}
+
+func (r *rig) try(text string, dryRun bool) ([]adminapi.MirrorOmission, error) {
+	return r.Follow(r.Context(), r.mirror, adminapi.MirrorSettings{ACLs: true}, adminapi.MirrorCredentials{}, listed{text: text}, dryRun)
+}
+
+func (r *rig) follow(text, want string, omitted int) {
+	r.Helper()
+	if omissions, err := r.try(text, false); err != nil || len(omissions) != omitted || r.stored() != want {
+		r.Fatalf("after %q there are %q, want %q; omissions %v, want %d; %v", text, r.stored(), want, omissions, omitted, err)
+	}
+}
+
+// intercept answers the changes of ACLs and claims for which refuse has a code.
+func (r *rig) intercept(refuse func(metadata.Request) galgo.Code) {
+	r.node.Between(func() {
+		r.node.OnMetadata = func(q metadata.Request, done func(metadata.Response)) bool {
+			if q.Operation != schema.OperationAlterPrincipal && q.Operation != schema.OperationMirror {
+				return false
+			}
+			code := refuse(q)
+			if code != galgo.CodeOK {
+				done(metadata.Response{Outcome: metadata.OutcomeResult, Code: code})
+			}
+			return code != galgo.CodeOK
+		}
+	})
+}
+
+func TestOnlyCopiedACLsAreWithdrawn(t *testing.T) {
+	r := newRig(t)
+	r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own"), schema.Level5).ACL)
+	if _, err := r.try("ann+a", true); err != nil || r.stored() != "ann+own" {
+		t.Fatalf("a dry run leaves %q: %v", r.stored(), err)
+	}
+	r.follow("ann+own ann+a bob+b bob-c", "ann+a ann+own bob+b bob-c", 0)
+	first := r.mirror
+	r.mirror = r.node.AddMirror(t, "second", first.Creator)
+	r.follow("bob+b", "ann+a ann+own bob+b bob-c", 0)
+	first, r.mirror = r.mirror, first
+	r.follow("", "ann+own bob+b", 0)
+	r.mirror = first
+	r.follow("ann+d", "ann+d ann+own", 0)
+	r.intercept(func(metadata.Request) galgo.Code { return galgo.CodeError })
+	r.follow("ann+d", "ann+d ann+own", 0)
+}
+
+func TestAllowsAreLeftOutWithTheirDenial(t *testing.T) {
+	r := newRig(t)
+	const allows = "*+* ann+s. ann+s.secret ann+s.x bob+s."
+	r.follow(allows, allows, 0)
+	r.follow(allows+" Role:guests-s.secret", "ann+s.x", 5)
+	r.follow(allows, allows, 0)
+	r.intercept(func(q metadata.Request) galgo.Code {
+		if c, err := policy.DecodePrincipalChange(q.Body); err == nil && len(c.Add) > 0 {
+			if c.Add[0].Deny {
+				return galgo.CodeInvalidOptionValue
+			}
+			t.Errorf("%v is added after a refused denial", c.Add)
+		}
+		return galgo.CodeOK
+	})
+	r.follow(allows+" ann-s.secret ann+*", "ann+s.x bob+s.", 5)
+}
+
+func TestInterruptedAtEachChange(t *testing.T) {
+	for n, done := 0, false; !done; n++ {
+		r, left := newRig(t), n
+		r.follow("ann+a. ann-a.x", "ann+a. ann-a.x", 0)
+		r.intercept(func(metadata.Request) galgo.Code {
+			if left--; left == -1 {
+				return galgo.CodeTransientNotCommitted
+			}
+			return galgo.CodeOK
+		})
+		_, err := r.try("ann+b. ann-b.x", false)
+		for _, name := range []string{"a.", "b."} {
+			if got := r.stored(); strings.Contains(got, "+"+name) && !strings.Contains(got, "-"+name) {
+				t.Errorf("after %d changes, %q lack a denial", n, got)
+			}
+		}
+		done, left = err == nil, -1
+		if r.follow("", "", 0); len(r.node.View().Mirrors().ClaimedACLs(r.mirror.ID)) > 0 {
+			t.Errorf("after %d changes, claims stay", n)
+		}
+	}
+}
+
+func TestNeedsTheCreatorsPresentRights(t *testing.T) {
+	r := newRig(t)
+	for text, who := range map[string]schema.Actor{
+		"manage_users": r.node.UserWith(t, "ann", galgo.GlobalPermissions{ManageServers: true}),
+		"deleted":      {User: r.mirror.Creator.User, Born: r.mirror.Creator.Born - 1},
+	} {
+		r.mirror = r.node.AddMirror(t, "of "+text[:1], who)
+		if _, err := r.try("ann+a", false); !strings.Contains(fmt.Sprint(err), text) || r.stored() != "" {
+			t.Errorf("got %v and %q, want %q and no ACL", err, r.stored(), text)
+		}
+	}
+}
+
+func TestSumGolden(t *testing.T) {
+	if got := fmt.Sprintf("%x", sumOf(entryOf(parse("ann-a."), schema.Level5).Binding)); got != "186a49f215547234cd1141f926141cc3" {
+		t.Error("sum", got)
+	}
+}
