@@ -135,11 +135,11 @@ func (s *Server) securityProtocol() string {
 
 // alterNodeConfigs stores defaults under the names that they have in a topic.
 func alterNodeConfigs(r *request, a *configAlteration) apiError {
-	view, specs, metadata.StoredNames := r.conn.View(), maps.Clone(throttleConfigs), map[string]string{}
+	view, specs, storedNames := r.conn.View(), maps.Clone(throttleConfigs), map[string]string{}
 	from := view.Configs().Of(metadata.ConfigsOfNode, a.name)
 	if a.name == "" {
 		for key, config := range brokerNames {
-			specs[config], metadata.StoredNames[config] = topicConfigs[key], key
+			specs[config], storedNames[config] = topicConfigs[key], key
 		}
 	} else if !slices.ContainsFunc(slices.Collect(r.cluster().all.Nodes()), func(id membership.NodeID) bool { return strconv.Itoa(int(id)) == a.name }) {
 		return newAPIError(kerr.InvalidRequest, "there is no broker %.20q", a.name)
@@ -148,7 +148,7 @@ func alterNodeConfigs(r *request, a *configAlteration) apiError {
 	if d := a.apply(specs, configs, ""); d.failed() {
 		return newAPIError(kerr.InvalidRequest, "%s; defaults of topics are set for all brokers, and a node reads its other settings when it starts", *d.text)
 	}
-	configs = renamed(schema.NewTopicConfigs(configs), metadata.StoredNames)
+	configs = renamed(schema.NewTopicConfigs(configs), storedNames)
 	o := schema.DefaultTopicOptions()
 	o.Configs = from
 	_, unusable := withConfigs(o, configs, 1) // No topic could be created with them.
