@@ -47,11 +47,17 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.SendMessages: {wire.CommandSendMessages},
 }
 
+// causes explains the codes whose own text does not say why galgo sends them.
+var causes = map[galgo.Code]string{
+	galgo.CodeLifecycleBusy: "a topic that this would change is being restored; galgo restore status shows the progress",
+	galgo.CodeTopicMirrored: "a mirrored topic is read-only until galgo mirror promote; galgo topic get names its mirror",
+}
+
 // explainDenial adds the missing permission to a refusal with CodeUnauthorized, and the cause to one with
-// CodeLifecycleBusy. The call must still have its frame.
+// a code of causes. The call must still have its frame.
 func (k *call) explainDenial(err error) error {
-	if e, ok := err.(*galgo.Error); ok && e.Code == galgo.CodeLifecycleBusy && strings.HasSuffix(e.Detail, e.Code.Text()) { // Other details come from the server.
-		return galgo.Errorf(e.Code, "a topic that this would change is being restored; galgo restore status shows the progress")
+	if e, ok := err.(*galgo.Error); ok && causes[e.Code] != "" && strings.HasSuffix(e.Detail, e.Code.Text()) { // Other details come from the server.
+		return galgo.Errorf(e.Code, "%s", causes[e.Code])
 	}
 	if err == nil || !refused(err, galgo.CodeUnauthorized) {
 		return err

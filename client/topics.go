@@ -29,6 +29,9 @@ type Topic struct {
 	CatchingUp bool
 	// Restoring means that the topic is being restored from a backup. Its counts are too low, and its sends and reads wait.
 	Restoring bool
+	// Mirror names the mirror that copies the topic from another cluster. Until it is promoted, sends fail with
+	// [galgo.CodeTopicMirrored].
+	Mirror string
 }
 
 // Partition describes one partition of a topic, with its last offset, size and message count.
@@ -64,12 +67,16 @@ func TopicOption(key string, value galgo.Value) galgo.Header {
 func topicOf(t schema.TopicInfo) Topic {
 	explicit, _ := t.Options.Entries() // well formed, as it comes from a decoder
 	derived, _ := t.DerivedOptions.Entries()
+	mirror := ""
+	if i := slices.IndexFunc(derived, func(o galgo.Header) bool { return string(o.Key.Data) == schema.MarkMirror }); i >= 0 {
+		mirror = derived[i].Value.String()
+	}
 	derived = slices.DeleteFunc(derived, func(o galgo.Header) bool { return schema.IsMark(string(o.Key.Data)) })
 	return Topic{
 		ID: t.ID, Name: t.Name, CreatedAt: t.CreatedAt, PartitionsCount: t.PartitionsCount,
 		MessageExpiry: t.MessageExpiry, Compression: t.Compression, MaxSize: t.MaxTopicSize,
 		Size: t.Size, MessagesCount: t.MessagesCount, Options: explicit, DefaultOptions: derived,
-		CatchingUp: t.HasMark(schema.MarkCatchingUp), Restoring: t.HasMark(schema.MarkRestoring),
+		CatchingUp: t.HasMark(schema.MarkCatchingUp), Restoring: t.HasMark(schema.MarkRestoring), Mirror: mirror,
 	}
 }
 

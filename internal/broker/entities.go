@@ -210,6 +210,9 @@ func (q *Query) topicInfo(t *metadata.Topic) schema.TopicInfo {
 	if q.view.IsRestoring(t) {
 		info.AddMark(schema.MarkRestoring)
 	}
+	if name := q.MirrorOf(t); name != "" {
+		info.SetMark(schema.MarkMirror, galgo.StringValue(name))
+	}
 	return info
 }
 

@@ -50,6 +50,17 @@ type Destination struct {
 // Destination finds the topic that a produce request names and checks the permission. If the metadata of this node may
 // be out of date, so may the permissions, and the request is refused with a retriable code.
 func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.Partitioning) (Destination, galgo.Code) {
+	to, code := c.findDestination(s, stream, topic, p)
+	switch {
+	case code != galgo.CodeTopicMirrored:
+		return to, code
+	case !c.Refresh(context.Background()): // The refusal is final, and another node may just have promoted the topic.
+		return to, galgo.CodeTransientNotAccepted
+	}
+	return c.findDestination(s, stream, topic, p)
+}
+
+func (c *Conn) findDestination(s *Session, stream, topic galgo.Identifier, p galgo.Partitioning) (Destination, galgo.Code) {
 	b := c.broker
 	if !b.backend.Current() {
 		return Destination{}, galgo.CodeTransientNotAccepted
@@ -63,6 +74,9 @@ func (c *Conn) Destination(s *Session, stream, topic galgo.Identifier, p galgo.P
 		return Destination{}, galgo.CodePartitionNotFound
 	case !view.Allows(s.Actor, metadata.RuleSend, t.Stream, t.ID):
 		return Destination{}, galgo.CodeUnauthorized
+	}
+	if _, mirrored := view.MirrorOf(t); mirrored {
+		return Destination{}, galgo.CodeTopicMirrored
 	}
 	return Destination{b, view, t}, galgo.CodeOK
 }

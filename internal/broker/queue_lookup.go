@@ -51,7 +51,7 @@ func FindQueue(ctx context.Context, c *Conn, s *Session, topic, name string, op 
 			return galgo.Errorf(galgo.CodeTransientNotAccepted, "%s; %s", RestoringReason, RestoringAdvice)
 		}
 		if q.Queue, _ = view.Queues().Get(t.Stream, t.ID, name); q.Queue == nil {
-			return view.QueueNotFound(t, name)
+			return cmp.Or(view.MirrorRefusal(t), view.QueueNotFound(t, name))
 		}
 		q.Sources = dispatch.SourcesOf(view, t, q.Queue)
 		return nil

@@ -41,6 +41,31 @@ const (
 	RestoringAdvice = "try again when the restore has ended; galgo restore status shows its progress"
 )
 
+// MirrorRefusal explains galgo.CodeTopicMirrored for a topic, or for a whole stream if it has no such topic. It returns nil if
+// the view has no mirror there.
+func MirrorRefusal(view *metadata.View, s *Session, stream, topic galgo.Identifier) error {
+	owner, ok := view.Stream(stream)
+	if !ok {
+		return nil
+	}
+	t, err := view.Topic(stream, topic)
+	if e, mirrored := view.Mirrors().ReadOnlyIn(owner.ID); err != nil && mirrored {
+		t, _ = view.TopicOfMirror(e)
+	}
+	if t == nil || !mayAccess(view, s, t) {
+		return nil
+	}
+	return view.MirrorRefusal(t)
+}
+
+// MirrorOf returns the name of the mirror that copies a topic which the query has found, or "".
+func (q *Query) MirrorOf(t *metadata.Topic) string {
+	if m, ok := q.view.MirrorOf(t); ok {
+		return m.Name
+	}
+	return ""
+}
+
 // TopicRef describes a topic on which the session has any permission.
 func (q *Query) TopicRef(stream, topic galgo.Identifier) (adminapi.TopicRef, galgo.Code) {
 	e, code := FindTopic(q.view, q.by, stream, topic)

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"math"
@@ -111,6 +112,9 @@ func (t *transformation) batches() (batches []Batch, partitions []uint64, _ erro
 	for _, b := range t.request.Batches {
 		to := galgo.Partitioning{Kind: galgo.PartitioningPartition, PartitionID: b.Partition}
 		destination, code := t.conn.Destination(t.by, galgo.NamedID(b.Stream), galgo.NamedID(b.Topic), to)
+		if code == galgo.CodeTopicMirrored {
+			return nil, nil, cmp.Or(MirrorRefusal(t.conn.View(), t.by, galgo.NamedID(b.Stream), galgo.NamedID(b.Topic)), ErrorOf(code))
+		}
 		var ref PartitionRef
 		if code == galgo.CodeOK {
 			ref, code = destination.Choose(to)

@@ -64,6 +64,7 @@ type topic struct {
 	Options     map[string]string `json:"options"`
 	Partitions  []partitionView   `json:"partitions,omitempty"`
 	Restoring   bool              `json:"restoring,omitempty"`
+	Mirror      string            `json:"mirror,omitempty"`
 	Incomplete  bool              `json:"incomplete,omitempty"`
 	client.TopicRetention
 }
@@ -72,7 +73,7 @@ func topicOf(t namedTopic) topic {
 	v := topic{
 		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: human.PlainLimit(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: human.PlainDuration(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
-		Options: make(map[string]string), Restoring: t.Restoring, Incomplete: t.isIncomplete(),
+		Options: make(map[string]string), Restoring: t.Restoring, Mirror: t.Mirror, Incomplete: t.isIncomplete(),
 	}
 	for _, o := range append(t.DefaultOptions, t.Options...) {
 		v.Options[o.Key.String()] = o.Value.String()
@@ -120,6 +121,7 @@ func topicList(ctx context.Context, e *env, args []string) error {
 		}
 		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
+		defer noteMirrored(e, topics...)
 		return printList(e, topicViews(topics), topicTable(e.humanized(), topics...), slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
@@ -141,6 +143,7 @@ func topicListAll(ctx context.Context, e *env) error {
 		}
 		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
+		defer noteMirrored(e, topics...)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
@@ -229,6 +232,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
 		defer noteRestoring(e, namedTopic{Topic: d.Topic, fullName: fullName})
+		defer noteMirrored(e, namedTopic{Topic: d.Topic, fullName: fullName})
 		if err := e.print(v, t); err != nil || !e.humanized() || e.globals.output == outputJSON {
 			return err
 		}

@@ -16,7 +16,7 @@ import (
 // Each partition may use an equal part of max_topic_size, its quota. Retention deletes whole
 // segments, so they must be small compared with the quota.
 const (
-	quotaMin         = 64 << 10 // bytes
+	quotaMin         = metadata.PartitionQuotaMin
 	segmentsPerQuota = 8
 )
 

@@ -43,6 +43,9 @@ type Topic struct {
 	Options schema.TopicOptions
 }
 
+// PartitionQuotaMin is the least share of max_topic_size that a partition gets, in bytes.
+const PartitionQuotaMin = 64 << 10
+
 func (t *Topic) key() topicKey { return keyOfTopic(t.Stream, t.ID) }
 
 // Partition is one log of messages, replicated by a consensus group of its own.

@@ -27,6 +27,9 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for _, item := range q.Resources {
 		configs, d := r.configsOfResource(item.ResourceType, item.ResourceName)
+		if item.ResourceType == kmsg.ConfigResourceTypeTopic && !d.failed() && isFromMirror(q) {
+			configs = withNativeOptions(r, item.ResourceName, configs)
+		}
 		if len(item.ConfigNames) > 0 {
 			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(item.ConfigNames, c.Name) })
 		}

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 )
 
@@ -151,6 +152,9 @@ func (r *request) alter(e broker.Entry, configs map[string]string, partitions ne
 	}
 	to, d := withConfigs(e.Topic.Options, configs, e.Topic.Partitions+added)
 	if d.failed() || added == 0 && to == e.Topic.Options {
+		return d
+	}
+	if d := mirrorError(r, e.Topic); d.failed() && (added > 0 || mirrors.Overwrites(&e.Topic.Options, &to)) {
 		return d
 	}
 	if d := r.checkUpgraded(); d.failed() || validateOnly {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/limits"
@@ -94,6 +95,9 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 // openLogOf is openLog in a topic that is already found.
 func openLogOf(r *request, t *metadata.Topic, index int32, rule metadata.Rule) (partitionLog, int16) {
 	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, t, uint32(index), rule)
+	if code == galgo.CodeOK && rule == metadata.RuleSend {
+		code = checkNotMirrored(r, l.Group())
+	}
 	return partitionLog{l, t}, r.code(code)
 }
 

@@ -30,6 +30,7 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeTransientNotAccepted:     kerr.NotLeaderForPartition,
 	galgo.CodeTransientNotCommitted:    kerr.RequestTimedOut,
 	galgo.CodeSchemaMismatch:           kerr.InvalidRecord,
+	galgo.CodeTopicMirrored:            kerr.PolicyViolation,
 	galgo.CodeInvalidOffset:            kerr.OffsetOutOfRange,
 	galgo.CodeTopicNameAlreadyExists:   kerr.TopicAlreadyExists,
 	galgo.CodeInvalidOptionValue:       kerr.InvalidConfig,

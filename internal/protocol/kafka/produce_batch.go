@@ -156,6 +156,9 @@ func (d *delivery) open(to *destination, b *broker.Batch) bool {
 		}
 	}
 	if d.response.ErrorCode != 0 {
+		if d.response.ErrorCode == kerr.PolicyViolation.Code {
+			d.response.ErrorMessage = mirrorError(r, l.topic).text
+		}
 		if l.topic != nil && r.conn.View().IsRestoring(l.topic) {
 			d.response.ErrorMessage = new(restoringText)
 		}

@@ -67,7 +67,9 @@ func (a topicAdmin) Trim(by admin.Delegation, t adminapi.Trim) (first uint64, _ 
 	r := a.request(by, kmsg.DeleteRecords)
 	d := r.retry(func() apiError {
 		before, base := t.Before, int64(0) // Kafka's offsets go on after a purge, and the caller's restart.
+		var mirrored apiError
 		if e, code := r.lookUp(t.Topic, [16]byte{}); code == galgo.CodeOK {
+			mirrored = mirrorError(r, e.Topic)
 			if p, ok := partitionIn(r.conn.View(), e.Topic, t.Partition); ok {
 				before, base = p.MonotonicOffset(before), p.MonotonicOffset(0)
 			}
@@ -76,6 +78,8 @@ func (a topicAdmin) Trim(by admin.Delegation, t adminapi.Trim) (first uint64, _ 
 		switch first = uint64(max(offset-base, 0)); {
 		case r.outcome == galgo.CodeFeatureUnavailable:
 			return newAPIError(kerr.PolicyViolation, "nodes run an earlier release: upgrade them")
+		case r.outcome == galgo.CodeTopicMirrored && mirrored.failed():
+			return mirrored
 		case code == kerr.PolicyViolation.Code:
 			return newAPIError(kerr.PolicyViolation, "the cleanup.policy of the topic lacks delete; a tombstone deletes a key")
 		}

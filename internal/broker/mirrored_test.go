@@ -1,0 +1,43 @@
+package broker_test
+
+import (
+	"testing"
+
+	"galgo"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/vsr/membership"
+)
+
+func TestSendToAMirroredTopicIsRefusedOnFreshMetadata(t *testing.T) {
+	r := newRig(t)
+	r.node.RaiseToLevel5()
+	s := r.signedIn(r.conn, galgo.ClientID{1})
+	apply := func(mirror uint64, c mirrors.Change) (op uint64) {
+		body, _ := r.node.View().Place(schema.OperationMirror, mirrors.Op{Mirror: mirror, Change: c}.Append(nil),
+			func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID {
+				return [][]membership.NodeID{{0}}
+			})
+		r.node.Between(func() {
+			r.node.Apply(metadata.Input{Operation: schema.OperationMirror, Body: body})
+			op = r.node.View().Op()
+		})
+		return op
+	}
+	want := func(want galgo.Code) {
+		t.Helper()
+		if _, code := r.conn.Destination(s, galgo.NamedID("s"), galgo.NamedID("t"), galgo.Balanced()); code != want {
+			t.Fatalf("got %v, want %v", code, want)
+		}
+	}
+	id := apply(0, mirrors.Create{Name: "old"})
+	put, _, _ := r.node.View().PlanMirroredTopic(id, metadata.SourceTopic{Name: "s.t", Firsts: []uint64{0}}, metadata.Defaults{})
+	topic := mirrors.TopicRef{Name: "s.t", Added: apply(id, put)}
+	want(galgo.CodeTopicMirrored)
+	apply(id, mirrors.Close{Lost: true, Topics: []mirrors.Closed{{Topic: topic}}})
+	r.node.OnFresh = func() { apply(id, mirrors.OpenTopics{Topics: []mirrors.TopicRef{topic}}) }
+	want(galgo.CodeOK)
+	r.node.OnFresh = func() { t.Error("an ordinary topic waits for fresh metadata") }
+	want(galgo.CodeOK)
+}

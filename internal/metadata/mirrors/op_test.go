@@ -1,0 +1,85 @@
+package mirrors
+
+import (
+	"bytes"
+	"encoding/hex"
+	"reflect"
+	"testing"
+
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/stored"
+)
+
+var (
+	ref      = TopicRef{"t", 9}
+	defaults = schema.DefaultTopicOptions()
+)
+
+const goldenRef = "0174" + "0900000000000000"
+const goldenStop = "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" + "05" + "0100000064"
+const goldenCreate = "016d" + "0163" + "01" + "020000000300000000000000" + "0100000073" + "0100000078"
+
+var goldenChanges = map[string]Change{
+	"01" + goldenCreate: Create{"m", "c", true, schema.Actor{User: 2, Born: 3}, "s", "x"},
+	"02" + "0100000061" + "0100000062" + "0100000063" + "00000000": Update{"a", "b", "c", ""},
+	"03": Delete{},
+	"04" + goldenRef + "05000000000000000000000000000000" + "02000000" + hex.EncodeToString(defaults.AppendState(defaults.AppendState(nil))) + "0100000003000000": PutTopic{
+		ref, [16]byte{5}, 2, defaults, defaults, []uint32{3},
+	},
+	"05" + goldenRef + "02":        SetGone{ref, Recreated},
+	"06" + "01000000" + goldenStop: PutStops{[]Stop{{1, Expired, 2, 3, "d", 4}}},
+	"07" + "01000000" + "0167" + "0100000000000000" + "0200000000000000" + "0100000078" + "01": PutCommits{[]Commit{{"g", 1, 2, "x", true}}},
+	"08" + "01000000" + "0100000000000000" + "0200000000000000":                                Trim{[]First{{1, 2}}},
+	"09" + "0100000000000000": Complete{1},
+	"0a" + "0100000000000000" + "01000000" + goldenRef + "0200000000000000" + "0100": Close{1, []Closed{{ref, 2}}, true, false},
+	"0b" + goldenRef:              PauseRetention{ref},
+	"0c" + "01000000" + goldenRef: OpenTopics{[]TopicRef{ref}},
+}
+
+func TestGoldenOps(t *testing.T) {
+	for want, c := range goldenChanges {
+		b := Op{7, c}.Append(nil)
+		if o, err := DecodeOp(b); err != nil || !reflect.DeepEqual(o, Op{7, c}) || hex.EncodeToString(b) != "010700000000000000"+want {
+			t.Errorf("%T is %x, which decodes to %+v, %v; want the end %s", c, b, o, err, want)
+		}
+	}
+}
+
+func FuzzOp(f *testing.F) {
+	for _, c := range goldenChanges {
+		f.Add(Op{7, c}.Append(nil))
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		if o, err := DecodeOp(b); err == nil && !bytes.Equal(o.Append(nil), b) {
+			t.Fatalf("%x encodes to %x", b, o.Append(nil))
+		}
+	})
+}
+
+func sampleSection() []byte {
+	t := New()
+	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x"})
+	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6})
+	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
+	return t.AppendSection(nil)
+}
+
+func TestGoldenSection(t *testing.T) {
+	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0200000000000000" + "00" + goldenCreate +
+		"01000000" + "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0600000000000000" + "010200" +
+		"01000000" + goldenStop
+	if got := hex.EncodeToString(sampleSection()); got != want {
+		t.Fatalf("got %s, want %s", got, want)
+	}
+}
+
+func FuzzSection(f *testing.F) {
+	f.Add(sampleSection())
+	f.Fuzz(func(t *testing.T, b []byte) {
+		table, r := New(), stored.NewReader("section", b)
+		table.DecodeSection(r, func(uint64) bool { return true })
+		if r.End() == nil && (!bytes.Equal(table.AppendSection(nil), b) || table.Size() != len(b)) {
+			t.Fatalf("%x encodes to %x, with the size %d", b, table.AppendSection(nil), table.Size())
+		}
+	})
+}
