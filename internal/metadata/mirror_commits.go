@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/api/longname"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
@@ -149,7 +150,7 @@ func (s *state) wantedCommits(topics []*mirrors.Topic, source []mirrors.Commit) 
 	}
 	for _, c := range source {
 		if _, e := s.mirroredPartition(c.Group); selected[e] && !c.Forget {
-			c.Name = StoredName(c.Name)
+			c.Name = longname.Stored(c.Name)
 			want(c)
 		}
 	}

@@ -253,6 +253,8 @@ var documented = []struct {
 	{formats, "subjects.DecodeChange", layout("subjects.DecodeChange")},
 	{formats, "queues.Read", layout("queues.Read")},
 	{formats, "queues.Change", layout("queues.Change")},
+	{formats, "mirrors.DecodeSection", layout("mirrors.DecodeSection")},
+	{formats, "mirrors.Op", layout("mirrors.Op")},
 	{formats, "metadata.appendConfigs", layout("metadata.appendConfigs")},
 	{formats, "metadata.ConfigChange", layout("metadata.ConfigChange")},
 	{formats, "metadata.ConsumerClaim", layout("metadata.ConsumerClaim")},

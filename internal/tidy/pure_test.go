@@ -14,7 +14,7 @@ import (
 // pure packages decide: equal inputs give equal outputs and equal state, on
 // every replica and in every simulation.
 var pure = []string{".", "internal/message/codec", "internal/message/batch", "internal/protocol/iggy/wire", "internal/protocol/iggy/classic", "internal/vsr", "internal/vsr/membership",
-	"internal/metadata", "internal/metadata/policy", "internal/metadata/queues", "internal/metadata/stored", "internal/metadata/subjects", "internal/metadata/topology", "internal/metadata/txn", "internal/cluster/formation"}
+	"internal/metadata", "internal/metadata/mirrors", "internal/metadata/policy", "internal/metadata/queues", "internal/metadata/stored", "internal/metadata/subjects", "internal/metadata/topology", "internal/metadata/txn", "internal/cluster/formation"}
 
 // seamed packages do their work through the disk seam, on their caller's
 // goroutine.

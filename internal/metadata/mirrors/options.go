@@ -22,6 +22,8 @@ var NativeOptions = []string{galgo.OptionCompressionAlgorithm, galgo.OptionEnfor
 const (
 	configInSync    = "min.insync.replicas"
 	configTimeAhead = "message.timestamp.after.max.ms"
+	// usualKeyHash is that of a source which names none, since only Kafka's clients have placed its keys.
+	usualKeyHash = "kafka"
 )
 
 // isAboutReplicas reports whether a config belongs to this cluster, whose replicas are not those of the source.
@@ -102,7 +104,7 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 	if o, err = o.Reconfigured("", partitions, false, false); err != nil {
 		return o, nil, err
 	}
-	block := schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(cmp.Or(t.Values[galgo.OptionKeyHash], galgo.KeyHashKafka.String())))
+	block := schema.AppendOption(nil, galgo.OptionKeyHash, galgo.StringValue(cmp.Or(t.Values[galgo.OptionKeyHash], usualKeyHash)))
 	if codec := cmp.Or(t.Values[galgo.OptionCompressionAlgorithm], galgo.CompressionNone.String()); codec != o.Compression.String() {
 		block = schema.AppendOption(block, galgo.OptionCompressionAlgorithm, galgo.StringValue(codec))
 	}

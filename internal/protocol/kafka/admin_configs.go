@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/longname"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -68,7 +69,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	case kmsg.ConfigResourceTypeBroker:
 		return describeNode(r, name)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return describeGroupConfigs(r, metadata.StoredName(name))
+		return describeGroupConfigs(r, longname.Stored(name))
 	}
 	return nil, cmp.Or(checkOtherConfigs(r, policy.ACLDescribeConfigs, kind, name), noSuchConfigs)
 }

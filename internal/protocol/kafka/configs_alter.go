@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/longname"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
@@ -65,7 +66,7 @@ func (a *configAlteration) run(r *request) apiError {
 	if a.kind == kmsg.ConfigResourceTypeTopic {
 		return a.alterTopic(r)
 	}
-	switch d := checkOtherConfigs(r, policy.ACLAlterConfigs, a.kind, metadata.StoredName(a.name)); {
+	switch d := checkOtherConfigs(r, policy.ACLAlterConfigs, a.kind, longname.Stored(a.name)); {
 	case d.failed():
 		return d
 	case a.kind == kmsg.ConfigResourceTypeBroker:

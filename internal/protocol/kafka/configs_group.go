@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/longname"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
@@ -108,7 +109,7 @@ func describeGroupConfigs(r *request, group string) (all []describedConfig, _ ap
 }
 
 func alterGroupConfigs(r *request, a *configAlteration) apiError {
-	set := metadata.ConfigSet{Scope: metadata.ConfigsOfGroup, Name: metadata.StoredName(a.name)}
+	set := metadata.ConfigSet{Scope: metadata.ConfigsOfGroup, Name: longname.Stored(a.name)}
 	if galgo.ValidateName(set.Name) != nil {
 		return noGroupName
 	}

@@ -3,10 +3,11 @@ package kafka
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/api/longname"
 	"galgo/internal/metadata"
 )
 
-// longNames has the names of a request that were too long, by their metadata.StoredName.
+// longNames has the names of a request that were too long, by their longname.Stored.
 type longNames map[string]string
 
 // shortenNames replaces the long names of a request, so that no handler meets one.
@@ -18,7 +19,7 @@ func shortenNames(q kmsg.Request) (long longNames) {
 		if long == nil {
 			long = longNames{}
 		}
-		stored := metadata.StoredName(*name)
+		stored := longname.Stored(*name)
 		long[stored], *name = *name, stored
 	})
 	return long
