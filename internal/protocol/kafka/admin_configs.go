@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo"
+	"galgo/internal/api/longname"
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -27,6 +28,9 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for _, item := range q.Resources {
 		configs, d := r.configsOfResource(item.ResourceType, item.ResourceName)
+		if item.ResourceType == kmsg.ConfigResourceTypeTopic && !d.failed() && isFromMirror(q) {
+			configs = withNativeOptions(r, item.ResourceName, configs)
+		}
 		if len(item.ConfigNames) > 0 {
 			configs = slices.DeleteFunc(configs, func(c describedConfig) bool { return !slices.Contains(item.ConfigNames, c.Name) })
 		}
@@ -65,7 +69,7 @@ func (r *request) configsOfResource(kind kmsg.ConfigResourceType, name string) (
 	case kmsg.ConfigResourceTypeBroker:
 		return describeNode(r, name)
 	case kmsg.ConfigResourceTypeGroupConfig:
-		return describeGroupConfigs(r, metadata.StoredName(name))
+		return describeGroupConfigs(r, longname.Stored(name))
 	}
 	return nil, cmp.Or(checkOtherConfigs(r, policy.ACLDescribeConfigs, kind, name), noSuchConfigs)
 }
