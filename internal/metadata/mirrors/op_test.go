@@ -20,7 +20,8 @@ const goldenStop = "0100000000000000" + "0200000000000000" + "0300000000000000" 
 const goldenCreate = "016d" + "0163" + "01" + "020000000300000000000000" + "0100000073" + "0100000078"
 
 var goldenChanges = map[string]Change{
-	"01" + goldenCreate: Create{"m", "c", true, schema.Actor{User: 2, Born: 3}, "s", "x"},
+	"0d" + "00000000" + "01": ClaimACLs{Release: true},
+	"01" + goldenCreate:      Create{"m", "c", true, schema.Actor{User: 2, Born: 3}, "s", "x"},
 	"02" + "0100000061" + "0100000062" + "0100000063" + "00000000": Update{"a", "b", "c", ""},
 	"03": Delete{},
 	"04" + goldenRef + "05000000000000000000000000000000" + "02000000" + hex.EncodeToString(defaults.AppendState(defaults.AppendState(nil))) + "0100000003000000": PutTopic{
@@ -58,7 +59,7 @@ func FuzzOp(f *testing.F) {
 
 func sampleSection() []byte {
 	t := New()
-	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x"})
+	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}})
 	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6})
 	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
 	return t.AppendSection(nil)
@@ -66,6 +67,7 @@ func sampleSection() []byte {
 
 func TestGoldenSection(t *testing.T) {
 	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0200000000000000" + "00" + goldenCreate +
+		"01000000" + "04000000000000000000000000000000" +
 		"01000000" + "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0600000000000000" + "010200" +
 		"01000000" + goldenStop
 	if got := hex.EncodeToString(sampleSection()); got != want {
