@@ -38,7 +38,8 @@ func (r *Reader) Next() (*Fetched, error) {
 		if r.position, *all = max(r.position, all.batch.end), (fetchedRecords{}); !r.from.more() {
 			return nil, nil
 		}
-		if all.batch, all.err = r.from.peek(); all.err == nil && !all.batch.hidden {
+		all.batch, all.err = r.from.peek()
+		if all.batch.hidden = all.batch.hidden || all.batch.end <= r.position; all.err == nil && !all.batch.hidden {
 			*all = r.from.recordsOf(&all.batch)
 		}
 	}
