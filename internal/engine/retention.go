@@ -16,7 +16,7 @@ import (
 // Each partition may use an equal part of max_topic_size, its quota. Retention deletes whole
 // segments, so they must be small compared with the quota.
 const (
-	quotaMin         = 64 << 10 // bytes
+	quotaMin         = metadata.PartitionQuotaMin
 	segmentsPerQuota = 8
 )
 
@@ -106,6 +106,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		if ok && view.Queues().Len() > 0 {
 			r.Queues = topicQueues{e, t.Stream, t.ID}
 		}
+		r.Mirrored = view.IsMirroredGroup(p.Group)
 		r.GroupsExpire = ok && t.CreatedAtLevel5
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
