@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"galgo"
@@ -9,14 +10,24 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
+	"galgo/internal/vsr/membership"
 )
 
 func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
+	worldChooseNodes = func(_ *metadata.View, wanted []metadata.NewPartitions) [][]membership.NodeID {
+		return slices.Repeat([][]membership.NodeID{{0, 1, 2}}, len(wanted))
+	}
+	defer func() { worldChooseNodes = nil }()
 	c := newCluster(t, 3, worldConfig())
 	_, group := c.begin()
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}.Encode()})
+	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}
+	for i, w := range c.nodes {
+		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: w.engine.disk.Node})
+	}
+	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	change := func(id uint64, change mirrors.Change) uint64 {
 		return c.metadata(metadata.Request{Operation: schema.OperationMirror, Body: mirrors.Op{Mirror: id, Change: change}.Append(nil)}).Op
 	}
