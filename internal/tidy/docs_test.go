@@ -232,6 +232,7 @@ var documented = []struct {
 	{formats, "metadata.Configure", layout("metadata.Configure")},
 	{formats, "router.SurveyResponse", layout("router.SurveyResponse")},
 	{formats, "peer.introduction", layout("peer.introduction")},
+	{formats, "node.sealedCredentials", layout("node.sealedCredentials")},
 	{formats, "node.joinFile", layout("node.joinFile")},
 	{formats, "recovery.plan", layout("recovery.plan")},
 	{formats, "recovery.kind", layout("recovery.kind")},

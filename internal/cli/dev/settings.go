@@ -2,8 +2,12 @@ package dev
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 
@@ -54,11 +58,26 @@ func isFree(address string) bool {
 
 func nodeName(i int) string { return fmt.Sprint("node-", i) }
 
-func clusterSettings(host string, all []ports) []string {
+// clusterSecret keeps the secret with the data, because the credentials of mirrors are encrypted with it.
+func clusterSecret(dir string) (string, error) {
+	secret, path := rand.Text()+rand.Text(), filepath.Join(dir, "secret")
+	if dir == "" {
+		return secret, nil
+	}
+	if stored, err := os.ReadFile(path); len(stored) > 0 || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return string(stored), err
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return "", err
+	}
+	return secret, os.WriteFile(path, []byte(secret), 0o600)
+}
+
+func clusterSettings(host, secret string, all []ports) []string {
 	if net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	set := []string{"cluster.enabled=true", "cluster.name=dev", "cluster.auth.enabled=true", "cluster.auth.shared_secret=" + rand.Text() + rand.Text()}
+	set := []string{"cluster.enabled=true", "cluster.name=dev", "cluster.auth.enabled=true", "cluster.auth.shared_secret=" + secret}
 	for i, p := range all {
 		for key, value := range map[string]any{
 			"name": nodeName(i), "ip": "127.0.0.1", "advertised_address": host, "replica_id": i,
@@ -78,7 +97,11 @@ func settings(o *Options) (all [][]string, _ error) {
 	}
 	var cluster []string
 	if o.Nodes > 1 {
-		cluster = clusterSettings(o.Host, chosen)
+		secret, err := clusterSecret(o.Data)
+		if err != nil {
+			return nil, fmt.Errorf("cannot keep the cluster's secret; give --data a directory that you may write: %w", err)
+		}
+		cluster = clusterSettings(o.Host, secret, chosen)
 	}
 	for i, p := range chosen {
 		own := []string{"kafka.address=" + o.address(p.kafka), "tcp.address=" + o.address(p.iggy), "http.address=" + o.address(p.http), "http.console=on",

@@ -25,3 +25,11 @@ func TestTheRegistryYieldsItsUsualPort(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSecretStaysWithTheData(t *testing.T) {
+	dir := t.TempDir() + "/data"
+	first, _ := clusterSecret(dir)
+	if again, err := clusterSecret(dir); err != nil || again != first || len(first) < 32 {
+		t.Fatalf("%q, then %q, %v", first, again, err)
+	}
+}
