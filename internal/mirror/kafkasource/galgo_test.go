@@ -1,0 +1,46 @@
+package kafkasource
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/broker/auth"
+	"galgo/internal/mirror/source"
+	"galgo/internal/protocol/kafka/kafkatest"
+)
+
+func TestGalgoAsTheSource(t *testing.T) {
+	n, ctx := kafkatest.Start(t), t.Context()
+	of := []source.Partition{{Topic: "orders", TopicID: n.Topic("orders", 1, "retention.ms=86400000")}}
+	wantError(t, n.Kafka().ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(), "")
+	wantError(t, kadm.NewClient(n.Kafka()).CommitAllOffsets(ctx, "g", kadm.OffsetsList{{Topic: "orders", At: 1, Metadata: "text"}}.Offsets()), "")
+
+	c := open(t, source.Config{Brokers: []string{n.Addr}, Credentials: adminapi.MirrorCredentials{Username: auth.WellKnown, Password: auth.WellKnown}})
+	if d, err := c.Describe(ctx, []string{"deleted"}); err != nil || !d.IsGalgo || len(d.Topics) != 1 || d.Topics[0].ID != of[0].TopicID {
+		t.Error(d, err)
+	}
+	if got, err := c.Configs(ctx, []string{"orders"}); err != nil || !slices.Contains(got[0].Set, "retention.ms") {
+		t.Error(got, err)
+	}
+	if got, err := c.Offsets(ctx, of, source.HighWatermark); err != nil || got[0].Value != 1 {
+		t.Error(got, err)
+	}
+	if got, err := c.Sizes(ctx, of); err != nil || got[0] == 0 {
+		t.Error(got, err)
+	}
+	if got, err := c.Groups(ctx, source.GroupQuery{Known: []string{"deleted"}, Final: of}); fmt.Sprint(got) != "[{g [{orders 0 1 text}] false []}]" {
+		t.Error(got, err)
+	}
+	if got, err := c.ACLs(ctx); err != nil {
+		t.Error(got, err)
+	}
+	start := []source.Position{{Partition: of[0], LeaderEpoch: -1, Epoch: source.NoEpoch}}
+	if got, err := c.Fetch(ctx, source.FetchRequest{Positions: start, Bytes: 1, PartitionBytes: 1}); err != nil || len(got[0].Records) == 0 || got[0].Stable != 1 || got[0].Epoch != 0 {
+		t.Error(got, err)
+	}
+}
