@@ -221,6 +221,182 @@ type Finding struct {
 	Detail string `json:"detail"`
 }
 
+// The values of Mirror.State and MirroredTopic.State.
+const (
+	MirrorCopying   = "copying"
+	MirrorFollowing = "following"
+	MirrorWaiting   = "waiting"
+	MirrorStopped   = "stopped"
+	MirrorPaused    = "paused"
+	MirrorPromoting = "promoting"
+	MirrorPromoted  = "promoted"
+)
+
+// MirrorSecurity says how a mirror connects and logs in. It has no secrets.
+type MirrorSecurity struct {
+	TLS bool `json:"tls,omitempty"`
+	// CA replaces the system's root certificates, and Certificate is the chain of a client certificate. Both are PEM.
+	CA          string `json:"ca,omitempty"`
+	Certificate string `json:"certificate,omitempty"`
+	// AnyHostname accepts a trusted certificate whatever host it names.
+	AnyHostname bool `json:"any_hostname,omitempty"`
+	// Mechanism is PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, or empty for no SASL.
+	Mechanism string `json:"mechanism,omitempty"`
+	// TokenURL and Scope are for OAUTHBEARER, where username and password are the client's id and secret.
+	TokenURL string `json:"token_url,omitempty"`
+	Scope    string `json:"scope,omitempty"`
+}
+
+// MirrorCredentials are stored encrypted, and never returned.
+type MirrorCredentials struct {
+	Username         string `json:"username,omitempty"`
+	Password         string `json:"password,omitempty"`
+	Key              string `json:"key,omitempty"` // of the client certificate, PEM
+	RegistryUsername string `json:"registry_username,omitempty"`
+	RegistryPassword string `json:"registry_password,omitempty"`
+}
+
+// MirrorSettings say what a mirror copies.
+type MirrorSettings struct {
+	Brokers  []string       `json:"brokers"`
+	Security MirrorSecurity `json:"security,omitzero"`
+	// Topics and Exclude are names in which * stands for any text. Without Topics, all are copied but the source's own.
+	Topics  []string `json:"topics,omitempty"`
+	Exclude []string `json:"exclude,omitempty"`
+	// Rate limits the bytes per second that each node fetches. 0 means no limit.
+	Rate uint64 `json:"rate,omitempty"`
+	ACLs bool   `json:"acls,omitempty"`
+	// Registry is the URL of the schema registry to follow, if any.
+	Registry string `json:"registry,omitempty"`
+	Paused   bool   `json:"paused,omitempty"`
+}
+
+// MirrorRequest creates a mirror, or replaces its settings.
+type MirrorRequest struct {
+	Name string `json:"name"`
+	MirrorSettings
+	// An update without Credentials keeps them, unless it changes where or how they are sent.
+	Credentials *MirrorCredentials `json:"credentials,omitempty"`
+	DryRun      bool               `json:"dry_run,omitempty"`
+}
+
+// MirrorPlan is the result of checking a source.
+type MirrorPlan struct {
+	ClusterID string               `json:"cluster_id"`
+	Topics    []PlannedMirrorTopic `json:"topics"`
+	Groups    int                  `json:"groups"` // with commits in these topics
+	// SizeKnown is false if the source does not tell this login its sizes.
+	SizeKnown bool             `json:"size_known"`
+	Omissions []MirrorOmission `json:"omissions,omitempty"`
+	Warnings  []string         `json:"warnings,omitempty"`
+}
+
+// PlannedMirrorTopic is a topic that a mirror will copy.
+type PlannedMirrorTopic struct {
+	Name       string `json:"name"`
+	Partitions int    `json:"partitions"`
+	Offsets    uint64 `json:"offsets"`
+	Bytes      uint64 `json:"bytes"`
+}
+
+// MirrorOmission is something that a mirror cannot copy.
+type MirrorOmission struct {
+	Kind   string `json:"kind"` // topic, config, group, acl or schema
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+// Mirror is the status of a mirror.
+type Mirror struct {
+	Name      string         `json:"name"`
+	Settings  MirrorSettings `json:"settings"`
+	ClusterID string         `json:"cluster_id"`
+	CreatedAt time.Time      `json:"created_at"`
+	// State is the first that applies of promoted, paused, stopped (a partition has), waiting (see Delays), copying (there is no
+	// CompleteAt yet) and following.
+	State string `json:"state"`
+	// CompleteAt is a time at which the source had no record and no commit in the mirrored topics that is missing here.
+	CompleteAt time.Time       `json:"complete_at,omitzero"`
+	Topics     []MirroredTopic `json:"topics"`
+	// FetchedBytes counts since the nodes have started.
+	FetchedBytes   uint64 `json:"fetched_bytes"`
+	BytesPerSecond uint64 `json:"bytes_per_second"`
+	// Delays say why work has been waiting for some seconds. It goes on by itself once the cause is gone.
+	Delays    []string         `json:"delays,omitempty"`
+	Omissions []MirrorOmission `json:"omissions,omitempty"`
+}
+
+// MirroredTopic is the status of one topic of a mirror.
+type MirroredTopic struct {
+	Name       string `json:"name"`
+	State      string `json:"state"` // following, stopped, promoting or promoted
+	Partitions int    `json:"partitions"`
+	// Measured counts the partitions whose end at the source is known. The next three fields cover only these.
+	Measured int `json:"measured"`
+	// Copied and Lag divide the offsets that the source had when it was last asked.
+	Copied uint64 `json:"copied"`
+	Lag    uint64 `json:"lag"`
+	// LagMillis is the longest time since a partition had all that the source had, or since its copy began.
+	LagMillis uint64       `json:"lag_ms"`
+	Stops     []MirrorStop `json:"stops,omitempty"`
+	// Stray counts the offsets that were written at the source after the promotion, and so are missing here.
+	Stray           uint64 `json:"stray,omitempty"`
+	RetentionPaused bool   `json:"retention_paused,omitempty"`
+}
+
+// MirrorStop says why a partition is no longer copied.
+type MirrorStop struct {
+	Partition int32  `json:"partition"` // -1 for the whole topic
+	Reason    string `json:"reason"`    // deleted, recreated, truncated, purged, expired, tombstones or unreadable
+	Text      string `json:"text"`      // what has happened, and what to do
+	// Accepted means that the copy has gone on without what was lost.
+	Accepted bool `json:"accepted,omitempty"`
+}
+
+// MirrorTopics selects topics of a mirror by patterns, or else all.
+type MirrorTopics struct {
+	Name   string   `json:"name"`
+	Topics []string `json:"topics,omitempty"`
+}
+
+// PromoteRequest is one attempt to open mirrored topics for sends. Repeat it until it is done.
+type PromoteRequest struct {
+	MirrorTopics
+	// Lost does not ask the source, and accepts that records and commits may be missing.
+	Lost bool `json:"lost,omitempty"`
+	// Force accepts omissions, and groups that still have members at the source.
+	Force  bool `json:"force,omitempty"`
+	DryRun bool `json:"dry_run,omitempty"`
+}
+
+// Promotion is the result of a PromoteRequest. What waiting cannot cure is an error instead.
+type Promotion struct {
+	Done   bool     `json:"done"`
+	Topics []string `json:"topics"`
+	// Waits say why it is not done.
+	Waits []string `json:"waits,omitempty"`
+	// Warnings say what may be missing, and what is left to do.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// VerifyMirrorRequest compares a part of a mirror with its source. Repeat it with the Cursor of each result until that is empty.
+type VerifyMirrorRequest struct {
+	MirrorTopics
+	Cursor string `json:"cursor,omitempty"`
+}
+
+// MirrorVerification is the result of one VerifyMirrorRequest.
+type MirrorVerification struct {
+	Cursor     string `json:"cursor,omitempty"`
+	Partitions int    `json:"partitions"` // that it has finished
+	Records    uint64 `json:"records"`    // that are equal
+	Bytes      uint64 `json:"bytes"`
+	// Compacted counts the records that compaction has removed on one side only, and Lag the offsets that are not copied yet.
+	Compacted   uint64   `json:"compacted"`
+	Lag         uint64   `json:"lag"`
+	Differences []string `json:"differences,omitempty"`
+}
+
 // NodeList describes the nodes of a cluster.
 type NodeList struct {
 	Level int          `json:"level"` // Nodes can join and leave from level 4 on.

@@ -45,6 +45,8 @@ type Options struct {
 	MinReplicas int
 	// Restorer serves the requests to restore; nil: they are refused.
 	Restorer Restorer
+	// Mirrors serves the requests about mirrors; nil: they are refused.
+	Mirrors Mirrors
 	// Backups has the settings of this node's backups. The broker only reports them.
 	Backups BackupSettings
 	// ExpiryFailure says why this node cannot delete expired backups, or returns ""; may be nil.

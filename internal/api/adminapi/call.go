@@ -54,7 +54,7 @@ type Body uint8
 const (
 	BodyShort    Body = iota // a few names and numbers
 	BodyConfigs              // the configs and options of a topic, or the name of a subject
-	BodyRights               // ACLs or permissions
+	BodyRights               // ACLs, permissions or other lists that need manage_users
 	BodyMessages             // as much as a frame holds
 	BodySchema               // the text of a schema
 )

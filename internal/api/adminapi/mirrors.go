@@ -1,6 +1,80 @@
 package adminapi
 
-import "time"
+import (
+	"time"
+
+	"galgo/internal/api/permission"
+)
+
+// The calls about mirrors. Those that need manage_servers also need manage_streams and manage_users.
+var (
+	CreateMirror = define[MirrorRequest, MirrorPlan](Call{
+		Command: 9139, Name: "mirror.create", Needs: permission.ManageServers, NoRetry: true, Body: BodyRights,
+		Routes: []string{"POST /v1/mirrors"}, Advice: seeMirrors,
+	})
+	UpdateMirror = define[MirrorRequest, MirrorPlan](Call{
+		Command: 9140, Name: "mirror.update", Needs: permission.ManageServers, Body: BodyRights,
+		Routes: []string{"PUT /v1/mirrors/{mirror}"}, Advice: seeMirrors,
+	})
+	ListMirrors = define[None, MirrorList](Call{
+		Command: 9141, Name: "mirror.list", Needs: permission.ReadServers,
+		Routes: []string{"GET /v1/mirrors"}, Advice: "GET /v1/overview shows the problems of the cluster",
+	})
+	GetMirror = define[NamedMirror, Mirror](Call{
+		Command: 9142, Name: "mirror.status", Needs: permission.ReadServers,
+		Routes: []string{"GET /v1/mirrors/{mirror}"}, Advice: seeMirrors,
+	})
+	DeleteMirror = define[NamedMirror, None](Call{
+		Command: 9143, Name: "mirror.delete", Needs: permission.ManageServers, NoRetry: true,
+		Routes: []string{"DELETE /v1/mirrors/{mirror}"}, Advice: seeMirrors,
+	})
+	AcceptMirrorLoss = define[MirrorTopics, AcceptedLoss](Call{
+		Command: 9144, Name: "mirror.accept_loss", Needs: permission.ManageServers, NoRetry: true, Body: BodyRights,
+		Routes: []string{"POST /v1/mirrors/{mirror}/accept-loss"}, Advice: seeMirrors,
+	})
+	PromoteMirror = define[PromoteRequest, Promotion](Call{
+		Command: 9145, Name: "mirror.promote", Needs: permission.ManageServers, Body: BodyRights,
+		Routes: []string{"POST /v1/mirrors/{mirror}/promote"}, Advice: seeMirrors,
+	})
+	VerifyMirror = define[VerifyMirrorRequest, MirrorVerification](Call{
+		Command: 9146, Name: "mirror.verify", Needs: permission.ManageServers, Body: BodyRights,
+		Routes: []string{"POST /v1/mirrors/{mirror}/verify"}, Advice: seeMirrors,
+	})
+)
+
+const seeMirrors = "GET /v1/mirrors shows the mirrors and their topics"
+
+// MirrorTimeout is how long a node works on a call about mirrors. The response must arrive within the 30 s after which
+// clients give up the connection.
+const MirrorTimeout = 28 * time.Second
+
+// The values of Mirror.State and MirroredTopic.State.
+//
+//client:copy
+const (
+	MirrorCopying   = "copying"
+	MirrorFollowing = "following"
+	MirrorWaiting   = "waiting"
+	MirrorStopped   = "stopped"
+	MirrorPaused    = "paused"
+	MirrorPromoting = "promoting"
+	MirrorPromoted  = "promoted"
+)
+
+// NamedMirror is a request about one mirror.
+type NamedMirror struct {
+	Name string `json:"name"`
+}
+
+// MirrorList has all mirrors.
+type MirrorList struct {
+	Mirrors []Mirror `json:"mirrors"`
+}
+
+// AcceptedLoss counts the stopped partitions that go on.
+type AcceptedLoss struct {
+	Partitions int `json:"accepted"`
+}
 
 // MirrorSecurity says how a mirror connects and logs in. It has no secrets.
 //
@@ -130,6 +204,35 @@ type MirroredTopic struct {
 	// Stray counts the offsets that were written at the source after the promotion, and so are missing here.
 	Stray           uint64 `json:"stray,omitempty"`
 	RetentionPaused bool   `json:"retention_paused,omitempty"`
+}
+
+// Follows reports whether the promotion of the topic has yet to begin.
+func (t *MirroredTopic) Follows() bool { return t.State == MirrorFollowing || t.State == MirrorStopped }
+
+// MirrorTotals sum up the topics of a mirror. All but Stray cover only those that follow.
+type MirrorTotals struct {
+	Following, Stopped    int // partitions
+	Lag, LagMillis, Stray uint64
+}
+
+// Totals sums up the topics.
+func (m *Mirror) Totals() (sum MirrorTotals) {
+	for _, t := range m.Topics {
+		if sum.Stray += t.Stray; !t.Follows() {
+			continue
+		}
+		stopped := 0
+		for _, s := range t.Stops {
+			if s.Partition < 0 {
+				stopped = t.Partitions
+			} else if !s.Accepted {
+				stopped++
+			}
+		}
+		sum.Following, sum.Stopped = sum.Following+t.Partitions, sum.Stopped+min(stopped, t.Partitions)
+		sum.Lag, sum.LagMillis = sum.Lag+t.Lag, max(sum.LagMillis, t.LagMillis)
+	}
+	return sum
 }
 
 // MirrorStop says why a partition is no longer copied.

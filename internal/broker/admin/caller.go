@@ -39,13 +39,7 @@ const needsLevel3 = "backups and restores need a cluster at level 3; galgo clust
 // change runs a change that needs manage_servers, and writes its audit record. The ops of these changes name no user,
 // so the permission is checked here, after the query has been moved to a fresh view.
 func (c Caller) change(action string, about []slog.Attr, change func() error) (err error) {
-	defer func() {
-		code, coded := galgo.CodeOf(err)
-		if err != nil && !coded {
-			code = galgo.CodeError
-		}
-		c.audit(action, code, about...)
-	}()
+	defer func() { c.audit(action, auditedCode(err), about...) }()
 	if err := c.Refresh(); err != nil {
 		return err
 	}
@@ -56,6 +50,14 @@ func (c Caller) change(action string, about []slog.Attr, change func() error) (e
 		return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s", needsLevel3)
 	}
 	return change()
+}
+
+func auditedCode(err error) galgo.Code {
+	code, coded := galgo.CodeOf(err)
+	if err != nil && !coded {
+		return galgo.CodeError
+	}
+	return code
 }
 
 // auditedText is an attribute whose value comes from the client, and has not been checked.

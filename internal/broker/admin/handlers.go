@@ -30,6 +30,15 @@ var handlers = []Handler{
 	withoutResult(adminapi.CancelRestore, Caller.cancelRestore),
 	withResult(adminapi.ResumeRetention, Caller.resumeRetention),
 
+	withResult(adminapi.CreateMirror, Caller.createMirror),
+	withResult(adminapi.UpdateMirror, Caller.updateMirror),
+	withResult(adminapi.ListMirrors, Caller.listMirrors),
+	withResult(adminapi.GetMirror, Caller.getMirror),
+	withoutResult(adminapi.DeleteMirror, Caller.deleteMirror),
+	withResult(adminapi.AcceptMirrorLoss, Caller.acceptMirrorLoss),
+	withResult(adminapi.PromoteMirror, Caller.promoteMirror),
+	withResult(adminapi.VerifyMirror, Caller.verifyMirror),
+
 	withCode(adminapi.ListACLs, Caller.listACLs),
 	withResult(adminapi.AddACLs, Caller.addACLs),
 	withResult(adminapi.RemoveACLs, Caller.removeACLs),

@@ -54,7 +54,7 @@ func (c Caller) nameExamples(p *problem.Problem) bool {
 		return false
 	}
 	examples, private := p.Examples, p.Private
-	p.Examples, p.Private = nil, false
+	p.Examples, p.Private, p.Mirror = nil, false, ""
 	var names []string
 	for _, group := range examples {
 		if e, id, ok := c.FindPartition(group); ok && len(names) < problem.NamedMax && (!private || c.May(metadata.RuleGetTopic, e)) {
