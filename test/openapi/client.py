@@ -160,6 +160,16 @@ assert call("getQueue", *queue).counts == call("listQueues").queues[0].counts ==
 assert call("seekQueue", *queue, body=models.Seek(offset=0)).partitions[0].to == 0
 call("deleteQueue", *queue)
 
+# These requests name no address, so the server dials none. No mirror may be left for schemathesis.
+call("createMirror", body=models.NewMirror("m", []), refused=True)
+call("updateMirror", "m", body=models.MirrorChange([]), refused=True)
+call("acceptMirrorLoss", "m", body=models.MirrorTopics(), refused=True)
+call("promoteMirror", "m", body=models.NewPromotion(), refused=True)
+call("verifyMirror", "m", body=models.NewMirrorVerification(), refused=True)
+for operation in "getMirror", "deleteMirror":
+    call(operation, "m", refused=True)
+assert call("getMirrors").mirrors == []
+
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
 # This server is no cluster.
 for operation in "upgradeCluster", "getNodes", "getMoves":

@@ -33,6 +33,7 @@ var bodies = map[string]string{
 	"registerSchema": `{"schema":"\"int\""}`, "checkSchema": `{"schema":"\"int\""}`, "configureSubject": `{"mode":"readwrite"}`,
 	"createQueue": `{"name":"q"}`, "updateQueue": `{}`, "seekQueue": `{"to":"end"}`, "receive": `{}`, "acknowledge": `{}`,
 	"retryDeadLetters": `{"all":true}`, "discardDeadLetters": `{"all":true}`,
+	"createMirror": `{"name":"m","brokers":[]}`, "updateMirror": `{"brokers":[]}`, "acceptMirrorLoss": `{}`, "promoteMirror": `{}`, "verifyMirror": `{}`,
 	"seekGroup": `{"to":"end"}`, "sendPayloads": "1", "sendMessages": `{"messages":[{"json":1}]}`,
 }
 
@@ -46,7 +47,7 @@ func operations(n *apitest.Node) map[string]operation {
 	}
 	n.With("").Do("GET /v1/openapi.json", "").Want(200).Into(&d)
 	all, fill := map[string]operation{}, strings.NewReplacer("{stream}", "s", "{topic}", "t", "{group}", "g", "{partition}", "0", "{offset}", "0", "{user}", "iggy", "{token}", "k", "{number}", "1", "{node}", "n",
-		"{subject}", "s.t-value", "{version}", "1", "{id}", "1", "{queue}", "q")
+		"{subject}", "s.t-value", "{version}", "1", "{id}", "1", "{queue}", "q", "{mirror}", "m")
 	for at, methods := range d.Paths {
 		for method, o := range methods {
 			pattern := strings.ToUpper(method) + " " + at

@@ -45,7 +45,7 @@ func readSchemaRequest(r *request, request any) (err error) {
 		err = r.decode(in)
 		fromPath(&in.Subject)
 	default:
-		err = r.decode(in)
+		err = readMirrorRequest(r, in)
 	}
 	return err
 }
