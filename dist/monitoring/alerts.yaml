@@ -256,6 +256,41 @@ groups:
         annotations:
           summary: '{{ $value }} restored topics grow without a limit'
           description: 'galgo restore status lists them. Check that their expiry and size limits keep what you need, then run galgo restore resume-retention.'
+      - alert: GalgoMirrorStopped
+        expr: galgo_problems{code="mirror_stopped"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A mirror has stopped copying a partition'
+          description: 'galgo mirror status says why, and what to do.'
+      - alert: GalgoMirrorStrayWrites
+        expr: galgo_problems{code="mirror_stray_writes"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The source of a promoted topic has got records that are missing here'
+          description: 'galgo mirror status names the topics. Move their producers, and send those records again.'
+      - alert: GalgoMirrorWaiting
+        expr: galgo_problems{code="mirror_waiting"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A mirror waits for its source or for this cluster'
+          description: 'galgo mirror status shows the cause. The mirror goes on by itself once that is gone.'
+      - alert: GalgoMirrorBehind
+        expr: galgo_problems{code="mirror_behind"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A mirror is far behind its source'
+          description: 'galgo mirror status shows whether it is paused, stopped or at its rate.'
+      - alert: GalgoMirrorOmitsTopics
+        expr: galgo_problems{code="mirror_omits_topics"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A mirror cannot copy some of its topics'
+          description: 'galgo mirror status says why. Remove the cause, or exclude the topics.'
       - alert: GalgoLoginsRefused
         expr: rate(galgo_logins_refused_total[5m]) > 0.2
         for: 10m

@@ -275,6 +275,27 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoRetentionPaused",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_problems{instance="bad",code="mirror_stopped",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="mirror_stopped",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+      - {series: 'galgo_problems{instance="bad",code="mirror_stray_writes",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="mirror_stray_writes",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+      - {series: 'galgo_problems{instance="bad",code="mirror_waiting",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="mirror_waiting",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+      - {series: 'galgo_problems{instance="bad",code="mirror_behind",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="mirror_behind",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+      - {series: 'galgo_problems{instance="bad",code="mirror_omits_topics",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="mirror_omits_topics",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="GalgoMirrorStopped",instance="bad"}', value: 1}
+          - {labels: '{alertname="GalgoMirrorStrayWrites",instance="bad"}', value: 1}
+          - {labels: '{alertname="GalgoMirrorWaiting",instance="bad"}', value: 1}
+          - {labels: '{alertname="GalgoMirrorBehind",instance="bad"}', value: 1}
+          - {labels: '{alertname="GalgoMirrorOmitsTopics",instance="bad"}', value: 1}
+  - interval: 1m
+    input_series:
       - {series: 'galgo_under_replicated_partitions{instance="bad"}', values: '2x60'}
       - {series: 'galgo_under_replicated_partitions{instance="good"}', values: '2x3 0x57'}
     promql_expr_test:

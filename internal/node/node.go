@@ -98,6 +98,7 @@ type Node struct {
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // The event loop of the metadata, then one for each data shard.
 	backups *backups
+	mirrors broker.Mirrors // nil if the node runs none
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	issuers *issuer.Set

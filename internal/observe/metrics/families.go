@@ -174,6 +174,16 @@ var (
 	pausedTopics   = define(gauge, "galgo_retention_paused_topics", "Restored topics whose retention and compaction have not been resumed.")
 )
 
+// Mirrors.
+var (
+	mirrorFetched  = define(counter, "galgo_mirror_fetched_bytes_total", "Bytes that this node has fetched from the source.", "mirror")
+	mirrorLag      = define(gauge, "galgo_mirror_lag_offsets", "Offsets that were not copied when the source last responded, in the partitions that this node leads.", "mirror")
+	mirrorLagTime  = define(gauge, "galgo_mirror_lag_seconds", "Longest time since one of those partitions had all that the source had.", "mirror")
+	mirrorComplete = define(gauge, "galgo_mirror_complete_timestamp_seconds", "Instant up to which all records and commits are copied; absent during the first copy and after the promotion.", "mirror")
+	mirrorStopped  = define(gauge, "galgo_mirror_stopped_partitions", "Partitions in the whole cluster whose copy has stopped.", "mirror")
+	mirrorStray    = define(gauge, "galgo_mirror_stray_offsets", "Offsets that the source has got after the promotion; 0 except on the metadata primary.", "mirror")
+)
+
 // The process.
 var (
 	buildInfo      = define(gauge, "galgo_build_info", "Always 1.", "version")

@@ -102,7 +102,7 @@ func (c *Cluster) checkNode(l *List, n *backend.Node) {
 
 // repeats reports whether two nodes have found the same problem of the cluster. Their figures may differ a little.
 func (p *Problem) repeats(q Problem) bool {
-	return q.Class == p.Class && q.Group == p.Group && slices.Equal(q.Examples, p.Examples)
+	return q.Class == p.Class && q.Group == p.Group && q.Mirror == p.Mirror && slices.Equal(q.Examples, p.Examples)
 }
 
 func (c *Cluster) names(chosen func(*backend.Node) bool) string {
@@ -181,5 +181,5 @@ func (c *Cluster) checkRestore(l *List) {
 			paused.Add(c.View, p.Group)
 		}
 	}
-	paused.Report(l, RetentionPaused, "", "restored partitions that grow without a limit, because their retention is paused")
+	paused.Report(l, RetentionPaused, "", "promoted or restored partitions that grow without a limit, because their retention is paused")
 }

@@ -26,6 +26,8 @@ type Problem struct {
 	Examples []uint64 `json:"examples,omitempty"`
 	// Private means that Reason is only for users who may read the topic of the first example.
 	Private bool `json:"private,omitempty"`
+	// Mirror tells the problems of two mirrors apart when the reports of the nodes are merged.
+	Mirror string `json:"mirror,omitempty"`
 }
 
 // Class is what programs act on.
