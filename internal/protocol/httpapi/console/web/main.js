@@ -11,6 +11,7 @@ import { BackupsPage } from './pages/backups.js';
 import { ClientsPage } from './pages/clients.js';
 import { GroupPage } from './pages/group.js';
 import { GroupsPage } from './pages/groups.js';
+import { MirrorsPage } from './pages/mirrors.js';
 import { OverviewPage } from './pages/overview.js';
 import { QueuePage, QueuesPage } from './pages/queues.js';
 import { SchemasPage, SubjectPage } from './pages/schemas.js';
@@ -37,6 +38,7 @@ const sections = {
   Schemas: '#/schemas',
   Clients: '#/clients',
   Backups: '#/backups',
+  Mirrors: '#/mirrors',
   Users: '#/users',
   Audit: '#/audit',
   Settings: '#/settings',
@@ -61,6 +63,7 @@ const routes = {
   '/topics/*/queues/*': ['Queues', QueuePage],
   '/clients': ['Clients', ClientsPage],
   '/backups': ['Backups', BackupsPage],
+  '/mirrors': ['Mirrors', MirrorsPage],
   '/users': ['Users', UsersPage],
   '/users/*': ['Users', UserPage],
   '/acls': ['Users', ACLsPage],

@@ -168,3 +168,28 @@ export {};
 /** @typedef {QueueName & Counted & {share_group: boolean, settings: QueueSettings, partitions?: QueuePartition[], unavailable_partitions?: number[]}} Queue */
 /** @typedef {{partition: number, offset: number}} Place */
 /** @typedef {Place & {attempts: number, cause: string, reason: string, died_at: string, exported?: boolean, unreadable?: string}} DeadLetter It is also a message. */
+
+/**
+ * @typedef {object} MirroredTopic
+ * @property {string} name
+ * @property {'following' | 'stopped' | 'promoting' | 'promoted'} state
+ * @property {number} partitions
+ * @property {number} measured
+ * @property {number} copied
+ * @property {number} lag
+ * @property {number} lag_ms
+ * @property {{partition: number, reason: string, text: string, accepted?: boolean}[]} [stops]
+ * @property {number} [stray]
+ * @property {boolean} [retention_paused]
+ */
+/**
+ * @typedef {object} Mirror
+ * @property {string} name
+ * @property {{brokers: string[], rate?: number}} settings
+ * @property {string} state
+ * @property {string} [complete_at]
+ * @property {MirroredTopic[]} topics
+ * @property {number} bytes_per_second
+ * @property {string[]} [delays]
+ * @property {{kind: string, name: string, reason: string}[]} [omissions]
+ */
