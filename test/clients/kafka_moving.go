@@ -19,7 +19,7 @@ import (
 	"galgo/internal/testutil/markdown"
 )
 
-const movingPage = "docs/guides/moving-from-kafka.md"
+const movingPage = "docs/guides/mirrormaker.md"
 
 var movedTopics = []string{"orders", "shop.customers"}
 
