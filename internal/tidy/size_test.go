@@ -17,7 +17,7 @@ func TestSizes(t *testing.T) {
 	tree := mustTree(t)
 	for _, p := range tree.pkgs {
 		for _, s := range p.sources {
-			if s.test {
+			if s.test || ast.IsGenerated(s.ast) {
 				continue
 			}
 			if s.size > fileLinesMax {
