@@ -13,7 +13,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/admin"
 	"galgo/internal/broker/authn"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
 
@@ -49,15 +48,14 @@ type mirrorRig struct {
 
 func newMirrorRig(t *testing.T) *mirrorRig {
 	r := &mirrorRig{rig: newRig(t)}
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}.Encode()})
 	r.makeTopic(1)
+	r.node.RaiseToLevel5()
 	r.fake.status = adminapi.Mirror{
 		Name: "m", Settings: adminapi.MirrorSettings{Topics: []string{"private"}, Exclude: []string{"private"}}, Delays: []string{"private"},
 		Topics:    []adminapi.MirroredTopic{{Name: "s.t", State: adminapi.MirrorFollowing}, {Name: "s.private", State: adminapi.MirrorPromoted}},
 		Omissions: []adminapi.MirrorOmission{{Kind: "topic", Name: "private", Reason: "private"}},
 	}
 	r.options.Mirrors, r.options.Logger = &r.fake, slog.New(slog.NewTextHandler(&r.log, nil))
-	r.broker = broker.New(r.options, r.node)
 	return r
 }
 
@@ -65,6 +63,8 @@ var fullAdministrator = galgo.GlobalPermissions{ManageServers: true, ManageStrea
 
 // serve makes a call as a new user with these permissions.
 func (r *mirrorRig) serve(p galgo.GlobalPermissions, call *adminapi.Call, body string) (string, error) {
+	r.broker = broker.New(r.options, r.node)
+	defer r.broker.Serve()() // Its end writes the queued audit records.
 	r.users++
 	name, h := fmt.Sprint("user", r.users), admin.HandlerOf(call)
 	r.node.AddUser(r.t, name, "secret", true, &galgo.Permissions{Global: p})
