@@ -36,7 +36,7 @@ func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(cont
 	} else if err != nil {
 		return err
 	}
-	if err := e.confirm(ctx, what); err != nil {
+	if err := e.confirm(ctx, "This deletes "+what, "nothing is deleted"); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
@@ -47,8 +47,8 @@ func (e *env) confirmThen(ctx, limited context.Context, yes bool, loss func(cont
 const replyMax = 1024
 
 // confirm prompts the user, and returns an error unless the reply is yes.
-func (e *env) confirm(ctx context.Context, what string) error {
-	fmt.Fprintf(e.program.Stderr, "This deletes %s.\nContinue? [y/N] ", escape.Lines(what))
+func (e *env) confirm(ctx context.Context, effect, otherwise string) error {
+	fmt.Fprintf(e.program.Stderr, "%s.\nContinue? [y/N] ", escape.Lines(effect))
 	reply := make(chan string, 1)
 	go func() { // an interrupt does not unblock a read
 		b := make([]byte, replyMax)
@@ -62,7 +62,7 @@ func (e *env) confirm(ctx context.Context, what string) error {
 	case a := <-reply:
 		a = strings.ToLower(strings.TrimSpace(a))
 		if a != "y" && a != "yes" {
-			return errors.New("nothing is deleted: the answer was not yes")
+			return errors.New(otherwise + ": the answer was not yes")
 		}
 		return nil
 	}

@@ -21,11 +21,13 @@ const (
 
 // clusterWork is work that the cluster does by itself once it has been started, such as a backup.
 type clusterWork struct {
-	start func(context.Context, *client.Client) error
+	start func(context.Context, *client.Client) error // nil if check does the work
 	// check returns a line about the progress, or "" once the work is complete. If it is nil, nothing is awaited.
 	check func(context.Context, *client.Client) (progress string, _ error)
 	// hint says how to look at the work after the command has stopped waiting.
 	hint string
+	// interval replaces awaitInterval between two checks, if it is longer.
+	interval time.Duration
 }
 
 // run starts the work and waits for it, across lost connections and restarts. If the given nodes go away, as one that is
@@ -38,6 +40,9 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 	err = e.withLogin(ctx, login, func(ctx context.Context, c *client.Client) error {
 		if w.check != nil {
 			e.globals.advertised = otherAddresses(ctx, e, c)
+		}
+		if w.start == nil {
+			return nil
 		}
 		return w.start(ctx, c)
 	})
@@ -59,7 +64,7 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 					printed = time.Now()
 					e.say("%s", progress)
 				}
-				if !clock.Sleep(ctx, clock.System{}, awaitInterval) {
+				if !clock.Sleep(ctx, clock.System{}, max(w.interval, awaitInterval)) {
 					return ctx.Err()
 				}
 			}

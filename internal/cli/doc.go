@@ -27,6 +27,7 @@
 //	access   users, permissions, ACLs, tokens, the audit log
 //	cluster  status, nodes, moves, clients, recovery
 //	backup   backups, restores, the store
+//	mirror   mirrors of other clusters
 //	offline  inspect, verify and trust, which work on data directories
 //	tool     bench, sim, mcp, the manual pages
 package cli

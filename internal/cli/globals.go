@@ -56,7 +56,7 @@ func (g *globals) connectFlags(fs *flagSet) {
 
 // otherEnv lists the environment variables that this package reads. The server must not mistake
 // them for misspelt settings.
-var otherEnv = []string{"GALGO_HOME", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN"}
+var otherEnv = []string{"GALGO_HOME", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN", "GALGO_SOURCE_PASSWORD"}
 
 func orElse(s, otherwise string) string {
 	if s == "" {
