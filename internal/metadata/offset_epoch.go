@@ -27,6 +27,9 @@ func (p *Partition) EpochBase() uint64 { return baseOfEpoch(p.OffsetEpoch) }
 // InEpoch reports whether a monotonic offset is in the range of the partition's current epoch.
 func (p *Partition) InEpoch(offset uint64) bool { return offset-offset%epochOffsets == p.EpochBase() }
 
+// InOneOffsetEpoch reports whether no purge lies between two monotonic offsets.
+func InOneOffsetEpoch(a, b uint64) bool { return a/epochOffsets == b/epochOffsets }
+
 // EpochBaseAt returns the EpochBase of an earlier purge generation. It returns false if the base
 // has not moved since.
 func (p *Partition) EpochBaseAt(generation uint64) (uint64, bool) {

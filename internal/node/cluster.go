@@ -20,6 +20,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
+	"galgo/internal/mirror"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
@@ -55,6 +56,7 @@ type cluster struct {
 	engine   atomic.Pointer[engine.Engine]
 	broker   atomic.Pointer[broker.Broker]
 	holder   atomic.Pointer[backup.Holder]
+	mirrors  atomic.Pointer[mirror.Service]
 	services atomic.Pointer[services.Services]
 
 	addresses   addressChanges
@@ -270,13 +272,15 @@ func (c *cluster) Deliver(m membership.Frame, done func()) {
 
 // HandleCall implements peer.Handler.
 func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []byte, answer func([]byte)) {
-	switch s, holder := c.services.Load(), c.holder.Load(); {
+	switch s, holder, mirrors := c.services.Load(), c.holder.Load(), c.mirrors.Load(); {
 	case subject == peer.SubjectReport:
 		c.serveReport(question, answer)
 	case subject == peer.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
 	case subject == peer.SubjectBackup && holder != nil:
 		holder.HandleCall(question, answer)
+	case subject == peer.SubjectMirror && mirrors != nil:
+		mirrors.HandleCall(question, answer)
 	case s != nil:
 		s.HandleCall(from, subject, question, answer)
 	case subject == peer.SubjectProbe:

@@ -54,9 +54,7 @@ func (n *Node) watchEngine(work context.Context) {
 	n.metrics.WatchTransfers(n.engine.Transfers)
 	n.metrics.WatchProblems(n.problems.Load().forMetrics)
 	n.backups.addMetrics(n)
-	if n.mirrors != nil {
-		n.metrics.WatchMirrors(n.mirrors.Local)
-	}
+	n.metrics.WatchMirrors(n.mirrors.Local)
 	if n.cluster != nil {
 		n.metrics.WatchMoves(n.cluster.services.Load().Resize.LastMoves)
 	}

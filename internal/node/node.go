@@ -20,6 +20,8 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
+	"galgo/internal/mirror"
+	"galgo/internal/mirror/source"
 	"galgo/internal/observe/logging"
 	"galgo/internal/observe/metrics"
 	"galgo/internal/protocol/httpapi"
@@ -68,8 +70,9 @@ type Options struct {
 
 // Extras are optional parts of a node; package extras has them.
 type Extras struct {
-	OpenS3 func(c config.Store, bucket, prefix string) (objstore.Store, error)
-	Routes func(version string) []httpapi.Route
+	OpenS3     func(c config.Store, bucket, prefix string) (objstore.Store, error)
+	OpenSource func(source.Config) (source.Cluster, error)
+	Routes     func(version string) []httpapi.Route
 }
 
 // Network is how a node listens for connections and dials other nodes.
@@ -98,7 +101,7 @@ type Node struct {
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // The event loop of the metadata, then one for each data shard.
 	backups *backups
-	mirrors broker.Mirrors // nil if the node runs none
+	mirrors *mirror.Service
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	issuers *issuer.Set
@@ -298,6 +301,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })
+	jobs.Go(func() { n.mirrors.Run(ctx) })
 	if n.cluster != nil {
 		jobs.Go(func() { n.cluster.services.Load().Resize.Run(ctx) })
 	}

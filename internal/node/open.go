@@ -105,8 +105,9 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if n.backups, err = newBackups(n); err != nil {
 		return errors.Join(err, e.Close())
 	}
-	if n.cluster != nil {
+	if n.mirrors = newMirrors(n, d); n.cluster != nil {
 		n.cluster.holder.Store(n.backups.holder)
+		n.cluster.mirrors.Store(n.mirrors)
 	}
 	return n.makeBroker()
 }

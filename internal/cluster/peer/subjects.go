@@ -25,6 +25,7 @@ const (
 	SubjectProbe  uint8 = 33 // empty; package connectivity must respond at once
 	SubjectBackup uint8 = 35 // see backup.Holder
 	SubjectReads  uint8 = 36 // see remote.Server
+	SubjectMirror uint8 = 41 // see mirror.Service.HandleCall
 
 	// Package resize serves these.
 	SubjectUsage uint8 = 37 // empty; asks for the disk and the partitions of a node

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/mirror/source"
+	"galgo/internal/protocol/kafka/gaps"
 )
 
 // Configs implements source.Cluster.
@@ -21,7 +22,11 @@ func (c *cluster) Configs(ctx context.Context, topics []string) ([]source.Config
 			resources = append(resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name})
 			found[name] = source.Configs{Err: fmt.Errorf("the configs of topic %q: %w", name, errOmitted)}
 		}
-		r, err := askAny[*kmsg.DescribeConfigsResponse](ctx, c, func() kmsg.Request { return &kmsg.DescribeConfigsRequest{Resources: resources} })
+		r, err := askAny[*kmsg.DescribeConfigsResponse](ctx, c, func() kmsg.Request {
+			req := &kmsg.DescribeConfigsRequest{Resources: resources}
+			req.UnknownTags.Set(gaps.Tag, nil) // A galgo source then adds the options that Kafka lacks.
+			return req
+		})
 		if err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-// Package extras has the parts of a node that take longest to compile: S3 and MCP. Package node does not import them, so
+// Package extras has the parts of a node that take longest to compile: S3, MCP and the client of mirrors. Package node does not import them, so
 // that a test which runs a node does without.
 package extras
 
@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"galgo/internal/config"
+	"galgo/internal/mirror/kafkasource"
 	"galgo/internal/node"
 	"galgo/internal/protocol/httpapi/mcp"
 	"galgo/internal/storage/objstore"
@@ -13,7 +14,9 @@ import (
 )
 
 // All returns every one.
-func All() node.Extras { return node.Extras{OpenS3: openS3, Routes: mcp.Routes} }
+func All() node.Extras {
+	return node.Extras{OpenS3: openS3, OpenSource: kafkasource.Open, Routes: mcp.Routes}
+}
 
 func openS3(c config.Store, bucket, prefix string) (objstore.Store, error) {
 	store, err := s3store.New(s3store.Options{

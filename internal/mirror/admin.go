@@ -1,0 +1,152 @@
+package mirror
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/compare"
+)
+
+const (
+	brokersMax = 100
+	// rateMin refuses a rate whose unit was forgotten.
+	rateMin = 1000
+)
+
+// Create implements broker.Mirrors.
+func (s *Service) Create(ctx context.Context, by schema.Actor, r adminapi.MirrorRequest) (plan adminapi.MirrorPlan, _ error) {
+	view, err := s.o.freshView(ctx)
+	if err != nil {
+		return plan, err
+	}
+	m := &mirrors.Mirror{Name: r.Name, Creator: by}
+	switch _, exists := view.Mirrors().Named(r.Name); {
+	case view.Level() < schema.Level5:
+		return plan, galgo.Errorf(galgo.CodeFeatureUnavailable, "mirrors need feature level %d, and the cluster has level %d; run galgo cluster upgrade", schema.Level5, view.Level())
+	case !topicname.IsLegal(r.Name):
+		return plan, invalid("the name of the mirror is %.300q, want up to %d letters, digits, dots, dashes and underscores", r.Name, topicname.Max)
+	case exists:
+		return plan, conflict("the mirror %s exists; galgo mirror update changes it", r.Name)
+	}
+	if err := s.o.configure(m, &r); err != nil {
+		return plan, err
+	}
+	if plan, err = s.o.check(ctx, view, m); err != nil || r.DryRun {
+		return plan, err
+	}
+	err = s.o.propose(ctx, 0, mirrors.Create{Name: m.Name, ClusterID: m.ClusterID, IsGalgo: m.IsGalgo, Creator: by, Settings: m.Settings, Sealed: m.Sealed})
+	return plan, s.o.unlessStored(m, err)
+}
+
+// unlessStored drops the refusal of a proposal that was repeated after it had succeeded.
+func (o *Options) unlessStored(m *mirrors.Mirror, err error) error {
+	if now, exists := o.Backend.View().Mirrors().Named(m.Name); exists && now.Settings == m.Settings && now.Sealed == m.Sealed {
+		return nil
+	}
+	return err
+}
+
+// Update implements broker.Mirrors.
+func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan adminapi.MirrorPlan, _ error) {
+	view, old, err := s.o.find(ctx, r.Name)
+	if err != nil {
+		return plan, err
+	}
+	m, was := *old, settingsOf(old)
+	redirected := !slices.Equal(r.Brokers, was.Brokers) || r.Security != was.Security || r.Registry != was.Registry && r.Registry != ""
+	if redirected && r.Credentials == nil && old.Sealed != "" { // Otherwise an administrator could have them sent to any server.
+		return plan, invalid("the change affects where or how the credentials are sent; give them again")
+	}
+	if err := s.o.configure(&m, &r); err != nil {
+		return plan, err
+	}
+	// Rate and pause can be changed while the source is away.
+	if was.Rate, was.Paused = r.Rate, r.Paused; r.DryRun || r.Credentials != nil || string(encodeJSON(was)) != m.Settings {
+		if plan, err = s.o.check(ctx, view, &m); err != nil || r.DryRun {
+			return plan, err
+		}
+	}
+	err = s.o.propose(ctx, m.ID, mirrors.Update{FromSettings: old.Settings, FromSealed: old.Sealed, Settings: m.Settings, Sealed: m.Sealed})
+	return plan, s.o.unlessStored(&m, err)
+}
+
+// configure validates a request, and gives its settings and credentials to m.
+func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err error) {
+	switch {
+	case len(r.Brokers) == 0 || len(r.Brokers) > brokersMax:
+		return invalid("the source has %d brokers, want 1 to %d, such as kafka-1:9092", len(r.Brokers), brokersMax)
+	case slices.ContainsFunc(r.Brokers, func(b string) bool { return strings.Contains(b, "@") }), !isPlainURL(r.Registry), !isPlainURL(r.Security.TokenURL):
+		return invalid("an address is not valid, or has a login in it; addresses are shown, so give the login separately")
+	case strings.Contains(r.Security.CA+r.Security.Certificate, "PRIVATE KEY"):
+		return invalid("a certificate has a private key in it; certificates are shown, so give the key separately")
+	case r.Rate != 0 && r.Rate < rateMin:
+		return invalid("the rate is %d bytes per second, want at least %d, or 0 for no limit; a unit may be missing, as in 50MB", r.Rate, rateMin)
+	}
+	if err := checkPatterns(slices.Concat(r.Topics, r.Exclude)); err != nil {
+		return err
+	}
+	if m.Settings = string(encodeJSON(r.MirrorSettings)); r.Credentials != nil {
+		if m.Sealed, err = o.seal(*r.Credentials); err != nil {
+			return invalid("%s", textOf(err))
+		}
+	}
+	if len(m.Settings) > mirrors.SettingsMax || len(m.Sealed) > mirrors.SealedMax {
+		return invalid("the settings take %d bytes and the credentials %d, and the limits are %d and %d; give only the certificates that the source needs",
+			len(m.Settings), len(m.Sealed), mirrors.SettingsMax, mirrors.SealedMax)
+	}
+	return nil
+}
+
+func isPlainURL(text string) bool {
+	u, err := url.Parse(text)
+	return text == "" || err == nil && u.User == nil && u.Host != ""
+}
+
+// Delete implements broker.Mirrors.
+func (s *Service) Delete(ctx context.Context, name string) error {
+	_, m, err := s.o.find(ctx, name)
+	if err != nil {
+		return err
+	}
+	err = s.o.propose(ctx, m.ID, mirrors.Delete{})
+	if _, exists := s.o.Backend.View().Mirrors().Get(m.ID); !exists {
+		return nil
+	}
+	return err
+}
+
+// Verify implements broker.Mirrors.
+func (s *Service) Verify(ctx context.Context, r adminapi.VerifyMirrorRequest) (v adminapi.MirrorVerification, _ error) {
+	view, m, err := s.o.findTopics(ctx, r.MirrorTopics)
+	if err != nil {
+		return v, err
+	}
+	l, err := s.o.connect(m)
+	if err != nil {
+		return v, err
+	}
+	defer l.source.Close()
+	return compare.Step(ctx, compare.Options{Backend: s.o.Backend, Clock: s.o.Clock, Source: l.source}, topicsIn(view, m.ID, r.Topics, allPhases...), r.Cursor)
+}
+
+// findTopics is find for a request in which each pattern must match a topic.
+func (o *Options) findTopics(ctx context.Context, r adminapi.MirrorTopics) (*metadata.View, *mirrors.Mirror, error) {
+	view, m, err := o.find(ctx, r.Name)
+	if err == nil {
+		err = checkPatterns(r.Topics)
+	}
+	for i := 0; err == nil && i < len(r.Topics); i++ {
+		if len(topicsIn(view, m.ID, r.Topics[i:i+1], allPhases...)) == 0 {
+			err = galgo.Errorf(galgo.CodeResourceNotFound, "the mirror has no topic %q; galgo mirror status %s lists them", r.Topics[i], m.Name)
+		}
+	}
+	return view, m, err
+}

@@ -1,0 +1,204 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+)
+
+// sourceCheck makes each kind of request that a mirror will make, so that a missing right shows before anything is created.
+type sourceCheck struct {
+	*link
+	view *metadata.View
+	adminapi.MirrorPlan
+
+	copied     []topicPlan        // like MirrorPlan.Topics
+	partitions []source.Partition // of these
+}
+
+// check says what a mirror will copy. It gives a new one the identity of its source.
+func (o *Options) check(ctx context.Context, view *metadata.View, m *mirrors.Mirror) (adminapi.MirrorPlan, error) {
+	l, err := o.connect(m)
+	if err != nil {
+		return adminapi.MirrorPlan{}, err
+	}
+	defer l.source.Close()
+	c := sourceCheck{link: l, view: view, MirrorPlan: adminapi.MirrorPlan{Topics: []adminapi.PlannedMirrorTopic{}}}
+	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.countGroups, c.tryExtras} {
+		if err := step(ctx); err != nil {
+			return adminapi.MirrorPlan{}, invalid("%s", textOf(err))
+		}
+	}
+	c.Omissions = mostImportant(c.Omissions)
+	return c.MirrorPlan, nil
+}
+
+func (c *sourceCheck) warn(format string, args ...any) {
+	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (c *sourceCheck) identify(ctx context.Context) (sourceTopics, error) {
+	if c.mirror.ID != 0 {
+		return c.describe(ctx, nil)
+	}
+	d, err := c.source.Describe(ctx, nil)
+	c.mirror.ClusterID, c.mirror.IsGalgo = d.ClusterID, d.IsGalgo
+	return d.Topics, err
+}
+
+func (c *sourceCheck) chooseTopics(ctx context.Context) error {
+	all, err := c.identify(ctx)
+	if c.ClusterID = c.mirror.ClusterID; err != nil {
+		return err
+	}
+	plans, err := c.plan(ctx, c.view, c.wanted(all))
+	if err != nil {
+		return err
+	}
+	for _, p := range plans {
+		if p.err != nil {
+			return fmt.Errorf("topic %s: %w; --exclude leaves it out", p.topic.Name, p.err)
+		}
+		if c.Omissions = append(c.Omissions, p.omissions...); !slices.ContainsFunc(p.omissions, isOfTopic) {
+			c.copied, c.partitions = append(c.copied, p), appendPartitions(c.partitions, p.topic)
+			c.Topics = append(c.Topics, adminapi.PlannedMirrorTopic{Name: p.topic.Name, Partitions: len(p.topic.Leaders)})
+		}
+	}
+	if len(c.copied) == 0 && len(c.Omissions) > 0 && c.mirror.ID == 0 {
+		return fmt.Errorf("no topic can be copied. %s: %s", c.Omissions[0].Name, c.Omissions[0].Reason)
+	}
+	return nil
+}
+
+func (c *sourceCheck) wanted(all sourceTopics) (topics []*source.Topic) {
+	var unwanted []string
+	for i, there := range all {
+		t, known := c.view.Mirrors().Topic(c.mirror.ID, there.Name)
+		following, wanted := known && t.Phase == mirrors.Following && goneReason(c.view, t, &there) == 0, wants(&c.settings, there.Name)
+		if following || !known && wanted && !c.mirror.Promoted {
+			topics = append(topics, &all[i])
+		}
+		if following && !wanted {
+			unwanted = append(unwanted, there.Name)
+		}
+	}
+	if len(unwanted) > 0 {
+		c.warn("the patterns no longer select %s, which follow until they are promoted or deleted here", listOf(unwanted))
+	}
+	for i, pattern := range c.settings.Topics {
+		if !slices.ContainsFunc(all, func(t source.Topic) bool { return matchesAny(c.settings.Topics[i:i+1], t.Name) }) {
+			c.warn("%q matches none of the %d topics that this login sees; only * is special in it", pattern, len(all))
+		}
+	}
+	if len(all) == 0 {
+		c.warn("the source shows this login no topic; if it has some, allow the login to describe and read them")
+	}
+	return topics
+}
+
+func (c *sourceCheck) measure(ctx context.Context) error {
+	if c.SizeKnown = true; len(c.partitions) == 0 {
+		return nil
+	}
+	firsts, err := c.offsets(ctx, c.partitions, source.First)
+	if err != nil {
+		return err
+	}
+	ends, err := c.offsets(ctx, c.partitions, source.HighWatermark)
+	if err != nil {
+		return err
+	}
+	sizes, err := c.source.Sizes(ctx, c.partitions)
+	if c.SizeKnown = err == nil; !c.SizeKnown {
+		sizes = make([]uint64, len(c.partitions))
+	}
+	probes, at := map[int32][]source.Position{}, 0
+	for i, p := range c.copied {
+		for _, leader := range p.topic.Leaders {
+			c.Topics[i].Offsets += ends[at] - min(ends[at], firsts[at])
+			c.Topics[i].Bytes += sizes[at]
+			probes[leader.Broker] = append(probes[leader.Broker], source.Position{Partition: c.partitions[at], LeaderEpoch: leader.Epoch, Offset: firsts[at], Epoch: source.NoEpoch})
+			at++
+		}
+	}
+	c.warnOfSize()
+	return c.tryFetches(ctx, probes)
+}
+
+func (c *sourceCheck) tryFetches(ctx context.Context, probes map[int32][]source.Position) error {
+	for _, broker := range slices.Sorted(maps.Keys(probes)) {
+		fetched, err := c.source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: probes[broker], Bytes: 1, PartitionBytes: 1})
+		for i, f := range fetched {
+			if p := probes[broker][i]; f.Err != nil {
+				err = cmp.Or(err, fmt.Errorf("%s: %w", partitionName(p.Topic, p.Index), f.Err))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// assumedRate is what one node copies in a second, for the warning about a short retention.
+const assumedRate = 50e6
+
+func (c *sourceCheck) warnOfSize() {
+	nodes, bytes := uint64(1), uint64(0)
+	if c.Peers.Others != nil {
+		nodes += uint64(c.Peers.Others().Len())
+	}
+	for i, p := range c.copied {
+		if p.known == 0 {
+			bytes += c.Topics[i].Bytes
+		}
+	}
+	if err := c.Local.CheckImportSpace(bytes / nodes * min(nodes, 3)); err != nil {
+		c.warn("the disks may be too small, and the mirror would then wait: %s", textOf(err))
+	}
+	seconds := min(bytes/nodes/cmp.Or(c.settings.Rate, assumedRate), 1<<32) + 1
+	var short []string
+	for _, p := range c.copied {
+		isShort := func(policy, config string) bool {
+			ms, err := strconv.ParseUint(p.wanted.Configs[config], 10, 64)
+			return err == nil && ms/2000 < seconds && strings.Contains(p.wanted.Configs["cleanup.policy"], policy)
+		}
+		if isShort("delete", "retention.ms") || isShort("compact", "delete.retention.ms") {
+			short = append(short, p.topic.Name)
+		}
+	}
+	if len(short) > 0 {
+		c.warn("the first copy may take %v, and stops if the source deletes what it has not reached; raise retention.ms or delete.retention.ms of %s there",
+			time.Duration(seconds)*time.Second, listOf(short))
+	}
+}
+
+func (c *sourceCheck) countGroups(ctx context.Context) error {
+	groups, err := c.source.Groups(ctx, source.GroupQuery{})
+	copied := map[string]bool{}
+	for _, t := range c.Topics {
+		copied[t.Name] = true
+	}
+	for _, g := range groups {
+		if slices.ContainsFunc(g.Commits, func(c source.Commit) bool { return copied[c.Topic] }) {
+			c.Groups++
+		}
+	}
+	return err
+}
+
+func (c *sourceCheck) tryExtras(ctx context.Context) error {
+	omissions, err := c.followExtras(ctx, true)
+	c.Omissions = append(c.Omissions, omissions...)
+	return err
+}

@@ -1,0 +1,109 @@
+package mirror
+
+import (
+	"context"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// closesMax bounds the partitions whose imports a node ends at a time.
+	closesMax = 256
+	// closeTimeout ends one attempt, so that a partition without a quorum does not keep the others from their next.
+	closeTimeout = 5 * time.Second
+)
+
+// closeTopics completes promotions (M13). It needs neither the source nor the node that has begun them. Whatever fails is tried
+// again at the next look.
+func (w *worker) closeTopics(ctx context.Context) {
+	for clock.Sleep(ctx, w.Clock, lookInterval) {
+		view := w.Backend.View()
+		closing := topicsIn(view, w.id, nil, mirrors.Closing)
+		if len(closing) == 0 {
+			continue
+		}
+		w.endImports(ctx, view, closing)
+		if w.leadsMetadata() && len(w.importing(view, closing)) == 0 {
+			var open mirrors.OpenTopics
+			for _, t := range closing {
+				open.Topics = append(open.Topics, t.Ref())
+			}
+			if w.propose(ctx, w.id, open) == nil {
+				w.board.log.Info("promoted mirrored topics, which now take sends", "topics", len(closing))
+			}
+		}
+	}
+}
+
+// importing returns the partitions of which this node does not know that their import has ended.
+func (o *Options) importing(view *metadata.View, topics []*mirrors.Topic) (left []mirrored) {
+	for _, p := range partitionsOf(view, topics...) {
+		if s, _ := o.Backend.Stats(p.here.Group); !s.Imported {
+			left = append(left, p)
+		}
+	}
+	return left
+}
+
+func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) {
+	sourceEnds := map[uint64]uint64{}
+	if f := w.follower.Load(); f != nil {
+		for p := range f.Progress {
+			sourceEnds[p.Group] = p.SourceEnd
+		}
+	}
+	group, ctx := clock.NewGroup(ctx, w.Clock, closesMax)
+	for i, t := range closing {
+		for _, p := range w.importing(view, closing[i:i+1]) {
+			if id := p.here.Group; w.Local.Leads(id) {
+				group.Go(func() error {
+					w.endImport(ctx, t, id, sourceEnds[id])
+					return nil
+				})
+			}
+		}
+	}
+	_ = group.Wait()
+}
+
+func (w *worker) endImport(ctx context.Context, t *mirrors.Topic, group, sourceEnd uint64) {
+	deadline := w.Clock.Now().Add(closeTimeout)
+	c, _ := clock.Await(ctx, w.Clock, deadline, func(done func(*partition.Copy)) {
+		w.Local.CopyOf(group, func(c partition.Copy, ok bool) {
+			if ok {
+				done(&c)
+			} else {
+				done(nil)
+			}
+		})
+	})
+	if c == nil || c.Ended || c.Held && w.keepHeldRecords(ctx, t) != nil {
+		return
+	}
+	req := partition.ImportRequest{Group: group, After: c.Next, SourceVersion: c.Source.Version}
+	switch {
+	case c.Source.Version == 0: // Only an import that has begun can end.
+		req.Source = &partition.Source{Version: 1, Epoch: source.NoEpoch}
+	case t.Lost:
+		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: sourceEnd}
+	default:
+		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, Complete: true}
+	}
+	clock.Await(ctx, w.Clock, deadline, func(done func(error)) { w.Local.Import(req, done) })
+}
+
+// keepHeldRecords pauses a retention that would delete records which the source had kept (M4). A live Kafka needs no pause: it
+// goes by the times of the records, as the copy does, and so could have deleted them at any moment.
+func (w *worker) keepHeldRecords(ctx context.Context, t *mirrors.Topic) error {
+	view := w.Backend.View()
+	local, exists := view.TopicOfMirror(t)
+	if m, _ := view.Mirrors().Get(w.id); !exists || m == nil || view.IsRetentionPaused(local) || !m.IsGalgo && !t.Lost {
+		return nil
+	}
+	return w.propose(ctx, w.id, mirrors.PauseRetention{Topic: t.Ref()})
+}

@@ -1,0 +1,93 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// A large source gets a longer interval than roundInterval, so that its rounds take a small part of the time.
+	roundInterval    = time.Second
+	roundIntervalMax = 30 * time.Second
+	roundPerOffset   = 500 * time.Microsecond // for each watermark and commit
+	// slowInterval is that of ACLs, schemas and promoted topics, and of recording that an idle mirror is complete.
+	slowInterval = 10 * time.Second
+)
+
+// coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time: the former one can only write
+// older commits, which the next round or a promotion corrects.
+type coordinator struct {
+	topicCopier
+	board *board
+	// A copy that is always behind reaches only the oldest round. The newest ends the wait for records that the source has lost.
+	oldest, newest *round
+	published      *round
+}
+
+func (c *coordinator) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		if m, exists := c.Backend.View().Mirrors().Get(c.mirror.ID); !exists || m.Promoted {
+			c.board.post(jobRounds, nil, nil)
+			c.board.post(jobCommits, nil, nil)
+			return
+		}
+		r, err := readRound(ctx, &c.topicCopier, false)
+		if err != nil {
+			err = fmt.Errorf("topics and commits: %w", err)
+		} else if c.newest = r; c.oldest == nil {
+			c.oldest = r
+		}
+		c.board.post(jobRounds, r.omissions, err)
+		next := c.Clock.Now().Add(min(roundInterval+time.Duration(len(r.partitions)+len(r.commits))*roundPerOffset, roundIntervalMax))
+		for c.publishReached(ctx); c.Clock.Now().Before(next) && clock.Sleep(ctx, c.Clock, lookInterval); {
+			c.publishReached(ctx)
+		}
+	}
+}
+
+func (c *coordinator) publishReached(ctx context.Context) {
+	for _, r := range slices.Compact([]*round{c.newest, c.oldest}) {
+		if r == nil {
+			return
+		}
+		reached := r.isReached(c.Options)
+		valid := r.check(c.Backend.View()) == nil
+		if valid && !reached {
+			continue
+		}
+		if valid {
+			c.publish(ctx, r)
+		}
+		if r == c.newest {
+			c.newest = nil
+		}
+		c.oldest = c.newest
+		return
+	}
+}
+
+func (c *coordinator) publish(ctx context.Context, r *round) {
+	changes, conflicts := c.Backend.View().DiffCommits(r.settled, r.commits)
+	err := c.writeCommits(ctx, changes)
+	for some := range slices.Chunk(r.firsts, mirrors.BatchMax) {
+		if err == nil {
+			err = c.change(ctx, mirrors.Trim{Firsts: some})
+		}
+	}
+	last := c.published
+	isNews := last == nil || len(changes) > 0 || !slices.Equal(r.watermarks, last.watermarks) || r.began.Sub(last.began) >= slowInterval
+	if err == nil && r.isWhole() && isNews {
+		if err = c.change(ctx, mirrors.Complete{At: micros(r.began)}); err == nil {
+			c.published = r
+		}
+	}
+	if err != nil {
+		err = fmt.Errorf("commits: %w", err)
+	}
+	c.board.post(jobCommits, omissionsOf(conflicts), err)
+}

@@ -1,0 +1,122 @@
+package follower
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+// The pause of a partition after a failure.
+const (
+	pauseMin = 50 * time.Millisecond
+	pauseMax = 2 * time.Second
+)
+
+var errNoWrites = errors.New("its copy takes no writes now; galgo cluster status shows why")
+
+// partitionCopy is a partition that this node leads.
+type partitionCopy struct {
+	group, base uint64 // Kafka's offsets are above the stored ones by base
+	name        source.Partition
+	rules       atomic.Pointer[topicRules]
+
+	inFlight atomic.Int64 // the bytes of the requests without a result
+	valid    atomic.Bool  // Copy was read, and no request has failed since
+
+	// While taken is set, the next fields belong to one task, and otherwise to Follower.Run.
+	taken          atomic.Bool
+	partition.Copy // after the requests in flight
+	currency       currency
+	leader         source.Leader
+	turn           uint64        // when it last got records
+	stop           *mirrors.Stop // that is to be recorded
+	accepted       *mirrors.Stop
+	notBefore      time.Time
+
+	mu       sync.Mutex
+	backoff  clock.Backoff
+	progress Progress
+}
+
+// Progress is the state of one partition. Its offsets are the stored ones.
+type Progress struct {
+	Topic     string
+	Partition int32
+	Group     uint64
+	// Measured means that the source has told its first and its stable offset.
+	Measured               bool
+	SourceFirst, SourceEnd uint64
+	End                    uint64    // committed
+	Current                time.Time // see currency; zero if it is unknown
+	// Err has kept it from going on since the time Failing.
+	Err     error
+	Failing time.Time
+}
+
+// Progress yields the partitions that this node leads, by topic.
+func (f *Follower) Progress(yield func(Progress) bool) {
+	for _, c := range *f.copies.Load() {
+		c.mu.Lock()
+		p := c.progress
+		c.mu.Unlock()
+		if p.Topic, p.Partition, p.Group = c.name.Topic, c.name.Index, c.group; !yield(p) {
+			return
+		}
+	}
+}
+
+func (c *partitionCopy) hasBegun() bool { return c.Source.Version > 0 }
+
+func (c *partitionCopy) position() source.Position {
+	p := source.Position{Partition: c.name, LeaderEpoch: c.leader.Epoch, Offset: c.base + c.Next, Epoch: source.NoEpoch}
+	if c.hasBegun() {
+		p.Epoch = c.Source.Epoch
+	}
+	return p
+}
+
+// reset forgets all that the partition has not stored.
+func (c *partitionCopy) reset(state partition.Copy, now time.Time) {
+	c.Copy, c.stop, c.currency = state, nil, currency{at: state.Source.Current, retention: state.Source.TombstoneRetention}
+	c.valid.Store(true)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.progress.End, c.notBefore = state.Next, now.Add(c.backoff.Last())
+	if c.progress.Current.IsZero() {
+		c.progress.Current = now
+	}
+}
+
+func (c *partitionCopy) fail(now time.Time, err error) {
+	c.notBefore = now.Add(c.noteFailure(now, err))
+}
+
+// noteFailure returns the pause that is due. Any goroutine may call it.
+func (c *partitionCopy) noteFailure(now time.Time, err error) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.progress.Err == nil {
+		c.progress.Failing = now
+	}
+	c.progress.Err = err
+	return c.backoff.Next(pauseMin, pauseMax)
+}
+
+func (c *partitionCopy) succeed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.progress.Err = nil
+	c.backoff.Reset()
+}
+
+func (c *partitionCopy) report(update func(*Progress)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	update(&c.progress)
+}

@@ -1,0 +1,264 @@
+package follower
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/protocol/kafka/records"
+)
+
+const (
+	// fetchWait is how long the source holds a fetch for which it has no records.
+	fetchWait = 400 * time.Millisecond
+	// A fetch that has taken all records is followed by a pause. Without it each send at the source would cost a request that
+	// names all partitions, and an op.
+	paceMin          = 20 * time.Millisecond
+	pacePerPartition = 50 * time.Microsecond
+	paceMax          = 400 * time.Millisecond
+)
+
+// fetcher makes the fetches from one broker, one at a time, and proposes their records.
+type fetcher struct {
+	*Follower
+	broker  int32
+	running atomic.Bool
+	idle    bool // as Follower.Run has last seen it
+
+	copier     records.Copier
+	asked      time.Time         // when the fetch began
+	retentions map[string]uint64 // of tombstones, by topic, as read after its response
+}
+
+func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*partitionCopy) {
+	req.Positions = make([]source.Position, len(copies))
+	for i, c := range copies {
+		req.Positions[i] = c.position()
+	}
+	full := f.o.Local.CheckImportSpace(uint64(req.Bytes))
+	if full != nil { // Retention needs the first offsets to free space.
+		req.Bytes = 1
+	}
+	f.asked, f.retentions = f.o.Clock.Now(), map[string]uint64{}
+	fetched, err := f.o.Source.Fetch(ctx, req)
+	more := false
+	for i := 0; i < len(copies) && ctx.Err() == nil; i++ {
+		c, got := copies[i], source.Fetched{Err: err}
+		if err == nil {
+			got = fetched[i]
+		}
+		before := c.Next
+		if err := f.take(ctx, c, &got, full); err != nil {
+			c.fail(f.o.Clock.Now(), err)
+		} else if c.Next > before {
+			c.turn, more = f.turns.Add(1), true
+		}
+	}
+	f.copier.Reset(nil, nil, records.Target{})
+	if !more || !isAnyBehind(copies, fetched) {
+		f.o.Clock.Wait(ctx, nil, f.asked.Add(min(paceMin+time.Duration(len(copies))*pacePerPartition, paceMax)))
+	}
+}
+
+func isAnyBehind(copies []*partitionCopy, fetched []source.Fetched) bool {
+	for i, c := range copies {
+		if fetched[i].Err == nil && c.base+c.Next < fetched[i].Stable {
+			return true
+		}
+	}
+	return false
+}
+
+// take handles the result of one partition. full says why the disk takes no records, or is nil.
+func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetched, full error) error {
+	end := c.base + c.Next
+	switch {
+	case errors.Is(got.Err, source.ErrTruncated) && c.hasBegun():
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Truncated})
+	case got.Err != nil:
+		f.directory.outdated.Notify()
+		c.valid.CompareAndSwap(true, c.hasBegun()) // Otherwise its start may no longer exist.
+		return got.Err
+	case got.First > end && !metadata.InOneOffsetEpoch(end, got.First):
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Purged, To: got.First})
+	case got.First > end:
+		return f.passDeleted(ctx, c, got.First)
+	}
+	first, stable := got.First-min(got.First, c.base), max(got.Stable, end)-c.base
+	f.o.Local.HoldFrom(c.group, first)
+	c.report(func(p *Progress) { p.Measured, p.SourceFirst, p.SourceEnd = true, first, stable })
+	switch behind := stable > c.Next; {
+	case full != nil && behind:
+		return full
+	case len(got.Records) == 0:
+		if c.succeed(); behind && !c.hasBegun() { // Until its turn comes, retention at the source may move its start.
+			return nil
+		}
+	}
+	if !c.hasBegun() || c.Next == c.Source.Start { // It has no value whose tombstone it could miss.
+		c.currency = currency{at: micros(f.asked), retention: c.rules.Load().tombstoneRetention}
+	}
+	if err := f.importRecords(ctx, c, got); err != nil || c.stop != nil {
+		return err
+	}
+	return f.noteCurrent(ctx, c, got, stable)
+}
+
+// passDeleted handles a source whose first offset is above the end of the copy.
+func (f *fetcher) passDeleted(ctx context.Context, c *partitionCopy, first uint64) error {
+	switch {
+	case !c.hasBegun():
+		c.Next = first - c.base
+		return nil
+	case c.accepted == nil || c.accepted.Reason != mirrors.Expired || c.accepted.Offset != c.base+c.Next:
+		stop := mirrors.Stop{Reason: mirrors.Expired, To: first}
+		if c.rules.Load().repartition {
+			stop.AcceptedAt = micros(f.asked)
+		}
+		return f.halt(ctx, c, stop)
+	}
+	if err := f.store(ctx, c, source.NoEpoch); err != nil { // The last epoch may have ended among the deleted offsets.
+		return err
+	}
+	return f.importRun(ctx, c, records.Skip(f.targetOf(c), first-c.base))
+}
+
+func (f *fetcher) targetOf(c *partitionCopy) records.Target {
+	return records.Target{
+		Partition: uint32(c.name.Index), EpochBase: c.base, Next: c.Next, Time: c.Time,
+		Now: micros(f.o.Clock.Now()), Seed: f.o.Random(), Limit: f.o.BatchMax,
+	}
+}
+
+func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *source.Fetched) error {
+	if len(got.Records) == 0 {
+		return nil
+	}
+	f.o.Count(len(got.Records))
+	if err := f.limiter.Wait(ctx, len(got.Records)); err != nil {
+		return err
+	}
+	wasEmpty := !c.hasBegun() || c.Next == c.Source.Start
+	for f.copier.Reset(got.Records, got.Aborted, f.targetOf(c)); c.valid.Load(); {
+		run, err := f.copier.Next()
+		switch {
+		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
+			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
+		case err != nil:
+			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
+		case len(run.Batches) == 0:
+			return nil
+		case run.Holes && !wasEmpty:
+			if err := f.checkTombstones(ctx, c); err != nil || c.stop != nil {
+				return err
+			}
+		}
+		epoch := got.Epoch
+		if epoch == source.NoEpoch {
+			epoch = int64(run.Epoch)
+		}
+		if !c.hasBegun() || epoch != c.Source.Epoch {
+			if err := f.store(ctx, c, epoch); err != nil {
+				return err
+			}
+		}
+		if err := f.importRun(ctx, c, run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkTombstones stops a copy if one of the offsets that the source lacks may have been a tombstone that it needs.
+func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy) (err error) {
+	retention, known := f.retentions[c.name.Topic]
+	if !known {
+		if retention, err = tombstoneRetentionAt(ctx, f.o.Source, c.name.Topic); err != nil {
+			return err
+		}
+		f.retentions[c.name.Topic] = retention
+	}
+	if c.currency.observe(retention); c.currency.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.currency.at) {
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Tombstones})
+	}
+	return nil
+}
+
+// excusesLossSince reports whether an administrator has accepted a loss after a time. That holds until the copy has caught up.
+func (c *partitionCopy) excusesLossSince(at uint64) bool {
+	return c.accepted != nil && c.accepted.AcceptedAt > at
+}
+
+func (f *fetcher) noteCurrent(ctx context.Context, c *partitionCopy, got *source.Fetched, stable uint64) error {
+	before := c.currency.at
+	c.currency.advance(stable, micros(f.asked), c.Next, c.rules.Load().tombstoneRetention)
+	if c.currency.at != before || c.Next >= stable {
+		c.report(func(p *Progress) { p.Current = time.UnixMicro(int64(c.currency.at)) })
+	}
+	epoch := got.Epoch
+	if epoch == source.NoEpoch && c.hasBegun() {
+		epoch = c.Source.Epoch
+	}
+	excuseEnded := c.excusesLossSince(c.Source.Current) && !c.excusesLossSince(c.currency.at)
+	if !c.hasBegun() || epoch != c.Source.Epoch || excuseEnded || c.currency.differsFrom(&c.Source) {
+		return f.store(ctx, c, epoch)
+	}
+	return nil
+}
+
+// halt has a stop recorded once an op has confirmed that the copy ends where this node believes.
+func (f *fetcher) halt(ctx context.Context, c *partitionCopy, stop mirrors.Stop) error {
+	stop.Group, stop.Offset = c.group, c.base+c.Next
+	stop.Detail = strings.ToValidUTF8(stop.Detail[:min(len(stop.Detail), mirrors.DetailMax)], "")
+	c.stop = &stop
+	return f.store(ctx, c, c.position().Epoch)
+}
+
+// store proposes what the next primary must know of the source. The first such op begins the copy.
+func (f *fetcher) store(ctx context.Context, c *partitionCopy, epoch int64) error {
+	next := c.Source
+	next.Version, next.Epoch, next.Current, next.TombstoneRetention = next.Version+1, epoch, c.currency.at, c.currency.retention
+	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Source: &next}
+	if !c.hasBegun() {
+		next.Start, req.After = c.Next, 0
+	}
+	c.Source = next
+	return f.propose(ctx, c, req)
+}
+
+func (f *fetcher) importRun(ctx context.Context, c *partitionCopy, run records.Run) error {
+	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Batches: run.Batches}
+	c.Next, c.Time = run.Next, run.Time
+	return f.propose(ctx, c, req)
+}
+
+// propose does not wait for the result. If the request fails, so do those behind it.
+func (f *Follower) propose(ctx context.Context, c *partitionCopy, req partition.ImportRequest) error {
+	size, end := int64(max(len(req.Batches), requestBytesMin)), c.Next
+	if err := f.proposed.Acquire(ctx, uint64(size)); err != nil {
+		return err
+	}
+	c.inFlight.Add(size)
+	f.o.Local.Import(req, func(err error) {
+		if err == nil {
+			c.succeed()
+			c.report(func(p *Progress) { p.End = end })
+		} else if c.valid.Swap(false) {
+			c.noteFailure(f.o.Clock.Now(), err)
+		}
+		f.proposed.Release(uint64(size))
+		if left := c.inFlight.Add(-size); left <= partitionBytesMax && left+size > partitionBytesMax {
+			f.wake.Notify()
+		}
+	})
+	return nil
+}
+
+func micros(t time.Time) uint64 { return uint64(t.UnixMicro()) }

@@ -1,0 +1,233 @@
+// Package follower copies the records of a mirror into the partitions that this node leads. The numbered rules are those of
+// docs/internals/decisions/0051-mirrors.md.
+//
+// It keeps nothing that a failover could lose: a partition stores its own end and the history that this belongs to, and refuses
+// every request that does not continue both (M5).
+package follower
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+// Limits of one mirror on one node (M17).
+const (
+	// readBytesMax is divided among the brokers of the source, each of which has one fetch in flight.
+	readBytesMax = 48 << 20
+	// fetchBytesMax bounds one response, and partitionBytesMax the part of one partition.
+	fetchBytesMax     = 16 << 20
+	partitionBytesMax = 4 << 20
+	// proposedBytesMax bounds what is proposed and not committed. A partition that cannot commit takes about half of it.
+	proposedBytesMax = 16 << 20
+	// requestBytesMin is what a small request counts as.
+	requestBytesMin = 16 << 10
+)
+
+// lookInterval is how often a follower looks which partitions this node leads.
+const lookInterval = 200 * time.Millisecond
+
+// Local is the node's engine. No done function may wait.
+type Local interface {
+	Leads(group uint64) bool
+	CopyOf(group uint64, done func(c partition.Copy, ok bool))
+	// Import commits a request. Those for one group keep their order.
+	Import(req partition.ImportRequest, done func(error))
+	CheckImportSpace(n uint64) error
+	HoldFrom(group, sourceFirst uint64)
+}
+
+// Options holds the dependencies of a Follower.
+type Options struct {
+	Mirror   *mirrors.Mirror // only for what never changes
+	Source   source.Cluster
+	Rate     uint64 // bytes per second; 0 means no limit
+	BatchMax int
+
+	Local  Local
+	View   func() *metadata.View
+	Stop   func(context.Context, []mirrors.Stop) error
+	Count  func(fetchedBytes int)
+	Clock  clock.Clock
+	Random func() uint64
+}
+
+// Follower is safe for concurrent use.
+type Follower struct {
+	o         Options
+	directory *directory
+	limiter   *clock.Limiter
+	proposed  *clock.Semaphore
+	wake      clock.Signal
+	turns     atomic.Uint64
+	copies    atomic.Pointer[[]*partitionCopy] // by topic and partition
+
+	// Only Run uses these.
+	fetchers map[int32]*fetcher // by broker
+	tasks    clock.Tasks
+}
+
+// New starts nothing.
+func New(o Options) *Follower {
+	f := &Follower{
+		o: o, limiter: clock.NewLimiter(o.Clock, o.Rate), proposed: clock.NewSemaphore(o.Clock, proposedBytesMax),
+		wake: clock.NewSignal(), fetchers: map[int32]*fetcher{},
+	}
+	f.directory = newDirectory(&f.o)
+	f.copies.Store(new([]*partitionCopy))
+	return f
+}
+
+// Run copies until ctx ends.
+func (f *Follower) Run(ctx context.Context) {
+	defer f.tasks.Wait(f.o.Clock)
+	f.tasks.Go(f.o.Clock, func() { f.directory.run(ctx) })
+	for look := f.o.Clock.Now(); ctx.Err() == nil; f.o.Clock.Wait(ctx, f.wake, look) {
+		if now := f.o.Clock.Now(); !now.Before(look) {
+			f.findLed()
+			look = now.Add(lookInterval)
+		}
+		f.dispatch(ctx)
+	}
+}
+
+func (f *Follower) findLed() {
+	view, old := f.o.View(), *f.copies.Load()
+	known := make(map[uint64]*partitionCopy, len(old))
+	for _, c := range old {
+		known[c.group] = c
+	}
+	led := make([]*partitionCopy, 0, len(old))
+	for mirrored := range view.Mirrors().Topics(f.o.Mirror.ID) {
+		t, exists := view.TopicOfMirror(mirrored)
+		if !exists || mirrored.Phase == mirrors.Open {
+			continue
+		}
+		rules := rulesOf(mirrored, t)
+		for p := range view.Partitions(t) {
+			if !f.o.Local.Leads(p.Group) {
+				continue
+			}
+			c := known[p.Group]
+			if c == nil {
+				c = &partitionCopy{group: p.Group, base: p.EpochBase(), name: source.Partition{Topic: mirrored.Name, TopicID: mirrored.SourceID, Index: int32(p.ID)}}
+			}
+			c.rules.Store(rules)
+			led = append(led, c)
+		}
+	}
+	f.copies.Store(&led)
+}
+
+// dispatch starts the next step of each partition that is free for one.
+func (f *Follower) dispatch(ctx context.Context) {
+	view, now := f.o.View(), f.o.Clock.Now()
+	ready, backlogged := map[int32][]*partitionCopy{}, false
+	var stopping []*partitionCopy
+	for _, by := range f.fetchers { // Before the copies are read, or a fetch could start with half of those of the last one.
+		by.idle = !by.running.Load()
+	}
+	for _, c := range *f.copies.Load() {
+		if c.taken.Load() || now.Before(c.notBefore) {
+			continue
+		}
+		inFlight := c.inFlight.Load() // Read first: a request fails before it is counted out.
+		stop, stopped := view.Mirrors().StopOf(c.group)
+		switch valid := c.valid.Load(); {
+		case !c.rules.Load().following || stopped && stop.AcceptedAt == 0:
+			c.succeed()
+		case inFlight > 0 && (!valid || c.stop != nil):
+		case !valid:
+			f.load(c)
+		case c.stop != nil:
+			stopping = append(stopping, c)
+		case inFlight > partitionBytesMax:
+			backlogged = true
+		default:
+			var err error
+			if c.leader, err = f.directory.leaderOf(c.name); err != nil {
+				c.fail(now, err)
+			} else {
+				c.accepted, ready[c.leader.Broker] = stop, append(ready[c.leader.Broker], c)
+			}
+		}
+	}
+	for some := range slices.Chunk(stopping, mirrors.BatchMax) {
+		f.start(some, func() { f.recordStops(ctx, some) }, func() {})
+	}
+	for broker := range ready {
+		if f.fetchers[broker] == nil {
+			f.fetchers[broker] = &fetcher{Follower: f, broker: broker, idle: true}
+		}
+	}
+	for _, broker := range slices.Sorted(maps.Keys(ready)) {
+		f.startFetch(ctx, f.fetchers[broker], ready[broker], backlogged)
+	}
+}
+
+func (f *Follower) startFetch(ctx context.Context, by *fetcher, copies []*partitionCopy, backlogged bool) {
+	if !by.idle {
+		return
+	}
+	req := source.FetchRequest{Broker: by.broker, Bytes: min(readBytesMax/len(f.fetchers), fetchBytesMax), PartitionBytes: partitionBytesMax}
+	if f.o.Rate > 0 {
+		req.Bytes = int(min(uint64(req.Bytes), f.o.Rate/uint64(len(f.fetchers))+1))
+	}
+	if !backlogged { // That partition must not wait for records in the idle ones.
+		req.Wait = fetchWait
+	}
+	slices.SortStableFunc(copies, func(a, b *partitionCopy) int { return cmp.Compare(a.turn, b.turn) })
+	by.running.Store(true)
+	f.start(copies, func() { by.fetch(ctx, req, copies) }, func() { by.running.Store(false) })
+}
+
+// start runs a task that has some copies to itself.
+func (f *Follower) start(copies []*partitionCopy, task, released func()) {
+	for _, c := range copies {
+		c.taken.Store(true)
+	}
+	f.tasks.Go(f.o.Clock, func() {
+		task()
+		for _, c := range copies {
+			c.taken.Store(false)
+		}
+		released()
+		f.wake.Notify()
+	})
+}
+
+// load reads where a partition ends.
+func (f *Follower) load(c *partitionCopy) {
+	c.taken.Store(true)
+	f.o.Local.CopyOf(c.group, func(state partition.Copy, ok bool) {
+		if now := f.o.Clock.Now(); !ok || state.Ended {
+			c.fail(now, errNoWrites)
+		} else {
+			c.reset(state, now)
+		}
+		c.taken.Store(false)
+	})
+}
+
+// recordStops is called for copies whose last request was committed. So no stop comes from the outdated end of a former primary.
+func (f *Follower) recordStops(ctx context.Context, copies []*partitionCopy) {
+	var stops []mirrors.Stop
+	for _, c := range copies {
+		stops = append(stops, *c.stop)
+	}
+	err := f.o.Stop(ctx, stops)
+	for _, c := range copies {
+		if c.valid.Store(false); err != nil {
+			c.fail(f.o.Clock.Now(), err)
+		}
+	}
+}

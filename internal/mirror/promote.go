@@ -1,0 +1,297 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// quietTime is how long the source must not change before a promotion. It exceeds idleLag.
+	quietTime = 2 * time.Second
+	// openTimeout is how long one attempt waits for closing topics to open.
+	openTimeout = 5 * time.Second
+	// closeAttempts bounds how often a promotion compares the commits again, because the coordinator has changed the mirror.
+	closeAttempts = 10
+)
+
+// promotion is one attempt to promote topics. It leaves nothing behind unless it closes them.
+type promotion struct {
+	*Service
+	request adminapi.PromoteRequest
+	mirror  *mirrors.Mirror
+	adminapi.Promotion
+}
+
+// Promote implements broker.Mirrors.
+func (s *Service) Promote(ctx context.Context, r adminapi.PromoteRequest) (adminapi.Promotion, error) {
+	view, m, err := s.o.findTopics(ctx, r.MirrorTopics)
+	if err != nil {
+		return adminapi.Promotion{}, err
+	}
+	p := promotion{Service: s, request: r, mirror: m}
+	switch following := p.topics(view, mirrors.Following); {
+	case len(following) == 0 && (m.Promoted || !p.isWhole()):
+	case r.Lost:
+		err = p.closeLost(ctx, view, following)
+	case settingsOf(m).Paused:
+		err = conflict("the mirror is paused; run galgo mirror resume %s first, or add --lost if the source is gone", m.Name)
+	default:
+		if err = refuseStopped(view, following); err == nil {
+			err = p.closeDrained(ctx)
+		}
+	}
+	if isTransient(err) {
+		p.wait("%s", textOf(err))
+		err = nil
+	}
+	if err == nil && len(p.Waits) == 0 && !r.DryRun {
+		err = p.awaitOpen(ctx)
+	}
+	p.Topics = namesOf(p.topics(s.o.Backend.View(), allPhases...))
+	return p.Promotion, err
+}
+
+func (p *promotion) isWhole() bool { return len(p.request.Topics) == 0 }
+
+func (p *promotion) topics(view *metadata.View, phases ...mirrors.Phase) []*mirrors.Topic {
+	return topicsIn(view, p.mirror.ID, p.request.Topics, phases...)
+}
+
+func (p *promotion) wait(format string, args ...any) {
+	p.Waits = append(p.Waits, fmt.Sprintf(format, args...))
+}
+
+func (p *promotion) warn(format string, args ...any) {
+	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+}
+
+// closeDrained closes the topics if the source is quiet and nothing is left (M12).
+func (p *promotion) closeDrained(ctx context.Context) error {
+	l, err := p.o.connect(p.mirror)
+	if err != nil {
+		return err
+	}
+	defer l.source.Close()
+	copier := &topicCopier{link: l, only: p.request.Topics}
+	first, err := readRound(ctx, copier, true)
+	read, last := p.o.Clock.Now(), first
+	if err == nil {
+		clock.Sleep(ctx, p.o.Clock, quietTime)
+		last, err = readRound(ctx, copier, true)
+	}
+	if err != nil {
+		p.wait("%s. If the source is gone for good, add --lost", textOf(err))
+		return nil
+	}
+	_, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
+	omissions, err := l.followExtras(ctx, p.request.DryRun)
+	if err != nil {
+		p.unlessForced("%s", textOf(err))
+	}
+	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), omissions)); err != nil {
+		return err // before the operator stops any program
+	}
+	p.checkQuiet(first, last)
+	if p.checkCopies(ctx, last, read); len(p.Waits) > 0 || p.request.DryRun {
+		return nil
+	}
+	return p.close(ctx, l, last, len(conflicts))
+}
+
+func (p *promotion) unlessForced(format string, args ...any) {
+	if p.request.Force {
+		p.warn(format, args...)
+	} else {
+		p.wait(format, args...)
+	}
+}
+
+func (p *promotion) checkOmissions(omissions []adminapi.MirrorOmission) error {
+	omissions = slices.DeleteFunc(omissions, func(o adminapi.MirrorOmission) bool { return o.Kind == omittedConfig })
+	if len(omissions) == 0 {
+		return nil
+	}
+	o := omissions[0]
+	text := fmt.Sprintf("%s %q%s cannot be copied: %s", o.Kind, o.Name, andMore(len(omissions)-1), o.Reason)
+	if !p.request.Force && !p.request.Lost {
+		return conflict("%s. galgo mirror status %s lists all; --force promotes without them", text, p.mirror.Name)
+	}
+	p.warn("%s", text)
+	return nil
+}
+
+func (p *promotion) checkQuiet(first, last *round) {
+	if !first.isWhole() || !slices.EqualFunc(first.partitions, last.partitions, func(a, b mirrored) bool { return a.here.Group == b.here.Group }) {
+		p.wait("the source has new topics or partitions")
+		return
+	}
+	var written, members, pending []string
+	for i, partition := range last.partitions {
+		if first.watermarks[i] != last.watermarks[i] {
+			written = append(written, partition.there.Topic)
+		}
+	}
+	names := namesOf(last.topics)
+	for _, g := range last.groups {
+		if slices.ContainsFunc(g.Reads, func(topic string) bool { _, found := slices.BinarySearch(names, topic); return found }) {
+			members = append(members, g.Name)
+		}
+		if g.Pending {
+			pending = append(pending, g.Name)
+		}
+	}
+	if len(written) > 0 {
+		p.wait("producers still write to %s at the source; stop them", listOf(slices.Compact(written)))
+	}
+	if len(members) > 0 {
+		p.unlessForced("groups still have members at the source: %s; stop them. One that has not left counts until its session expires", listOf(members))
+	}
+	if len(pending) > 0 {
+		p.wait("transactions at the source have undecided commits for %s", listOf(pending))
+	} else if !slices.Equal(first.commits, last.commits) {
+		p.wait("consumers still commit at the source; stop them")
+	}
+}
+
+// checkCopies also demands that each primary has fetched since a time. An equal end alone could belong to another history.
+func (p *promotion) checkCopies(ctx context.Context, r *round, since time.Time) {
+	var unequal []string
+	for i, partition := range r.partitions {
+		if end, known := p.o.endOf(partition.here); !known || end != r.watermarks[i] {
+			unequal = append(unequal, partition.there.Topic)
+		}
+	}
+	age := uint64(p.o.Clock.Now().Sub(since).Milliseconds())
+	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID))
+	var behind []string
+	for _, t := range status.Topics {
+		if t.State == adminapi.MirrorFollowing && selection(p.request.Topics).has(t.Name) && (t.Measured < t.Partitions || t.Lag > 0 || t.LagMillis > age) {
+			behind = append(behind, t.Name)
+		}
+	}
+	switch {
+	case len(behind) > 0:
+		p.wait("the copies of %s have not caught up; galgo mirror status %s shows the lag", listOf(behind), p.mirror.Name)
+		p.Waits = append(p.Waits, status.Delays...)
+	case len(unequal) > 0 && len(p.Waits) == 0:
+		p.wait("the last records of %s are not copied; an open transaction at the source holds them until it ends or times out", listOf(slices.Compact(unequal)))
+	}
+}
+
+// close takes the version of a view that has exactly the round's commits, so that no older round can come in between.
+func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts int) (err error) {
+	sums := map[string]uint64{}
+	for i, partition := range r.partitions {
+		sums[partition.there.Topic] += r.watermarks[i]
+	}
+	change := mirrors.Close{Whole: p.isWhole()}
+	for _, t := range r.topics {
+		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref(), EndSum: sums[t.Name]})
+	}
+	for range closeAttempts {
+		view := p.o.Backend.View()
+		m, exists := view.Mirrors().Get(p.mirror.ID)
+		if !exists || r.check(view) != nil || len(partitionsOf(view, p.topics(view, mirrors.Following)...)) != len(r.partitions) {
+			break
+		}
+		changes, conflicts := view.DiffCommits(r.settled, r.commits)
+		if len(conflicts) > knownConflicts {
+			break
+		}
+		if change.Version = m.Version; len(changes) > 0 {
+			err = l.writeCommits(ctx, changes)
+		} else if err = l.change(ctx, change); err == nil {
+			return nil
+		}
+		if err != nil && !isOutdated(err) {
+			return err
+		}
+	}
+	p.wait("the mirror has changed meanwhile")
+	return nil
+}
+
+// awaitOpen ends the attempt for topics that are closing or open.
+func (p *promotion) awaitOpen(ctx context.Context) error {
+	view := p.o.Backend.View()
+	for deadline := p.o.Clock.Now().Add(openTimeout); len(p.topics(view, mirrors.Following, mirrors.Closing)) > 0; view = p.o.Backend.View() {
+		if p.o.Clock.Now().After(deadline) || !clock.Sleep(ctx, p.o.Clock, lookInterval/2) {
+			p.wait("the topics open once each partition has a quorum; galgo cluster status shows what is missing")
+			return nil
+		}
+	}
+	open := p.topics(view, mirrors.Open)
+	var paused, lost []string
+	for _, t := range open {
+		if local, exists := view.TopicOfMirror(t); exists && view.IsRetentionPaused(local) {
+			paused = append(paused, t.Name)
+		}
+		if t.Lost {
+			lost = append(lost, t.Name)
+		}
+	}
+	if len(paused) > 0 {
+		p.warn("retention is paused for %s, because it would delete records that the source had kept; galgo restore resume-retention ends that", listOf(paused))
+	}
+	if p.Done = true; p.request.Lost {
+		return nil
+	}
+	if len(lost) > 0 {
+		p.warn("an earlier promotion with --lost has opened %s, so records may be missing there", listOf(lost))
+	}
+	return p.lookAgain(ctx, open)
+}
+
+// lookAgain fails if the source has taken records since. Nothing fences its producers.
+func (p *promotion) lookAgain(ctx context.Context, open []*mirrors.Topic) error {
+	var stray map[string]uint64
+	l, err := p.o.connect(p.mirror)
+	if err == nil {
+		defer l.source.Close()
+		stray, err = l.findStray(ctx, open)
+	}
+	if err != nil {
+		p.warn("the source could not be asked whether it has taken records since: %s", textOf(err))
+	}
+	if len(stray) > 0 {
+		return conflict("the topics are promoted, but a producer has since written to %s at the source, and those records are not here; "+
+			"move that producer, and send them again. galgo mirror status %s counts them", listOf(slices.Sorted(maps.Keys(stray))), p.mirror.Name)
+	}
+	return nil
+}
+
+// findStray counts the offsets that the source has added to promoted topics.
+func (l *link) findStray(ctx context.Context, open []*mirrors.Topic) (map[string]uint64, error) {
+	if open = slices.DeleteFunc(open, func(t *mirrors.Topic) bool { return t.Lost }); len(open) == 0 {
+		return nil, nil
+	}
+	all, err := l.describe(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	stray := map[string]uint64{}
+	var partitions []source.Partition
+	for _, t := range open {
+		if there := all.named(t.Name); there != nil && there.ID == t.SourceID {
+			partitions, stray[t.Name] = appendPartitions(partitions, there), -t.EndSum // The sums may wrap around.
+		}
+	}
+	ends, err := l.offsets(ctx, partitions, source.HighWatermark)
+	if err != nil {
+		return nil, err
+	}
+	for i, p := range partitions {
+		stray[p.Topic] += ends[i]
+	}
+	maps.DeleteFunc(stray, func(_ string, n uint64) bool { return int64(n) <= 0 })
+	return stray, nil
+}

@@ -1,0 +1,64 @@
+package mirror
+
+import (
+	"context"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+)
+
+// closeLost closes topics where their copies end, and says what may be missing (M14).
+func (p *promotion) closeLost(ctx context.Context, view *metadata.View, following []*mirrors.Topic) error {
+	p.warnOfLoss(view, following, p.reports(ctx, p.mirror.ID))
+	if p.request.DryRun {
+		return nil
+	}
+	change := mirrors.Close{Lost: true, Whole: p.isWhole()}
+	for _, t := range following {
+		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
+	}
+	return p.o.propose(ctx, p.mirror.ID, change)
+}
+
+func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, reports []report) {
+	var incomplete, behind, unmeasured, stopped, responding []string
+	var lag uint64
+	for _, t := range following {
+		status := topicStatus(view, t, reports)
+		if local, _ := view.TopicOfMirror(t); local.CreatedAt > p.mirror.CompleteAt {
+			incomplete = append(incomplete, t.Name)
+		}
+		if lag += status.Lag; status.Lag > 0 {
+			behind = append(behind, t.Name)
+		}
+		switch {
+		case len(status.Stops) > 0:
+			stopped = append(stopped, t.Name+" ("+status.Stops[0].Reason+")")
+		case status.Measured < status.Partitions:
+			unmeasured = append(unmeasured, t.Name)
+		case status.LagMillis < uint64(idleLag.Milliseconds()):
+			responding = append(responding, t.Name)
+		}
+	}
+	if at := timeOf(p.mirror.CompleteAt); len(incomplete) < len(following) {
+		p.warn("records and commits that the source took after %s, %v ago, may be missing", at.Format(time.RFC3339), p.o.Clock.Now().Sub(at).Round(time.Second))
+	}
+	if len(incomplete) > 0 {
+		p.warn("the first copy of %s was never complete, so any of its records and commits may be missing", listOf(incomplete))
+	}
+	if lag > 0 {
+		p.warn("at least %d offsets of %s are missing", lag, listOf(behind))
+	}
+	if len(stopped) > 0 {
+		p.warn("copies had stopped or skipped records before: %s", listOf(stopped))
+	}
+	if len(unmeasured) > 0 {
+		p.warn("no running node knows where %s ended at the source", listOf(unmeasured))
+	}
+	_ = p.checkOmissions(statusOf(view, p.mirror, reports).Omissions) // It only warns.
+	p.warn("groups go on from their last copied commits, so they may repeat work, also if they use transactions; the last transactions may be here in part")
+	if len(responding) > 0 {
+		p.warn("the source has served %s within the last seconds; if it still does, promote without --lost, and nothing is missing", listOf(responding))
+	}
+}

@@ -1,0 +1,113 @@
+package mirror
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/mirror/follower"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
+)
+
+const (
+	// reportTimeout is how long a status waits for another node. Its partitions then count as not measured.
+	reportTimeout = 2 * time.Second
+	// idleLag is the time for which an idle partition counts as current. The source holds a fetch that it has no records for.
+	idleLag = 1500 * time.Millisecond
+)
+
+// report is what one node knows of a mirror beyond the metadata. It is the response to peer.SubjectMirror, as JSON, whose request
+// is the id of the mirror as a u64.
+type report struct {
+	Topics    map[string]topicReport    `json:"topics,omitempty"`
+	Stray     map[string]uint64         `json:"stray,omitempty"`
+	Fetched   uint64                    `json:"fetched,omitempty"`
+	Rate      uint64                    `json:"rate,omitempty"`
+	Delays    []string                  `json:"delays,omitempty"`
+	Omissions []adminapi.MirrorOmission `json:"omissions,omitempty"`
+}
+
+// topicReport covers the partitions of a topic that a node leads.
+type topicReport struct {
+	Measured  int    `json:"measured,omitempty"`
+	Copied    uint64 `json:"copied,omitempty"`
+	Lag       uint64 `json:"lag,omitempty"`
+	LagMillis uint64 `json:"lag_ms,omitempty"`
+}
+
+func (t topicReport) with(p *follower.Progress, now time.Time) topicReport {
+	end := min(max(p.End, p.SourceFirst), p.SourceEnd)
+	if p.Measured {
+		t.Measured, t.Copied, t.Lag = t.Measured+1, t.Copied+end-min(end, p.SourceFirst), t.Lag+p.SourceEnd-end
+	}
+	if age := now.Sub(p.Current); !p.Current.IsZero() && (age > idleLag || age > 0 && end < p.SourceEnd) {
+		t.LagMillis = max(t.LagMillis, uint64(age.Milliseconds()))
+	}
+	return t
+}
+
+func (s *Service) ownReport(mirror uint64) report {
+	w := s.workerOf(mirror)
+	if w == nil {
+		return report{}
+	}
+	r, f, now := w.board.report(), w.follower.Load(), s.o.Clock.Now()
+	if f == nil {
+		return r
+	}
+	var first follower.Progress
+	delayed := 0
+	for p := range f.Progress {
+		r.Topics[p.Topic] = r.Topics[p.Topic].with(&p, now)
+		if p.Err != nil && now.Sub(p.Failing) >= delayAfter {
+			if delayed++; delayed == 1 {
+				first = p
+			}
+		}
+	}
+	if delayed > 0 {
+		r.Delays = append(r.Delays, fmt.Sprintf("%s%s: %s", partitionName(first.Topic, first.Partition), andMore(delayed-1), textOf(first.Err)))
+	}
+	return r
+}
+
+// HandleCall serves peer.SubjectMirror.
+func (s *Service) HandleCall(request []byte, respond func([]byte)) {
+	if len(request) != 8 {
+		respond(nil)
+		return
+	}
+	id := binary.LittleEndian.Uint64(request)
+	s.o.Clock.Go(func() { respond(encodeJSON(s.ownReport(id))) })
+}
+
+// reports asks all nodes.
+func (s *Service) reports(ctx context.Context, mirror uint64) []report {
+	var others membership.NodeSet
+	if s.o.Peers.Others != nil {
+		others = s.o.Peers.Others()
+	}
+	reports, deadline := make([]report, 1, others.Len()+1), s.o.Clock.Now().Add(reportTimeout)
+	var tasks clock.Tasks
+	for node := range others.Nodes() {
+		reports = append(reports, report{})
+		r := &reports[len(reports)-1]
+		tasks.Go(s.o.Clock, func() {
+			var cancel func()
+			response, _ := clock.Await(ctx, s.o.Clock, deadline, func(done func([]byte)) {
+				cancel = s.o.Peers.Call(node, peer.Control, peer.SubjectMirror, binary.LittleEndian.AppendUint64(nil, mirror), nil, func(b []byte, _ error) { done(b) })
+			})
+			if cancel(); json.Unmarshal(response, r) != nil {
+				*r = report{}
+			}
+		})
+	}
+	reports[0] = s.ownReport(mirror)
+	tasks.Wait(s.o.Clock)
+	return reports
+}

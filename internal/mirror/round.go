@@ -1,0 +1,172 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/source"
+)
+
+// round is one reading of the source's commits, and after them of its high watermarks. Once the copies have reached those, no
+// commit is ahead of the records that its group had read, or had written before it (M10).
+type round struct {
+	began     time.Time
+	omissions []adminapi.MirrorOmission
+
+	topics     []*mirrors.Topic
+	partitions []mirrored
+	watermarks []uint64 // for each partition
+	reached    int      // the partitions before this one have reached theirs
+
+	groups []source.Group
+	// settled are the topics that were mirrored before the commits were read. Commits go by name, so those in another topic may
+	// belong to an earlier one of its name.
+	settled []*mirrors.Topic
+	commits []mirrors.Commit
+	firsts  []mirrors.First // of repartition topics (M8)
+}
+
+var errTopicsChanged = errors.New("the mirrored topics are changing")
+
+// liveTopics leaves out those that the source has deleted, because nothing can be written to them.
+func liveTopics(view *metadata.View, mirror uint64, only selection) []*mirrors.Topic {
+	return slices.DeleteFunc(topicsIn(view, mirror, only, mirrors.Following), func(t *mirrors.Topic) bool { return t.Gone == mirrors.Deleted })
+}
+
+// readRound also has the topics follow, even if it fails. It then returns only omissions. A final round has the groups' members
+// and pending commits.
+func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) {
+	r, view := &round{began: c.Clock.Now()}, c.Backend.View()
+	before := liveTopics(view, c.mirror.ID, c.only)
+	unread := r.readCommits(ctx, c.link, view, before, final)
+	var err error
+	if r.omissions, err = c.copy(ctx); err != nil {
+		return r, err
+	}
+	view = c.Backend.View()
+	r.topics = liveTopics(view, c.mirror.ID, c.only)
+	if err := r.check(view); err != nil {
+		return r, err
+	}
+	if unread != nil {
+		return r, unread
+	}
+	r.partitions = partitionsOf(view, r.topics...)
+	if r.watermarks, err = c.offsets(ctx, atSource(r.partitions), source.HighWatermark); err != nil {
+		return r, err
+	}
+	r.settled = slices.DeleteFunc(before, func(t *mirrors.Topic) bool { return !isLive(view, t) })
+	r.translateCommits()
+	return r, nil
+}
+
+// readCommits reads the first offsets before the commits, so that no record is deleted here which a copied commit still needs.
+func (r *round) readCommits(ctx context.Context, l *link, view *metadata.View, topics []*mirrors.Topic, final bool) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	var trimmed []mirrored
+	for _, t := range topics {
+		if local, _ := view.TopicOfMirror(t); follower.IsRepartitionTopic(t.Name, local) {
+			trimmed = append(trimmed, partitionsOf(view, t)...)
+		}
+	}
+	firsts, err := l.offsets(ctx, atSource(trimmed), source.First)
+	if err != nil {
+		return err
+	}
+	for i, p := range trimmed {
+		if first := firsts[i] - min(firsts[i], p.here.EpochBase()); first > p.here.DeletedBelow {
+			r.firsts = append(r.firsts, mirrors.First{Group: p.here.Group, Offset: first})
+		}
+	}
+	query := source.GroupQuery{Known: view.CopiedGroups(l.mirror.ID)}
+	if final {
+		query.Final = atSource(partitionsOf(view, topics...))
+	}
+	r.groups, err = l.source.Groups(ctx, query)
+	return err
+}
+
+func (r *round) translateCommits() {
+	indexes := make(map[string][]int, len(r.settled))
+	for _, t := range r.settled {
+		indexes[t.Name] = nil
+	}
+	for i, p := range r.partitions {
+		if list, settled := indexes[p.there.Topic]; settled {
+			indexes[p.there.Topic] = append(list, i)
+		}
+	}
+	for _, g := range r.groups {
+		for _, c := range g.Commits {
+			if list := indexes[c.Topic]; c.Partition >= 0 && int(c.Partition) < len(list) {
+				i := list[c.Partition]
+				p := r.partitions[i].here
+				r.commits = append(r.commits, mirrors.Commit{Name: g.Name, Group: p.Group, Offset: max(min(c.Offset, r.watermarks[i]), p.EpochBase()), Text: c.Text})
+			}
+		}
+	}
+}
+
+func isLive(view *metadata.View, t *mirrors.Topic) bool {
+	now, exists := view.Mirrors().Topic(t.Mirror, t.Name)
+	return exists && now.Added == t.Added && now.Phase == mirrors.Following && now.Gone == t.Gone
+}
+
+// isWhole reports whether it has the commits in all its topics.
+func (r *round) isWhole() bool { return len(r.settled) == len(r.topics) }
+
+// check returns an error if the ends of the copies no longer say whether they have what the round needs.
+func (r *round) check(view *metadata.View) error {
+	for _, t := range r.topics {
+		if !isLive(view, t) {
+			return errTopicsChanged
+		}
+		if _, stopped := firstStop(view, t); stopped {
+			return fmt.Errorf("topic %s has stopped, and a commit may depend on what it lacks", t.Name)
+		}
+	}
+	return nil
+}
+
+// isReached reports whether each copy has reached its watermark.
+func (r *round) isReached(o *Options) bool {
+	all := true
+	for i := r.reached; i < len(r.partitions); i++ { // It asks for all, so that the copies of remote statistics are renewed together.
+		end, known := o.endOf(r.partitions[i].here)
+		if all = all && known && end >= r.watermarks[i]; all {
+			r.reached++
+		}
+	}
+	return all
+}
+
+// endOf returns an offset that a copy has reached, as Kafka's clients see it.
+func (o *Options) endOf(p *metadata.Partition) (end uint64, known bool) {
+	s, exists := o.Backend.Stats(p.Group)
+	return p.EpochBase() + s.HighWatermark(), exists && !s.Unknown
+}
+
+func (l *link) writeCommits(ctx context.Context, changes []mirrors.Commit) error {
+	for some := range slices.Chunk(changes, mirrors.BatchMax) {
+		if err := l.change(ctx, mirrors.PutCommits{Commits: some}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func omissionsOf(conflicts []mirrors.Conflict) (omissions []adminapi.MirrorOmission) {
+	for _, c := range conflicts {
+		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedGroup, Name: c.Group, Reason: c.Reason})
+	}
+	return omissions
+}

@@ -1,0 +1,143 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+)
+
+const (
+	// omissionsMax bounds the omissions in a response.
+	omissionsMax = 1000
+	// namesShown bounds the names in a sentence.
+	namesShown = 5
+)
+
+// List implements broker.Mirrors.
+func (s *Service) List(ctx context.Context) ([]adminapi.Mirror, error) {
+	view, err := s.o.freshView(ctx)
+	if err != nil {
+		return nil, err
+	}
+	list := []adminapi.Mirror{}
+	for m := range view.Mirrors().All() {
+		list = append(list, statusOf(view, m, s.reports(ctx, m.ID)))
+	}
+	return list, nil
+}
+
+// Status implements broker.Mirrors.
+func (s *Service) Status(ctx context.Context, name string) (adminapi.Mirror, error) {
+	view, m, err := s.o.find(ctx, name)
+	if err != nil {
+		return adminapi.Mirror{}, err
+	}
+	return statusOf(view, m, s.reports(ctx, m.ID)), nil
+}
+
+// Local implements broker.Mirrors.
+func (s *Service) Local() (list []adminapi.Mirror) {
+	view := s.o.Backend.View()
+	for m := range view.Mirrors().All() {
+		list = append(list, statusOf(view, m, []report{s.ownReport(m.ID)}))
+	}
+	return list
+}
+
+func statusOf(view *metadata.View, m *mirrors.Mirror, reports []report) adminapi.Mirror {
+	status := adminapi.Mirror{
+		Name: m.Name, Settings: settingsOf(m), ClusterID: m.ClusterID, CreatedAt: timeOf(m.CreatedAt), CompleteAt: timeOf(m.CompleteAt),
+		Topics: []adminapi.MirroredTopic{},
+	}
+	for t := range view.Mirrors().Topics(m.ID) {
+		status.Topics = append(status.Topics, topicStatus(view, t, reports))
+	}
+	for _, r := range reports {
+		status.FetchedBytes, status.BytesPerSecond = status.FetchedBytes+r.Fetched, status.BytesPerSecond+r.Rate
+		status.Delays, status.Omissions = append(status.Delays, r.Delays...), append(status.Omissions, r.Omissions...)
+	}
+	slices.Sort(status.Delays)
+	status.Delays = slices.Compact(status.Delays)
+	anyIs := func(state string) bool {
+		return slices.ContainsFunc(status.Topics, func(t adminapi.MirroredTopic) bool { return t.State == state })
+	}
+	switch {
+	case m.Promoted && !anyIs(adminapi.MirrorPromoting):
+		status.State, status.Delays = adminapi.MirrorPromoted, nil
+	case status.Settings.Paused:
+		status.State, status.Delays = adminapi.MirrorPaused, nil
+	case anyIs(adminapi.MirrorStopped):
+		status.State = adminapi.MirrorStopped
+	case len(status.Delays) > 0:
+		status.State = adminapi.MirrorWaiting
+	case m.CompleteAt == 0:
+		status.State = adminapi.MirrorCopying
+	default:
+		status.State = adminapi.MirrorFollowing
+	}
+	return status
+}
+
+func topicStatus(view *metadata.View, t *mirrors.Topic, reports []report) adminapi.MirroredTopic {
+	status := adminapi.MirroredTopic{Name: t.Name, State: adminapi.MirrorFollowing}
+	if local, exists := view.TopicOfMirror(t); exists {
+		status.Partitions, status.RetentionPaused = int(local.Partitions), view.IsRetentionPaused(local)
+	}
+	for _, r := range reports {
+		status.Stray = max(status.Stray, r.Stray[t.Name])
+	}
+	if t.Phase == mirrors.Open {
+		status.State = adminapi.MirrorPromoted
+		return status
+	}
+	for _, r := range reports {
+		part := r.Topics[t.Name]
+		status.Measured = min(status.Measured+part.Measured, status.Partitions) // Two nodes report a partition during a failover.
+		status.Copied, status.Lag, status.LagMillis = status.Copied+part.Copied, status.Lag+part.Lag, max(status.LagMillis, part.LagMillis)
+	}
+	if status.Stops = stopsOf(view, t); t.Phase == mirrors.Closing {
+		status.State = adminapi.MirrorPromoting
+	} else if slices.ContainsFunc(status.Stops, isInForce) {
+		status.State = adminapi.MirrorStopped
+	}
+	return status
+}
+
+// mostImportant puts configs last, and leaves out what exceeds omissionsMax.
+func mostImportant(omissions []adminapi.MirrorOmission) []adminapi.MirrorOmission {
+	var first, last []adminapi.MirrorOmission
+	for _, o := range omissions {
+		if o.Kind == omittedConfig {
+			last = append(last, o)
+		} else {
+			first = append(first, o)
+		}
+	}
+	return append(first, last...)[:min(len(omissions), omissionsMax)]
+}
+
+// textOf returns an error without the name of its code.
+func textOf(err error) string {
+	if e, ok := errors.AsType[*galgo.Error](err); ok && e.Detail != "" {
+		return strings.Replace(err.Error(), e.Error(), e.Detail, 1)
+	}
+	return err.Error()
+}
+
+func andMore(n int) string {
+	if n <= 0 {
+		return ""
+	}
+	return fmt.Sprintf(" and %d more", n)
+}
+
+func listOf(names []string) string {
+	return strings.Join(names[:min(len(names), namesShown)], ", ") + andMore(len(names)-namesShown)
+}

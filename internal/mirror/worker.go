@@ -1,0 +1,124 @@
+package mirror
+
+import (
+	"context"
+	"sync/atomic"
+
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/follower"
+	"galgo/internal/sys/clock"
+)
+
+// worker runs this node's tasks for one mirror, and starts them again when its settings change.
+type worker struct {
+	*Options
+	id       uint64
+	board    *board
+	follower atomic.Pointer[follower.Follower] // the last one, which knows the lag also during a pause
+}
+
+func newWorker(o *Options, m *mirrors.Mirror) *worker {
+	return &worker{Options: o, id: m.ID, board: &board{clock: o.Clock, log: o.Log.With("mirror", m.Name)}}
+}
+
+func (w *worker) mirror() (*mirrors.Mirror, bool) { return w.Backend.View().Mirrors().Get(w.id) }
+
+// run returns when the mirror is deleted.
+func (w *worker) run(ctx context.Context) {
+	exists := func() bool { _, exists := w.mirror(); return exists }
+	w.while(ctx, exists, w.closeTopics, func(ctx context.Context) {
+		for m, exists := w.mirror(); exists && ctx.Err() == nil; m, exists = w.mirror() {
+			w.follow(ctx, m)
+			clock.Sleep(ctx, w.Clock, lookInterval)
+		}
+	})
+}
+
+// while runs tasks, and ends them when a condition no longer holds.
+func (w *worker) while(ctx context.Context, holds func() bool, tasks ...func(context.Context)) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running clock.Tasks
+	for _, task := range tasks {
+		running.Go(w.Clock, func() { task(ctx) })
+	}
+	for clock.Sleep(ctx, w.Clock, lookInterval) && holds() {
+	}
+	cancel()
+	running.Wait(w.Clock)
+}
+
+// follow returns when the settings have changed, or if it cannot begin.
+func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
+	l, err := w.connect(m)
+	if w.board.post(jobConnect, nil, err); err != nil {
+		return
+	}
+	defer l.source.Close()
+	unchanged := func() bool {
+		now, exists := w.mirror()
+		return exists && now.Settings == m.Settings && now.Sealed == m.Sealed
+	}
+	tasks := []func(context.Context){func(ctx context.Context) { w.coordinate(ctx, l) }}
+	if !l.settings.Paused {
+		f := follower.New(follower.Options{
+			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
+			Stop: w.recordStops, Count: w.board.count, Clock: w.Clock, Random: w.Random,
+		})
+		w.follower.Store(f)
+		tasks = append(tasks, f.Run)
+	}
+	w.while(ctx, unchanged, tasks...)
+}
+
+func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
+	err := w.propose(ctx, w.id, mirrors.PutStops{Stops: stops})
+	for _, s := range stops {
+		if err == nil && s.AcceptedAt == 0 {
+			w.board.log.Error("a mirrored partition has stopped; galgo mirror status says what to do", "group", s.Group, "reason", s.Reason.String(), "offset", s.Offset)
+			break
+		}
+	}
+	return err
+}
+
+// coordinate does the work of the metadata primary whenever this node is that.
+func (w *worker) coordinate(ctx context.Context, l *link) {
+	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
+		if !w.leadsMetadata() {
+			continue
+		}
+		tasks := []func(context.Context){l.reseal}
+		if !l.settings.Paused {
+			c := &coordinator{topicCopier: topicCopier{link: l}, board: w.board}
+			tasks = append(tasks, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
+		}
+		w.while(ctx, w.leadsMetadata, tasks...)
+		w.board.clear()
+	}
+}
+
+func (w *worker) watchSlowly(ctx context.Context, l *link) {
+	for again := true; again; again = clock.Sleep(ctx, w.Clock, slowInterval) {
+		if m, exists := w.mirror(); exists && !m.Promoted {
+			omissions, err := l.followExtras(ctx, false)
+			w.board.post(jobExtras, omissions, err)
+		} else {
+			w.board.post(jobExtras, nil, nil)
+		}
+		if stray, err := l.findStray(ctx, topicsIn(w.Backend.View(), w.id, nil, mirrors.Open)); err == nil { // The source may be shut down.
+			w.board.postStray(stray)
+		}
+	}
+}
+
+// reseal encrypts the credentials with the new key during a rotation of the cluster's secret.
+func (l *link) reseal(ctx context.Context) {
+	for m, again := l.mirror, true; again; again = clock.Sleep(ctx, l.Clock, roundInterval) {
+		if _, outdated, _ := l.credentialsOf(m); !outdated {
+			continue
+		}
+		if sealed, err := l.seal(l.credentials); err == nil {
+			_ = l.change(ctx, mirrors.Update{FromSettings: m.Settings, FromSealed: m.Sealed, Settings: m.Settings, Sealed: sealed}) // It is tried again.
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"errors"
+	"sync"
+
+	"galgo/internal/config"
+	"galgo/internal/metadata"
+	"galgo/internal/mirror"
+	"galgo/internal/mirror/acls"
+	"galgo/internal/mirror/schemas"
+	"galgo/internal/mirror/source"
+	"galgo/internal/protocol/kafka"
+	"galgo/internal/storage/disk"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
+)
+
+// newMirrors needs the backend. The broker must exist before the service is used.
+func newMirrors(n *Node, d disk.Disk) *mirror.Service {
+	o := mirror.Options{
+		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: newMirrorKeys(n, d), BatchMax: int(n.cfg.MessageBus.MaxMessageSize),
+		Defaults: metadata.Defaults{
+			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: kafka.CheckTopicConfig,
+		},
+		Extras: sync.OnceValue(func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemas.New(n.broker)} }),
+		Clock:  clock.System{}, Random: randomUint64, Log: n.log,
+	}
+	if c := n.cluster; c != nil {
+		o.Peers = mirror.Peers{Self: c.self, Call: c.links.Call, Others: func() (others membership.NodeSet) {
+			all, _ := n.engine.Replicas().Nodes()
+			for id := range all.Nodes() {
+				if id != c.self && c.services.Load().Monitor.Responsive(id) {
+					others = others.With(id)
+				}
+			}
+			return others
+		}}
+	}
+	return mirror.New(o)
+}
+
+func (x Extras) openSource(c source.Config) (source.Cluster, error) {
+	if x.OpenSource == nil {
+		return nil, errors.New("this node is built for tests, without the client that a mirror needs; use the galgo binary or package embedded")
+	}
+	return x.OpenSource(c)
+}
