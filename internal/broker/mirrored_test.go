@@ -36,7 +36,7 @@ func TestSendToAMirroredTopicIsRefusedOnFreshMetadata(t *testing.T) {
 	topic := mirrors.TopicRef{Name: "s.t", Added: apply(id, put)}
 	want(galgo.CodeTopicMirrored)
 	apply(id, mirrors.Close{Lost: true, Topics: []mirrors.Closed{{Topic: topic}}})
-	r.node.OnFresh = func() { apply(id, mirrors.OpenTopics{Topics: []mirrors.TopicRef{topic}}) }
+	r.node.OnFresh = func() { apply(id, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: topic}}}) }
 	want(galgo.CodeOK)
 	r.node.OnFresh = func() { t.Error("an ordinary topic waits for fresh metadata") }
 	want(galgo.CodeOK)

@@ -86,7 +86,7 @@ func mirrorResumeCommand() *command {
 	return &command{
 		use: "resume NAME", short: "Go on after a pause, or after a loss at the source", args: exactly(1), connects: true,
 		long: `Go on after a pause. With --accept-loss, stopped partitions go on without the records or tombstones
-that have expired at the source, and unreadable or truncated ones are tried again.`,
+that have expired at the source, and unreadable ones are tried again.`,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&acceptLoss, "accept-loss", false, "also resume stopped partitions; galgo mirror status shows what they will lack")
 			mirrorTopicsFlag(fs, &topics)

@@ -76,7 +76,9 @@ func promote(ctx context.Context, e *env, r client.PromoteRequest, shown []strin
 	var p client.Promotion
 	work := clusterWork{interval: promoteInterval, hint: "galgo mirror status " + r.Name + " shows whether the topics are promoted. If not, run this command again."}
 	work.check = func(ctx context.Context, c *client.Client) (_ string, err error) {
-		if p, err = c.Admin().PromoteMirror(ctx, r); err != nil || p.Done {
+		earlier := p.Warnings // The attempt that closes the topics may not be the last.
+		p, err = c.Admin().PromoteMirror(ctx, r)
+		if p.Warnings = append(slices.DeleteFunc(earlier, func(w string) bool { return slices.Contains(p.Warnings, w) }), p.Warnings...); err != nil || p.Done {
 			return "", err
 		}
 		for i, w := range p.Waits {

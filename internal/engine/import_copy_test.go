@@ -80,7 +80,7 @@ func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
 
 	// The partition lacks its end, as after a recovery.
 	change(id, mirrors.Close{Topics: []mirrors.Closed{{Topic: ref}}, Lost: true})
-	change(id, mirrors.OpenTopics{Topics: []mirrors.TopicRef{ref}})
+	change(id, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: ref}}})
 	c.send(g, "own")
 	reaches("a gap", func(s partition.Snapshot) bool { return s.Imported && s.Gap.From == next && s.EndOffset == s.Gap.To+1 })
 }

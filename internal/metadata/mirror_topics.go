@@ -167,9 +167,9 @@ func (s *state) closeMirrored(mirror uint64, c *mirrors.Close) {
 	}
 }
 
-func (s *state) openMirrored(mirror uint64, topics []mirrors.TopicRef) (changes []Change) {
-	for _, ref := range topics {
-		e := s.mirrors.Resolve(mirror, ref)
+func (s *state) openMirrored(mirror uint64, topics []mirrors.Closed) (changes []Change) {
+	for _, closed := range topics {
+		e := s.mirrors.Resolve(mirror, closed.Topic)
 		if e == nil || e.Phase == mirrors.Open {
 			continue
 		}
@@ -181,6 +181,9 @@ func (s *state) openMirrored(mirror uint64, topics []mirrors.TopicRef) (changes 
 		old, _ := s.topicOfMirror(e)
 		t, opened := *old, *e
 		t.Options.Configs, opened.Phase = t.Options.Configs.CopiedUntil(s.timestamp), mirrors.Open
+		if opened.Lost = e.Lost || int64(closed.EndSum-e.EndSum) < 0; !opened.Lost {
+			opened.EndSum = closed.EndSum
+		}
 		s.catalog.putTopic(&t)
 		s.mirrors.PutTopic(opened)
 		changes = append(changes, Change{Kind: TopicUpdated, Stream: t.Stream, Topic: t.ID})

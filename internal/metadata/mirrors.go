@@ -136,13 +136,15 @@ func (s *state) checkMirror(o mirrors.Op) error {
 		return s.checkMirroredTopic(m, &c)
 	case mirrors.SetGone:
 		current = isFollowing(s.mirrors.Resolve(m.ID, c.Topic))
+	case mirrors.Complete:
+		current = c.Version == m.Version
 	case mirrors.Close:
 		current = (c.Lost || c.Version == m.Version) && s.fitsClose(m, &c)
 	case mirrors.PauseRetention:
 		e := s.mirrors.Resolve(m.ID, c.Topic)
 		current = e != nil && e.Phase != mirrors.Open
 	case mirrors.OpenTopics:
-		current = !slices.ContainsFunc(c.Topics, func(t mirrors.TopicRef) bool { return isFollowing(s.mirrors.Resolve(m.ID, t)) })
+		current = !slices.ContainsFunc(c.Topics, func(t mirrors.Closed) bool { return isFollowing(s.mirrors.Resolve(m.ID, t.Topic)) })
 	}
 	if !current {
 		return errMirrorOutdated

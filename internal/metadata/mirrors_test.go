@@ -76,7 +76,7 @@ func (r mirrorRig) entry() *mirrors.Topic {
 
 func (r mirrorRig) promote() {
 	r.change(galgo.CodeOK, mirrors.Close{Lost: true, Topics: []mirrors.Closed{{Topic: r.entry().Ref()}}})
-	r.change(galgo.CodeOK, mirrors.OpenTopics{Topics: []mirrors.TopicRef{r.entry().Ref()}})
+	r.change(galgo.CodeOK, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: r.entry().Ref()}}})
 }
 
 func (r mirrorRig) copyCommits(source ...mirrors.Commit) []mirrors.Conflict {
@@ -154,7 +154,7 @@ func TestMirroredConfigsFollow(t *testing.T) {
 
 func TestDeletedTopicIsCopiedAgainUntilItIsOpen(t *testing.T) {
 	r := newMirrorRig(t)
-	r.change(galgo.CodeOK, mirrors.Complete{At: 5})
+	r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 5})
 	r.change(galgo.CodeOK, mirrors.PutStops{Stops: []mirrors.Stop{{Group: 1, Reason: mirrors.Expired}}})
 	r.copyCommits(mirrors.Commit{Name: "g", Group: 1})
 	r.must(schema.OperationDeleteStream, schema.StreamRequest{Stream: id(0)}.Append(nil))
@@ -211,7 +211,7 @@ func TestCopiedCommitsSpareLocalGroups(t *testing.T) {
 func TestPromotionInTheMetadata(t *testing.T) {
 	r := newMirrorRig(t)
 	ref, seen := r.entry().Ref(), r.mirror().Version
-	all, open := []mirrors.Closed{{Topic: ref}}, mirrors.OpenTopics{Topics: []mirrors.TopicRef{ref}}
+	all, open := []mirrors.Closed{{Topic: ref}}, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: ref}}}
 	r.copyCommits(mirrors.Commit{Name: "g", Group: 1, Offset: 600})
 	r.change(galgo.CodeOK, mirrors.PutStops{Stops: []mirrors.Stop{{Group: 1, Reason: mirrors.Expired, AcceptedAt: 1}}})
 	r.change(mirrors.CodeOutdated, open)
@@ -246,9 +246,25 @@ func TestRecoveryKeepsTheOffsetsOfAMirror(t *testing.T) {
 	r := newMirrorRig(t)
 	r.copyCommits(mirrors.Commit{Name: "g", Group: 2, Offset: 3*epochOffsets + 9})
 	r.change(galgo.CodeOK, mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: mirrors.Truncated}}})
-	r.change(galgo.CodeOK, mirrors.Complete{At: 5})
+	r.change(galgo.CodeOK, mirrors.Complete{Version: r.mirror().Version, At: 5})
 	r.recover(Recovery{Emptied: []EmptiedGroup{{Group: 2}}, LostOps: true})
 	if p, _ := r.m.View().Partition(r.local(), 1); p.OffsetEpoch != 3 || r.mirror().CompleteAt != 0 || !r.copied("g").isCopied() {
 		t.Errorf("got %+v, %+v and %+v", p, r.mirror(), r.copied("g").Subscription)
+	}
+}
+
+func TestATopicOpensWithTheEndsOfItsCopies(t *testing.T) {
+	for _, c := range []struct {
+		copied, stored uint64
+		lost           bool
+	}{{10, 10, false}, {11, 11, false}, {9, 10, true}} {
+		r := newMirrorRig(t)
+		seen := r.mirror().Version
+		r.change(galgo.CodeOK, mirrors.Close{Version: seen, Topics: []mirrors.Closed{{Topic: r.entry().Ref(), EndSum: 10}}})
+		r.change(mirrors.CodeOutdated, mirrors.Complete{Version: seen, At: 5})
+		r.change(galgo.CodeOK, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: r.entry().Ref(), EndSum: c.copied}}})
+		if e := r.entry(); e.EndSum != c.stored || e.Lost != c.lost {
+			t.Errorf("%+v: got %+v", c, e)
+		}
 	}
 }

@@ -142,7 +142,7 @@ func (s *state) fitToEnd(p Partition, f ForcedGroup) (lowered uint64) {
 func (s *state) lowerOffsets(p *Partition, end uint64) (highest uint64) {
 	t, _ := s.catalog.TopicOf(p)
 	for _, g := range slices.Collect(s.groups.ConsumerGroups(t)) {
-		if g.Subscription == nil {
+		if g.Subscription == nil || s.isMirrored(t) && !g.isCopied() { // A mirror brings the same records back, or leaves a gap.
 			continue
 		}
 		if o, _ := g.Subscription.Offset(p.ID); o.Next > int64(end) {
@@ -173,7 +173,7 @@ func (s *state) replaceEmptied(g EmptiedGroup) {
 		Group: s.catalog.nextGroup, CreatedAt: s.timestamp, CreatedRevision: s.revision - s.revision%counterJump,
 		OffsetEpoch: old.nextEpoch(schema.Level4) + t.epochsToSkip(old),
 	}
-	if _, e := s.mirroredPartition(old.Group); isFollowing(e) { // It is copied again, with the same offsets (M1).
+	if _, e := s.mirroredPartition(old.Group); e != nil { // It keeps the source's offsets (M1).
 		p.OffsetEpoch = old.OffsetEpoch
 	}
 	s.mirrors.RemoveStop(old.Group)

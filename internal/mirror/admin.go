@@ -2,9 +2,7 @@ package mirror
 
 import (
 	"context"
-	"net/url"
 	"slices"
-	"strings"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -28,13 +26,11 @@ func (s *Service) Create(ctx context.Context, by schema.Actor, r adminapi.Mirror
 		return plan, err
 	}
 	m := &mirrors.Mirror{Name: r.Name, Creator: by}
-	switch _, exists := view.Mirrors().Named(r.Name); {
-	case view.Level() < schema.Level5:
-		return plan, galgo.Errorf(galgo.CodeFeatureUnavailable, "mirrors need feature level %d, and the cluster has level %d; run galgo cluster upgrade", schema.Level5, view.Level())
-	case !topicname.IsLegal(r.Name):
+	if !topicname.IsLegal(r.Name) {
 		return plan, invalid("the name of the mirror is %.300q, want up to %d letters, digits, dots, dashes and underscores", r.Name, topicname.Max)
-	case exists:
-		return plan, conflict("the mirror %s exists; galgo mirror update changes it", r.Name)
+	}
+	if err := view.CheckMirror(mirrors.Op{Change: mirrors.Create{Name: r.Name}}); err != nil {
+		return plan, err
 	}
 	if err := s.o.configure(m, &r); err != nil {
 		return plan, err
@@ -83,10 +79,6 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 	switch {
 	case len(r.Brokers) == 0 || len(r.Brokers) > brokersMax:
 		return invalid("the source has %d brokers, want 1 to %d, such as kafka-1:9092", len(r.Brokers), brokersMax)
-	case slices.ContainsFunc(r.Brokers, func(b string) bool { return strings.Contains(b, "@") }), !isPlainURL(r.Registry), !isPlainURL(r.Security.TokenURL):
-		return invalid("an address is not valid, or has a login in it; addresses are shown, so give the login separately")
-	case strings.Contains(r.Security.CA+r.Security.Certificate, "PRIVATE KEY"):
-		return invalid("a certificate has a private key in it; certificates are shown, so give the key separately")
 	case r.Rate != 0 && r.Rate < rateMin:
 		return invalid("the rate is %d bytes per second, want at least %d, or 0 for no limit; a unit may be missing, as in 50MB", r.Rate, rateMin)
 	}
@@ -98,16 +90,7 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 			return invalid("%s", textOf(err))
 		}
 	}
-	if len(m.Settings) > mirrors.SettingsMax || len(m.Sealed) > mirrors.SealedMax {
-		return invalid("the settings take %d bytes and the credentials %d, and the limits are %d and %d; give only the certificates that the source needs",
-			len(m.Settings), len(m.Sealed), mirrors.SettingsMax, mirrors.SealedMax)
-	}
 	return nil
-}
-
-func isPlainURL(text string) bool {
-	u, err := url.Parse(text)
-	return text == "" || err == nil && u.User == nil && u.Host != ""
 }
 
 // Delete implements broker.Mirrors.

@@ -194,11 +194,34 @@ func (c *sourceCheck) countGroups(ctx context.Context) error {
 			c.Groups++
 		}
 	}
+	if err == nil && len(groups) == 0 {
+		c.warn(noGroups)
+	}
 	return err
 }
 
+const noGroups = "the source shows this login no consumer group; if it has some, the login lacks Describe on them, and their commits are not copied"
+
+// extrasTime bounds the dry run, which reads a whole registry.
+const extrasTime = 12 * time.Second
+
 func (c *sourceCheck) tryExtras(ctx context.Context) error {
-	omissions, err := c.followExtras(ctx, true)
-	c.Omissions = append(c.Omissions, omissions...)
+	if c.settings.ACLs {
+		c.warn("all ACLs follow, also those of other topics and of the cluster, so the source's administrators can grant rights here until the promotion")
+	}
+	for _, p := range c.copied {
+		if put, ok := p.change.(mirrors.PutTopic); ok && put.To.Configs.MayValidate() && c.settings.Registry == "" {
+			c.warn("topics such as %s have configs for schema validation; add --schemas-from, or sends may fail after the promotion", p.topic.Name)
+			break
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	timeout := c.Clock.AfterFunc(extrasTime, cancel)
+	omissions, err := c.followExtras(ctx, c.Extras(), true)
+	if c.Omissions = append(c.Omissions, omissions...); !timeout.Stop() && err != nil {
+		c.warn("ACLs and schemas could not be checked within %v; galgo mirror status will show whether they follow", extrasTime)
+		return nil
+	}
 	return err
 }

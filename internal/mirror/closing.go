@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"galgo/internal/metadata"
@@ -28,26 +29,50 @@ func (w *worker) closeTopics(ctx context.Context) {
 			continue
 		}
 		w.endImports(ctx, view, closing)
-		if w.leadsMetadata() && len(w.importing(view, closing)) == 0 {
-			var open mirrors.OpenTopics
-			for _, t := range closing {
-				open.Topics = append(open.Topics, t.Ref())
-			}
-			if w.propose(ctx, w.id, open) == nil {
-				w.board.log.Info("promoted mirrored topics, which now take sends", "topics", len(closing))
-			}
+		if w.leadsMetadata() {
+			w.openEnded(ctx, view, closing)
 		}
 	}
 }
 
-// importing returns the partitions of which this node does not know that their import has ended.
-func (o *Options) importing(view *metadata.View, topics []*mirrors.Topic) (left []mirrored) {
-	for _, p := range partitionsOf(view, topics...) {
-		if s, _ := o.Backend.Stats(p.here.Group); !s.Imported {
-			left = append(left, p)
+// openEnded does not wait for all topics, or one partition without a quorum would hold up a whole takeover.
+func (w *worker) openEnded(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) {
+	var open mirrors.OpenTopics
+	for _, t := range closing {
+		ended, sum := true, uint64(0)
+		for _, p := range partitionsOf(view, t) {
+			s, _ := w.Backend.Stats(p.here.Group)
+			ended, sum = ended && s.Imported && !s.Unknown, sum+p.here.EpochBase()+s.HighWatermark()
+		}
+		if ended {
+			open.Topics = append(open.Topics, mirrors.Closed{Topic: t.Ref(), EndSum: sum})
 		}
 	}
-	return left
+	if len(open.Topics) > 0 && w.propose(ctx, w.id, open) == nil {
+		w.board.log.Info("promoted mirrored topics, which now take sends", "topics", len(open.Topics))
+	}
+}
+
+// repeatLostCloses promotes a topic again if a recovery has taken its promotion from the metadata, and not from its partitions.
+// These may have sends, and can never follow again. If this node's metadata is merely behind, the op changes nothing.
+func (w *worker) repeatLostCloses(ctx context.Context) {
+	hasEnded := func(p mirrored) bool { return w.Local.Leads(p.here.Group) && w.isImported(p.here.Group) }
+	for clock.Sleep(ctx, w.Clock, closeTimeout) {
+		view, change := w.Backend.View(), mirrors.Close{Lost: true}
+		for _, t := range topicsIn(view, w.id, nil, mirrors.Following) {
+			if slices.ContainsFunc(partitionsOf(view, t), hasEnded) {
+				change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
+			}
+		}
+		if len(change.Topics) > 0 {
+			_ = w.propose(ctx, w.id, change) // It is tried again.
+		}
+	}
+}
+
+func (w *worker) isImported(group uint64) bool {
+	s, _ := w.Backend.Stats(group)
+	return s.Imported
 }
 
 func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) {
@@ -58,9 +83,9 @@ func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []
 		}
 	}
 	group, ctx := clock.NewGroup(ctx, w.Clock, closesMax)
-	for i, t := range closing {
-		for _, p := range w.importing(view, closing[i:i+1]) {
-			if id := p.here.Group; w.Local.Leads(id) {
+	for _, t := range closing {
+		for _, p := range partitionsOf(view, t) {
+			if id := p.here.Group; w.Local.Leads(id) && !w.isImported(id) {
 				group.Go(func() error {
 					w.endImport(ctx, t, id, sourceEnds[id])
 					return nil
@@ -90,7 +115,7 @@ func (w *worker) endImport(ctx context.Context, t *mirrors.Topic, group, sourceE
 	case c.Source.Version == 0: // Only an import that has begun can end.
 		req.Source = &partition.Source{Version: 1, Epoch: source.NoEpoch}
 	case t.Lost:
-		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: sourceEnd}
+		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: max(sourceEnd, c.Source.End)}
 	default:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, Complete: true}
 	}

@@ -17,6 +17,8 @@ const (
 	roundPerOffset   = 500 * time.Microsecond // for each watermark and commit
 	// slowInterval is that of ACLs, schemas and promoted topics, and of recording that an idle mirror is complete.
 	slowInterval = 10 * time.Second
+	// stuckAfter is how long a round may come no closer to its watermarks before that is reported.
+	stuckAfter = time.Minute
 )
 
 // coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time: the former one can only write
@@ -27,6 +29,7 @@ type coordinator struct {
 	// A copy that is always behind reaches only the oldest round. The newest ends the wait for records that the source has lost.
 	oldest, newest *round
 	published      *round
+	advanced       time.Time // when the oldest has last come closer
 }
 
 func (c *coordinator) run(ctx context.Context) {
@@ -40,7 +43,7 @@ func (c *coordinator) run(ctx context.Context) {
 		if err != nil {
 			err = fmt.Errorf("topics and commits: %w", err)
 		} else if c.newest = r; c.oldest == nil {
-			c.oldest = r
+			c.oldest, c.advanced = r, c.Clock.Now()
 		}
 		c.board.post(jobRounds, r.omissions, err)
 		next := c.Clock.Now().Add(min(roundInterval+time.Duration(len(r.partitions)+len(r.commits))*roundPerOffset, roundIntervalMax))
@@ -55,20 +58,34 @@ func (c *coordinator) publishReached(ctx context.Context) {
 		if r == nil {
 			return
 		}
+		missing := r.missing
 		reached := r.isReached(c.Options)
 		valid := r.check(c.Backend.View()) == nil
 		if valid && !reached {
+			if r == c.oldest {
+				c.watchProgress(r, r.missing != missing)
+			}
 			continue
 		}
-		if valid {
+		if c.board.post(jobWatermarks, nil, nil); valid {
 			c.publish(ctx, r)
 		}
 		if r == c.newest {
 			c.newest = nil
 		}
-		c.oldest = c.newest
+		c.oldest, c.advanced = c.newest, c.Clock.Now()
 		return
 	}
+}
+
+func (c *coordinator) watchProgress(r *round, closer bool) {
+	var err error
+	if now := c.Clock.Now(); closer {
+		c.advanced = now
+	} else if now.Sub(c.advanced) > stuckAfter {
+		err = fmt.Errorf("commits wait until %v reaches offset %d; if it has no lag, a transaction is open there at the source", r.partitions[r.reached], r.watermarks[r.reached])
+	}
+	c.board.post(jobWatermarks, nil, err)
 }
 
 func (c *coordinator) publish(ctx context.Context, r *round) {
@@ -81,8 +98,9 @@ func (c *coordinator) publish(ctx context.Context, r *round) {
 	}
 	last := c.published
 	isNews := last == nil || len(changes) > 0 || !slices.Equal(r.watermarks, last.watermarks) || r.began.Sub(last.began) >= slowInterval
-	if err == nil && r.isWhole() && isNews {
-		if err = c.change(ctx, mirrors.Complete{At: micros(r.began)}); err == nil {
+	view := c.Backend.View()
+	if m, exists := view.Mirrors().Get(c.mirror.ID); exists && err == nil && r.isWhole() && isNews && r.check(view) == nil {
+		if err = c.change(ctx, mirrors.Complete{Version: m.Version, At: micros(r.began)}); err == nil {
 			c.published = r
 		}
 	}

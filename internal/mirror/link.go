@@ -106,8 +106,8 @@ func (l *link) offsets(ctx context.Context, of []source.Partition, bound source.
 	return values, err
 }
 
-func (l *link) followExtras(ctx context.Context, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
-	for _, e := range l.Extras() {
+func (l *link) followExtras(ctx context.Context, extras []Extra, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
+	for _, e := range extras {
 		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
 		omissions, failures = append(omissions, some...), errors.Join(failures, err)
 	}

@@ -3,14 +3,12 @@ package mirror
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
 
@@ -33,6 +31,10 @@ type promotion struct {
 
 // Promote implements broker.Mirrors.
 func (s *Service) Promote(ctx context.Context, r adminapi.PromoteRequest) (adminapi.Promotion, error) {
+	return s.attempts.run(ctx, string(encodeJSON(r)), func(ctx context.Context) (adminapi.Promotion, error) { return s.attempt(ctx, r) })
+}
+
+func (s *Service) attempt(ctx context.Context, r adminapi.PromoteRequest) (adminapi.Promotion, error) {
 	view, m, err := s.o.findTopics(ctx, r.MirrorTopics)
 	if err != nil {
 		return adminapi.Promotion{}, err
@@ -83,20 +85,25 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 	defer l.source.Close()
 	copier := &topicCopier{link: l, only: p.request.Topics}
 	first, err := readRound(ctx, copier, true)
-	read, last := p.o.Clock.Now(), first
-	if err == nil {
-		clock.Sleep(ctx, p.o.Clock, quietTime)
-		last, err = readRound(ctx, copier, true)
-	}
 	if err != nil {
-		p.wait("%s. If the source is gone for good, add --lost", textOf(err))
+		p.waitForSource(ctx, l, err)
 		return nil
 	}
-	_, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
-	omissions, err := l.followExtras(ctx, p.request.DryRun)
+	read := p.o.Clock.Now()
+	// These can take long, and nothing slow may come between the last round and the close.
+	omissions, err := l.followExtras(ctx, l.Extras(), p.request.DryRun)
 	if err != nil {
 		p.unlessForced("%s", textOf(err))
 	}
+	for p.o.Clock.Now().Sub(read) < quietTime && clock.Sleep(ctx, p.o.Clock, lookInterval) {
+		first.isReached(l.Options) // The statistics of partitions on other nodes are fetched only when they are asked for.
+	}
+	last, err := readRound(ctx, copier, true)
+	if err != nil {
+		p.waitForSource(ctx, l, err)
+		return nil
+	}
+	_, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
 	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), omissions)); err != nil {
 		return err // before the operator stops any program
 	}
@@ -105,6 +112,14 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		return nil
 	}
 	return p.close(ctx, l, last, len(conflicts))
+}
+
+func (p *promotion) waitForSource(ctx context.Context, l *link, cause error) {
+	if _, err := l.describe(ctx, nil); err != nil {
+		p.wait("%s. If the source is gone for good, add --lost", textOf(err))
+	} else {
+		p.wait("%s", textOf(cause))
+	}
 }
 
 func (p *promotion) unlessForced(format string, args ...any) {
@@ -149,6 +164,9 @@ func (p *promotion) checkQuiet(first, last *round) {
 			pending = append(pending, g.Name)
 		}
 	}
+	if len(last.groups) == 0 {
+		p.warn(noGroups)
+	}
 	if len(written) > 0 {
 		p.wait("producers still write to %s at the source; stop them", listOf(slices.Compact(written)))
 	}
@@ -172,18 +190,27 @@ func (p *promotion) checkCopies(ctx context.Context, r *round, since time.Time) 
 	}
 	age := uint64(p.o.Clock.Now().Sub(since).Milliseconds())
 	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID))
-	var behind []string
+	var behind, lacking []string
 	for _, t := range status.Topics {
-		if t.State == adminapi.MirrorFollowing && selection(p.request.Topics).has(t.Name) && (t.Measured < t.Partitions || t.Lag > 0 || t.LagMillis > age) {
+		if t.State != adminapi.MirrorFollowing || !selection(p.request.Topics).has(t.Name) {
+			continue
+		}
+		if len(t.Stops) > 0 {
+			lacking = append(lacking, t.Name)
+		}
+		if t.Measured < t.Partitions || t.Lag > 0 || t.LagMillis > age {
 			behind = append(behind, t.Name)
 		}
+	}
+	if len(lacking) > 0 {
+		p.warn("the copies of %s have gone on without records that the source had deleted", listOf(lacking))
 	}
 	switch {
 	case len(behind) > 0:
 		p.wait("the copies of %s have not caught up; galgo mirror status %s shows the lag", listOf(behind), p.mirror.Name)
 		p.Waits = append(p.Waits, status.Delays...)
 	case len(unequal) > 0 && len(p.Waits) == 0:
-		p.wait("the last records of %s are not copied; an open transaction at the source holds them until it ends or times out", listOf(slices.Compact(unequal)))
+		p.wait("the last records of %s are not known to be copied; an open transaction at the source may hold them until it ends", listOf(slices.Compact(unequal)))
 	}
 }
 
@@ -218,80 +245,4 @@ func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts
 	}
 	p.wait("the mirror has changed meanwhile")
 	return nil
-}
-
-// awaitOpen ends the attempt for topics that are closing or open.
-func (p *promotion) awaitOpen(ctx context.Context) error {
-	view := p.o.Backend.View()
-	for deadline := p.o.Clock.Now().Add(openTimeout); len(p.topics(view, mirrors.Following, mirrors.Closing)) > 0; view = p.o.Backend.View() {
-		if p.o.Clock.Now().After(deadline) || !clock.Sleep(ctx, p.o.Clock, lookInterval/2) {
-			p.wait("the topics open once each partition has a quorum; galgo cluster status shows what is missing")
-			return nil
-		}
-	}
-	open := p.topics(view, mirrors.Open)
-	var paused, lost []string
-	for _, t := range open {
-		if local, exists := view.TopicOfMirror(t); exists && view.IsRetentionPaused(local) {
-			paused = append(paused, t.Name)
-		}
-		if t.Lost {
-			lost = append(lost, t.Name)
-		}
-	}
-	if len(paused) > 0 {
-		p.warn("retention is paused for %s, because it would delete records that the source had kept; galgo restore resume-retention ends that", listOf(paused))
-	}
-	if p.Done = true; p.request.Lost {
-		return nil
-	}
-	if len(lost) > 0 {
-		p.warn("an earlier promotion with --lost has opened %s, so records may be missing there", listOf(lost))
-	}
-	return p.lookAgain(ctx, open)
-}
-
-// lookAgain fails if the source has taken records since. Nothing fences its producers.
-func (p *promotion) lookAgain(ctx context.Context, open []*mirrors.Topic) error {
-	var stray map[string]uint64
-	l, err := p.o.connect(p.mirror)
-	if err == nil {
-		defer l.source.Close()
-		stray, err = l.findStray(ctx, open)
-	}
-	if err != nil {
-		p.warn("the source could not be asked whether it has taken records since: %s", textOf(err))
-	}
-	if len(stray) > 0 {
-		return conflict("the topics are promoted, but a producer has since written to %s at the source, and those records are not here; "+
-			"move that producer, and send them again. galgo mirror status %s counts them", listOf(slices.Sorted(maps.Keys(stray))), p.mirror.Name)
-	}
-	return nil
-}
-
-// findStray counts the offsets that the source has added to promoted topics.
-func (l *link) findStray(ctx context.Context, open []*mirrors.Topic) (map[string]uint64, error) {
-	if open = slices.DeleteFunc(open, func(t *mirrors.Topic) bool { return t.Lost }); len(open) == 0 {
-		return nil, nil
-	}
-	all, err := l.describe(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	stray := map[string]uint64{}
-	var partitions []source.Partition
-	for _, t := range open {
-		if there := all.named(t.Name); there != nil && there.ID == t.SourceID {
-			partitions, stray[t.Name] = appendPartitions(partitions, there), -t.EndSum // The sums may wrap around.
-		}
-	}
-	ends, err := l.offsets(ctx, partitions, source.HighWatermark)
-	if err != nil {
-		return nil, err
-	}
-	for i, p := range partitions {
-		stray[p.Topic] += ends[i]
-	}
-	maps.DeleteFunc(stray, func(_ string, n uint64) bool { return int64(n) <= 0 })
-	return stray, nil
 }

@@ -78,7 +78,7 @@ func (s *Service) ownReport(mirror uint64) report {
 
 // HandleCall serves peer.SubjectMirror.
 func (s *Service) HandleCall(request []byte, respond func([]byte)) {
-	if len(request) != 8 {
+	if len(request) < 8 {
 		respond(nil)
 		return
 	}

@@ -24,6 +24,7 @@ type round struct {
 	partitions []mirrored
 	watermarks []uint64 // for each partition
 	reached    int      // the partitions before this one have reached theirs
+	missing    uint64   // offsets, at the last look
 
 	groups []source.Group
 	// settled are the topics that were mirrored before the commits were read. Commits go by name, so those in another topic may
@@ -44,13 +45,16 @@ func liveTopics(view *metadata.View, mirror uint64, only selection) []*mirrors.T
 // and pending commits.
 func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) {
 	r, view := &round{began: c.Clock.Now()}, c.Backend.View()
-	before := liveTopics(view, c.mirror.ID, c.only)
-	unread := r.readCommits(ctx, c.link, view, before, final)
+	r.settled = liveTopics(view, c.mirror.ID, c.only)
+	unread := r.readCommits(ctx, c.link, view, r.settled, final)
 	var err error
 	if r.omissions, err = c.copy(ctx); err != nil {
 		return r, err
 	}
 	view = c.Backend.View()
+	if slices.ContainsFunc(r.settled, func(t *mirrors.Topic) bool { return !isLive(view, t) }) { // A commit may depend on one that was just deleted here.
+		return r, errTopicsChanged
+	}
 	r.topics = liveTopics(view, c.mirror.ID, c.only)
 	if err := r.check(view); err != nil {
 		return r, err
@@ -62,7 +66,6 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 	if r.watermarks, err = c.offsets(ctx, atSource(r.partitions), source.HighWatermark); err != nil {
 		return r, err
 	}
-	r.settled = slices.DeleteFunc(before, func(t *mirrors.Topic) bool { return !isLive(view, t) })
 	r.translateCommits()
 	return r, nil
 }
@@ -140,8 +143,10 @@ func (r *round) check(view *metadata.View) error {
 // isReached reports whether each copy has reached its watermark.
 func (r *round) isReached(o *Options) bool {
 	all := true
+	r.missing = 0
 	for i := r.reached; i < len(r.partitions); i++ { // It asks for all, so that the copies of remote statistics are renewed together.
 		end, known := o.endOf(r.partitions[i].here)
+		r.missing += r.watermarks[i] - min(end, r.watermarks[i])
 		if all = all && known && end >= r.watermarks[i]; all {
 			r.reached++
 		}
@@ -149,10 +154,10 @@ func (r *round) isReached(o *Options) bool {
 	return all
 }
 
-// endOf returns an offset that a copy has reached, as Kafka's clients see it.
+// endOf returns an offset that a copy has reached, as Kafka's clients see it. One that has ended may have sends of its own.
 func (o *Options) endOf(p *metadata.Partition) (end uint64, known bool) {
 	s, exists := o.Backend.Stats(p.Group)
-	return p.EpochBase() + s.HighWatermark(), exists && !s.Unknown
+	return p.EpochBase() + s.HighWatermark(), exists && !s.Unknown && !s.Imported
 }
 
 func (l *link) writeCommits(ctx context.Context, changes []mirrors.Commit) error {

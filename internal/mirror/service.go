@@ -33,7 +33,8 @@ type Sealer interface {
 	Open(sealed string) (plain []byte, outdated bool, err error)
 }
 
-// Extra copies something that follows only on request. It does nothing unless its setting is on.
+// Extra copies something that follows only on request. It does nothing unless its setting is on. Its first call reads all of
+// the source, and later ones may find a change only after some time. One task uses it.
 type Extra interface {
 	Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error)
 }
@@ -52,7 +53,7 @@ type Options struct {
 	Peers    Peers
 	Open     func(source.Config) (source.Cluster, error)
 	Sealer   Sealer
-	Extras   func() []Extra
+	Extras   func() []Extra // returns new ones
 	Defaults metadata.Defaults
 	BatchMax int
 
@@ -63,19 +64,23 @@ type Options struct {
 
 // Service is this node's part in all mirrors. It is safe for concurrent use.
 type Service struct {
-	o Options
+	o        Options
+	attempts attempts
 
 	mu      sync.Mutex
 	workers map[uint64]*worker // by the id of the mirror
 }
 
 // New starts nothing.
-func New(o Options) *Service { return &Service{o: o, workers: map[uint64]*worker{}} }
+func New(o Options) *Service {
+	return &Service{o: o, attempts: attempts{clock: o.Clock, parked: map[string]*attempt{}}, workers: map[uint64]*worker{}}
+}
 
 // Run works on the mirrors until ctx ends.
 func (s *Service) Run(ctx context.Context) {
 	var tasks clock.Tasks
 	defer tasks.Wait(s.o.Clock)
+	defer s.attempts.tasks.Wait(s.o.Clock)
 	for clock.Sleep(ctx, s.o.Clock, lookInterval) {
 		for m := range s.o.Backend.View().Mirrors().All() {
 			if s.workerOf(m.ID) != nil {
@@ -131,6 +136,9 @@ func (o *Options) find(ctx context.Context, name string) (*metadata.View, *mirro
 // propose returns nil once this node's metadata has a change.
 func (o *Options) propose(ctx context.Context, mirror uint64, change mirrors.Change) error {
 	op := mirrors.Op{Mirror: mirror, Change: change}
+	if err := o.Backend.View().CheckMirror(op); err != nil { // Not all that it refuses can be encoded.
+		return err
+	}
 	err := backup.Propose(ctx, o.Clock, o.Backend, schema.OperationMirror, op.Append(nil))
 	switch code, coded := galgo.CodeOf(err); {
 	case err == nil:

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -26,10 +27,12 @@ func (s *Service) List(ctx context.Context) ([]adminapi.Mirror, error) {
 	if err != nil {
 		return nil, err
 	}
-	list := []adminapi.Mirror{}
-	for m := range view.Mirrors().All() {
-		list = append(list, statusOf(view, m, s.reports(ctx, m.ID)))
+	list := make([]adminapi.Mirror, view.Mirrors().Len())
+	var tasks clock.Tasks
+	for i, m := range slices.Collect(view.Mirrors().All()) {
+		tasks.Go(s.o.Clock, func() { list[i] = statusOf(view, m, s.reports(ctx, m.ID)) })
 	}
+	tasks.Wait(s.o.Clock)
 	return list, nil
 }
 

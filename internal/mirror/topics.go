@@ -44,6 +44,9 @@ type topicCopier struct {
 func (c *topicCopier) copy(ctx context.Context) (omissions []adminapi.MirrorOmission, _ error) {
 	view, now := c.Backend.View(), c.Clock.Now()
 	following := topicsIn(view, c.mirror.ID, c.only, mirrors.Following)
+	if m, exists := view.Mirrors().Get(c.mirror.ID); !exists || m.Settings != c.mirror.Settings { // After a pause, a deleted topic must stay away.
+		return nil, errTopicsChanged
+	}
 	all, err := c.describe(ctx, following)
 	if err != nil {
 		return nil, err
@@ -105,11 +108,11 @@ func (c *topicCopier) markGone(ctx context.Context, view *metadata.View, followi
 
 // due returns the topics that may need a change.
 func (c *topicCopier) due(view *metadata.View, all sourceTopics, everything bool) (due []*source.Topic) {
-	m, exists := view.Mirrors().Get(c.mirror.ID)
+	m, _ := view.Mirrors().Get(c.mirror.ID)
 	for i := range all {
 		there, isDue := &all[i], false
 		switch t, known := view.Mirrors().Topic(c.mirror.ID, there.Name); {
-		case !exists || !c.only.has(there.Name):
+		case !c.only.has(there.Name):
 		case !known:
 			isDue = !m.Promoted && wants(&c.settings, there.Name) && (everything || !slices.ContainsFunc(c.omitted[there.Name], isOfTopic))
 		case t.Phase == mirrors.Following && there.Err == nil && goneReason(view, t, there) == 0:

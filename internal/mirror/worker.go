@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"sync/atomic"
+	"time"
 
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/follower"
@@ -26,7 +27,7 @@ func (w *worker) mirror() (*mirrors.Mirror, bool) { return w.Backend.View().Mirr
 // run returns when the mirror is deleted.
 func (w *worker) run(ctx context.Context) {
 	exists := func() bool { _, exists := w.mirror(); return exists }
-	w.while(ctx, exists, w.closeTopics, func(ctx context.Context) {
+	w.while(ctx, exists, w.closeTopics, w.repeatLostCloses, func(ctx context.Context) {
 		for m, exists := w.mirror(); exists && ctx.Err() == nil; m, exists = w.mirror() {
 			w.follow(ctx, m)
 			clock.Sleep(ctx, w.Clock, lookInterval)
@@ -58,14 +59,14 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 		now, exists := w.mirror()
 		return exists && now.Settings == m.Settings && now.Sealed == m.Sealed
 	}
-	tasks := []func(context.Context){func(ctx context.Context) { w.coordinate(ctx, l) }}
+	tasks := []func(context.Context){l.reseal}
 	if !l.settings.Paused {
 		f := follower.New(follower.Options{
 			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
 			Stop: w.recordStops, Count: w.board.count, Clock: w.Clock, Random: w.Random,
 		})
 		w.follower.Store(f)
-		tasks = append(tasks, f.Run)
+		tasks = append(tasks, f.Run, func(ctx context.Context) { w.coordinate(ctx, l) })
 	}
 	w.while(ctx, unchanged, tasks...)
 }
@@ -84,23 +85,19 @@ func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
 // coordinate does the work of the metadata primary whenever this node is that.
 func (w *worker) coordinate(ctx context.Context, l *link) {
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
-		if !w.leadsMetadata() {
-			continue
-		}
-		tasks := []func(context.Context){l.reseal}
-		if !l.settings.Paused {
+		if w.leadsMetadata() {
 			c := &coordinator{topicCopier: topicCopier{link: l}, board: w.board}
-			tasks = append(tasks, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
+			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
+			w.board.clear()
 		}
-		w.while(ctx, w.leadsMetadata, tasks...)
-		w.board.clear()
 	}
 }
 
 func (w *worker) watchSlowly(ctx context.Context, l *link) {
+	extras := w.Extras()
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, slowInterval) {
 		if m, exists := w.mirror(); exists && !m.Promoted {
-			omissions, err := l.followExtras(ctx, false)
+			omissions, err := l.followExtras(ctx, extras, false)
 			w.board.post(jobExtras, omissions, err)
 		} else {
 			w.board.post(jobExtras, nil, nil)
@@ -111,10 +108,18 @@ func (w *worker) watchSlowly(ctx context.Context, l *link) {
 	}
 }
 
-// reseal encrypts the credentials with the new key during a rotation of the cluster's secret.
+// resealAfter is how long other nodes leave it to the metadata primary, which may be unable to open the credentials. In the middle
+// of a rotation they disagree about the keys.
+const resealAfter = time.Minute
+
+// reseal encrypts the credentials again when the cluster's secret changes.
 func (l *link) reseal(ctx context.Context) {
-	for m, again := l.mirror, true; again; again = clock.Sleep(ctx, l.Clock, roundInterval) {
+	for m, fitted := l.mirror, l.Clock.Now(); m.Sealed != "" && clock.Sleep(ctx, l.Clock, roundInterval); {
 		if _, outdated, _ := l.credentialsOf(m); !outdated {
+			fitted = l.Clock.Now()
+			continue
+		}
+		if !l.leadsMetadata() && l.Clock.Now().Sub(fitted) < resealAfter {
 			continue
 		}
 		if sealed, err := l.seal(l.credentials); err == nil {

@@ -2,7 +2,6 @@ package node
 
 import (
 	"errors"
-	"sync"
 
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -23,7 +22,7 @@ func newMirrors(n *Node, d disk.Disk) *mirror.Service {
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: kafka.CheckTopicConfig,
 		},
-		Extras: sync.OnceValue(func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemas.New(n.broker)} }),
+		Extras: func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemas.New(n.broker)} },
 		Clock:  clock.System{}, Random: randomUint64, Log: n.log,
 	}
 	if c := n.cluster; c != nil {

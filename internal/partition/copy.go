@@ -11,7 +11,7 @@ import (
 // docs/internals/decisions/0051-mirrors.md.
 
 // Source is the body of OpSource, which needs feature level 5. OpRaise must precede it. The partition only stores the fields
-// between the first and the last.
+// other than version and start.
 //
 //	off  size  field
 //	  0     8  version              1 begins the copy, and each later one is higher by 1
@@ -19,18 +19,19 @@ import (
 //	 16     8  current              when the copy last had all of the source, µs
 //	 24     8  tombstone retention  the lowest of the source since then, µs
 //	 32     8  start                a copy that has never had a batch moves forward to this offset
+//	 40     8  end                  the highest known of the source
 type Source struct {
 	Version                     uint64
 	Epoch                       int64
 	Current, TombstoneRetention uint64
-	Start                       uint64
+	Start, End                  uint64
 }
 
-const sourceSize = 40
+const sourceSize = 48
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
 func (s Source) Append(b []byte) []byte {
-	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start} {
+	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
 	return b
@@ -42,7 +43,7 @@ func DecodeSource(b []byte) (Source, error) {
 	if len(b) != sourceSize || le.Uint64(b[32:]) > importedMax {
 		return Source{}, fmt.Errorf("partition: the source of a copy has %d bytes, want %d, with a start of at most %d", len(b), sourceSize, uint64(importedMax))
 	}
-	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:])}, nil
+	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:]), le.Uint64(b[40:])}, nil
 }
 
 // Copy is what the next request of a mirror has to continue.

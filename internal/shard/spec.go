@@ -37,6 +37,8 @@ type GroupSpec struct {
 	// Restoring means that the partition was being restored when this replica started. One that starts later learns of
 	// the whole import with its first heartbeat; see vsr.Core.Barrier.
 	Restoring bool
+	// Mirrored means that a mirror copied the partition when this replica started.
+	Mirrored bool
 }
 
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
@@ -55,6 +57,6 @@ func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bo
 		ID: vsr.GroupID(p.Group), Incarnation: p.CreatedRevision, Stream: p.Stream, Topic: p.Topic, Partition: p.ID,
 		SegmentSize: o.SegmentSize, MessagesToSave: o.MessagesRequiredToSave, BytesToSave: o.SizeOfMessagesRequiredToSave,
 		Preallocate: o.PreallocateSegments, PurgeGeneration: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil},
-		Restoring: v.IsRestoring(t), Emptied: p.WasEmptied(),
+		Restoring: v.IsRestoring(t), Mirrored: v.IsMirroredGroup(group), Emptied: p.WasEmptied(),
 	}, o, true
 }

@@ -46,6 +46,7 @@ var table = map[string]row{
 	"internal/message/record": {internal: own(". message/batch message/codec"), why: "it is the encoding of keys in user headers, for all writers and readers"},
 	"internal/message/compression": {internal: own("message/batch message/record"), external: []string{xxh3, "github.com/klauspost/compress", "github.com/pierrec/lz4/v4"},
 		why: "it holds the codecs, so that the client, which imports package batch, needs none of them"},
+	"internal/api/longname":     {internal: own("."), why: "it shortens names, for Kafka's protocol and for mirrors"},
 	"internal/api/topicname":    {why: "it maps names to names, for servers and clients"},
 	"internal/message/jsonscan": {external: []string{jx}, why: "it examines JSON text, for lines and for the search"},
 	"internal/message/messageline": {internal: own(". message/codec message/jsonscan message/payload message/record api/when"), external: []string{jx},
@@ -74,7 +75,7 @@ var table = map[string]row{
 		why: "a codec knows bytes and values, not connections"},
 	"internal/protocol/iggy/classic": {internal: own(". message/batch message/codec metadata/schema protocol/iggy/wire"), external: []string{xxh3},
 		why: "a codec knows bytes and values; wire has what both versions share"},
-	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/... sys/clock"), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
+	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/... sys/clock api/longname mirror/source"), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
 	"internal/protocol/kafka/coordinator": {internal: own("metadata metadata/schema"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "it decides the membership of a Kafka group, without I/O"},
@@ -117,6 +118,15 @@ var table = map[string]row{
 		why: "it copies the state of the local replicas to a store, and runs unchanged in the simulator"},
 	"internal/backup/archive": {internal: own(". message/batch sys/clock partition partition/queue storage/cipher storage/objstore"), external: []string{xxh3, "github.com/klauspost/compress"},
 		why: "it is the format of backups, which commands read without a cluster"},
+
+	// Mirrors.
+	"internal/mirror": {internal: own(". api/adminapi api/permission api/topicname backend backup broker/... cluster/peer message/compression message/payload metadata/... mirror/compare mirror/follower mirror/source partition protocol/kafka/records sys/clock vsr/membership"),
+		why: "it knows the source only through an interface, and so runs unchanged in the simulator"},
+	"internal/mirror/source": {internal: own("api/adminapi api/topicname"), why: "it is the contract between a mirror and its source"},
+	"internal/mirror/kafkasource": {internal: own("mirror/source protocol/kafka/gaps"), external: []string{franz, xsync, "golang.org/x/oauth2"},
+		why: "it hides Kafka's client library"},
+	"internal/cli/clientprops": {internal: own("api/adminapi"), why: "it hides the libraries for Java's key stores",
+		external: []string{"github.com/pavlo-v-chernykh/keystore-go/v4", "github.com/youmark/pkcs8", "software.sslmate.com/src/go-pkcs12", "golang.org/x/text"}},
 
 	// Replication.
 	"internal/cluster/router": {internal: own(". partition/queue backend message/batch sys/clock cluster/peer vsr/membership metadata/... partition vsr"),
@@ -201,7 +211,7 @@ var table = map[string]row{
 
 	// Programs.
 	"internal/node":        {internal: own(server + "node/host message/payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
-	"internal/node/extras": {internal: own("config node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
+	"internal/node/extras": {internal: own("config mirror/kafkasource node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
 	"internal/sim": {internal: own(server + "message/record api/topicname"), external: []string{porcu, xxh3, franz + "/pkg/kmsg", franz + "/pkg/kerr"},
 		why: "it takes the place of the node; porcupine checks histories, faults forge checksums, and group members speak Kafka's protocol"},
 	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
@@ -245,7 +255,7 @@ const (
 const aboveBroker = ". partition/queue api/adminapi broker/auth backend message/batch broker/... message/codec message/compression config vsr/membership metadata/... partition api/permission message/record api/topicname "
 
 // server is everything that a node is made of.
-const server = ". partition/queue api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
+const server = ". mirror/... partition/queue api/adminapi broker/auth backend backup/... message/batch broker/... sys/clock cluster/... message/codec message/compression config engine vsr/membership metadata/... observe/... partition observe/problem " +
 	"protocol/... replica/... shard/... storage/... api/topicname vsr "
 
 // own returns the directories of packages that are listed without "internal/". As with the go

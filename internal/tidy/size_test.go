@@ -17,10 +17,10 @@ func TestSizes(t *testing.T) {
 	tree := mustTree(t)
 	for _, p := range tree.pkgs {
 		for _, s := range p.sources {
-			if s.test || ast.IsGenerated(s.ast) {
+			if s.test {
 				continue
 			}
-			if s.size > fileLinesMax {
+			if s.size > fileLinesMax && !ast.IsGenerated(s.ast) {
 				t.Errorf("%s has %d lines, at most %d; split it by concept", s.name, s.size, fileLinesMax)
 			}
 			for _, d := range s.ast.Decls {

@@ -28,10 +28,10 @@ const PartitionsMax = 10_000
 //	        6 put stops        list of stops as in the snapshot
 //	        7 put commits      list of: name, 1+n; group and offset, u64; text; forget, u8
 //	        8 trim             list of: group and offset, u64
-//	        9 complete         time, u64
+//	        9 complete         version and time, u64
 //	       10 close            version, u64; list of: topic, and end sum, u64; lost and whole, u8
 //	       11 pause retention  topic
-//	       12 open             list of topics
+//	       12 open             list of: topic, and end sum, u64
 //	       13 claim ACLs       list of sums, 16; release, u8
 type Op struct {
 	Mirror uint64
@@ -104,8 +104,8 @@ type Trim struct{ Firsts []First }
 // First has a native offset.
 type First struct{ Group, Offset uint64 }
 
-// Complete raises Mirror.CompleteAt.
-type Complete struct{ At uint64 }
+// Complete raises Mirror.CompleteAt, if the mirror still has the Version. A topic may have been deleted meanwhile.
+type Complete struct{ Version, At uint64 }
 
 // Close makes Following topics Closing, and leaves later phases alone (M13). Unless Lost is set, the mirror must still have
 // the Version. Whole sets Mirror.Promoted, and must leave no topic Following.
@@ -115,7 +115,7 @@ type Close struct {
 	Lost, Whole bool
 }
 
-// Closed is a topic of a Close.
+// Closed is a topic with the sum of its partitions' ends, which may wrap around.
 type Closed struct {
 	Topic  TopicRef
 	EndSum uint64
@@ -124,8 +124,9 @@ type Closed struct {
 // PauseRetention pauses the retention of a topic that is not Open yet, as a restore does (M4).
 type PauseRetention struct{ Topic TopicRef }
 
-// OpenTopics makes Closing topics Open. It skips those that are Open already or deleted.
-type OpenTopics struct{ Topics []TopicRef }
+// OpenTopics makes Closing topics Open. It skips those that are Open already or deleted. It has the ends of the copies,
+// which are above those of the Close if a late record was still copied, and below them after a recovery.
+type OpenTopics struct{ Topics []Closed }
 
 func (Create) kind() uint8         { return 1 }
 func (Update) kind() uint8         { return 2 }
@@ -147,9 +148,9 @@ func (o Op) Append(b []byte) []byte {
 func (Delete) append(b []byte) []byte           { return b }
 func (c SetGone) append(b []byte) []byte        { return append(appendRef(b, c.Topic), uint8(c.Reason)) }
 func (c PutStops) append(b []byte) []byte       { return stored.AppendList(b, c.Stops, appendStop) }
-func (c Complete) append(b []byte) []byte       { return le.AppendUint64(b, c.At) }
+func (c Complete) append(b []byte) []byte       { return stored.AppendUint64s(b, c.Version, c.At) }
 func (c PauseRetention) append(b []byte) []byte { return appendRef(b, c.Topic) }
-func (c OpenTopics) append(b []byte) []byte     { return stored.AppendList(b, c.Topics, appendRef) }
+func (c OpenTopics) append(b []byte) []byte     { return stored.AppendList(b, c.Topics, appendClosed) }
 
 func (c Create) append(b []byte) []byte {
 	b = stored.AppendBool(stored.AppendNames(b, c.Name, c.ClusterID), c.IsGalgo)
@@ -176,9 +177,11 @@ func (c Trim) append(b []byte) []byte {
 }
 
 func (c Close) append(b []byte) []byte {
-	b = stored.AppendList(le.AppendUint64(b, c.Version), c.Topics, func(b []byte, t Closed) []byte { return le.AppendUint64(appendRef(b, t.Topic), t.EndSum) })
+	b = stored.AppendList(le.AppendUint64(b, c.Version), c.Topics, appendClosed)
 	return stored.AppendBool(stored.AppendBool(b, c.Lost), c.Whole)
 }
+
+func appendClosed(b []byte, t Closed) []byte { return le.AppendUint64(appendRef(b, t.Topic), t.EndSum) }
 
 func appendRef(b []byte, t TopicRef) []byte {
 	return le.AppendUint64(stored.AppendName(b, t.Name), t.Added)
@@ -194,6 +197,7 @@ func DecodeOp(body []byte) (Op, error) {
 
 func readChange(r *stored.Reader) Change {
 	ref := func() TopicRef { return TopicRef{r.Name(1, galgo.NameMax), r.Uint64()} }
+	closed := func() Closed { return Closed{ref(), r.Uint64()} }
 	switch kind := r.Uint8(); kind {
 	case Create{}.kind():
 		return readCreate(r)
@@ -214,13 +218,13 @@ func readChange(r *stored.Reader) Change {
 	case Trim{}.kind():
 		return Trim{stored.ReadList(r, BatchMax, 16, func() First { return First{r.Uint64(), r.Uint64()} })}
 	case Complete{}.kind():
-		return Complete{r.Uint64()}
+		return Complete{r.Uint64(), r.Uint64()}
 	case Close{}.kind():
-		return Close{r.Uint64(), stored.ReadList(r, TopicsMax, 1, func() Closed { return Closed{ref(), r.Uint64()} }), r.Bool(), r.Bool()}
+		return Close{r.Uint64(), stored.ReadList(r, TopicsMax, 1, closed), r.Bool(), r.Bool()}
 	case PauseRetention{}.kind():
 		return PauseRetention{ref()}
 	case OpenTopics{}.kind():
-		return OpenTopics{stored.ReadList(r, TopicsMax, 1, ref)}
+		return OpenTopics{stored.ReadList(r, TopicsMax, 1, closed)}
 	case ClaimACLs{}.kind():
 		return ClaimACLs{stored.ReadList(r, BatchMax, 16, r.Array16), r.Bool()}
 	default:

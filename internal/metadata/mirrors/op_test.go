@@ -31,10 +31,10 @@ var goldenChanges = map[string]Change{
 	"06" + "01000000" + goldenStop: PutStops{[]Stop{{1, Expired, 2, 3, "d", 4}}},
 	"07" + "01000000" + "0167" + "0100000000000000" + "0200000000000000" + "0100000078" + "01": PutCommits{[]Commit{{"g", 1, 2, "x", true}}},
 	"08" + "01000000" + "0100000000000000" + "0200000000000000":                                Trim{[]First{{1, 2}}},
-	"09" + "0100000000000000": Complete{1},
-	"0a" + "0100000000000000" + "01000000" + goldenRef + "0200000000000000" + "0100": Close{1, []Closed{{ref, 2}}, true, false},
-	"0b" + goldenRef:              PauseRetention{ref},
-	"0c" + "01000000" + goldenRef: OpenTopics{[]TopicRef{ref}},
+	"09" + "0200000000000000" + "0100000000000000":                                             Complete{2, 1},
+	"0a" + "0100000000000000" + "01000000" + goldenRef + "0200000000000000" + "0100":           Close{1, []Closed{{ref, 2}}, true, false},
+	"0b" + goldenRef: PauseRetention{ref},
+	"0c" + "01000000" + goldenRef + "0600000000000000": OpenTopics{[]Closed{{ref, 6}}},
 }
 
 func TestGoldenOps(t *testing.T) {

@@ -119,7 +119,7 @@ func (r *rig) change(c mirrors.Change) { r.node.ChangeMirror(r.t, r.topic.Mirror
 
 func (r *rig) promote(lost bool) {
 	r.change(mirrors.Close{Version: r.node.View().Op(), Topics: []mirrors.Closed{{Topic: r.topic.Ref()}}, Lost: lost})
-	r.change(mirrors.OpenTopics{Topics: []mirrors.TopicRef{r.topic.Ref()}})
+	r.change(mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: r.topic.Ref()}}})
 }
 
 func (r *rig) expireHere() {

@@ -37,6 +37,7 @@ type partitionCopy struct {
 	turn           uint64        // when it last got records
 	stop           *mirrors.Stop // that is to be recorded
 	accepted       *mirrors.Stop
+	sourceEnd      uint64
 	notBefore      time.Time
 
 	mu       sync.Mutex
@@ -81,15 +82,16 @@ func (c *partitionCopy) position() source.Position {
 	return p
 }
 
-// reset forgets all that the partition has not stored.
-func (c *partitionCopy) reset(state partition.Copy, now time.Time) {
+// reset forgets all that the partition has not stored. complete is when the mirror was last complete, or else its creation.
+func (c *partitionCopy) reset(state partition.Copy, complete uint64, now time.Time) {
 	c.Copy, c.stop, c.currency = state, nil, currency{at: state.Source.Current, retention: state.Source.TombstoneRetention}
+	c.sourceEnd = max(c.sourceEnd, state.Source.End)
 	c.valid.Store(true)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.progress.End, c.notBefore = state.Next, now.Add(c.backoff.Last())
 	if c.progress.Current.IsZero() {
-		c.progress.Current = now
+		c.progress.Current = time.UnixMicro(int64(max(state.Source.Current, complete)))
 	}
 }
 

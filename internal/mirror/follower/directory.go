@@ -14,8 +14,12 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-// describeInterval is the least time between two requests for the leaders. They are made only after a failure.
-const describeInterval = 250 * time.Millisecond
+// The leaders are asked for after a failure, and also without one, because a broker that is cut off from its controller goes on
+// serving the partitions that it has lost.
+const (
+	describeIntervalMin = 250 * time.Millisecond
+	describeIntervalMax = 10 * time.Second
+)
 
 var (
 	errNotAsked = errors.New("the source has not responded yet")
@@ -38,7 +42,7 @@ func newDirectory(o *Options) *directory {
 }
 
 func (d *directory) run(ctx context.Context) {
-	for d.o.Clock.Wait(ctx, d.outdated, time.Time{}) {
+	for d.o.Clock.Wait(ctx, d.outdated, time.Time{}); ctx.Err() == nil; d.o.Clock.Wait(ctx, d.outdated, d.o.Clock.Now().Add(describeIntervalMax)) {
 		described, err := source.DescribeAs(ctx, d.o.Source, d.o.Mirror.ClusterID, nil)
 		topics, partitions := make(map[string]*source.Topic, len(described.Topics)), 0
 		for i, t := range described.Topics {
@@ -49,9 +53,7 @@ func (d *directory) run(ctx context.Context) {
 			d.topics = topics
 		}
 		d.mu.Unlock()
-		if !clock.Sleep(ctx, d.o.Clock, describeInterval+time.Duration(partitions)*pacePerPartition) {
-			return
-		}
+		clock.Sleep(ctx, d.o.Clock, describeIntervalMin+time.Duration(partitions)*pacePerPartition)
 	}
 }
 

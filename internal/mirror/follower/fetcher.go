@@ -92,6 +92,7 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 		return f.passDeleted(ctx, c, got.First)
 	}
 	first, stable := got.First-min(got.First, c.base), max(got.Stable, end)-c.base
+	c.sourceEnd = max(c.sourceEnd, stable)
 	f.o.Local.HoldFrom(c.group, first)
 	c.report(func(p *Progress) { p.Measured, p.SourceFirst, p.SourceEnd = true, first, stable })
 	switch behind := stable > c.Next; {
@@ -207,7 +208,8 @@ func (f *fetcher) noteCurrent(ctx context.Context, c *partitionCopy, got *source
 		epoch = c.Source.Epoch
 	}
 	excuseEnded := c.excusesLossSince(c.Source.Current) && !c.excusesLossSince(c.currency.at)
-	if !c.hasBegun() || epoch != c.Source.Epoch || excuseEnded || c.currency.differsFrom(&c.Source) {
+	beyondGap := c.sourceEnd > max(c.Source.End, c.Next)+partition.GapMin/2 // The gap after a lost source must pass its end (M14).
+	if !c.hasBegun() || epoch != c.Source.Epoch || beyondGap || excuseEnded || c.currency.differsFrom(&c.Source) {
 		return f.store(ctx, c, epoch)
 	}
 	return nil
@@ -223,8 +225,9 @@ func (f *fetcher) halt(ctx context.Context, c *partitionCopy, stop mirrors.Stop)
 
 // store proposes what the next primary must know of the source. The first such op begins the copy.
 func (f *fetcher) store(ctx context.Context, c *partitionCopy, epoch int64) error {
-	next := c.Source
-	next.Version, next.Epoch, next.Current, next.TombstoneRetention = next.Version+1, epoch, c.currency.at, c.currency.retention
+	next := partition.Source{
+		Version: c.Source.Version + 1, Epoch: epoch, Current: c.currency.at, TombstoneRetention: c.currency.retention, Start: c.Source.Start, End: c.sourceEnd,
+	}
 	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Source: &next}
 	if !c.hasBegun() {
 		next.Start, req.After = c.Next, 0

@@ -147,7 +147,7 @@ func (f *Follower) dispatch(ctx context.Context) {
 			c.succeed()
 		case inFlight > 0 && (!valid || c.stop != nil):
 		case !valid:
-			f.load(c)
+			f.load(view, c)
 		case c.stop != nil:
 			stopping = append(stopping, c)
 		case inFlight > partitionBytesMax:
@@ -206,13 +206,17 @@ func (f *Follower) start(copies []*partitionCopy, task, released func()) {
 }
 
 // load reads where a partition ends.
-func (f *Follower) load(c *partitionCopy) {
+func (f *Follower) load(view *metadata.View, c *partitionCopy) {
+	complete := f.o.Mirror.CreatedAt
+	if m, exists := view.Mirrors().Get(f.o.Mirror.ID); exists {
+		complete = max(complete, m.CompleteAt)
+	}
 	c.taken.Store(true)
 	f.o.Local.CopyOf(c.group, func(state partition.Copy, ok bool) {
 		if now := f.o.Clock.Now(); !ok || state.Ended {
 			c.fail(now, errNoWrites)
 		} else {
-			c.reset(state, now)
+			c.reset(state, complete, now)
 		}
 		c.taken.Store(false)
 	})

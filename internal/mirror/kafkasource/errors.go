@@ -38,7 +38,7 @@ func (p *pool) explain(ctx context.Context, b broker, err error) error {
 	case isDiagnosed:
 		return fmt.Errorf("%v %w: check that it runs, and that every galgo node can reach this address, which is from its advertised.listeners", b, d.error)
 	case errors.Is(err, kerr.SaslAuthenticationFailed): // The broker's text may repeat what it was sent.
-		return fmt.Errorf("%v refuses the login with %s: check the user and the password", b, strings.Join(p.mechanisms(), ", "))
+		return fmt.Errorf("%v refuses the login with %s: check the user, the password and --source-mechanism", b, strings.Join(p.mechanisms(), ", "))
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Errorf("%v has not enabled %s, and offers %.40q: choose one with --source-mechanism, or another port",
 			b, strings.Join(p.mechanisms(), ", "), p.offered(ctx, b))

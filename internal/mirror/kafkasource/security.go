@@ -56,7 +56,9 @@ func newSecurity(cfg source.Config) (_ *security, err error) {
 		if c.Username == "" && c.Password == "" {
 			return s, nil
 		}
-		s.mechanisms = []string{scram512, scram256, plainLogin}
+		if s.mechanisms = []string{scram512, scram256}; s.tls != nil { // Without TLS, PLAIN shows the password to the network.
+			s.mechanisms = append(s.mechanisms, plainLogin)
+		}
 	case plainLogin, scram256, scram512:
 	case oauthLogin:
 		if u, err := url.Parse(cfg.Security.TokenURL); err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -26,12 +25,10 @@ import (
 // appliesMax is how often one call writes, if others keep changing the same subjects.
 const appliesMax = 3
 
-// Follower serves all mirrors of a node. It is safe for concurrent use.
+// Follower serves one mirror and one goroutine.
 type Follower struct {
 	broker *broker.Broker
-
-	mu     sync.Mutex
-	copies map[uint64]*finished // by mirror; a call takes its entry out while it runs
+	last   *finished
 }
 
 // finished is a copy that stays complete until one of the registries changes.
@@ -45,7 +42,7 @@ type finished struct {
 }
 
 // New does no I/O.
-func New(b *broker.Broker) *Follower { return &Follower{broker: b, copies: map[uint64]*finished{}} }
+func New(b *broker.Broker) *Follower { return &Follower{broker: b, last: new(finished)} }
 
 // Follow copies what has changed. It finds new subjects and new schemas at once, and other changes within 60 calls.
 func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, _ source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
@@ -57,34 +54,17 @@ func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mir
 		return nil, err
 	}
 	from := payload.Registry{URL: s.Registry, Username: c.RegistryUsername, Password: c.RegistryPassword, ExtraCA: s.Security.CA}
-	last := f.swap(login.View(), m.ID, new(finished))
+	last := f.last
+	f.last = new(finished)
 	if last.from != from || last.overtaken || last.changedOp != login.View().Registry().ChangedOp() || !last.watch.looksUnchanged(ctx) {
 		if last, err = copyAll(ctx, from, target{login}, last.lastIDs, dryRun); err != nil {
 			return nil, err
 		}
 	}
 	if !dryRun {
-		f.swap(login.View(), m.ID, last)
+		f.last = last
 	}
 	return slices.Clone(last.omissions), nil
-}
-
-// Finish is Follow before a promotion. It reads all of the source.
-func (f *Follower) Finish(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
-	return New(f.broker).Follow(ctx, m, s, c, from, dryRun)
-}
-
-// swap replaces the entry of a mirror, and drops those of deleted ones.
-func (f *Follower) swap(view *metadata.View, id uint64, next *finished) *finished {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	last := cmp.Or(f.copies[id], new(finished))
-	maps.DeleteFunc(f.copies, func(id uint64, _ *finished) bool {
-		_, exists := view.Mirrors().Get(id)
-		return !exists
-	})
-	f.copies[id] = next
-	return last
 }
 
 func copyAll(ctx context.Context, from payload.Registry, to target, formerIDs map[string]uint32, dryRun bool) (*finished, error) {

@@ -126,7 +126,7 @@ func TestFollowsCheaply(t *testing.T) {
 	}
 	r.want("s9", 109)
 	r.add("s8", 2, 100, "") // It needs no new id.
-	if _, err := r.Finish(t.Context(), r.mirror, r.settings, login, nil, false); err != nil {
+	if _, err := New(r.broker).Follow(t.Context(), r.mirror, r.settings, login, nil, false); err != nil {
 		t.Fatal(err)
 	}
 	r.want("s8", 100)

@@ -94,8 +94,9 @@ func (im Importer) CopyOf(id vsr.GroupID) (partition.Copy, bool) {
 // smallCopyBelow is the size in bytes below which the import of a mirror is a copyRequest.
 const smallCopyBelow = 64 << 10
 
+// belongsToCopy asks the spec too, because a backup logs the first imports before it applies the OpSource in front of them.
 func (g *dataGroup) belongsToCopy(p *vsr.Prepare) bool {
-	return p.Operation == partition.OpSource || p.Operation == partition.OpImport && g.machine.Frontier().SourceVersion() > 0
+	return p.Operation == partition.OpSource || p.Operation == partition.OpImport && (g.spec.Mirrored || g.machine.Frontier().SourceVersion() > 0)
 }
 
 func (g *dataGroup) isSmallCopy(p *vsr.Prepare) bool {
