@@ -171,6 +171,29 @@ func TestCheckerByHand(t *testing.T) {
 	}
 }
 
+// A learner that no longer knows the members of epoch 0 may forget the number of the first view, but not of a later one.
+func TestRestartWithoutTheFirstMembers(t *testing.T) {
+	const group, first = handGroup + 2, 2
+	for name, c := range map[string]struct {
+		check   string
+		sent    vsr.View
+		members membership.List
+	}{
+		"it was in the first view": {sent: first},
+		"it was in a later view":   {check: "amnesia", sent: first + 1},
+		"it may vote again":        {check: "amnesia", sent: first, members: membership.All(3)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := byHand(t)
+			k, n := w.checks, w.nodes[1]
+			k.shown[n.id][group] = vsr.State{View: c.sent, LogView: first}
+			s := replica.Status{Group: group, Status: vsr.StatusLearner, Members: c.members}
+			w.guard(func() { k.remembers(n, s) })
+			wantFailure(t, w, c.check)
+		})
+	}
+}
+
 // A view that begins after a later one has begun need not have what was answered in the later one.
 func TestViewThatBeginsLate(t *testing.T) {
 	g := &groupModel{}

@@ -59,10 +59,7 @@ func (k *checks) started(n *node) {
 	for i := range n.loops {
 		for _, s := range n.engine.Statuses(i) {
 			k.identifies(n, &s)
-			if was := k.shown[n.id][s.Group]; s.State.Before(was) {
-				k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d, but before the restart it sent view %d, log_view %d",
-					n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
-			}
+			k.remembers(n, s)
 			k.keeps(n, s)
 			k.holeHasACause(n, s)
 			k.w.memoryFaults.started(n, &s)
@@ -74,6 +71,26 @@ func (k *checks) started(n *node) {
 		}
 	}
 	k.compareState(n)
+}
+
+// recoveredState returns the view state that a restarted replica stands for. A backup has no record of the first view, which
+// follows from the members of epoch 0. Once the metadata has replaced those, it restarts as a learner in view 0. That breaks no
+// promise, because it cannot vote or acknowledge before it enters a later epoch (G4), which replaces its view (G2).
+func (k *checks) recoveredState(s *replica.Status) vsr.State {
+	state := s.State
+	if s.Status == vsr.StatusLearner && s.Members.Len() == 0 && s.MemberID == 0 && state.Term() == 0 {
+		first := k.w.firstView(s.Group)
+		state.View, state.LogView = first, first
+	}
+	return state
+}
+
+// remembers checks that a node does not restart behind a view that it has sent.
+func (k *checks) remembers(n *node, s replica.Status) {
+	if was := k.shown[n.id][s.Group]; k.recoveredState(&s).Before(was) {
+		k.w.fail("amnesia", "node %d restarts with view %d, log_view %d of group %d, but before the restart it sent view %d, log_view %d",
+			n.id, s.State.View, s.State.LogView, s.Group, was.View, was.LogView)
+	}
 }
 
 // keeps checks that a node that restarts in the same view still has the ops that it acknowledged.
