@@ -1,4 +1,4 @@
-package kafkasource
+package kafkasource_test
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/auth"
+	"galgo/internal/mirror/kafkasource"
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
@@ -17,10 +18,18 @@ import (
 func TestGalgoAsTheSource(t *testing.T) {
 	n, ctx := kafkatest.Start(t), t.Context()
 	of := []source.Partition{{Topic: "orders", TopicID: n.Topic("orders", 1, "retention.ms=86400000")}}
-	wantError(t, n.Kafka().ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(), "")
-	wantError(t, kadm.NewClient(n.Kafka()).CommitAllOffsets(ctx, "g", kadm.OffsetsList{{Topic: "orders", At: 1, Metadata: "text"}}.Offsets()), "")
+	if err := n.Kafka().ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if err := kadm.NewClient(n.Kafka()).CommitAllOffsets(ctx, "g", kadm.OffsetsList{{Topic: "orders", At: 1, Metadata: "text"}}.Offsets()); err != nil {
+		t.Fatal(err)
+	}
 
-	c := open(t, source.Config{Brokers: []string{n.Addr}, Credentials: adminapi.MirrorCredentials{Username: auth.WellKnown, Password: auth.WellKnown}})
+	c, err := kafkasource.Open(source.Config{Brokers: []string{n.Addr}, Credentials: adminapi.MirrorCredentials{Username: auth.WellKnown, Password: auth.WellKnown}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
 	if d, err := c.Describe(ctx, []string{"deleted"}); err != nil || !d.IsGalgo || len(d.Topics) != 1 || d.Topics[0].ID != of[0].TopicID {
 		t.Error(d, err)
 	}

@@ -60,8 +60,10 @@ func TestConnectionErrorsSayWhatToDo(t *testing.T) {
 		{alias, settings{TLS: true, CA: ca}, "", "another host"},
 		{alias, settings{TLS: true, CA: ca, AnyHostname: true}, "", ""},
 		{withTLS(tls.RequireAnyClientCert), settings{TLS: true, CA: ca}, "", "--source-cert"},
-		{f.seed, settings{}, "right", ""},
-		{f.seed, settings{}, "s3cret", "check the user and the password"},
+		{secure, settings{TLS: true, CA: ca}, "right", ""},
+		{f.seed, settings{}, "right", "--source-mechanism"}, // Only PLAIN would work, which needs TLS or the user's word.
+		{f.seed, settings{Mechanism: plainLogin}, "right", ""},
+		{f.seed, settings{}, "s3cret", "check the user, the password"},
 		{f.seed, settings{Mechanism: scram512}, "right", `offers ["SCRAM-SHA-256" "PLAIN"]`},
 		{secure, oauth, "right", ""},
 		{secure, oauth, "s3cret", "status 401"},
