@@ -25,7 +25,7 @@ func TestGalgoAsTheSource(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	c, err := kafkasource.Open(source.Config{Brokers: []string{n.Addr}, Credentials: adminapi.MirrorCredentials{Username: auth.WellKnown, Password: auth.WellKnown}})
+	c, err := kafkasource.Open(source.Config{Brokers: []string{n.Addr}, Security: adminapi.MirrorSecurity{Mechanism: "PLAIN"}, Credentials: adminapi.MirrorCredentials{Username: auth.WellKnown, Password: auth.WellKnown}})
 	if err != nil {
 		t.Fatal(err)
 	}
