@@ -164,7 +164,10 @@ func (g *groupModel) hasApplied(op vsr.Op) bool { return op > 0 && (op <= g.head
 // Metadata implements backend.Backend. It delays some writes of coordinators, as if their
 // goroutine had stalled. A successor may then write first, and the late write must be fenced.
 func (b *checkedBackend) Metadata(req metadata.Request, done func(metadata.Response)) {
-	if (req.Operation == schema.OperationTransaction || req.Operation == schema.OperationAlterSubject) && !b.n.w.faultsEnded && oneIn(b.rng, 16) {
+	if req.Operation == schema.OperationMirror {
+		b.n.w.mirrors.proposed(req.Body)
+	}
+	if (req.Operation == schema.OperationTransaction || req.Operation == schema.OperationMirror || req.Operation == schema.OperationAlterSubject) && !b.n.w.faultsEnded && oneIn(b.rng, 16) {
 		b.holdBack(3*b.n.w.plan.work.replyTimeout, func() { b.Backend.Metadata(req, done) })
 		return
 	}

@@ -27,6 +27,7 @@ type backupCheck struct {
 
 	// The maps are only looked up.
 	ops     map[vsr.GroupID][]opTimes // by op - 1
+	hashes  map[vsr.Op]uint64         // of the metadata without its mirrors, if it has any
 	backups map[archive.ID]*checkedBackup
 	extents map[archive.Extent][]decodedBatch // No object ever changes, so each extent is read once.
 }
@@ -61,7 +62,7 @@ func decodeBatch(b batch.Batch) (decodedBatch, error) {
 
 func newBackupCheck(w *world, s *store, keys *cipher.Ring) *backupCheck {
 	return &backupCheck{
-		w: w, store: s, keys: keys,
+		w: w, store: s, keys: keys, hashes: map[vsr.Op]uint64{},
 		ops: map[vsr.GroupID][]opTimes{}, backups: map[archive.ID]*checkedBackup{}, extents: map[archive.Extent][]decodedBatch{},
 	}
 }
@@ -75,6 +76,9 @@ func (c *backupCheck) learn(p *vsr.Prepare, before *metadata.View) {
 		times.proposed = p.Timestamp - min(p.Timestamp, ahead) // A reconfiguration in an empty log has the timestamp 1.
 	}
 	c.ops[p.Group] = append(c.ops[p.Group][:p.Op-1], times)
+	if v := w.model.metadata.View(); p.Group == vsr.MetadataGroup && v.Mirrors().Len() > 0 {
+		c.hashes[p.Op] = sum64(v.EncodeBackup()) ^ sum64(v.EncodeClients())<<1
+	}
 	if p.Group != vsr.MetadataGroup || schema.Operation(p.Operation) != schema.OperationBackup {
 		return
 	}
@@ -237,7 +241,7 @@ func (c *backupCheck) compare(b *checkedBackup) error {
 		return fmt.Errorf("its metadata is at op %d, and was at one of the ops %d to %d at its instant", op, first, last)
 	}
 	// A corrupt state may leave before the replicas have compared it.
-	if hashOf(b.view) != c.w.model.results[op-1].hash && c.w.memoryFaults.group(vsr.MetadataGroup) == nil {
+	if hashOf(b.view) != cmp.Or(c.hashes[op], c.w.model.results[op-1].hash) && c.w.memoryFaults.group(vsr.MetadataGroup) == nil {
 		return fmt.Errorf("its metadata is not that of op %d", op)
 	}
 	if want := b.view.Counts().Partitions; len(b.Partitions) != int(want) {

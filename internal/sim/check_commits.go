@@ -83,6 +83,8 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 				l.now[key] = o
 			}
 		}
+	case schema.OperationMirror: // mirrorCheck compares them with the source.
+		l.now = commitsIn(after)
 	case schema.OperationMemberCommit:
 		l.bodies[uint64(p.Op)] = p.Body
 		if c, _ := metadata.DecodeMemberCommit(p.Body); code == galgo.CodeOK {

@@ -122,7 +122,7 @@ func (w *world) compactsWhenIdle() {
 
 // compacting describes a pass that is running or due, or returns "".
 func (n *node) compacting() string {
-	for i := 1; i < len(n.loops) && (n.w.plan.work.compaction.keys > 0 || n.w.queues != nil); i++ {
+	for i := 1; i < len(n.loops) && (n.w.plan.work.compaction.keys > 0 || n.w.queues != nil || n.w.mirrors != nil); i++ {
 		if s := n.engine.ShardStats(i).Cleaner; s.Partitions > 0 {
 			return fmt.Sprintf("%v is compacting: %+v", n, s)
 		}

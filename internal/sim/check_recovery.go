@@ -49,7 +49,11 @@ func (l *lostMajority) check() {
 		}
 	}
 	for p := range view.AllPartitions() {
-		l.checkPartition(view, p, planned[p.Group])
+		if view.IsMirroredGroup(p.Group) {
+			l.checkCopy(view, p, planned[p.Group])
+		} else {
+			l.checkPartition(view, p, planned[p.Group])
+		}
 	}
 	w.cover.Recoveries++
 	w.logf("the survivors serve")
@@ -115,7 +119,7 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	}
 	sends, _ := g.at(due)
 	for _, s := range sends {
-		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed { // A rewrite removes aborted messages.
+		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed || s.send.keys != nil { // A rewrite may remove these.
 			continue
 		}
 		for i := range s.send.count {
@@ -126,6 +130,34 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	}
 	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.Level5; planned.Action == recovery.Forced && skips != must {
 		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, planned.End, sent.Base, must)
+	}
+}
+
+// checkCopy is checkPartition for a mirrored partition, which takes no send.
+func (l *lostMajority) checkCopy(view *metadata.View, p *metadata.Partition, planned recovery.Group) {
+	g := l.w.model.group(vsr.GroupID(p.Group))
+	if m, _ := view.Mirrors().Named(mirrorName); m.CompleteAt != 0 && planned.Action == recovery.Forced {
+		l.w.fail("recovery", "group %d may have lost records, but its mirror counts as complete", g.id)
+	}
+	sends, _ := g.at(l.due(g.id, planned.Action))
+	sends = slices.DeleteFunc(slices.Clone(sends), func(s storedSend) bool { return s.base < g.copy.of.first || s.send.keys != nil })
+	if len(sends) == 0 || g.copy.closed || planned.Action == recovery.Emptied {
+		return
+	}
+	holder := l.ask("the end of the copy", p, l.survivors, func(s *survivor, done func(galgo.Code)) {
+		s.running.CopyOf(p.Group, func(c partition.Copy, ok bool) {
+			if ok && !c.Ended {
+				done(galgo.CodeOK)
+			} else {
+				done(galgo.CodeTransientNotAccepted)
+			}
+		})
+	})
+	stored, _ := l.read(holder, p, sends[len(sends)-1].base)
+	for _, s := range sends {
+		if !s.send.is(0, stored[s.base]) {
+			l.w.fail("recovery", "group %d lacks the record that op %d has copied to offset %d", g.id, s.op, s.base)
+		}
 	}
 }
 

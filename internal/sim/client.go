@@ -143,7 +143,9 @@ func (c *clientSet) begin() {
 	for _, cl := range c.clients {
 		cl.keepActing()
 	}
-	c.beginProducers()
+	if c.w.mirrors == nil { // They would wait for the promotion.
+		c.beginProducers()
+	}
 	c.beginApps()
 	c.beginSharedApps()
 	c.beginTransactors()

@@ -106,6 +106,8 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 	switch {
 	case subject == peer.SubjectProbe && n.isReleased():
 		n.cluster.Router.HandleCall(from, subject, request, respond)
+	case subject == peer.SubjectMirror:
+		n.mirrors.HandleCall(request, respond)
 	case subject == peer.SubjectBackup:
 		n.w.backups.faults.deliver(n, request, respond)
 	default:

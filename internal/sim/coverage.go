@@ -103,6 +103,13 @@ type Coverage struct {
 	RestoresRemoved                                         int // cancelled or failed
 	StoresAway, StoresEmpty, Clones                         int
 
+	MirrorCopied, MirrorVerified                     int // records
+	MirrorAborted, MirrorHoles, MirrorSkipped        int // records that were not copied: aborted; compacted; deleted
+	MirrorCommits, MirrorTrims, MirrorDropped        int // the last: truncations of copies that follow
+	MirrorTruncated, MirrorExpired, MirrorTombstones int // stops
+	MirrorTopicsGone, MirrorCopiesDeleted            int
+	MirrorPromoted, MirrorLost                       int // topics
+
 	// Most of these count messages.
 	QueueOps, QueueOpsRepeated, QueueOpsForgotten         int // logged; answered or logged again; lost with the power
 	QueueDelivered, QueueRemote, QueueScheduled           int // in all; by a node without a replica; with a time of delivery

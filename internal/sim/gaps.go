@@ -17,7 +17,7 @@ const gapOffsets = 40
 // reachesLevel5 reports whether the run raises the cluster to schema.Level5. Three in four do among single nodes
 // and clusters that grow. The others keep the rules of existing clusters under test.
 func (w *world) reachesLevel5() bool {
-	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas || w.plan.work.queues.workers > 0)
+	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas || w.plan.mirrors || w.plan.work.queues.workers > 0)
 }
 
 // highestRaise returns the raise that a client proposes. A cluster that grows goes on from there; see growth.raise.
@@ -67,7 +67,7 @@ func (m *model) checkLevel5(g *groupModel, p *vsr.Prepare) {
 func (m *model) learnHistory(g *groupModel, p *vsr.Prepare) error {
 	m.checkLevel5(g, p)
 	h, err := partition.DecodeHistory(p.Body)
-	if mayHaveLost := m.w.plan.replicas == 1 && (m.w.cover.PowerLosses > 0 || m.w.nodes[0].troubled); h.ResumeAt > g.next && g.imports.ended == 0 && !mayHaveLost {
+	if mayHaveLost := m.w.plan.replicas == 1 && (m.w.cover.PowerLosses > 0 || m.w.nodes[0].troubled); h.ResumeAt > g.next && g.imports.ended == 0 && (g.copy == nil || !g.copy.lost) && !mayHaveLost {
 		m.w.fail("gaps", "op %d of group %d skips from offset %d to %d, but nothing can have been lost", p.Op, g.id, g.next, h.ResumeAt)
 	}
 	g.gaps.histories = append(g.gaps.histories, storedHistory{p.Op, g.generation(), h.ResumeAt})
@@ -92,8 +92,11 @@ func (m *model) learnGap(g *groupModel, p *vsr.Prepare) {
 	gaps.lost = slices.DeleteFunc(gaps.lost, func(lost uint64) bool { return lost <= generation })
 }
 
-// isSkipped reports whether an offset is in a gap as of an op.
+// isSkipped reports whether an offset is in a gap as of an op, or was copied without a message.
 func (g *groupModel) isSkipped(op vsr.Op, offset uint64) bool {
+	if offset < g.copiedAt(op) {
+		return g.copy.recordAt(offset) == nil
+	}
 	return slices.ContainsFunc(g.gaps.skipped, func(s storedGap) bool {
 		return s.op <= op && s.from <= offset && offset < s.to && s.generation == g.generationAt(op)
 	})

@@ -46,6 +46,7 @@ type groupModel struct {
 
 	compaction  compactionModel
 	imports     importModel
+	copy        *copyModel // nil unless a mirror has created it
 	gaps        gapModel
 	queues      partitionQueues
 	sends       []storedSend
@@ -189,10 +190,13 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 	}
 	var err error
 	switch p.Operation {
-	case partition.OpImport, partition.OpImported:
+	case partition.OpImport, partition.OpImported, partition.OpSource:
 		err = m.learnImport(g, p)
 	case partition.OpSend:
 		m.checkNotRestoring(g.id, "a send")
+		if g.copy != nil {
+			m.w.mirrors.checkSend(g, p)
+		}
 		m.learnGap(g, p)
 		err = m.learnSend(g, p)
 	case partition.OpHistory:
@@ -262,6 +266,9 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 		case metadata.GroupTruncated:
 			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below, m.w.nodes)
 		}
+	}
+	if m.w.mirrors != nil {
+		m.w.mirrors.learn(p, before, &out)
 	}
 	if p.Operation == uint8(schema.OperationRestore) {
 		m.w.backups.restores.check.learn(before, m.metadata.View(), out.Changes)
@@ -436,7 +443,7 @@ func (g *groupModel) at(op vsr.Op) (sends []storedSend, next uint64) {
 		last := sends[len(sends)-1]
 		next = last.base + uint64(last.send.count)
 	}
-	return sends, next
+	return sends, max(next, g.copiedAt(op))
 }
 
 // goal is an op that a replica must reach before it counts as recovered.

@@ -59,7 +59,7 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 // isRewritten reports whether compaction may have written the batch at an offset, as of an op.
 func (g *groupModel) isRewritten(op vsr.Op, offset uint64) bool {
 	generation := g.generationAt(op)
-	return g.compaction.editionAt(op, generation, offset) != 0 || generation == 0 && offset < g.imports.next || g.isSkipped(op, offset)
+	return g.compaction.editionAt(op, generation, offset) != 0 || generation == 0 && offset < max(g.imports.next, g.copiedAt(op)) || g.isSkipped(op, offset)
 }
 
 // hasInputs reports whether a partition still has the segments of a rewrite.

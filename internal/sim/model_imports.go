@@ -49,6 +49,9 @@ func (im *importModel) restoredCommit(next int64) int64 {
 // learnImport applies an OpImport or OpImported. One that does not continue the partition does nothing.
 func (m *model) learnImport(g *groupModel, p *vsr.Prepare) error {
 	m.w.transfers.rewritten(g.id, p)
+	if g.copy != nil {
+		return m.w.mirrors.learnCopy(g, p)
+	}
 	im := &g.imports
 	switch {
 	case im.ended > 0 || p.Offset != im.end() || len(g.sends) > 0:

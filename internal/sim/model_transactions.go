@@ -196,7 +196,7 @@ func (g *groupModel) readableEnd(op vsr.Op) uint64 { return g.readableEndWith(op
 // readableEndWith is readableEnd if the committed ones of the open transactions count as ended.
 func (g *groupModel) readableEndWith(op vsr.Op, committed map[uint64]bool) (end uint64) {
 	sends, next := g.at(op)
-	if !g.transactional {
+	if !g.transactional && g.copy == nil {
 		return next
 	}
 	for i := range sends {

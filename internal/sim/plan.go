@@ -24,6 +24,7 @@ type plan struct {
 	founders  int                // the first of them; the others join later
 	grows     bool
 	schemas   bool // clients use the schema registry
+	mirrors   bool
 	clients   int
 	steps     int // events until all faults end
 	config    config.Config
@@ -128,7 +129,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName, mirrorsName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -165,6 +166,7 @@ func draw(o Options) (plan, error) {
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
 		schemas:  schemas,
+		mirrors:  o.takeLevel5(mirrorsName, partMirrors),
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
@@ -248,6 +250,7 @@ func draw(o Options) (plan, error) {
 	p.drawRebalances(o, unnamed, rebalances)
 	p.favorSchemas()
 	p.drawQueues(o, queues)
+	p.favorMirrors(o)
 	p.fitGrowth()
 	return p, nil
 }
@@ -374,6 +377,9 @@ func (p *plan) String() string {
 	}
 	if p.schemas {
 		on[len(on)-1] += "; schemas"
+	}
+	if p.mirrors {
+		on[len(on)-1] += "; mirrors"
 	}
 	if q := p.work.queues; q.workers > 0 {
 		on[len(on)-1] += fmt.Sprintf("; queues with %+v", q)

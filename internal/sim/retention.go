@@ -34,6 +34,10 @@ func (m *model) takenAt(p *vsr.Prepare) int64 {
 // checkExpired fails the run if retention drops a message before it has expired, unless the size
 // limit explains that.
 func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
+	if g.copy != nil {
+		m.w.mirrors.checkDropped(g, op, upTo+1)
+		return
+	}
 	for below := range g.deletions { // order-free: any match ends the check.
 		if upTo < below {
 			return

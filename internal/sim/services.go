@@ -17,6 +17,7 @@ import (
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/vsr/membership"
 )
@@ -30,6 +31,7 @@ type serving struct {
 	remote      remoteReads
 	holder      *backup.Holder   // Nil unless the run makes backups.
 	restore     *restore.Service // The same.
+	mirrors     *mirror.Service  // Nil unless the run has a mirror.
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*singleMember] // Nil if the run has Kafka groups,
 	groupServer kafka.GroupServer                  // which this one serves.
@@ -66,6 +68,9 @@ func (n *node) startServices(members *groups.Members) {
 	}
 	if w.queues != nil {
 		n.tasks.Go(func() { n.broker.Dispatch().Run(context.Background()) })
+	}
+	if w.mirrors != nil {
+		n.startMirrors(rng)
 	}
 	if w.backups != nil {
 		w.backups.start(n)

@@ -53,6 +53,7 @@ var aims = []aim{
 	{"^GroupsBatched", "crash", 1, nil},
 	{"^Rebalance", "rebalance,crash", 3, nil},
 	{"^Schema", "schemas,restore", 1, nil},
+	{"^Mirror", "mirrors,crash", 1, nil},
 	{"^Recoveries", recoverName, 0, nil},
 	{}, // Other counters are common with drawn faults.
 }

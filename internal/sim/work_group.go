@@ -255,6 +255,9 @@ func (g *groupModel) requestDeletion(below uint64, nodes []*node) {
 
 // mayKeep reports whether a consumer explains why segments below an offset are left after the response to their deletion.
 func (k *checks) mayKeep(g *groupModel, below uint64) bool {
+	if g.copy != nil { // A mirror names the first offset of its source, which may be within a segment.
+		return true
+	}
 	d := g.deletions[below]
 	return g.wasHeld(below, d.head) || g.queues.wasHeld(below, d.oldest) || k.w.excused(excuseDeletion, g.wasHeld(below, d.oldest))
 }

@@ -208,7 +208,7 @@ func (s *sendRecord) ended(r partition.SendReply, f attemptResult) {
 	case galgo.CodeTransientNotAccepted:
 		w.cover.NotAccepted++
 		s.refuse()
-		if s.number == 0 && oneIn(c.rng, 8) {
+		if s.number == 0 && oneIn(c.rng, 8) || w.model.metadata.View().IsMirroredGroup(uint64(s.group)) {
 			s.finish()
 			return
 		}

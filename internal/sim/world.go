@@ -59,7 +59,8 @@ type world struct {
 	backups      *backups // nil unless the run makes backups
 	rebalances   *rebalances
 	schemas      *schemaCheck
-	queues       *queueCheck // nil unless the run has queues
+	queues       *queueCheck  // nil unless the run has queues
+	mirrors      *mirrorCheck // nil unless the run has a mirror
 	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf

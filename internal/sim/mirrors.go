@@ -1,0 +1,96 @@
+package sim
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+
+	"galgo/internal/mirror"
+	"galgo/internal/mirror/source"
+	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
+)
+
+// mirrorsName in Options.Faults has the cluster follow a source. No seed draws it.
+const mirrorsName = "mirrors"
+
+const partMirrors part = 1 << 38
+
+// favorMirrors leaves most steps of a run to the mirror. Two clients remain, which read the copies and try to send to them.
+func (p *plan) favorMirrors(o Options) {
+	if !p.mirrors {
+		return
+	}
+	if len(o.Faults) == 0 {
+		p.faults[faultFork], p.faults[faultFailover], p.faults[faultSlowDisk] = false, false, false
+		p.faults[faultFull] = oneIn(stream(o.Seed, partMirrors+2), 10)
+	}
+	p.faults[faultRestore], p.failover.released = false, 0
+	w := &p.work
+	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big, w.window = 2, 0, 0, 0, 0, 1
+	w.compaction, w.transactions, w.rebalances = compactionPlan{}, transactionPlan{}, rebalancePlan{} // The source has the configs.
+	w.streams, w.topics, w.partitions, w.think = 1, 1, 1, max(w.think, 40*millisecond)
+	w.weights = [works]int{workSend: 4, workSendIdempotent: 4, workPoll: 20, workStore: 1, workOffset: 2, workCreate: 1, workRetain: 8}
+	w.timeout, p.every = min(w.timeout, second), max(p.every, 1500*millisecond)
+	p.nodes.stall *= 20 // A round needs a primary in each group.
+}
+
+// mirrorSpeed is how much faster time passes for the mirror and its source, so that a run has dozens of rounds.
+const mirrorSpeed = 4
+
+type mirrorClock struct{ *scheduler }
+
+func (c mirrorClock) Now() time.Time { return time.UnixMicro(epoch + c.n.w.now*mirrorSpeed) }
+
+func (c mirrorClock) Wait(ctx context.Context, signal <-chan struct{}, deadline time.Time) bool {
+	if !deadline.IsZero() {
+		deadline = c.scheduler.Now().Add((deadline.Sub(c.Now()) + mirrorSpeed - 1) / mirrorSpeed)
+	}
+	return c.scheduler.Wait(ctx, signal, deadline)
+}
+
+func (c mirrorClock) AfterFunc(d time.Duration, f func()) clock.Timer {
+	return fastTimers{c.scheduler, mirrorSpeed}.AfterFunc(d, f)
+}
+
+func (n *node) startMirrors(rng *rand.Rand) {
+	c := mirrorClock{n.tasks}
+	o := mirror.Options{
+		Backend: n.backend, Local: n.engine, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
+		Open:   func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
+		Extras: func() []mirror.Extra { return nil },
+	}
+	if n.cluster != nil {
+		o.Peers = mirror.Peers{Self: n.id, Call: n.rpc.Call, Others: func() (others membership.NodeSet) {
+			all, _ := n.engine.Replicas().Nodes()
+			for id := range all.Nodes() {
+				if id != n.id && n.cluster.Monitor.Responsive(id) {
+					others = others.With(id)
+				}
+			}
+			return others
+		}}
+	}
+	n.mirrors = mirror.New(o)
+	n.tasks.Go(func() { n.mirrors.Run(context.Background()) })
+}
+
+// mirrorCompletes checks that the administrator gets to the end once the faults have ended, and that each partition then takes a send.
+func (w *world) mirrorCompletes() {
+	c := w.mirrors
+	if c == nil {
+		return
+	}
+	c.source.downUntil, c.source.awayUntil, c.admin.calmSince = 0, [sourceBrokers]int64{}, c.source.now()
+	w.awaitUnderLoad(c.admin.waitsFor)
+	w.awaitUnderLoad(func() (left string) {
+		for _, g := range w.model.order {
+			if g.copy != nil && w.model.exists(g.id) && !g.copy.written {
+				pick(c.source.rng, w.clientSet.clients...).sendTo(g.id, true)
+				left = "the promoted copy of " + g.copy.of.String() + " takes no send"
+			}
+		}
+		return left
+	})
+}
