@@ -51,7 +51,9 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 	if r.omissions, err = c.copy(ctx); err != nil {
 		return r, err
 	}
-	view = c.Backend.View()
+	if view = c.Backend.View(); len(c.due(view, c.described, false)) > 0 { // One was deleted here meanwhile, and would get no watermark.
+		return r, errTopicsChanged
+	}
 	if slices.ContainsFunc(r.settled, func(t *mirrors.Topic) bool { return !isLive(view, t) }) { // A commit may depend on one that was just deleted here.
 		return r, errTopicsChanged
 	}

@@ -34,6 +34,7 @@ const (
 type topicCopier struct {
 	*link
 	only       selection
+	described  sourceTopics // by the last copy
 	configsDue time.Time
 	goneSince  map[uint64]time.Time                 // by Topic.Added
 	omitted    map[string][]adminapi.MirrorOmission // by topic
@@ -51,6 +52,7 @@ func (c *topicCopier) copy(ctx context.Context) (omissions []adminapi.MirrorOmis
 	if err != nil {
 		return nil, err
 	}
+	c.described = all
 	failure := c.markGone(ctx, view, following, all)
 	everything := !now.Before(c.configsDue)
 	plans, err := c.plan(ctx, view, c.due(view, all, everything))
