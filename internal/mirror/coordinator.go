@@ -25,7 +25,8 @@ const (
 // older commits, which the next round or a promotion corrects.
 type coordinator struct {
 	topicCopier
-	board *board
+	service *Service
+	board   *board
 	// A copy that is always behind reaches only the oldest round. The newest ends the wait for records that the source has lost.
 	oldest, newest *round
 	published      *round
@@ -59,7 +60,7 @@ func (c *coordinator) publishReached(ctx context.Context) {
 			return
 		}
 		missing := r.missing
-		reached := r.isReached(c.Options)
+		reached := r.isReached(c.Options) && r.isConfirmed(ctx, c.service, c.mirror.ID)
 		valid := r.check(c.Backend.View()) == nil
 		if valid && !reached {
 			if r == c.oldest {

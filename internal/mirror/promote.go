@@ -89,13 +89,12 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		p.waitForSource(ctx, l, err)
 		return nil
 	}
-	read := p.o.Clock.Now()
 	// These can take long, and nothing slow may come between the last round and the close.
 	omissions, err := l.followExtras(ctx, l.Extras(), p.request.DryRun)
 	if err != nil {
 		p.unlessForced("%s", textOf(err))
 	}
-	for p.o.Clock.Now().Sub(read) < quietTime && clock.Sleep(ctx, p.o.Clock, lookInterval) {
+	for p.o.Clock.Now().Sub(first.read) < quietTime && clock.Sleep(ctx, p.o.Clock, lookInterval) {
 		first.isReached(l.Options) // The statistics of partitions on other nodes are fetched only when they are asked for.
 	}
 	last, err := readRound(ctx, copier, true)
@@ -108,7 +107,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		return err // before the operator stops any program
 	}
 	p.checkQuiet(first, last)
-	if p.checkCopies(ctx, last, read); len(p.Waits) > 0 || p.request.DryRun {
+	if p.checkCopies(ctx, first, last); len(p.Waits) > 0 || p.request.DryRun {
 		return nil
 	}
 	return p.close(ctx, l, last, len(conflicts))
@@ -180,16 +179,16 @@ func (p *promotion) checkQuiet(first, last *round) {
 	}
 }
 
-// checkCopies also demands that each primary has fetched since a time. An equal end alone could belong to another history.
-func (p *promotion) checkCopies(ctx context.Context, r *round, since time.Time) {
+// checkCopies also demands that each primary has fetched since the first round. An equal end alone could belong to another history.
+func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 	var unequal []string
 	for i, partition := range r.partitions {
 		if end, known := p.o.endOf(partition.here); !known || end != r.watermarks[i] {
 			unequal = append(unequal, partition.there.Topic)
 		}
 	}
-	age := uint64(p.o.Clock.Now().Sub(since).Milliseconds())
-	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID))
+	age := uint64(p.o.Clock.Now().Sub(first.read).Milliseconds())
+	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID, reportStatus))
 	var behind, lacking []string
 	for _, t := range status.Topics {
 		if t.State != adminapi.MirrorFollowing || !selection(p.request.Topics).has(t.Name) {
@@ -211,6 +210,8 @@ func (p *promotion) checkCopies(ctx context.Context, r *round, since time.Time) 
 		p.Waits = append(p.Waits, status.Delays...)
 	case len(unequal) > 0 && len(p.Waits) == 0:
 		p.wait("the last records of %s are not known to be copied; an open transaction at the source may hold them until it ends", listOf(slices.Compact(unequal)))
+	case len(p.Waits) == 0 && !first.isConfirmed(ctx, p.Service, p.mirror.ID): // In the status, a former primary can stand in for another partition.
+		p.wait("a partition has not heard from the source lately; galgo mirror status %s shows the lag", p.mirror.Name)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 
 // closeLost closes topics where their copies end, and says what may be missing (M14).
 func (p *promotion) closeLost(ctx context.Context, view *metadata.View, following []*mirrors.Topic) error {
-	p.warnOfLoss(view, following, p.reports(ctx, p.mirror.ID))
+	p.warnOfLoss(view, following, p.reports(ctx, p.mirror.ID, reportStatus))
 	if p.request.DryRun {
 		return nil
 	}

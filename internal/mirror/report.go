@@ -22,7 +22,7 @@ const (
 )
 
 // report is what one node knows of a mirror beyond the metadata. It is the response to peer.SubjectMirror, as JSON, whose request
-// is the id of the mirror as a u64.
+// is the id of the mirror as a u64, and a reportKind.
 type report struct {
 	Topics    map[string]topicReport    `json:"topics,omitempty"`
 	Stray     map[string]uint64         `json:"stray,omitempty"`
@@ -30,6 +30,45 @@ type report struct {
 	Rate      uint64                    `json:"rate,omitempty"`
 	Delays    []string                  `json:"delays,omitempty"`
 	Omissions []adminapi.MirrorOmission `json:"omissions,omitempty"`
+	Ends      []confirmedEnd            `json:"ends,omitempty"`
+}
+
+type reportKind uint8
+
+const (
+	reportStatus reportKind = iota // all but Ends
+	reportEnds
+)
+
+// confirmedEnd is the end of a copy, and how long ago the source still had its history.
+type confirmedEnd struct {
+	Group uint64        `json:"group"`
+	End   uint64        `json:"end"`
+	Age   time.Duration `json:"age_ns"`
+}
+
+func (w *worker) confirmedEnds() (ends []confirmedEnd) {
+	if f := w.follower.Load(); f != nil {
+		for p := range f.Progress {
+			if !p.Confirmed.IsZero() {
+				ends = append(ends, confirmedEnd{p.Group, p.End, w.Clock.Now().Sub(p.Confirmed)})
+			}
+		}
+	}
+	return ends
+}
+
+// endsConfirmedSince returns, by group, the ends of the copies that the source has continued after a time.
+func (s *Service) endsConfirmedSince(ctx context.Context, mirror uint64, since time.Time) map[uint64]uint64 {
+	ends, elapsed := map[uint64]uint64{}, s.o.Clock.Now().Sub(since)
+	for _, r := range s.reports(ctx, mirror, reportEnds) {
+		for _, e := range r.Ends {
+			if e.Age <= elapsed {
+				ends[e.Group] = max(ends[e.Group], e.End)
+			}
+		}
+	}
+	return ends
 }
 
 // topicReport covers the partitions of a topic that a node leads.
@@ -51,10 +90,13 @@ func (t topicReport) with(p *follower.Progress, now time.Time) topicReport {
 	return t
 }
 
-func (s *Service) ownReport(mirror uint64) report {
+func (s *Service) ownReport(mirror uint64, kind reportKind) report {
 	w := s.workerOf(mirror)
 	if w == nil {
 		return report{}
+	}
+	if kind == reportEnds {
+		return report{Ends: w.confirmedEnds()}
 	}
 	r, f, now := w.board.report(), w.follower.Load(), s.o.Clock.Now()
 	if f == nil {
@@ -78,21 +120,22 @@ func (s *Service) ownReport(mirror uint64) report {
 
 // HandleCall serves peer.SubjectMirror.
 func (s *Service) HandleCall(request []byte, respond func([]byte)) {
-	if len(request) < 8 {
+	if len(request) < 9 {
 		respond(nil)
 		return
 	}
-	id := binary.LittleEndian.Uint64(request)
-	s.o.Clock.Go(func() { respond(encodeJSON(s.ownReport(id))) })
+	id, kind := binary.LittleEndian.Uint64(request), reportKind(request[8])
+	s.o.Clock.Go(func() { respond(encodeJSON(s.ownReport(id, kind))) })
 }
 
 // reports asks all nodes.
-func (s *Service) reports(ctx context.Context, mirror uint64) []report {
+func (s *Service) reports(ctx context.Context, mirror uint64, kind reportKind) []report {
 	var others membership.NodeSet
 	if s.o.Peers.Others != nil {
 		others = s.o.Peers.Others()
 	}
 	reports, deadline := make([]report, 1, others.Len()+1), s.o.Clock.Now().Add(reportTimeout)
+	request := append(binary.LittleEndian.AppendUint64(nil, mirror), byte(kind))
 	var tasks clock.Tasks
 	for node := range others.Nodes() {
 		reports = append(reports, report{})
@@ -100,14 +143,14 @@ func (s *Service) reports(ctx context.Context, mirror uint64) []report {
 		tasks.Go(s.o.Clock, func() {
 			var cancel func()
 			response, _ := clock.Await(ctx, s.o.Clock, deadline, func(done func([]byte)) {
-				cancel = s.o.Peers.Call(node, peer.Control, peer.SubjectMirror, binary.LittleEndian.AppendUint64(nil, mirror), nil, func(b []byte, _ error) { done(b) })
+				cancel = s.o.Peers.Call(node, peer.Control, peer.SubjectMirror, request, nil, func(b []byte, _ error) { done(b) })
 			})
 			if cancel(); json.Unmarshal(response, r) != nil {
 				*r = report{}
 			}
 		})
 	}
-	reports[0] = s.ownReport(mirror)
+	reports[0] = s.ownReport(mirror, kind)
 	tasks.Wait(s.o.Clock)
 	return reports
 }

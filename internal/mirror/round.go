@@ -22,9 +22,11 @@ type round struct {
 
 	topics     []*mirrors.Topic
 	partitions []mirrored
-	watermarks []uint64 // for each partition
-	reached    int      // the partitions before this one have reached theirs
-	missing    uint64   // offsets, at the last look
+	watermarks []uint64  // for each partition
+	read       time.Time // after the watermarks
+	// The partitions before these have reached theirs, and have done so in the history that it belongs to.
+	reached, confirmed int
+	missing            uint64 // offsets, at the last look
 
 	groups []source.Group
 	// settled are the topics that were mirrored before the commits were read. Commits go by name, so those in another topic may
@@ -68,6 +70,7 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 	if r.watermarks, err = c.offsets(ctx, atSource(r.partitions), source.HighWatermark); err != nil {
 		return r, err
 	}
+	r.read = c.Clock.Now()
 	r.translateCommits()
 	return r, nil
 }
@@ -154,6 +157,18 @@ func (r *round) isReached(o *Options) bool {
 		}
 	}
 	return all
+}
+
+// isConfirmed reports whether the source has continued each copy since the round. Until then, a copy may have reached its
+// watermark with records that the source has lost, and lack those that have their offsets now.
+func (r *round) isConfirmed(ctx context.Context, s *Service, mirror uint64) bool {
+	for ends := s.endsConfirmedSince(ctx, mirror, r.read); r.confirmed < len(r.partitions); r.confirmed++ {
+		p := r.partitions[r.confirmed].here
+		if end, confirmed := ends[p.Group]; !confirmed || p.EpochBase()+end < r.watermarks[r.confirmed] {
+			return false
+		}
+	}
+	return true
 }
 
 // endOf returns an offset that a copy has reached, as Kafka's clients see it. One that has ended may have sends of its own.

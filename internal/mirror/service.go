@@ -86,7 +86,7 @@ func (s *Service) Run(ctx context.Context) {
 			if s.workerOf(m.ID) != nil {
 				continue
 			}
-			w := newWorker(&s.o, m)
+			w := newWorker(s, m)
 			s.mu.Lock()
 			s.workers[m.ID] = w
 			s.mu.Unlock()

@@ -30,7 +30,7 @@ func (s *Service) List(ctx context.Context) ([]adminapi.Mirror, error) {
 	list := make([]adminapi.Mirror, view.Mirrors().Len())
 	var tasks clock.Tasks
 	for i, m := range slices.Collect(view.Mirrors().All()) {
-		tasks.Go(s.o.Clock, func() { list[i] = statusOf(view, m, s.reports(ctx, m.ID)) })
+		tasks.Go(s.o.Clock, func() { list[i] = statusOf(view, m, s.reports(ctx, m.ID, reportStatus)) })
 	}
 	tasks.Wait(s.o.Clock)
 	return list, nil
@@ -42,14 +42,14 @@ func (s *Service) Status(ctx context.Context, name string) (adminapi.Mirror, err
 	if err != nil {
 		return adminapi.Mirror{}, err
 	}
-	return statusOf(view, m, s.reports(ctx, m.ID)), nil
+	return statusOf(view, m, s.reports(ctx, m.ID, reportStatus)), nil
 }
 
 // Local implements broker.Mirrors.
 func (s *Service) Local() (list []adminapi.Mirror) {
 	view := s.o.Backend.View()
 	for m := range view.Mirrors().All() {
-		list = append(list, statusOf(view, m, []report{s.ownReport(m.ID)}))
+		list = append(list, statusOf(view, m, []report{s.ownReport(m.ID, reportStatus)}))
 	}
 	return list
 }

@@ -13,13 +13,14 @@ import (
 // worker runs this node's tasks for one mirror, and starts them again when its settings change.
 type worker struct {
 	*Options
+	service  *Service
 	id       uint64
 	board    *board
 	follower atomic.Pointer[follower.Follower] // the last one, which knows the lag also during a pause
 }
 
-func newWorker(o *Options, m *mirrors.Mirror) *worker {
-	return &worker{Options: o, id: m.ID, board: &board{clock: o.Clock, log: o.Log.With("mirror", m.Name)}}
+func newWorker(s *Service, m *mirrors.Mirror) *worker {
+	return &worker{Options: &s.o, service: s, id: m.ID, board: &board{clock: s.o.Clock, log: s.o.Log.With("mirror", m.Name)}}
 }
 
 func (w *worker) mirror() (*mirrors.Mirror, bool) { return w.Backend.View().Mirrors().Get(w.id) }
@@ -86,7 +87,7 @@ func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
 func (w *worker) coordinate(ctx context.Context, l *link) {
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
 		if w.leadsMetadata() {
-			c := &coordinator{topicCopier: topicCopier{link: l}, board: w.board}
+			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, board: w.board}
 			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
 			w.board.clear()
 		}

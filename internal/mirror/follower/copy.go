@@ -55,6 +55,8 @@ type Progress struct {
 	SourceFirst, SourceEnd uint64
 	End                    uint64    // committed
 	Current                time.Time // see currency; zero if it is unknown
+	// Confirmed is when the source was last asked, and had the history that End belongs to.
+	Confirmed time.Time
 	// Err has kept it from going on since the time Failing.
 	Err     error
 	Failing time.Time
@@ -89,7 +91,7 @@ func (c *partitionCopy) reset(state partition.Copy, complete uint64, now time.Ti
 	c.valid.Store(true)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.progress.End, c.notBefore = state.Next, now.Add(c.backoff.Last())
+	c.progress.End, c.progress.Confirmed, c.notBefore = state.Next, time.Time{}, now.Add(c.backoff.Last())
 	if c.progress.Current.IsZero() {
 		c.progress.Current = time.UnixMicro(int64(max(state.Source.Current, complete)))
 	}

@@ -79,6 +79,9 @@ func isAnyBehind(copies []*partitionCopy, fetched []source.Fetched) bool {
 // take handles the result of one partition. full says why the disk takes no records, or is nil.
 func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetched, full error) error {
 	end := c.base + c.Next
+	if got.Err == nil {
+		c.report(func(p *Progress) { p.Confirmed = f.asked })
+	}
 	switch {
 	case errors.Is(got.Err, source.ErrTruncated) && c.hasBegun():
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Truncated})
