@@ -138,6 +138,10 @@ func (s *state) checkMirror(o mirrors.Op) error {
 		current = isFollowing(s.mirrors.Resolve(m.ID, c.Topic))
 	case mirrors.Complete:
 		current = c.Version == m.Version
+	case mirrors.PutCommits:
+		current = c.Version == m.Version
+	case mirrors.Trim:
+		current = c.Version == m.Version
 	case mirrors.Close:
 		current = (c.Lost || c.Version == m.Version) && s.fitsClose(m, &c)
 	case mirrors.PauseRetention:

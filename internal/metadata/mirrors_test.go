@@ -82,7 +82,7 @@ func (r mirrorRig) promote() {
 func (r mirrorRig) copyCommits(source ...mirrors.Commit) []mirrors.Conflict {
 	r.t.Helper()
 	changes, _ := r.m.View().DiffCommits([]*mirrors.Topic{r.entry()}, source)
-	r.change(galgo.CodeOK, mirrors.PutCommits{Commits: changes})
+	r.change(galgo.CodeOK, mirrors.PutCommits{Version: r.mirror().Version, Commits: changes})
 	changes, conflicts := r.m.View().DiffCommits([]*mirrors.Topic{r.entry()}, source)
 	if len(changes) > 0 {
 		r.t.Fatalf("%v are left", changes)
@@ -200,7 +200,7 @@ func TestCopiedCommitsSpareLocalGroups(t *testing.T) {
 		r, later := newMirrorRig(t), mirrors.Commit{Name: "g", Group: 1, Offset: 700}
 		r.copyCommits(mirrors.Commit{Name: "g", Group: 1, Offset: 600})
 		r.write(galgo.CodeOK, w)
-		r.change(galgo.CodeOK, mirrors.PutCommits{Commits: []mirrors.Commit{later}})
+		r.change(galgo.CodeOK, mirrors.PutCommits{Version: r.mirror().Version, Commits: []mirrors.Commit{later}})
 		if len(r.copyCommits(later)) != 1 || len(r.copyCommits()) != 0 {
 			t.Errorf("%s: want a conflict as long as the source has the group", name)
 		}
@@ -218,7 +218,7 @@ func TestPromotionInTheMetadata(t *testing.T) {
 	r.change(mirrors.CodeOutdated, mirrors.Close{Version: seen, Topics: all})
 	r.change(mirrors.CodeOutdated, mirrors.Close{Lost: true, Whole: true})
 	r.change(galgo.CodeOK, mirrors.Close{Version: r.mirror().Version, Topics: all, Whole: true})
-	r.change(galgo.CodeOK, mirrors.PutCommits{Commits: []mirrors.Commit{{Name: "g", Group: 1, Offset: 550}}})
+	r.change(galgo.CodeOK, mirrors.PutCommits{Version: r.mirror().Version, Commits: []mirrors.Commit{{Name: "g", Group: 1, Offset: 550}}})
 	r.wantUnread(600)
 	r.change(galgo.CodeTopicMirrored, mirrors.Delete{})
 	r.change(galgo.CodeOK, mirrors.PauseRetention{Topic: ref})
@@ -267,4 +267,12 @@ func TestATopicOpensWithTheEndsOfItsCopies(t *testing.T) {
 			t.Errorf("%+v: got %+v", c, e)
 		}
 	}
+}
+
+func TestLateOpsOfARoundAreRefused(t *testing.T) {
+	r := newMirrorRig(t)
+	seen := r.mirror().Version
+	r.copyCommits(mirrors.Commit{Name: "g", Group: 1, Offset: 600})
+	r.change(mirrors.CodeOutdated, mirrors.PutCommits{Version: seen, Commits: []mirrors.Commit{{Name: "g", Group: 1, Offset: 550}}})
+	r.change(mirrors.CodeOutdated, mirrors.Trim{Version: seen, Firsts: []mirrors.First{{Group: 1, Offset: 550}}})
 }

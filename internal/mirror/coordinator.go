@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/sys/clock"
 )
@@ -21,8 +22,7 @@ const (
 	stuckAfter = time.Minute
 )
 
-// coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time: the former one can only write
-// older commits, which the next round or a promotion corrects.
+// coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time; see publishRound.
 type coordinator struct {
 	topicCopier
 	service *Service
@@ -90,23 +90,27 @@ func (c *coordinator) watchProgress(r *round, closer bool) {
 }
 
 func (c *coordinator) publish(ctx context.Context, r *round) {
-	changes, conflicts := c.Backend.View().DiffCommits(r.settled, r.commits)
-	err := c.writeCommits(ctx, changes)
-	for some := range slices.Chunk(r.firsts, mirrors.BatchMax) {
-		if err == nil {
-			err = c.change(ctx, mirrors.Trim{Firsts: some})
-		}
-	}
 	last := c.published
-	isNews := last == nil || len(changes) > 0 || !slices.Equal(r.watermarks, last.watermarks) || r.began.Sub(last.began) >= slowInterval
-	view := c.Backend.View()
-	if m, exists := view.Mirrors().Get(c.mirror.ID); exists && err == nil && r.isWhole() && isNews && r.check(view) == nil {
-		if err = c.change(ctx, mirrors.Complete{Version: m.Version, At: micros(r.began)}); err == nil {
-			c.published = r
+	isNews := last == nil || !slices.Equal(r.commits, last.commits) || !slices.Equal(r.watermarks, last.watermarks) || r.began.Sub(last.began) >= slowInterval
+	completes := r.isWhole() && isNews
+	err := c.publishRound(ctx, r, func(view *metadata.View, m *mirrors.Mirror) mirrors.Change {
+		r.firsts = slices.DeleteFunc(r.firsts, func(first mirrors.First) bool {
+			p, exists := view.PartitionOf(first.Group)
+			return !exists || p.DeletedBelow >= first.Offset
+		})
+		switch {
+		case len(r.firsts) > 0:
+			return mirrors.Trim{Version: m.Version, Firsts: r.firsts[:min(len(r.firsts), mirrors.BatchMax)]}
+		case completes && m.CompleteAt < micros(r.began):
+			return mirrors.Complete{Version: m.Version, At: micros(r.began)}
 		}
+		return nil
+	})
+	if err == nil && completes {
+		c.published = r
 	}
 	if err != nil {
 		err = fmt.Errorf("commits: %w", err)
 	}
-	c.board.post(jobCommits, omissionsOf(conflicts), err)
+	c.board.post(jobCommits, omissionsOf(r.conflicts), err)
 }

@@ -17,8 +17,6 @@ const (
 	quietTime = 2 * time.Second
 	// openTimeout is how long one attempt waits for closing topics to open.
 	openTimeout = 5 * time.Second
-	// closeAttempts bounds how often a promotion compares the commits again, because the coordinator has changed the mirror.
-	closeAttempts = 10
 )
 
 // promotion is one attempt to promote topics. It leaves nothing behind unless it closes them.
@@ -216,7 +214,7 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 }
 
 // close takes the version of a view that has exactly the round's commits, so that no older round can come in between.
-func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts int) (err error) {
+func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts int) error {
 	sums := map[string]uint64{}
 	for i, partition := range r.partitions {
 		sums[partition.there.Topic] += r.watermarks[i]
@@ -225,25 +223,12 @@ func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts
 	for _, t := range r.topics {
 		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref(), EndSum: sums[t.Name]})
 	}
-	for range closeAttempts {
-		view := p.o.Backend.View()
-		m, exists := view.Mirrors().Get(p.mirror.ID)
-		if !exists || r.check(view) != nil || len(partitionsOf(view, p.topics(view, mirrors.Following)...)) != len(r.partitions) {
-			break
-		}
-		changes, conflicts := view.DiffCommits(r.settled, r.commits)
-		if len(conflicts) > knownConflicts {
-			break
-		}
-		if change.Version = m.Version; len(changes) > 0 {
-			err = l.writeCommits(ctx, changes)
-		} else if err = l.change(ctx, change); err == nil {
+	return l.publishRound(ctx, r, func(view *metadata.View, m *mirrors.Mirror) mirrors.Change {
+		if len(r.conflicts) > knownConflicts || len(partitionsOf(view, p.topics(view, mirrors.Following)...)) != len(r.partitions) {
+			p.wait("%s", textOf(errRoundOutdated))
 			return nil
 		}
-		if err != nil && !isOutdated(err) {
-			return err
-		}
-	}
-	p.wait("the mirror has changed meanwhile")
-	return nil
+		change.Version = m.Version
+		return change
+	})
 }

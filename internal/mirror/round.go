@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
@@ -17,8 +18,9 @@ import (
 // round is one reading of the source's commits, and after them of its high watermarks. Once the copies have reached those, no
 // commit is ahead of the records that its group had read, or had written before it (M10).
 type round struct {
-	began     time.Time
-	omissions []adminapi.MirrorOmission
+	began      time.Time
+	completeAt uint64 // of the mirror, when it began
+	omissions  []adminapi.MirrorOmission
 
 	topics     []*mirrors.Topic
 	partitions []mirrored
@@ -31,9 +33,10 @@ type round struct {
 	groups []source.Group
 	// settled are the topics that were mirrored before the commits were read. Commits go by name, so those in another topic may
 	// belong to an earlier one of its name.
-	settled []*mirrors.Topic
-	commits []mirrors.Commit
-	firsts  []mirrors.First // of repartition topics (M8)
+	settled   []*mirrors.Topic
+	commits   []mirrors.Commit
+	conflicts []mirrors.Conflict // as of the last comparison
+	firsts    []mirrors.First    // of repartition topics (M8)
 }
 
 var errTopicsChanged = errors.New("the mirrored topics are changing")
@@ -47,6 +50,9 @@ func liveTopics(view *metadata.View, mirror uint64, only selection) []*mirrors.T
 // and pending commits.
 func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) {
 	r, view := &round{began: c.Clock.Now()}, c.Backend.View()
+	if m, exists := view.Mirrors().Get(c.mirror.ID); exists {
+		r.completeAt = m.CompleteAt
+	}
 	r.settled = liveTopics(view, c.mirror.ID, c.only)
 	unread := r.readCommits(ctx, c.link, view, r.settled, final)
 	var err error
@@ -177,13 +183,47 @@ func (o *Options) endOf(p *metadata.Partition) (end uint64, known bool) {
 	return p.EpochBase() + s.HighWatermark(), exists && !s.Unknown && !s.Imported
 }
 
-func (l *link) writeCommits(ctx context.Context, changes []mirrors.Commit) error {
-	for some := range slices.Chunk(changes, mirrors.BatchMax) {
-		if err := l.change(ctx, mirrors.PutCommits{Commits: some}); err != nil {
+// publishAttempts bounds how often a round is compared with the metadata again, because another op has changed the mirror.
+const publishAttempts = 10
+
+var errRoundOutdated = galgo.Errorf(mirrors.CodeOutdated, "the mirror has changed meanwhile")
+
+// isOvertaken reports whether a later round is complete. A time that was there before may only be that of a fast clock.
+func (r *round) isOvertaken(m *mirrors.Mirror) bool {
+	return m.CompleteAt != r.completeAt && m.CompleteAt > micros(r.began)
+}
+
+// publishRound writes the commits of a round. Then it proposes what next returns for a view that has exactly those, until that
+// is nil. Each op names the version that it was made for, so one that is late or repeated changes nothing (M11).
+func (l *link) publishRound(ctx context.Context, r *round, next func(*metadata.View, *mirrors.Mirror) mirrors.Change) error {
+	var commits []mirrors.Commit
+	for refused := 0; refused < publishAttempts; {
+		view := l.Backend.View()
+		m, exists := view.Mirrors().Get(l.mirror.ID)
+		if len(commits) == 0 {
+			commits, r.conflicts = view.DiffCommits(r.settled, r.commits)
+		}
+		if !exists || r.check(view) != nil || len(commits) > 0 && r.isOvertaken(m) {
+			break
+		}
+		some := commits[:min(len(commits), mirrors.BatchMax)]
+		var change mirrors.Change = mirrors.PutCommits{Version: m.Version, Commits: some}
+		if len(some) == 0 {
+			if change = next(view, m); change == nil {
+				return nil
+			}
+		}
+		_, closes := change.(mirrors.Close)
+		switch err := l.change(ctx, change); {
+		case isOutdated(err):
+			refused++
+		case err != nil || closes:
 			return err
+		default:
+			commits = commits[len(some):]
 		}
 	}
-	return nil
+	return errRoundOutdated
 }
 
 func omissionsOf(conflicts []mirrors.Conflict) (omissions []adminapi.MirrorOmission) {

@@ -26,8 +26,8 @@ const PartitionsMax = 10_000
 //	        4 put topic        topic; source id, 16; partitions as seen, u32; options as seen, and from now on; list of offset epochs, u32
 //	        5 set gone         topic; reason, u8
 //	        6 put stops        list of stops as in the snapshot
-//	        7 put commits      list of: name, 1+n; group and offset, u64; text; forget, u8
-//	        8 trim             list of: group and offset, u64
+//	        7 put commits      version, u64; list of: name, 1+n; group and offset, u64; text; forget, u8
+//	        8 trim             version, u64; list of: group and offset, u64
 //	        9 complete         version and time, u64
 //	       10 close            version, u64; list of: topic, and end sum, u64; lost and whole, u8
 //	       11 pause retention  topic
@@ -84,7 +84,11 @@ type SetGone struct {
 type PutStops struct{ Stops []Stop }
 
 // PutCommits stores commits of the source. It skips a group in a topic where it is in use here (M11).
-type PutCommits struct{ Commits []Commit }
+// As for Trim, the mirror must still have the Version.
+type PutCommits struct {
+	Version uint64
+	Commits []Commit
+}
 
 // Commit is the offset that a consumer group reads next in a partition.
 type Commit struct {
@@ -99,7 +103,10 @@ type Commit struct {
 type Conflict struct{ Group, Reason string }
 
 // Trim deletes the sealed segments that end below the first offsets of the source (M8).
-type Trim struct{ Firsts []First }
+type Trim struct {
+	Version uint64
+	Firsts  []First
+}
 
 // First has a native offset.
 type First struct{ Group, Offset uint64 }
@@ -167,13 +174,13 @@ func (c PutTopic) append(b []byte) []byte {
 }
 
 func (c PutCommits) append(b []byte) []byte {
-	return stored.AppendList(b, c.Commits, func(b []byte, c Commit) []byte {
+	return stored.AppendList(le.AppendUint64(b, c.Version), c.Commits, func(b []byte, c Commit) []byte {
 		return stored.AppendBool(appendTexts(stored.AppendUint64s(stored.AppendName(b, c.Name), c.Group, c.Offset), c.Text), c.Forget)
 	})
 }
 
 func (c Trim) append(b []byte) []byte {
-	return stored.AppendList(b, c.Firsts, func(b []byte, f First) []byte { return stored.AppendUint64s(b, f.Group, f.Offset) })
+	return stored.AppendList(le.AppendUint64(b, c.Version), c.Firsts, func(b []byte, f First) []byte { return stored.AppendUint64s(b, f.Group, f.Offset) })
 }
 
 func (c Close) append(b []byte) []byte {
@@ -212,11 +219,11 @@ func readChange(r *stored.Reader) Change {
 	case PutStops{}.kind():
 		return PutStops{stored.ReadList(r, BatchMax, 1, func() Stop { return readStop(r) })}
 	case PutCommits{}.kind():
-		return PutCommits{stored.ReadList(r, BatchMax, 1, func() Commit {
+		return PutCommits{r.Uint64(), stored.ReadList(r, BatchMax, 1, func() Commit {
 			return Commit{r.Name(1, galgo.NameMax), r.Uint64(), r.Uint64(), readText(r, schema.CommitTextMax), r.Bool()}
 		})}
 	case Trim{}.kind():
-		return Trim{stored.ReadList(r, BatchMax, 16, func() First { return First{r.Uint64(), r.Uint64()} })}
+		return Trim{r.Uint64(), stored.ReadList(r, BatchMax, 16, func() First { return First{r.Uint64(), r.Uint64()} })}
 	case Complete{}.kind():
 		return Complete{r.Uint64(), r.Uint64()}
 	case Close{}.kind():

@@ -169,7 +169,7 @@ func TestVerdicts(t *testing.T) {
 	}
 	commit := func(offset uint64) func(*rig) {
 		return func(r *rig) {
-			r.change(mirrors.PutCommits{Commits: []mirrors.Commit{{Name: "g", Group: r.group, Offset: base + offset}}})
+			r.change(mirrors.PutCommits{Version: r.node.View().Op(), Commits: []mirrors.Commit{{Name: "g", Group: r.group, Offset: base + offset}}})
 		}
 	}
 	stop := func(acceptedAt uint64) func(*rig) {
