@@ -100,11 +100,15 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		p.waitForSource(ctx, l, err)
 		return nil
 	}
-	_, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
+	unpublished, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
 	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), omissions)); err != nil {
 		return err // before the operator stops any program
 	}
 	p.checkQuiet(first, last)
+	if !p.isWhole() && len(unpublished) > 0 && len(p.Waits) == 0 { // Only the coordinator's rounds cover the other topics (M10).
+		p.unlessForced("the last commits of %s may depend on records in other topics that are not copied yet; galgo mirror status %s shows those, and --force does not wait for them",
+			unpublished[0].Name, p.mirror.Name)
+	}
 	if p.checkCopies(ctx, first, last); len(p.Waits) > 0 || p.request.DryRun {
 		return nil
 	}
