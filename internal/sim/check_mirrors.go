@@ -21,7 +21,7 @@ type mirrorCheck struct {
 	admin  *mirrorAdmin
 
 	// The maps are only looked up.
-	attempts  map[string]promotionAttempt // the last one before an op was first proposed, by its body
+	attempts  map[string]promotionAttempt // the one that ran when an op was first proposed, by its body
 	deletedAt map[string]int64            // when a topic was last deleted here
 }
 
@@ -96,7 +96,7 @@ func (c *mirrorCheck) learnChange(before *metadata.View, change metadata.Change,
 	}
 	g := c.w.model.group(vsr.GroupID(change.Group))
 	switch kind := change.Kind; {
-	case kind == metadata.GroupRemoved && (by == schema.OperationDeleteTopic || by == schema.OperationDeleteStream):
+	case kind == metadata.GroupRemoved && by != schema.OperationMirror && c.topic(g.copy.of.topic.name) == nil:
 		c.deletedAt[g.copy.of.topic.name] = c.source.now()
 		c.w.cover.MirrorCopiesDeleted++
 	case kind == metadata.GroupTruncated && by == schema.OperationMirror:
@@ -130,7 +130,7 @@ func (c *mirrorCheck) learnOp(before *metadata.View, change mirrors.Change, by p
 			g := c.w.model.group(vsr.GroupID(commit.Group))
 			if is, ok := commitIn(c.view(), g, commit.Name); ok {
 				if was, _ := commitIn(before, g, commit.Name); is != was {
-					c.checkCommit(g, commit.Name, is)
+					c.checkCommit(g, commit.Name, is, by)
 				}
 			}
 		}
@@ -180,7 +180,7 @@ func commitIn(v *metadata.View, g *groupModel, name string) (o schema.CommittedO
 	return o, ok
 }
 
-func (c *mirrorCheck) checkCommit(g *groupModel, name string, o schema.CommittedOffset) {
+func (c *mirrorCheck) checkCommit(g *groupModel, name string, o schema.CommittedOffset, by promotionAttempt) {
 	c.w.cover.MirrorCommits++
 	there, next := c.source.commits[serialOf(o.Text)], uint64(o.Next)
 	switch {
@@ -190,6 +190,9 @@ func (c *mirrorCheck) checkCommit(g *groupModel, name string, o schema.Committed
 		c.fail("M10", "the copy of %v gets the commit %+v, which was of offset %d in %v", g.copy.of, o, there.offset, there.in)
 	case next > g.next:
 		c.fail("M10", "the commit %+v is ahead of the copy of %v, which ends at offset %d", o, there.in, g.next)
+	}
+	if by.forced && slices.Contains(by.only, there.in.topic.name) { // It warns instead.
+		return
 	}
 	for _, e := range there.output {
 		if t := e.in.topic; there.at > c.deletedAt[t.name] && c.mustFollow(t) && lacks(c.copyOf(e.in), e) {

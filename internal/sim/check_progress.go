@@ -23,12 +23,11 @@ func (w *world) progressUnderLoad() {
 	if len(w.nodes) == 1 || w.excused(excuseSpoiled, len(w.memoryFaults.groups) > 0) {
 		return
 	}
-	for _, check := range []func(){
-		w.growth.ends,
-		w.replicasCatchUp,
-		w.transfers.run,
-		w.compacts,
-	} {
+	checks := []func(){w.growth.ends, w.replicasCatchUp}
+	if w.mirrors == nil { // These would take most of its run, after the mirror has ended.
+		checks = append(checks, w.transfers.run, w.compacts)
+	}
+	for _, check := range checks {
 		if w.failure == nil && !w.over {
 			check()
 		}

@@ -129,7 +129,11 @@ func (g *growth) begin() {
 	if !g.w.plan.grows {
 		return
 	}
-	g.w.after(between(g.rng, 10*millisecond, 100*millisecond), func() {
+	most := 100 * millisecond
+	if g.w.mirrors != nil && !g.w.faultsEnded { // Moves would take most of the steps.
+		most *= 5
+	}
+	g.w.after(between(g.rng, 10*millisecond, most), func() {
 		g.step()
 		g.begin()
 	})

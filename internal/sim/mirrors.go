@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"galgo/internal/mirror"
@@ -16,6 +17,14 @@ import (
 const mirrorsName = "mirrors"
 
 const partMirrors part = 1 << 38
+
+// takeMirrors prefers small clusters, in which the same steps give the source more time.
+func (o *Options) takeMirrors() bool {
+	if o.Replicas == 0 && slices.Contains(o.Faults, mirrorsName) {
+		o.Replicas = pick(stream(o.Seed, partMirrors), 1, 1, 3, 4)
+	}
+	return o.takeLevel5(mirrorsName, partMirrors)
+}
 
 // favorMirrors leaves most steps of a run to the mirror. Two clients remain, which read the copies and try to send to them.
 func (p *plan) favorMirrors(o Options) {

@@ -166,7 +166,7 @@ func draw(o Options) (plan, error) {
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
 		schemas:  schemas,
-		mirrors:  o.takeLevel5(mirrorsName, partMirrors),
+		mirrors:  o.takeMirrors(),
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
 	for _, f := range allFaults {
@@ -237,9 +237,7 @@ func draw(o Options) (plan, error) {
 			p.steps = steps
 		}
 	}
-	apps := stream(o.Seed, partApps)
-	p.work.apps, p.work.heartbeat = pick(apps, 0, 1, 2, 3), between(apps, 50*millisecond, 500*millisecond)
-	p.work.replyTimeout = between(apps, 100*millisecond, second)
+	p.drawApps(o.Seed)
 	p.work.compression = oneIn(stream(o.Seed, partCompression), 5)
 	p.drawLevel(o.Seed)
 	p.drawCompaction(o)
@@ -253,6 +251,12 @@ func draw(o Options) (plan, error) {
 	p.favorMirrors(o)
 	p.fitGrowth()
 	return p, nil
+}
+
+func (p *plan) drawApps(seed uint64) {
+	apps := stream(seed, partApps)
+	p.work.apps, p.work.heartbeat = pick(apps, 0, 1, 2, 3), between(apps, 50*millisecond, 500*millisecond)
+	p.work.replyTimeout = between(apps, 100*millisecond, second)
 }
 
 // drawLevel draws when the feature level is raised, and the limits that depend on it.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"galgo/internal/api/topicname"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 )
 
@@ -73,7 +74,9 @@ func (s *sourceCluster) after(most int64, f func()) {
 func (s *sourceCluster) repeat(most int64, f func()) {
 	s.after(most, func() {
 		if !s.w.mirrors.admin.finished {
-			f()
+			if s.w.model.metadata.View().Level() >= schema.Level5 {
+				f()
+			}
 			s.repeat(most, f)
 		}
 	})

@@ -37,6 +37,7 @@ type mirrorAdmin struct {
 type promotionAttempt struct {
 	began  int64
 	forced bool
+	only   []string
 }
 
 func (c *mirrorCheck) begin() {
@@ -181,7 +182,8 @@ func (a *mirrorAdmin) promoteEarly(ctx context.Context) {
 }
 
 func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
-	a.attempt = promotionAttempt{a.source.now(), r.Force}
+	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
+	defer func() { a.attempt = promotionAttempt{} }()
 	result, err := a.node.mirrors.Promote(ctx, r)
 	a.note(fmt.Sprintf("promote %+v", r), result, err)
 	if a.source.now()-a.attempt.began > 15*second { // The attempt may still run, and must not be taken for the next one.
@@ -201,6 +203,8 @@ func (a *mirrorAdmin) verify(ctx context.Context) {
 	result, err := a.node.mirrors.Verify(ctx, adminapi.VerifyMirrorRequest{MirrorTopics: mirrorTopics(there.name)})
 	a.note("verify", result, err)
 	a.w.cover.MirrorVerified += int(result.Records)
+	// learnStop has checked the causes of stops.
+	result.Differences = slices.DeleteFunc(result.Differences, func(d string) bool { return strings.Contains(d, "its copy has stopped") })
 	t := a.check.topic(there.name)
 	if len(result.Differences) == 0 || t == nil || t != before || t.SourceID != there.id || there.deleted || t.Phase != mirrors.Following {
 		return
