@@ -244,7 +244,7 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 			err = mirrorExceeds(galgo.CodeInvalidOptionValue, mirrors.LimitACLs, mirrors.ACLsMax)
 		}
 	case mirrors.Complete:
-		m.CompleteAt = max(m.CompleteAt, c.At)
+		m.CompleteAt = c.At // It may be lower, or the time of a wrong clock would stay.
 	case mirrors.Close:
 		m.Promoted = m.Promoted || c.Whole
 		s.closeMirrored(m.ID, &c)

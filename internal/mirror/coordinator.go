@@ -48,10 +48,18 @@ func (c *coordinator) run(ctx context.Context) {
 		}
 		c.board.post(jobRounds, r.omissions, err)
 		next := c.Clock.Now().Add(min(roundInterval+time.Duration(len(r.partitions)+len(r.commits))*roundPerOffset, roundIntervalMax))
-		for c.publishReached(ctx); c.Clock.Now().Before(next) && clock.Sleep(ctx, c.Clock, lookInterval); {
+		for c.publishReached(ctx); c.Clock.Now().Before(next) && clock.Sleep(ctx, c.Clock, c.lookInterval()); {
 			c.publishReached(ctx)
 		}
 	}
+}
+
+// lookInterval grows with the round that waits, because each look has the nodes list their partitions.
+func (c *coordinator) lookInterval() time.Duration {
+	if c.oldest == nil {
+		return lookInterval
+	}
+	return lookInterval + time.Duration(len(c.oldest.partitions))*roundPerOffset/4
 }
 
 func (c *coordinator) publishReached(ctx context.Context) {
@@ -83,7 +91,7 @@ func (c *coordinator) watchProgress(r *round, closer bool) {
 	var err error
 	if now := c.Clock.Now(); closer {
 		c.advanced = now
-	} else if now.Sub(c.advanced) > stuckAfter {
+	} else if now.Sub(c.advanced) > stuckAfter && r.reached < len(r.partitions) { // Otherwise fetches fail, which the followers report.
 		err = fmt.Errorf("commits wait until %v reaches offset %d; if it has no lag, a transaction is open there at the source", r.partitions[r.reached], r.watermarks[r.reached])
 	}
 	c.board.post(jobWatermarks, nil, err)
@@ -101,7 +109,7 @@ func (c *coordinator) publish(ctx context.Context, r *round) {
 		switch {
 		case len(r.firsts) > 0:
 			return mirrors.Trim{Version: m.Version, Firsts: r.firsts[:min(len(r.firsts), mirrors.BatchMax)]}
-		case completes && m.CompleteAt < micros(r.began):
+		case completes && m.CompleteAt != micros(r.began) && !r.isOvertaken(m):
 			return mirrors.Complete{Version: m.Version, At: micros(r.began)}
 		}
 		return nil

@@ -2,11 +2,14 @@ package mirror
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"galgo/internal/api/adminapi"
+	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
 
@@ -62,6 +65,17 @@ func TestPatternsSelectTopics(t *testing.T) {
 	for _, p := range []string{"", ".*", "a|b", "^a$", "a?", "[a]", `a\.b`, "a b"} {
 		if checkPatterns([]string{p}) == nil {
 			t.Errorf("%q is taken for a pattern", p)
+		}
+	}
+}
+
+func TestAStuckRoundNamesThePartitionThatItWaitsFor(t *testing.T) {
+	for reached, want := range []string{"partition 0 of t reaches offset 5", "partition 1 of t reaches offset 7", "<nil>"} {
+		c := coordinator{topicCopier: topicCopier{link: &link{Options: &Options{Clock: clock.System{}}}}, board: &board{clock: clock.System{}}}
+		partitions := []mirrored{{there: source.Partition{Topic: "t"}}, {there: source.Partition{Topic: "t", Index: 1}}}
+		c.watchProgress(&round{partitions: partitions, watermarks: []uint64{5, 7}, reached: reached}, false)
+		if got := fmt.Sprint(c.board.jobs[jobWatermarks].err); !strings.Contains(got, want) {
+			t.Errorf("after %d partitions it reports %q, want %q", reached, got, want)
 		}
 	}
 }

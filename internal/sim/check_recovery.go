@@ -119,7 +119,7 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 	}
 	sends, _ := g.at(due)
 	for _, s := range sends {
-		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed || s.send.keys != nil { // A rewrite may remove these.
+		if end, ended := g.ends[s.begun]; s.generation != p.PurgeGeneration || ended && !end.committed || g.copy != nil && s.send.keys != nil { // A rewrite may remove these.
 			continue
 		}
 		for i := range s.send.count {

@@ -111,7 +111,7 @@ type Trim struct {
 // First has a native offset.
 type First struct{ Group, Offset uint64 }
 
-// Complete raises Mirror.CompleteAt, if the mirror still has the Version. A topic may have been deleted meanwhile.
+// Complete sets Mirror.CompleteAt, if the mirror still has the Version. A topic may have been deleted meanwhile.
 type Complete struct{ Version, At uint64 }
 
 // Close makes Following topics Closing, and leaves later phases alone (M13). Unless Lost is set, the mirror must still have
