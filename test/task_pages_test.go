@@ -111,6 +111,30 @@ galgo() { ! command galgo "$@"; }` // The status must fail.
 	)
 }
 
+// A second galgo stands in for Kafka. Its login has only the rights that the guide names.
+func TestTaskPagesOfMirrors(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	const start = machinesOfThePages + `
+export GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1 GALGO_CLUSTER_AUTH_SHARED_SECRET=$(openssl rand -hex 32)
+serve 1 --new-cluster; serve 2 --new-cluster
+` + ordersOfThePages + `
+galgo user create mirror secret-2
+galgo acl add mirror read --topic '*'; galgo acl add mirror DescribeConfigs --topic '*'
+galgo acl add mirror describe --group '*'; galgo acl add mirror describe --cluster
+printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.{mechanism=PLAIN,username=mirror,password=secret-2} > client.properties
+export GALGO_ADDRESS=127.0.0.2:8090
+watch() { until [[ $(galgo mirror status $1 2>&1) = *100%*"Records and commits are complete as of"* ]]; do sleep 0.2; done; galgo mirror status $1; }
+go_on() { galgo produce shop.orders 4 --partition 0; echo billing reads $(galgo consume shop.orders --group billing --to end).; }`
+	goesOn := []string{"billing reads 2 3 4."}
+	runTaskPages(t, strings.NewReplacer(
+		"kafka-0:", "127.0.0.1:", "main-0:", "127.0.0.1:", "galgo mirror status", "watch", "mirror delete old", "mirror delete old; go_on",
+		"galgo mirror promote main --lost", "stop 1; galgo mirror promote main --lost --yes; go_on"),
+		taskPage{name: "guides/moving-from-kafka", before: start, prints: goesOn},
+		taskPage{name: "operate/standby", before: "galgo stream delete shop --yes", prints: goesOn},
+	)
+}
+
 // runTaskPages runs the pages in one shell, with their commands adapted to it.
 func runTaskPages(t *testing.T, adapt *strings.Replacer, pages ...taskPage) {
 	needOnPath(t, "TEST_PAGES", "bash", "openssl")
