@@ -107,6 +107,9 @@ func (c *agedChaos) stop(n *agedNode) {
 }
 
 func (c *agedChaos) checkAlive() {
+	if c.site != nil {
+		c.site.checkAlive()
+	}
 	for _, n := range c.nodes {
 		s := c.f[n.machine]
 		if s.cmd == nil {

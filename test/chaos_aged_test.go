@@ -36,6 +36,8 @@ type agedChaos struct {
 	restored *ledger
 	schemas  *agedSchemas
 	queues   []*agedQueue
+	mirrors  []agedMirror
+	site     *agedChaos // the other cluster of the mirrors
 	// afterStep has what the uses do and check when the cluster is healthy again.
 	afterStep []func()
 	// brokersVanish is set by a step that removes a node, or leaves none that serves. Only then may librdkafka's transactional
@@ -110,8 +112,7 @@ func newAgedChaos(t *testing.T, seed uint64) *agedChaos {
 		chaos: &chaos{t: t, rng: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}, done: map[string]int{},
 	}}
 	for _, h := range n.hosts {
-		c.f = append(c.f, &server{t: t, host: h, address: h.ip + ":8090", bare: true})
-		c.kafka = append(c.kafka, h.ip+":9092")
+		c.addMachine(h)
 	}
 	keep := os.Getenv(chaosKeep)
 	if keep != "" {
@@ -130,6 +131,11 @@ func newAgedChaos(t *testing.T, seed uint64) *agedChaos {
 	c.clients = newChaosLoad(t, seed)
 	c.clients.gentle = true
 	return c
+}
+
+func (c *agedChaos) addMachine(h *host) {
+	c.f = append(c.f, &server{t: c.t, host: h, address: h.ip + ":8090", bare: true})
+	c.kafka = append(c.kafka, h.ip+":9092")
 }
 
 func (c *agedChaos) store() string { return filepath.Join(c.dir, "store") }
@@ -158,7 +164,14 @@ func (c *agedChaos) report(again string) {
 	if !c.t.Failed() {
 		return
 	}
-	for _, line := range []string{"cluster status --groups", "node list", "cluster moves", "transaction list"} {
+	if c.keepEvidence(); c.site != nil {
+		c.site.keepEvidence()
+	}
+	c.say("FAILED in %s\nRepeat it with: %s\nThe logs, the backups and the data directories are in %s.", c.doing, again, c.dir)
+}
+
+func (c *agedChaos) keepEvidence() {
+	for _, line := range []string{"cluster status --groups", "node list", "cluster moves", "transaction list", "mirror list --output json"} {
 		c.run(line + " --timeout 5s")
 	}
 	for _, n := range c.nodes {
@@ -172,7 +185,6 @@ func (c *agedChaos) report(again string) {
 			c.t.Log(err)
 		}
 	}
-	c.say("FAILED in %s\nRepeat it with: %s\nThe logs, the backups and the data directories are in %s.", c.doing, again, c.dir)
 }
 
 // await waits until nothing is lacking. It ends the trial if a client has failed meanwhile, or a node has ended by itself.
@@ -267,6 +279,7 @@ func (c *agedChaos) end() {
 		}
 		return ""
 	})
+	c.promoteMirrors()
 	saved := c.schemas.acknowledged()
 	c.command("backup create")
 	c.command("backup verify --read file://" + c.store())

@@ -28,6 +28,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useRestoredTopic,
 	(*agedChaos).useSchemas,
 	(*agedChaos).useQueues,
+	(*agedChaos).useMirrors,
 	(*agedChaos).useACLs,
 	(*agedChaos).useAudit,
 	(*agedChaos).useTokens,
