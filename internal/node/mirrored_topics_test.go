@@ -109,6 +109,9 @@ func TestMirroredTopicInEachProtocol(t *testing.T) {
 	id := ask(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &source.Name}}}).(*kmsg.MetadataResponse).Topics[0].TopicID
 	produced := ask(&kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{Topic: "shop.copy", TopicID: id, Partitions: make([]kmsg.ProduceRequestTopicPartition, 1)}}})
 	says(*produced.(*kmsg.ProduceResponse).Topics[0].Partitions[0].ErrorMessage, advice)
+	first := []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -2}}
+	listed := ask(&kmsg.ListOffsetsRequest{ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{{Topic: "shop.copy", Partitions: first}}})
+	must(nil, kerr.ErrorForCode(listed.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].ErrorCode))
 	grown := ask(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "shop.copy", Count: 2}}})
 	says(*grown.(*kmsg.CreatePartitionsResponse).Topics[0].ErrorMessage, advice)
 	deleted := ask(&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{{Topic: "shop.copy", Partitions: make([]kmsg.DeleteRecordsRequestTopicPartition, 1)}}})

@@ -7,7 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/limits"
@@ -95,10 +94,25 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 // openLogOf is openLog in a topic that is already found.
 func openLogOf(r *request, t *metadata.Topic, index int32, rule metadata.Rule) (partitionLog, int16) {
 	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, t, uint32(index), rule)
-	if code == galgo.CodeOK && rule == metadata.RuleSend {
-		code = checkNotMirrored(r, l.Group())
-	}
 	return partitionLog{l, t}, r.code(code)
+}
+
+// openToSend is openLog for a write. The rule alone does not tell that, because the right to send also allows reading offsets.
+func openToSend(r *request, n partitionName) (partitionLog, int16) {
+	e, errorCode := r.topic(n.topic, n.id)
+	if errorCode != 0 {
+		return partitionLog{}, errorCode
+	}
+	return openToSendIn(r, e.Topic, n.index)
+}
+
+// openToSendIn is openToSend in a topic that is already found.
+func openToSendIn(r *request, t *metadata.Topic, index int32) (partitionLog, int16) {
+	l, errorCode := openLogOf(r, t, index, metadata.RuleSend)
+	if errorCode == 0 {
+		errorCode = r.code(checkNotMirrored(r, l.Group()))
+	}
+	return l, errorCode
 }
 
 func (l *partitionLog) setting(name string) string { return l.topic.Options.Configs.Get(name) }

@@ -16,7 +16,6 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
@@ -147,7 +146,7 @@ func (d *delivery) open(to *destination, b *broker.Batch) bool {
 	r := &d.of.request
 	var l partitionLog
 	if d.response.ErrorCode = to.errorCode; to.errorCode == 0 {
-		l, d.response.ErrorCode = openLogOf(r, to.rules.topic, to.name.index, metadata.RuleSend)
+		l, d.response.ErrorCode = openToSendIn(r, to.rules.topic, to.name.index)
 	}
 	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")

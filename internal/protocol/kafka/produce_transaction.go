@@ -5,7 +5,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/broker/transactions"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/txn"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
@@ -35,7 +34,7 @@ func joinTransaction(r *request, q *kmsg.ProduceRequest) *producedTransaction {
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id, epoch, ok := records.TransactionalProducer(p.Records)
-			if l, code := r.openLog(partitionName{t.Topic, t.TopicID, p.Partition}, metadata.RuleSend); ok && code == 0 {
+			if l, code := openToSend(r, partitionName{t.Topic, t.TopicID, p.Partition}); ok && code == 0 {
 				x.producer, groups, x.groups[l.Group()] = txn.Producer{ID: id, Epoch: epoch}, append(groups, l.Group()), true
 			}
 		}

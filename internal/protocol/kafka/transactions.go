@@ -11,7 +11,6 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/txn"
 	"galgo/internal/protocol/kafka/coordinator"
@@ -116,7 +115,7 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	refused := refusesTransactionalID(r, q.TransactionalID)
 	for _, t := range q.Topics {
 		partitions := mapped(t.Partitions, func(p int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
-			l, code := r.openLog(partitionName{topic: t.Topic, index: p}, metadata.RuleSend)
+			l, code := openToSend(r, partitionName{topic: t.Topic, index: p})
 			if refused {
 				code = kerr.TransactionalIDAuthorizationFailed.Code
 			}
