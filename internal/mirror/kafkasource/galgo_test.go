@@ -3,6 +3,7 @@ package kafkasource_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -10,10 +11,23 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/auth"
+	"galgo/internal/config"
 	"galgo/internal/mirror/kafkasource"
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
+
+func TestGalgoWithoutALoginAsksForOne(t *testing.T) {
+	n := kafkatest.Start(t, func(c *config.Config) { c.Kafka.AnonymousUser = "" })
+	c, err := kafkasource.Open(source.Config{Brokers: []string{n.Addr}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Describe(t.Context(), nil); !strings.Contains(fmt.Sprint(err), "--source-user") {
+		t.Error(err)
+	}
+}
 
 func TestGalgoAsTheSource(t *testing.T) {
 	n, ctx := kafkatest.Start(t), t.Context()

@@ -51,6 +51,8 @@ func checkIdentity(b broker, r *kmsg.MetadataResponse) error {
 		return diagnose("belongs to the cluster %q instead of %q: set its advertised.listeners to an address at which galgo's nodes reach it", textOf(r.ClusterID), b.cluster)
 	case r.Version < metadataIDsFrom:
 		return diagnose("has no topic ids, without which a recreated topic would go unnoticed: upgrade it to Kafka 2.8 or Redpanda 25.2, or use MirrorMaker")
+	case r.ErrorCode == 0 && len(r.Brokers) > 0 && r.ClusterID == nil: // as galgo responds without a login
+		return diagnose("does not tell its cluster id: if it needs a login, give --client-config, or --source-user and --source-password-file")
 	case r.ErrorCode != 0 || len(r.Brokers) == 0 || textOf(r.ClusterID) == "":
 		return diagnose("does not know its cluster yet; if that lasts, see its log")
 	}
