@@ -119,7 +119,7 @@ func TestTaskPagesOfMirrors(t *testing.T) {
 export GALGO_{ROOT_,}USERNAME=admin GALGO_{ROOT_,}PASSWORD=secret-1 GALGO_CLUSTER_AUTH_SHARED_SECRET=$(openssl rand -hex 32)
 serve 1 --new-cluster; serve 2 --new-cluster
 ` + ordersOfThePages + `
-galgo user create mirror secret-2
+galgo user create mirror secret-2; galgo acl add app write --subject shop.orders-value --deny
 galgo acl add mirror read --topic '*'; galgo acl add mirror DescribeConfigs --topic '*'
 galgo acl add mirror describe --group '*'; galgo acl add mirror describe --cluster
 printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.{mechanism=PLAIN,username=mirror,password=secret-2} > client.properties
@@ -128,9 +128,9 @@ watch() { until [[ $(galgo mirror status $1 2>&1) = *100%*"Records and commits a
 go_on() { galgo produce shop.orders 4 --partition 0; echo billing reads $(galgo consume shop.orders --group billing --to end).; }`
 	goesOn := []string{"billing reads 2 3 4."}
 	runTaskPages(t, strings.NewReplacer(
-		"kafka-0:", "127.0.0.1:", "main-0:", "127.0.0.1:", "galgo mirror status", "watch", "mirror delete old", "mirror delete old; go_on",
+		"kafka-0:9092", "127.0.0.1:9092 --acls", "main-0:", "127.0.0.1:", "galgo mirror status", "watch", "mirror delete old", "mirror delete old; galgo acl list app; go_on",
 		"galgo mirror promote main --lost", "stop 1; galgo mirror promote main --lost --yes; go_on"),
-		taskPage{name: "guides/moving-from-kafka", before: start, prints: goesOn},
+		taskPage{name: "guides/moving-from-kafka", before: start, prints: append(goesOn, "shop.orders-value")},
 		taskPage{name: "operate/standby", before: "galgo stream delete shop --yes", prints: goesOn},
 	)
 }

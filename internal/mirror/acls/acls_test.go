@@ -33,7 +33,7 @@ func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
 	return all, nil
 }
 
-// parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix.
+// parse takes ann+t to allow reads of a topic, and ann-t to deny them. t. is a prefix, and t-value a subject.
 func parse(word string) source.ACL {
 	at := strings.IndexAny(word, "+-")
 	a := source.ACL{Principal: word[:at], Host: "*", Name: word[at+1:], Resource: 2, Pattern: literal, Operation: 3, Permission: map[byte]int8{'+': allow, '-': deny}[word[at]]}
@@ -42,6 +42,9 @@ func parse(word string) source.ACL {
 	}
 	if strings.HasSuffix(a.Name, ".") {
 		a.Pattern = prefixed
+	}
+	if strings.HasSuffix(a.Name, "-value") {
+		a.Resource = -128
 	}
 	return a
 }
@@ -135,6 +138,12 @@ func TestAllowsAreLeftOutWithTheirDenial(t *testing.T) {
 		return galgo.CodeOK
 	})
 	r.follow(allows+" ann-s.secret ann+*", "ann+s.x bob+s.", 5)
+}
+
+func TestADenialOnASubjectLimitsItsTopic(t *testing.T) {
+	r := newRig(t)
+	r.follow("ann+t ann-t-value", "ann+t ann-t-value", 0)
+	r.follow("ann+t Role:guests-t-value", "", 2)
 }
 
 func TestInterruptedAtEachChange(t *testing.T) {

@@ -29,7 +29,7 @@ type entry struct {
 func entryOf(a source.ACL, level schema.Level) entry {
 	e := entry{unknown: a.Pattern != literal && a.Pattern != prefixed || a.Permission != allow && a.Permission != deny}
 	e.Principal, e.ACL = a.Principal, policy.ACL{
-		Resource: policy.ACLResource(max(a.Resource, 0)), Prefixed: a.Pattern == prefixed, Name: a.Name, Operation: policy.ACLOperation(a.Operation), Deny: a.Permission != allow,
+		Resource: policy.ACLResource(a.Resource), Prefixed: a.Pattern == prefixed, Name: a.Name, Operation: policy.ACLOperation(a.Operation), Deny: a.Permission != allow,
 	}
 	if a.Host != policy.Wildcard {
 		e.Host = a.Host
@@ -54,7 +54,12 @@ func (d *entry) limits(b policy.Binding) bool {
 	isOneUser := func(principal string) bool { // Anybody may have a role.
 		return strings.HasPrefix(principal, policy.UserPrefix) && principal != policy.UserPrefix+policy.Wildcard
 	}
-	if b.Deny || d.Resource != b.Resource || d.Operations()&b.Operations() == 0 || d.Principal != b.Principal && isOneUser(d.Principal) && isOneUser(b.Principal) {
+	switch {
+	case b.Deny || d.Principal != b.Principal && isOneUser(d.Principal) && isOneUser(b.Principal):
+		return false
+	case d.Resource == policy.ACLOnSubject && b.Resource == policy.ACLOnTopic: // The rights on a topic cover its subjects.
+		return true
+	case d.Resource != b.Resource || d.Operations()&b.Operations() == 0:
 		return false
 	}
 	return d.unknown || d.Matches(b.Name) || b.Matches(d.Name)

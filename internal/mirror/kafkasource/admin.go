@@ -60,10 +60,12 @@ func configsOf(r kmsg.DescribeConfigsResponseResource) (c source.Configs) {
 // ACLs implements source.Cluster. A source without an authorizer has none.
 func (c *cluster) ACLs(ctx context.Context) (all []source.ACL, _ error) {
 	r, err := askAny[*kmsg.DescribeACLsResponse](ctx, c, func() kmsg.Request {
-		return &kmsg.DescribeACLsRequest{
+		req := &kmsg.DescribeACLsRequest{
 			ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
 		}
+		req.UnknownTags.Set(gaps.Tag, nil) // A galgo source then adds the ACLs on subjects.
+		return req
 	})
 	if err != nil || r.ErrorCode == kerr.SecurityDisabled.Code {
 		return nil, err

@@ -47,7 +47,7 @@ func (f *aclFilter) selects(b *policy.Binding) bool {
 	default:
 		byName = byName && f.ResourcePatternType == patternOf(b)
 	}
-	return byName && b.Resource != policy.ACLOnSubject &&
+	return byName &&
 		(f.ResourceType == kmsg.ACLResourceTypeAny || f.ResourceType == kmsg.ACLResourceType(b.Resource)) &&
 		(f.Operation == kmsg.ACLOperationAny || f.Operation == kmsg.ACLOperation(b.Operation)) &&
 		(f.PermissionType == kmsg.ACLPermissionTypeAny || f.PermissionType == permissionOf(b)) &&
@@ -55,9 +55,9 @@ func (f *aclFilter) selects(b *policy.Binding) bool {
 }
 
 // bindings returns what the filter selects: first the stored ACLs, then the permissions. It fails if they are too many for a response.
-func (f *aclFilter) bindings(view *metadata.View, most int) (found []policy.Binding, _ apiError) {
+func (f *aclFilter) bindings(view *metadata.View, most int, withSubjects bool) (found []policy.Binding, _ apiError) {
 	for b := range view.Bindings(textOf(f.Principal)) {
-		if !f.selects(&b) {
+		if !f.selects(&b) || b.Resource == policy.ACLOnSubject && !withSubjects {
 			continue
 		}
 		if found = append(found, b); len(found) > most {
@@ -75,7 +75,7 @@ func describeACLs(r *request, q *kmsg.DescribeACLsRequest) kmsg.Response {
 	var found []policy.Binding
 	view, d := usersAdmin{r}.view(metadata.RuleReadUsers, permission.ReadUsers)
 	if !d.failed() {
-		found, d = filter.bindings(view, entriesMax)
+		found, d = filter.bindings(view, entriesMax, isFromMirror(&q.UnknownTags))
 	}
 	response := &kmsg.DescribeACLsResponse{ErrorCode: d.code, ErrorMessage: d.text}
 	slices.SortStableFunc(found, func(a, b policy.Binding) int {
@@ -161,7 +161,7 @@ func deleteACLs(r *request, q *kmsg.DeleteACLsRequest) kmsg.Response {
 	for i := range q.Filters {
 		d := refusal
 		if !d.failed() {
-			found[i], d = (*aclFilter)(&q.Filters[i]).bindings(view, room)
+			found[i], d = (*aclFilter)(&q.Filters[i]).bindings(view, room, false)
 		}
 		response.Results[i].ErrorCode, response.Results[i].ErrorMessage = d.code, d.text
 		room, outcomes[i] = room-len(found[i]), make([]apiError, len(found[i]))

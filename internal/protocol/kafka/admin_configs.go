@@ -28,7 +28,7 @@ func describeConfigs(r *request, q *kmsg.DescribeConfigsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeConfigsResponse()
 	for _, item := range q.Resources {
 		configs, d := r.configsOfResource(item.ResourceType, item.ResourceName)
-		if item.ResourceType == kmsg.ConfigResourceTypeTopic && !d.failed() && isFromMirror(q) {
+		if item.ResourceType == kmsg.ConfigResourceTypeTopic && !d.failed() && isFromMirror(&q.UnknownTags) {
 			configs = withNativeOptions(r, item.ResourceName, configs)
 		}
 		if len(item.ConfigNames) > 0 {

@@ -40,8 +40,8 @@ func mirrorError(r *request, t *metadata.Topic) apiError {
 	return apiError{}
 }
 
-func isFromMirror(q *kmsg.DescribeConfigsRequest) (tagged bool) {
-	q.UnknownTags.Each(func(tag uint32, _ []byte) { tagged = tagged || tag == gaps.Tag })
+func isFromMirror(tags *kmsg.Tags) (tagged bool) {
+	tags.Each(func(tag uint32, _ []byte) { tagged = tagged || tag == gaps.Tag })
 	return tagged
 }
 
