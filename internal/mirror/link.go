@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -109,7 +110,10 @@ func (l *link) offsets(ctx context.Context, of []source.Partition, bound source.
 func (l *link) followExtras(ctx context.Context, extras []Extra, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
 	for _, e := range extras {
 		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
-		omissions, failures = append(omissions, some...), errors.Join(failures, err)
+		if err != nil && failures != nil { // A delay is shown as one line.
+			err = fmt.Errorf("%w. Also: %w", failures, err)
+		}
+		omissions, failures = append(omissions, some...), cmp.Or(err, failures)
 	}
 	return omissions, failures
 }
