@@ -194,6 +194,9 @@ func (c *sourceCheck) countGroups(ctx context.Context) error {
 			c.Groups++
 		}
 	}
+	if c.mirror.IsGalgo && c.mirror.ID == 0 {
+		c.warn("users, queues and the stored offsets of single consumers are not copied; such a consumer begins again at the first message")
+	}
 	if err == nil && len(groups) == 0 {
 		c.warn(noGroups)
 	}
