@@ -147,22 +147,22 @@ type mirrorDeletion struct {
 	deleted int // topics
 }
 
-// unpromoted returns the topics to delete.
-func (d *mirrorDeletion) unpromoted(ctx context.Context) (topics []client.MirroredTopic, _ error) {
+// unpromoted returns the topics to delete, and the state of the mirror.
+func (d *mirrorDeletion) unpromoted(ctx context.Context) (topics []client.MirroredTopic, state string, _ error) {
 	m, err := d.c.Admin().Mirror(ctx, d.name)
 	for _, t := range m.Topics {
 		switch t.State {
 		case client.MirrorPromoting:
-			return nil, fmt.Errorf("topic %s is being promoted; try again when galgo mirror status %s shows it as promoted", escape.Text(t.Name), d.name)
+			return nil, "", fmt.Errorf("topic %s is being promoted; try again when galgo mirror status %s shows it as promoted", escape.Text(t.Name), d.name)
 		case client.MirrorFollowing, client.MirrorStopped:
 			topics = append(topics, t)
 		}
 	}
-	return topics, err
+	return topics, m.State, err
 }
 
 func (d *mirrorDeletion) loss(ctx context.Context) (string, error) {
-	topics, err := d.unpromoted(ctx)
+	topics, state, err := d.unpromoted(ctx)
 	lines := []string{fmt.Sprintf("mirror %s and %s here", d.name, human.Count(uint64(len(topics)), "topic"))}
 	for _, t := range topics {
 		line := escape.Text(t.Name)
@@ -170,6 +170,9 @@ func (d *mirrorDeletion) loss(ctx context.Context) (string, error) {
 			line += ", which has stopped: the source may no longer have its records"
 		}
 		lines = append(lines, line)
+	}
+	if len(topics) > 0 && state != client.MirrorFollowing && state != client.MirrorCopying {
+		lines = append(lines, fmt.Sprintf("The mirror is %s. If its source is gone, these may be the only copies; galgo mirror promote %s --lost keeps them", state, d.name))
 	}
 	return strings.Join(lines, "\n  "), err
 }
@@ -192,7 +195,7 @@ func (d *mirrorDeletion) withTopics(ctx context.Context) error {
 		m.Settings.Paused = true
 		if _, err = d.c.Admin().UpdateMirror(ctx, client.MirrorRequest{Name: d.name, MirrorSettings: m.Settings}); err == nil {
 			d.e.say("Mirror %s is paused.", d.name)
-			topics, err = d.unpromoted(ctx)
+			topics, _, err = d.unpromoted(ctx)
 		}
 		return err
 	})
