@@ -45,7 +45,7 @@ func (a Admin) DeleteMirror(ctx context.Context, name string) error {
 }
 
 // AcceptMirrorLoss lets stopped partitions go on without the records or tombstones that have expired at the source, and tries
-// unreadable and truncated ones again. It returns their number.
+// unreadable ones again. It returns their number.
 func (a Admin) AcceptMirrorLoss(ctx context.Context, of MirrorTopics) (int, error) {
 	r, err := ask[adminapi.AcceptedLoss](ctx, a.c, "accept the loss", adminapi.AcceptMirrorLoss, adminapi.MirrorTopics(of))
 	return r.Partitions, err
