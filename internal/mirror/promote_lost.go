@@ -45,7 +45,7 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 		p.warn("records and commits that the source took after %s, %v ago, may be missing", at.Format(time.RFC3339), p.o.Clock.Now().Sub(at).Round(time.Second))
 	}
 	if len(incomplete) > 0 {
-		p.warn("the copy of %s has not been complete, so any of its records and commits may be missing", listOf(incomplete))
+		p.warn("the copy of %s is not known to be complete, so any of its records and commits may be missing", listOf(incomplete))
 	}
 	if p.mirror.CompleteAt == 0 && len(view.CopiedGroups(p.mirror.ID)) > 0 {
 		p.warn("copied commits may depend on records that a deletion or a recovery here has removed; move their groups back with galgo group seek, or they do not write those again")

@@ -101,8 +101,10 @@ func (c *topicCopier) markGone(ctx context.Context, view *metadata.View, followi
 		}
 		if c.goneSince[t.Added] = cmp.Or(earlier[t.Added], now); reason != 0 && now.Sub(c.goneSince[t.Added]) < goneAfter {
 			failure = cmp.Or(failure, fmt.Errorf("topic %s seems to be %v at the source", t.Name, reason))
-		} else {
-			failure = cmp.Or(failure, c.change(ctx, mirrors.SetGone{Topic: t.Ref(), Reason: reason}))
+		} else if err := c.change(ctx, mirrors.SetGone{Topic: t.Ref(), Reason: reason}); err != nil {
+			failure = cmp.Or(failure, err)
+		} else if reason != 0 {
+			c.Log.Error("a mirrored topic has stopped; galgo mirror status says what to do", "mirror", c.mirror.Name, "topic", t.Name, "reason", reason.String())
 		}
 	}
 	return failure

@@ -145,6 +145,7 @@ func (f *Follower) dispatch(ctx context.Context) {
 		switch valid := c.valid.Load(); {
 		case !c.rules.Load().following || stopped && stop.AcceptedAt == 0:
 			c.succeed()
+			c.report(func(p *Progress) { p.Measured = false }) // Its lag would stay what it was.
 		case inFlight > 0 && (!valid || c.stop != nil):
 		case !valid:
 			f.load(view, c)
