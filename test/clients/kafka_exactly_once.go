@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-var faultsFor = flag.Duration("faults", 0, "with -programs count: go on with the kills for this long")
+var faultsFor = flag.Duration("faults", 0, "with -programs count, and those that switch over to a mirror: go on with the kills for this long")
 
 // feed sends 100 numbered records a second until stop is called, which returns how many it has sent.
 func (p *programRun) feed(record func(i int) *kgo.Record) (stop func() int) {
@@ -45,10 +45,10 @@ func (p *programRun) feed(record func(i int) *kgo.Record) (stop func() int) {
 }
 
 // awaitOutput waits until the committed end of a topic has moved on by some offsets.
-func (p *programRun) awaitOutput(topic string, offsets int64) {
+func (k *kafkaClient) awaitOutput(topic string, offsets int64) {
 	first := int64(-1)
-	p.eventually(topic+" gets more committed records", func() error {
-		ends, err := p.galgo.admin.ListCommittedOffsets(p.ctx, topic)
+	k.run.eventually(topic+" gets more committed records", func() error {
+		ends, err := k.admin.ListCommittedOffsets(k.run.ctx, topic)
 		if err = cmp.Or(err, ends.Error()); err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func runCopier(p *programRun) {
 	copiers := []*process{start(0), start(1)}
 	const kills = 6
 	for round := range kills {
-		if p.awaitOutput("out", 200); round == 3 {
+		if p.galgo.awaitOutput("out", 200); round == 3 {
 			copiers[0].kill()
 			copiers[0] = start(0)
 		} else {
@@ -160,7 +160,7 @@ func runCount(p *programRun) {
 	}
 	instances, began, kills := []*process{start(0), start(1)}, time.Now(), [2]int{}
 	for round := 0; round < 4 || time.Since(began) < *faultsFor; round++ {
-		p.awaitOutput("counts", min(1000+int64(faultsFor.Seconds()), 4000))
+		p.galgo.awaitOutput("counts", min(1000+int64(faultsFor.Seconds()), 4000))
 		if kills[round%2]++; round%2 == 0 {
 			p.restartNode()
 		} else {
@@ -215,9 +215,9 @@ func runFlink(p *programRun) {
 	stop, checkpoints := p.feed(func(i int) *kgo.Record { return keyed("in", strconv.Itoa(i), strconv.Itoa(i)) }), filepath.Join(p.dir, "checkpoints")
 	job := p.serve("flink", p.command(p.java("Copy", p.galgo.bootstrap, checkpoints)...))
 	for range 2 {
-		p.awaitOutput("out", 300)
+		p.galgo.awaitOutput("out", 300)
 		p.restartNode()
-		p.awaitOutput("out", 300)
+		p.galgo.awaitOutput("out", 300)
 		job.kill()
 		job = p.serve("flink", p.command(p.java("Copy", p.galgo.bootstrap, checkpoints, p.newestCheckpoint(checkpoints))...))
 	}

@@ -39,6 +39,12 @@ var programScenarios = []programScenario{
 	{"registry-1", 0, true, func(p *programRun) { runRegistry(p, 1) }},
 	{"registry", 0, true, func(p *programRun) { runRegistry(p, 3) }},
 	{"sign-in", 0, false, runSignIn},
+	{"mirror-kafka", 0, true, runMirrorOfKafka},
+	{"mirror-galgo", 0, true, runMirrorOfGalgo},
+	{"mirror-lost-idle", 0, true, runMirrorOfIdleLoss},
+	{"mirror-lost-busy", 0, true, runMirrorOfBusyLoss},
+	{"mirror-stops", 0, true, runMirrorStops},
+	{"mirror-rights", 0, true, runMirrorWithFewRights},
 	{"compare", 0, true, runComparison},
 	{"start", 0, true, runStartBenchmark},
 }
@@ -53,6 +59,9 @@ var (
 		"flink":   {language: "flink", version: "2.2.0", kafka: "flink", build: mavenBuild},
 		"compare": kafkaBroker,
 		"start":   kafkaBroker,
+
+		"mirror-stops":  kafkaBroker,
+		"mirror-rights": kafkaBroker,
 
 		"registry":   kafkaConnect,
 		"registry-1": kafkaConnect,
@@ -91,11 +100,8 @@ func runPrograms(ctx context.Context, names []string, keep string) error {
 	defer r.close()
 	for _, s := range chosen {
 		kafka := cmp.Or(otherPrograms[s.name], kafkaPrograms)
-		if kafka.dir == "" {
-			say("%s: installing", kafka.name())
-			if err := kafka.install(ctx, r.cache); err != nil {
-				return err
-			}
+		if err := kafka.installOnce(ctx, r.cache); err != nil {
+			return err
 		}
 		began, result := time.Now(), "passed"
 		if err := r.playPrograms(ctx, s, kafka); err != nil {
@@ -110,6 +116,18 @@ func runPrograms(ctx context.Context, names []string, keep string) error {
 		return fmt.Errorf("these scenarios failed; select one with -programs to repeat it, and add -keep to keep its logs:\n%w", errors.Join(r.failures...))
 	}
 	return nil
+}
+
+func (p *published) installOnce(ctx context.Context, cache string) error {
+	if p.dir != "" {
+		return nil
+	}
+	say("%s: installing", p.name())
+	return p.install(ctx, cache)
+}
+
+func (p *published) classpath() string {
+	return p.dir + "/target/classes:" + p.dir + "/target/dependency/*"
 }
 
 // programRun is the state of one scenario. Like those of testing.T, its methods end the scenario when they fail, so only
@@ -131,7 +149,7 @@ const programScenarioMax = 20 * time.Minute
 func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *published) error {
 	ctx, stop := context.WithTimeout(ctx, programScenarioMax+*faultsFor)
 	defer stop()
-	p := &programRun{name: s.name, runner: r, classpath: kafka.dir + "/target/classes:" + kafka.dir + "/target/dependency/*"}
+	p := &programRun{name: s.name, runner: r, classpath: kafka.classpath()}
 	p.ctx, p.cancel = context.WithCancelCause(ctx)
 	defer p.cancel(nil)
 	ended := make(chan struct{})
@@ -151,11 +169,14 @@ func (r *runner) playPrograms(ctx context.Context, s programScenario, kafka *pub
 		s.play(p)
 	}()
 	<-ended
-	err := context.Cause(p.ctx)
+	defer p.end()
+	return context.Cause(p.ctx)
+}
+
+func (p *programRun) end() {
 	for _, f := range slices.Backward(p.cleanups) {
 		f()
 	}
-	return err
 }
 
 func (p *programRun) startCluster(nodes int, transport string, settings ...string) {

@@ -40,8 +40,7 @@ type registryClient struct {
 func runRegistry(p *programRun, nodes int) {
 	p.check(pythonSerializers.install(p.ctx, p.runner.cache))
 	p.check(nodeSerializers.install(p.ctx, p.runner.cache))
-	p.startCluster(nodes, "sasl", "GALGO_KAFKA_ANONYMOUS_USER=iggy", "GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+strings.Repeat("s", 32))
-	p.galgo = p.dialGalgo()
+	p.startNewest(nodes)
 	var urls []string
 	for _, n := range p.cluster.nodes {
 		urls = append(urls, "http://"+n.registry)

@@ -32,6 +32,7 @@ public final class Count {
           Runtime.getRuntime().halt(1);
           return StreamThreadExceptionResponse.SHUTDOWN_CLIENT;
         });
+    Runtime.getRuntime().addShutdownHook(new Thread(streams::close));
     streams.start();
   }
 }
