@@ -252,11 +252,20 @@ bench: ## all benchmarks of the packages
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
 BENCH_KAFKA ?= 4.4.0
+BENCH_MIRRORMAKER ?= 4.3.2
 
 .PHONY: bench-kafka
 bench-kafka: build bin/kafka-$(BENCH_KAFKA) ## the loads of bench/README.md on galgo and on Apache Kafka; needs Maven. BENCH takes flags
 	$(GO) -C bench build -o ../bin/galgobench .
 	bin/galgobench -galgo bin/galgo -kafka bin/kafka-$(BENCH_KAFKA) -dir bin/bench-data $(BENCH)
+
+.PHONY: bench-mirror
+bench-mirror: bin/mirrormaker-$(BENCH_MIRRORMAKER) ## a mirror of Apache Kafka beside MirrorMaker 2; needs Maven. BENCH takes flags
+	$(MAKE) bench-kafka BENCH="-mirrormaker $< -rows mirror -nodes 1 -pairs 3 $(BENCH)"
+
+bin/mirrormaker-%:
+	CLIENT_VERSION=$* mvn --quiet --batch-mode --file bench/mirrormaker/pom.xml dependency:copy-dependencies -DoutputDirectory='$(CURDIR)/$@.partial'
+	mv $@.partial $@
 
 # The broker of kafka-compare, and the jar of kafka-producer-perf-test.
 bin/kafka-%:

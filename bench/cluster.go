@@ -23,6 +23,7 @@ type cluster struct {
 	servers   []*process
 	limits    []diskLimit
 	isNATS    bool
+	commands  string // the address for galgo's commands
 
 	admin   *kgo.Client
 	topics  []*topic

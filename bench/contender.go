@@ -31,7 +31,8 @@ func (b *bench) contenders(p protocol, nodes int) (all []*contender) {
 		}
 	}
 	add(true, contender{name: "galgo", start: galgoStarter(b.galgo, p)})
-	add(p != iggyProtocol && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add((p == kafkaProtocol || p == queueProtocol) && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add(p == mirrorProtocol && b.mirrorMaker != "", contender{name: "MirrorMaker", start: galgoStarter(b.galgo, p), jvm: true})
 	add(p == queueProtocol && b.nats != "", contender{name: "NATS", start: startNATS})
 	add(p == iggyProtocol && b.iggy != "", contender{name: "Iggy", start: startIggy})
 	add(p == kafkaProtocol && b.bare, contender{name: "bare server", start: startBare})

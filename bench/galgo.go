@@ -25,6 +25,7 @@ func galgoStarter(binary string, p protocol) starter {
 			kafka, iggy = iggy, kafka
 			env = append(env, "GALGO_PARTITION_DURABILITY=memory") // as Iggy's default
 		}
+		c.commands = iggy[0]
 		if n > 1 { // Without a secret a cluster does not begin at the newest level. It also encrypts the links.
 			env = append(env, "GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+rand.Text()+rand.Text())
 		}

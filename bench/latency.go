@@ -28,14 +28,14 @@ func (p paced) open(ctx context.Context, c *cluster) (load, error) {
 		return load{}, err
 	}
 	c.clients = append(c.clients, closerFunc(sync.OnceFunc(client.Close)))
-	run := func(ctx context.Context, d time.Duration) (outcome, error) { return p.run(ctx, t, client, d) }
+	run := func(ctx context.Context, d time.Duration) (outcome, error) { return p.run(ctx, t, client, client, d) }
 	_, err = run(ctx, 100*time.Millisecond) // The client connects on first use.
 	return load{run: run}, err
 }
 
 // run measures from the call that hands a record to the client. That call does not wait for the server, so a stall
 // counts for all the records that it delays.
-func (p paced) run(ctx context.Context, t *topic, client *kgo.Client, d time.Duration) (outcome, error) {
+func (p paced) run(ctx context.Context, t *topic, client, consumer *kgo.Client, d time.Duration) (outcome, error) {
 	records, count, start := events(), int(float64(p.perSecond)*d.Seconds()), time.Now()
 	send := func(ctx context.Context, o *outcome) error {
 		all := kgo.AbortingFirstErrPromise(client)
@@ -51,7 +51,7 @@ func (p paced) run(ctx context.Context, t *topic, client *kgo.Client, d time.Dur
 	var ages []time.Duration
 	read := func(ctx context.Context, _ *outcome) (err error) {
 		for len(ages) < count && err == nil {
-			fetches := client.PollFetches(ctx)
+			fetches := consumer.PollFetches(ctx)
 			now := time.Since(start)
 			fetches.EachRecord(func(r *kgo.Record) {
 				if r.Offset >= firstOffset {

@@ -24,10 +24,10 @@ import (
 // options are the command line.
 type options struct {
 	galgo, before, kafka, iggy string
-	nats                       string
+	nats, mirrorMaker          string
 	bare                       bool
 	dir, rows, nodes           string
-	pairs                      int
+	pairs, partitions          int
 	duration, warm             time.Duration
 	limitDisk                  bool
 	cgroup, perf               string
@@ -40,6 +40,8 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, whose jars are in this directory")
 	fs.StringVar(&o.iggy, "iggy", "", "compare with Apache Iggy, whose iggy-server and iggy-bench are in this directory")
 	fs.StringVar(&o.nats, "nats", "", "compare queues with NATS JetStream, whose nats-server is this binary")
+	fs.StringVar(&o.mirrorMaker, "mirrormaker", "", "compare mirrors with MirrorMaker 2, whose jars are in this directory")
+	fs.IntVar(&o.partitions, "mirror-partitions", 10_000, "partitions of the row mirror-wide, a multiple of 100")
 	fs.BoolVar(&o.bare, "bare", false, "compare with a bare server, which only receives, checks, replicates and syncs")
 	fs.StringVar(&o.dir, "dir", "", "directory for the data, on the disk to measure")
 	fs.StringVar(&o.rows, "rows", "", "rows to run, separated by commas (default: all); fleet stands for all that begin with fleet-")
@@ -60,6 +62,8 @@ func (o *options) check() error {
 		return errors.New("-galgo and -dir must be given; see bench/README.md")
 	case o.pairs < 1 || o.duration < 10*time.Millisecond:
 		return fmt.Errorf("-pairs %d and -duration %v: want at least 1 and 10ms", o.pairs, o.duration)
+	case o.partitions <= 0 || o.partitions%100 != 0:
+		return fmt.Errorf("-mirror-partitions %d: want a multiple of 100", o.partitions)
 	case !slices.Contains([]string{"1", "3", "1,3"}, o.nodes):
 		return fmt.Errorf("-nodes %s: want 1, 3 or 1,3", o.nodes)
 	}
@@ -119,6 +123,7 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 		for _, p := range []protocol{kafkaProtocol, queueProtocol, iggyProtocol} {
 			err = errors.Join(err, b.runRows(ctx, b.runnable(chosen, p, nodes), b.contenders(p, nodes)))
 		}
+		err = errors.Join(err, b.runMirrorRows(ctx, b.runnable(chosen, mirrorProtocol, nodes)))
 	}
 	report(out, b.results) // The rows without an error are valid.
 	return errors.Join(err, context.Cause(ctx))

@@ -14,6 +14,7 @@ const (
 	kafkaProtocol protocol = iota
 	queueProtocol          // share groups, or the pull consumers of NATS
 	iggyProtocol
+	mirrorProtocol // galgo gets the records from a Kafka broker
 )
 
 // A row is one load that the contenders are compared under.
@@ -21,9 +22,11 @@ type row struct {
 	name, what string
 	protocol   protocol
 	// open creates the topics and connects the clients.
-	open     func(context.Context, *cluster) (load, error)
+	open func(context.Context, *cluster) (load, error)
+	// atSource replaces open in the rows of mirrors. It creates the topics that all contenders copy.
+	atSource func(context.Context, *cluster) (copyLoad, error)
 	latency  bool          // the figure is a time and not a rate
-	needsJar bool          // the client is in Kafka's jars
+	needsJar bool          // the client or the source is in Kafka's jars
 	after    time.Duration // how long the cost is counted after the load; 0: until the servers are idle
 }
 
@@ -69,6 +72,10 @@ var rows = []row{
 	{name: "iggy-one", what: "Iggy's protocol, not synced: 1 client sends batches", protocol: iggyProtocol, open: iggySends{clients: 1, batch: 1000, perSecond: 400_000}.open},
 	{name: "iggy-eight", what: "Iggy's protocol, not synced: 8 clients send batches", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1000, perSecond: 600_000}.open},
 	{name: "iggy-single", what: "Iggy's protocol, not synced: 8 clients send single messages", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1, perSecond: 20_000}.open},
+
+	{name: "mirror-backlog", what: "a mirror catches up on 16 partitions", protocol: mirrorProtocol, atSource: narrowBacklog, needsJar: true},
+	{name: "mirror-lag", what: "from send at the source to read of the copy at 5,000 records a second", protocol: mirrorProtocol, atSource: paced{perSecond: 5000}.atSource, latency: true, needsJar: true},
+	{name: "mirror-wide", what: "a mirror catches up on many partitions", protocol: mirrorProtocol, atSource: wideBacklog, needsJar: true},
 }
 
 // choose returns the rows that the value of -rows names.
@@ -97,10 +104,10 @@ func (b *bench) runnable(chosen []row, p protocol, nodes int) (kept []row) {
 	for _, r := range chosen {
 		switch {
 		case r.protocol != p:
-		case p == iggyProtocol && nodes > 1:
+		case (p == iggyProtocol || p == mirrorProtocol) && nodes > 1:
 			fmt.Fprintf(b.talk, "skipping %s on %d nodes: it is a row of one node\n", r.name, nodes)
 		case r.needsJar && b.kafka == "":
-			fmt.Fprintf(b.talk, "skipping %s: its client needs -kafka\n", r.name)
+			fmt.Fprintf(b.talk, "skipping %s: it needs -kafka\n", r.name)
 		default:
 			kept = append(kept, r)
 		}

@@ -122,8 +122,11 @@ func (t *topic) acknowledge(records, bytes int64) {
 }
 
 // verify checks that the topic has exactly as many records as were acknowledged.
-func (t *topic) verify(ctx context.Context) error {
-	ends, err := kadm.NewClient(t.cluster.admin).ListEndOffsets(ctx, t.name)
+func (t *topic) verify(ctx context.Context) error { return t.verifyAt(ctx, t.cluster) }
+
+// verifyAt checks the topic of the same name in a cluster.
+func (t *topic) verifyAt(ctx context.Context, c *cluster) error {
+	ends, err := kadm.NewClient(c.admin).ListEndOffsets(ctx, t.name)
 	if err := errors.Join(err, ends.Error()); err != nil {
 		return fmt.Errorf("list the end offsets of %s: %w", t.name, err)
 	}
