@@ -42,7 +42,10 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 		}
 	}
 	if at := timeOf(p.mirror.CompleteAt); len(incomplete) < len(following) {
-		p.warn("records and commits that the source took after %s, %v ago, may be missing", at.Format(time.RFC3339), p.o.Clock.Now().Sub(at).Round(time.Second))
+		p.warn("records and commits that the source took after %s may be missing", at.Format(time.RFC3339))
+		if p.request.DryRun { // The command prints a warning again if its text has changed since the dry run.
+			p.warn("the copy was last known to be complete %v ago", p.o.Clock.Now().Sub(at).Round(time.Second))
+		}
 	}
 	if len(incomplete) > 0 {
 		p.warn("the copy of %s is not known to be complete, so any of its records and commits may be missing", listOf(incomplete))
