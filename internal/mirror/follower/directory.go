@@ -23,7 +23,7 @@ const (
 
 var (
 	errNotAsked = errors.New("the source has not responded yet")
-	errNoTopic  = errors.New("the source does not show it to this login")
+	errNoTopic  = errors.New("the source does not show it; if it exists, allow this login to read it")
 	errNoLeader = errors.New("it has no leader at the source")
 )
 
