@@ -59,7 +59,7 @@ func (v *mirrorComparison) amount() string {
 func (v *mirrorComparison) report() error {
 	v.e.say("Compared %s.", v.amount())
 	if v.Compacted > 0 {
-		v.e.say("Compaction has removed %s on one side only.", human.Count(v.Compacted, "record"))
+		v.e.say("Not verified: %s of compacted topics that only one side has.", human.Count(v.Compacted, "record"))
 	}
 	if v.Lag > 0 {
 		v.e.say("Not copied yet, and so not compared: %s.", human.Count(v.Lag, "offset"))

@@ -143,7 +143,7 @@ func (s *state) checkMirror(o mirrors.Op) error {
 	case mirrors.Trim:
 		current = c.Version == m.Version
 	case mirrors.Close:
-		current = (c.Lost || c.Version == m.Version) && s.fitsClose(m, &c)
+		current = (c.Lost && c.Version == 0 || c.Version == m.Version) && s.fitsClose(m, &c)
 	case mirrors.PauseRetention:
 		e := s.mirrors.Resolve(m.ID, c.Topic)
 		current = e != nil && e.Phase != mirrors.Open

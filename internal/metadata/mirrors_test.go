@@ -216,6 +216,7 @@ func TestPromotionInTheMetadata(t *testing.T) {
 	r.change(galgo.CodeOK, mirrors.PutStops{Stops: []mirrors.Stop{{Group: 1, Reason: mirrors.Expired, AcceptedAt: 1}}})
 	r.change(mirrors.CodeOutdated, open)
 	r.change(mirrors.CodeOutdated, mirrors.Close{Version: seen, Topics: all})
+	r.change(mirrors.CodeOutdated, mirrors.Close{Version: seen, Topics: all, Lost: true})
 	r.change(mirrors.CodeOutdated, mirrors.Close{Lost: true, Whole: true})
 	r.change(galgo.CodeOK, mirrors.Close{Version: r.mirror().Version, Topics: all, Whole: true})
 	r.change(galgo.CodeOK, mirrors.PutCommits{Version: r.mirror().Version, Commits: []mirrors.Commit{{Name: "g", Group: 1, Offset: 550}}})

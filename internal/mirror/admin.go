@@ -112,7 +112,7 @@ func (s *Service) Verify(ctx context.Context, r adminapi.VerifyMirrorRequest) (v
 	if err != nil {
 		return v, err
 	}
-	l, err := s.o.connect(m)
+	l, err := s.o.connect(m, toRead)
 	if err != nil {
 		return v, err
 	}

@@ -28,7 +28,7 @@ type sourceCheck struct {
 
 // check says what a mirror will copy. It gives a new one the identity of its source.
 func (o *Options) check(ctx context.Context, view *metadata.View, m *mirrors.Mirror) (adminapi.MirrorPlan, error) {
-	l, err := o.connect(m)
+	l, err := o.connect(m, toRead)
 	if err != nil {
 		return adminapi.MirrorPlan{}, err
 	}
@@ -197,13 +197,27 @@ func (c *sourceCheck) countGroups(ctx context.Context) error {
 	if c.mirror.IsGalgo && c.mirror.ID == 0 {
 		c.warn("users, queues and the stored offsets of single consumers are not copied; such a consumer begins again at the first message")
 	}
-	if err == nil && len(groups) == 0 {
-		c.warn(noGroups)
+	if err == nil {
+		c.Warnings = append(c.Warnings, c.doubtsAbout(ctx, groups)...)
 	}
 	return err
 }
 
-const noGroups = "the source shows this login no consumer group; if it has some, the login lacks Describe on them, and their commits are not copied"
+// doubtsAbout says why the source may have more groups than it has listed.
+func (l *link) doubtsAbout(ctx context.Context, groups []source.Group) []string {
+	const offsetsTopic = "__consumer_offsets"
+	if len(groups) == 0 {
+		return []string{"the source shows this login no consumer group; if it has some, the login lacks Describe on them, and their commits are not copied"}
+	}
+	if l.mirror.IsGalgo {
+		return nil
+	}
+	d, _ := l.source.Describe(ctx, []string{offsetsTopic}) // It lists an internal topic only with an error.
+	if sourceTopics(d.Topics).named(offsetsTopic) == nil {
+		return nil
+	}
+	return []string{"the login cannot describe " + offsetsTopic + ", so a new group whose coordinator is down would be missed; allow it Describe on that topic"}
+}
 
 // extrasTime bounds the dry run, which reads a whole registry.
 const extrasTime = 12 * time.Second

@@ -53,11 +53,18 @@ func (o *Options) credentialsOf(m *mirrors.Mirror) (c adminapi.MirrorCredentials
 	return c, outdated, err
 }
 
+type purpose int
+
+const (
+	toRead purpose = iota
+	toPromote
+)
+
 // connect makes no request. The caller closes the source.
-func (o *Options) connect(m *mirrors.Mirror) (_ *link, err error) {
+func (o *Options) connect(m *mirrors.Mirror, purpose purpose) (_ *link, err error) {
 	l := &link{Options: o, mirror: m, settings: settingsOf(m)}
 	if l.credentials, _, err = o.credentialsOf(m); err == nil {
-		l.source, err = o.Open(source.Config{Brokers: l.settings.Brokers, Security: l.settings.Security, Credentials: l.credentials})
+		l.source, err = o.Open(source.Config{Brokers: l.settings.Brokers, Security: l.settings.Security, Credentials: l.credentials, Thorough: purpose == toPromote})
 	}
 	if err != nil {
 		return nil, invalid("%v", err)

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
 )
@@ -77,5 +79,12 @@ func TestAStuckRoundNamesThePartitionThatItWaitsFor(t *testing.T) {
 		if got := fmt.Sprint(c.board.jobs[jobWatermarks].err); !strings.Contains(got, want) {
 			t.Errorf("after %d partitions it reports %q, want %q", reached, got, want)
 		}
+	}
+}
+
+func TestNoTopicIsDueInADeletedMirror(t *testing.T) {
+	c := topicCopier{link: &link{mirror: &mirrors.Mirror{ID: 7}}}
+	if due := c.due(metadata.New().View(), sourceTopics{{Name: "t"}}, true); len(due) > 0 {
+		t.Errorf("%v is due", due[0])
 	}
 }

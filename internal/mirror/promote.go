@@ -40,10 +40,10 @@ func (s *Service) attempt(ctx context.Context, r adminapi.PromoteRequest) (admin
 	p := promotion{Service: s, request: r, mirror: m}
 	switch following := p.topics(view, mirrors.Following); {
 	case len(following) == 0 && (m.Promoted || !p.isWhole()):
+	case settingsOf(m).Paused && !(r.Lost && r.Force): // galgo mirror delete --with-topics pauses it, and then deletes topics by name.
+		err = conflict("the mirror is paused; run galgo mirror resume %s first. Unless somebody is deleting it, --lost --force opens its topics as they are", m.Name)
 	case r.Lost:
 		err = p.closeLost(ctx, view, following)
-	case settingsOf(m).Paused:
-		err = conflict("the mirror is paused; run galgo mirror resume %s first, or add --lost if the source is gone", m.Name)
 	default:
 		if err = refuseStopped(view, following); err == nil {
 			err = p.closeDrained(ctx)
@@ -76,7 +76,7 @@ func (p *promotion) warn(format string, args ...any) {
 
 // closeDrained closes the topics if the source is quiet and nothing is left (M12).
 func (p *promotion) closeDrained(ctx context.Context) error {
-	l, err := p.o.connect(p.mirror)
+	l, err := p.o.connect(p.mirror, toPromote)
 	if err != nil {
 		return err
 	}
@@ -87,6 +87,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		p.waitForSource(ctx, l, err)
 		return nil
 	}
+	p.Warnings = l.doubtsAbout(ctx, first.groups)
 	// These can take long, and nothing slow may come between the last round and the close.
 	omissions, err := l.followExtras(ctx, l.Extras(), p.request.DryRun)
 	if err != nil {
@@ -165,9 +166,6 @@ func (p *promotion) checkQuiet(first, last *round) {
 			pending = append(pending, g.Name)
 		}
 	}
-	if len(last.groups) == 0 {
-		p.warn(noGroups)
-	}
 	if len(written) > 0 {
 		p.wait("producers still write to %s at the source; stop them", listOf(slices.Compact(written)))
 	}
@@ -228,7 +226,7 @@ func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts
 		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref(), EndSum: sums[t.Name]})
 	}
 	return l.publishRound(ctx, r, func(view *metadata.View, m *mirrors.Mirror) mirrors.Change {
-		if len(r.conflicts) > knownConflicts || len(partitionsOf(view, p.topics(view, mirrors.Following)...)) != len(r.partitions) {
+		if m.Settings != p.mirror.Settings || len(r.conflicts) > knownConflicts || len(partitionsOf(view, p.topics(view, mirrors.Following)...)) != len(r.partitions) {
 			p.wait("%s", textOf(errRoundOutdated))
 			return nil
 		}

@@ -14,7 +14,11 @@ func (p *promotion) closeLost(ctx context.Context, view *metadata.View, followin
 	if p.request.DryRun {
 		return nil
 	}
-	change := mirrors.Close{Lost: true, Whole: p.isWhole()}
+	m, exists := p.o.Backend.View().Mirrors().Get(p.mirror.ID)
+	if !exists || m.Settings != p.mirror.Settings {
+		return errRoundOutdated
+	}
+	change := mirrors.Close{Version: m.Version, Lost: true, Whole: p.isWhole()}
 	for _, t := range following {
 		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 	}

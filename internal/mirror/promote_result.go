@@ -49,7 +49,7 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 // lookAgain fails if the source has taken records since. Nothing fences its producers.
 func (p *promotion) lookAgain(ctx context.Context, open []*mirrors.Topic) error {
 	var stray map[string]uint64
-	l, err := p.o.connect(p.mirror)
+	l, err := p.o.connect(p.mirror, toPromote)
 	if err == nil {
 		defer l.source.Close()
 		stray, err = l.findStray(ctx, open)

@@ -112,11 +112,11 @@ func (c *topicCopier) markGone(ctx context.Context, view *metadata.View, followi
 
 // due returns the topics that may need a change.
 func (c *topicCopier) due(view *metadata.View, all sourceTopics, everything bool) (due []*source.Topic) {
-	m, _ := view.Mirrors().Get(c.mirror.ID)
+	m, exists := view.Mirrors().Get(c.mirror.ID)
 	for i := range all {
 		there, isDue := &all[i], false
 		switch t, known := view.Mirrors().Topic(c.mirror.ID, there.Name); {
-		case !c.only.has(there.Name):
+		case !exists || !c.only.has(there.Name):
 		case !known:
 			isDue = !m.Promoted && wants(&c.settings, there.Name) && (everything || !slices.ContainsFunc(c.omitted[there.Name], isOfTopic))
 		case t.Phase == mirrors.Following && there.Err == nil && goneReason(view, t, there) == 0:

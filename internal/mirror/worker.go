@@ -51,7 +51,7 @@ func (w *worker) while(ctx context.Context, holds func() bool, tasks ...func(con
 
 // follow returns when the settings have changed, or if it cannot begin.
 func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
-	l, err := w.connect(m)
+	l, err := w.connect(m, toRead)
 	if w.board.post(jobConnect, nil, err); err != nil {
 		return
 	}

@@ -114,8 +114,8 @@ type First struct{ Group, Offset uint64 }
 // Complete sets Mirror.CompleteAt, if the mirror still has the Version. A topic may have been deleted meanwhile.
 type Complete struct{ Version, At uint64 }
 
-// Close makes Following topics Closing, and leaves later phases alone (M13). Unless Lost is set, the mirror must still have
-// the Version. Whole sets Mirror.Promoted, and must leave no topic Following.
+// Close makes Following topics Closing, and leaves later phases alone (M13). The mirror must still have the Version, which
+// may be left out with Lost. Whole sets Mirror.Promoted, and must leave no topic Following.
 type Close struct {
 	Version     uint64
 	Topics      []Closed

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -48,6 +49,12 @@ func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mir
 		return nil, err
 	}
 	listed, err := from.ACLs(ctx)
+	if errors.Is(err, source.ErrNoAuthorizer) {
+		if len(login.View().Mirrors().ClaimedACLs(m.ID)) == 0 {
+			return nil, nil
+		}
+		err = fmt.Errorf("%w, so the copied ACLs stay as they are; turn it on again, or run galgo mirror update %s --acls=false", err, m.Name)
+	}
 	if err != nil {
 		return nil, err
 	}

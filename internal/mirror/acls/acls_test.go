@@ -27,6 +27,9 @@ type listed struct {
 }
 
 func (l listed) ACLs(context.Context) (all []source.ACL, _ error) {
+	if l.text == "off" {
+		return nil, source.ErrNoAuthorizer
+	}
 	for word := range strings.FieldsSeq(l.text) {
 		all = append(all, parse(word))
 	}
@@ -185,5 +188,14 @@ func TestNeedsTheCreatorsPresentRights(t *testing.T) {
 func TestSumGolden(t *testing.T) {
 	if got := fmt.Sprintf("%x", sumOf(entryOf(parse("ann-a."), schema.Level5).Binding)); got != "186a49f215547234cd1141f926141cc3" {
 		t.Error("sum", got)
+	}
+}
+
+func TestABrokerWithoutAnAuthorizerWithdrawsNothing(t *testing.T) {
+	r := newRig(t)
+	r.follow("off", "", 0)
+	r.follow("ann-a", "ann-a", 0)
+	if _, err := r.try("off", false); err == nil || r.stored() != "ann-a" {
+		t.Errorf("got %v and the ACLs %q", err, r.stored())
 	}
 }

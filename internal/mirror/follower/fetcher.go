@@ -117,7 +117,7 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 
 // passDeleted handles a source whose first offset is above the end of the copy.
 func (f *fetcher) passDeleted(ctx context.Context, c *partitionCopy, first uint64) error {
-	switch {
+	switch c.sourceEnd = max(c.sourceEnd, first-c.base); {
 	case !c.hasBegun():
 		c.Next = first - c.base
 		return nil
@@ -159,6 +159,8 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
 		case len(run.Batches) == 0:
 			return nil
+		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
+			return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", c.base+run.Next, got.Stable)
 		case run.Holes && !wasEmpty:
 			if err := f.checkTombstones(ctx, c); err != nil || c.stop != nil {
 				return err

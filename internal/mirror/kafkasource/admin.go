@@ -57,7 +57,7 @@ func configsOf(r kmsg.DescribeConfigsResponseResource) (c source.Configs) {
 	return c
 }
 
-// ACLs implements source.Cluster. A source without an authorizer has none.
+// ACLs implements source.Cluster.
 func (c *cluster) ACLs(ctx context.Context) (all []source.ACL, _ error) {
 	r, err := askAny[*kmsg.DescribeACLsResponse](ctx, c, func() kmsg.Request {
 		req := &kmsg.DescribeACLsRequest{
@@ -67,7 +67,10 @@ func (c *cluster) ACLs(ctx context.Context) (all []source.ACL, _ error) {
 		req.UnknownTags.Set(gaps.Tag, nil) // A galgo source then adds the ACLs on subjects.
 		return req
 	})
-	if err != nil || r.ErrorCode == kerr.SecurityDisabled.Code {
+	if err == nil && r.ErrorCode == kerr.SecurityDisabled.Code {
+		err = source.ErrNoAuthorizer
+	}
+	if err != nil {
 		return nil, err
 	}
 	for _, on := range r.Resources {

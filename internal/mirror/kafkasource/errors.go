@@ -87,7 +87,7 @@ func explainTLS(err error) error {
 	_, isPlain := errors.AsType[tls.RecordHeaderError](err)
 	switch {
 	case isPlain || isHangUp(err) || errors.Is(err, context.DeadlineExceeded):
-		return diagnose("does not answer with TLS: if this is a plaintext port, leave out --source-tls, or give the port of a TLS listener")
+		return diagnose("does not answer with TLS: check that it is up; if this is a plaintext port, give that of a TLS listener, or leave out --source-tls")
 	case strings.Contains(err.Error(), "remote error: tls"):
 		return diagnose("refuses the TLS connection (%v): if it expects a client certificate, give one that it trusts with --source-cert and --source-key", err)
 	}

@@ -97,3 +97,21 @@ func TestManyGroups(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOutdatedBrokerHidesNoTopic(t *testing.T) {
+	for outdated, thorough := range map[int]bool{1: false, 2: true} {
+		f := newFake(t, 3)
+		on(f, func(broker int, q *kmsg.MetadataRequest) kmsg.Response {
+			if f.topics["orders"] = [16]byte{1}; broker < outdated {
+				delete(f.topics, "orders")
+			}
+			return f.metadata(broker, q)
+		})
+		c := open(t, source.Config{Brokers: []string{f.seed}, Thorough: thorough})
+		for range 4 {
+			if d, err := c.Describe(t.Context(), []string{offsetsTopic}); err != nil || len(d.Topics) != 1 {
+				t.Fatalf("with %d outdated brokers: %v, %v", outdated, d, err)
+			}
+		}
+	}
+}

@@ -164,6 +164,11 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 		return d, err
 	}
 	maps.DeleteFunc(m.topics, func(_ string, t source.Topic) bool { return isAbsent(t) })
+	if c.security.Thorough || len(known) > 0 {
+		if err := c.addNewer(ctx, m); err != nil && c.security.Thorough {
+			return d, err
+		}
+	}
 	missing := slices.DeleteFunc(slices.Clone(known), func(name string) bool { _, ok := m.topics[name]; return ok })
 	for names := range slices.Chunk(missing, namedTopicsMax) {
 		c.addUnlessAbsent(ctx, m, names)
@@ -180,6 +185,28 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 	return d, nil
 }
 
+// addNewer adds the topics and partitions that other brokers know already. A round that missed one could publish a commit
+// without its output (M10).
+func (c *cluster) addNewer(ctx context.Context, m *metadata) error {
+	others := slices.DeleteFunc(c.candidates(false), func(b broker) bool { return b.id == seedID || b == m.from })
+	if !c.security.Thorough {
+		others = others[:min(len(others), 1)]
+	}
+	views, errs := onEach(others, func(b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) })
+	for i, view := range views {
+		if errs[i] != nil {
+			c.avoid(others[i : i+1])
+			continue
+		}
+		for name, t := range view.topics {
+			if old, has := m.topics[name]; t.Err == nil && !view.internal[name] && (!has || old.ID == t.ID && len(old.Leaders) < len(t.Leaders)) {
+				m.topics[name] = t
+			}
+		}
+	}
+	return cmp.Or(errs...)
+}
+
 // addUnlessAbsent believes that a topic is deleted only if all brokers say so (M7).
 func (c *cluster) addUnlessAbsent(ctx context.Context, m *metadata, names []string) {
 	ctx, cancel := context.WithTimeout(ctx, absenceTimeout)
@@ -192,7 +219,7 @@ func (c *cluster) addUnlessAbsent(ctx context.Context, m *metadata, names []stri
 				t = view.topic(name)
 			}
 			if _, has := m.topics[name]; t.Err == nil || !has && !isAbsent(t) {
-				m.topics[name] = t
+				m.topics[name], m.internal[name] = t, t.Err == nil && view.internal[name]
 			}
 		}
 	}

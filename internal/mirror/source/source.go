@@ -16,6 +16,8 @@ type Config struct {
 	Brokers     []string
 	Security    adminapi.MirrorSecurity
 	Credentials adminapi.MirrorCredentials
+	// Thorough has Describe ask every broker, because the metadata of each may lack the newest topics and partitions.
+	Thorough bool
 }
 
 // Cluster reads a source, and never writes to it. It is safe for concurrent use. Each call has a timeout of its own. Errors say
@@ -32,14 +34,14 @@ type Cluster interface {
 	Sizes(ctx context.Context, of []Partition) ([]uint64, error)
 	// Groups returns the consumer groups by name. It fails rather than leave out one that the login may see, or a known one.
 	Groups(ctx context.Context, q GroupQuery) ([]Group, error)
-	// ACLs returns all ACLs.
+	// ACLs returns all ACLs, or ErrNoAuthorizer.
 	ACLs(ctx context.Context) ([]ACL, error)
 	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.
 	Fetch(ctx context.Context, req FetchRequest) ([]Fetched, error)
 	Close()
 }
 
-// Description is the metadata of a source, as one of its brokers knows it.
+// Description is the metadata of a source, as some of its brokers know it.
 type Description struct {
 	ClusterID string
 	IsGalgo   bool
@@ -110,6 +112,9 @@ type Commit struct {
 	Offset    uint64
 	Text      string
 }
+
+// ErrNoAuthorizer means that the broker which was asked checks no ACLs.
+var ErrNoAuthorizer = errors.New("a broker of the source runs without an authorizer")
 
 // ACL has the numbers of Kafka's protocol.
 type ACL struct {
