@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/mirror"
 	"galgo/internal/mirror/acls"
-	"galgo/internal/mirror/schemas"
+	"galgo/internal/mirror/schemasync"
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/storage/disk"
@@ -22,7 +22,7 @@ func newMirrors(n *Node, d disk.Disk) *mirror.Service {
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: kafka.CheckTopicConfig,
 		},
-		Extras: func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemas.New(n.broker)} },
+		Extras: func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemasync.New(n.broker)} },
 		Clock:  clock.System{}, Random: randomUint64, Log: n.log,
 	}
 	if c := n.cluster; c != nil {

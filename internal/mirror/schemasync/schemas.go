@@ -1,6 +1,6 @@
-// Package schemas makes the cluster's registry follow that of a mirror's source, with its ids. It leaves out what conflicts with
+// Package schemasync makes the cluster's registry follow that of a mirror's source, with its ids. It leaves out what conflicts with
 // the schemas here, and deletes nothing permanently, because the copied records may still need it.
-package schemas
+package schemasync
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package schemas
+package schemasync
 
 import (
 	"encoding/pem"
