@@ -82,7 +82,8 @@ func (s *store) addPEM(text string) (err error) {
 		// What cannot be decoded or decrypted fails to parse below.
 		der, _ := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(m[2]), ""))
 		if block, _ := pem.Decode([]byte(m[0])); block != nil && block.Headers["DEK-Info"] != "" {
-			der, _ = x509.DecryptPEMBlock(block, []byte(s.keyPassword)) //nolint:staticcheck // OpenSSL before 3.0 writes such keys.
+			//lint:ignore SA1019 OpenSSL has written such keys, and nobody else can have a local file decrypted.
+			der, _ = x509.DecryptPEMBlock(block, []byte(s.keyPassword))
 		}
 		if m[1] == "CERTIFICATE" {
 			err = s.addCertificate(der)
