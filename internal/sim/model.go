@@ -264,7 +264,10 @@ func (m *model) learnMetadata(p *vsr.Prepare) {
 			m.groupMade(change.Group)
 			m.partitionsMax = max(m.partitionsMax, change.Partition+1)
 		case metadata.GroupTruncated:
-			m.group(vsr.GroupID(change.Group)).requestDeletion(change.Below, m.w.nodes)
+			g := m.group(vsr.GroupID(change.Group))
+			if g.requestDeletion(change.Below, m.w.nodes); g.copy != nil && !before.IsMirroredGroup(change.Group) {
+				g.copy.deletedBelow = max(g.copy.deletedBelow, change.Below)
+			}
 		}
 	}
 	if m.w.mirrors != nil {

@@ -19,6 +19,8 @@ import (
 type copyModel struct {
 	of        *sourcePartition
 	createdAt int64
+	// deletedBelow is what clients have asked to delete since the promotion.
+	deletedBelow uint64
 
 	start   uint64
 	records []*galgo.Message // by offset - start; nil where it has none
@@ -201,7 +203,7 @@ func (c *mirrorCheck) checkSend(g *groupModel, p *vsr.Prepare) {
 // checkDropped precedes the deletion of the offsets below one.
 func (c *mirrorCheck) checkDropped(g *groupModel, op vsr.Op, below uint64) {
 	of, t := g.copy.of, c.topic(g.copy.of.topic.name)
-	for offset := max(g.lowAt(op), of.first); offset < below && c.w.model.exists(g.id); offset++ {
+	for offset := max(g.lowAt(op), of.first, g.copy.deletedBelow); offset < below && c.w.model.exists(g.id); offset++ {
 		if !g.has(op, offset) {
 			continue
 		}
