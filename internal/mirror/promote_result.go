@@ -49,7 +49,7 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 // lookAgain fails if the source has taken records since. Nothing fences its producers.
 func (p *promotion) lookAgain(ctx context.Context, open []*mirrors.Topic) error {
 	var stray map[string]uint64
-	l, err := p.o.connect(p.mirror, toPromote)
+	l, err := p.o.connect(p.mirror, toRead)
 	if err == nil {
 		defer l.source.Close()
 		stray, err = l.findStray(ctx, open)
@@ -69,7 +69,7 @@ func (l *link) findStray(ctx context.Context, open []*mirrors.Topic) (map[string
 	if open = slices.DeleteFunc(open, func(t *mirrors.Topic) bool { return t.Lost }); len(open) == 0 {
 		return nil, nil
 	}
-	all, err := l.describe(ctx, nil)
+	all, err := l.describe(ctx, open)
 	if err != nil {
 		return nil, err
 	}

@@ -165,7 +165,7 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 	}
 	maps.DeleteFunc(m.topics, func(_ string, t source.Topic) bool { return isAbsent(t) })
 	if c.security.Thorough || len(known) > 0 {
-		if err := c.addNewer(ctx, m); err != nil && c.security.Thorough {
+		if err := c.addNewer(ctx, m); err != nil {
 			return d, err
 		}
 	}
@@ -189,22 +189,34 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 // without its output (M10).
 func (c *cluster) addNewer(ctx context.Context, m *metadata) error {
 	others := slices.DeleteFunc(c.candidates(false), func(b broker) bool { return b.id == seedID || b == m.from })
-	if !c.security.Thorough {
-		others = others[:min(len(others), 1)]
-	}
-	views, errs := onEach(others, func(b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) })
-	for i, view := range views {
-		if errs[i] != nil {
-			c.avoid(others[i : i+1])
-			continue
+	all := func(ctx context.Context, b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) }
+	if !c.security.Thorough && len(others) > 0 {
+		if view, err := firstOf(ctx, c, others, all); err == nil { // If none responds, the round cannot list the groups either.
+			return m.add(view)
 		}
-		for name, t := range view.topics {
-			if old, has := m.topics[name]; t.Err == nil && !view.internal[name] && (!has || old.ID == t.ID && len(old.Leaders) < len(t.Leaders)) {
-				m.topics[name] = t
-			}
+		return nil
+	}
+	views, errs := onEach(others, func(b broker) (*metadata, error) { return all(ctx, b) })
+	for i, view := range views {
+		if errs[i] == nil {
+			errs[i] = m.add(view)
 		}
 	}
 	return cmp.Or(errs...)
+}
+
+// add fails if a topic has two ids, because nothing says which is the newer.
+func (m *metadata) add(other *metadata) error {
+	for name, t := range other.topics {
+		switch old, has := m.topics[name]; {
+		case t.Err != nil || other.internal[name] || old.Err != nil:
+		case has && old.ID != t.ID:
+			return fmt.Errorf("%v and %v give topic %q different ids; if that lasts, check that both reach their controller", m.from, other.from, name)
+		case len(old.Leaders) < len(t.Leaders):
+			m.topics[name] = t
+		}
+	}
+	return nil
 }
 
 // addUnlessAbsent believes that a topic is deleted only if all brokers say so (M7).

@@ -88,7 +88,10 @@ func (im Importer) CopyOf(id vsr.GroupID) (partition.Copy, bool) {
 	g.copyRead = true
 	r := *im.retention.limitsOf(g)
 	r.Now = max(r.Now, im.clock.Now()) // Retention may not trust the clock yet, but soon will.
-	return partition.CopyOf(g.machine, r), true
+	c := partition.CopyOf(g.machine, r)
+	// In doubt messages are kept. The rule is empty while the metadata may be corrupt, and it has not seen the imports in flight.
+	c.Held = c.Held || !r.Mirrored && g.spec.Mirrored && !c.Ended || r.Expiry|r.Bytes != 0 && c.Next > g.machine.NextOffset()
+	return c, true
 }
 
 // smallCopyBelow is the size in bytes below which the import of a mirror is a copyRequest.
