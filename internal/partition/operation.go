@@ -35,6 +35,8 @@ const (
 	OpQueue          uint8 = 178 // body: QueueOp
 	OpImportQueue    uint8 = 179 // body: queue.Part
 	OpSource         uint8 = 180 // body: Source
+	OpUploaded       uint8 = 181 // body: Uploaded
+	OpAdopt          uint8 = 182 // body: Adoption
 )
 
 // Lengths in bytes of the encoded operations.

@@ -26,6 +26,7 @@ const (
 	SubjectBackup uint8 = 35 // see backup.Holder
 	SubjectReads  uint8 = 36 // see remote.Server
 	SubjectMirror uint8 = 41 // see mirror.Service.HandleCall
+	SubjectTier   uint8 = 43 // see tier.Service.HandleCall
 
 	// Package resize serves these.
 	SubjectUsage uint8 = 37 // empty; asks for the disk and the partitions of a node

@@ -33,6 +33,8 @@ type Info struct {
 	// Edition is the op that began the rewrite which has produced the segment, or 0 if it holds the batches as they were
 	// sent or imported. Removed counts the offsets from Base to Last that no longer have a message.
 	Edition, Removed uint64
+
+	Upload Upload // zero unless the object store has the segment
 }
 
 // Messages returns the number of messages in the segment.
@@ -44,7 +46,7 @@ func (s Info) Start(generation uint64) Position {
 }
 
 func (s *segment) info() Info {
-	return Info{Base: s.base, Last: s.last, Size: s.size, Time: s.time, Indexed: s.indexed, Entries: s.entries(), Sealed: s.sealed, Edition: s.edition, Removed: s.removed}
+	return Info{Base: s.base, Last: s.last, Size: s.size, Time: s.time, Indexed: s.indexed, Entries: s.entries(), Sealed: s.sealed, Edition: s.edition, Removed: s.removed, Upload: s.upload}
 }
 
 // Manifest returns a copy of the current list of segments.

@@ -33,6 +33,7 @@ type segment struct {
 	time    uint64 // timestamp of the last batch, in µs
 	sealed  bool   // takes no more batches
 	indexed uint64 // position of the last indexed record
+	upload  Upload // see Info
 	// The index consists of onDisk entries that are only in its file, followed by the entries in
 	// memIndex. The first memIndexWritten of those are in the file too. memIndex is append-only, so
 	// plans may keep slices of it.
@@ -53,6 +54,9 @@ type segment struct {
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
 	// its files reports ErrStale instead of corruption.
 	gone atomic.Bool
+	// cold is set while readers must take an uploaded segment from the object store, because its file is evicted, about to
+	// be, or corrupt. A reader that then fails on its files reports ErrStale too.
+	cold atomic.Bool
 	// removalStarted is set when a RemoveJob starts on the segment. Its log may remain as a spare.
 	removalStarted atomic.Bool
 

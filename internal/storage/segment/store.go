@@ -72,7 +72,7 @@ func New(cfg Config, m Manifest) (*Store, error) {
 func storedSegment(cfg *Config, generation uint64, info Info) *segment {
 	s := newSegment(cfg, generation, info.Base, info.Edition)
 	s.size, s.last, s.removed, s.time, s.sealed = info.Size, info.Last, info.Removed, info.Time, info.Sealed
-	s.indexed, s.onDisk = info.Indexed, info.Entries
+	s.indexed, s.onDisk, s.upload = info.Indexed, info.Entries, info.Upload
 	s.created, s.nameDurable, s.directEnd = s.size > 0, s.size > 0, cfg.directEnd(generation, s.base, s.edition)
 	return s
 }
