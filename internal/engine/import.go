@@ -31,6 +31,8 @@ func (im imports) Import(req partition.ImportRequest, done func(error)) {
 	what, needed := "a restore", schema.Level3
 	if req.IsOfCopy() {
 		what, needed = "a mirror", schema.Level5
+	} else if req.Adopt != nil {
+		what, needed = "a restore of cold segments", schema.Level5
 	}
 	if level := im.engine.View().Level(); level < needed {
 		done(galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs feature level %d, and the cluster has level %d", what, needed, level))

@@ -44,7 +44,7 @@ type Checkpoint struct {
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
 //	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues;
-//	                         10 after OpSource or a gap
+//	                         10 after OpSource or a gap; 11 with uploads
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -81,7 +81,8 @@ type Checkpoint struct {
 //	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
 //	           from version 8: for each consumer, its payer or 0, u64
 //	           from version 9: the length of the queues u64, and as queue.DecodeTable says
-//	           version 10: the last Source, or zeros; the end of the gap before the last, and the start and end of the last, u64 each
+//	           from version 10: the last Source, or zeros; the end of the gap before the last, and the start and end of the last, u64 each
+//	           version 11: for each segment its upload, or zeros, 72 bytes
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
 	checkpointMagic      = 0x4b435047 // "GPCK"
@@ -95,6 +96,7 @@ const (
 	checkpointCharged    = 8
 	checkpointQueues     = 9
 	checkpointCopied     = 10
+	checkpointUploaded   = 11
 	checkpointHeader     = 88
 	checkpointTrailer    = 8
 	segmentStateSize     = 48
@@ -141,6 +143,9 @@ func (c *Checkpoint) Size() int {
 		n += c.raisedSize() + c.compactedSize() + 8
 	case checkpointTransacted:
 		n += c.raisedSize() + c.compactedSize() + 8 + c.transactions.Size()
+	case checkpointUploaded:
+		n += len(c.Segments) * UploadSize
+		fallthrough
 	case checkpointCopied:
 		n += sourceSize + LastGapSize
 		fallthrough
@@ -192,7 +197,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = c.appendCompacted(c.appendRaised(b))
 	case checkpointImported:
 		b = le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports))
-	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied:
+	case checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded:
 		b = c.transactions.Append(le.AppendUint64(c.appendCompacted(c.appendRaised(b)), uint64(c.imports)))
 	}
 	if c.version() >= checkpointHistory {
@@ -206,6 +211,11 @@ func (c *Checkpoint) Append(b []byte) []byte {
 	}
 	if c.version() >= checkpointCopied {
 		b = c.history.gap.Append(c.history.source.Append(b))
+	}
+	if c.version() >= checkpointUploaded {
+		for i := range c.Segments {
+			b = c.Segments[i].Upload.Append(b)
+		}
 	}
 	return le.AppendUint64(b, xxh3.Hash(b[start:]))
 }
@@ -277,7 +287,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		d.raised(c)
 		d.compacted(c)
 		d.FailIf("compaction", !c.compacted())
-	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied:
+	case checkpointImported, checkpointTransacted, checkpointHistory, checkpointCharged, checkpointQueues, checkpointCopied, checkpointUploaded:
 		d.raised(c)
 		d.compacted(c)
 		if c.imports = d.importPhase(); le.Uint32(b[4:]) >= checkpointTransacted {
@@ -294,6 +304,11 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 		}
 		if le.Uint32(b[4:]) >= checkpointCopied {
 			d.sourceAndGap(c)
+		}
+		if le.Uint32(b[4:]) >= checkpointUploaded {
+			for i := range c.Segments {
+				c.Segments[i].Upload = d.upload()
+			}
 		}
 		d.FailIf("version", c.version() != le.Uint32(b[4:]))
 	}
@@ -315,8 +330,8 @@ func checkFrame(b []byte) error {
 	if got := le.Uint32(b); got != checkpointMagic {
 		return fmt.Errorf("%w: magic %#x, want %#x", ErrCheckpoint, got, checkpointMagic)
 	}
-	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointCopied {
-		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointCopied)
+	if got := le.Uint32(b[4:]); got < checkpointVersion || got > checkpointUploaded {
+		return fmt.Errorf("%w: version %d, this release supports up to %d", ErrCheckpoint, got, checkpointUploaded)
 	}
 	if got := le.Uint64(b[8:]); got != uint64(len(b)) {
 		return fmt.Errorf("%w: it has %d bytes, want %d as in its header", ErrCheckpoint, len(b), got)
@@ -485,6 +500,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 // can read it whenever possible.
 func (c *Checkpoint) version() uint32 {
 	switch {
+	case c.HasUploads():
+		return checkpointUploaded
 	case c.history.source.Version > 0 || c.history.gap.To > 0:
 		return checkpointCopied
 	case len(c.queues) > 0:

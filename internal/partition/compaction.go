@@ -47,6 +47,8 @@ type Cleaning struct {
 	// Segments are joined up to SegmentSize. Unless JoinPeriod is 0, their last batches must be in the same period of
 	// that many µs: a joined segment has the age of its newest part, and would otherwise never expire.
 	SegmentSize, JoinPeriod uint64
+
+	tiered bool // see Retention
 }
 
 const (
@@ -123,7 +125,7 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	}
 	l, size := &m.log, m.log.store.Config().SegmentSize
 	end, _ := t.ends()
-	c = Cleaning{Generation: m.Generation(), DeletedBelow: l.deletedBelow, Newest: end - 1, SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry}
+	c = Cleaning{Generation: m.Generation(), DeletedBelow: l.deletedBelow, Newest: end - 1, SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry, tiered: r.Tiered}
 	if r.RollBytes > 0 {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
@@ -145,10 +147,18 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 // takeAborted makes a pass that removes the oldest aborted messages, and reports whether enough ranges could then be forgotten.
 func (c *Cleaning) takeAborted(t *Transactions, end uint64, many int) bool {
 	store, messages, below := t.log.store, uint64(0), uint64(0)
+	budget := c.recallBudget()
 	for i := store.Find(t.aborted[0].From); i < store.Len(); i++ {
 		s := store.At(i)
 		if !s.Sealed || s.Last >= t.stable() || s.Base >= t.aborted[len(t.aborted)-1].To || messages >= dirtyMessagesMax && below >= t.aborted[0].To {
 			break
+		}
+		if len(c.Segments) > 0 {
+			if budget.left == 0 || s.Upload.Exists() && len(t.aborted.Within(s.Base, s.Last+1)) == 0 {
+				c.OnlyAborted = true
+				return true // The pass covers the first range, or empties a segment within it.
+			}
+			budget.spend(s)
 		}
 		c.Segments, messages, below = append(c.Segments, s), messages+s.Messages(), min(s.Last+1, end)
 	}

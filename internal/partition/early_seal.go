@@ -14,6 +14,18 @@ const rollFraction = 1024
 // Retention.RollAge.
 const rollSegmentsMax = 1 << 14
 
+// TieredRollBytes is the default size of the segments of a topic with local_retention. They must fit a disk that is much smaller
+// than the partition, so they outgrow this size only at 1/rollSegmentsMax of it.
+const TieredRollBytes = 128 << 20
+
+// leastRolled returns the size below which no segment of a partition is sealed by size.
+func (r *Retention) leastRolled(bytes uint64) uint64 {
+	if r.Tiered {
+		return min(bytes/rollFraction, max(TieredRollBytes, bytes/rollSegmentsMax))
+	}
+	return bytes / rollFraction
+}
+
 // Sealable returns the base offset of the active segment, and whether to seal it now. Expiry seals
 // it only when all older segments can be dropped or thinned, so that short segments do not pile up while a
 // consumer holds back retention.
@@ -43,7 +55,7 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 // fast producers send. The caller appends the OpSeal to the replicated log.
 func (m *Machine) Roll(r *Retention) (base uint64, due bool) {
 	open := m.frontier.open
-	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, m.log.store.Bytes()/rollFraction)
+	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, r.leastRolled(m.log.store.Bytes()))
 }
 
 func (m *Machine) applySeal(e *Entry) Result {

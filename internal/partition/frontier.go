@@ -179,7 +179,7 @@ func (f *Frontier) Inherit(e Entry) {
 		if end, err := DecodeTransactionEnd(e.Body); err == nil {
 			f.NoteEnd(end, e.Timestamp)
 		}
-	case OpImport, OpImportQueue, OpImported, OpSource:
+	case OpImport, OpAdopt, OpImportQueue, OpImported, OpSource:
 		f.inheritImport(&e)
 	}
 }

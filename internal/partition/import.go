@@ -7,7 +7,7 @@ import (
 	"galgo/internal/storage/segment"
 )
 
-// A restore fills a new partition with OpImport and OpImportQueue, and ends with OpImported. OpRaise must precede them. The offset in their
+// A restore fills a new partition with OpImport, OpAdopt and OpImportQueue, and ends with OpImported. OpRaise must precede them. The offset in their
 // prepare is the end that the partition must have: 0 for the first, which decides where the partition starts. An
 // operation that does not continue the partition changes nothing, so duplicates and a change of primary are harmless.
 
@@ -88,7 +88,11 @@ func applyImport(m *Machine, e *Entry) Result {
 		m.imports, m.log.deletedBelow = importing, op.base
 	}
 	if op.end == nil {
-		store.Append(e.Batch())
+		if op.adopt != nil {
+			store.Adopt(e.Op, op.adopt.Segments)
+		} else {
+			store.Append(e.Batch())
+		}
 		for len(m.log.ages) < store.Len() {
 			m.log.ages = append(m.log.ages, age{inherited: true}) // so that its timestamps decide when it expires
 		}
@@ -138,6 +142,9 @@ func (f *Frontier) NoteImport(op *Import) {
 		if f.source = *op.source; f.time == 0 {
 			f.next = max(f.next, f.source.Start)
 		}
+	}
+	if op.adopt != nil {
+		f.next, f.time, f.open = op.adopt.last().Last+1, op.lastTime, openSegment{}
 	}
 	for b := range op.batches() {
 		f.advance(b)

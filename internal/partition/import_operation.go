@@ -25,6 +25,7 @@ type ImportRequest struct {
 
 	// One of these is set. Batches are valid, stamped and consecutive, and the partition keeps them.
 	Batches []byte
+	Adopt   *Adoption
 	Queue   *queue.Part
 	End     *ImportEnd
 	Source  *Source
@@ -37,6 +38,9 @@ func (r *ImportRequest) IsOfCopy() bool { return r.Source != nil || r.SourceVers
 func (r *ImportRequest) Operation() (operation uint8, body []byte) {
 	if r.Source != nil {
 		return OpSource, r.Source.Append(nil)
+	}
+	if r.Adopt != nil {
+		return OpAdopt, r.Adopt.Append(nil)
 	}
 	if r.Queue != nil {
 		return OpImportQueue, r.Queue.Append(nil)
@@ -126,10 +130,11 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	return e, nil
 }
 
-// Import is a decoded OpImport, OpImportQueue, OpImported or OpSource.
+// Import is a decoded OpImport, OpAdopt, OpImportQueue, OpImported or OpSource.
 type Import struct {
 	importSpan
 	body   []byte      // of OpImport
+	adopt  *Adoption   // of OpAdopt
 	queue  *queue.Part // of OpImportQueue
 	end    *ImportEnd  // of OpImported
 	source *Source     // of OpSource
@@ -137,7 +142,7 @@ type Import struct {
 
 // isOnlyForRestores reports whether the op brings state that a copy keeps by itself.
 func (op *Import) isOnlyForRestores() bool {
-	return op.queue != nil || op.end != nil && (op.end.First > 0 || len(op.end.Aborted)+len(op.end.Offsets) > 0)
+	return op.queue != nil || op.adopt != nil || op.end != nil && (op.end.First > 0 || len(op.end.Aborted)+len(op.end.Offsets) > 0)
 }
 
 // importSpan says where an import starts, and the times that it covers.
@@ -155,6 +160,13 @@ func DecodeImport(operation uint8, body []byte, partition uint32) (Import, error
 	if operation == OpSource {
 		source, err := DecodeSource(body)
 		return Import{source: &source}, err
+	}
+	if operation == OpAdopt {
+		a, err := DecodeAdoption(body)
+		if err != nil {
+			return Import{}, err
+		}
+		return Import{importSpan: importSpan{a.Segments[0].Base, a.Segments[0].Time, a.last().Time}, adopt: a}, nil
 	}
 	if operation == OpImportQueue {
 		part, err := queue.DecodePart(body)

@@ -129,7 +129,9 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return m.applyRewritten(e)
 	case OpCleaned:
 		return m.applyCleaned(e)
-	case OpImport, OpImportQueue, OpImported, OpSource:
+	case OpUploaded:
+		return applyUploaded(m, e)
+	case OpImport, OpAdopt, OpImportQueue, OpImported, OpSource:
 		return applyImport(m, e)
 	case OpEndTransaction:
 		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd)) {

@@ -27,6 +27,8 @@ type Retention struct {
 	GroupsExpire bool
 	// Mirrored keeps the messages from Stats.SourceFirst on, whatever Expiry and Bytes say.
 	Mirrored bool
+	// Tiered means that the topic has local_retention.
+	Tiered bool
 
 	Expiry uint64 // drop segments whose last batch is older than this, in µs; 0 means never
 	Bytes  uint64 // drop segments while the partition is larger than this; 0 means no limit

@@ -11,6 +11,7 @@ import (
 // the last operation or job, but two values may be from different moments.
 type Stats struct {
 	size, messages, segments  atomic.Uint64
+	uploaded, backlog         atomic.Uint64
 	end, first                atomic.Uint64
 	stable, next              atomic.Uint64 // 0 until the partition has a transaction
 	earlyStable               atomic.Uint64
@@ -95,6 +96,11 @@ type Snapshot struct {
 	Unknown       bool   // no member has confirmed the copy, so the values mean nothing
 	Primary       Primary
 
+	// These are parts of SizeBytes.
+	UploadedBytes uint64 // in the object store
+	ColdBytes     uint64 // the part of that without a file on this replica
+	BacklogBytes  uint64 // sealed and not uploaded, even if the topic has no local_retention
+
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
@@ -150,7 +156,9 @@ func (s *Stats) Snapshot() Snapshot {
 	snapshot.Gap = s.lastGap()
 	primary := s.primary.Load()
 	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
+	snapshot.UploadedBytes, snapshot.BacklogBytes = min(s.uploaded.Load(), snapshot.SizeBytes), s.backlog.Load()
 	if s.usage != nil {
+		snapshot.ColdBytes = min(s.usage.Cold(), snapshot.UploadedBytes)
 		snapshot.Resident, snapshot.Unwritten, snapshot.Obsolete = s.usage.Load()
 	}
 	return snapshot
@@ -175,6 +183,10 @@ func (m *Machine) publish() {
 		s.gap.Store(new(m.history.gap))
 	}
 	s.size.Store(m.log.store.Bytes())
+	if uploaded, _, backlog := m.log.store.Tier().Bytes(); s.uploaded.Load() != uploaded || s.backlog.Load() != backlog {
+		s.uploaded.Store(uploaded)
+		s.backlog.Store(backlog)
+	}
 	s.messages.Store(m.log.store.Messages(m.log.first()))
 	s.segments.Store(max(1, uint64(m.log.store.Len())))
 	end, beyond := m.Transactions.ends()

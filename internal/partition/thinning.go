@@ -38,9 +38,12 @@ func (c *Cleaning) takeSparse(q queueRetention) bool {
 		from++
 	}
 	to, bytes := from, uint64(0)
-	for ; to < end && bytes < thinnedBytesMax && q.isSparse(q.log.at(to)); to++ {
+	for budget := c.recallBudget(); to < end && budget.left > 0 && bytes < thinnedBytesMax && q.isSparse(q.log.at(to)); to++ {
 		if bytes += store.At(to).Size; to > from && store.At(to).Last-store.At(from).Base >= dirtyMessagesMax {
 			break
+		}
+		if to > from {
+			budget.spend(store.At(to))
 		}
 	}
 	if to == from {

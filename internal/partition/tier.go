@@ -35,6 +35,12 @@ type TierState struct {
 }
 
 // Uploaded is the body of OpUploaded. It applies to the sealed segment with the generation, base and edition of Upload.
+// It needs feature level 5, and OpRaise must precede it.
+//
+//	off  size  field
+//	  0    72  upload
+//	 72     8  size      of the segment
+//	 80     8  replaces  the series of the upload that the segment has, or 0
 type Uploaded struct {
 	Upload   Upload
 	Size     uint64 // of the segment

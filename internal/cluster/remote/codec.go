@@ -85,9 +85,13 @@ const (
 	flagImported
 	flagRanges
 	flagGap
+	flagTier
 
 	flagUncommitted = 1 << 7
 )
+
+// tierSize is the length of the fields that flagTier announces.
+const tierSize = 24
 
 // counters lists the numbers of a result that are plain fields of the statistics, in their order on the wire.
 func counters(s *partition.Snapshot) [16]*uint64 {
@@ -102,7 +106,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	off  size  field
 //	  0     1  outcome   0 absent, 1 behind, 2 served
 //	  1     1  flags     1: the replica has heard the primary recently; 2: an import has filled the partition;
-//	                     4, from level 5 on: it has ranges of open or aborted transactions; 8: it has had a gap
+//	                     4, from level 5 on: it has ranges of open or aborted transactions; 8: it has had a gap;
+//	                     16, from level 5 on: it has sealed segments
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
@@ -111,6 +116,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	144     8  end       of that generation; 0 if the replica knows of no such purge
 //	152     4  length    of the body, which follows
 //	156    24  gap       only with flag 8, and counted in the length: the end of the gap before the last, and the start and end of the last
+//	       24  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded
 //
 // Only a served read has a body. Its content depends on the kind:
 //
@@ -120,7 +126,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
-	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Gap.To > 0, flagGap), byte(s.Primary.Node), 0)
+	sealed := s.UploadedBytes|s.BacklogBytes != 0
+	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Gap.To > 0, flagGap)|bit(sealed, flagTier), byte(s.Primary.Node), 0)
 	b = le.AppendUint32(b, s.Primary.View)
 	for _, n := range counters(s) {
 		b = le.AppendUint64(b, *n)
@@ -133,6 +140,9 @@ func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks
 	body := len(b)
 	if s.Gap.To > 0 {
 		b = s.Gap.Append(b)
+	}
+	if sealed {
+		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, s.UploadedBytes), s.ColdBytes), s.BacklogBytes)
 	}
 	if r.Outcome == backend.ReadServed {
 		b = appendBody(b, what, r, chunks)
@@ -171,7 +181,7 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 
 // cutResult decodes the first result of a response, and returns the rest. The batches of a poll share the memory of b.
 func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []byte, _ error) {
-	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagGap) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
+	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagGap|flagTier) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
 		return r, nil, errMalformed
 	}
 	s := &r.Stats
@@ -191,6 +201,13 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 			return backend.ReadResult{}, nil, errMalformed
 		}
 		s.Gap, length, rest = partition.ReadLastGap(rest), length-partition.LastGapSize, rest[partition.LastGapSize:]
+	}
+	if b[1]&flagTier != 0 {
+		if min(length, uint64(len(rest))) < tierSize || le.Uint64(rest)|le.Uint64(rest[16:]) == 0 {
+			return backend.ReadResult{}, nil, errMalformed
+		}
+		s.UploadedBytes, s.ColdBytes, s.BacklogBytes = le.Uint64(rest), le.Uint64(rest[8:]), le.Uint64(rest[16:])
+		length, rest = length-tierSize, rest[tierSize:]
 	}
 	if length > uint64(len(rest)) || !decodeBody(rest[:length:length], what, &r) {
 		return backend.ReadResult{}, nil, errMalformed

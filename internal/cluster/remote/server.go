@@ -183,7 +183,7 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 		switch {
 		case err == nil:
 			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
-			return appendResult(make([]byte, 0, resultSize+partition.LastGapSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
+			return appendResult(make([]byte, 0, resultSize+partition.LastGapSize+tierSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)
 		case read.Suspect != nil, errors.Is(err, partition.ErrStale):
 		case corrupt:
 			r.Code = galgo.CodeCannotReadMessage

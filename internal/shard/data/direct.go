@@ -215,7 +215,7 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 // mayEndSegment reports whether the batch after an operation may start a segment although the active one is not full.
 func mayEndSegment(operation uint8) bool {
 	switch operation {
-	case partition.OpPurge, partition.OpPurgeMessages, partition.OpSeal, partition.OpImported, partition.OpHistory:
+	case partition.OpPurge, partition.OpPurgeMessages, partition.OpSeal, partition.OpImported, partition.OpHistory, partition.OpAdopt:
 		return true
 	}
 	return false

@@ -62,8 +62,8 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 				refuse(partition.CodeOutdated)
 				return vsr.Request{}, false
 			}
-			// A full disk must not prevent a promotion, after which the topic can be purged.
-			if (req.Batches != nil || !req.IsOfCopy()) && !im.cfg.admitsBytes(g, len(body)) {
+			// A full disk must not prevent a promotion, after which the topic can be purged. Adopted segments take no space.
+			if (req.Batches != nil || !req.IsOfCopy()) && req.Adopt == nil && !im.cfg.admitsBytes(g, len(body)) {
 				refuse(galgo.CodeTransientNotAccepted)
 				return vsr.Request{}, false
 			}

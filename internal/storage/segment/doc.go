@@ -12,6 +12,7 @@
 //     like the end of the partition.
 //   - After a SyncJob has succeeded, the files are durable up to the Manifest at the time of BeginSync.
 //   - The files of a dropped segment are removed only when a checkpoint without that segment is durable.
+//     Those of an evicted segment are removed only when a checkpoint with its upload is; see Tier.
 //
 // # Goroutines and jobs
 //
@@ -37,6 +38,7 @@
 //	<generation, 20 digits>-<base, 20 digits>.log, .index
 //	<one of these stems>.<edition>.log, .index   a segment that compaction has rewritten; see Rewriter
 //	<one of these>.<from>-<to>.staged       bytes from a peer that are not installed yet; see Transfer
+//	<one of these>.<number>.recall          the same from the object store; see Recall
 //
 // After a purge, offsets start at 0 again, so file names then include the generation of the purge. A partition that was
 // never purged has generation 0 and uses the short names. In this package, "log" alone means a segment's .log file,

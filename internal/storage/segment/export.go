@@ -27,7 +27,8 @@ type ReadFunc func(i int, from, offset, until uint64, visit func(batch.Batch) er
 func NewRemoteExport(m Manifest, read ReadFunc) *Export { return &Export{Manifest: m, remote: read} }
 
 // NewExport returns a snapshot of a store, without any I/O. Its reads fail with ErrStale once their segment has been
-// dropped, unless it is pinned: the store then removes no file until Unpin or Close. A store has one pin at most.
+// dropped, unless it is pinned: the store then removes no file until Unpin or Close, except to evict a segment
+// whose upload the export has. A store has one pin at most.
 func NewExport(st *Store, pin bool) *Export {
 	x := &Export{Manifest: st.Manifest(), st: st, cfg: &st.cfg, spans: make([]span, len(st.segments))}
 	if pin && !st.closed {
@@ -53,12 +54,30 @@ func (x *Export) Unpin() {
 	}
 }
 
+// packs reports whether x is pinned, and has the segment without an upload. x may be nil.
+func (x *Export) packs(s *segment) bool {
+	if x == nil || !x.pinned.Load() {
+		return false
+	}
+	info, listed := x.find(s.generation, s.base, s.edition)
+	return listed && !info.Upload.Exists()
+}
+
+// IsLocal reports whether the replica still has the file of segment i for this export. Otherwise Read gives ErrStale. For the
+// snapshot of another node only Read can tell, and IsLocal is true.
+func (x *Export) IsLocal(i int) bool {
+	return x.remote != nil || !x.spans[i].seg.cold.Load() || x.packs(x.spans[i].seg)
+}
+
 // Read verifies and decrypts the batches of segment i from the byte position from up to until, and passes each to visit,
 // which must not keep it. offset is that of the batch at from. The error is that of visit, ErrStale, a *CorruptionError
 // or an I/O error.
 func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
 	if x.remote != nil {
 		return x.remote(i, from, offset, until, visit)
+	}
+	if !x.IsLocal(i) {
+		return ErrStale
 	}
 	s := &x.spans[i]
 	w := &walker{
@@ -81,6 +100,9 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 			b, err = w.decrypt(b)
 		}
 		if s.seg.gone.Load() && !x.pinned.Load() { // The file may have been reused for another segment.
+			return ErrStale
+		}
+		if !x.IsLocal(i) {
 			return ErrStale
 		}
 		if err == nil {

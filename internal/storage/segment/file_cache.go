@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"galgo/internal/storage/disk"
 )
@@ -18,6 +19,8 @@ const FileCacheDefault = 256
 type FileCache struct {
 	disk  disk.Disk
 	limit int
+
+	invalidations atomic.Uint64
 
 	mu     sync.Mutex
 	byName map[string]*openFile
@@ -67,11 +70,33 @@ func (f *FileCache) acquire(name string) (*openFile, error) {
 	if o := f.find(name); o != nil {
 		return o, nil
 	}
+	seen := f.invalidations.Load()
 	file, err := f.disk.Open(name) // no lock is held across the call
 	if err != nil {
 		return nil, fmt.Errorf("segment: open %s: %w", name, err)
 	}
-	return f.add(name, file), nil
+	if o := f.addIfValid(name, file, seen); o != nil {
+		return o, nil
+	}
+	file.Close()
+	return f.acquire(name)
+}
+
+// addIfValid returns nil if the file may have lost its name since it was opened.
+func (f *FileCache) addIfValid(name string, file disk.File, invalidations uint64) *openFile {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.invalidations.Load() != invalidations {
+		return nil
+	}
+	return f.insert(name, file)
+}
+
+// invalidate follows the removal or replacement of the files of a segment that readers may be opening. A file that stayed in the
+// cache would keep its disk space, and be read in place of the recalled one.
+func (f *FileCache) invalidate(s *segment) {
+	f.invalidations.Add(1)
+	f.dropSegment(s)
 }
 
 // create creates a zeroed file of the given size. An existing file is an error, unless again is
@@ -113,6 +138,10 @@ func (f *FileCache) use(o *openFile) {
 func (f *FileCache) add(name string, file disk.File) *openFile {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	return f.insert(name, file)
+}
+
+func (f *FileCache) insert(name string, file disk.File) *openFile {
 	if o := f.byName[name]; o != nil {
 		file.Close() // nothing was written through it
 		f.use(o)

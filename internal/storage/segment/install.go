@@ -20,7 +20,7 @@ func Install(cfg Config, m *Manifest) error { return install(cfg, m, false) }
 // previous process, so it relies on no existing name.
 func ResumeInstall(cfg Config, m *Manifest) error { return install(cfg, m, true) }
 
-// Installable reports whether each file of a manifest is staged or in place.
+// Installable reports whether each file of a manifest is staged, in place or uploaded.
 func Installable(cfg Config, m *Manifest) (bool, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -31,7 +31,7 @@ func Installable(cfg Config, m *Manifest) (bool, error) {
 		return false, err
 	}
 	for _, f := range m.Files(cfg.Dir) {
-		if _, staged := l.complete(f.Name, uint64(f.Size)); f.log != nil && !staged && l.sizes[f.Name] < uint64(f.Size) {
+		if _, staged := l.complete(f.Name, uint64(f.Size)); f.log != nil && !f.log.Upload.Exists() && !staged && l.sizes[f.Name] < uint64(f.Size) {
 			return false, nil
 		}
 	}

@@ -40,6 +40,12 @@ type Info struct {
 // Messages returns the number of messages in the segment.
 func (s Info) Messages() uint64 { return s.Last + 1 - s.Base - s.Removed }
 
+// hasBatchesOf reports whether both describe the same bytes.
+func (s Info) hasBatchesOf(o Info) bool {
+	s.Sealed, s.Upload = o.Sealed, o.Upload
+	return s == o
+}
+
 // Start returns the position of the first batch of a segment of a generation.
 func (s Info) Start(generation uint64) Position {
 	return Position{Generation: generation, Base: s.Base, Offset: s.Base, Edition: s.Edition}
@@ -69,6 +75,11 @@ func (m *Manifest) Stored() []Info {
 	return append(slices.Clip(m.Segments), m.Replacement)
 }
 
+// HasUploads reports whether any segment is uploaded.
+func (m *Manifest) HasUploads() bool {
+	return slices.ContainsFunc(m.Segments, func(s Info) bool { return s.Upload.Exists() })
+}
+
 // Validate returns an error if no store can have this manifest.
 func (m *Manifest) Validate() error {
 	next := m.Low
@@ -78,7 +89,9 @@ func (m *Manifest) Validate() error {
 			return fmt.Errorf("segment %d starts at offset %d, want %d", i, s.Base, next)
 		case !s.consistent() || s.Edition > 0 && !s.Sealed:
 			return fmt.Errorf("segment %d at offset %d is inconsistent: last offset %d, %d bytes, %d index entries up to byte %d", i, s.Base, s.Last, s.Size, s.Entries, s.Indexed)
-		case s.Size >= SizeMax+RecordMax && s.Edition == 0: // a rewrite may compress less well than the producers did
+		case s.Upload.Exists() && (!s.Sealed || s.Upload.Base != s.Base):
+			return fmt.Errorf("segment %d at offset %d is uploaded, but is not sealed or has the upload of offset %d", i, s.Base, s.Upload.Base)
+		case s.Size >= SizeMax+RecordMax && s.Edition == 0 && !s.Upload.Exists(): // a rewrite may compress less well than the producers did
 			return fmt.Errorf("segment %d at offset %d has %d bytes, which exceeds the largest segment size", i, s.Base, s.Size)
 		case !s.Sealed && i < len(m.Segments)-1:
 			return fmt.Errorf("segment %d at offset %d is not sealed and not the last", i, s.Base)

@@ -17,7 +17,7 @@ type Location struct {
 // String returns the file and the position in it.
 func (p Location) String() string { return fmt.Sprintf("%s at byte %d", p.File, p.Pos) }
 
-// Reader reads and verifies all retained batches of a store, and checks the indexes. It is for
+// Reader reads and verifies the batches of all Local segments of a store, and checks the indexes. It is for
 // offline tools: the store must not change while it reads.
 type Reader struct {
 	st      *Store
@@ -85,7 +85,7 @@ func (r *Reader) openSegment() (err error) {
 	s := r.st.segments[r.next]
 	part := s.span(s.size, r.st.tail.unwritten(), r.st.rewriter.tail.unwritten())
 	r.next, r.memory = r.next+1, part.unwritten
-	if part.end == 0 {
+	if part.end == 0 || s.residence != Local {
 		return nil
 	}
 	if r.file, err = r.st.cfg.source(cached).open(s.logName); err != nil {
@@ -114,6 +114,9 @@ func (r *Reader) endSegment() error {
 
 func (r *Reader) compareIndex(s *segment) error {
 	b, err := readAll(r.st.cfg.source(byName), s.indexName)
+	if errors.Is(err, disk.ErrNotExist) && s.upload.Exists() { // A crash has interrupted its eviction.
+		return nil
+	}
 	if errors.Is(err, disk.ErrNotExist) {
 		r.problem(fmt.Errorf("%s: the index is missing; the server rebuilds it", s.indexName))
 		return nil

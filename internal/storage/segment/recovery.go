@@ -21,6 +21,8 @@ import (
 // not reach back to the checkpoint, a replay cannot restore what Recover removes. A valid batch after the recovery
 // point then proves that a newer checkpoint was lost, and Recover fails with ErrUnexplained.
 //
+// An uploaded segment whose .log file is absent or empty becomes Cold.
+//
 // After a *CorruptionError, no file has been changed. Recover lists the directory, and reads a file only to decide
 // whether it may truncate it.
 func (st *Store) Recover(op, logFrom uint64) error {
@@ -30,8 +32,8 @@ func (st *Store) Recover(op, logFrom uint64) error {
 	}
 	st.dirTried = err == nil
 	st.staged = slices.ContainsFunc(entries, func(e disk.Entry) bool { return IsStaged(e.Name) })
-	st.dirMade = len(st.segments) > 0 // a checkpoint lists segments only after the directory's name was synced
-	st.newNames = st.dirTried         // an earlier process may have removed files without syncing the directory
+	st.dirMade = st.bytes > st.tier.uploaded // a checkpoint lists segments that need files only after the directory's name was synced
+	st.newNames = st.dirTried                // an earlier process may have removed files without syncing the directory
 	r := recovery{st: st, op: op, replayable: logFrom != 0 && logFrom <= op+1}
 	if err := r.inspect(entries); err != nil {
 		return err
@@ -61,9 +63,14 @@ type truncation struct {
 }
 
 // inspect decides what to truncate and remove. It fails on a file that neither the checkpoint nor
-// the write-ahead log accounts for. It changes nothing.
+// the write-ahead log accounts for. It changes no file.
 func (r *recovery) inspect(entries []disk.Entry) error {
-	files, _ := sortNames(entries) // files with other names are left alone
+	files, others := sortNames(entries)
+	for _, name := range others {
+		if isRecalled(name) { // files with other names are left alone
+			r.removals = append(r.removals, namedFile{file: name})
+		}
+	}
 	r.logs = make(map[*segment]uint64, len(r.st.segments))
 	r.indexed = make(map[Name]bool)
 	for _, f := range files {
@@ -73,6 +80,10 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 	}
 	for _, s := range r.st.withFiles() {
 		size, ok := r.logs[s]
+		if size == 0 && s.upload.Exists() {
+			r.st.tier.move(s, Cold)
+			continue
+		}
 		if size < s.size && r.st.cfg.AllowMissing {
 			r.st.missing = append(r.st.missing, s.position(size, 0))
 			continue
@@ -82,6 +93,11 @@ func (r *recovery) inspect(entries []disk.Entry) error {
 		}
 		if size < s.size {
 			return r.corruption(ErrMissing, s.logName, size, fmt.Sprintf("the file ends here, but the checkpoint has %d bytes", s.size))
+		}
+	}
+	for _, f := range files {
+		if s := r.segmentOf(f); s != nil && s.residence == Cold {
+			r.removals = append(r.removals, f)
 		}
 	}
 	return nil

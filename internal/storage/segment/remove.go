@@ -14,13 +14,14 @@ import (
 // writes for long.
 const removeBatchMax = 16
 
-// RemoveJob removes segment files that no durable checkpoint lists any more.
+// RemoveJob removes segment files that no durable checkpoint lists any more, and those of evicted segments.
 type RemoveJob struct {
 	cfg      *Config
 	segments []*segment
 	kept     []*segment // the subset of segments whose .log files stay as spares
 	spares   []*segment // former spares whose .log files are removed now
-	whole    bool       // the group was deleted: remove its directory too
+	evicted  []*segment
+	whole    bool // the group was deleted: remove its directory too
 }
 
 // CheckpointDurable records that the checkpoint at op is durable, and that no older checkpoint will
@@ -31,7 +32,14 @@ func (st *Store) CheckpointDurable(op uint64) { st.durableOp = max(st.durableOp,
 // dropped segment are due once a checkpoint without that segment is durable. Until then, recovery
 // from a crash would open a checkpoint that still lists them.
 func (st *Store) NextRemove() *RemoveJob {
-	if st.busy() || st.removing != nil || st.pin != nil {
+	if st.busy() || st.removing != nil || st.tier.recallJobs > 0 {
+		return nil
+	}
+	if evicted := st.tier.removable(); len(evicted) > 0 {
+		st.removing = &RemoveJob{cfg: &st.cfg, evicted: evicted}
+		return st.removing
+	}
+	if st.pin != nil {
 		return nil
 	}
 	n := 0
@@ -53,10 +61,10 @@ func (st *Store) NextRemove() *RemoveJob {
 // disk space.
 func (st *Store) Obsolete() int { return len(st.obsolete) }
 
-// AwaitsCheckpoint reports whether any dropped segment needs a new checkpoint before its files can
+// AwaitsCheckpoint reports whether any dropped or evicted segment needs a new checkpoint before its files can
 // be removed.
 func (st *Store) AwaitsCheckpoint() bool {
-	return len(st.obsolete) > 0 && st.obsolete[len(st.obsolete)-1].droppedAt > st.durableOp
+	return len(st.obsolete) > 0 && st.obsolete[len(st.obsolete)-1].droppedAt > st.durableOp || slices.ContainsFunc(st.tier.leaving, st.tier.isUnsaved)
 }
 
 // Remove closes the store of a deleted group, and returns the job that removes its files. It
@@ -90,7 +98,9 @@ func (st *Store) withFiles() []*segment {
 	return all
 }
 
-func (st *Store) inFlight() bool { return st.job != nil || st.removing != nil || st.directInFlight > 0 }
+func (st *Store) inFlight() bool {
+	return st.job != nil || st.removing != nil || st.directInFlight > 0 || st.tier.recallJobs > 0
+}
 
 func (st *Store) end() {
 	st.closed = true
@@ -106,6 +116,11 @@ func (st *Store) end() {
 // may be retried after an error. It does not sync the directory: a file that reappears after a
 // power loss is older than the checkpoint, so Recover removes it.
 func (j *RemoveJob) Run() error {
+	for _, s := range j.evicted {
+		if err := j.cfg.removeEvicted(s); err != nil {
+			return err
+		}
+	}
 	for _, s := range j.segments {
 		s.removalStarted.Store(true)
 		s.awaitIndexRebuild()
@@ -140,6 +155,7 @@ func (st *Store) RemoveDone(j *RemoveJob, err error) {
 		st.obsolete = slices.Delete(st.obsolete, 0, len(j.segments))
 		st.reuse.dropped = slices.Delete(st.reuse.dropped, 0, len(j.spares))
 		st.reuse.addSpares(j.kept, st.generation)
+		st.tier.removed(j.evicted)
 	}
 	st.publish()
 }
@@ -181,9 +197,11 @@ func RemoveDir(d disk.Disk, dir string) error {
 	return nil
 }
 
-// leftByTransfer reports whether a file belongs to an unfinished transfer, of this release or an
+// leftByTransfer reports whether a file belongs to an unfinished recall or transfer, of this release or an
 // earlier one.
-func leftByTransfer(name string) bool { return IsStaged(name) || name == "restore.tmp" }
+func leftByTransfer(name string) bool {
+	return IsStaged(name) || isRecalled(name) || name == "restore.tmp"
+}
 
 // namedFile is a segment file found in a directory.
 type namedFile struct {

@@ -51,7 +51,7 @@ func (f patched) ReadAt(b []byte, off int64) (n int, err error) {
 // Patch registers patches for one file, sorted by position. Polls see them at once, and NextRepair
 // writes them.
 func (st *Store) Patch(patches []Patch) {
-	if len(patches) == 0 {
+	if len(patches) == 0 || patches[0].seg.residence != Local {
 		return
 	}
 	s := patches[0].seg

@@ -58,7 +58,9 @@ func (s *segment) hasExcess() bool { return s.reused || s.directEnd > s.size }
 
 // notReusable reports whether the .log file of a dropped segment must be removed. Recovery recognises a reused file by
 // its full size. Compaction must not leave the values that it has removed in a file.
-func (c *Config) notReusable(s *segment) bool { return c.short(s) || s.replaced || s.edition > 0 }
+func (c *Config) notReusable(s *segment) bool {
+	return c.short(s) || s.replaced || s.edition > 0 || s.residence != Local
+}
 
 // worthKeeping picks the segments of a removal whose .log files become spares.
 func (r *reuse) worthKeeping(due []*segment) (kept []*segment) {

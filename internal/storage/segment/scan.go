@@ -42,25 +42,25 @@ func (s *segment) position(pos, offset uint64) Position {
 
 // Scanner reads the batches that were committed in one segment when the scanner was made, for the
 // scrub and for repair. Its methods change no file, and may run on any goroutine. They fail with
-// ErrStale if the segment has been dropped.
+// ErrStale if the segment has been dropped, or is no longer Local.
 type Scanner struct {
 	span
 	cfg         *Config
 	tailSuspect *atomic.Bool // points to Store.suspect
 }
 
-// Scan returns a scanner for the segment or the replacement at a position, or nil if there is none.
+// Scan returns a scanner for the segment or the replacement at a position, or nil if there is none that is Local.
 func (st *Store) Scan(at Position) *Scanner {
 	for _, s := range [...]*segment{st.segmentFrom(at), st.rewriter.seg} {
-		if s != nil && !st.closed && s.position(0, 0).SameSegment(at) {
+		if s != nil && !st.closed && s.residence == Local && s.position(0, 0).SameSegment(at) {
 			return &Scanner{s.span(s.size, st.tail.unwritten(), st.rewriter.tail.unwritten()), &st.cfg, &st.suspect}
 		}
 	}
 	return nil
 }
 
-// Seek returns the position at if its segment is retained, and otherwise the start of the next
-// segment. It returns false if there is no next segment.
+// Seek returns the position at if its segment is retained and Local, and otherwise the start of the next
+// such segment. It returns false if there is no next segment.
 //
 // A position within a segment that has been replaced leads past the replacement. A slow scrub would
 // otherwise never get beyond a segment that is compacted again and again.
@@ -78,6 +78,9 @@ func (st *Store) Seek(at Position) (Position, bool) {
 func (st *Store) segmentFrom(at Position) *segment {
 	i := st.segments.find(target{value: at.Base})
 	if i < len(st.segments) && st.segments[i].base < at.Base {
+		i++
+	}
+	for i < len(st.segments) && st.segments[i].residence != Local {
 		i++
 	}
 	if st.closed || at.Generation != st.generation || i == len(st.segments) {
@@ -262,7 +265,7 @@ func (x *Scanner) with(mode readMode, at Position, read func(*salvageReader) err
 	if err == nil || errors.Is(err, disk.ErrNotExist) {
 		err = read(x.salvageReader(patched{file, x.patches}, at))
 	}
-	if x.seg.gone.Load() { // the file may have been reused for another segment
+	if x.seg.gone.Load() || x.seg.cold.Load() { // the file may have been reused for another segment
 		return ErrStale
 	}
 	return err

@@ -51,6 +51,11 @@ type segment struct {
 	replaced        bool    // a rewrite has dropped the segment
 	droppedAt       uint64  // op that dropped the segment
 
+	// These belong to the Tier, on the same goroutine.
+	uploadedAt uint64 // op that recorded the upload; 0 if the store was opened with it
+	residence  Residence
+	recalling  bool
+
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
 	// its files reports ErrStale instead of corruption.
 	gone atomic.Bool
@@ -121,7 +126,7 @@ func (s *segment) release() {
 	s.log, s.index = nil, nil
 }
 
-// awaitIndexRebuild waits until no reader is rebuilding the index. The segment must be gone, so
+// awaitIndexRebuild waits until no reader is rebuilding the index. The segment must be gone or cold, so
 // that later readers start no rebuild.
 func (s *segment) awaitIndexRebuild() {
 	s.indexMu.Lock()

@@ -41,6 +41,7 @@ type Store struct {
 	durableOp uint64     // op of the last durable checkpoint
 	removing  *RemoveJob // the removal in flight; nil if none
 	reuse     reuse
+	tier      Tier
 	pin       *Export // nil unless an export has pinned the files
 
 	failure error // the first failed sync; no job starts after it
@@ -57,10 +58,13 @@ func New(cfg Config, m Manifest) (*Store, error) {
 		return nil, err
 	}
 	st := &Store{cfg: cfg, generation: m.Generation, low: m.Low, next: m.Next, time: m.Time}
-	st.tail.before, st.rewriter.st = m.Time, st
+	st.tail.before, st.rewriter.st, st.tier.st = m.Time, st, st
 	for _, info := range m.Segments {
 		st.segments = append(st.segments, storedSegment(&st.cfg, m.Generation, info))
 		st.bytes, st.removed = st.bytes+info.Size, st.removed+info.Removed
+		if info.Upload.Exists() {
+			st.tier.uploaded += info.Size
+		}
 	}
 	if m.Replacement.Edition > 0 {
 		st.rewriter.seg, st.rewriter.last = storedSegment(&st.cfg, m.Generation, m.Replacement), m.ReplacedLast
@@ -175,6 +179,7 @@ func (st *Store) discard(segments []*segment, op uint64) {
 		st.directRanges.drop(s, s.size)
 		st.obsolete = append(st.obsolete, s)
 	}
+	st.tier.forget(segments)
 }
 
 // Unwritten returns the size in bytes of the committed batches that are not written to a segment
@@ -236,7 +241,10 @@ func (st *Store) At(i int) Info { return st.segments[i].info() }
 func (st *Store) Find(offset uint64) int { return st.segments.find(target{value: offset}) }
 
 // Usage holds the gauges of a store. Any goroutine may read them.
-type Usage struct{ resident, unwritten, obsolete, unsynced atomic.Uint64 }
+type Usage struct{ resident, unwritten, obsolete, unsynced, cold atomic.Uint64 }
+
+// Cold returns the size in bytes of the Cold segments.
+func (u *Usage) Cold() uint64 { return u.cold.Load() }
 
 // Unsynced returns the number of segments with unsynced writes. Each keeps two files open.
 func (u *Usage) Unsynced() int { return int(u.unsynced.Load()) }

@@ -47,7 +47,7 @@ func PlanTransfer(cfg Config, local, want *Manifest, extend bool) (*Transfer, er
 		at += info.Size + uint64(indexPos(info.Entries))
 		have, found := local.find(want.Generation, info.Base, info.Edition)
 		found = found && l.sizes[in.seg.logName] >= have.Size
-		if have.Sealed = info.Sealed; found && have == info {
+		if found && have.hasBatchesOf(info) {
 			continue
 		}
 		if !found || !extend || have.Size >= info.Size || have.Entries > info.Entries {

@@ -29,6 +29,7 @@ type WriteJob struct {
 	cfg        *Config
 	mkdir      bool // create the directory
 	mkdirAgain bool // an earlier attempt may have created it without syncing its name
+	tiered     bool // see Tier.Enabled
 	chunks     []chunk
 	bufs       [][]byte     // bodies of the batches
 	direct     []bool       // for each body: a direct write has already stored it
@@ -95,7 +96,7 @@ func (st *Store) WriteDue(force bool) bool {
 // whatever its size.
 func (j *WriteJob) collect(st *Store, limit int) {
 	*j = WriteJob{
-		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried,
+		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried, tiered: st.tier.Enabled,
 		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
 	}
 	for _, r := range st.directRanges {
@@ -257,10 +258,12 @@ func (j *WriteJob) openLog(s *segment) (err error) {
 		return nil
 	case s.created:
 		s.log, err = j.cfg.Files.acquire(s.logName)
-		return err
+		if !errors.Is(err, disk.ErrNotExist) || !s.cold.Load() { // No repair brings back a cold file, and the checkpoint waits for this write.
+			return err
+		}
 	}
 	size := int64(0)
-	if j.cfg.Preallocate && s.edition == 0 {
+	if j.cfg.Preallocate && s.edition == 0 && !j.tiered {
 		size = int64(j.cfg.SegmentSize)
 	}
 	again := s.createTried

@@ -1,0 +1,180 @@
+package segment
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// LeftOut marks the uploaded segments of a manifest whose files a transfer leaves out (O8). It is empty, and takes no bytes, if
+// the manifest has no upload.
+//
+//	off  size  field
+//	  0     n  marks     one for each segment: 1 if it is left out, else 0
+//	  n     8  checksum  XXH3-64 of the marks
+type LeftOut []bool
+
+// NewLeftOut returns the marks of a manifest, with none set.
+func NewLeftOut(m *Manifest) LeftOut {
+	if !m.HasUploads() {
+		return nil
+	}
+	return make(LeftOut, len(m.Segments))
+}
+
+// Size returns the encoded length in bytes.
+func (o LeftOut) Size() uint64 { return uint64(len(o) + 8*min(len(o), 1)) }
+
+// Append encodes the marks, and appends them to b.
+func (o LeftOut) Append(b []byte) []byte {
+	if len(o) == 0 {
+		return b
+	}
+	for _, out := range o {
+		if b = append(b, 0); out {
+			b[len(b)-1] = 1
+		}
+	}
+	return binary.LittleEndian.AppendUint64(b, xxh3.Hash(b[len(b)-len(o):]))
+}
+
+// DecodeLeftOut reads what Append has written for a manifest.
+func DecodeLeftOut(b []byte, m *Manifest) (LeftOut, error) {
+	o := NewLeftOut(m)
+	for i := range min(len(o), len(b)) {
+		o[i] = b[i] == 1 && m.Segments[i].Upload.Exists()
+	}
+	if !slices.Equal(o.Append(nil), b) {
+		return nil, errors.New("the list of the segments without files is corrupt, or names one that is not uploaded")
+	}
+	return o, nil
+}
+
+// Without returns the manifest with only the other segments. It lists files, and is no state of a store.
+func (m *Manifest) Without(o LeftOut) *Manifest {
+	if len(o) == 0 {
+		return m
+	}
+	rest := *m
+	rest.Segments = nil
+	for i, s := range m.Segments {
+		if !o[i] {
+			rest.Segments = append(rest.Segments, s)
+		}
+	}
+	return &rest
+}
+
+// DroppedBelow is Manifest.DroppedBelow, but is also past the segments that are left out.
+func (o LeftOut) DroppedBelow(m *Manifest) Position {
+	below := m.DroppedBelow()
+	for i, out := range o {
+		if out {
+			below.Base = max(below.Base, m.Segments[i].Last+1)
+		}
+	}
+	return below
+}
+
+// Room is the disk space of a transfer, in bytes. Spare is what it may fill with uploaded segments, and Usable what it may fill
+// with the others. Both are negative if the disk is fuller than that already.
+type Room struct{ Spare, Usable int64 }
+
+// LeaveOut decides of which segments of want the replica will have no files, given those that the source does not offer. local and
+// trusted are as for PlanTransfer.
+//
+// With a room, it also leaves out what the replica has evicted, and the oldest uploaded segments that do not fit. If even the others
+// do not fit, it gives up its own oldest files: a full replica takes no ops, so it would never learn of their uploads.
+func LeaveOut(cfg Config, local, want *Manifest, unoffered LeftOut, trusted bool, room *Room) (LeftOut, error) {
+	cfg, err := cfg.withDefaults()
+	if err != nil || len(unoffered) == 0 {
+		return nil, err
+	}
+	l, err := listDir(&cfg)
+	if err != nil {
+		return nil, err
+	}
+	out, needed := NewLeftOut(want), int64(0)
+	var own, optional []int
+	for i, s := range want.Stored() {
+		have, found := local.find(want.Generation, s.Base, s.Edition)
+		whole := found && have.hasBatchesOf(s) && l.sizes[path.Join(cfg.Dir, fileName(want.Generation, s.Base, s.Edition, logSuffix))] >= s.Size
+		switch {
+		case !s.Upload.Exists() && whole:
+		case !s.Upload.Exists():
+			needed += int64(s.Size)
+		case whole && (trusted || !unoffered[i]):
+			own = append(own, i)
+		case unoffered[i], room != nil && have.Upload.Exists():
+			out[i] = true
+		default:
+			optional = append(optional, i)
+		}
+	}
+	if room == nil {
+		return out, nil
+	}
+	fetches := needed > 0
+	for _, f := range l.staged { // Each is used or removed.
+		needed -= int64(l.sizes[f.name()])
+	}
+	for lacking := needed - room.Usable; fetches && lacking > 0 && len(own) > 0; own = own[1:] {
+		out[own[0]], lacking = true, lacking-int64(want.Segments[own[0]].Size)
+	}
+	for _, i := range slices.Backward(optional) {
+		needed += int64(want.Segments[i].Size)
+		out[i] = needed > room.Spare
+	}
+	return out, nil
+}
+
+// Locate sets Incoming.At for a source that offers the files of another manifest than the one that was planned.
+func (t *Transfer) Locate(offered *Manifest) error {
+	starts, at := map[Position]uint64{}, uint64(0)
+	for _, s := range offered.Stored() {
+		starts[s.Start(0)] = at
+		at += s.Size + uint64(indexPos(s.Entries))
+	}
+	for _, in := range t.Missing {
+		var ok bool
+		if in.At, ok = starts[in.want.Start(0)]; !ok {
+			return fmt.Errorf("segment: group %d: %s was evicted while the transfer was planned", t.cfg.Group, in.seg.logName)
+		}
+	}
+	return nil
+}
+
+// RemoveLeftOut precedes Install. It removes what the replica has of the segments that are left out: such a file can have the full
+// size without the right batches, as a reused one does. It empties each first, so the removal need not be durable.
+func RemoveLeftOut(cfg Config, m *Manifest, o LeftOut) error {
+	cfg, err := cfg.withDefaults()
+	if err != nil || len(o) == 0 {
+		return err
+	}
+	l, err := listDir(&cfg)
+	if err != nil {
+		return err
+	}
+	for i, f := range m.Files(cfg.Dir)[:2*len(o)] {
+		if !o[i/2] {
+			continue
+		}
+		if _, exists := l.sizes[f.Name]; exists {
+			cfg.Files.drop(f.Name)
+			if err = truncateFile(cfg.Disk, truncation{name: f.Name}); err == nil {
+				err = removeIfExists(cfg.Disk, f.Name)
+			}
+		}
+		for _, staged := range l.of[f.Name] {
+			err = errors.Join(err, removeIfExists(cfg.Disk, staged.name()))
+		}
+		if err != nil {
+			return fmt.Errorf("segment: group %d: remove the cold %s: %w", cfg.Group, f.Name, err)
+		}
+	}
+	return nil
+}
