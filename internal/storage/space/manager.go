@@ -35,6 +35,9 @@ const (
 // Watermark returns the free bytes below which a disk of the given size is Full.
 func Watermark(total uint64) uint64 { return min(total/20, 1<<30) }
 
+// LowMark returns the free bytes below which such a disk is Low.
+func LowMark(total uint64) uint64 { return min(total/10, 10*Watermark(total)) }
+
 // Options configure a Manager.
 type Options struct {
 	Disk disk.Disk
@@ -155,14 +158,20 @@ func (m *Manager) CoversStart() bool {
 // that a start makes of a log file then takes only the space of its records. Later writes to it may need the reserve.
 func (m *Manager) AllowSparseFiles() { m.sparse.Store(true) }
 
-// Total returns the size of the disk, or 0 if that is unknown. It asks the filesystem.
-func (m *Manager) Total() uint64 {
+// Free returns the free and the total bytes of the disk, or zeros if they are unknown. It asks the filesystem.
+func (m *Manager) Free() (free, total uint64) {
 	if m != nil {
-		if _, total, err := m.o.Free(); err == nil {
-			return total
+		if free, total, err := m.o.Free(); err == nil {
+			return free, total
 		}
 	}
-	return 0
+	return 0, 0
+}
+
+// Total returns the second result of Free.
+func (m *Manager) Total() uint64 {
+	_, total := m.Free()
+	return total
 }
 
 // Tend notices what other programs have written or removed, fills the reserve, and logs a change of the level. Call it when
@@ -232,7 +241,7 @@ func (m *Manager) levelOf(free, total uint64) Level {
 		return Critical
 	case free < mark:
 		return Full
-	case free < min(total/10, 10*mark):
+	case free < LowMark(total):
 		return Low
 	}
 	return Ample
