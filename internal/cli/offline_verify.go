@@ -72,6 +72,9 @@ func (e *env) printReport(r *verify.Report) error {
 	for _, m := range r.Repaired {
 		e.say("Repaired: %s", escape.Text(m.String()))
 	}
+	if r.ColdBytes > 0 {
+		e.say("Not verified: %s in the cold tier, which galgo backup verify --read checks.", human.Size(r.ColdBytes))
+	}
 	if r.Elsewhere > 0 {
 		e.say("Not verified: %s that only other nodes have.", human.Count(uint64(r.Elsewhere), "partition"))
 	}

@@ -103,6 +103,9 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		} else if ok && !view.IsRestoring(t) {
 			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
 		}
+		if ok {
+			addTier(&r, &t.Options)
+		}
 		if ok && view.Queues().Len() > 0 {
 			r.Queues = topicQueues{e, t.Stream, t.ID}
 		}
@@ -194,6 +197,31 @@ func configuredRollBytes(o *schema.TopicOptions) uint64 {
 		return size
 	}
 	return 0
+}
+
+// A partition with a local size has about segmentsPerLocalSize files, of tieredRollMin bytes at least.
+const (
+	segmentsPerLocalSize = 4
+	tieredRollMin        = 1 << 20
+)
+
+// addTier adds the rules of a topic with local_retention, of which only sealed segments leave the disk. They delete nothing, so they
+// also hold during a restore and while retention is paused.
+func addTier(r *partition.Retention, o *schema.TopicOptions) {
+	local := o.Configs.LocalRetention()
+	if r.Tiered = local.Enabled; !r.Tiered {
+		return
+	}
+	size := o.Configs.Scaled(schema.ConfigSegmentBytes, 1)
+	if size == galgo.Never {
+		size = min(max(local.Bytes/segmentsPerLocalSize, tieredRollMin), partition.TieredRollBytes)
+	}
+	if size < cmp.Or(r.RollBytes, o.SegmentSize) {
+		r.RollBytes = size
+	}
+	if age := o.Configs.Scaled(schema.ConfigSegmentMs, 1000); age != galgo.Never {
+		r.RollAge = age
+	}
 }
 
 // addCompaction adds the rules of a compacted topic. Only sealed segments are compacted, so they include when to seal one.

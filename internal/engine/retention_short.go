@@ -71,6 +71,7 @@ func hasShortTimes(t *metadata.Topic) bool {
 	}
 	r := topicRetention(t, false)
 	addCompaction(&r, t.Options.Configs, t.Options.SegmentSize)
+	addTier(&r, &t.Options)
 	short := func(micros uint64) bool { return micros > 0 && micros <= shortTimeMax }
 	return short(r.Expiry) || short(r.RollAge) || short(r.Compaction.MinLag) || r.Compaction.Enabled && r.Compaction.TombstoneRetention <= shortTimeMax
 }

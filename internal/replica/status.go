@@ -33,9 +33,10 @@ type Status struct {
 	// Moving means that this is a learner of a partition which moves to this node or away from it. The node lacks nothing
 	// that the group expects of it, unlike one with a replaced disk.
 	Moving bool
-	// Bytes is the size of a partition. While Fetching, BytesLeft are still missing from a peer's checkpoint.
+	// Bytes is the size of a partition without its cold segments. While Fetching, BytesLeft are still missing from a peer's checkpoint.
 	Bytes, BytesLeft  uint64
-	Fetching, NoSpace bool // NoSpace: the fetch waits for free disk space
+	Evictable         uint64 // the part of Bytes that a filling disk gives up
+	Fetching, NoSpace bool   // NoSpace: the fetch waits for free disk space
 
 	// Slow has the nodes whose replicas lose ground to the producers. Only a primary knows them.
 	Slow membership.NodeSet

@@ -10,4 +10,5 @@ type Copy struct {
 	// NextConsumerGroup is above the id of every consumer group that the partition knows.
 	NextConsumerGroup uint64
 	Importing         bool // It has only a part of a restore. A mirror's copy is valid wherever it ends.
+	Uploads           bool // It refers to objects of the cold tier.
 }

@@ -39,6 +39,8 @@ type GroupSpec struct {
 	Restoring bool
 	// Mirrored means that a mirror copied the partition when this replica started.
 	Mirrored bool
+	// Tiered means that the topic has local_retention. The shard updates it with the rule of retention.
+	Tiered bool
 }
 
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
@@ -57,6 +59,6 @@ func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bo
 		ID: vsr.GroupID(p.Group), Incarnation: p.CreatedRevision, Stream: p.Stream, Topic: p.Topic, Partition: p.ID,
 		SegmentSize: o.SegmentSize, MessagesToSave: o.MessagesRequiredToSave, BytesToSave: o.SizeOfMessagesRequiredToSave,
 		Preallocate: o.PreallocateSegments, PurgeGeneration: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil},
-		Restoring: v.IsRestoring(t), Mirrored: v.IsMirroredGroup(group), Emptied: p.WasEmptied(),
+		Restoring: v.IsRestoring(t), Mirrored: v.IsMirroredGroup(group), Emptied: p.WasEmptied(), Tiered: o.Configs.LocalRetention().Enabled,
 	}, o, true
 }

@@ -108,10 +108,10 @@ func (r *run) agree(a *cursor, live []*cursor) bool {
 	for _, b := range live {
 		switch {
 		case a == b:
-		case b.base() != a.base() && b.started:
+		case b.base() != a.base() && b.started && b.Machine.Store().Tier().IsLocal(a.base()):
 			r.problem(a.Group, "at offset %d batches differ: %s has one in %v, but %s continues at offset %d in %v", a.base(), a.name, a.at, b.name, b.base(), b.at)
 			return false
-		case b.base() != a.base(): // b has already dropped these messages
+		case b.base() != a.base(): // b has already dropped or evicted these messages
 		case !bytes.Equal(a.record, b.record):
 			n := firstDifference(a.record, b.record)
 			r.problem(a.Group, "the batches at offset %d differ from their byte %d on: %s in %v, %s in %v", a.base(), n, a.name, a.at, b.name, b.at)
@@ -133,4 +133,22 @@ func firstDifference(a, b []byte) int {
 		}
 	}
 	return n
+}
+
+// coldBytes returns the size of the segments of which no directory has a file, going by the copy that has applied the most.
+func coldBytes(all []*groupCopy) (bytes uint64) {
+	if len(all) == 0 {
+		return 0
+	}
+	newest := slices.MaxFunc(all, func(a, b *groupCopy) int { return cmp.Compare(a.Machine.Op(), b.Machine.Op()) }).Machine
+	for _, s := range newest.Store().Tier().Sealed() {
+		hasFile := func(m *groupCopy) bool {
+			own, ok := m.Machine.Store().Tier().At(s.Start(newest.Generation()))
+			return ok && own.Residence == segment.Local
+		}
+		if !slices.ContainsFunc(all, hasFile) {
+			bytes += s.Size
+		}
+	}
+	return bytes
 }

@@ -116,6 +116,9 @@ func (r *run) repairPartition(p *directory, id vsr.GroupID) error {
 	manifest := a.Machine.Store().Manifest()
 	for _, s := range manifest.Stored() {
 		at := s.Start(manifest.Generation)
+		if a.Machine.Store().Scan(at) == nil { // It is cold.
+			continue
+		}
 		if err := r.repairSegment(p, a, at); err != nil {
 			return err
 		}

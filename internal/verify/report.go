@@ -11,6 +11,8 @@ type Report struct {
 	Repaired    []Problem   `json:"mended,omitempty"` // the files that Repair has repaired
 	// Elsewhere counts the partitions that were not verified, because only other nodes have them.
 	Elsewhere int `json:"partitions_elsewhere,omitempty"`
+	// ColdBytes is the size of the segments that were not verified, because none of the directories has their files.
+	ColdBytes uint64 `json:"cold_bytes,omitempty"`
 }
 
 // Directory describes one of the verified data directories in a Report.

@@ -156,6 +156,7 @@ func (r *run) comparePartition(id vsr.GroupID) {
 	before := len(r.report.Problems)
 	g := r.compareGroup(all)
 	counted := r.compareRecords(all)
+	r.report.ColdBytes += coldBytes(all)
 	for _, m := range all {
 		m.checkDuplicates()
 		m.checkState()

@@ -99,7 +99,7 @@ func readPlanHead(r *codec.Reader) planHead {
 //	   4  copies      count, at least 1; the metadata first; each:
 //	  16    group, member id
 //	   1    verdict
-//	   2    in doubt, importing: 0 or 1 each
+//	   2    in doubt, importing: 0 or 1 each; the second has 2 added if the copy has uploads
 //	5+9n    epoch, and its members: count, and a node id and a member id each
 //	5+9n    the same of a reconfiguration that ends the log; zeros if there is none
 //	   8    view, log view
@@ -134,10 +134,15 @@ func decodeSurvey(b []byte) (*survey, error) {
 	return s, r.End()
 }
 
+const flagImporting, flagUploads = 1, 2
+
 const copySizeMin = 16 + 3 + 2*5 + 8 + 56 + 4 + 16
 
 func appendCopy(b []byte, c *shard.Copy) []byte {
 	b = codec.AppendBool(codec.AppendBool(append(appendAll(b, uint64(c.Group), c.MemberID), uint8(c.Verdict)), c.InDoubt), c.Importing)
+	if c.Uploads {
+		b[len(b)-1] |= flagUploads
+	}
 	b = appendEpoch(appendEpoch(b, c.Epoch, c.Members), c.NextEpoch, c.NextMembers)
 	b = le.AppendUint32(le.AppendUint32(b, uint32(c.View)), uint32(c.LogView))
 	b = appendAll(b, c.Timestamp, uint64(c.Commit), uint64(c.End), uint64(c.First), c.NextOffset, c.PurgeGeneration, c.NextConsumerGroup)
@@ -150,7 +155,10 @@ func appendCopy(b []byte, c *shard.Copy) []byte {
 
 func readCopy(r *codec.Reader) (c shard.Copy) {
 	c.Group, c.MemberID = vsr.GroupID(r.Uint64("group")), r.Uint64("member id")
-	c.Verdict, c.InDoubt, c.Importing = replica.Verdict(r.Uint8("verdict")), readBool(r), readBool(r)
+	c.Verdict, c.InDoubt = replica.Verdict(r.Uint8("verdict")), readBool(r)
+	flags := r.Uint8("flags")
+	r.FailIf("flags", flags > flagImporting|flagUploads)
+	c.Importing, c.Uploads = flags&flagImporting != 0, flags&flagUploads != 0
 	c.Epoch, c.Members = readEpoch(r)
 	c.NextEpoch, c.NextMembers = readEpoch(r)
 	c.View, c.LogView, c.Timestamp = vsr.View(r.Uint32("view")), vsr.View(r.Uint32("log view")), r.Uint64("timestamp")

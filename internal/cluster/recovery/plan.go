@@ -124,6 +124,7 @@ func (p *planner) run() error {
 	p.report.ReusesOffsets = p.view.Level() < schema.Level5
 	p.change.LostOps = p.report.Metadata.Action == Forced || p.report.Metadata.Corrupt > 0
 	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
+	p.change.NewSeries = p.change.NewSeries || usesTier(p.view, byGroup)
 	lowered := p.machine.Recover(&p.change)
 	for i := range p.report.Partitions {
 		g := &p.report.Partitions[i]
@@ -255,6 +256,18 @@ func (p *planner) planPartition(q *metadata.Partition, all copies) {
 	}
 	p.compareWithBackup(&g, known.PurgeGeneration)
 	p.report.Partitions = append(p.report.Partitions, g)
+}
+
+// usesTier reports whether any partition has uploads or will make some. A recovery can bring back a segment that a backup of the
+// present series shows as gone, and whose objects its collector would delete (O12).
+func usesTier(v *metadata.View, byGroup map[vsr.GroupID]copies) bool {
+	for q := range v.AllPartitions() {
+		t, _ := v.TopicOf(q)
+		if t.Options.Configs.LocalRetention().Enabled || slices.ContainsFunc(byGroup[vsr.GroupID(q.Group)], func(c copyOn) bool { return c.Uploads }) {
+			return true
+		}
+	}
+	return false
 }
 
 // withUncreated adds the members of epoch 0 whose nodes have not applied the creation of the partition yet.

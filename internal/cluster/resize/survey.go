@@ -40,7 +40,8 @@ type report struct {
 	Capacity     uint64        `json:"capacity"`
 	Used         uint64        `json:"used"`
 	ReplicaBytes uint64        `json:"replica_bytes"`
-	Primaries    int           `json:"primaries"` // of partitions
+	Evictable    uint64        `json:"evictable,omitempty"` // the part of Used that makes way for new replicas
+	Primaries    int           `json:"primaries"`           // of partitions
 	// Groups leaves out the replicas that are caught up and have nothing else to report.
 	Groups []groupReport `json:"groups,omitempty"`
 }
@@ -93,6 +94,7 @@ func (s *Service) report(done func(*report)) {
 		defer mu.Unlock()
 		exists[g.Group] = true
 		r.ReplicaBytes += g.Bytes
+		r.Evictable += st.Evictable
 		if st.Primary && st.Group != vsr.MetadataGroup {
 			r.Primaries++
 		}
@@ -191,7 +193,7 @@ func (s *Service) survey(ctx context.Context) (*metadata.View, allocator.Input, 
 			r = &report{}
 		}
 		last, known := s.nodes[n.ID]
-		nodes[n.ID] = allocator.NodeReport{Up: r.Ready, Since: since(r, last, known, s.silences.byDisk[n.Disk], now), Capacity: r.Capacity, Used: r.Used}
+		nodes[n.ID] = allocator.NodeReport{Up: r.Ready, Since: since(r, last, known, s.silences.byDisk[n.Disk], now), Capacity: r.Capacity, Used: r.Used - min(r.Used, r.Evictable)}
 		for _, g := range r.Groups {
 			groups[g.Group] = allocator.GroupReport{Bytes: max(g.Bytes, groups[g.Group].Bytes), Disputed: g.Disputed || groups[g.Group].Disputed}
 		}

@@ -57,6 +57,7 @@ type checkpointer struct {
 	done    []func(error)
 
 	backoff sched.Backoff
+	large   int // see warnOfSize
 
 	retaining  []*dataGroup // groups whose WAL is kept below their checkpoint for a peer
 	reclaiming bool         // releaseRetained is freeing files
@@ -213,6 +214,7 @@ func (k *checkpointer) unsaved() bool {
 }
 
 func (k *checkpointer) syncGroup(g *dataGroup) bool {
+	g.tier().Enabled = g.spec.Tiered
 	j := g.machine.BeginCheckpoint()
 	if j == nil {
 		return false
@@ -248,6 +250,7 @@ func (k *checkpointer) writeTable() {
 		}
 		rows = append(rows, tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, memberID: g.spec.MemberID, groupCheckpoint: g.synced})
 	}
+	k.warnOfSize(rows)
 	var sum snapshot.Sum
 	k.exec.Go(sched.QueueCheckpoint, func() (err error) {
 		sum, err = k.tables.write(number, rows)
@@ -259,6 +262,19 @@ func (k *checkpointer) writeTable() {
 		}
 		k.pair(number, sum, rows)
 	})
+}
+
+// warnOfSize reports a table that has half the size at which checkpoints fail.
+func (k *checkpointer) warnOfSize(rows []tableRow) {
+	size := 0
+	for i := range rows {
+		size += rowHead + len(rows[i].blob)
+	}
+	if size < snapshot.SizeMax/2 {
+		k.large = 0
+	} else if k.large++; sched.ShouldLog(k.large) {
+		k.note("the checkpoint of a shard nears its limit, at which the node stops; raise system.shards, add nodes, or shorten the retention of topics with many segments", "shard", k.shard, "bytes", size, "limit", snapshot.SizeMax)
+	}
 }
 
 // pair makes the WAL name the new checkpoint table (phase 3).

@@ -49,6 +49,7 @@ type groupCleaning struct {
 	listed   bool   // it is waiting or running
 	sealed   uint64 // offset after the sealed segments at the last look
 	expired  bool   // a truncation since then may have left segments to thin
+	recalls  bool   // a pass is due, and waits for the files of cold segments
 	failures int    // consecutive passes
 	wait     peerWait
 	kinds    [partition.CleaningKinds]passHistory
@@ -78,13 +79,30 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 		return
 	}
 	c.dropReplacement(g)
-	if work, due := g.machine.DueCleaning(c.ruleOf(g, r)); due {
+	if work, due := g.dueCleaning(c.ruleOf(g, r)); due {
 		l := &c.short
 		if g.cleaning.kinds[work.Kind()].long {
 			l = &c.long
 		}
 		g.cleaning.listed, l.waiting = true, append(l.waiting, g)
 		c.enter(l)
+	}
+}
+
+// dueCleaning returns the pass that is due, once its segments are local. It has the others recalled, and keeps all from being
+// evicted until it is called again (O8).
+func (g *dataGroup) dueCleaning(r partition.Retention) (partition.Cleaning, bool) {
+	work, due := g.machine.DueCleaning(r)
+	if !due {
+		work = partition.Cleaning{}
+	}
+	g.cleaning.recalls = !g.tier().Need(work.Offsets())
+	return work, due && !g.cleaning.recalls
+}
+
+func (c *cleaner) noteRecalled(g *dataGroup) {
+	if g.cleaning.recalls {
+		c.consider(g, *c.retention.limitsOf(g))
 	}
 }
 
@@ -138,7 +156,7 @@ func (c *cleaner) begin(l *cleanerLane) {
 		l.waiting[0], l.waiting = nil, l.waiting[1:]
 		if c.mayClean(g) {
 			r := c.ruleOf(g, *c.retention.limitsOf(g))
-			if work, due := g.machine.DueCleaning(r); due {
+			if work, due := g.dueCleaning(r); due {
 				l.running = newCleaning(c, l, g, work, r.Compaction)
 				l.running.begin()
 				return

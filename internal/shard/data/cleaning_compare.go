@@ -16,6 +16,7 @@ import (
 //
 // The primary alone decides what a pass removes, and a swap destroys the copies that could outvote a wrong batch with
 // valid checksums. So a majority must have all that the pass reads, and no replica may have anything else.
+// A majority has confirmed an uploaded segment already, and may have evicted it since.
 func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next func()) {
 	if len(segments) == 0 || p.g.replica.Alone() {
 		next()
@@ -69,6 +70,9 @@ func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, respons
 		case r.End == end:
 			equal++
 		}
+	}
+	if s, _ := p.g.tier().At(from); s.Upload.Exists() {
+		return nil
 	}
 	switch {
 	case equal <= len(responses) && p.g.cleaning.wait.continues(p.term, p.host.Now(), p.machine.Store().Bytes()):

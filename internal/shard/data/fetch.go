@@ -199,6 +199,8 @@ func (f *fetch) plan() {
 	var t *segment.Transfer
 	var local segment.Manifest
 	var invalid error
+	unoffered, tiered := f.ckpt.row.leftOut, g.spec.Tiered
+	var leftOut segment.LeftOut
 	removed, full, covered := 0, fr.cfg.Space.Level() >= space.Full, g.saved.head.Op == g.replica.Core().Head()
 	if full && g.saved.head.Op < g.head.Op { // Only the segments of a checkpoint are removed.
 		fr.ckpt.request()
@@ -213,7 +215,14 @@ func (f *fetch) plan() {
 		if err := old.Discard(); err != nil { // what an earlier release has fetched may take the room that is needed
 			return err
 		}
+		if leftOut, err = segment.LeaveOut(cfg, &local, want, unoffered, extend, fr.cfg.transferRoom(tiered)); err != nil {
+			return err
+		}
+		want = want.Without(leftOut)
 		if t, err = segment.PlanTransfer(cfg, &local, want, extend); err != nil {
+			return err
+		}
+		if err := t.Locate(f.ckpt.Without(unoffered)); err != nil {
 			return err
 		}
 		_, needed := t.Left()
@@ -225,8 +234,11 @@ func (f *fetch) plan() {
 		}
 		return errors.Join(err, fr.cfg.checkSpace(f.use, needed))
 	}, func(err error) {
+		if f.ckpt.row.leftOut = leftOut; len(leftOut) > 0 { // The installation goes by this replica's choice.
+			g.repair.droppedBelow, g.repair.wanted = leftOut.DroppedBelow(&f.ckpt.Manifest), want
+		}
 		if removed > 0 {
-			fr.note("removed segments that the other replicas have dropped, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
+			fr.note("removed segments that the other replicas have dropped or uploaded, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
 		}
 		switch {
 		case f.ended:

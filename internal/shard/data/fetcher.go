@@ -110,7 +110,7 @@ func (fr *fetcher) begin(g *dataGroup, source membership.NodeID, o vsr.Offer) {
 	if g.catchUp == nil {
 		g.catchUp = &catchUp{}
 		fr.catching++
-		left := o.Size - min(o.Size, g.machine.Store().Bytes()) // an estimate, until the fetch has its list of segments
+		left := o.Size - min(o.Size, g.tier().LocalBytes()) // an estimate, until the fetch has its list of segments
 		fr.count(g, shard.TransferCounts{Partitions: 1, Left: int64(left)})
 	}
 	g.catchUp.fetch = f

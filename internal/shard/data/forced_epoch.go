@@ -20,7 +20,7 @@ func Survey(d *Shard, copies []shard.Copy) ([]shard.Copy, error) {
 			return nil, err
 		}
 		m := g.machine
-		c := shard.Copy{Copy: found, NextOffset: m.NextOffset(), PurgeGeneration: m.Generation(), Importing: partition.LacksImport(m, false)}
+		c := shard.Copy{Copy: found, NextOffset: m.NextOffset(), PurgeGeneration: m.Generation(), Importing: partition.LacksImport(m, false), Uploads: g.tier().HasUploads()}
 		for _, key := range m.KnownGroups() {
 			c.NextConsumerGroup = uint64(key) + 1
 		}

@@ -27,6 +27,7 @@ type dataGroup struct {
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
 	inBacklog    bool // it is in resumer.backlog
+	inUploaded   bool // it is in Tier.uploaded
 	wake         wakeState
 	held         bool // it is in Cutter.held
 	gone         bool // it was removed; the completions of running jobs check this

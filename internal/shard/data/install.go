@@ -144,9 +144,12 @@ func (in *installer) turn(g *dataGroup) {
 
 // installFiles does step 3, and opens a state machine on the files.
 func (in *installer) installFiles(g *dataGroup) {
-	cfg, c := g.install.config, g.install.ckpt.Checkpoint
+	cfg, c, leftOut := g.install.config, g.install.ckpt.Checkpoint, g.install.ckpt.row.leftOut
 	var machine *partition.Machine
 	g.stage(in.env, func() (err error) {
+		if err := segment.RemoveLeftOut(cfg.Config, &c.Manifest, leftOut); err != nil {
+			return err
+		}
 		if err = segment.Install(cfg.Config, &c.Manifest); err == nil {
 			machine, err = partition.Open(cfg, c, c.Op+1) // the ops after the checkpoint are applied from the WAL again
 		}
@@ -166,6 +169,7 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	g.install.active, g.install.installation = false, nil
 	machine.ContinueFrom(g.machine)
 	g.machine, g.ledTerm = machine, noTerm
+	in.repairer.keepDamaged(g)
 	g.sweeping = true // deleter.noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
 	g.head, g.membership, g.synced = k.ckpt.row.head, k.ckpt.row.membership, k.ckpt.row.groupCheckpoint

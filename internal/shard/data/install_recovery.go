@@ -113,6 +113,9 @@ func (rc *recovery) resumeInstall(s shard.GroupSpec, row *tableRow) (bool, error
 		return false, err
 	}
 	*row = c.row
+	if err := segment.RemoveLeftOut(cfg, &c.Manifest, c.row.leftOut); err != nil {
+		return false, err
+	}
 	return true, segment.ResumeInstall(cfg, &c.Manifest)
 }
 

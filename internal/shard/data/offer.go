@@ -47,11 +47,14 @@ func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, verify bool, done
 }
 
 // offerUnreadable starts a full scan after a file of an offered checkpoint could not be read,
-// unless a purge, retention or compaction has dropped one of them.
+// unless a purge, retention or compaction has dropped one of them, or it was evicted.
 func (of *offers) offerUnreadable(g *dataGroup, p replica.Parts) {
 	for _, part := range p[min(len(p), 1):] {
 		if n, _ := segment.ParseName(path.Base(part.Name)); g.scan(segment.Position{Generation: n.Generation, Base: n.Base, Edition: n.Edition}) == nil {
 			of.ckpt.requestIfObsolete(g)
+			if g.tier().HasUploads() { // The next offer leaves the file out, even if it is of the same checkpoint.
+				g.transfer.ForgetOffer()
+			}
 			return
 		}
 	}
@@ -68,9 +71,18 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 		g.replica.MarkCorrupt("cannot decode this replica's own checkpoint: " + err.Error())
 		return nil
 	}
-	table := encodeOffered(tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced})
+	leftOut := segment.NewLeftOut(&c.Manifest)
+	for i, s := range c.Segments {
+		now, retained := g.tier().At(s.Start(c.Generation))
+		if s.Upload.Exists() {
+			leftOut[i] = !retained || now.Residence != segment.Local
+		} else if now.Residence == segment.Damaged { // The next checkpoint can leave it out.
+			return nil
+		}
+	}
+	table := encodeOffered(tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, groupCheckpoint: g.synced, leftOut: leftOut})
 	p := replica.Parts{{Bytes: table, Size: int64(len(table))}}
-	for _, f := range c.Files(segment.Dir(uint64(g.spec.ID))) {
+	for _, f := range c.Without(leftOut).Files(segment.Dir(uint64(g.spec.ID))) {
 		opened, err := c.Decrypted(cfg.Config, f)
 		if err != nil {
 			panic(fmt.Sprintf("shard: group %d: cannot open its checkpoint with its own configuration: %v; this is a bug in galgo", g.spec.ID, err))
@@ -84,8 +96,8 @@ func partsOf(cfg partition.Config, g *dataGroup) replica.Parts {
 //
 //	off  size  field
 //	  0     4  length  n
-//	  4     n  table   with one row, for this group
-//	4+n        files   with the sizes that the checkpoint gives: for each segment,
+//	  4     n  table   with one row, for this group; if that has uploads, then which segments are left out
+//	4+n        files   with the sizes that the checkpoint gives: for each other segment,
 //	                   oldest first and a replacement last, the log and then the index
 type peerCheckpoint struct {
 	*partition.Checkpoint
@@ -96,7 +108,7 @@ type peerCheckpoint struct {
 // encodeOffered returns the length and the table of a peerCheckpoint.
 func encodeOffered(row tableRow) []byte {
 	row.memberID = membershipSum(row.membership)
-	b := appendTable(make([]byte, 4), []tableRow{row})
+	b := row.leftOut.Append(appendTable(make([]byte, 4), []tableRow{row}))
 	binary.LittleEndian.PutUint32(b, uint32(len(b)-4))
 	return b
 }
@@ -131,7 +143,7 @@ func decodeOffered(b []byte, s shard.GroupSpec) (c peerCheckpoint, err error) {
 	if c.files, err = filesAt(b, uint64(len(b))); err != nil {
 		return c, err
 	}
-	rows, err := decodeTable(b[4:c.files])
+	rows, marks, err := cutTable(b[4:c.files])
 	switch {
 	case err != nil:
 		return c, badOffer("%v", err)
@@ -143,6 +155,9 @@ func decodeOffered(b []byte, s shard.GroupSpec) (c peerCheckpoint, err error) {
 	c.row = rows[0]
 	c.row.memberID = 0
 	if c.Checkpoint, err = partition.SkimCheckpoint(c.row.blob); err != nil {
+		return c, badOffer("%v", err)
+	}
+	if c.row.leftOut, err = segment.DecodeLeftOut(marks, &c.Manifest); err != nil {
 		return c, badOffer("%v", err)
 	}
 	if c.Op != uint64(c.row.head.Op) || c.Group != uint64(s.ID) || c.Incarnation != s.Incarnation {
@@ -157,7 +172,7 @@ func (c *peerCheckpoint) check(o vsr.Offer) error {
 		return badOffer("it covers op %d, %v, which is not the offered op", c.row.head.Op, c.row.head.Identity)
 	}
 	total := c.files
-	for _, f := range c.Files("") {
+	for _, f := range c.Without(c.row.leftOut).Files("") {
 		total += uint64(f.Size)
 	}
 	if total != o.Size {

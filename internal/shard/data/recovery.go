@@ -203,6 +203,7 @@ func (d *Shard) recoverGroup(dir string, s shard.GroupSpec, row tableRow, promis
 		return err
 	}
 	machine.Recovered()
+	d.Tier.notice(g)
 	d.startCore(g, &r, promised)
 	g.anchored = s.Sync || r.Head.Op > row.head.Op // recovered ops are durable
 	return nil

@@ -37,6 +37,7 @@ type repairer struct {
 	*env
 	background *sched.Budget
 	peers      *rangeClient
+	ckpt       *checkpointer
 	inCluster  bool
 
 	ranges   []*corruptRange
@@ -97,6 +98,7 @@ type corruptSegment struct {
 	g  *dataGroup
 	at segment.Position
 	corruption.Finding
+	damaged bool // see useUpload
 }
 
 // Repair starts a repair at the position where a poll has found corruption. It calls done on the event loop, with true
@@ -223,7 +225,7 @@ func (m *repairer) next() (next *corruptRange) {
 // so.
 func (m *repairer) resolveFile(s corruptSegment) bool {
 	switch x := s.g.scan(s.at); {
-	case s.g.installing():
+	case s.g.installing(), s.awaitsRecall():
 		return false
 	case x == nil || s.g.repair.isDropped(s.at):
 		m.findings.Forget(s.Same)
@@ -253,6 +255,9 @@ func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, the
 			return
 		}
 		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
+			if m.useUpload(w, x, err.Error()) {
+				return
+			}
 			m.report(w, x, err.Error(), "; check the device and the permissions of the file")
 		}
 		w.incomplete = true
@@ -297,6 +302,9 @@ func (m *repairer) vote(w *corruptRange, responses []membership.Frame, all bool)
 		return err
 	}, func(x *segment.Scanner) {
 		m.notifyDissenters(w, x, &j)
+		if needsUpload(w, &h, &j) && m.useUpload(w, x, cmp.Or(j.Fault, "it differs from another copy")) {
+			return
+		}
 		m.applyVote(w, x, &j)
 		m.advance(w, x, &j)
 	})
@@ -357,7 +365,7 @@ func (m *repairer) report(w *corruptRange, x *segment.Scanner, fault, advice str
 	f := corruption.Finding{Kind: corruption.InSegment, Group: w.g.spec.ID, File: x.File(), Detail: fault}
 	known := slices.ContainsFunc(m.files, func(s corruptSegment) bool { return s.Same(f) })
 	if !known {
-		m.files = append(m.files, corruptSegment{w.g, w.from, f})
+		m.files = append(m.files, corruptSegment{g: w.g, at: w.from, Finding: f})
 	}
 	f.Detail += advice
 	if !known || advice != "" && sched.ShouldLog(w.attempts) {

@@ -224,7 +224,7 @@ func readSum(x *segment.Scanner, r vsr.Range) (response vsr.Rest, corrupt *segme
 	return response, s.Corrupt, err
 }
 
-// scan returns a scanner for the segment of a position, or nil if the group or the segment is gone.
+// scan returns a scanner for the segment of a position, or nil if the group or the segment is gone, or is not local.
 // g may be nil.
 func (g *dataGroup) scan(at segment.Position) *segment.Scanner {
 	if g == nil || g.gone {

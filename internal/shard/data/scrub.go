@@ -84,7 +84,7 @@ func (s *scrubber) measure() uint64 {
 	if s.stepsLeft--; s.stepsLeft < 0 {
 		s.total, s.stepsLeft = 0, len(s.groups.sorted)/measuresPerStep
 		for _, g := range s.groups.sorted {
-			s.total += g.machine.Store().Bytes() + uint64(g.machine.Store().Len())*fileCost
+			s.total += g.tier().LocalBytes() + uint64(g.tier().LocalLen())*fileCost
 		}
 	}
 	return s.total
@@ -120,6 +120,9 @@ func (s *scrubber) load() {
 	for _, old := range s.ranges {
 		if w := s.repairer.suspect(s.groups.byID[old.group], old.at); w != nil && old.disputed {
 			w.dispute()
+			if now, _ := w.g.tier().At(old.at); now.Upload.Exists() { // The range may have been longer than one round.
+				w.until = now.Size
+			}
 		}
 	}
 	for _, g := range s.groups.sorted {
@@ -153,6 +156,11 @@ func (m *repairer) unresolved() (all []savedRange) {
 	for _, w := range m.ranges {
 		if w.attempts > 0 || w.disputed {
 			all = append(all, savedRange{w.g.spec.ID, w.from, w.disputed})
+		}
+	}
+	for _, s := range m.files {
+		if s.damaged && len(all) < rangesMax { // A start would otherwise trust the file, whose checksums may be valid.
+			all = append(all, savedRange{s.g.spec.ID, s.at, true})
 		}
 	}
 	return all

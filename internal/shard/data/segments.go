@@ -62,6 +62,7 @@ func (sw *segmentWriter) write(g *dataGroup, force bool) {
 // files, and the node does not run out of them.
 func (sw *segmentWriter) beginWrite(g *dataGroup, force bool) (job func() error, done func(error)) {
 	store, syncs := g.machine.Store(), sw.atFileLimit()
+	store.Tier().Enabled = g.spec.Tiered
 	sw.countUnsynced(g, max(g.unsynced, 1))
 	if syncs {
 		j := store.BeginSync()

@@ -52,6 +52,7 @@ type Shard struct {
 
 	rebalancing rebalancing
 	Cutter      *Cutter
+	Tier        *Tier
 
 	// Writing batches to disk.
 	bodies   *bodyStore
@@ -104,7 +105,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.queueOps = &queueOps{cfg: cfg, memory: d.queueMemory}
 
 	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
-	d.repairer = &repairer{env: e, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
+	d.repairer = &repairer{env: e, ckpt: d.ckpt, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
 	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
@@ -117,6 +118,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	}
 
 	d.cleaner = &cleaner{env: e, cfg: cfg, retention: d.retention, peers: d.peers, repairer: d.repairer, long: cleanerLane{long: true}}
+	d.Tier = &Tier{env: e, cfg: cfg, ckpt: d.ckpt, cleaner: d.cleaner, repairer: d.repairer}
 	d.retention.onPass = d.cleaner.consider
 	d.ckpt.onSaved = d.installer.noteSaved
 	d.segments.onIdle, d.segments.onMissing = d.ckpt.syncNext, d.fullScanner.findMissing
@@ -165,6 +167,7 @@ func (d *Shard) turnGroup(g *dataGroup) {
 	d.cleaner.noteSealed(g)
 	d.fetcher.endCatchUp(g)
 	d.installer.turn(g)
+	d.Tier.notice(g)
 	g.publishCatchingUp()
 	g.runWaiting(false)
 	g.publishPrimary()

@@ -70,7 +70,10 @@ func (d *Shard) status(g *dataGroup) replica.Status {
 	s.Saved = g.saved.head.Op
 	s.Readable = g.readable()
 	s.DiskFull = d.writer.DiskFull() || d.throttle.diskFull(g)
-	s.Bytes = g.machine.Store().Bytes()
+	s.Bytes = g.tier().LocalBytes()
+	if uploaded, cold, _ := g.tier().Bytes(); g.spec.Tiered {
+		s.Evictable = uploaded - cold
+	}
 	s.NoSpace = g.catchUp != nil && g.catchUp.counted.NoSpace > 0 // Such a replica spends nearly all its time between two fetches.
 	if c := g.catchUp; c != nil && c.fetch != nil {
 		s.Fetching, s.BytesLeft = true, uint64(max(c.counted.Left, 0))

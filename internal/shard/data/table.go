@@ -9,6 +9,7 @@ import (
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
+	"galgo/internal/storage/segment"
 	"galgo/internal/storage/snapshot"
 	"galgo/internal/storage/wal"
 	"galgo/internal/vsr"
@@ -40,6 +41,7 @@ type tableRow struct {
 	incarnation uint64
 	memberID    uint64
 	groupCheckpoint
+	leftOut segment.LeftOut // only in a peerCheckpoint
 }
 
 func appendTable(b []byte, rows []tableRow) []byte {
@@ -62,46 +64,52 @@ func appendTable(b []byte, rows []tableRow) []byte {
 }
 
 func decodeTable(b []byte) ([]tableRow, error) {
+	rows, rest, err := cutTable(b)
+	if len(rest) > 0 {
+		return nil, fmt.Errorf("%w: row %d: bytes after the last row", snapshot.ErrMalformed, len(rows))
+	}
+	return rows, err
+}
+
+// cutTable also returns the bytes after the table.
+func cutTable(b []byte) ([]tableRow, []byte, error) {
 	bad := func(i uint32, what string) error {
 		return fmt.Errorf("%w: row %d: %s", snapshot.ErrMalformed, i, what)
 	}
 	le := binary.LittleEndian
 	if len(b) < 4 {
-		return nil, bad(0, "no count")
+		return nil, nil, bad(0, "no count")
 	}
 	count := le.Uint32(b)
 	b = b[4:]
 	var rows []tableRow
 	for i := range count {
 		if len(b) < rowHead {
-			return nil, bad(i, "cut short")
+			return nil, nil, bad(i, "cut short")
 		}
 		r := tableRow{id: vsr.GroupID(le.Uint64(b)), incarnation: le.Uint64(b[8:])}
 		head, err := vsr.DecodeHeader(b[16:])
 		if err != nil {
-			return nil, fmt.Errorf("%w: row %d: %w", snapshot.ErrMalformed, i, err)
+			return nil, nil, fmt.Errorf("%w: row %d: %w", snapshot.ErrMalformed, i, err)
 		}
 		n, extended := le.Uint32(b[208:])&^rowExtended, le.Uint32(b[208:])&rowExtended != 0
 		switch {
 		case uint64(n) > uint64(len(b)-rowHead):
-			return nil, bad(i, "checkpoint truncated")
+			return nil, nil, bad(i, "checkpoint truncated")
 		case head.Group != r.id || head.Incarnation != r.incarnation:
-			return nil, bad(i, "header of another group")
+			return nil, nil, bad(i, "header of another group")
 		case i > 0 && r.id <= rows[i-1].id:
-			return nil, bad(i, "out of order")
+			return nil, nil, bad(i, "out of order")
 		}
 		r.head, r.blob = head, b[rowHead:rowHead+int(n)]
 		if b = b[rowHead+int(n):]; extended {
 			if b, err = r.decodeExtension(b); err != nil {
-				return nil, bad(i, err.Error())
+				return nil, nil, bad(i, err.Error())
 			}
 		}
 		rows = append(rows, r)
 	}
-	if len(b) > 0 {
-		return nil, bad(count, "bytes after the last row")
-	}
-	return rows, nil
+	return rows, b, nil
 }
 
 // decodeExtension decodes what follows the checkpoint in a row, and returns the rest of b.

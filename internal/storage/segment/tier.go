@@ -8,6 +8,7 @@ type Tier struct {
 	st *Store
 
 	uploaded, cold uint64          // bytes of the retained segments
+	coldLen        int             // the number of Cold ones
 	leaving        []*segment      // in the order of their eviction
 	needed         Range           // see Need
 	sealed         []SealedSegment // the last result of Sealed; nil once one of them has changed
@@ -34,6 +35,9 @@ func (t *Tier) HasUploads() bool { return t.uploaded > 0 }
 
 // LocalBytes returns the size of the segments that are not Cold.
 func (t *Tier) LocalBytes() uint64 { return t.st.bytes - t.cold }
+
+// LocalLen returns their number.
+func (t *Tier) LocalLen() int { return t.st.Len() - t.coldLen }
 
 // Sealed returns the sealed segments, oldest first. The result is shared, and never changes.
 func (t *Tier) Sealed() []SealedSegment {
@@ -110,10 +114,10 @@ func (im Importer) Adopt(op uint64, segments []Info) {
 // move changes the residence of a retained segment.
 func (t *Tier) move(s *segment, to Residence) {
 	if s.residence == Cold {
-		t.cold -= s.size
+		t.cold, t.coldLen = t.cold-s.size, t.coldLen-1
 	}
 	if to == Cold {
-		t.cold += s.size
+		t.cold, t.coldLen = t.cold+s.size, t.coldLen+1
 	}
 	s.residence, s.patches, s.newIndex, t.sealed = to, nil, nil, nil
 	s.cold.Store(to != Local)
@@ -127,7 +131,7 @@ func (t *Tier) forget(dropped []*segment) {
 			t.uploaded -= s.size
 		}
 		if s.residence == Cold {
-			t.cold -= s.size
+			t.cold, t.coldLen = t.cold-s.size, t.coldLen-1
 		}
 	}
 	t.leaving, t.sealed = slices.DeleteFunc(t.leaving, func(s *segment) bool { return s.gone.Load() }), nil

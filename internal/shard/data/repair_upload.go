@@ -1,0 +1,47 @@
+package data
+
+import (
+	"slices"
+
+	"galgo/internal/storage/segment"
+)
+
+// needsUpload reports whether a vote leaves any doubt, so that an upload should decide instead. Cold replicas have no vote, so a
+// version can win unopposed, and the upload outranks even a majority of files (O1).
+func needsUpload(w *corruptRange, h *segment.VoteInput, j *segment.VoteResult) bool {
+	differs := w.contested || len(j.Dissenters) > 0
+	return j.Undecided != nil || differs && (len(j.Patches) > 0 || len(h.Copies) < max(h.Replicas/2, 1))
+}
+
+// useUpload ends the round, and makes its segment Damaged, if that is uploaded. Polls then read the object store, and the
+// finding lasts until the file is recalled or evicted (O8).
+func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, fault string) bool {
+	if !w.g.tier().Damage(w.from) {
+		return false
+	}
+	w.attempts = 0 // so that the advice replaces an earlier one
+	m.report(w, x, fault, "; polls read the object store until this node has recalled the file from there")
+	i := slices.IndexFunc(m.files, func(s corruptSegment) bool { return s.g == w.g && s.at.SameSegment(w.from) })
+	if i >= 0 {
+		m.files[i].at, m.files[i].damaged = w.from, true
+	}
+	m.ckpt.requestFor(w.g, w.from)
+	m.closeRange(w)
+	m.busy, m.due = false, true
+	return true
+}
+
+// awaitsRecall reports whether the corrupt file of an uploaded segment is still there.
+func (s *corruptSegment) awaitsRecall() bool {
+	now, _ := s.g.tier().At(s.at)
+	return !s.g.gone && now.Residence == segment.Damaged
+}
+
+// keepDamaged marks the files that an installation has kept in the group's new store.
+func (m *repairer) keepDamaged(g *dataGroup) {
+	for _, s := range m.files {
+		if s.g == g && s.damaged {
+			g.tier().Damage(s.at)
+		}
+	}
+}
