@@ -38,9 +38,12 @@ type shelf struct {
 	size  int    // of a batch
 }
 
-func newShelf(t *testing.T, nodes, payload int) *shelf {
+func newShelf(t *testing.T, nodes, payload int, prepare ...func(*cluster)) *shelf {
 	s := &shelf{cluster: newCluster(t, nodes, worldConfig()), t: t}
 	admin, group := s.begin()
+	for _, f := range prepare {
+		f(s.cluster)
+	}
 	s.createTopic(admin, "t")
 	s.group = group("t", 0)
 	for i := range 20 {

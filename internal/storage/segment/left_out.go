@@ -26,9 +26,6 @@ func NewLeftOut(m *Manifest) LeftOut {
 	return make(LeftOut, len(m.Segments))
 }
 
-// Size returns the encoded length in bytes.
-func (o LeftOut) Size() uint64 { return uint64(len(o) + 8*min(len(o), 1)) }
-
 // Append encodes the marks, and appends them to b.
 func (o LeftOut) Append(b []byte) []byte {
 	if len(o) == 0 {
