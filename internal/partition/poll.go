@@ -25,7 +25,25 @@ type (
 	CorruptionError = segment.CorruptionError
 	// Position locates the batch at which a read has failed.
 	Position = segment.Position
+
+	// ColdSource gives a Plan the segments that are in the object store.
+	ColdSource = segment.ColdSource
+	// ColdSegment is such a segment.
+	ColdSegment = segment.ColdSegment
+	// ColdQuery selects one of its blocks.
+	ColdQuery = segment.ColdQuery
+	// ColdBlock holds the batches of that block.
+	ColdBlock = segment.ColdBlock
+	// ColdNotes keeps the progress of cold reads.
+	ColdNotes = segment.ColdNotes
+	// Pending is the error of a read that has to wait for the object store.
+	Pending = segment.Pending
+	// UploadTimes bounds the times in an uploaded segment.
+	UploadTimes = segment.UploadTimes
 )
+
+// UploadTimesMax is the most segments in Plan.Uploads.
+const UploadTimesMax = segment.UploadTimesMax
 
 // ErrStale is the error of a Plan that can no longer be read. The caller polls again.
 var ErrStale = segment.ErrStale
@@ -42,6 +60,8 @@ type PollRequest struct {
 	// Unless Below is 0, PollLast selects the last messages below this offset, and PollFromOffset sets Plan.Tally for
 	// the messages up to it.
 	Below uint64
+	// Uploads makes PollFromOffset set Plan.Uploads.
+	Uploads bool
 	// Uncommitted includes the messages of open and aborted transactions, like Kafka's read_uncommitted.
 	Uncommitted bool
 	// EarlyCommits includes the transactions of NoteCommit. Other replicas may not show those yet, so it is only for
@@ -64,7 +84,7 @@ func (m *Machine) Poll(req PollRequest, p *Plan) galgo.Code {
 	code := galgo.CodeOK
 	switch req.Strategy.Kind {
 	case galgo.PollFromOffset:
-		q.From, q.TallyBelow = req.Strategy.Value, req.Below
+		q.From, q.TallyBelow, q.Uploads = req.Strategy.Value, req.Below, req.Uploads
 	case galgo.PollFromTimestamp:
 		q.From, q.ByTime = req.Strategy.Value, true
 	case galgo.PollFirst:

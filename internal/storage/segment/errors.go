@@ -50,6 +50,8 @@ func (e *CorruptionError) nextStep() string {
 		return "no file was changed: restore the shard's checkpoint and write-ahead log, or move the file away if it does not belong to this group"
 	case errors.Is(e.Kind, errUndecodable):
 		return "all replicas store the same bytes, so report this as a bug; consumers can seek past the batch"
+	case errors.Is(e.Kind, errUpload):
+		return "a replica that has the file uploads it again; if none has, copy the object back from a copy of the store, or seek past the segment"
 	case errors.Is(e.Kind, errReceived):
 		return "poll again; if it recurs, check the memory of this node and of the nodes that have the partition"
 	case errors.Is(e.Kind, cipher.ErrKeyUnknown):

@@ -14,12 +14,15 @@ type Plan struct {
 	Generation, First, End uint64
 	// Beyond is set by the partition, after Store.Plan.
 	Beyond Beyond
-	// Decompression is set by the reader, after Store.Plan.
+	// Decompression and Cold are set by the reader, after Store.Plan.
 	Decompression Decompression
+	Cold          ColdSource
 	// Now is set by a reader that may rely on the recent checks of others; see sharedCheck.
 	Now time.Time
 	// Tally is nil unless the query has asked for it.
 	Tally *Tally
+	// Uploads is nil unless the query has asked for it.
+	Uploads []UploadTimes
 
 	cfg    *Config
 	want   target
@@ -30,6 +33,7 @@ type Plan struct {
 	bytes  int
 	spans  []span      // on disk, in order
 	memory []tailBatch // whole records that follow those of the spans; only hidden and empty ones are left out
+	cold   coldRead
 
 	received *Received // replaces spans and memory if another node has read the messages
 
@@ -58,6 +62,7 @@ type span struct {
 	memIndex []indexEntry
 	size     uint64 // average size of a message, in bytes
 	patches  []Patch
+	cold     int // 1 + its index in coldRead.segments, or 0 if it is read from its file
 	// unwritten holds the records after end that are only in memory. For a plan, it leaves out those that the tail
 	// serves, so it is empty except shortly after a swap, and in a backSearch.
 	unwritten []tailBatch
@@ -101,6 +106,8 @@ type Query struct {
 	Withheld uint64
 	// TallyBelow, unless it is 0, asks for the Tally from the offset From up to this one.
 	TallyBelow uint64
+	// Uploads asks for the first UploadTimesMax uploaded segments from the offset From on.
+	Uploads bool
 }
 
 // Plan fills p with the locations of the messages that q selects. It does no I/O. The plan is empty if there are no
@@ -118,6 +125,9 @@ func (st *Store) Plan(q Query, p *Plan) {
 	}
 	if q.TallyBelow > 0 {
 		p.Tally = st.segments.tally(max(q.From, q.First), min(q.TallyBelow, p.limit), q.Hidden)
+	}
+	if q.Uploads {
+		p.Uploads = st.segments.uploadTimes(q.From)
 	}
 	want := target{value: q.Hidden.Skip(max(q.From, q.First))}
 	if q.ByTime {
@@ -174,12 +184,14 @@ func (p *Plan) takeMemory(batches []tailBatch) {
 // the request without the tail.
 func (p *Plan) takeSpans(st *Store, t *tail) bool {
 	messages, bytes := uint64(0), uint64(0)
-	for _, s := range st.segments[st.segments.find(p.want):] {
+	segments := st.segments[st.segments.find(p.want):]
+	for i, s := range segments {
 		end := t.fileEnd(s)
 		if end == 0 || s.base >= p.limit {
 			return true
 		}
 		p.spans = append(p.spans, s.span(end, t.hiddenUnwritten(), st.rewriter.tail.unwritten()))
+		p.spans[i].cold = p.cold.add(s)
 		if len(p.spans) > 1 && s.base >= p.search.below { // the first span may contribute no message, and so may those that are searched
 			hidden := min(s.messages(), p.hidden.count(s.base, s.next()))
 			messages += s.messages() - hidden
@@ -189,6 +201,7 @@ func (p *Plan) takeSpans(st *Store, t *tail) bool {
 			return true
 		}
 		if messages >= uint64(p.count) || messages > 0 && bytes >= uint64(p.bytes) {
+			p.cold.addAhead(segments[i+1:])
 			return false
 		}
 	}
@@ -211,5 +224,5 @@ func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }
 func (p *Plan) Reset() {
 	clear(p.spans)
 	clear(p.memory)
-	*p = Plan{spans: p.spans[:0], memory: p.memory[:0]}
+	*p = Plan{spans: p.spans[:0], memory: p.memory[:0], cold: coldRead{segments: p.cold.segments[:0]}}
 }

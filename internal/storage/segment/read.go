@@ -40,12 +40,13 @@ type Reply struct {
 // keeps changing, but calls on one plan must not overlap.
 //
 // The error is ErrStale if the files were removed since the plan was made, or if a batch in memory
-// is corrupt; the caller polls again. It is a *CorruptionError if a file is corrupt, and otherwise
-// an I/O error. After an error the reply is empty, so that a failure never looks like the end of
+// is corrupt; the caller polls again. It is a *CorruptionError if a file or an upload is corrupt, a *Pending if
+// the object store has yet to deliver, and otherwise an I/O error. After an error the reply is empty, so that a failure never looks like the end of
 // the partition.
 func (p *Plan) Read(r *Reply) error {
 	r.reset()
 	err := p.read(r)
+	p.cold.release()
 	if err != nil {
 		r.reset()
 	}
@@ -63,6 +64,7 @@ func (p *Plan) read(r *Reply) (err error) {
 	for i := 0; i < len(p.spans) && !full && err == nil; i++ {
 		if p.spans[i].end > 0 {
 			full, err = p.readSpan(i, r)
+			err = p.spans[i].unlessEvicted(err)
 		}
 		if !full && err == nil {
 			full, err = p.readMemory(p.spans[i].unwritten, r)
@@ -245,13 +247,16 @@ func (r *Reply) append(chunk []byte) { r.Chunks, r.Bytes = append(r.Chunks, chun
 
 // plain reports whether a span can take the fast path, which stops at any corruption and ignores
 // patches.
-func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 }
+func (p *Plan) plain(s *span) bool { return !p.salvage && len(s.patches) == 0 && s.cold == 0 }
 
 // readSpan adds the wanted messages of span i.
 func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	s := &p.spans[i]
 	if i+1 < len(p.spans) && len(p.hidden) > 0 && p.spans[i+1].seg.base <= p.want.offset() {
 		return false, nil
+	}
+	if s.cold > 0 {
+		return p.readCold(s, r)
 	}
 	p.suspect = s.seg.position(0, 0)
 	if !p.plain(s) {
@@ -313,13 +318,13 @@ func (p *Plan) window(s *span) int {
 func (p *Plan) open(s *segment, name string) (readable, error) {
 	f, err := p.cfg.source(cached).open(name)
 	switch {
-	case err == nil && s.removalStarted.Load(): // the file may be a spare, which would otherwise stay in the cache for ever
+	case err == nil && (s.removalStarted.Load() || s.cold.Load()): // the file may be a spare or evicted, and would otherwise stay in the cache for ever
 		f.Close()
 		p.cfg.Files.drop(name)
 		return nil, ErrStale
 	case err == nil:
 		return f, nil
-	case s.gone.Load():
+	case s.filesAreStale():
 		return nil, ErrStale
 	case errors.Is(err, disk.ErrNotExist):
 		return nil, &CorruptionError{Kind: ErrMissing, Group: s.group, File: name, Reason: "the file does not exist"}
@@ -384,7 +389,7 @@ func (p *Plan) rebuildIndex(s *span, log io.ReaderAt) (indexEntry, bool, error) 
 	if err != nil {
 		return indexEntry{}, false, err
 	}
-	if s.seg.gone.Load() { // the files may be removed already, and an index created now would be left behind
+	if s.seg.filesAreStale() { // the files may be removed already, and an index created now would be left behind
 		return indexEntry{}, false, ErrStale
 	}
 	// An error here costs only speed: the next reader tries again.

@@ -37,12 +37,12 @@ func (p *Plan) searchBack() error {
 	search, start := p.search, p.search.below
 	for i, s := range slices.Backward(p.spans) {
 		for search.wanted > 0 && search.below > max(s.seg.base, p.First) {
-			offsets, from, err := p.offsetsBefore(&p.spans[i], search.below)
+			from, first, n, err := p.stepBack(&p.spans[i], search)
 			if err != nil {
 				return err
 			}
-			if n := min(len(offsets), int(search.wanted)); n > 0 {
-				start, search.wanted = offsets[len(offsets)-n], search.wanted-uint32(n)
+			if n > 0 {
+				start, search.wanted = first, search.wanted-uint32(n)
 			}
 			search.below = from
 		}
@@ -52,19 +52,42 @@ func (p *Plan) searchBack() error {
 	return nil
 }
 
+// stepBack continues a search down to the offset from. It finds n of the wanted messages, which are those from start on.
+func (p *Plan) stepBack(s *span, search backSearch) (from, start uint64, n int, err error) {
+	if s.cold > 0 {
+		return p.stepBackCold(s, search)
+	}
+	offsets, from, err := p.offsetsBefore(s, search.below)
+	start, n = search.among(offsets)
+	return from, start, n, s.unlessEvicted(err)
+}
+
+// among returns the first and the number of the offsets that the search wants.
+func (s backSearch) among(offsets []uint64) (start uint64, n int) {
+	if n = min(len(offsets), int(s.wanted)); n > 0 {
+		start = offsets[len(offsets)-n]
+	}
+	return start, n
+}
+
+func (p *Plan) appendOffsets(offsets []uint64, b batch.Batch) ([]uint64, error) {
+	if b.IsBlock() {
+		offsets, err := p.Decompression.Pool.AppendOffsets(offsets, b, p.cfg.Group)
+		return offsets, p.undecodable(b, err)
+	}
+	for i := range uint64(b.MessageCount()) {
+		offsets = append(offsets, b.BaseOffset()+i)
+	}
+	return offsets, nil
+}
+
+func (p *Plan) visibleBelow(offsets []uint64, below uint64) []uint64 {
+	return slices.DeleteFunc(offsets, func(o uint64) bool { return o < p.First || o >= below || p.hidden.Has(o) })
+}
+
 // offsetsBefore returns the offsets of the messages of a span from the last index entry below an offset up to that
 // offset, and the offset of the entry.
 func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint64, err error) {
-	add := func(b batch.Batch) (err error) {
-		if b.IsBlock() {
-			offsets, err = p.Decompression.Pool.AppendOffsets(offsets, b, p.cfg.Group)
-			return p.undecodable(b, err)
-		}
-		for i := range uint64(b.MessageCount()) {
-			offsets = append(offsets, b.BaseOffset()+i)
-		}
-		return nil
-	}
 	x := Scanner{*s, p.cfg, p.tailSuspect}
 	err = x.with(byName, Position{}, func(r *salvageReader) error {
 		r.seek(target{value: below - 1})
@@ -72,7 +95,7 @@ func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint
 			p.suspect = r.position()
 			b, err := r.batch()
 			if err == nil {
-				err = add(b)
+				offsets, err = p.appendOffsets(offsets, b)
 			}
 			if err != nil {
 				return err
@@ -84,7 +107,7 @@ func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint
 		if s.unwritten[i].changed() {
 			return nil, 0, p.corruptInMemory()
 		}
-		err = add(s.unwritten[i].body)
+		offsets, err = p.appendOffsets(offsets, s.unwritten[i].body)
 	}
-	return slices.DeleteFunc(offsets, func(o uint64) bool { return o < p.First || o >= below || p.hidden.Has(o) }), from, err
+	return p.visibleBelow(offsets, below), from, err
 }

@@ -14,6 +14,8 @@ type Received struct {
 	First, Last uint64
 	Selected    uint32 // see Plan.Selected
 	Earliest    uint64 // see Plan.First
+	Pending     bool   // the read has ended with a *Pending
+	Uploads     []UploadTimes
 }
 
 // errReceived marks batches that the node which read them had verified, and that are invalid here.
@@ -23,10 +25,14 @@ var errReceived = errors.New("the batches that another node has read are invalid
 func (p *Plan) Receive(group uint64, r Received) {
 	p.Reset()
 	p.cfg, p.received, p.count, p.First = &Config{Group: group}, &r, r.Selected, r.Earliest
+	p.Uploads = r.Uploads
 }
 
 // readReceived verifies the received batches, and adds them to the reply.
 func (p *Plan) readReceived(r *Reply) error {
+	if p.received.Pending {
+		return new(Pending)
+	}
 	for rest := p.received.Batches; len(rest) > 0; {
 		b, after, err := batch.Split(rest)
 		if err == nil {

@@ -151,6 +151,9 @@ func (r *salvageReader) plausible(h *recordHead) bool {
 // position of the batch that caused it, unless the plan is stale or lenient, or no repair can help.
 func (p *Plan) ReadOrSuspect(r *Reply) (*Position, error) {
 	final := func(err error) bool {
+		if _, pending := errors.AsType[*Pending](err); pending || errors.Is(err, errUpload) {
+			return true
+		}
 		return err == nil || p.lenient || p.received != nil || errors.Is(err, ErrStale) || errors.Is(err, errUndecodable)
 	}
 	err := p.Read(r)

@@ -41,7 +41,7 @@ type walker struct {
 }
 
 // record returns the next record, or nil at the end. The error is a *CorruptionError, ErrStale if
-// the segment is gone, or an I/O error.
+// the segment is gone or cold, or an I/O error.
 func (w *walker) record() ([]byte, recordHead, error) {
 	if w.pos == w.end {
 		return nil, recordHead{}, nil
@@ -153,7 +153,7 @@ func (w *walker) newWindow(n int) []byte {
 }
 
 func (w *walker) fault(err error) error {
-	if w.seg.gone.Load() {
+	if w.seg.filesAreStale() {
 		return ErrStale
 	}
 	if errors.Is(err, io.EOF) {
@@ -166,7 +166,7 @@ func (w *walker) fault(err error) error {
 func (w *walker) corruption(reason string) error { return w.corruptionAt(w.pos, reason) }
 
 func (w *walker) corruptionAt(pos uint64, reason string) error {
-	if w.seg.gone.Load() {
+	if w.seg.filesAreStale() {
 		return ErrStale
 	}
 	return &CorruptionError{Kind: ErrCorrupt, Group: w.seg.group, File: w.seg.logName, Pos: pos, Reason: reason}

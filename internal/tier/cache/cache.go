@@ -1,0 +1,164 @@
+// Package cache holds the maps and blocks that the cold reads of a node need, and loads them from the object store.
+//
+// No call waits for the store. A reader that misses gets a partition.Pending, and asks again later, possibly in another
+// request or through another node. So the cache knows no readers: it starts loads in the order in which they were asked for,
+// keeps what it has loaded until somebody comes for it, and recognizes a replay by its offsets.
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sort"
+	"sync"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// The maps have 1/mapsFraction of the memory. A block needs its map, so in one pool they could wait for each other.
+	mapsFraction = 8
+	// The requests in flight.
+	mapRequestsMax, blockRequestsMax = 16, 64
+	// failureAge is how long a failure is reported if no request follows it.
+	failureAge = time.Minute
+)
+
+var errNoStore = errors.New("store.url is not set on this node; set it to the store that has the cold data, and restart the node")
+
+// Options configure a Cache.
+type Options struct {
+	// Catalog is nil without a store. Its store must not retry.
+	Catalog *archive.Catalog
+	Clock   clock.Clock
+	// Bytes bounds what is held and being loaded. A batch that exceeds it is held alone.
+	Bytes int64
+	Log   *slog.Logger
+	// Unreadable, unless it is nil, learns of each load that finds an object missing or corrupt. It must not block.
+	Unreadable func(u partition.Upload, err error)
+}
+
+// Stats describe a Cache.
+type Stats struct {
+	Bytes int64 // held or being loaded
+	// Hits counts the reads of a block, and Misses the maps and blocks that a reader had to wait for.
+	Hits, Misses uint64
+	// Failure says why the store cannot be read. It is "" after a success, and if nobody has tried for a minute.
+	Failure      string
+	FailingSince time.Time
+}
+
+// Cache implements partition.ColdSource.
+type Cache struct {
+	o     Options
+	life  context.Context
+	end   context.CancelFunc
+	notes partition.ColdNotes
+
+	mu           sync.Mutex
+	entries      map[key]*entry
+	maps, blocks pool
+	replays      []replay
+	hits, misses uint64
+	latency      time.Duration // a moving average of the loads that have succeeded
+
+	failure                error
+	failingSince, failedAt time.Time
+	warnedAt               time.Time
+}
+
+// New returns an empty cache. It makes no request.
+func New(o Options) *Cache {
+	c := &Cache{o: o, entries: map[key]*entry{}}
+	c.maps.size, c.maps.requestsMax = o.Bytes/mapsFraction, mapRequestsMax
+	c.blocks.size, c.blocks.requestsMax = o.Bytes-c.maps.size, blockRequestsMax
+	c.life, c.end = context.WithCancel(context.Background())
+	return c
+}
+
+// Close cancels the loads. It does not wait for them, because a read of a mount that hangs cannot be interrupted.
+func (c *Cache) Close() { c.end() }
+
+// Stats returns the current numbers.
+func (c *Cache) Stats() Stats {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := Stats{Bytes: c.maps.used + c.blocks.used, Hits: c.hits, Misses: c.misses}
+	if err := c.currentFailure(); err != nil {
+		s.Failure, s.FailingSince = err.Error(), c.failingSince
+	}
+	return s
+}
+
+// Notes implements partition.ColdSource.
+func (c *Cache) Notes() *partition.ColdNotes { return &c.notes }
+
+// Block implements partition.ColdSource.
+func (c *Cache) Block(q partition.ColdQuery) (none partition.ColdBlock, _ error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.o.Catalog == nil {
+		c.noteFailure(errNoStore)
+		return none, &partition.Pending{Cause: errNoStore}
+	}
+	defer c.startQueued()
+	m := c.mapEntry(q.ColdSegment)
+	if err := c.take(m, q.Optional); err != nil {
+		return none, err
+	}
+	defer m.unpin()
+	blocks := m.blocks.Blocks
+	i := sort.Search(len(blocks), func(i int) bool { return blocks[i].Next > q.Offset && blocks[i].Last.Time >= q.Time })
+	if i == len(blocks) {
+		return none, fmt.Errorf("its map ends before offset %d or time %d", q.Offset, q.Time)
+	}
+	e := c.blockEntry(m, i)
+	if err := c.take(e, q.Optional); err != nil {
+		return none, err
+	}
+	c.hits, e.finished = c.hits+1, false
+	return partition.ColdBlock{Batches: e.batches, Position: blocks[i].Position, First: blocks[i].First, Next: blocks[i].Next, Pin: e}, nil
+}
+
+// take pins an entry if it is loaded. Otherwise it queues its load, unless that is optional.
+func (c *Cache) take(e *entry, optional bool) error {
+	switch {
+	case e.state == loaded:
+		e.pin()
+		e.claim()
+		return nil
+	case e.state == unreadable:
+		return e.err
+	case optional, e.state == absent && len(e.pool.queue) >= queuedMax:
+		return &partition.Pending{Cause: c.currentFailure()}
+	case e.state == absent:
+		c.add(e)
+		e.pool.queue = append(e.pool.queue, e)
+	}
+	if e.asked, e.usedAt = e.asked+1, c.o.Clock.Now(); e.asked == 1 {
+		c.misses++
+	}
+	return &partition.Pending{Watch: e.watch, Cause: c.currentFailure()}
+}
+
+func (c *Cache) currentFailure() error {
+	if c.o.Clock.Now().Sub(c.failedAt) > failureAge {
+		return nil
+	}
+	return c.failure
+}
+
+func (c *Cache) noteFailure(err error) {
+	now := c.o.Clock.Now()
+	if c.currentFailure() == nil {
+		c.failingSince = now
+	}
+	if c.failure, c.failedAt = err, now; now.Sub(c.warnedAt) > failureAge && c.o.Log != nil {
+		c.warnedAt = now
+		c.o.Log.Warn("cannot read cold messages from the store, so their readers wait; run galgo store check", "error", err)
+	}
+}

@@ -1,0 +1,157 @@
+package cache
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// A request is repeated if it takes timeoutFactor times as long as usual, and each repetition gets that much more time.
+	timeoutMin    = 2 * time.Second
+	timeoutFactor = 4
+	attemptsMax   = 3
+	// slowRate, in bytes per second, gives the further time for a large batch.
+	slowRate = 4 << 20
+	// failurePause follows a load that has failed. It still counts as a request, which bounds their rate during an outage.
+	failurePause = 250 * time.Millisecond
+	// unreadableAge is how long an object counts as missing or corrupt. A replica may upload it again.
+	unreadableAge = time.Second
+)
+
+// buffer has room for a stored block of the default layout.
+type buffer [bufferBytes]byte
+
+const bufferBytes = 1<<20 + 8<<10
+
+var buffers = sync.Pool{New: func() any { return new(buffer) }}
+
+// bufferSize returns the memory for a block of a size.
+func bufferSize(block uint64) uint64 {
+	if usual := archive.DefaultLayout.BlockSize(); usual/2 < block && block <= usual {
+		return bufferBytes
+	}
+	return block
+}
+
+func (b *buffer) free() {
+	if b != nil {
+		buffers.Put(b)
+	}
+}
+
+// load reads one entry from the store, without the lock.
+type load struct {
+	key
+	cache   *Cache
+	blocks  *archive.Map // nil if it is the map that is loaded
+	timeout time.Duration
+
+	result content
+	took   time.Duration
+	lost   bool // the error is that of a missing or corrupt object
+}
+
+func (l *load) run(e *entry) {
+	c := l.cache
+	slow, err := l.attempt()
+	for n := 1; slow && n < attemptsMax; n++ {
+		l.timeout *= timeoutFactor
+		slow, err = l.attempt()
+	}
+	switch {
+	case err == nil, slow, c.life.Err() != nil:
+	case !l.lost:
+		l.report(err)
+		clock.Sleep(c.life, c.o.Clock, failurePause)
+	case c.o.Unreadable != nil:
+		c.o.Unreadable(l.upload, err)
+	}
+	for _, wake := range l.finish(e, err) {
+		(*wake)()
+	}
+}
+
+func (l *load) report(err error) {
+	l.cache.mu.Lock()
+	defer l.cache.mu.Unlock()
+	l.cache.noteFailure(err)
+}
+
+func (l *load) attempt() (slow bool, err error) {
+	clk, timeout := l.cache.o.Clock, l.timeout
+	ctx, cancel := context.WithCancel(l.cache.life)
+	defer cancel()
+	began := clk.Now()
+	timer := clk.AfterFunc(timeout, func() {
+		l.report(fmt.Errorf("the store has not responded to a read within %v", timeout.Round(time.Second)))
+		cancel()
+	})
+	series, err := l.cache.o.Catalog.Series(ctx, archive.SeriesID(l.upload.Series))
+	if err == nil {
+		var own error // A corrupt marker says nothing about the upload.
+		err = series.ConfirmAbsence(ctx, func() error { own = l.read(ctx, series); return own })
+		l.lost = errors.Is(err, objstore.ErrNotFound) || errors.Is(own, archive.ErrCorrupt) || errors.Is(own, objstore.ErrTooLarge)
+	}
+	l.took = clk.Now().Sub(began)
+	return !timer.Stop() && err != nil && !l.lost, err
+}
+
+func (l *load) read(ctx context.Context, series *archive.Series) (err error) {
+	if l.block == theMap {
+		l.result.blocks, err = series.ReadMap(ctx, l.upload)
+		return err
+	}
+	var pooled *buffer
+	var into []byte
+	if bufferSize(l.blocks.Blocks[l.block].Bytes) == bufferBytes {
+		pooled = buffers.Get().(*buffer)
+		into = pooled[:]
+	}
+	read, err := series.ReadBlocks(ctx, l.upload, l.blocks, l.block, l.block+1, into)
+	if err != nil || series.Encrypted() { // Decrypted batches have memory of their own.
+		pooled.free()
+		pooled = nil
+	}
+	if err == nil {
+		l.result = content{batches: read[0], buffer: pooled}
+	}
+	return err
+}
+
+// finish gives the entry its result, and returns the watches to wake.
+func (l *load) finish(e *entry, err error) (woken []*func()) {
+	c := l.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	woken, e.watches = e.watches, nil
+	if e.pool.requests--; err != nil {
+		e.pool.used -= e.bytes
+	}
+	switch {
+	case err == nil:
+		e.state, e.content, c.failure = loaded, l.result, nil
+		c.latency += (min(l.took, l.timeout) - c.latency) / 8
+		if len(woken) > 0 || e.asked > 1 { // A reader that has asked once and does not wait may never return.
+			e.reserve()
+		}
+	case l.lost:
+		e.state, e.err = unreadable, err
+		c.o.Clock.AfterFunc(unreadableAge, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.remove(e)
+		})
+	default:
+		c.remove(e)
+	}
+	e.unpin()
+	c.startQueued()
+	return woken
+}

@@ -1,0 +1,88 @@
+package cache
+
+import (
+	"container/list"
+	"time"
+)
+
+const (
+	// queuedMax bounds the loads of a pool that wait for memory or for a request.
+	queuedMax = 4096
+	// abandonedAfter is the time without a read after which a reader is no longer expected to continue.
+	abandonedAfter = 5 * time.Second
+)
+
+// pool is a budget of memory and requests. Cache.mu guards it.
+type pool struct {
+	size, used            int64
+	requestsMax, requests int
+	queue                 []*entry
+
+	// The idle entries, least recently used first. Finished ones are dropped first, so that a fast replay does not push out
+	// the blocks of slow readers.
+	finished, unfinished list.List
+	idleBytes            int64
+}
+
+func (p *pool) listOf(e *entry) *list.List {
+	if e.finished {
+		return &p.finished
+	}
+	return &p.unfinished
+}
+
+func (p *pool) addIdle(e *entry) { e.idle, p.idleBytes = p.listOf(e).PushBack(e), p.idleBytes+e.bytes }
+
+func (p *pool) removeIdle(e *entry) {
+	if e.idle != nil {
+		p.listOf(e).Remove(e.idle)
+		e.idle, p.idleBytes = nil, p.idleBytes-e.bytes
+	}
+}
+
+// admits reports whether the load of an entry can start now.
+func (p *pool) admits(e *entry) bool {
+	pinned := p.used - p.idleBytes
+	return p.requests < p.requestsMax && (pinned == 0 || pinned+e.bytes <= p.size)
+}
+
+// leastUseful returns an idle entry. There must be one.
+func (p *pool) leastUseful(now time.Time) *entry {
+	if u := p.unfinished.Front(); u != nil && (p.finished.Len() == 0 || now.Sub(u.Value.(*entry).usedAt) > abandonedAfter) {
+		return u.Value.(*entry)
+	}
+	return p.finished.Front().Value.(*entry)
+}
+
+// startQueued starts loads strictly in order, so that small blocks do not starve a large one.
+func (c *Cache) startQueued() {
+	for _, p := range [...]*pool{&c.blocks, &c.maps} { // A block that is given up may release its map.
+		for ; len(p.queue) > 0 && c.life.Err() == nil; p.queue[0], p.queue = nil, p.queue[1:] {
+			if e := p.queue[0]; len(e.watches) == 0 && c.o.Clock.Now().Sub(e.usedAt) > claimTimeout {
+				c.remove(e)
+				e.unpin()
+			} else if p.admits(e) {
+				c.start(e)
+			} else {
+				break
+			}
+		}
+	}
+}
+
+// start makes room for an entry that its pool admits, and loads it.
+func (c *Cache) start(e *entry) {
+	p := e.pool
+	for p.used > 0 && p.used+e.bytes > p.size {
+		old := p.leastUseful(c.o.Clock.Now())
+		p.removeIdle(old)
+		p.used -= old.bytes
+		c.remove(old)
+	}
+	p.used, p.requests = p.used+e.bytes, p.requests+1
+	l := load{cache: c, key: e.key, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(e.bytes/slowRate)*time.Second}
+	if e.parent != nil {
+		l.blocks = e.parent.blocks
+	}
+	c.o.Clock.Go(func() { l.run(e) })
+}
