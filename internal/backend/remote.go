@@ -43,6 +43,8 @@ const (
 	ReadMessages
 	// ReadArrival waits a short time for new messages, if the last applied op is Value.
 	ReadArrival
+	// ReadUploads runs a PollRequest with Uploads, from level 5 on.
+	ReadUploads
 )
 
 // Read is a read that one node's replica serves for a client of another node.

@@ -87,6 +87,9 @@ type Options struct {
 	// ReadAheadMax is how many connections may read ahead at a time. 0: half of the CPUs.
 	ReadAheadMax int
 
+	// Cold has the segments that are in the object store. Without it their reads fail with a retriable error.
+	Cold partition.ColdSource
+
 	// Polls limits the polls that wait for messages.
 	Polls groups.PollLimits
 

@@ -25,7 +25,11 @@ func (l *Locator) read(r backend.Read, done func(backend.ReadResult)) {
 }
 
 func (l *Locator) poll(req backend.PollRequest, done func(backend.PollReply)) {
-	l.read(backend.Read{What: backend.ReadMessages, PollRequest: req}, func(r backend.ReadResult) {
+	what := backend.ReadMessages
+	if req.Uploads {
+		what = backend.ReadUploads
+	}
+	l.read(backend.Read{What: what, PollRequest: req}, func(r backend.ReadResult) {
 		p, exists := l.engine.View().PartitionOf(req.Group)
 		if !exists || r.Outcome != backend.ReadServed {
 			done(backend.PollReply{Code: galgo.CodeTransientNotAccepted})
@@ -143,6 +147,10 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 		served = false
 	case r.What == backend.ReadConsumers:
 		result.Consumers, served = limits{l.engine}.consumers(d, r.Group)
+	case r.What == backend.ReadUploads:
+		var plan partition.Plan
+		served = d.Poll(id, partition.PollRequest{Strategy: r.Strategy, Uploads: true}, &plan) == galgo.CodeOK
+		result.Messages.Uploads = plan.Uploads
 	case r.What == backend.ReadMessages:
 		req := partitionPoll(r.PollRequest)
 		req.Lenient = lenient

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/follower"
 	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -49,6 +50,7 @@ type Peers struct {
 // Options holds the dependencies of a Service.
 type Options struct {
 	Backend  backend.Backend
+	Cold     partition.ColdSource // may be nil
 	Local    follower.Local
 	Peers    Peers
 	Open     func(source.Config) (source.Cluster, error)

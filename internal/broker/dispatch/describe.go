@@ -48,8 +48,11 @@ func describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue
 	if d.Ready > 0 {
 		if first := min(status.Lowest[queue.Backlog], status.Next); h.time == 0 || h.epoch != status.Epoch || h.offset != first {
 			if *h = (head{epoch: status.Epoch, offset: first}); ctx.Err() == nil {
-				spot, _, _ := f.Peek(ctx, p, galgo.FromOffset(first), true)
-				h.time = spot.Time
+				f.Briefly(ctx, func() galgo.Code {
+					spot, _, code := f.Peek(ctx, p, galgo.FromOffset(first), true)
+					h.time = spot.Time
+					return code
+				})
 			}
 		}
 		if h.time > 0 {

@@ -24,8 +24,9 @@ type Grant struct {
 	// Runs ascend, and have the number of this attempt.
 	Runs []queue.Run
 
-	caller Caller
-	from   *dispatcher
+	caller   Caller
+	from     *dispatcher
+	reserved int64 // by Reserve
 }
 
 // grant checks the rights again, because the take may have waited for long.
@@ -75,6 +76,7 @@ func (g *Grant) Reserve(least, expected int64) (charge, capacity int64, ok bool)
 		charge, capacity, ok = g.caller.fetcher.Reserve(ctx, least, expected)
 		return ok
 	})
+	g.reserved = charge
 	return charge, capacity, ok
 }
 
@@ -93,7 +95,7 @@ func (g *Grant) post(step queue.Step, runs []queue.Run) {
 // Read is ReadRuns for a grant. Afterwards Runs has the messages that were read, which may be none: the others are given back,
 // or finished if they no longer exist. There is an error only if none was read.
 func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
-	got := ReadRuns(g.caller.ctx, g.caller.fetcher, &g.Log, g.Runs, bytes, use)
+	got := g.readRuns(bytes, use)
 	g.from.noteRead(&got, &g.Log.Stats)
 	if got.Code == galgo.CodeCannotReadMessage { // If it were given back, it would be first in every take.
 		first := got.Unread[0].Within(0, got.Unread[0].From+1)
@@ -109,6 +111,35 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 	}
 	g.caller.service.cfg.Delivered(int(queue.Count(g.Runs)), got.Bytes)
 	return galgo.CodeOK
+}
+
+// coldRunsMax bounds the runs of a grant that are passed over because the object store does not deliver them.
+const coldRunsMax = 64
+
+// readRuns waits for the object store only while it has no message, and for a small part of the lease. Then it tries the later
+// runs, which may be local.
+func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
+	f, passed := g.caller.fetcher, 0
+	attempt := func() galgo.Code {
+		if got = ReadRuns(g.caller.ctx, f, &g.Log, g.Runs[passed:], bytes, use); len(got.Found)+len(got.Missing) > 0 {
+			return galgo.CodeOK
+		}
+		return got.Code
+	}
+	_, lacking := f.RetryCold(g.caller.ctx, 0, attempt)
+	if lacking && !g.from.storeAway.Load() {
+		ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.
+		defer cancel()
+		defer g.caller.service.cfg.Clock.AfterFunc(g.Lease/4, cancel).Stop()
+		defer f.Lend(g.reserved)()
+		_, lacking = f.RetryCold(ctx, stallTimeout, attempt)
+	}
+	for g.from.storeAway.Store(lacking); lacking && passed < min(len(g.Runs)-1, coldRunsMax); {
+		passed++
+		_, lacking = f.RetryCold(g.caller.ctx, 0, attempt)
+	}
+	g.post(queue.Step{Action: queue.GiveBack}, g.Runs[:passed])
+	return got
 }
 
 // Reading divides runs by what a read has found of them.

@@ -69,7 +69,7 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 		return
 	}
 	found := scanner{Scan: queue.Scan{From: r.status.Next, To: r.status.Next}}
-	code := r.readInto(&found, wanted, stats)
+	code := r.readNew(&found, wanted, stats, ahead == 0 && r.status.Available == 0 && r.scanFailure == galgo.CodeOK)
 	if found.To > found.From {
 		op.Scan = found.Scan
 	}
@@ -82,9 +82,23 @@ func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	s.mu.Unlock()
 }
 
-func (r *runner) readInto(found *scanner, wanted uint64, stats *partition.Snapshot) galgo.Code {
+// readNew waits for the object store only briefly, and only while it has found nothing, because all calls of the source wait too.
+func (r *runner) readNew(found *scanner, wanted uint64, stats *partition.Snapshot, mayWait bool) (code galgo.Code) {
 	ctx, cancel := r.untilChangesWait()
 	defer cancel()
+	attempt := func() galgo.Code { return r.readInto(ctx, found, wanted, stats) }
+	code, lacking := r.fetcher.RetryCold(ctx, 0, attempt)
+	if lacking && mayWait && found.To == found.From {
+		wanted = 1
+		code, lacking = r.fetcher.RetryCold(ctx, fetch.BriefWait, attempt)
+	}
+	if lacking && found.To > found.From {
+		return galgo.CodeOK
+	}
+	return code
+}
+
+func (r *runner) readInto(ctx context.Context, found *scanner, wanted uint64, stats *partition.Snapshot) galgo.Code {
 	mean := fetch.MeanSize(stats) + 1
 	charge, capacity, ok := r.fetcher.Reserve(ctx, mean, min(scanReadBytes, mean*int64(min(r.unscanned(stats)+1, scanReadBytes))))
 	if !ok {

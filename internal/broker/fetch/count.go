@@ -40,7 +40,7 @@ func (f *Fetcher) Count(ctx context.Context, p *metadata.Partition, stats *parti
 				return bound
 			}
 			request := backend.PollRequest{Strategy: galgo.FromOffset(r.From), Count: uint32(min(r.To-r.From, t.Most)), Bytes: searchRead}
-			next, bytes, code := f.inspect(ctx, p, request, func(offset uint64, _ batch.Batch, _ batch.Frame) {
+			next, bytes, code := f.inspect(ctx, p, request, f.briefWait(), func(offset uint64, _ batch.Batch, _ batch.Frame) {
 				if offset < r.To {
 					n++
 				}
@@ -83,8 +83,16 @@ func (f *Fetcher) MayHaveAborted(stats *partition.Snapshot) bool {
 }
 
 // inspect visits the messages of one read. next is the offset after them, or the highest if there are none. It does not wait
-// for memory, because the caller may hold some for its response.
-func (f *Fetcher) inspect(ctx context.Context, p *metadata.Partition, request backend.PollRequest, visit func(uint64, batch.Batch, batch.Frame)) (next uint64, bytes int, code galgo.Code) {
+// for memory, because the caller may hold some for its response. wait is for the object store.
+func (f *Fetcher) inspect(ctx context.Context, p *metadata.Partition, request backend.PollRequest, wait time.Duration, visit func(uint64, batch.Batch, batch.Frame)) (next uint64, bytes int, code galgo.Code) {
+	f.RetryCold(ctx, wait, func() galgo.Code {
+		next, bytes, code = f.inspectOnce(ctx, p, request, visit)
+		return code
+	})
+	return next, bytes, code
+}
+
+func (f *Fetcher) inspectOnce(ctx context.Context, p *metadata.Partition, request backend.PollRequest, visit func(uint64, batch.Batch, batch.Frame)) (next uint64, bytes int, code galgo.Code) {
 	charge, capacity, ok := f.Reserve(expired, estimateMin, int64(request.Bytes))
 	if !ok {
 		return 0, 0, galgo.CodeTransientNotAccepted
@@ -126,7 +134,7 @@ func (f *Fetcher) CountForward(ctx context.Context, p *metadata.Partition, of Sp
 			continue
 		}
 		request := backend.PollRequest{Strategy: galgo.FromOffset(from), Count: uint32(min(n, math.MaxUint32)), Bytes: searchRead}
-		from, _, code = f.inspect(ctx, p, request, func(uint64, batch.Batch, batch.Frame) { n-- })
+		from, _, code = f.inspect(ctx, p, request, ColdWait, func(uint64, batch.Batch, batch.Frame) { n-- })
 	}
 	return min(from, of.End), code
 }

@@ -46,6 +46,7 @@ type Config struct {
 	Quotas        *quota.Meter
 	Memory        *limits.MemoryPool // is charged for the messages that responses hold
 	Decompression *compression.Pool
+	Cold          partition.ColdSource
 	Warn          func(message string, attrs ...slog.Attr)
 	// ReadAheadMax is how many connections may read ahead at a time; 0 means half of the CPUs. Read-ahead only helps
 	// while a CPU is idle. On a busy machine it costs a tenth of the throughput, because the messages have left the CPU
@@ -55,12 +56,13 @@ type Config struct {
 
 // Service creates the fetchers of a node. It is safe for concurrent use.
 type Service struct {
-	access     *access.Service
-	cfg        Config
-	readAheads *semaphore.Weighted // never waited for
-	times      TimeIndex
-	keys       keyChecks
-	scanners   sync.Map // user id to *scanner
+	access      *access.Service
+	cfg         Config
+	readAheads  *semaphore.Weighted // never waited for
+	times       TimeIndex
+	uploadTimes TimeIndex // within uploaded segments; it is not saved
+	keys        keyChecks
+	scanners    sync.Map // user id to *scanner
 }
 
 func New(cfg Config) *Service {
@@ -80,6 +82,7 @@ type Fetcher struct {
 	overQuota error
 	scanned   int64    // bytes; see Paced
 	payer     *scanner // during Metered
+	cold      coldState
 }
 
 // NewFetcher returns a fetcher whose reads have the timeout of the waiter.
@@ -174,9 +177,18 @@ func (f *Fetcher) PeekAs(ctx context.Context, p *metadata.Partition, request bac
 	return s, span, code
 }
 
-// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages or a tally,
-// and needs Messages.Keep to keep them. Batches of records with a codec in passThrough stay compressed.
-func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (Span, galgo.Code) {
+// scan reads without a consumer. It checks no permission and charges no memory. use is called if there are messages, a tally or uploads,
+// and needs Messages.Keep to keep them. Batches of records with a codec in passThrough stay compressed. A read that
+// lacks cold messages returns the span with its error.
+func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (span Span, code galgo.Code) {
+	f.RetryCold(ctx, ColdWait, func() galgo.Code {
+		span, code = f.scanOnce(ctx, p, request, passThrough, use)
+		return code
+	})
+	return span, code
+}
+
+func (f *Fetcher) scanOnce(ctx context.Context, p *metadata.Partition, request backend.PollRequest, passThrough compression.Codecs, use func(*Messages)) (Span, galgo.Code) {
 	m := newMessages(f.service.cfg.Memory, 0)
 	defer func() {
 		if !m.kept {
@@ -185,6 +197,12 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 	}()
 	request.Group, request.Kind, request.Plan = p.Group, galgo.ConsumerSingle, &m.plan
 	code, err := f.read(ctx, &request, nil, partition.Decompression{PassThrough: passThrough}, m)
+	if _, pending := errors.AsType[*partition.Pending](err); pending {
+		if m.plan.Generation != p.PurgeGeneration {
+			return Span{}, galgo.CodeTransientNotAccepted
+		}
+		return m.span(), f.readFailed(p, m, err)
+	}
 	if err != nil {
 		code = cmp.Or(f.readFailed(p, m, err), galgo.CodeTransientNotAccepted)
 	}
@@ -194,11 +212,11 @@ func (f *Fetcher) scan(ctx context.Context, p *metadata.Partition, request backe
 	if m.plan.Generation < p.PurgeGeneration { // These messages are purged, and new ones will reuse their offsets.
 		return Span{}, galgo.CodeTransientNotAccepted
 	}
-	span := Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
+	span := m.span()
 	if m.Count > 0 {
 		f.scanned += int64(max(m.Bytes, scanCostMin))
 	}
-	if m.Count > 0 || m.plan.Tally != nil {
+	if m.Count > 0 || m.plan.Tally != nil || m.plan.Uploads != nil {
 		use(m)
 	}
 	return span, galgo.CodeOK
@@ -231,12 +249,15 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 		}
 		request.Handle = reply.Handle
 		into.plan.Decompression, into.plan.Now = decompression, f.service.cfg.Clock.Now()
+		into.plan.Cold = f.service.cfg.Cold
 		if f.ahead.serve(into) {
 			return galgo.CodeOK, nil
 		}
 		disk := f.waiter.Waits().Start()
 		request.Suspect, err = into.plan.ReadOrSuspect(&into.Reply)
-		disk.Stop()
+		if disk.Stop(); into.Count > 0 {
+			f.cold.pause = 0
+		}
 		if errors.Is(err, partition.ErrStale) {
 			stale++
 			if stale < stalePlansMax {
@@ -269,8 +290,15 @@ func (f *Fetcher) endPoll(request *backend.PollRequest, last uint64, delivered b
 	return request.Kind != galgo.ConsumerGroup || f.backend.Polled(*request, last, delivered)
 }
 
-// readFailed logs a disk error. Corruption fails the poll; any other error makes it empty.
+// readFailed logs a disk error. Corruption fails the poll; any other error makes it empty, unless the cold tier has caused it.
 func (f *Fetcher) readFailed(p *metadata.Partition, m *Messages, err error) galgo.Code {
+	if load, pending := errors.AsType[*partition.Pending](err); pending {
+		f.cold.missed = append(f.cold.missed, load)
+		return galgo.CodeTransientNotAccepted
+	}
+	if errors.Is(err, partition.ErrStale) && m.plan.HasUploads() {
+		return galgo.CodeTransientNotAccepted
+	}
 	f.service.cfg.Warn("cannot read messages for a poll, so the client gets an error or no messages; check the disk, and run galgo cluster status to see corrupt files", slog.Uint64("group", p.Group), slog.String("error", err.Error()))
 	if _, corrupt := errors.AsType[*partition.CorruptionError](err); corrupt {
 		return galgo.CodeCannotReadMessage

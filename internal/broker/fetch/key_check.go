@@ -179,7 +179,11 @@ func (c *keyChecker) read(ctx context.Context, p *metadata.Partition, from uint6
 	// The first message is often the misplaced one of the last check, which compaction may have removed since.
 	for count := uint32(1); below < end && c.left > 0 && (!mixed || c.search.Wanted != nil) && ctx.Err() == nil; count = math.MaxUint32 {
 		request := backend.PollRequest{Strategy: galgo.FromOffset(from), Count: count, Bytes: searchRead, Uncommitted: true}
-		next, bytes, code := c.fetcher.inspect(ctx, p, request, visit)
+		wait := ColdWait
+		if !c.Compacted { // It is only a sample.
+			wait = c.fetcher.briefWait()
+		}
+		next, bytes, code := c.fetcher.inspect(ctx, p, request, wait, visit)
 		if code != galgo.CodeOK || bytes == 0 {
 			return below, code == galgo.CodeOK
 		}

@@ -169,11 +169,19 @@ func GuardAgainstPurge(r *partition.WriteHeader, view *metadata.View, generation
 }
 
 // AwaitLogs waits until the logs together have received the given number of bytes since they were opened, or a
-// transaction has stopped holding back messages. It returns false at the deadline, or when one of them is deleted or reset. It restarts the timeout of the request.
-func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time) bool {
+// transaction has stopped holding back messages, or one of the loads has ended. It returns false at the deadline, or when
+// a log is deleted or reset. It restarts the timeout of the request.
+func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadline time.Time, loads ...*partition.Pending) bool {
 	defer f.waiter.Begin()
 	// Each log has one watch at a time, so neither channel send blocks.
-	woken, signal := make(chan int, len(logs)), make(chan struct{}, len(logs))
+	woken, signal := make(chan int, len(logs)+len(loads)), make(chan struct{}, len(logs)+len(loads))
+	const aLoad = -1
+	if len(loads) > 0 {
+		defer f.WatchLoads(loads, func() {
+			woken <- aLoad
+			signal <- struct{}{}
+		})()
+	}
 	arrived, stops := make([]uint64, len(logs)), make([]func(), len(logs))
 	watch := func(i int, from uint64) {
 		arrived[i] = from
@@ -193,6 +201,9 @@ func (f *Fetcher) AwaitLogs(ctx context.Context, logs []Log, bytes uint64, deadl
 	var sum uint64
 	for f.service.cfg.Clock.Wait(ctx, signal, deadline) {
 		i := <-woken
+		if i == aLoad {
+			return true
+		}
 		now, _ := f.backend.Stats(logs[i].Group())
 		if now.Arrived <= arrived[i] {
 			return false

@@ -41,6 +41,10 @@ func newMessages(pool *limits.MemoryPool, charge int64) *Messages {
 // Generation returns the purge generation to which the offsets of the messages belong.
 func (m *Messages) Generation() uint64 { return m.plan.Generation }
 
+func (m *Messages) span() Span {
+	return Span{m.plan.Generation, m.plan.First, m.plan.End, m.plan.Beyond}
+}
+
 // Keep makes the bytes to which the caller refers stay valid after ReadLog has returned. The caller then calls Release.
 // Keep drops the chunks and the plan, which may refer to far more memory than the caller accounts for.
 func (m *Messages) Keep() {

@@ -70,8 +70,9 @@ func (f *Fetcher) hasCredit(now time.Time) bool {
 func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
 	s, cfg := f.service.scannerOf(user), &f.service.cfg
 	f.waiter.Flush()
-	if s.running.Acquire(ctx, 1) == nil {
-		defer s.running.Release(1)
+	if f.cold.pacer == nil {
+		f.beginScans(ctx, s)
+		defer f.endScans()
 	}
 	if delay := s.charge(0, cfg.Clock.Now()); delay > 0 {
 		done := cfg.Limits.Wait("scans")
@@ -81,4 +82,18 @@ func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
 	f.scanned = 0
 	scans()
 	s.charge(f.scanned, cfg.Clock.Now())
+}
+
+func (f *Fetcher) beginScans(ctx context.Context, s *scanner) {
+	if s.running.Acquire(ctx, 1) == nil {
+		f.cold.pacer = s
+	}
+}
+
+// endScans gives up the fetcher's place among the scans of a user, and returns the account of that user, or nil.
+func (f *Fetcher) endScans() (s *scanner) {
+	if s, f.cold.pacer = f.cold.pacer, nil; s != nil {
+		s.running.Release(1)
+	}
+	return s
 }

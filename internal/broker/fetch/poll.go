@@ -33,8 +33,12 @@ type Request struct {
 
 // Poll reads messages for a consumer whose permission the caller has checked. With CodeOK, the caller must release the
 // messages.
-func (f *Fetcher) Poll(ctx context.Context, p *metadata.Partition, r Request) (*Messages, galgo.Code) {
-	return f.poll(ctx, p, r, 0)
+func (f *Fetcher) Poll(ctx context.Context, p *metadata.Partition, r Request) (m *Messages, code galgo.Code) {
+	f.RetryCold(ctx, ColdWait, func() galgo.Code {
+		m, code = f.poll(ctx, p, r, 0)
+		return code
+	})
+	return m, code
 }
 
 // expired is a context that has ended. A reservation with it takes only memory that is free now.

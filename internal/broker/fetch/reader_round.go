@@ -73,13 +73,12 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	}
 	ctx, cancel := context.WithTimeout(ctx, await.RetryTimeout)
 	defer cancel()
-	code := galgo.CodeTransientNotAccepted
+	code, visited := galgo.CodeTransientNotAccepted, 0
 	run := func(visit Visit) {
 		o, ok := round{Reader: r, ctx: ctx, count: count}, false
 		o.capacity, r.charge, ok = r.all.acquire(ctx, r.longest, max(bytes, r.longest, windowMin))
 		if ok {
 			r.longest = 0
-			visited := 0
 			code = o.run(func(partition uint32, m *galgo.Message) bool {
 				visited += batch.FrameHeaderSize + len(m.UserHeaders) + len(m.Payload)
 				return visit(partition, m)
@@ -87,6 +86,23 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 			r.fetcher.Charge(r.actor, visited)
 		}
 	}
+	r.fetcher.RetryCold(ctx, ColdWait, func() galgo.Code {
+		longest := r.longest
+		switch r.inTurn(ctx, run, visit); {
+		case code != galgo.CodeTransientNotAccepted || len(r.fetcher.cold.missed) == 0:
+		case visited > 0: // The next round waits, when these messages are on their way.
+			code = galgo.CodeOK
+		default:
+			r.longest = longest
+			r.Keep(0)
+		}
+		return code
+	})
+	return code
+}
+
+// inTurn runs a round, and paces it if it is that of a search.
+func (r *Reader) inTurn(ctx context.Context, run func(Visit), visit Visit) {
 	if r.reading.Search && (r.Remaining() > 0 || !r.waited || r.reading.Costly) { // A reader that has caught up reads only new messages, and is not paced.
 		r.all.paced(ctx, r.actor.User, func(turn *searchTurn) {
 			r.turn = turn
@@ -95,7 +111,6 @@ func (r *Reader) Read(ctx context.Context, count uint32, visit Visit) galgo.Code
 	} else {
 		run(visit)
 	}
-	return code
 }
 
 // mayHaveMessages reports whether a poll of the cursor could find anything.
@@ -116,9 +131,11 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	quota := max(o.capacity/len(o.cursors), windowMin)
 	for _, l := range o.cursors {
 		if l.nextTime == 0 && o.mayHaveMessages(l) {
-			code = o.load(l, quota)
-			if code != galgo.CodeOK {
-				return code
+			missed := len(o.fetcher.cold.missed)
+			if failure := o.load(l, quota); len(o.fetcher.cold.missed) > missed {
+				code = failure // The loads of the other partitions begin too.
+			} else if failure != galgo.CodeOK {
+				return failure
 			}
 			if o.held > o.capacity {
 				o.drop(l) // The time of its next message is enough for the merge.

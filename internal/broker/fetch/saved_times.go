@@ -65,7 +65,7 @@ func decodeTimes(b []byte) (all []savedBlock, _ error) {
 		if at(16) > 3 || at(24) >= at(32) {
 			return nil, errSavedTimes
 		}
-		all = append(all, savedBlock{indexedLog{at(0), at(8), at(16)&1 != 0, at(16)&2 != 0}, block{at(24), at(32), timedOffset{int64(at(40)), int64(at(48))}, at(56)}})
+		all = append(all, savedBlock{indexedLog{at(0), at(8), at(16)&1 != 0, at(16)&2 != 0, 0}, block{at(24), at(32), timedOffset{int64(at(40)), int64(at(48))}, at(56)}})
 	}
 	return all, nil
 }

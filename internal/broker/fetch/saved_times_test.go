@@ -14,7 +14,7 @@ const goldenTimes = "67616c676f746d31" + "0100000000000000" + "0200000000000000"
 	"0300000000000000" + "0900000000000000" + "0500000000000000" + "0600000000000000" + "0700000000000000"
 
 func TestSavedTimesBytes(t *testing.T) {
-	want := savedBlock{indexedLog{1, 2, false, true}, block{3, 9, timedOffset{5, 6}, 7}}
+	want := savedBlock{indexedLog{1, 2, false, true, 0}, block{3, 9, timedOffset{5, 6}, 7}}
 	b := encodeTimes([]savedBlock{want})
 	if got, err := decodeTimes(b); err != nil || got[0] != want || hex.EncodeToString(b[:len(b)-8]) != goldenTimes {
 		t.Errorf("%x decodes as %+v, %v", b, got, err)

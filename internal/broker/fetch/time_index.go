@@ -27,6 +27,7 @@ type block struct {
 type indexedLog struct {
 	group, generation       uint64
 	appendTime, uncommitted bool
+	end                     uint64 // of a stretch that has its own index, or 0
 }
 
 // TimeIndex holds the scanned blocks. The blocks of each log are contiguous.

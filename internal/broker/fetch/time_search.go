@@ -36,6 +36,11 @@ type timedOffset struct{ offset, time int64 }
 
 var notFound = timedOffset{-1, -1}
 
+// beats reports whether a search for Newest prefers a to b.
+func (a timedOffset) beats(b timedOffset) bool {
+	return a.time > b.time || a.time == b.time && a.offset < b.offset
+}
+
 type timeSearch struct {
 	fetcher       *Fetcher
 	ctx           context.Context
@@ -127,14 +132,14 @@ func (s *timeSearch) useIndex(Span) galgo.Code {
 
 func (s *timeSearch) wants(at timedOffset) bool { return s.time >= 0 && at.time >= s.time }
 
-// scan searches the indexed blocks, and then the rest of the log.
-func (s *timeSearch) scan(span Span) (code galgo.Code) {
+// scanIndexed searches the indexed blocks, and then the rest of the span.
+func (s *timeSearch) scanIndexed(index *TimeIndex, log indexedLog, span Span) (code galgo.Code) {
 	charge, _, ok := s.fetcher.Reserve(s.ctx, searchRead, searchRead)
 	if !ok {
 		return galgo.CodeTransientNotAccepted
 	}
 	defer s.fetcher.service.cfg.Memory.Release(charge)
-	index, log := &s.fetcher.service.times, indexedLog{s.log.Group(), span.Generation, s.appendTime, s.log.Uncommitted}
+	defer s.fetcher.Lend(charge)()
 	if code := s.confirmLoaded(index, log, span.First); code != galgo.CodeOK {
 		return code
 	}
@@ -143,7 +148,7 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		if b.from > next { // another search has indexed a later state of the log
 			break
 		}
-		if s.wants(b.newest) || s.time == Newest && b.newest.time > s.newest.time && s.mayBeDeleted(b.newest, next) {
+		if s.wants(b.newest) || s.time == Newest && b.newest.beats(s.newest) && s.mayBeDeleted(b.newest, next) {
 			b, _, code = s.read(next, b.to, math.MaxInt)
 		}
 		if code != galgo.CodeOK || s.found != notFound {
@@ -151,7 +156,7 @@ func (s *timeSearch) scan(span Span) (code galgo.Code) {
 		}
 		next = s.pass(b)
 	}
-	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); s.likely > next && min(s.likely-next, stats.Messages)*uint64(MeanSize(&stats)) > scanMax && !s.seemsAhead(next) {
+	if stats, _ := s.fetcher.backend.Stats(s.log.Group()); log.end == 0 && s.likely > next && min(s.likely-next, stats.Messages)*uint64(MeanSize(&stats)) > scanMax && !s.seemsAhead(next) {
 		// The index cannot keep what this reads, so a long search is left to the scan below, whose retries make progress.
 		if b, full, code := s.read(s.likely, span.End, scanMax); !full || s.found != notFound {
 			s.pass(b)
@@ -206,7 +211,7 @@ func (s *timeSearch) mayBeDeleted(at timedOffset, from uint64) bool {
 
 // pass notes the newest record of a block, and returns the offset after the block.
 func (s *timeSearch) pass(b block) uint64 {
-	if b.newest.time > s.newest.time {
+	if b.newest.beats(s.newest) {
 		s.newest = b.newest
 	}
 	return b.to
@@ -250,13 +255,8 @@ func (s *timeSearch) read(from, end uint64, bytes int) (b block, full bool, _ ga
 }
 
 func (s *timeSearch) timeOf(header batch.Batch, f batch.Frame) (ms int64, micros uint64) {
-	µs := header.OriginTimestamp() + uint64(f.TimestampDelta())
-	appendTime := s.types.IsAppendTime(header.BaseTimestamp())
-	switch s.record.Read(f.UserHeaders()); {
-	case s.record.Timed && !appendTime:
-		return s.record.Time, 0
-	case appendTime || µs == 0:
-		µs = header.BaseTimestamp()
+	if stored := header.BaseTimestamp(); s.types.IsAppendTime(stored) {
+		return int64(stored / 1000), stored % 1000
 	}
-	return int64(µs / 1000), µs % 1000
+	return compression.ProducerTime(header, f, &s.record)
 }

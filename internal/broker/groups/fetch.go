@@ -104,7 +104,8 @@ type fetching struct {
 	view     *metadata.View
 	cursors  []cursor
 	sections Sections
-	lacking  uint64 // the bytes that must arrive at least before the targets have enough
+	lacking  uint64      // the bytes that must arrive at least before the targets have enough
+	loads    fetch.Loads // that the last read lacks
 }
 
 // cursor is the state of a fetch in one partition.
@@ -118,6 +119,7 @@ type cursor struct {
 	ready        bool // a read may find messages
 	unstable     bool // the end of a transaction may release any number of messages
 	present      bool // this node has statistics of the partition
+	cold         bool // its last read lacks messages from the object store
 
 	watch *watch // may be nil
 }
@@ -144,7 +146,11 @@ func (c *Consumer) Fetch(ctx context.Context, who Caller, request *Fetch) (Secti
 		for i := range f.cursors {
 			f.cursors[i].ready = true
 		}
-		_, code = f.read(ctx)
+		var found bool
+		if found, code = f.read(ctx); !found && len(f.loads) > 0 {
+			f.afterEmptyRead()
+			code = f.wait(ctx)
+		}
 	}
 	if code != galgo.CodeOK {
 		return nil, code
@@ -216,6 +222,7 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 	if f.BeforeRead != nil && !f.BeforeRead() {
 		return false, galgo.CodeTransientNotAccepted
 	}
+	f.loads = nil
 	// A read checks a whole stored batch, however little of it fits, so the last bytes of a response are not worth filling.
 	count, bytes, holding, spare := f.Count, f.bytes, false, max(batch.HeaderSize, f.bytes/16)
 	for i := range f.sections {
@@ -237,6 +244,9 @@ func (f *fetching) read(ctx context.Context) (found bool, code galgo.Code) {
 	if ctx.Err() != nil || f.Cancel != nil && f.Cancel.Err() != nil { // Nobody may be left to receive what would be committed.
 		f.sections.Release()
 		return true, galgo.CodeOK
+	}
+	if found && !holding {
+		f.failCold()
 	}
 	if holding && f.Commit {
 		if f.Late = f.lateCommit(); f.Late == nil {
@@ -269,8 +279,13 @@ func (f *fetching) readTarget(ctx context.Context, i int, count uint32, bytes in
 	case f.Strict: // Only the limits of the client count, or no client could pass a message above that of the node.
 		r.FirstMax = min(f.Bytes, cmp.Or(t.Bytes, f.Bytes))
 	}
-	m, code := f.c.read(ctx, &f.who, f.view, from.pollSource, &r)
-	switch {
+	var m *fetch.Messages
+	var code galgo.Code
+	loads := f.c.fetcher.TryCold(func() { m, code = f.c.read(ctx, &f.who, f.view, from.pollSource, &r) })
+	switch from.cold = len(loads) > 0 && m == nil; {
+	case from.cold:
+		stats, _ := f.c.cfg.Backend.Stats(from.partition.Group)
+		s.Current, f.loads = stats.CurrentOffset, append(f.loads, loads...)
 	case holding && (code == galgo.CodeInvalidSizeBytes || code.Retriable()):
 	case code != galgo.CodeOK:
 		*s = Section{Partition: s.Partition, Code: code}

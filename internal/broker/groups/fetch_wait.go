@@ -21,7 +21,7 @@ const (
 )
 
 // wait reads once the statistics of the partitions show enough messages. Until then it reads nothing and holds no memory
-// for messages.
+// for messages. Once a target lacks cold messages, the wait is that for the object store, and any other target can end it.
 func (f *fetching) wait(ctx context.Context) galgo.Code {
 	clk, woken, waiting := f.c.cfg.Clock, clock.NewSignal(), f.Cancel
 	deadline := clk.Now().Add(min(f.Wait, f.c.cfg.Polls.WaitMax))
@@ -29,26 +29,32 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 		waiting = ctx
 	}
 	defer f.stopWatches()
-	f.locate(ctx)
-	for counted := false; ; counted = true {
+	f.c.fetcher.TryCold(func() { f.locate(ctx) })
+	for counted, cold := false, false; ; counted = true {
 		last := !clk.Now().Before(deadline)
-		if enough := f.measure(ctx); enough || last {
-			if f.WaitOnly {
+		if enough := f.measure(ctx); enough || last || len(f.loads) > 0 {
+			if f.WaitOnly && f.Wait > 0 {
 				for i := range f.sections {
 					f.sections[i].Ready = f.cursors[i].ready
 				}
 				return galgo.CodeOK
 			}
-			if found, code := f.read(ctx); found || last || code != galgo.CodeOK {
+			switch found, code := f.read(ctx); {
+			case found || code != galgo.CodeOK:
+				return code
+			case len(f.loads) > 0 && !cold:
+				cold, deadline = true, clk.Now().Add(fetch.ColdWait)
+			case last, len(f.loads) == 0 && f.Wait == 0:
+				f.failCold()
 				return code
 			}
-			if f.AfterEmptyRead != nil {
-				f.AfterEmptyRead()
-			}
+			f.afterEmptyRead()
 		}
 		if !counted {
 			end := f.c.waiting.begin(&f.who, len(f.Targets))
-			if end == nil {
+			if end == nil && cold {
+				return galgo.CodeTransientNotAccepted
+			} else if end == nil {
 				return galgo.CodeDeferredPollCapacityExceeded
 			}
 			defer end()
@@ -58,9 +64,12 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 			next = deadline
 		}
 		f.c.waiter.Flush()
+		stop := f.c.fetcher.WatchLoads(f.loads, woken.Notify)
 		clk.Wait(waiting, woken, next)
+		stop()
 		f.c.waiter.Begin()
 		if waiting.Err() != nil {
+			f.failCold()
 			return galgo.CodeOK
 		}
 		if !f.who.Login.Revalidate() {
@@ -68,6 +77,21 @@ func (f *fetching) wait(ctx context.Context) galgo.Code {
 		}
 		if code := f.resolve(); code != galgo.CodeOK {
 			return code
+		}
+	}
+}
+
+func (f *fetching) afterEmptyRead() {
+	if f.AfterEmptyRead != nil {
+		f.AfterEmptyRead()
+	}
+}
+
+// failCold keeps a response without any message from looking like the end of the targets that lack cold ones.
+func (f *fetching) failCold() {
+	for i := range f.sections {
+		if s := &f.sections[i]; f.cursors[i].cold && s.Code == galgo.CodeOK {
+			*s = Section{Partition: s.Partition, Code: galgo.CodeTransientNotAccepted}
 		}
 	}
 }
@@ -114,7 +138,7 @@ func (f *fetching) measure(ctx context.Context) (enough bool) {
 		size := n * uint64(fetch.MeanSize(&stats))
 		// A replica that cannot serve reads must not look like an idle one.
 		doubtful := from.present && (stats.Behind || stats.CatchingUp || !stats.Primary.Known)
-		from.end, from.arrived, from.ready, s.Current = stats.EndOffset, stats.Arrived, n > 0 || doubtful, stats.CurrentOffset
+		from.end, from.arrived, from.ready, s.Current = stats.EndOffset, stats.Arrived, n > 0 || doubtful || from.cold, stats.CurrentOffset
 		if from.unstable = stats.Beyond.Unstable > 0; stats.Generation != from.partition.PurgeGeneration {
 			from.end = 0 // These are the offsets of another incarnation.
 		}

@@ -165,12 +165,20 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 		lag, span, code = c.position(ctx, p, g.ID)
 	}
 	start := lagStart{lag.Offset, span.Generation, stats.CleanedAt}
+	timeIsCold := false
 	switch {
 	case code != galgo.CodeOK, lag.Unread() == 0:
 	case was.Time > 0 && was.start == start:
 		lag.Offset, lag.Time = was.Offset, was.Time
 	default:
-		lag.Spot, span, code = c.fetcher.Peek(ctx, p, galgo.FromOffset(lag.Offset), true)
+		var spot position.Spot
+		_, timeIsCold = c.fetcher.Briefly(ctx, func() galgo.Code {
+			spot, span, code = c.fetcher.Peek(ctx, p, galgo.FromOffset(lag.Offset), true)
+			return code
+		})
+		if lag.Spot = spot; timeIsCold { // The number of messages is known without the object store.
+			code = galgo.CodeOK
+		}
 		start.generation = span.Generation
 	}
 	if code != galgo.CodeOK {
@@ -186,7 +194,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 	if m.cache == nil {
 		m.cache = map[partitionKey]cachedLag{}
 	}
-	if cached || len(m.cache) < lagCacheMax {
+	if !timeIsCold && (cached || len(m.cache) < lagCacheMax) {
 		m.cache[key] = cachedLag{lag, stats.Applied, start}
 	}
 	return lag

@@ -28,6 +28,7 @@ const (
 	resultSize   = 156
 	consumerSize = 22
 	messagesSize = 36
+	uploadSize   = 32
 )
 
 // isAlone reports whether a read must have a request to itself, because it waits or has a long result.
@@ -36,7 +37,7 @@ func isAlone(what backend.ReadKind) bool { return what >= backend.ReadConsumers 
 // appendRead encodes a read. Fields that its kind does not use are 0.
 //
 //	off  size  field
-//	  0     1  kind           1 to 7, plus 128 for a poll that includes uncommitted messages
+//	  0     1  kind           1 to 8, plus 128 for a poll that includes uncommitted messages
 //	  1     1  consumer kind
 //	  2     1  strategy       of a poll
 //	  3     1  pass through   a bit for each codec that stays compressed
@@ -71,7 +72,7 @@ func decodeRequest(b []byte) (reads []backend.Read, _ error) {
 			*n = le.Uint64(e[8+8*i:])
 		}
 		r.Count, r.Bytes = le.Uint32(e[72:]), int(min(le.Uint32(e[76:]), pollBytesMax+1))
-		if r.What < backend.ReadStats || r.What > backend.ReadArrival || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
+		if r.What < backend.ReadStats || r.What > backend.ReadUploads || isAlone(r.What) && len(b) > readSize || r.Bytes > pollBytesMax ||
 			r.What == backend.ReadMessages && r.Bytes == 0 {
 			return nil, errMalformed
 		}
@@ -123,7 +124,9 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 2  the offset u64, or nothing if none is stored
 //	kind 3  below u64, until u64
 //	kind 5  for each: kind u8, key u32, offset u64, held bytes u64, abandoned u8
-//	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches
+//	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
+//	        from level 5 on, code 58 means that the node is loading the first message from the object store
+//	kind 8  from level 5 on, for each uploaded segment: base u64, next u64, newest i64, stored u64
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0
@@ -169,8 +172,16 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 			b = le.AppendUint32(append(b, byte(c.Kind)), c.Key)
 			b = append(le.AppendUint64(le.AppendUint64(b, c.Offset), c.Held), bit(c.Abandoned, 1))
 		}
+	case what == backend.ReadUploads:
+		for _, u := range m.Uploads {
+			b = le.AppendUint64(le.AppendUint64(le.AppendUint64(le.AppendUint64(b, u.Base), u.Next), uint64(u.Newest)), u.Stored)
+		}
 	case what == backend.ReadMessages:
-		b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, uint32(r.Code)), m.Count), m.Selected)
+		code := r.Code
+		if m.Pending {
+			code = galgo.CodeTransientNotAccepted
+		}
+		b = le.AppendUint32(le.AppendUint32(le.AppendUint32(b, uint32(code)), m.Count), m.Selected)
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, m.First), m.Last), m.Earliest)
 		for _, chunk := range chunks {
 			b = append(b, chunk...)
@@ -232,6 +243,10 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 				Kind: galgo.ConsumerKind(b[0]), Key: le.Uint32(b[1:]), Offset: le.Uint64(b[5:]), Held: le.Uint64(b[13:]), Abandoned: b[21] == 1,
 			})
 		}
+	case what == backend.ReadUploads:
+		for m := &r.Messages; len(b) >= uploadSize && len(m.Uploads) < partition.UploadTimesMax; b = b[uploadSize:] {
+			m.Uploads = append(m.Uploads, partition.UploadTimes{Base: le.Uint64(b), Next: le.Uint64(b[8:]), Newest: int64(le.Uint64(b[16:])), Stored: le.Uint64(b[24:])})
+		}
 	case what == backend.ReadMessages:
 		if len(b) < messagesSize {
 			return false
@@ -239,6 +254,9 @@ func decodeBody(b []byte, what backend.ReadKind, r *backend.ReadResult) (ok bool
 		r.Code = galgo.Code(le.Uint32(b))
 		r.Messages = partition.Received{
 			Count: le.Uint32(b[4:]), Selected: le.Uint32(b[8:]), First: le.Uint64(b[12:]), Last: le.Uint64(b[20:]), Earliest: le.Uint64(b[28:]), Batches: b[messagesSize:],
+		}
+		if r.Code == galgo.CodeTransientNotAccepted {
+			r.Code, r.Messages.Pending = galgo.CodeOK, true
 		}
 		return (r.Messages.Count == 0) == (len(b) == messagesSize)
 	}

@@ -45,7 +45,7 @@ func TestRequestsBeyondTheLimitsAreRefused(t *testing.T) {
 	for name, request := range map[string][]byte{
 		"empty":              nil,
 		"cut":                read(backend.ReadStats, 0)[1:],
-		"unknown kind":       read(backend.ReadArrival+1, 0),
+		"unknown kind":       read(backend.ReadUploads+1, 0),
 		"too many reads":     bytes.Repeat(read(backend.ReadStats, 0), readsMax+1),
 		"two polls":          bytes.Repeat(read(backend.ReadMessages, 1), 2),
 		"poll without limit": read(backend.ReadMessages, 0),
@@ -77,6 +77,14 @@ var goldenResults = []struct {
 	{
 		backend.ReadMessages, backend.ReadResult{Code: 1, Messages: partition.Received{Count: 2, Selected: 3, First: 4, Last: 5, Earliest: 6, Batches: []byte{0xba}}},
 		"25000000 01000000 02000000 03000000 0400000000000000 0500000000000000 0600000000000000 ba",
+	},
+	{
+		backend.ReadMessages, backend.ReadResult{Messages: partition.Received{Pending: true, Earliest: 6, Batches: []byte{}}},
+		"24000000 3a000000 00000000 00000000 0000000000000000 0000000000000000 0600000000000000",
+	},
+	{
+		backend.ReadUploads, backend.ReadResult{Messages: partition.Received{Uploads: []partition.UploadTimes{{Base: 1, Next: 2, Newest: -1, Stored: 4}}}},
+		"20000000 0100000000000000 0200000000000000 ffffffffffffffff 0400000000000000",
 	},
 }
 

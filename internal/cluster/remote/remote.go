@@ -14,6 +14,7 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
+	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -43,13 +44,14 @@ type Connectivity interface {
 	Responsive(membership.NodeID) bool
 }
 
-// Options connect a Service to its environment. All are required.
+// Options connect a Service to its environment. All but Cold are required.
 type Options struct {
 	Self         membership.NodeID
 	Local        Local
 	Peers        Peers
 	Connectivity Connectivity
 	Clock        clock.Clock
+	Cold         partition.ColdSource
 }
 
 // Service has both sides of the remote reads of one node. It is safe for concurrent use.
@@ -60,6 +62,6 @@ type Service struct {
 
 // New returns a service. It starts nothing, and sends nothing until it is asked to read.
 func New(o Options) *Service {
-	s := &Server{local: o.Local, clock: o.Clock}
+	s := &Server{local: o.Local, clock: o.Clock, cold: o.Cold}
 	return &Service{&Reader{o: o, server: s, copies: map[uint64]*partitionCopy{}}, s}
 }

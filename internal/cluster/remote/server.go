@@ -30,6 +30,7 @@ const (
 type Server struct {
 	local Local
 	clock clock.Clock
+	cold  partition.ColdSource
 
 	mu    sync.Mutex
 	nodes [membership.NodesMax]servedNode
@@ -176,11 +177,15 @@ func (s *Server) poll(read backend.Read, into *pollBuffer) []byte {
 		if r.Outcome != backend.ReadServed || r.Code != galgo.CodeOK {
 			return appendResult(nil, read.What, &r, nil)
 		}
-		plan.Decompression.PassThrough = read.PassThrough
+		plan.Decompression.PassThrough, plan.Cold = read.PassThrough, s.cold
 		var err error
 		read.Suspect, err = plan.ReadOrSuspect(reply)
 		_, corrupt := errors.AsType[*partition.CorruptionError](err)
+		_, pending := errors.AsType[*partition.Pending](err)
 		switch {
+		case pending: // The other node asks again. A wait here would hold a poller and a part of the window, which hot polls need.
+			r.Messages = partition.Received{Pending: true, Earliest: plan.First}
+			return appendResult(nil, read.What, &r, nil)
 		case err == nil:
 			r.Messages = partition.Received{Count: reply.Count, First: reply.First, Last: reply.Last, Selected: plan.Selected(), Earliest: plan.First}
 			return appendResult(make([]byte, 0, resultSize+partition.LastGapSize+tierSize+messagesSize+reply.Bytes), read.What, &r, reply.Chunks)

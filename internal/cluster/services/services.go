@@ -17,6 +17,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/topology"
+	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -33,6 +34,7 @@ type Options struct {
 	Engine *engine.Engine
 	Peers  Peers
 	Clock  clock.Clock
+	Cold   partition.ColdSource // may be nil
 	Random func() uint64
 	Note   func(msg string, args ...any)
 
@@ -72,7 +74,7 @@ func New(o Options) *Services {
 		Self: o.Self, Nodes: e.Replicas().Nodes, Timeout: o.Timeout, Peers: o.Peers, Clock: o.Clock, Note: o.Note,
 		Local: cmp.Or[connectivity.Local](o.Taps.Replicas, e.Replicas()),
 	})
-	s.Remote = remote.New(remote.Options{Self: o.Self, Local: cmp.Or[remote.Local](o.Taps.Locator, &e.Locator), Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock})
+	s.Remote = remote.New(remote.Options{Self: o.Self, Local: cmp.Or[remote.Local](o.Taps.Locator, &e.Locator), Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Cold: o.Cold})
 	var reads backend.Remote = s.Remote
 	if o.Taps.Reads != nil {
 		reads = o.Taps.Reads(reads)

@@ -21,6 +21,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
 
@@ -36,6 +37,7 @@ const (
 // Options holds the two sides.
 type Options struct {
 	Backend backend.Backend
+	Cold    partition.ColdSource // may be nil
 	Clock   clock.Clock
 	Source  source.Cluster
 }

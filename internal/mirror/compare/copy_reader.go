@@ -21,6 +21,8 @@ const (
 	readTimeout = 5 * time.Second
 	// plansMax is how often a read is planned, if its files are replaced or repaired meanwhile.
 	plansMax = 4
+	// coldPause is the time between two polls for messages that are being loaded from the object store.
+	coldPause = 20 * time.Millisecond
 )
 
 // copyReader reads a copy through the encoder that serves Kafka's fetches.
@@ -53,7 +55,16 @@ func (r *copyReader) from(ctx context.Context, offset uint64) (_ *records.Fetche
 	return r.current, err
 }
 
-func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) (err error) {
+func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) error {
+	for waited := time.Duration(0); ; waited += coldPause {
+		err := r.tryPoll(ctx, offset, count)
+		if _, pending := errors.AsType[*partition.Pending](err); !pending || waited >= readTimeout || !clock.Sleep(ctx, r.pair.Clock, coldPause) {
+			return err
+		}
+	}
+}
+
+func (r *copyReader) tryPoll(ctx context.Context, offset uint64, count uint32) (err error) {
 	p, base := r.pair, r.pair.here.EpochBase()
 	request := backend.PollRequest{
 		Group: p.here.Group, Kind: galgo.ConsumerSingle, PassThrough: compression.All,
@@ -66,7 +77,11 @@ func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) (err
 		}
 		plan, reply := request.Plan, new(partition.Reply)
 		plan.Decompression, plan.Now = partition.Decompression{PassThrough: compression.All}, p.Clock.Now()
+		plan.Cold = p.Cold
 		if request.Suspect, err = plan.ReadOrSuspect(reply); err != nil || request.Suspect != nil {
+			if _, pending := errors.AsType[*partition.Pending](err); pending {
+				break
+			}
 			continue
 		}
 		if plan.Generation != p.here.PurgeGeneration {

@@ -66,6 +66,7 @@ type fetched struct {
 	from, to int              // the range of its records in the buffer
 	shared   []records.Shared // those of its records that are not in the buffer
 	gaps     *gaps.Field      // nil unless a mirror has asked
+	cold     bool             // its next records have not arrived from the object store
 }
 
 // fetching is a fetch in progress. It reads all its partitions. If they yield less than MinBytes,
@@ -88,10 +89,11 @@ type fetchResult struct {
 	charge       int64
 	remaining    int // bytes that may still be read
 	messages     int
-	stored       int  // stored size of the messages, which MaxBytes limits
-	plain        int  // uncompressed size, which counts towards MinBytes
-	lacking      int  // the size of a first batch for which the reservation was too small
-	urgent       bool // respond without waiting: there is an error, or more data than fits
+	stored       int         // stored size of the messages, which MaxBytes limits
+	plain        int         // uncompressed size, which counts towards MinBytes
+	lacking      int         // the size of a first batch for which the reservation was too small
+	urgent       bool        // respond without waiting: there is an error, or more data than fits
+	loads        fetch.Loads // of the cold partitions
 }
 
 type fetchBuffer struct {
@@ -239,7 +241,7 @@ func (f *fetching) noteStarved(inSession bool) {
 	}
 	for i := range f.parts {
 		p := &f.parts[(f.first+i)%len(f.parts)]
-		if p.code == 0 && p.to == p.from && p.offset < p.has.end {
+		if p.code == 0 && !p.cold && p.to == p.from && p.offset < p.has.end {
 			f.link.starved = new(p.partitionName)
 			return
 		}
@@ -298,7 +300,7 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 		count = 0
 	}
 	found := false
-	span, code := f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, func(m *fetch.Messages) {
+	span, code := f.readLog(p, count, limit, func(m *fetch.Messages) {
 		switch found = true; {
 		case uint64(p.offset) < m.Earliest:
 		case m.Bytes > limit && f.messages > 0: // Only the first record or batch may have any size.
@@ -314,11 +316,26 @@ func (f *fetching) readHere(p *fetched) galgo.Code {
 	if code == galgo.CodeOK && (p.offset < p.has.first || p.offset > p.has.high) {
 		return galgo.CodeInvalidOffset
 	}
+	if p.cold {
+		return code
+	}
 	if code == galgo.CodeOK && count > 0 && !found && int64(span.End) <= p.offset && p.offset < p.has.end {
 		f.passAborted(p)
 	}
 	f.urgent = f.urgent || p.next < p.has.end
 	return code
+}
+
+// readLog does not wait for the object store, because the other partitions would wait too. A partition that lacks its records
+// has no error, which would make the consumer look for another leader. Its end offset shows that there are more.
+func (f *fetching) readLog(p *fetched, count uint32, limit int, use func(*fetch.Messages)) (span fetch.Span, code galgo.Code) {
+	loads := f.conn.Fetcher().TryCold(func() {
+		span, code = f.conn.Fetcher().ReadLog(f.ctx, &p.log.Log, galgo.FromOffset(uint64(p.offset)), count, limit, use)
+	})
+	if p.cold = len(loads) > 0; p.cold {
+		f.loads, code = append(f.loads, loads...), galgo.CodeOK
+	}
+	return span, code
 }
 
 func (f *fetching) takeBuffer() {
@@ -370,12 +387,13 @@ func (r *request) readCode(code galgo.Code) int16 {
 }
 
 func (f *fetching) await(bytes int, deadline time.Time) bool {
+	loads := f.loads
 	f.release()
 	logs := make([]fetch.Log, len(f.parts))
 	for i := range f.parts {
 		logs[i] = f.parts[i].log.Log
 	}
-	return f.conn.Fetcher().AwaitLogs(f.ctx, logs, uint64(bytes), deadline)
+	return f.conn.Fetcher().AwaitLogs(f.ctx, logs, uint64(bytes), deadline, loads...)
 }
 
 func (f *fetching) release() {

@@ -26,7 +26,7 @@ func newTransport(caFile string, stallTimeout time.Duration) (*http.Transport, e
 			}
 			return &stallConn{conn, stallTimeout}, nil
 		},
-		MaxIdleConnsPerHost: 32,
+		MaxIdleConnsPerHost: 128, // Cold reads alone make up to 80 requests at a time.
 		IdleConnTimeout:     stallTimeout / 2,
 		DisableCompression:  true,
 	}
