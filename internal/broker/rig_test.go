@@ -99,6 +99,11 @@ func (r *rig) makeTopic(partitions uint32) {
 // send sends a batch and waits until it is stored.
 func (r *rig) send(s *broker.Session, p galgo.Partitioning, number uint64, payloads ...string) partition.SendReply {
 	r.t.Helper()
+	return r.sendBatch(s, p, number, recordsOf(r.t, payloads...))
+}
+
+func (r *rig) sendBatch(s *broker.Session, p galgo.Partitioning, number uint64, records batch.Batch) partition.SendReply {
+	r.t.Helper()
 	to, code := r.conn.Destination(s, stream, topic, p)
 	if code != galgo.CodeOK {
 		r.t.Fatal(code)
@@ -107,7 +112,7 @@ func (r *rig) send(s *broker.Session, p galgo.Partitioning, number uint64, paylo
 	if code != galgo.CodeOK {
 		r.t.Fatal(code)
 	}
-	b := broker.Batch{To: place, Records: recordsOf(r.t, payloads...), Number: number, Idempotent: number > 0}
+	b := broker.Batch{To: place, Records: records, Number: number, Idempotent: number > 0}
 	reply, _ := broker.Await(r.t.Context(), r.conn, func(done func(partition.SendReply)) { r.conn.Send(s, b, done) }, nil)
 	return reply
 }

@@ -106,7 +106,7 @@ var table = map[string]row{
 	// The broker decides what a request means, for every protocol.
 	"internal/broker": {internal: own(". partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
-	"internal/broker/brokertest": {internal: own(". api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
+	"internal/broker/brokertest": {internal: own(". message/batch api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
 	"internal/broker/auth": {internal: own("."), external: []string{xcrypt},
 		why: "it hashes and checks passwords, without sessions or sockets"},

@@ -44,6 +44,9 @@ type Connectivity interface {
 	Responsive(membership.NodeID) bool
 }
 
+// ColdSource has the segments that the local replicas have evicted.
+type ColdSource = partition.ColdSource
+
 // Options connect a Service to its environment. All but Cold are required.
 type Options struct {
 	Self         membership.NodeID
@@ -51,7 +54,7 @@ type Options struct {
 	Peers        Peers
 	Connectivity Connectivity
 	Clock        clock.Clock
-	Cold         partition.ColdSource
+	Cold         ColdSource
 }
 
 // Service has both sides of the remote reads of one node. It is safe for concurrent use.

@@ -17,7 +17,6 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/topology"
-	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -34,7 +33,7 @@ type Options struct {
 	Engine *engine.Engine
 	Peers  Peers
 	Clock  clock.Clock
-	Cold   partition.ColdSource // may be nil
+	Cold   remote.ColdSource // may be nil
 	Random func() uint64
 	Note   func(msg string, args ...any)
 

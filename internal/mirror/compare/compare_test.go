@@ -151,7 +151,7 @@ func (r *rig) Fetch(_ context.Context, q source.FetchRequest) (all []source.Fetc
 func (r *rig) verify() string {
 	var sum adminapi.MirrorVerification
 	for range 100 {
-		v, err := Step(r.t.Context(), Options{r.node, &r.clock, r}, slices.Collect(r.node.View().Mirrors().Topics(r.topic.Mirror)), sum.Cursor)
+		v, err := Step(r.t.Context(), Options{Backend: r.node, Clock: &r.clock, Source: r}, slices.Collect(r.node.View().Mirrors().Topics(r.topic.Mirror)), sum.Cursor)
 		if err != nil {
 			return err.Error()
 		}

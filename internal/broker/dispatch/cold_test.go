@@ -1,0 +1,55 @@
+package dispatch
+
+import (
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"galgo"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/broker/limits"
+	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition/queue"
+	"galgo/internal/sys/clock"
+)
+
+func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, clk := brokertest.NewNode(t), clock.System{}
+		node.AddTopic(t, 1, 3)
+		away := node.MakeCold(1, 1)
+		memory := limits.New(slog.New(slog.DiscardHandler), clk).NewMemoryPool("test", 8<<20)
+		s := New(Config{
+			Backend: node, Clock: clk, Timeout: time.Minute, Isolated: func() bool { return false }, Delivered: func(int, int) {},
+			Fetch: fetch.New(fetch.Config{Backend: node, Clock: clk, Memory: memory}),
+		})
+		p, _ := node.View().PartitionOf(1)
+		r := newRunner(s.dispatcherOf(Source{new(queues.Queue), p}))
+		r.running = true
+
+		var found scanner
+		if code := r.readNew(&found, 1, new(r.stats()), true); code != galgo.CodeTransientNotAccepted || found.To > 0 {
+			t.Errorf("the scan reaches %d, %v", found.To, code)
+		}
+
+		g := &Grant{
+			Source: r.source, Log: fetch.ServerLog(p), Lease: time.Second, Runs: []queue.Run{{To: 1}, {From: 2, To: 3}},
+			caller: s.For(t.Context(), &r.waiter, &r.fetcher, schema.Actor{}), from: r.dispatcher,
+		}
+		began := time.Now()
+		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || len(g.Runs) != 1 || g.Runs[0].From != 2 || time.Since(began) > g.Lease/4 {
+			t.Errorf("the worker gets %+v, %v, after %v", g.Runs, code, time.Since(began))
+		}
+		if len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack || r.calls[0].steps[0].To != 1 {
+			t.Error("the cold message is not given back")
+		}
+
+		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
+		if code := r.readNew(&found, 1, new(r.stats()), true); code != galgo.CodeOK || found.To == 0 {
+			t.Errorf("once the store is back, the scan reaches %d, %v", found.To, code)
+		}
+	})
+}

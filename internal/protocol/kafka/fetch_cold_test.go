@@ -1,0 +1,64 @@
+package kafka
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/broker/fetch"
+	"galgo/internal/config"
+)
+
+type framePipe struct{ net.Conn }
+
+func (framePipe) Drop() bool { return false }
+
+func (p framePipe) WriteFrames(pieces *net.Buffers) error {
+	_, err := pieces.WriteTo(p.Conn)
+	return err
+}
+
+func TestFetchOfAColdPartition(t *testing.T) {
+	node, cfg, log := brokertest.NewNode(t), config.Default(), slog.New(slog.DiscardHandler)
+	node.AddTopic(t, 2, 1)
+	away := node.MakeCold(1, 1)
+	cfg.Kafka.AnonymousUser = auth.WellKnown
+	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
+	b := broker.New(broker.Options{Hasher: hasher, Logger: log}, node)
+	client, server := net.Pipe()
+	go New(b, &cfg, nil, log).Serve(t.Context(), b.NewID(), framePipe{server})
+	ask := func(partitions int32) []kmsg.FetchResponseTopicPartition {
+		q := kmsg.NewPtrFetchRequest()
+		q.Version, q.MinBytes, q.MaxWaitMillis, q.Topics = 4, 1, 60_000, []kmsg.FetchRequestTopic{{Topic: "s.t"}}
+		for i := range partitions {
+			q.Topics[0].Partitions = append(q.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: i, PartitionMaxBytes: 1 << 20})
+		}
+		_ = client.SetDeadline(time.Now().Add(fetch.ColdWait))
+		_, err := client.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1))
+		var head struct{ Length, Correlation uint32 }
+		if err = errors.Join(err, binary.Read(client, binary.BigEndian, &head)); err != nil {
+			t.Fatal(err)
+		}
+		body, response := make([]byte, head.Length-4), kmsg.FetchResponse{Version: q.Version}
+		if _, err := io.ReadFull(client, body); err != nil || response.ReadFrom(body) != nil {
+			t.Fatalf("response %x, %v", body, err)
+		}
+		return response.Topics[0].Partitions
+	}
+	if got := ask(2); got[0].ErrorCode != 0 || got[0].HighWatermark != 1 || len(got[0].RecordBatches) > 0 || len(got[1].RecordBatches) == 0 {
+		t.Errorf("beside a hot partition: %+v", got)
+	}
+	time.AfterFunc(50*time.Millisecond, func() { away.Store(false) })
+	if got := ask(1); len(got[0].RecordBatches) == 0 {
+		t.Errorf("after the load: %+v", got)
+	}
+}
