@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -85,22 +84,13 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	a.series, err = archive.Open(ctx, a.Store, id, a.Keys)
-	switch {
-	case errors.Is(err, objstore.ErrNotFound):
-		return fmt.Errorf("%w: the backups of this cluster are not in %v. Check that it is mounted, and the same on every node; "+
-			"if it was moved or emptied on purpose, run galgo store init", err, a.Store)
-	case errors.Is(err, objstore.ErrArchived):
-		return fmt.Errorf("%w; for new backups, run galgo store init", err)
-	case err != nil:
+	if a.series, err = a.openSeries(ctx, id); err != nil {
 		return err
-	case a.Keys != nil && !a.series.Encrypted():
-		return fmt.Errorf("store.key_file is set, but series %v is not encrypted; run galgo store init to start one that is", id)
 	}
 	if err := a.copies.enter(ctx, a.series); err != nil {
 		return err
 	}
-	if _, err := checkOwners(ctx, a.series, a.records); err != nil {
+	if _, err := checkOwners(ctx, a.series, a.records, a.log.freshView); err != nil {
 		return err
 	}
 	if err := a.pins.sync(ctx, a.series); err != nil {
@@ -329,28 +319,4 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 		}
 	}
 	return m
-}
-
-var errShared = errors.New("a copy of the cluster uses the same store, or older disks were put back")
-
-// checkOwners returns errShared if a copy of the cluster writes to the series. Each would delete what the other needs. It
-// also returns the owners, oldest first.
-func checkOwners(ctx context.Context, series *archive.Series, records metadata.Backups) (owners []archive.Object, err error) {
-	listed, err := series.List(ctx, archive.Owners)
-	for _, o := range listed {
-		owners = append(owners, o.Object)
-		if o.Object == closingOwner {
-			return nil, fmt.Errorf("series %v was closed by another writer: %w", series.ID(), errShared)
-		}
-		if !isForgotten(o.Object, records) && !slices.Contains(records.Attempts, metadata.BackupAttempt{Number: o.Number, Token: o.Random}) {
-			return nil, fmt.Errorf("series %v has attempt %d, which this cluster did not make: %w", series.ID(), o.Number, errShared)
-		}
-	}
-	slices.SortFunc(owners, func(a, b archive.Object) int { return cmp.Compare(a.Number, b.Number) })
-	return owners, err
-}
-
-// isForgotten reports whether an owner is too old to tell anything.
-func isForgotten(owner archive.Object, records metadata.Backups) bool {
-	return len(records.Attempts) > 0 && owner.Number < records.Attempts[0].Number
 }

@@ -22,12 +22,13 @@ type collector struct {
 	// records may be of any age, but no attempt may be running in them. Every later attempt then has a higher number than
 	// records.Last, and takes over only from records.Base or from its successors.
 	records metadata.Backups
+	fresh   freshView
 }
 
 // collect deletes manifests first, so that no listed backup lacks an object. Finding the dead packs takes the index of
 // every kept backup, so it is optional.
 func (c collector) collect(ctx context.Context, packs bool) error {
-	owners, err := checkOwners(ctx, c.series, c.records)
+	owners, err := checkOwners(ctx, c.series, c.records, c.fresh)
 	switch {
 	case err != nil:
 		return err
@@ -35,7 +36,7 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 		return errors.New("the store shows no owner of the series; " + archive.MountAdvice)
 	}
 	// The last owner stays whatever its age, because it is what stops a copy of the cluster.
-	owners = slices.DeleteFunc(owners[:len(owners)-1], func(o archive.Object) bool { return !isForgotten(o, c.records) })
+	owners = slices.DeleteFunc(owners[:len(owners)-1], func(o archive.Object) bool { return !c.records.HasForgotten(attemptOf(o)) })
 	var indexes []archive.Object
 	if c.records.Base != (metadata.BackupObject{}) {
 		indexes = append(indexes, archive.Object(c.records.Base))

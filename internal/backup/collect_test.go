@@ -27,11 +27,11 @@ func newSeries(t *testing.T, owners ...uint64) *archive.Series {
 
 func TestTheCollectorNeedsAnOwnerAndLeavesOne(t *testing.T) {
 	records := metadata.Backups{Last: 30, Attempts: []metadata.BackupAttempt{{Number: 30}}} // The store has refused its owner.
-	if err := (collector{clock.System{}, newSeries(t), records}).collect(t.Context(), true); err == nil {
+	if err := (collector{clock.System{}, newSeries(t), records, nil}).collect(t.Context(), true); err == nil {
 		t.Error("it collects in a series that shows no owner")
 	}
 	series := newSeries(t, 1, 2)
-	if err := (collector{clock.System{}, series, records}).collect(t.Context(), true); err != nil {
+	if err := (collector{clock.System{}, series, records, nil}).collect(t.Context(), true); err != nil {
 		t.Fatal(err)
 	}
 	if left, _ := series.List(t.Context(), archive.Owners); len(left) != 1 || left[0].Number != 2 {
@@ -51,7 +51,7 @@ func TestAnUnreadableIndexKeepsOnlyThePacksThatItMayNeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	records := metadata.Backups{Last: 4, Attempts: []metadata.BackupAttempt{{Number: 1}}, Base: newest, Kept: []metadata.Backup{{Index: lost}, {Index: newest}}}
-	err := collector{clock.System{}, series, records}.collect(ctx, true)
+	err := collector{clock.System{}, series, records, nil}.collect(ctx, true)
 	if err == nil || !strings.Contains(err.Error(), "up to backup 2") {
 		t.Errorf("got %v", err)
 	}

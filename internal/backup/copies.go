@@ -77,7 +77,7 @@ func (g *copyGuard) startRecording(records metadata.Backups, now time.Time) bool
 	if g.place == nil || g.settled == archive.SeriesID(records.Series) || now.Before(g.retryAt) {
 		return false
 	}
-	accepted := slices.Contains(records.Attempts, metadata.BackupAttempt{Number: records.Last, Token: records.Token})
+	accepted := slices.ContainsFunc(records.Attempts, func(a metadata.BackupAttempt) bool { return a.Number == records.Last })
 	if !accepted || records.Last <= g.inherited || records.Started < g.started {
 		return false
 	}

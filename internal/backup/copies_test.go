@@ -15,10 +15,10 @@ func guardAt(n uint32) *copyGuard {
 
 func TestASeriesStaysOpenForAnOlderRelease(t *testing.T) {
 	records := metadata.Backups{Attempts: []metadata.BackupAttempt{{Number: 1}}}
-	if !isForgotten(closingOwner, records) {
+	if !records.HasForgotten(attemptOf(closingOwner)) {
 		t.Error("an older release takes the closing owner for that of a copy")
 	}
-	if _, err := checkOwners(t.Context(), newSeries(t, closingOwner.Number, 1), records); !errors.Is(err, errShared) {
+	if _, err := checkOwners(t.Context(), newSeries(t, closingOwner.Number, 1), records, nil); !errors.Is(err, errShared) {
 		t.Errorf("this release finds %v", err)
 	}
 }

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -38,6 +39,13 @@ type Metadata interface {
 	MetadataLeader() (replica membership.NodeID, known bool)
 }
 
+// Forwarder is the metadata group as any node reaches it. An op is forwarded to its primary.
+type Forwarder interface {
+	Proposer
+	View() *metadata.View
+	Fresh(done func(ok bool))
+}
+
 // Propose retries an op, which must be safe to repeat, until it has a result. The error of a rejection has only its code.
 func Propose(ctx context.Context, c clock.Clock, p Proposer, op schema.Operation, body []byte) error {
 	for deadline := c.Now().Add(proposeTimeout); c.Now().Before(deadline); {
@@ -67,4 +75,13 @@ func (l metadataLog) propose(ctx context.Context, op metadata.BackupOp) error {
 		return errReplaced
 	}
 	return err
+}
+
+// freshView commits an op without an effect, the progress of an attempt that does not exist, because a primary may have been
+// replaced without knowing it.
+func (l metadataLog) freshView(ctx context.Context) (*metadata.View, error) {
+	if err := l.propose(ctx, metadata.BackupOp{Step: metadata.BackupProgress}); !errors.Is(err, errReplaced) {
+		return nil, cmp.Or[error](err, ErrNoQuorum)
+	}
+	return l.View(), nil
 }

@@ -47,12 +47,13 @@ type Options struct {
 	// WatchInterval is how often Watch looks for another writer. With 0 no series is closed, and no deletion waits for that.
 	WatchInterval time.Duration
 
-	Metadata Metadata
-	Holder   *Holder
-	Cluster  Cluster
-	Clock    clock.Clock
-	Random   func() uint64 // Keys are made from it. It must be safe for concurrent use.
-	Log      *slog.Logger
+	Metadata  Metadata
+	Forwarder Forwarder // for OwnSeries
+	Holder    *Holder
+	Cluster   Cluster
+	Clock     clock.Clock
+	Random    func() uint64 // Keys are made from it. It must be safe for concurrent use.
+	Log       *slog.Logger
 }
 
 // Scheduler makes the backups while its node is the metadata primary.
@@ -72,6 +73,7 @@ type Scheduler struct {
 	scrubber  scrubber
 	pins      pinMirror
 	copies    copyGuard
+	signer    signer
 	// Up to the first signed attempt of this process, the deletions in the series held wait until holdUntil; see watch.go.
 	signed    bool
 	held      *archive.Series
@@ -86,7 +88,9 @@ func NewScheduler(o Options) *Scheduler {
 	o.PackSize = cmp.Or(o.PackSize, defaultPackSize)
 	o.Expiry.Interval = uint64(o.Interval.Microseconds())
 	log := metadataLog{o.Metadata, o.Clock}
-	return &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}, copies: copyGuard{place: o.Fingerprint, log: o.Log}}
+	s := &Scheduler{o: o, log: log, scrubber: scrubber{cursor: o.Random()}, pins: pinMirror{metadata: log, log: o.Log}, copies: copyGuard{place: o.Fingerprint, log: o.Log}}
+	s.signer = signer{Options: &s.o, turn: clock.NewSemaphore(o.Clock, 1)}
+	return s
 }
 
 // Run makes backups until ctx ends.
@@ -210,7 +214,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
 		if !errors.Is(err, errCopied) {
-			s.closeSeries(ctx, a.series, a.records)
+			s.closeSeries(ctx, a.series)
 		}
 		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 		s.o.Log.Warn("starting a new series of backups; the old one stays in the store, and galgo backup list shows it", "store", s.o.Store.String(), "reason", err)
@@ -261,7 +265,7 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records
 		return
 	}
 	packs = packs || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
-	if err := (collector{s.o.Clock, series, records}).collect(ctx, packs); err != nil && ctx.Err() == nil {
+	if err := (collector{s.o.Clock, series, records, s.log.freshView}).collect(ctx, packs); err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("cannot delete expired backups; the next backup tries again", "store", s.o.Store.String(), "err", err)
 		s.expiryFailure.Store(err.Error())
 	} else if packs {

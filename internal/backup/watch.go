@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
@@ -40,7 +39,7 @@ func (s *Scheduler) Watch(ctx context.Context) {
 			}
 			series = opened
 		}
-		if _, err := checkOwners(ctx, series, records); errors.Is(err, errShared) && s.closeSeries(ctx, series, records) {
+		if _, err := checkOwners(ctx, series, records, s.log.freshView); errors.Is(err, errShared) && s.closeSeries(ctx, series) {
 			closed = id
 			s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 			s.o.Log.Warn("the next backup starts a new series; give any copy of this cluster its own store.url", "store", s.o.Store.String(), "reason", err)
@@ -48,13 +47,13 @@ func (s *Scheduler) Watch(ctx context.Context) {
 	}
 }
 
-// closeSeries ends all writing and expiry in a series that has an owner which the records lack. It reports whether it has.
-func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series, records metadata.Backups) bool {
+// closeSeries ends all writing and expiry in a series that has an owner which the log lacks. It reports whether it has.
+func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series) bool {
 	if s.o.WatchInterval == 0 {
 		return false
 	}
 	_, err := s.o.Fingerprint.findIn(ctx, series)
-	if errors.Is(err, errCopied) || !s.knowsAllAttempts(ctx, records) {
+	if errors.Is(err, errCopied) {
 		return false
 	}
 	if err == nil {
@@ -64,13 +63,6 @@ func (s *Scheduler) closeSeries(ctx context.Context, series *archive.Series, rec
 		s.o.Log.Error("cannot keep a copy of this cluster from expiring the older backups; stop the copy, or give it another store.url", "series", series.ID(), "err", err)
 	}
 	return err == nil
-}
-
-// knowsAllAttempts reports whether the cluster has claimed its series no more often than the records say. A primary may have been
-// replaced without knowing it, so this commits an op without an effect: the progress of an attempt that does not exist.
-func (s *Scheduler) knowsAllAttempts(ctx context.Context, records metadata.Backups) bool {
-	err := s.log.propose(ctx, metadata.BackupOp{Step: metadata.BackupProgress})
-	return errors.Is(err, errReplaced) && slices.Equal(s.o.Metadata.View().Backups().Attempts, records.Attempts)
 }
 
 // collectOrHold follows an attempt that has claimed the series, even a failed one. before has the records from before it.

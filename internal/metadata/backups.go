@@ -33,7 +33,8 @@ type Backups struct {
 	Requested bool
 	// Last and Token identify the latest attempt. A backup has the number of the attempt that made it.
 	Last, Token uint64
-	// Attempts are the latest attempts that have claimed the series, oldest first. Only those have written to it.
+	// Attempts are the latest attempts that have claimed the series, oldest first. Only those have written to it. Each
+	// may be followed by the signatures of nodes that upload segments, which have its number and ascending tokens.
 	Attempts []BackupAttempt
 	// Running is set while attempt Last is under way. Started is when it began, and Done of Total bytes are uploaded.
 	Running              bool
@@ -53,6 +54,19 @@ type Backups struct {
 
 // BackupAttempt identifies an attempt. A copy of the cluster issues the same numbers, but other tokens.
 type BackupAttempt struct{ Number, Token uint64 }
+
+// Compare gives the order of Backups.Attempts.
+func (a BackupAttempt) Compare(b BackupAttempt) int {
+	return cmp.Or(cmp.Compare(a.Number, b.Number), cmp.Compare(a.Token, b.Token))
+}
+
+// HasForgotten reports whether an attempt or a signature is too old for Attempts to tell whether it is the cluster's.
+func (b Backups) HasForgotten(a BackupAttempt) bool {
+	if len(b.Attempts) == backupAttemptsRemembered {
+		return a.Compare(b.Attempts[0]) < 0
+	}
+	return len(b.Attempts) > 0 && a.Number < b.Attempts[0].Number
+}
 
 // BackupObject names an object by the attempt that wrote it and a random number.
 type BackupObject struct{ Number, Random uint64 }
@@ -129,6 +143,10 @@ func (b *Backups) apply(o BackupOp, now uint64, inUse ...uint64) galgo.Code {
 		*b = Backups{Last: b.Last, Failures: b.Failures, Requested: true}
 	case BackupPin, BackupUnpin:
 		return b.pin(o.Number, o.Step == BackupPin)
+	case BackupSign:
+		if n := len(b.Attempts); o.Series != b.Series || n == 0 || !b.addOwner(b.Attempts[n-1].signed(o.Token)) {
+			return CodeBackupOutdated
+		}
 	case BackupBegin:
 		if o.Number != b.Last+1 {
 			return CodeBackupOutdated
@@ -150,15 +168,37 @@ func (b *Backups) begin(o BackupOp, now uint64) {
 	b.Last, b.Token, b.Requested, b.Running, b.Started, b.Done, b.Total = o.Number, o.Token, false, true, now, 0, 0
 }
 
+// signed raises the token by 32 random bits. If that overflows, the node has to wait for the next attempt.
+func (a BackupAttempt) signed(token uint64) BackupAttempt {
+	return BackupAttempt{a.Number, a.Token + 1 + uint64(uint32(token))}
+}
+
+// Signature returns what the BackupSign with a token has added to Attempts.
+func (b Backups) Signature(token uint64) (BackupAttempt, bool) {
+	for i := len(b.Attempts) - 1; i > 0; i-- {
+		if b.Attempts[i] == b.Attempts[i-1].signed(token) {
+			return b.Attempts[i], true
+		}
+	}
+	return BackupAttempt{}, false
+}
+
+// addOwner appends to Attempts, unless that has this owner or a later one.
+func (b *Backups) addOwner(a BackupAttempt) bool {
+	n := len(b.Attempts)
+	if n > 0 && a.Compare(b.Attempts[n-1]) <= 0 {
+		return false
+	}
+	b.Created, b.Attempts = true, append(slices.Clone(b.Attempts[max(0, n-backupAttemptsRemembered+1):]), a)
+	return true
+}
+
 // advance applies a step of the running attempt.
 func (b *Backups) advance(o BackupOp, now uint64, inUse []uint64) {
 	index := BackupObject{o.Number, o.Index}
 	switch o.Step {
 	case BackupClaim:
-		if attempt := (BackupAttempt{b.Last, b.Token}); !slices.Contains(b.Attempts, attempt) {
-			earlier := b.Attempts[max(0, len(b.Attempts)-backupAttemptsRemembered+1):]
-			b.Created, b.Attempts = true, append(slices.Clone(earlier), attempt)
-		}
+		b.addOwner(BackupAttempt{b.Last, b.Token})
 	case BackupProgress:
 		b.Done, b.Total = o.Done, o.Total
 	case BackupSave:

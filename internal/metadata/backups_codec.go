@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
 
@@ -31,6 +32,7 @@ const (
 	BackupSave                           // Number, Index: an unfinished index becomes the base
 	BackupFinish                         // Number, Index, Time, Done, Total, Expiry; Reason if it is partial
 	BackupFail                           // Number, Reason, Expiry
+	BackupSign                           // Series, Token; from level 5. It adds a signature to Backups.Attempts.
 )
 
 // BackupOp is the body of schema.OperationBackup. Applying one again does no harm.
@@ -49,6 +51,14 @@ type BackupOp struct {
 	Time, Done, Total     uint64
 	Expiry                Expiry
 	Reason                string
+}
+
+// Level returns the feature level that the op needs.
+func (o BackupOp) Level() schema.Level {
+	if o.Step == BackupSign {
+		return schema.Level5
+	}
+	return schema.Level3
 }
 
 // Encode returns the body. It shortens a long Reason.
@@ -71,7 +81,7 @@ func DecodeBackupOp(body []byte) (BackupOp, error) {
 			r.Fail(stored.ErrCorrupt, "the interval is present, and 0")
 		}
 	}
-	if o.Step < BackupRequest || o.Step > BackupFail {
+	if o.Step < BackupRequest || o.Step > BackupSign {
 		r.Fail(stored.ErrVersion, "step %d is unknown", o.Step)
 	}
 	if max(o.Expiry.KeepLast, o.Expiry.KeepDaily) > BackupsKeptMax {

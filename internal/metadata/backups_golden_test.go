@@ -45,10 +45,10 @@ func checkGoldenOp[Op interface{ Encode() []byte }](t *testing.T, op Op, decode 
 func TestGoldenNumbersOfBackupsAndRestores(t *testing.T) {
 	got := fmt.Sprintf("%d %d %d %d",
 		[]schema.Operation{schema.OperationBackup, schema.OperationRestore},
-		[]BackupStep{BackupRequest, BackupInit, BackupPin, BackupUnpin, BackupBegin, BackupClaim, BackupProgress, BackupSave, BackupFinish, BackupFail},
+		[]BackupStep{BackupRequest, BackupInit, BackupPin, BackupUnpin, BackupBegin, BackupClaim, BackupProgress, BackupSave, BackupFinish, BackupFail, BackupSign},
 		[]RestoreStep{RestoreBegin, RestoreAdd, RestoreImport, RestoreOpen, RestoreDelay, RestoreAbort, RestoreRemove, RestoreResumeRetention},
 		[]RestorePhase{RestoreCreating, RestoreImporting, RestoreDone, RestoreRemoving, RestoreFailed, RestoreCancelled})
-	if want := "[103 104] [1 2 3 4 5 6 7 8 9 10] [1 2 3 4 5 6 7 8] [1 2 3 4 5 6]"; got != want {
+	if want := "[103 104] [1 2 3 4 5 6 7 8 9 10 11] [1 2 3 4 5 6 7 8] [1 2 3 4 5 6]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

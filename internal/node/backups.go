@@ -70,7 +70,7 @@ func newBackups(n *Node) (*backups, error) {
 		Store: objstore.Retrying(store, system, randomUint64), Keys: keys, Rate: uint64(c.Store.Rate),
 		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
 		ClusterName: c.Cluster.Name, Release: n.version, Spend: n.engine.Replicas().Background().Spend, WatchInterval: seriesWatchInterval,
-		Metadata: n.engine, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
+		Metadata: n.engine, Forwarder: n.backend, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
 	}
 	o.Host, _ = os.Hostname() // A manifest does without it.
 	if n.owned != nil {

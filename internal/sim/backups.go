@@ -82,7 +82,7 @@ func (b *backups) start(n *node) {
 	n.holder = backup.NewHolder(b.cuts.replicasOf(n), timers)
 	o := b.options
 	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.holder, timers
-	o.Spend = n.engine.Replicas().Background().Spend
+	o.Spend, o.Forwarder = n.engine.Replicas().Background().Spend, n.backend
 	o.Log = slog.New(traceHandler{slog.DiscardHandler, n})
 	if n.cluster != nil {
 		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, Locator: &n.engine.Locator}

@@ -21,13 +21,6 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-// Metadata is the metadata group. An op is forwarded to its primary.
-type Metadata interface {
-	backup.Proposer
-	View() *metadata.View
-	Fresh(done func(ok bool))
-}
-
 // Options configure a Service.
 type Options struct {
 	Node string // the name of this node, for messages
@@ -39,7 +32,7 @@ type Options struct {
 	// PartitionsMax limits the partitions of the cluster; 0 means no limit.
 	PartitionsMax int
 
-	Metadata      Metadata
+	Metadata      backup.Forwarder
 	LeadsMetadata func() bool
 	// Responsive reports whether another node responds, given its name.
 	Responsive func(node string) bool

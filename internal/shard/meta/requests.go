@@ -87,8 +87,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		_, err := metadata.DecodeSessionReport(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || view.Level() < schema.Level3
 	case schema.OperationBackup:
-		_, err := metadata.DecodeBackupOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+		o, err := metadata.DecodeBackupOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < o.Level()
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
