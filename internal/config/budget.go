@@ -30,3 +30,15 @@ func (c *Config) FitBudget(s *Sources, defaultMax, available, memory ByteSize) {
 			"lower it, or give the process more memory", name, *budget, memory, available))
 	}
 }
+
+// ColdReadMemory returns the part of system.memory_budget that holds what is read from the cold tier.
+func (c *Config) ColdReadMemory() ByteSize { return max(c.System.MemoryBudget/8, 16<<20) }
+
+// RequestMemory returns the part of system.memory_budget that connections share. It always suffices for one of them.
+func (c *Config) RequestMemory() ByteSize {
+	budget := c.System.MemoryBudget
+	if c.Store.URL == "" {
+		return budget
+	}
+	return budget - min(c.ColdReadMemory(), budget-min(budget, c.Limits.BytesPerConnection))
+}

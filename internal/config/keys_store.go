@@ -43,7 +43,7 @@ const (
 
 var storeKeys = []key{
 	{name: storeURLKey, def: "", at: func(c *Config) any { return &c.Store.URL },
-		help: "where backups go: s3://bucket/prefix, or file:///directory, which in a cluster is one shared mount; empty: no backups"},
+		help: "where backups and the cold tier go: s3://bucket/prefix, or file:///directory, which in a cluster is one shared mount; empty: no backups"},
 	{name: "store.endpoint", def: "", at: func(c *Config) any { return &c.Store.Endpoint },
 		help: "URL of the S3 server, such as https://s3.example.com:9000; empty: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon S3 in store.region"},
 	{name: "store.region", def: "", at: func(c *Config) any { return &c.Store.Region },
