@@ -59,6 +59,7 @@ func ExampleTopicOptionCatalogue() {
 	// segment_age
 	// value_schema_validation
 	// key_schema_validation
+	// local_retention
 }
 
 // A user header of a message has a typed key and a typed value.

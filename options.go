@@ -53,6 +53,16 @@ const (
 	OptionValueSchemaValidation = "value_schema_validation"
 )
 
+// OptionLocalRetention is the key of the topic option that moves old segments to the store of the backups. Its value says what
+// each partition keeps on the disks: an age, a size, or both, as in "7d,10GB". It needs feature level 5.
+const OptionLocalRetention = "local_retention"
+
+// The other values of OptionLocalRetention.
+const (
+	LocalRetentionOff       = "off"       // the disks keep all messages
+	LocalRetentionUnlimited = "unlimited" // they keep as much as they have room for
+)
+
 // The values of OptionKeySchemaValidation and OptionValueSchemaValidation.
 const (
 	ValidationOff  = "off"
@@ -159,5 +169,7 @@ func TopicOptionCatalogue() []TopicOption {
 			"id: refuse a value that names no schema of the topic's subject; full: also one that does not fit its schema; needs level 5"},
 		{OptionKeySchemaValidation, StringValue(ValidationOff), true,
 			"the same for keys; needs level 5"},
+		{OptionLocalRetention, StringValue(LocalRetentionOff), true,
+			"what each partition keeps on the disks, while older segments are only in store.url: an age, a size, both as \"7d,10GB\", unlimited for all that fits, or off; needs level 5"},
 	}
 }

@@ -26,14 +26,14 @@ const (
 	usualKeyHash = "kafka"
 )
 
-// isAboutReplicas reports whether a config belongs to this cluster, whose replicas are not those of the source.
-func isAboutReplicas(name string) bool {
-	return name == configInSync || strings.HasSuffix(name, ".replication.throttled.replicas")
+// isAboutStorage reports whether a config belongs to this cluster, whose replicas and store are not those of the source.
+func isAboutStorage(name string) bool {
+	return name == configInSync || strings.HasSuffix(name, ".replication.throttled.replicas") || schema.IsTierConfig(name)
 }
 
 func followedConfigs(o *schema.TopicOptions) map[string]string {
 	configs := maps.Collect(o.Configs.WithoutNotes().All)
-	maps.DeleteFunc(configs, func(name, _ string) bool { return isAboutReplicas(name) })
+	maps.DeleteFunc(configs, func(name, _ string) bool { return isAboutStorage(name) })
 	return configs
 }
 
@@ -117,7 +117,9 @@ func (t *Translation) copyConfig(into map[string]string, name string, o *schema.
 	switch n, _ := strconv.ParseInt(value, 10, 64); {
 	case name == configInSync && n > int64(majority) && t.Rules.Nodes > 1:
 		return fmt.Errorf("a batch is acknowledged here when %d of the %d replicas have it", majority, t.Rules.Of(o))
-	case isAboutReplicas(name), slices.Contains(NativeOptions, name):
+	case name == schema.ConfigRemoteStorage && value == "true" && !o.Configs.Tiered():
+		return fmt.Errorf("the disks here keep all records, until you set %s on this cluster's topic", galgo.OptionLocalRetention)
+	case isAboutStorage(name), slices.Contains(NativeOptions, name):
 		return nil
 	case !slices.Contains(t.Set, name) && (schema.ConfigEffect(name) == "" || isFlush(name) || schema.IsValidationConfig(name)):
 		return nil

@@ -63,8 +63,22 @@ func (o *TopicOptions) checkRetention() error {
 	if o.Configs.KeepsAll() && (o.MessageExpiry != galgo.Never || o.MaxTopicSize != galgo.Never) {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "a topic with Kafka's cleanup.policy=compact cannot have %s or %s", galgo.OptionMessageExpiry, galgo.OptionMaxTopicSize)
 	}
+	return o.Configs.checkTier()
+}
+
+// configSetter returns nil unless an option of Level5 is stored only as configs.
+func configSetter(key string) func(*TopicOptions, galgo.Header) error {
+	if key == galgo.OptionLocalRetention {
+		return setLocalRetention
+	}
+	if part := partOfOption(key); part != nil {
+		return part.set
+	}
 	return nil
 }
+
+// IsConfigOption reports whether an option is stored only as configs.
+func IsConfigOption(key string) bool { return IsCompactionOption(key) || configSetter(key) != nil }
 
 // configEffects says what galgo does with the configs that it acts on.
 var configEffects = map[string]string{
@@ -84,10 +98,13 @@ var configEffects = map[string]string{
 	"message.timestamp.difference.max.ms": "stands for message.timestamp.after.max.ms and message.timestamp.before.max.ms where they are not set",
 	ConfigTimestampType:                   "which time consumers get for new records",
 	"min.insync.replicas":                 "a majority of the replicas has each batch before it is acknowledged",
+	ConfigRemoteStorage:                   "whether sealed segments are uploaded to store.url, so that their files can be evicted",
+	ConfigLocalRetentionBytes:             "with remote.storage.enable: what each partition keeps on the disks, while they have room",
+	ConfigLocalRetentionMs:                "with remote.storage.enable: the age at which the files of uploaded segments are evicted",
 	ConfigRetentionBytes:                  "the least that each partition keeps",
 	ConfigRetentionMs:                     "the age at which segments are deleted",
 	ConfigSegmentBytes:                    "the largest size of a segment",
-	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention or is compacted",
+	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention or remote storage, or is compacted",
 }
 
 // ConfigEffect describes what galgo does with a config. It is empty for a config that is only
@@ -101,6 +118,8 @@ func (k TopicConfigs) HasEffect(name string, level Level) bool {
 		return !k.Compacted() || level >= Level3
 	case ConfigDirtyRatio, ConfigMinCompactionLag, ConfigMaxCompactionLag, ConfigDeleteRetention:
 		return k.Compacted() && level >= Level3
+	case ConfigLocalRetentionBytes, ConfigLocalRetentionMs:
+		return k.Tiered()
 	case ConfigRetentionBytes, ConfigRetentionMs:
 		return !k.DeletesNothing()
 	}

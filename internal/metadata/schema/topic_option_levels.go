@@ -14,7 +14,7 @@ func OptionLevel(key string) Level {
 		return optionSpecs[i].level
 	case IsCompactionOption(key):
 		return Level3
-	case IsValidationOption(key):
+	case configSetter(key) != nil:
 		return Level5
 	}
 	return 0

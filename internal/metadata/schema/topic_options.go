@@ -103,8 +103,8 @@ func ParseTopicOptions(block codec.Options, partitions uint32) (TopicOptions, er
 			persisted = persisted || asked
 			continue
 		}
-		if part := partOfOption(string(e.Key.Data)); part != nil {
-			if err := part.set(&o, e); err != nil {
+		if set := configSetter(string(e.Key.Data)); set != nil {
+			if err := set(&o, e); err != nil {
 				return TopicOptions{}, err
 			}
 			continue
@@ -206,8 +206,8 @@ func (o *TopicOptions) updateBesideCompaction(block codec.Options) (compactionCh
 
 func (o *TopicOptions) update(entries []galgo.Header) error {
 	for _, e := range entries {
-		if part := partOfOption(string(e.Key.Data)); part != nil {
-			if err := part.set(o, e); err != nil {
+		if set := configSetter(string(e.Key.Data)); set != nil {
+			if err := set(o, e); err != nil {
 				return err
 			}
 			continue

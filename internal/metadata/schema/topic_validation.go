@@ -61,9 +61,6 @@ func partOfOption(key string) *RecordPart {
 	return nil
 }
 
-// IsValidationOption reports whether an option is that of a RecordPart.
-func IsValidationOption(key string) bool { return partOfOption(key) != nil }
-
 // IsValidationConfig reports whether a config is one of a RecordPart.
 func IsValidationConfig(name string) bool { return validationEffect(name) != "" }
 

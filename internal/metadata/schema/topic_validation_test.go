@@ -22,7 +22,7 @@ func TestTheLastSpellingOfValidationWins(t *testing.T) {
 		{galgo.OptionValueSchemaValidation, "off", ValidationOff, ""},
 	} {
 		var err error
-		if old := o.Configs; IsValidationOption(step.name) {
+		if old := o.Configs; IsConfigOption(step.name) {
 			o, err = o.UpdateAtLevel(rawBlock(step.name, galgo.StringValue(step.value)), Level5)
 		} else {
 			o.Configs = old.with(step.name, step.value)

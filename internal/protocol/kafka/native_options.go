@@ -24,7 +24,7 @@ func parseNativeOptions(block codec.Options, level schema.Level) (n nativeOption
 	}
 	for _, e := range entries {
 		key, to := e.Key.String(), &n.initial
-		if schema.IsCompactionOption(key) || schema.IsValidationOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
+		if schema.IsConfigOption(key) || key == galgo.OptionMessageExpiry || key == galgo.OptionMaxTopicSize {
 			to = &n.cleanup
 		}
 		*to = schema.AppendOption(*to, key, e.Value)
