@@ -28,6 +28,9 @@ const partialPrefix = ".galgo-partial-"
 // abandonedAfter is the age at which a partial file is removed. If its writer is still alive, that write only fails.
 const abandonedAfter = time.Hour
 
+// putTries is how often Put creates its directory, which a Delete removes while it is empty.
+const putTries = 3
+
 // Store implements objstore.Store. Only Put and Delete change the directory, so a read-only one can be read.
 type Store struct {
 	root string
@@ -84,12 +87,14 @@ func (s *Store) request(ctx context.Context, name string, serve func(path string
 func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 	return s.request(ctx, name, func(path string) error {
 		dir := filepath.Dir(path)
-		if err := s.makeDir(dir); err != nil {
-			return err
-		}
-		s.removeAbandoned(dir)
 		partial := filepath.Join(dir, partialPrefix+rand.Text())
-		err := s.writeFile(partial, data)
+		err := fs.ErrNotExist
+		for tries := 0; tries < putTries && errors.Is(err, fs.ErrNotExist); tries++ {
+			if err = s.makeDir(dir); err == nil {
+				s.removeAbandoned(dir)
+				err = s.writeFile(partial, data)
+			}
+		}
 		if err == nil {
 			err = os.Rename(partial, path)
 		}
@@ -258,10 +263,27 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		return s.syncDir(filepath.Dir(path))
+		return s.prune(filepath.Dir(path))
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return err
+}
+
+// prune removes the empty directories from dir upwards, and syncs the first that stays. os.Remove would also remove a link to
+// a directory that has objects.
+func (s *Store) prune(dir string) error {
+	s.removeAbandoned(dir)
+	for ; len(dir) > len(s.root); dir = filepath.Dir(dir) {
+		if syscall.Rmdir(dir) != nil {
+			if err := s.syncDir(dir); !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		s.mu.Lock()
+		delete(s.cleaned, dir)
+		s.mu.Unlock()
+	}
+	return s.syncDir(s.root)
 }
