@@ -62,6 +62,7 @@ func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
 		if err == nil {
 			return a.finish(ctx, s)
 		}
+		retry = retry || errors.Is(err, errDiskShort) && a.mayEvict()
 		if !retry || n+1 == cutsMax || !clock.Sleep(ctx, a.Clock, min(cutPause<<n, holdMax)) {
 			return nil, err
 		}
@@ -155,11 +156,10 @@ func (a *attempt) loadBase(ctx context.Context) error {
 func (a *attempt) uploadAhead(ctx context.Context) error {
 	a.pacer = pacer{clock: a.Clock, inFlight: uploadsMax * a.PackSize}
 	for before := uint64(math.MaxUint64); ; {
-		s, err := a.cutter.current(ctx, a.Metadata.View())
+		s, p, err := a.planCurrent(ctx)
 		if err != nil {
 			return err
 		}
-		p := newPlan(s, a.base)
 		if p.bytes <= packsAfterCut*uint64(a.PackSize) || p.bytes >= before {
 			return nil
 		}
@@ -191,8 +191,12 @@ func (a *attempt) uploadCut(ctx context.Context, timeout time.Duration, partial 
 	if s, err = a.cutter.cut(ctx, token, timeout, partial); err != nil {
 		return nil, ctx.Err() == nil, cmp.Or(context.Cause(ctx), err)
 	}
-	if err = cmp.Or(a.upload(ctx, s, newPlan(s, a.base)), context.Cause(ctx)); err != nil {
-		return nil, false, cmp.Or(context.Cause(ctx), err)
+	p, err := a.planFor(ctx, s)
+	if err == nil {
+		err = a.upload(ctx, s, p)
+	}
+	if err = cmp.Or(context.Cause(ctx), err); err != nil {
+		return nil, false, err
 	}
 	if !partial && s.reason != nil {
 		return nil, true, s.reason
@@ -224,6 +228,9 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 			at.Pos, at.Offset = corrupt.Pos, 0
 			a.cutter.replicas.Repair(segment.group, at)
 		}
+		if err != nil && segment.segment.Lost {
+			err = fmt.Errorf("%w. %s", a.base.uploads[segment.segment.Uploaded.Upload], archive.UploadAdvice)
+		}
 		if err != nil {
 			s.lack(segment.group, fmt.Errorf("cannot read %s: %w", s.describe(segment.group), err))
 		}
@@ -242,6 +249,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 	for i := range p.index.Partitions {
 		part := &p.index.Partitions[i]
 		part.Partial = part.Partial || isCut && s.lacking[part.Group]
+		part.Current = part.Partial && isCut && s.states[i] != nil
 	}
 	a.base.Index, a.base.local = p.index, true
 	return nil

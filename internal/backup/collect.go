@@ -37,20 +37,11 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 	}
 	// The last owner stays whatever its age, because it is what stops a copy of the cluster.
 	owners = slices.DeleteFunc(owners[:len(owners)-1], func(o archive.Object) bool { return !c.records.HasForgotten(attemptOf(o)) })
-	var indexes []archive.Object
-	if c.records.Base != (metadata.BackupObject{}) {
-		indexes = append(indexes, archive.Object(c.records.Base))
-	}
-	for _, b := range slices.Backward(c.records.Kept) {
-		indexes = append(indexes, archive.Object(b.Index))
-	}
-	indexes = slices.Compact(indexes)
-	err = c.deleteUnless(ctx, archive.Manifests, func(o archive.Object) bool { _, kept := c.records.Find(o.Number); return kept })
-	if err == nil {
-		err = c.deleteUnless(ctx, archive.Indexes, func(o archive.Object) bool { return slices.Contains(indexes, o) })
-	}
-	if err == nil {
-		err = c.deleteUnless(ctx, archive.Pins, func(o archive.Object) bool { return slices.Contains(indexes, o) })
+	indexes := c.indexes()
+	for _, kind := range []archive.Kind{archive.Manifests, archive.Indexes, archive.Pins} {
+		if err == nil {
+			err = c.deleteUnless(ctx, kind, c.keeps(kind))
+		}
 	}
 	if err == nil {
 		err = c.delete(ctx, archive.Owners, owners)
@@ -59,6 +50,26 @@ func (c collector) collect(ctx context.Context, packs bool) error {
 		return err
 	}
 	return c.collectPacks(ctx, indexes)
+}
+
+// indexes returns the base, and those of the kept backups, newest first.
+func (c collector) indexes() (indexes []archive.Object) {
+	if c.records.Base != (metadata.BackupObject{}) {
+		indexes = append(indexes, archive.Object(c.records.Base))
+	}
+	for _, b := range slices.Backward(c.records.Kept) {
+		indexes = append(indexes, archive.Object(b.Index))
+	}
+	return slices.Compact(indexes)
+}
+
+// keeps returns the test for the manifests, indexes or pins that are needed.
+func (c collector) keeps(kind archive.Kind) func(archive.Object) bool {
+	if kind == archive.Manifests {
+		return func(o archive.Object) bool { _, kept := c.records.Find(o.Number); return kept }
+	}
+	indexes := c.indexes()
+	return func(o archive.Object) bool { return slices.Contains(indexes, o) }
 }
 
 func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) error {

@@ -45,5 +45,7 @@
 //   - B9: A node gives a kept state only to the cut that has marked it. The node that uploads verifies each batch that it
 //     receives, and has it hashed by a third.
 //
+// An index names the uploads of the cold tier instead of packing their segments. Decision 52 has their rules, O9 to O13.
+//
 // No rule depends on a clock, except the protection from a snapshot of the cluster; see watch.go.
 package backup

@@ -111,6 +111,7 @@ func FuzzDecodeRemoteRequests(f *testing.F) {
 
 func FuzzDecodeStates(f *testing.F) {
 	f.Add(someState.append([]byte{stateMissing, statePending}))
+	f.Add(uploadedState.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		states, err := decodeStates(b)
 		var again []byte

@@ -25,6 +25,7 @@ type plan struct {
 	index    *archive.Index
 	segments []segmentPlan // those with anything to upload
 	bytes    uint64        // to upload
+	backlog  uint64        // the part of bytes that the primaries will upload as segments
 }
 
 // segmentPlan says how the extents of one segment are completed.
@@ -45,7 +46,8 @@ type segmentRange struct {
 // base is the index from which extents are taken over.
 type base struct {
 	*archive.Index
-	stored map[archive.Pack]bool
+	stored  map[archive.Pack]bool
+	uploads uploadSet
 	// local means that this process has read the extents from its replicas, or has compared them with those, except in
 	// partial partitions. Offsets are given out again only after a restart.
 	local bool
@@ -73,11 +75,18 @@ func newPlan(s *snapshot, from base) *plan {
 			t, ok := s.view.Unfinished(begun)
 			return ok && t.Committed
 		})
-		for j := range part.Segments {
-			if known && earlier.Generation == state.Generation {
-				part.Segments[j].Extents = from.extentsOf(earlier, state, j)
+		if !known || earlier.Generation != state.Generation {
+			earlier = &archive.Partition{}
+		}
+		for j, info := range state.Segments {
+			segment := &part.Segments[j]
+			stored := info.Upload.Exists() && from.nameUpload(segment, segmentIn(earlier, info), info, !s.time.IsZero())
+			if !segment.InUpload() {
+				segment.Extents = from.extentsOf(earlier, state, j)
 			}
-			segments = append(segments, segmentPlan{group: group, state: state, i: j, segment: &part.Segments[j]})
+			if !stored {
+				segments = append(segments, segmentPlan{group: group, state: state, i: j, segment: segment})
+			}
 		}
 		p.index.Partitions = append(p.index.Partitions, part)
 	}
@@ -92,6 +101,9 @@ func newPlan(s *snapshot, from base) *plan {
 		})
 		if n > 0 {
 			p.segments, p.bytes = append(p.segments, segment), p.bytes+n
+			if info := &segment.state.Segments[segment.i]; info.Sealed && !info.Upload.Exists() && hasLocalRetention(s.view, segment.group) {
+				p.backlog += n
+			}
 		}
 	}
 	return p
@@ -123,17 +135,31 @@ func (b base) carryOver(p *metadata.Partition) archive.Partition {
 	}
 	carried := *earlier
 	carried.Partial, carried.Segments = true, slices.Clone(earlier.Segments)
+	for i := range carried.Segments {
+		if s := &carried.Segments[i]; s.Uploaded != nil && len(s.Extents) == 0 {
+			s.Lost = !b.uploads.has(s.Uploaded.Upload)
+		}
+	}
 	return carried
+}
+
+// segmentIn returns the segment of an earlier state that has the base and the edition of info, or nil.
+func segmentIn(earlier *archive.Partition, info partition.SegmentInfo) *archive.Segment {
+	at, ok := slices.BinarySearchFunc(earlier.Segments, info.Base, func(s archive.Segment, base uint64) int { return cmp.Compare(s.Base, base) })
+	if !ok || earlier.Segments[at].Edition != info.Edition {
+		return nil
+	}
+	return &earlier.Segments[at]
 }
 
 // extentsOf returns the extents of an earlier state of a partition that are a prefix of segment i.
 func (b base) extentsOf(earlier *archive.Partition, state *partition.Export, i int) []archive.Extent {
 	info := state.Segments[i]
-	at, ok := slices.BinarySearchFunc(earlier.Segments, info.Base, func(s archive.Segment, base uint64) int { return cmp.Compare(s.Base, base) })
-	if !ok || earlier.Segments[at].Edition != info.Edition {
+	segment := segmentIn(earlier, info)
+	if segment == nil {
 		return nil
 	}
-	extents, end := earlier.Segments[at].Extents, uint64(0)
+	extents, end := segment.Extents, uint64(0)
 	for n, e := range extents {
 		if end+e.Bytes > info.Size {
 			extents = extents[:n]

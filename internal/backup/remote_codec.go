@@ -63,18 +63,20 @@ const (
 	stateMissing = iota
 	statePending
 	statePresent
+	stateWithUploads // only as it is encoded
 )
 
 // remoteState is what a backup needs of a partition.Export, without the batches.
 //
 //	size  field
-//	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows
+//	   1  status    0 the node cannot give it; 1 the replica has yet to reach its mark; 2 the state follows; 3 with uploads
 //	  32  counters  purge generation, first offset, next offset, time of the last batch: u64 each
 //	   4  segments  count
 //	   4  offsets   count
 //	      segments  each: base, last offset, bytes, edition, removed messages: u64 each; sealed u8
 //	      offsets   each: consumer kind u8, key u32, offset u64
 //	      transactions  as partition.TransactionState.Append says
+//	      uploads   only with status 3; for each segment: time, indexed: u64 each; entries u32; its upload, or zeros: 72 bytes
 type remoteState struct {
 	status   uint8
 	manifest partition.Manifest
@@ -88,6 +90,7 @@ const (
 	stateSize   = 40
 	segmentSize = 41
 	offsetSize  = 13
+	uploadSize  = 20 + partition.UploadSize
 )
 
 func appendAll(b []byte, numbers ...uint64) []byte {
@@ -103,6 +106,10 @@ func (s *remoteState) append(b []byte) []byte {
 		return b
 	}
 	m := &s.manifest
+	uploads := m.HasUploads()
+	if uploads {
+		b[len(b)-1] = stateWithUploads
+	}
 	b = appendAll(b, m.Generation, s.first, m.Next, m.Time)
 	b = le.AppendUint32(le.AppendUint32(b, uint32(len(m.Segments))), uint32(len(s.offsets)))
 	for _, e := range m.Segments {
@@ -114,7 +121,12 @@ func (s *remoteState) append(b []byte) []byte {
 	for _, o := range s.offsets {
 		b = le.AppendUint64(le.AppendUint32(append(b, byte(o.Kind)), o.Key), o.Offset)
 	}
-	return s.transactions.Append(b)
+	b = s.transactions.Append(b)
+	for i := 0; uploads && i < len(m.Segments); i++ {
+		e := &m.Segments[i]
+		b = e.Upload.Append(le.AppendUint32(appendAll(b, e.Time, e.Indexed), e.Entries))
+	}
+	return b
 }
 
 func decodeStates(b []byte) (all []remoteState, _ error) {
@@ -122,8 +134,12 @@ func decodeStates(b []byte) (all []remoteState, _ error) {
 		s := remoteState{status: b[0]}
 		b = b[1:]
 		ok := s.status < statePresent
-		if s.status == statePresent {
+		if s.status == statePresent || s.status == stateWithUploads {
 			b, ok = s.cut(b)
+		}
+		if ok && s.status == stateWithUploads {
+			s.status = statePresent
+			b, ok = s.cutUploads(b)
 		}
 		if !ok || len(all) == groupsAtOnce {
 			return nil, errMalformed
@@ -158,6 +174,21 @@ func (s *remoteState) cut(b []byte) (rest []byte, ok bool) {
 	}
 	s.transactions, rest, ok = partition.CutTransactionState(b, s.manifest.Next)
 	return rest, ok
+}
+
+func (s *remoteState) cutUploads(b []byte) (rest []byte, ok bool) {
+	if len(b) < uploadSize*len(s.manifest.Segments) {
+		return nil, false
+	}
+	for i := range s.manifest.Segments {
+		e := &s.manifest.Segments[i]
+		u, err := partition.DecodeUpload(b[20:uploadSize])
+		if err != nil {
+			return nil, false
+		}
+		e.Time, e.Indexed, e.Entries, e.Upload, b = le.Uint64(b), le.Uint64(b[8:]), le.Uint32(b[16:]), u, b[uploadSize:]
+	}
+	return b, s.manifest.HasUploads()
 }
 
 // readRequest asks for the batches of a range. The response has them as they are stored, but not encrypted. It ends

@@ -67,7 +67,7 @@ type Scheduler struct {
 	// index is that of the latest backup of this process, which is stored as indexName.
 	index     *archive.Index
 	indexName archive.Object
-	// When packs were last collected, and the bytes that have been uploaded since.
+	// When packs were last collected, and the bytes that have been uploaded since, or whose uploads were dropped.
 	collected time.Time
 	uploaded  uint64
 	scrubber  scrubber
@@ -204,12 +204,12 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 	m, err := s.supervise(ctx, a)
 	switch {
 	case err == nil:
+		s.uploaded += m.Uploaded + turnover(s.index, a.base.Index)
 		s.index, s.indexName = a.base.Index, m.IndexObject()
 		s.o.Log.Info("made a backup", "id", m.ID, "bytes", m.Bytes, "uploaded", m.Uploaded, "took", s.o.Clock.Now().Sub(s.began).Round(time.Millisecond))
 		if m.Partial > 0 {
 			s.o.Log.Error("the backup is partial", "id", m.ID, "err", s.o.Metadata.View().Backups().Failure.Reason)
 		}
-		s.uploaded += m.Uploaded
 		s.collectOrHold(ctx, a, before, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
@@ -265,7 +265,12 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records
 		return
 	}
 	packs = packs || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
-	if err := (collector{s.o.Clock, series, records, s.log.freshView}).collect(ctx, packs); err != nil && ctx.Err() == nil {
+	c := collector{s.o.Clock, series, records, s.log.freshView}
+	err := c.collect(ctx, packs)
+	if err == nil && packs && s.o.Metadata.View().Level() >= schema.Level5 && s.leads() {
+		err = c.collectUploads(ctx, s.o.Store)
+	}
+	if err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("cannot delete expired backups; the next backup tries again", "store", s.o.Store.String(), "err", err)
 		s.expiryFailure.Store(err.Error())
 	} else if packs {

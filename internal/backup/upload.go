@@ -144,7 +144,7 @@ func (p *packer) closePack(ctx context.Context) {
 }
 
 // finish waits until the store has all packs, and completes the extents of an index with their sizes. It takes the
-// segments that have no extent out of the index.
+// segments that have neither an extent nor an upload out of the index.
 func (p *packer) finish(ctx context.Context, x *archive.Index) error {
 	if p.open != nil && ctx.Err() == nil {
 		p.closePack(ctx)
@@ -160,7 +160,7 @@ func (p *packer) finish(ctx context.Context, x *archive.Index) error {
 	}
 	for i := range x.Partitions {
 		part := &x.Partitions[i]
-		part.Segments = slices.DeleteFunc(part.Segments, func(s archive.Segment) bool { return len(s.Extents) == 0 })
+		part.Segments = slices.DeleteFunc(part.Segments, func(s archive.Segment) bool { return len(s.Extents) == 0 && s.Uploaded == nil })
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/backup"
+	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -46,9 +47,13 @@ func newBackups(n *Node) (*backups, error) {
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
 	b.holder.WatchDisk(n.space, n.log)
+	var ownSeries func(context.Context) (archive.SeriesID, error)
+	if c.Store.URL != "" && c.Backup.Interval > 0 {
+		ownSeries = func(ctx context.Context) (archive.SeriesID, error) { return b.scheduler.OwnSeries(ctx) }
+	}
 	b.restore = restore.NewService(restore.Options{
 		Node: self.Name, URL: c.Store.URL, OpenStore: (&lastStore{extras: n.extras, settings: c.Store}).open, Keys: keys, Rate: uint64(c.Store.Rate),
-		PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
+		OwnSeries: ownSeries, PartitionsMax: c.Metadata.PartitionsMax, Metadata: n.backend, Local: n.engine, Clock: system, Random: randomUint64, Log: n.log,
 		LeadsMetadata: func() bool {
 			leader, known := n.engine.MetadataLeader()
 			return known && leader == peers.Self

@@ -87,9 +87,10 @@ func (b *backups) start(n *node) {
 	if n.cluster != nil {
 		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, Locator: &n.engine.Locator}
 	}
-	n.tasks.Go(func() { backup.NewScheduler(o).Run(b.ctx) })
+	scheduler := backup.NewScheduler(o)
+	n.tasks.Go(func() { scheduler.Run(b.ctx) })
 	if b.restores != nil {
-		b.restores.start(n, timers)
+		b.restores.start(n, timers, scheduler)
 	}
 }
 

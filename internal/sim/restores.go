@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"galgo/internal/api/adminapi"
+	"galgo/internal/backup"
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/metadata"
@@ -46,11 +47,11 @@ func newRestores(w *world) *restores {
 }
 
 // start runs the service of a node's new process.
-func (r *restores) start(n *node, timers fastTimers) {
+func (r *restores) start(n *node, timers fastTimers, scheduler *backup.Scheduler) {
 	b, e := r.w.backups, n.engine
 	n.restore = restore.NewService(restore.Options{
 		Node: n.String(), URL: b.store.String(), OpenStore: func(string) (objstore.Store, error) { return b.store, nil }, Keys: b.options.Keys,
-		Metadata: n.backend, Local: e, Clock: timers, Random: r.rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
+		OwnSeries: scheduler.OwnSeries, Metadata: n.backend, Local: e, Clock: timers, Random: r.rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
 		LeadsMetadata: func() bool {
 			leader, known := e.MetadataLeader()
 			return known && leader == n.id

@@ -142,6 +142,8 @@ func TestANewKeyOpensTheSeriesOnceItIsAdded(t *testing.T) {
 func FuzzDecodeIndex(f *testing.F) {
 	_, _, x := writeBackup(f, nil)
 	f.Add(x.encode())
+	_, _, x = writeColdBackup(f, nil)
+	f.Add(x.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		x, err := decodeIndex(b)
 		if err != nil {

@@ -1,21 +1,23 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
+	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
 )
 
-// Copy copies the objects of a backup that another store lacks, and returns the bytes of the packs among them. It verifies
+// Copy copies the objects of a backup that another store lacks, and returns the bytes of the packs and uploads among them. It verifies
 // what it reads. The manifest goes last, so an interrupted copy is no backup, and running it again continues it.
 func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (copied uint64, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
 		return 0, err
 	}
-	target := &Series{store: to, id: s.id}
+	target := s.in(to)
 	missing, _, err := target.missingPacks(ctx, x)
 	if err != nil {
 		return 0, err
@@ -23,7 +25,21 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	for _, p := range missing {
 		copied += p.Size
 	}
+	segments, _ := x.neededUploads()
+	lacking, err := s.prepareUploads(ctx, c, m, segments, to)
+	if err != nil {
+		return 0, err
+	}
+	for _, segment := range lacking {
+		copied += segment.Size
+	}
 	group, groupCtx := clock.NewGroup(ctx, c, readers)
+	for _, segment := range lacking {
+		group.Go(func() error {
+			defer progress.report(segment.Size, copied)
+			return s.copyUpload(groupCtx, segment, to)
+		})
+	}
 	for _, p := range missing {
 		group.Go(func() error {
 			defer progress.report(p.Size, copied)
@@ -39,10 +55,52 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	if err := s.copyMarker(ctx, target); err != nil {
 		return 0, err
 	}
-	if err := target.CheckPacks(ctx, x); err != nil {
+	if err := cmp.Or(target.CheckPacks(ctx, x), firstProblem(s.findUploadsIn(ctx, c, to, segments))); err != nil {
 		return 0, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
 	}
 	return copied, target.WriteManifest(ctx, m)
+}
+
+// prepareUploads gives another store the series from which a backup borrows, and returns the uploads that it lacks.
+func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest, segments []*partition.SegmentInfo, to objstore.Store) (lacking []*partition.SegmentInfo, _ error) {
+	for _, id := range Lenders(segments, s.id) {
+		lender, err := s.Sibling(ctx, id)
+		if err == nil {
+			err = lender.copyMarker(ctx, lender.in(to))
+		}
+		if err == nil {
+			err = Loan{id, s.id, m.Index}.Ensure(ctx, to)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	problems, err := s.findUploadsIn(ctx, c, to, segments)
+	for i, problem := range problems {
+		if problem != nil {
+			lacking = append(lacking, segments[i])
+		}
+	}
+	return lacking, err
+}
+
+func (s *Series) copyUpload(ctx context.Context, segment *partition.SegmentInfo, to objstore.Store) error {
+	pieces, err := s.Pieces(ctx, segment)
+	if err != nil {
+		return err
+	}
+	u, from, m := segment.Upload, pieces[0].series, pieces[0].m
+	for n := range m.Pieces() {
+		first, end := m.Piece(n)
+		blocks, err := from.ReadBlocks(ctx, u, m, first, end, nil)
+		if err == nil {
+			err = from.in(to).WritePiece(ctx, u, m, n, nil, func(i int) ([]byte, error) { return blocks[i-first], nil })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return from.in(to).WriteMap(ctx, u, m)
 }
 
 func (s *Series) copyObject(ctx context.Context, codec blockCodec, limit int64, target *Series) error {

@@ -9,6 +9,8 @@
 //	<series>/packs/<number>-<random>    blocks of stored batches, of any partitions
 //	<series>/indexes/<number>-<random>  the metadata, and for each partition its offsets and its extents in packs
 //	<series>/manifests/<number>         written last; describes a complete backup and names its index
+//	<series>/segments/<group>/...       the maps and pieces of uploaded segments, which indexes name instead of packing them
+//	<series>/borrowers/<series>-<random>  empty; that series refers to uploads of this one
 //
 // The number is that of the attempt which wrote the object. No object is ever changed. Every backup is complete by
 // itself, and shares packs with the others. Every byte that this package returns has been verified.

@@ -19,6 +19,14 @@ var (
 const RepairAdvice = "Later backups share a corrupt object until it is gone: move it out of the store, and run galgo backup create, " +
 	"which uploads again what the cluster still has. For other messages, galgo backup verify --all --read finds a sound backup"
 
+// AdviceFor returns RepairAdvice, or UploadAdvice if the text of a problem is about an upload.
+func AdviceFor(problem string) string {
+	if strings.Contains(problem, "/"+uploadsDir+"/") || strings.Contains(problem, "/"+markerName) {
+		return UploadAdvice
+	}
+	return RepairAdvice
+}
+
 // MountAdvice ends an error about a store that looks empty.
 const MountAdvice = "if it is a directory, check that it is mounted"
 

@@ -31,6 +31,9 @@ type Partition struct {
 	Segments    []Segment // oldest first, without gaps
 	// Partial means that the state may be older than the index, and that its segments may end early or be missing.
 	Partial bool
+	// Current means that a partial partition has the state of the instant, and so names all its uploads. An index without
+	// uploads does not keep it.
+	Current bool
 	// Transactional means that the partition has had transactions. Aborted has the offsets of those that were aborted, or
 	// were open at the instant of the backup.
 	Transactional bool
@@ -38,6 +41,9 @@ type Partition struct {
 	// Queues is the encoded state of the queues, or empty. In a partial partition it may reach beyond the messages.
 	Queues []byte
 }
+
+// HasState reports whether the backup has read the state of the partition, even if not all its messages.
+func (p *Partition) HasState() bool { return !p.Partial || p.Current }
 
 // DecodeQueues returns the state of the queues, or an ErrCorrupt.
 func (p *Partition) DecodeQueues() (queue.Table, error) {
@@ -60,7 +66,25 @@ type Segment struct {
 	Base    uint64 // first offset
 	Edition uint64 // not 0 if compaction has written it; its batches may then be blocks with gaps
 	Sealed  bool
-	Extents []Extent // in order, without gaps; at least one
+	Extents []Extent // in order, without gaps; at least one unless it is uploaded
+	// Uploaded is nil unless the segment has an upload, which then replaces the extents. Lost means that the store lacked a
+	// part of that, so that the backup has only the extents, if any.
+	Uploaded *partition.SegmentInfo
+	Lost     bool
+}
+
+// InUpload reports whether the batches are read from the upload.
+func (s *Segment) InUpload() bool { return s.Uploaded != nil && !s.Lost }
+
+// End returns the offset after the batches that the backup has of the segment, and the time of the last.
+func (s *Segment) End() (next, time uint64) {
+	if s.InUpload() {
+		return s.Uploaded.Last + 1, s.Uploaded.Time
+	}
+	if n := len(s.Extents); n > 0 {
+		return s.Extents[n-1].Next, s.Extents[n-1].Last.Time
+	}
+	return s.Base, 0
 }
 
 // Extent is a run of blocks in a pack, which holds consecutive batches of one segment.
@@ -107,6 +131,31 @@ func (x *Index) Extents() iter.Seq[*Extent] {
 	}
 }
 
+// Uploads yields the segments that have an upload, even a lost one.
+func (x *Index) Uploads() iter.Seq2[*Partition, *Segment] {
+	return func(yield func(*Partition, *Segment) bool) {
+		for i := range x.Partitions {
+			p := &x.Partitions[i]
+			for j := range p.Segments {
+				if s := &p.Segments[j]; s.Uploaded != nil && !yield(p, s) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// neededUploads returns one segment, and its partition, for each upload that a restore would read.
+func (x *Index) neededUploads() (segments []*partition.SegmentInfo, of []*Partition) {
+	seen := make(map[partition.Upload]bool)
+	for p, s := range x.Uploads() {
+		if u := s.Uploaded.Upload; s.InUpload() && !seen[u] {
+			segments, of, seen[u] = append(segments, s.Uploaded), append(of, p), true
+		}
+	}
+	return segments, of
+}
+
 // Packs returns the packs that the index needs, ascending.
 func (x *Index) Packs() (packs []Pack) {
 	for e := range x.Extents() {
@@ -138,14 +187,16 @@ func (p *Partition) Prefix() *Partition {
 	prefix := *p
 	prefix.Next, prefix.Segments, prefix.Offsets = p.First, nil, nil
 	for _, s := range p.Segments {
-		if s.Base > prefix.Next {
+		next, _ := s.End()
+		if s.Base > prefix.Next || next == s.Base {
 			break
 		}
-		prefix.Next, prefix.Segments = max(prefix.Next, s.Extents[len(s.Extents)-1].Next), append(prefix.Segments, s)
+		prefix.Next, prefix.Segments = max(prefix.Next, next), append(prefix.Segments, s)
 	}
 	if n := len(prefix.Segments); n > 0 && prefix.Next < p.Next {
 		last := &prefix.Segments[n-1]
-		last.Sealed, prefix.Time = false, last.Extents[len(last.Extents)-1].Last.Time
+		_, prefix.Time = last.End()
+		last.Sealed = false
 	}
 	for _, o := range p.Offsets {
 		if prefix.Next > 0 {
@@ -160,6 +211,11 @@ func (p *Partition) Prefix() *Partition {
 func (p *Partition) Bytes() (n uint64) {
 	for e := range p.Extents() {
 		n += e.Bytes
+	}
+	for _, s := range p.Segments {
+		if s.InUpload() {
+			n += s.Uploaded.Size
+		}
 	}
 	return n
 }

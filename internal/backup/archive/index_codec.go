@@ -11,27 +11,57 @@ import (
 	"galgo/internal/partition"
 )
 
-// An index object is one block. Its content is a version byte, 1, and a zstd frame of these unsigned varints:
+// An index object is one block. Its content is a version byte, which is 2 if it has uploads and else 1, and a zstd frame of these unsigned varints:
 //
 //	time
 //	state, clients   each a length and the bytes
 //	packs            count; each, ascending: number, random, size
 //	partitions       count; each, ascending by group: group, id, generation, first, next, time,
 //	  offsets        count; each: kind, key, offset
-//	  segments       count; each: base, edition, sealed,
+//	  segments       count; each: base, edition, kind: 0 open, 1 sealed, 2 uploaded, 3 uploaded and lost,
+//	    upload       only for 2 and 3: last offset, bytes, time, indexed, entries, removed, a length, and the upload as in a checkpoint
 //	    extents      count; each: the pack's place in the list, position, length, bytes, next,
 //	                 and of the last batch: base, length, time, checksum
 //	partial          the group of each partial partition, ascending, up to the end or to a 0
-//	transactional    only if there are any, or queues: 0, and for each such partition, ascending, up to the end or to a 0: its group,
+//	transactional    only if there are any, or a later list: 0, and for each such partition, ascending, up to the end or to a 0: its group,
 //	  aborted        count; each: the distance from the end of the range before, and its length
-//	queues           only if there are any: 0, and for each partition with queues, ascending: its group, a length, and their state as in a checkpoint
+//	queues           only if there are any, or a later list: 0, and for each partition with queues, ascending: its group, a length, and their state as in a checkpoint
+//	current          only in version 2, and if there are any: 0, and the group of each partial partition whose state is of the instant, ascending
 const (
-	indexVersion = 1
+	indexVersion        = 1
+	indexVersionUploads = 2
 	// indexMax limits an index before and after compression, in bytes.
 	indexMax = 2<<30 - 1
 	// packMax limits a pack, in bytes. One that is almost full may still take a batch of the largest size.
 	packMax = 256 << 20
 )
+
+// The kinds of segments.
+const (
+	segmentOpen = iota
+	segmentSealed
+	segmentUploaded
+	segmentLost
+)
+
+func (s *Segment) kind() uint64 {
+	switch {
+	case s.Lost:
+		return segmentLost
+	case s.Uploaded != nil:
+		return segmentUploaded
+	case s.Sealed:
+		return segmentSealed
+	}
+	return segmentOpen
+}
+
+func (x *Index) version() byte {
+	for range x.Uploads() {
+		return indexVersionUploads
+	}
+	return indexVersion
+}
 
 func (x *Index) encode() []byte {
 	var b []byte
@@ -58,11 +88,12 @@ func (x *Index) encode() []byte {
 		}
 		add(uint64(len(p.Segments)))
 		for _, s := range p.Segments {
-			sealed := uint64(0)
-			if s.Sealed {
-				sealed = 1
+			add(s.Base, s.Edition, s.kind())
+			if u := s.Uploaded; u != nil {
+				add(u.Last, u.Size, u.Time, u.Indexed, uint64(u.Entries), u.Removed, partition.UploadSize)
+				b = u.Upload.Append(b)
 			}
-			add(s.Base, s.Edition, sealed, uint64(len(s.Extents)))
+			add(uint64(len(s.Extents)))
 			for _, e := range s.Extents {
 				pack, _ := slices.BinarySearchFunc(packs, e.Pack, comparePacks)
 				add(uint64(pack), e.Position, e.Length, e.Bytes, e.Next, e.Last.Base, e.Last.Length, e.Last.Time, e.Last.Checksum)
@@ -74,7 +105,8 @@ func (x *Index) encode() []byte {
 			add(p.Group)
 		}
 	}
-	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional || p.hasQueues() }) {
+	current := x.encodeCurrent()
+	if current != nil || slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Transactional || p.hasQueues() }) {
 		add(0)
 	}
 	for _, p := range x.Partitions {
@@ -87,15 +119,28 @@ func (x *Index) encode() []byte {
 			}
 		}
 	}
-	return x.appendQueues(b)
+	if current != nil || slices.ContainsFunc(x.Partitions, Partition.hasQueues) {
+		add(0)
+	}
+	return append(x.appendQueues(b), current...)
+}
+
+func (x *Index) encodeCurrent() []byte {
+	b := []byte{0}
+	for _, p := range x.Partitions {
+		if p.Current {
+			b = binary.AppendUvarint(b, p.Group)
+		}
+	}
+	if len(b) == 1 || x.version() == indexVersion {
+		return nil
+	}
+	return b
 }
 
 func (p Partition) hasQueues() bool { return len(p.Queues) > 0 }
 
 func (x *Index) appendQueues(b []byte) []byte {
-	if slices.ContainsFunc(x.Partitions, Partition.hasQueues) {
-		b = append(b, 0)
-	}
 	for _, p := range x.Partitions {
 		if p.hasQueues() {
 			b = append(binary.AppendUvarint(binary.AppendUvarint(b, p.Group), uint64(len(p.Queues))), p.Queues...)
@@ -171,6 +216,9 @@ func decodeIndex(b []byte) (*Index, error) {
 	}
 	d.trailer(x, d.transactions)
 	d.trailer(x, func(p *Partition) { p.Queues = d.bytes() })
+	if x.version() == indexVersionUploads {
+		d.trailer(x, func(p *Partition) { p.Current = true })
+	}
 	d.check(len(d.rest) == 0, "bytes follow the last partition")
 	return x, d.err
 }
@@ -204,10 +252,11 @@ func (d *indexDecoder) transactions(p *Partition) {
 func (p *Partition) isComplete() bool {
 	next := p.First
 	for i, s := range p.Segments {
-		if s.Base > next || s.Base < next && i > 0 {
+		end, _ := s.End()
+		if s.Base > next || s.Base < next && i > 0 || end == s.Base {
 			return false
 		}
-		next = s.Extents[len(s.Extents)-1].Next
+		next = end
 	}
 	return next == p.Next
 }
@@ -219,18 +268,34 @@ func (d *indexDecoder) partition() Partition {
 	}
 	var next uint64
 	for range d.count(4) {
-		s := Segment{Base: d.u64(), Edition: d.u64(), Sealed: d.upTo(1) == 1}
+		s := d.segment()
 		d.check(s.Base >= next, "its segments overlap")
-		next = s.Base
-		for range d.count(9) {
-			s.Extents = append(s.Extents, d.extent(next))
-			next = s.Extents[len(s.Extents)-1].Next
-		}
-		d.check(len(s.Extents) > 0, "a segment is empty")
+		next, _ = s.End()
 		p.Segments = append(p.Segments, s)
 	}
 	d.check(max(p.First, next) <= p.Next, "its segments end after it")
 	return p
+}
+
+func (d *indexDecoder) segment() Segment {
+	s := Segment{Base: d.u64(), Edition: d.u64()}
+	kind := d.upTo(segmentLost)
+	if s.Sealed, s.Lost = kind != segmentOpen, kind == segmentLost; kind >= segmentUploaded {
+		info := partition.SegmentInfo{
+			Base: s.Base, Edition: s.Edition, Sealed: true,
+			Last: d.upTo(math.MaxUint64 - 1), Size: d.u64(), Time: d.u64(), Indexed: d.u64(), Entries: uint32(d.upTo(math.MaxUint32)), Removed: d.u64(),
+		}
+		info.Upload, _ = partition.DecodeUpload(d.bytes()) // It is zero after an error.
+		d.check(info.Upload.Exists() && info.Upload.Base == s.Base && info.Last >= s.Base, "an upload is not valid")
+		s.Uploaded = &info
+	}
+	next := s.Base
+	for range d.count(9) {
+		s.Extents = append(s.Extents, d.extent(next))
+		next = s.Extents[len(s.Extents)-1].Next
+	}
+	d.check(s.Lost || s.InUpload() == (len(s.Extents) == 0), "a segment is empty, or has both an upload and extents")
+	return s
 }
 
 func (d *indexDecoder) extent(first uint64) Extent {

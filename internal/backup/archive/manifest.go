@@ -99,6 +99,16 @@ func ReadManifest(ctx context.Context, store objstore.Store, id ID) (m Manifest,
 	return m, err
 }
 
+// FindBackup returns an error unless the store has the manifest and the index of a backup.
+func FindBackup(ctx context.Context, store objstore.Store, id ID) error {
+	m, err := ReadManifest(ctx, store, id)
+	if err != nil {
+		return err
+	}
+	index := id.Series.path(Indexes, m.IndexObject())
+	return named(index, store.ReadAt(ctx, index, make([]byte, 1), 0))
+}
+
 // Matching returns the backups that an id can mean. A number alone may match one in each series.
 func Matching(all []Manifest, id ID) []Manifest {
 	return slices.DeleteFunc(slices.Clone(all), func(m Manifest) bool {

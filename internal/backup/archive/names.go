@@ -19,6 +19,8 @@ const (
 	Pins Kind = "pins"
 	// Places has an empty object for each place at which a data directory of the cluster has been. It belongs to no attempt.
 	Places Kind = "places"
+	// Borrowers has an empty object for each Loan. Its number is the series that borrows.
+	Borrowers Kind = "borrowers"
 )
 
 // SeriesID names the directory of a series.
@@ -69,13 +71,20 @@ func (o Object) file(kind Kind) string {
 	if kind == Manifests {
 		return fmt.Sprintf("%010d", o.Number)
 	}
+	if kind == Borrowers {
+		return fmt.Sprintf("%v-%016x", SeriesID(o.Number), o.Random)
+	}
 	return fmt.Sprintf("%010d-%016x", o.Number, o.Random)
 }
 
 // parseObject accepts only what Object.file returns, so that the files of others are never taken for garbage.
 func parseObject(kind Kind, file string) (o Object, ok bool) {
 	number, random, _ := strings.Cut(file, "-")
-	o.Number, _ = strconv.ParseUint(number, 10, 64)
+	base := 10
+	if kind == Borrowers {
+		base = 16
+	}
+	o.Number, _ = strconv.ParseUint(number, base, 64)
 	o.Random, _ = strconv.ParseUint(random, 16, 64)
 	return o, o.file(kind) == file
 }

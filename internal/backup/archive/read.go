@@ -18,8 +18,8 @@ func (s *Series) ReadIndex(ctx context.Context, o Object) (*Index, error) {
 	if len(contents) != 1 || len(contents[0]) == 0 {
 		return nil, fmt.Errorf("%s: %w: it has %d blocks, want one that is not empty", codec.name, ErrCorrupt, len(contents))
 	}
-	if version := contents[0][0]; version != indexVersion {
-		return nil, fmt.Errorf("%s: %w: version %d, this release reads %d; use the release that wrote it", codec.name, ErrFormat, version, indexVersion)
+	if version := contents[0][0]; version < indexVersion || version > indexVersionUploads {
+		return nil, fmt.Errorf("%s: %w: version %d, this release reads up to %d; use the release that wrote it", codec.name, ErrFormat, version, indexVersionUploads)
 	}
 	var x *Index
 	plain, err := expandIndex(contents[0][1:])

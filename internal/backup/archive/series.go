@@ -30,6 +30,7 @@ type Series struct {
 	opened cipher.ID    // the key of the operator that has decrypted it
 
 	encryptedSecret []byte // the object that opened has decrypted
+	siblings        *Catalog
 }
 
 // Create starts a series, which is encrypted unless keys is nil. It must be called at most once for an id. random fills
@@ -48,7 +49,7 @@ func Create(ctx context.Context, store objstore.Store, id SeriesID, keys *cipher
 
 // Open reads the marker and the data key of a series. keys may be nil, and is ignored if the series is not encrypted.
 func Open(ctx context.Context, store objstore.Store, id SeriesID, keys *cipher.Ring) (*Series, error) {
-	s := &Series{store: store, id: id}
+	s := &Series{store: store, id: id, siblings: NewCatalog(store, keys)}
 	var m marker
 	if err := readDocument(ctx, store, s.path(markerName), &m); err != nil {
 		return nil, err

@@ -46,11 +46,14 @@ func (s *Series) pieceObject(u partition.Upload, n uint32) blockCodec {
 
 // StoredBytes returns the size that the blocks from..to-1 have in their piece.
 func (s *Series) StoredBytes(m *Map, from, to int) uint64 {
-	overhead := blockLengthSize + blockSumSize
+	return m.Bytes(from, to) + s.blockOverhead()*uint64(to-from)
+}
+
+func (s *Series) blockOverhead() uint64 {
 	if s.key != nil {
-		overhead = blockLengthSize + cipher.Overhead
+		return blockLengthSize + cipher.Overhead
 	}
-	return m.Bytes(from, to) + uint64(overhead*(to-from))
+	return blockLengthSize + blockSumSize
 }
 
 // WriteMap stores the map of an upload.

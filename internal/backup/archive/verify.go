@@ -20,7 +20,7 @@ func (p Progress) report(n, total uint64) {
 	}
 }
 
-// Verify checks that the index of a backup is sound and that the store has all its packs. With read, it also verifies
+// Verify checks that the index of a backup is sound and that the store has all its packs and uploads. With read, it also verifies
 // every batch. problems has an error for each object that is missing, archived or corrupt, and for a partial backup. err means that
 // the check did not finish.
 func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
@@ -39,11 +39,44 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 			problems = append(problems, err)
 		}
 	}
-	if err != nil || !read {
+	if err != nil {
 		return problems, err
 	}
-	corrupt, err := s.readPacks(ctx, c, x, missing, func(n uint64) { progress.report(n, m.Bytes) })
+	report := func(n uint64) { progress.report(n, m.Bytes) }
+	lost, err := s.verifyUploads(ctx, c, x, read, report)
+	if problems = append(problems, lost...); err != nil || !read {
+		return problems, err
+	}
+	corrupt, err := s.readPacks(ctx, c, x, missing, report)
 	return append(problems, corrupt...), err
+}
+
+// verifyUploads returns the first problem of each upload.
+func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, read bool, progress func(uint64)) ([]error, error) {
+	segments, of := x.neededUploads()
+	problems, err := s.FindUploads(ctx, c, segments)
+	if err != nil {
+		return nil, err
+	}
+	group, ctx := clock.NewGroup(ctx, c, readers)
+	for i, segment := range segments {
+		if !read || problems[i] != nil {
+			continue
+		}
+		group.Go(func() error {
+			pieces, err := s.Pieces(ctx, segment)
+			for n := 0; err == nil && n < len(pieces); n++ {
+				_, err = pieces[n].Read(ctx, of[i])
+				progress(pieces[n].Bytes)
+			}
+			if IsPermanent(err) {
+				problems[i], err = err, nil
+			}
+			return err
+		})
+	}
+	err = group.Wait()
+	return slices.CompactFunc(withoutNil(problems), func(a, b error) bool { return a.Error() == b.Error() }), err
 }
 
 // readPacks reads all extents but those in the missing packs, and returns the first problem of each pack.

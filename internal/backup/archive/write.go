@@ -56,7 +56,7 @@ func (s *Series) WriteIndex(ctx context.Context, o Object, x *Index) error {
 	if len(plain) > indexMax-BlockSize {
 		return fmt.Errorf("%s would have %d bytes, and the limit of an index is %d", codec.name, len(plain), indexMax-BlockSize)
 	}
-	return s.put(ctx, codec.name, codec.append(nil, append([]byte{indexVersion}, compressIndex(plain)...)))
+	return s.put(ctx, codec.name, codec.append(nil, append([]byte{x.version()}, compressIndex(plain)...)))
 }
 
 // WriteManifest stores a manifest. From then on, readers take the backup for finished.

@@ -84,11 +84,11 @@ func (c *Contents) source(p *metadata.Partition) *Source {
 		}
 	}
 	for _, s := range state.Segments {
-		last := &s.Extents[len(s.Extents)-1]
-		if !s.Sealed || last.Next > below || last.Last.Time > p.DeletedUntil {
+		next, time := s.End()
+		if !s.Sealed || next > below || time > p.DeletedUntil {
 			break
 		}
-		state.First = max(state.First, last.Next)
+		state.First = max(state.First, next)
 	}
 	return &Source{c.series, &state}
 }

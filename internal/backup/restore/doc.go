@@ -1,5 +1,5 @@
-// Package restore brings a backup, or a part of it, into a running cluster of any size. It only reads the store, and runs
-// unchanged in the simulator.
+// Package restore brings a backup, or a part of it, into a running cluster of any size. It writes nothing to the store but
+// the records of a borrower, and runs unchanged in the simulator.
 //
 // A restore is a record in the metadata, from which every node derives the same plan. So any node can die at any point.
 //
@@ -7,7 +7,7 @@
 //     and proposes the record.
 //  2. The metadata primary adds schemas, streams, topics, users, groups and queues, in ops of bounded size. The topics get new consensus
 //     groups, and serve no client.
-//  3. Every node imports the partitions that it leads, through their logs.
+//  3. Every node imports the partitions that it leads, through their logs. It adopts the uploads of the cluster's own store.
 //  4. A node that sees all partitions imported opens the topics.
 //
 // If the restore is cancelled, or the backup turns out to be corrupt, the metadata primary removes what was added, except

@@ -26,7 +26,8 @@ type partitionImport struct {
 
 	// The batches that were imported, proposed or gathered end at this offset and time. Each is 0 while it is unknown.
 	end, time uint64
-	gathered  partition.ImportRequest // small batches that wait for more
+	gathered  partition.ImportRequest // small batches, or uploads, that wait for more
+	adopted   bool                    // The partition may have uploads.
 
 	mu       sync.Mutex
 	inFlight int
@@ -36,8 +37,12 @@ type partitionImport struct {
 
 // importFrom imports the rest of a task into a partition that ends at an offset.
 func (r importRun) importFrom(ctx context.Context, t *Task, end uint64) error {
-	p := &partitionImport{importRun: r, task: t, end: end, answered: make(chan struct{}, 1)}
+	p := &partitionImport{importRun: r, task: t, end: end, adopted: end > 0 && t.adopter != nil, answered: make(chan struct{}, 1)}
 	err := r.readExtents(ctx, t, end, func(e taskExtent, blocks [][]byte) (more bool, err error) {
+		if e.isUpload() {
+			err = p.adopt(ctx, e)
+			return err == nil, err
+		}
 		for _, block := range blocks {
 			if more, err = p.addBlock(ctx, e, block); !more {
 				return false, err
@@ -47,6 +52,9 @@ func (r importRun) importFrom(ctx context.Context, t *Task, end uint64) error {
 	})
 	if err == nil {
 		err = p.flush(ctx)
+	}
+	if err == nil {
+		err = p.checkEnd(ctx)
 	}
 	if err == nil {
 		err = p.addQueues(ctx)
@@ -88,7 +96,7 @@ func (p *partitionImport) addBlock(ctx context.Context, e taskExtent, block []by
 // add proposes a large request as it is, and gathers small ones.
 func (p *partitionImport) add(ctx context.Context, req partition.ImportRequest) error {
 	large := len(req.Batches) >= opSize/2
-	if large || req.Seal || len(p.gathered.Batches)+len(req.Batches) > opSize {
+	if large || req.Seal || p.gathered.Adopt != nil || len(p.gathered.Batches)+len(req.Batches) > opSize {
 		if err := p.flush(ctx); err != nil {
 			return err
 		}
@@ -105,7 +113,7 @@ func (p *partitionImport) add(ctx context.Context, req partition.ImportRequest) 
 
 func (p *partitionImport) flush(ctx context.Context) error {
 	req := p.gathered
-	if p.gathered = (partition.ImportRequest{}); req.Batches == nil {
+	if p.gathered = (partition.ImportRequest{}); req.Batches == nil && req.Adopt == nil {
 		return nil
 	}
 	return p.propose(ctx, req)

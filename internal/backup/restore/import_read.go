@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"iter"
 	"time"
 
 	"galgo/internal/backup/archive"
@@ -20,7 +21,7 @@ type extentRead struct {
 }
 
 // readExtents passes the extents of a task from an offset on to visit, in order, until that returns false or an error.
-// It reads ahead, and waits for a store that is away.
+// It reads ahead, and waits for a store that is away. An upload that is to be adopted has no blocks.
 func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit func(taskExtent, [][]byte) (more bool, _ error)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	group, _ := clock.NewGroup(ctx, r.Clock, readsMax)
@@ -44,7 +45,10 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 		}
 		return visit(read.taskExtent, read.blocks)
 	}
-	for e := range t.extents(from) {
+	for e, err := range r.steps(ctx, t, from) {
+		if err != nil {
+			return err
+		}
 		// To wait for the budget while holding some of it could deadlock.
 		for len(reads) == readsMax || len(reads) > 0 && !r.reading.TryAcquire(e.Length) {
 			if more, err := visitOldest(); !more {
@@ -72,21 +76,56 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 	return nil
 }
 
-// readExtent reads an extent once the disk has room for all that is being read, and retries what is not permanent.
+// steps yields the extents of a task for a partition that ends at an offset, with the pieces in the place of each upload that
+// is not adopted.
+func (r importRun) steps(ctx context.Context, t *Task, end uint64) iter.Seq2[taskExtent, error] {
+	return func(yield func(taskExtent, error) bool) {
+		for e := range t.extents(end) {
+			parts := []taskExtent{e}
+			if e.isUpload() && !(t.isAdoptable(e, end) && t.adopter.allows(ctx)) {
+				err := r.persist(ctx, e.source.Series, func() (err error) {
+					parts, err = e.pieces(ctx, max(end, t.start().Partition.First))
+					return err
+				})
+				if err != nil {
+					yield(e, err)
+					return
+				}
+			}
+			for _, part := range parts {
+				if !yield(part, nil) {
+					return
+				}
+			}
+			end = e.Next
+		}
+	}
+}
+
+// readExtent reads an extent once the disk has room for all that is being read.
 func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byte, err error) {
+	if e.isUpload() {
+		return nil, nil
+	}
+	err = r.persist(ctx, e.source.Series, func() (err error) {
+		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
+			blocks, err = e.read(ctx)
+		}
+		return err
+	})
+	return blocks, err
+}
+
+// persist retries a read until it succeeds, or its error is permanent.
+func (r importRun) persist(ctx context.Context, series *archive.Series, read func() error) error {
 	var retry clock.Backoff
 	for {
-		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
-			err = e.source.Series.ConfirmAbsence(ctx, func() (err error) {
-				blocks, err = e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
-				return err
-			})
-		}
+		err := series.ConfirmAbsence(ctx, read)
 		if err == nil || archive.IsPermanent(err) {
-			return blocks, err
+			return err
 		}
 		if ctx.Err() != nil || !r.pause(ctx, &retry, err) {
-			return nil, context.Cause(ctx)
+			return context.Cause(ctx)
 		}
 	}
 }

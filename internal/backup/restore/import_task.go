@@ -2,6 +2,7 @@ package restore
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"slices"
 
@@ -31,6 +32,8 @@ type Task struct {
 	From, Earlier *Source
 	Until         uint64   // the point in time in µs, or 0 for all of From
 	Queues        []uint32 // the ids of the queues that are restored
+
+	adopter *adopter // nil if all uploads are imported
 }
 
 // isTransactional reports whether the partition has had transactions in either backup.
@@ -54,11 +57,41 @@ func (t *Task) Committed() *archive.Partition {
 // start returns the source with which the partition begins.
 func (t *Task) start() *Source { return cmp.Or(t.Earlier, t.From) }
 
-// taskExtent is an extent that a task reads.
+// taskExtent is an extent that a task reads, a whole upload, or a piece of one.
 type taskExtent struct {
 	*archive.Extent
 	source  *Source
 	segment *archive.Segment
+	piece   *archive.Piece
+}
+
+func (e taskExtent) isUpload() bool { return e.segment.InUpload() && e.piece == nil }
+
+// pieces divides an upload, and leaves out what ends before an offset.
+func (e taskExtent) pieces(ctx context.Context, from uint64) (all []taskExtent, _ error) {
+	pieces, err := e.source.Series.Pieces(ctx, e.segment.Uploaded)
+	for i := range pieces {
+		if p := &pieces[i]; p.Next > from {
+			all = append(all, taskExtent{&p.Extent, e.source, e.segment, p})
+		}
+	}
+	return all, err
+}
+
+// read returns the blocks of an extent or a piece.
+func (e taskExtent) read(ctx context.Context) ([][]byte, error) {
+	if e.piece != nil {
+		return e.piece.Read(ctx, e.source.Partition)
+	}
+	return e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+}
+
+// extentsOf describes an upload as one extent, which has no pack and no length.
+func extentsOf(s *archive.Segment) []archive.Extent {
+	if u := s.Uploaded; s.InUpload() {
+		return []archive.Extent{{Bytes: u.Size, First: u.Base, Next: u.Last + 1, Last: archive.BatchID{Time: u.Time}}}
+	}
+	return s.Extents
 }
 
 // extents yields the extents that the task may need from an offset on. Only their batches show where exactly it ends.
@@ -71,8 +104,9 @@ func (t *Task) extents(from uint64) iter.Seq[taskExtent] {
 			}
 			for i := range source.Partition.Segments {
 				s := &source.Partition.Segments[i]
-				for j := range s.Extents {
-					e := taskExtent{&s.Extents[j], source, s}
+				extents := extentsOf(s)
+				for j := range extents {
+					e := taskExtent{&extents[j], source, s, nil}
 					if e.Next <= from {
 						continue
 					}
@@ -121,7 +155,8 @@ func (t *Task) last(after uint64) partition.ImportRequest {
 	}
 	req := partition.ImportRequest{Group: t.Group, After: after, End: end}
 	for e := range t.extents(max(after, 1) - 1) {
-		req.Seal = e.segment.Sealed && e.segment.Extents[len(e.segment.Extents)-1].Next == after
+		next, _ := e.segment.End()
+		req.Seal = e.segment.Sealed && next == after
 		break
 	}
 	return req

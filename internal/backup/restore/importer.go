@@ -137,10 +137,10 @@ func isPermanent(err error) bool {
 		code == partition.CodeNotImportable || code == galgo.CodeInvalidFormat || code == galgo.CodeFeatureUnavailable
 }
 
-// withAdvice adds the next step to the error of a pack that is missing or corrupt.
+// withAdvice adds the next step to the error of an object that is missing or corrupt.
 func withAdvice(err error) error {
 	if errors.Is(err, archive.ErrCorrupt) || errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w. %s", err, archive.RepairAdvice)
+		return fmt.Errorf("%w. %s", err, archive.AdviceFor(err.Error()))
 	}
 	return err
 }

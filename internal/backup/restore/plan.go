@@ -201,7 +201,9 @@ func (p *plan) needed() *archive.Index {
 	for _, t := range p.topics {
 		for i := range t.tasks {
 			for e := range t.tasks[i].extents(0) {
-				extents = append(extents, *e.Extent)
+				if !e.isUpload() {
+					extents = append(extents, *e.Extent)
+				}
 			}
 		}
 	}

@@ -29,6 +29,8 @@ type Options struct {
 	OpenStore func(url string) (objstore.Store, error)
 	Keys      *cipher.Ring // may be nil
 	Rate      uint64       // bytes per second that this node imports; 0 means no limit
+	// OwnSeries is backup.Scheduler.OwnSeries. It is nil unless the node makes scheduled backups, which local_retention needs.
+	OwnSeries func(context.Context) (archive.SeriesID, error)
 	// PartitionsMax limits the partitions of the cluster; 0 means no limit.
 	PartitionsMax int
 
@@ -130,6 +132,7 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 		}
 		return begin, nil, err
 	}
+	warnings = append(warnings, s.fitTier(p)...)
 	p.measure(&begin.Source)
 	view = s.o.Metadata.View()
 	if all := uint64(view.Counts().Partitions) + begin.Source.Partitions; s.o.PartitionsMax > 0 && all > uint64(s.o.PartitionsMax) {
@@ -144,7 +147,7 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 		return begin, nil, err
 	}
 	warnings = append(warnings, pastOf(view, &begin.Source, uint64(s.o.Clock.Now().UnixMicro())).warnOfSkips(&begin.Source)...)
-	return begin, warnings, s.checkSpace(begin.Source.Bytes)
+	return begin, warnings, s.checkSpace(p.localBytes())
 }
 
 // checkSpace refuses a restore that would wait for this node's disk. Every read needs room for all that may be read ahead.
@@ -158,7 +161,7 @@ func (s *Service) checkSpace(bytes uint64) error {
 	return nil
 }
 
-// planRequest chooses the backups for a request, enters them into source, and checks that the store has their packs.
+// planRequest chooses the backups for a request, enters them into source, and checks that the store has their objects.
 func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest, source *metadata.RestoreSource) (_ *plan, warnings []string, _ error) {
 	store, err := s.reach(ctx, req.URL)
 	if err != nil {
@@ -185,6 +188,9 @@ func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest,
 		return nil, nil, err
 	}
 	if err := series.CheckPacks(ctx, p.needed()); err != nil {
+		return nil, nil, withAdvice(err)
+	}
+	if err := series.CheckUploads(ctx, s.o.Clock, p.uploads()); err != nil {
 		return nil, nil, withAdvice(err)
 	}
 	warnings, err = p.review(ctx, list, source)

@@ -83,7 +83,14 @@ func (p *plan) importsNothing(ctx context.Context) (bool, error) {
 		}
 	}
 	for _, e := range unknown {
-		blocks, err := e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
+		if e.isUpload() {
+			pieces, err := e.pieces(ctx, e.source.Partition.First)
+			if err != nil || len(pieces) == 0 {
+				return false, err
+			}
+			e = pieces[0]
+		}
+		blocks, err := e.read(ctx)
 		if err != nil {
 			return false, err
 		}

@@ -149,7 +149,12 @@ func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (p
 	if err != nil {
 		return archive.IsPermanent(err), err
 	}
-	w.plan, err = newPlan(t, source, w.o.Metadata.View())
+	if w.plan, err = newPlan(t, source, w.o.Metadata.View()); err == nil {
+		if warnings := w.fitTier(w.plan); warnings != nil && w.o.LeadsMetadata() { // The node that took the request may have other settings.
+			w.o.Log.Warn("the restore drops an option", "reason", warnings[0])
+		}
+		w.allowAdoption(w.plan, store, *source)
+	}
 	return true, err
 }
 
