@@ -20,9 +20,19 @@ func (a Admin) RequestBackup(ctx context.Context) (number uint64, _ error) {
 }
 
 // InitStore is RequestBackup for the first backup of a new series. The cluster forgets the backups of the old series,
-// which stay in their store and no longer expire.
+// which stay in their store and no longer expire. It is refused if the cluster may have cold data.
 func (a Admin) InitStore(ctx context.Context) (number uint64, _ error) {
-	r, err := ask[adminapi.RequestedBackup](ctx, a.c, "start a new series of backups", adminapi.InitStore, adminapi.None{})
+	return a.initStore(ctx, adminapi.StoreInit{})
+}
+
+// InitStoreWithColdData is InitStore for a cluster with cold data. The cluster copies that from the old series, and cannot
+// read it unless its store still has that series.
+func (a Admin) InitStoreWithColdData(ctx context.Context) (number uint64, _ error) {
+	return a.initStore(ctx, adminapi.StoreInit{WithColdData: true})
+}
+
+func (a Admin) initStore(ctx context.Context, req adminapi.StoreInit) (number uint64, _ error) {
+	r, err := ask[adminapi.RequestedBackup](ctx, a.c, "start a new series of backups", adminapi.InitStore, req)
 	return r.Number, err
 }
 

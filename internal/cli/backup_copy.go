@@ -24,7 +24,8 @@ func backupCopyCommand() *command {
 		long: `Copy a backup, by default the newest, to the store at the URL TARGET. --all goes on past a damaged
 one, and then exits with status 1. It copies only what is missing there, and verifies what
 it reads. An interrupted copy is no backup; run the command again to continue it. An encrypted
-backup stays encrypted with the same key. Nothing in TARGET ever expires.` + storeSettingsHelp,
+backup stays encrypted with the same key. Nothing in TARGET ever expires. The copy includes the
+cold data of topics with local_retention.` + storeSettingsHelp,
 		example: "  galgo backup copy file:///mnt/usb/galgo\n  galgo backup copy /mnt/backups s3://offsite/galgo --all --target-set store.region=eu-west-1",
 		flags: func(fs *flagSet) {
 			f.register(fs)

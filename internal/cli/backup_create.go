@@ -21,21 +21,36 @@ partial. Ctrl-C ends only the wait. Needs manage_servers.`,
 }
 
 func storeInitCommand() *command {
-	return newBackupCommand(client.Admin.InitStore, command{
+	var withCold bool
+	request := func(a client.Admin, ctx context.Context) (uint64, error) {
+		if withCold {
+			return a.InitStoreWithColdData(ctx)
+		}
+		return a.InitStore(ctx)
+	}
+	return newBackupCommand(request, command{
 		use: "init", short: "Start a new series of backups",
 		long: `Start a new series of backups in the cluster's store.url, wait for its first backup, and print the id.
 A new cluster does not need this. It is for a store that was moved or emptied, and for a key that
 was added or has leaked; galgo backup status says when it is due. The first backup uploads
 everything. The earlier backups stay in their store, and no longer expire. The cluster forgets them
 and their pins; galgo backup list shows them, and --backup restores them. Needs manage_servers.`,
+		flags: func(fs *flagSet) {
+			fs.BoolVar(&withCold, "with-cold-data", false, "accept that cold data stays unreadable unless store.url still has the old series")
+		},
 	})
 }
 
 // newBackupCommand completes a command that requests a backup and waits for it.
 func newBackupCommand(request func(client.Admin, context.Context) (uint64, error), c command) *command {
-	noWait := false
+	noWait, more := false, c.flags
 	c.args, c.connects = exactly(0), true
-	c.flags = func(fs *flagSet) { fs.BoolVar(&noWait, "no-wait", false, "return once the backup is requested") }
+	c.flags = func(fs *flagSet) {
+		fs.BoolVar(&noWait, "no-wait", false, "return once the backup is requested")
+		if more != nil {
+			more(fs)
+		}
+	}
 	c.run = func(ctx context.Context, e *env, _ []string) error {
 		var b awaitedBackup
 		work := clusterWork{hint: "The backup goes on; galgo backup status shows it."}

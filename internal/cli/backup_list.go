@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -35,7 +36,9 @@ added to the earlier ones. The exit status is 1 if a manifest is unreadable.` + 
 			if len(b.all)+len(b.unreadable) == 0 {
 				e.say("%v has no backups.", b.store)
 			}
-			return b.unreadableError()
+			loans, err := archive.LoansTo(ctx, b.store, 0)
+			sayLoans(e, loans)
+			return cmp.Or(b.unreadableError(), err)
 		},
 	}
 }

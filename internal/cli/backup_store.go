@@ -14,7 +14,7 @@ import (
 func storeCommand() *command {
 	return &command{
 		use: "store", short: "Check the store of the backups, and start or delete a series",
-		subs: []*command{storeCheckCommand(), storeInitCommand(), storeDeleteCommand()},
+		subs: []*command{storeCheckCommand(), storeInitCommand(), storeDeleteCommand(), storeReleaseCommand()},
 	}
 }
 

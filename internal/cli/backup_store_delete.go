@@ -16,57 +16,79 @@ const recentBackup = 48 * time.Hour
 
 func storeDeleteCommand() *command {
 	var f storeFlags
-	var yes, withPinned, withRecent bool
+	var yes, withPinned, withRecent, withCold bool
 	return &command{
 		use: "delete SERIES [URL]", short: "Delete a series with all its backups", args: between(1, 2),
 		long: `Delete a series with all its backups, such as that of a rehearsal or of a former cluster. SERIES is
 the part of a backup's id before the dash. Without --yes the command only describes the series. The
-backups of a cluster that still uses it fail until galgo store init.` + storeSettingsHelp,
+backups of a cluster that still uses it fail until galgo store init. A series from which another
+borrows cold data is not deleted.` + storeSettingsHelp,
 		example: "  galgo store delete 5e1f0c27a9b3d846 --yes",
 		flags: func(fs *flagSet) {
 			f.register(fs)
 			fs.BoolVar(&yes, "yes", false, "do it")
 			fs.BoolVar(&withPinned, "with-pinned", false, "delete the series even if it has pinned backups")
 			fs.BoolVar(&withRecent, "with-recent", false, "delete the series even if it has a backup of the last 48 hours")
+			fs.BoolVar(&withCold, "with-cold-data", false, "delete the series even if it has or borrows cold data, which its cluster then loses")
 		},
 		run: func(ctx context.Context, e *env, args []string) error {
-			id, ok := archive.ParseSeriesID(args[0])
-			if !ok {
-				return usagef("%q is not a series, such as 5e1f0c27a9b3d846; galgo backup list shows each before the dash of an id", args[0])
-			}
-			b, err := f.backups(ctx, e, args[1:])
+			b, id, err := f.describeSeries(ctx, e, args)
 			if err != nil {
 				return err
 			}
-			backups := slices.DeleteFunc(b.all, func(m archive.Manifest) bool { return m.ID.Series != id })
-			if len(backups) > 0 {
-				e.say("Series %v has %s. The newest is %s.", id, human.Count(uint64(len(backups)), "backup"), backups[len(backups)-1].Describe())
-			}
-			if err := b.checkDeletion(ctx, id, withPinned); err != nil {
+			if err := b.checkDeletion(ctx, id, withPinned, withCold); err != nil {
 				return err
 			}
 			if !yes {
 				return usagef("nothing is deleted; to delete series %v for good, add --yes", id)
 			}
-			if !withRecent && slices.ContainsFunc(backups, func(m archive.Manifest) bool { return time.Since(m.Time) < recentBackup }) {
+			if !withRecent && b.hasRecent() {
 				return fmt.Errorf("series %v has a backup of the last 48 hours, so a cluster may still use it; to delete it all the same, add --with-recent", id)
 			}
 			if err := archive.DeleteSeries(ctx, clock.System{}, b.store, id); err != nil {
 				return fmt.Errorf("delete series %v in %v: %w; repeat the command to delete the rest", id, b.store, err)
 			}
 			e.say("Deleted series %v.", id)
-			return printIfJSON(e, map[string]any{"series": id.String(), "backups": len(backups)})
+			return printIfJSON(e, map[string]any{"series": id.String(), "backups": len(b.all)})
 		},
 	}
 }
 
-func (b *storedBackups) checkDeletion(ctx context.Context, id archive.SeriesID, withPinned bool) error {
+// describeSeries takes the arguments SERIES [URL], and returns the store with only the backups of that series.
+func (f *storeFlags) describeSeries(ctx context.Context, e *env, args []string) (*storedBackups, archive.SeriesID, error) {
+	id, ok := archive.ParseSeriesID(args[0])
+	if !ok || id == 0 {
+		return nil, 0, usagef("%q is not a series, such as 5e1f0c27a9b3d846; galgo backup list shows each before the dash of an id", args[0])
+	}
+	b, err := f.backups(ctx, e, args[1:])
+	if err != nil {
+		return nil, 0, err
+	}
+	if b.all = slices.DeleteFunc(b.all, func(m archive.Manifest) bool { return m.ID.Series != id }); len(b.all) > 0 {
+		e.say("Series %v has %s. The newest is %s.", id, human.Count(uint64(len(b.all)), "backup"), b.all[len(b.all)-1].Describe())
+	}
+	return b, id, nil
+}
+
+func (b *storedBackups) hasRecent() bool {
+	return slices.ContainsFunc(b.all, func(m archive.Manifest) bool { return time.Since(m.Time) < recentBackup })
+}
+
+func (b *storedBackups) checkDeletion(ctx context.Context, id archive.SeriesID, withPinned, withCold bool) error {
 	entries, err := b.store.List(ctx, id.String())
 	if err != nil {
 		return err
 	}
 	if len(entries) == 0 {
 		return fmt.Errorf("%v has no series %v; galgo backup list shows those that it has", b.store, id)
+	}
+	if err := archive.CheckNoBorrower(ctx, b.store, id); err != nil {
+		return fmt.Errorf("nothing is deleted: %w", err)
+	}
+	if cold, err := archive.HasColdData(ctx, b.store, id); err != nil {
+		return err
+	} else if cold && !withCold {
+		return fmt.Errorf("series %v has or borrows cold data, of which a cluster may have no other copy; if no cluster needs it, add --with-cold-data", id)
 	}
 	pins, err := archive.ListObjects(ctx, b.store, id, archive.Pins)
 	if len(pins) > 0 && !withPinned {

@@ -84,7 +84,9 @@ func printVerdicts(e *env, verdicts []backupVerdict, read bool) error {
 		return err
 	}
 	if len(bad) > 0 {
-		if strings.Contains(bad[0].Problems[0], objstore.ErrArchived.Error()) {
+		if advice := archive.AdviceFor(bad[0].Problems[0]); advice == archive.UploadAdvice {
+			e.say("%s.", advice)
+		} else if strings.Contains(bad[0].Problems[0], objstore.ErrArchived.Error()) {
 			e.say("galgo backup create uploads again what the cluster still has.")
 		} else if strings.Contains(bad[0].Problems[0], "/"+string(archive.Packs)+"/") {
 			e.say("%s.", archive.RepairAdvice)

@@ -55,8 +55,8 @@ def wait(operation, holds):
     return answer
 
 
-def back_up(operation):
-    number = call(operation).number
+def back_up(operation, **arguments):
+    number = call(operation, **arguments).number
     status = wait("getBackups", lambda s: s.failure or any(backup.number >= number for backup in s.backups))
     assert not status.failure, status
     return status.backups[-1].number
@@ -142,7 +142,7 @@ call("deleteStream", "large")
 call("startRestore", body=models.NewRestore(stream="a/1", topic="t", as_topic="restored"))
 assert wait("getRestore", lambda s: s.restore.ended_at).retention_paused == 1
 assert call("resumeRetention", body=models.ResumeRetention()).resumed == 1
-assert back_up("initStore") > number
+assert back_up("initStore", body=models.StoreInit()) > number
 
 call("createTopic", "a/1", body=models.NewTopic("jobs"))
 call("sendMessages", "a/1", "jobs", body=models.NewMessages([models.NewMessage(text="job")]))

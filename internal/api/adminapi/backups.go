@@ -16,7 +16,7 @@ var (
 		Command: 9062, Name: "backup.pin", Needs: permission.ManageServers,
 		Routes: []string{"PUT /v1/backups/{number}/pin", "DELETE /v1/backups/{number}/pin"}, Advice: seeBackups,
 	})
-	InitStore = define[None, RequestedBackup](Call{
+	InitStore = define[StoreInit, RequestedBackup](Call{
 		Command: 9063, Name: "backup.init_store", Needs: permission.ManageServers, NoRetry: true,
 		Routes: []string{"POST /v1/store/init"}, Accepted: true, Advice: seeBackups,
 	})
@@ -82,6 +82,12 @@ type BackupFailure struct {
 // RequestedBackup tells a client which backup to wait for: the first with at least this number.
 type RequestedBackup struct {
 	Number uint64 `json:"number"`
+}
+
+// StoreInit starts a new series.
+type StoreInit struct {
+	// WithColdData accepts that cold data stays unreadable unless the store still has the old series.
+	WithColdData bool `json:"with_cold_data,omitempty"`
 }
 
 // BackupPin exempts a backup from expiry, or ends the exemption.

@@ -67,22 +67,41 @@ func (c Caller) unreplicatedStatus() adminapi.BackupStatus {
 
 // requestBackup asks for a backup, and does not wait for it. That backup has everything that was acknowledged before the call.
 func (c Caller) requestBackup(adminapi.None) (adminapi.RequestedBackup, error) {
-	return c.requestStep("request backup", metadata.BackupRequest)
+	return c.requestStep("request backup", metadata.BackupRequest, false)
 }
 
 // initStore starts a new series with a request for its first backup. The cluster forgets the backups of the old series,
 // which therefore stay in their store.
-func (c Caller) initStore(adminapi.None) (adminapi.RequestedBackup, error) {
-	return c.requestStep("init store", metadata.BackupInit)
+func (c Caller) initStore(r adminapi.StoreInit) (adminapi.RequestedBackup, error) {
+	return c.requestStep("init store", metadata.BackupInit, !r.WithColdData)
 }
 
-func (c Caller) requestStep(action string, step metadata.BackupStep) (r adminapi.RequestedBackup, _ error) {
+// mayHaveColdData also counts the topics whose files are all on this node, because each replica evicts by itself.
+func (c Caller) mayHaveColdData() bool {
+	view := c.View()
+	if view.Level() < schema.Level5 || !view.Backups().Created {
+		return false
+	}
+	for p := range view.AllPartitions() {
+		if t, _ := view.TopicOf(p); t.Options.Configs.LocalRetention().Enabled || c.StatsOf(p).UploadedBytes > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+func (c Caller) requestStep(action string, step metadata.BackupStep, refuseCold bool) (r adminapi.RequestedBackup, _ error) {
 	err := c.change(action, nil, func() error {
 		if reason := c.unreplicatedStatus().Unavailable; reason != "" {
 			return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s", reason)
 		}
 		// The view is fresh, so every later attempt has begun after the client's request.
 		records := c.View().Backups()
+		if refuseCold && c.mayHaveColdData() {
+			return galgo.Errorf(galgo.CodeInvalidCommand, "series %v may have the only copy of the cold data of topics with local_retention. If the store has moved, "+
+				"mount it or copy that directory into it, which needs no new series. With --with-cold-data the cluster copies what store.url "+
+				"still has of that series, and cannot read the rest", archive.SeriesID(records.Series))
+		}
 		r.Number = records.Last + 1
 		code := c.ProposeBackup(metadata.BackupOp{Step: step, Series: records.Series})
 		if code == metadata.CodeBackupOutdated {

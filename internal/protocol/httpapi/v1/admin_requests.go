@@ -27,6 +27,10 @@ func (r *request) readAdminRequest(request any) (err error) {
 		}
 		err = r.decode(&body)
 		in.Name, in.Dead, in.FewerReplicas = r.name("node"), body.Dead, body.FewerReplicas
+	case *adminapi.StoreInit:
+		if r.ContentLength != 0 {
+			err = r.decode(in)
+		}
 	case *adminapi.BackupPin:
 		in.Backup, in.Pinned = strconv.FormatUint(r.number("number", 0, 1, math.MaxInt64), 10), r.Method == http.MethodPut
 	case *adminapi.RestoreRequest:

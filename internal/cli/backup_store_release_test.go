@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+	"time"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/config"
+	"galgo/internal/storage/objstore/dirstore"
+)
+
+func TestColdDataIsDeletedOnlyByName(t *testing.T) {
+	const lender, borrower = "0000000000000001", "0000000000000002"
+	r := newBackupRig(t)
+	r.write(1, "")
+	r.write(2, "")
+	root, _ := filepath.Abs("store")
+	store, url := dirstore.New(root), " "+root
+	r.must(store.Put(t.Context(), lender+"/segments/1/0-00000000000000000000-0-"+lender+lender+".map", nil))
+	r.must(archive.Loan{Lender: 1, Borrower: 2}.Write(t.Context(), store))
+	r.expect("backup list"+url, ExitOK, borrower+" borrows cold data from series "+lender)
+	r.expect("store delete --yes --with-cold-data "+lender+url, ExitError, "galgo store release "+borrower)
+	r.expect("store delete --yes "+borrower+url, ExitError, "add --with-cold-data")
+	r.expect("store release --yes 0000000000000000"+url, ExitUsage, "is not a series")
+	r.expect("store release --yes "+lender+url, ExitError, "borrows nothing")
+	r.expect("store release "+borrower+url, ExitUsage, "add --yes")
+	r.expect("store release --yes "+borrower+url, ExitOK)
+	r.expect("store delete --yes "+lender+url, ExitError, "add --with-cold-data")
+	r.expect("store delete --yes --with-cold-data "+lender+url, ExitOK)
+	if left, _ := store.List(t.Context(), ""); len(left) != 1 {
+		t.Errorf("%v are left", left)
+	}
+}
+
+func TestANewSeriesLeavesColdDataOnlyByName(t *testing.T) {
+	t.Parallel()
+	s := startWithStore(t, t.TempDir(), func(c *config.Config) { c.Backup.Interval = time.Hour })
+	s.all("stream create shop", "topic create shop.orders --local-retention 7d", "backup create")
+	s.expect("store init", ExitError, "--with-cold-data")
+	s.all("store init --with-cold-data")
+}
