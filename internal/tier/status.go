@@ -1,6 +1,11 @@
 package tier
 
-import "time"
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
 
 // Status is what one node knows of its work.
 type Status struct {
@@ -20,4 +25,36 @@ type Status struct {
 type LostSegment struct {
 	Group, Base, Last uint64
 	Reason            string
+}
+
+// Status returns the state as of the last plan.
+func (s *Service) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+func (s *Service) publish(p *plan, now time.Time) {
+	status := Status{
+		Backlog: p.backlog, Borrowed: p.borrowed, Recalling: p.recalling,
+		Uploaded: s.moved[upload] + s.moved[copyUpload], Evicted: s.moved[evict], Recalled: s.moved[recall],
+	}
+	if p.withoutRoom == 0 {
+		s.withoutRoomSince = now
+	} else {
+		status.FailingSince = s.withoutRoomSince
+		status.Failure = fmt.Sprintf("the disk has no room to recall %d bytes, which are read from the store meanwhile; "+
+			"enlarge it, lower the retention, or set local_retention again", p.withoutRoom)
+	}
+	listed := make(map[segmentID]bool)
+	for _, f := range slices.Backward(s.table.reported()) {
+		if !errors.Is(f.err, errLost) {
+			status.Failure, status.FailingSince = f.err.Error(), f.since
+		} else if !listed[f.segmentID] {
+			listed[f.segmentID], status.Lost = true, append(status.Lost, LostSegment{f.group, f.at.Base, f.last, f.err.Error()})
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status = status
 }

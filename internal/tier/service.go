@@ -1,0 +1,275 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"sync"
+	"time"
+
+	"galgo"
+	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+const (
+	// A node plans after planInterval, or when a task has ended. Without any replica to plan for, it looks after idleInterval.
+	planInterval = 250 * time.Millisecond
+	idleInterval = 2 * time.Second
+	// restPerSegment lies between any two plans, so that a long history costs only a small share of a CPU.
+	restPerSegment = 2 * time.Microsecond
+	// calmAfter is how long after a shortage of space the files within a local retention stay in the store.
+	calmAfter = 10 * time.Minute
+	// A node reads as many of the uploads that it leads as there are in each scrubPeriod, chosen at random.
+	scrubPeriod = 30 * 24 * time.Hour
+	// suspectsMax bounds the uploads that wait for a check.
+	suspectsMax = 1024
+	// warnInterval lies between two warnings in the log, since an outage fails all tasks alike.
+	warnInterval = time.Minute
+)
+
+// Options configure a Service.
+type Options struct {
+	Catalog *archive.Catalog // Its store retries by itself. It is nil without store.url.
+	// OwnSeries is backup.Scheduler.OwnSeries. It may be nil if Catalog is.
+	OwnSeries func(context.Context) (archive.SeriesID, error)
+	Layout    partition.UploadLayout // of new uploads; zero means archive.DefaultLayout
+	Rate      uint64                 // bytes of segments per second, or 0
+	// Spend is sched.Budget.Spend of the node's background work.
+	Spend func(bytes uint64) (wait uint64)
+	// Free returns the free and the total bytes of the disk. A total of 0 means that they are unknown.
+	Free func() (free, total uint64)
+
+	View     func() *metadata.View
+	Replicas Replicas
+	Peers    Peers
+	Clock    clock.Clock
+	Random   func() uint64 // It must be safe for concurrent use.
+	Log      *slog.Logger
+}
+
+// Service is one node's part in the cold tier. It is safe for concurrent use.
+type Service struct {
+	o     Options
+	mover *mover
+	wake  clock.Signal
+	jobs  clock.Tasks
+
+	// Only Run uses these.
+	opened            map[segmentID]uint64 // see replica
+	shortAt, scrubbed time.Time
+	warned            time.Time
+	table             taskTable
+	moved             [kinds]uint64
+	withoutRoomSince  time.Time
+
+	mu       sync.Mutex
+	ctx      context.Context // of Run, while that takes jobs
+	results  []result
+	suspects map[partition.Upload]bool
+	status   Status
+}
+
+// result is that of a task.
+type result struct {
+	kind  kind
+	task  task
+	began time.Time
+	err   error
+}
+
+// New returns the service of a node. It makes no request to the store.
+func New(o Options) *Service {
+	o.Layout = cmp.Or(o.Layout, archive.DefaultLayout)
+	s := &Service{o: o, wake: clock.NewSignal(), table: newTaskTable(), suspects: make(map[partition.Upload]bool)}
+	s.mover = newMover(&s.o)
+	return s
+}
+
+// Run works until ctx ends, and returns when no task uses the replicas any more.
+func (s *Service) Run(ctx context.Context) {
+	s.mu.Lock()
+	s.ctx = ctx
+	s.mu.Unlock()
+	s.scrubbed, s.withoutRoomSince = s.o.Clock.Now(), s.o.Clock.Now()
+	for ctx.Err() == nil {
+		interval := idleInterval
+		if replicas, segments := s.step(ctx); replicas > 0 {
+			interval = planInterval
+			clock.Sleep(ctx, s.o.Clock, time.Duration(replicas+segments)*restPerSegment)
+		}
+		s.o.Clock.Wait(ctx, s.wake, s.o.Clock.Now().Add(interval))
+	}
+	s.mu.Lock()
+	s.ctx = nil
+	s.mu.Unlock()
+	s.jobs.Wait(s.o.Clock)
+}
+
+// spawn runs a job unless Run is not running.
+func (s *Service) spawn(job func(context.Context)) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx := s.ctx; ctx != nil {
+		s.jobs.Go(s.o.Clock, func() { job(ctx) })
+	}
+	return s.ctx != nil
+}
+
+// Suspect has an upload checked, because a reader has found it missing or corrupt.
+func (s *Service) Suspect(u partition.Upload) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.suspects[u] && len(s.suspects) < suspectsMax {
+		s.suspects[u] = true
+		s.wake.Notify()
+	}
+}
+
+// step makes a plan, and starts its tasks. It returns how much it had to look at.
+func (s *Service) step(ctx context.Context) (replicas, segments int) {
+	if s.o.View().Level() < schema.Level5 {
+		return 0, 0
+	}
+	s.takeResults() // before the states are read, which then show the effects
+	states, ok := clock.Await(ctx, s.o.Clock, s.mover.deadline(), s.o.Replicas.TierStates)
+	if !ok {
+		return 0, 0
+	}
+	now, view := s.o.Clock.Now(), s.o.View()
+	all := s.replicas(view, states, now)
+	p := newPlan(s.conditions(view, now, len(all) > 0), all)
+	if s.mover.short.Store(p.short); p.short {
+		s.shortAt = now
+	}
+	for _, r := range p.seals {
+		if r.Leads {
+			s.o.Replicas.Seal(r.Group, r.Active.Base)
+		} else {
+			s.o.Peers.notify(request{kind: requestSeal, group: r.Group, value: r.Active.Base})
+		}
+	}
+	for k := range kinds {
+		for _, t := range s.table.start(k, p.tasks[k], now) {
+			s.spawn(func(ctx context.Context) { s.finish(result{k, t, now, s.mover.run(ctx, k, t)}) })
+		}
+	}
+	s.forgetSuspects(p)
+	s.scrub(all, p, now)
+	s.publish(p, now)
+	return len(all), p.segments
+}
+
+// replicas adds the rules to states, and leaves out those of deleted topics.
+func (s *Service) replicas(view *metadata.View, states []partition.TierState, now time.Time) []replica {
+	all, opened := make([]replica, 0, len(states)), make(map[segmentID]uint64, len(states))
+	for _, state := range states {
+		p, ok := view.PartitionOf(state.Group)
+		if !ok {
+			continue
+		}
+		t, _ := view.TopicOf(p)
+		r := replica{TierState: state, rule: t.Options.Configs.LocalRetention()}
+		if id := (segmentID{r.Group, r.Active.Start(r.Generation)}); r.Active.Size > 0 {
+			r.opened = cmp.Or(s.opened[id], uint64(now.UnixMicro()))
+			opened[id] = r.opened
+		}
+		all = append(all, r)
+	}
+	s.opened = opened
+	return all
+}
+
+func (s *Service) conditions(view *metadata.View, now time.Time, measure bool) conditions {
+	c := conditions{now: uint64(now.UnixMicro()), layout: s.o.Layout, calm: now.Sub(s.shortAt).Abs() >= calmAfter, stuck: make(map[segmentID]bool)}
+	if measure {
+		c.free, c.total = s.o.Free()
+	}
+	if records := view.Backups(); records.Created {
+		c.series = records.Series
+	}
+	for _, f := range s.table.reported() {
+		c.stuck[f.segmentID] = true
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c.suspects = maps.Clone(s.suspects)
+	return c
+}
+
+func (s *Service) finish(r result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.results = append(s.results, r)
+	if r.kind == check && r.err == nil {
+		delete(s.suspects, r.task.Upload)
+	}
+	s.wake.Notify()
+}
+
+func (s *Service) takeResults() {
+	s.mu.Lock()
+	results := s.results
+	s.results = nil
+	s.mu.Unlock()
+	now := s.o.Clock.Now()
+	for _, r := range results {
+		if r.err == nil {
+			s.moved[r.kind] += r.task.Size
+		} else {
+			r.err = s.explain(r)
+		}
+		if errors.Is(r.err, errLost) || r.kind == copyUpload && errors.Is(r.err, archive.ErrNoSeries) { // Another replica may have the file.
+			s.o.Peers.notify(request{kind: requestCheck, group: r.task.Group, upload: r.task.Upload})
+		}
+		if s.table.end(r.kind, r.task, r.began, now, r.err) && now.Sub(s.warned).Abs() >= warnInterval {
+			s.warned = now
+			s.o.Log.Warn("the cold tier fails, and keeps trying; galgo store check tests the store", "err", r.err)
+		}
+	}
+}
+
+func (s *Service) explain(r result) error {
+	view, where := s.o.View(), "a deleted partition"
+	if p, ok := view.PartitionOf(r.task.Group); ok {
+		t, _ := view.TopicOf(p)
+		stream, _ := view.Stream(galgo.NumericID(p.Stream))
+		where = fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
+	}
+	return fmt.Errorf("cannot %s the offsets %d to %d of %s: %w", kindSpecs[r.kind].verb, r.task.Base, r.task.Last, where, r.err)
+}
+
+// forgetSuspects drops those that no segment of a plan has.
+func (s *Service) forgetSuspects(p *plan) {
+	for _, t := range p.tasks[check] {
+		delete(p.suspects, t.Upload)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.suspects, func(u partition.Upload, _ bool) bool { return p.suspects[u] })
+}
+
+// scrub has an upload checked now and then, so that a loss is reported while a second store may still have the objects.
+func (s *Service) scrub(all []replica, p *plan, now time.Time) {
+	if s.o.Catalog == nil || p.ledUploads == 0 || now.Sub(s.scrubbed).Abs() < scrubPeriod/time.Duration(p.ledUploads) {
+		return
+	}
+	s.scrubbed = now
+	left := int(s.o.Random() % uint64(p.ledUploads))
+	for _, r := range all {
+		for i := 0; r.Leads && i < len(r.Sealed); i++ {
+			if u := r.Sealed[i].Upload; u.Series == p.series {
+				if left--; left < 0 {
+					s.Suspect(u)
+					return
+				}
+			}
+		}
+	}
+}
