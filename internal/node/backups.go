@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/layout"
-	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -34,12 +32,8 @@ type backups struct {
 }
 
 // newBackups needs the open engine. It makes no request to the store, so that a node starts while the store is away.
-func newBackups(n *Node) (*backups, error) {
-	c, system := &n.cfg, clock.System{}
-	keys, err := StoreKeys(c.Store)
-	if err != nil {
-		return nil, err
-	}
+func newBackups(n *Node) *backups {
+	c, system, keys := &n.cfg, clock.System{}, n.tier.keys
 	var peers backup.Cluster
 	if n.cluster != nil {
 		peers = backup.Cluster{Self: n.cluster.self, Replicas: membership.NodesMax, Call: n.cluster.links.Call, Responsive: n.cluster.services.Load().Monitor.Responsive, Locator: &n.engine.Locator}
@@ -65,14 +59,10 @@ func newBackups(n *Node) (*backups, error) {
 		},
 	})
 	if c.Store.URL == "" {
-		return b, nil
-	}
-	store, err := n.extras.OpenStore(c.Store, c.Store.URL)
-	if err != nil {
-		return nil, fmt.Errorf("store.url: %w", err)
+		return b
 	}
 	o := backup.Options{
-		Store: objstore.Retrying(store, system, randomUint64), Keys: keys, Rate: uint64(c.Store.Rate),
+		Store: n.tier.store, Keys: keys, Rate: uint64(c.Store.Rate),
 		Interval: c.Backup.Interval, Expiry: metadata.Expiry{KeepLast: uint32(c.Backup.KeepLast), KeepDaily: uint32(c.Backup.KeepDaily)},
 		ClusterName: c.Cluster.Name, Release: n.version, Spend: n.engine.Replicas().Background().Spend, WatchInterval: seriesWatchInterval,
 		Metadata: n.engine, Forwarder: n.backend, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
@@ -82,7 +72,7 @@ func newBackups(n *Node) (*backups, error) {
 		o.Fingerprint = fingerprintOf(n.engine.Replicas().DiskID(), o.Host, c.System.Path)
 	}
 	b.scheduler = backup.NewScheduler(o)
-	return b, nil
+	return b
 }
 
 // fingerprintOf takes the inode of a subdirectory, because the roots of all volumes have the same.

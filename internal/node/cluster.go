@@ -24,6 +24,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
+	"galgo/internal/tier"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -57,6 +58,7 @@ type cluster struct {
 	broker   atomic.Pointer[broker.Broker]
 	holder   atomic.Pointer[backup.Holder]
 	mirrors  atomic.Pointer[mirror.Service]
+	tier     atomic.Pointer[tier.Service]
 	services atomic.Pointer[services.Services]
 
 	addresses   addressChanges
@@ -248,7 +250,7 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 	s := services.New(services.Options{
 		Self: c.self, Engine: e, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64, Note: c.node.note, Timeout: cfg.Timing.HeartbeatTimeout,
 		Balancer: balancer.Options{Enabled: cfg.Rebalance.Enabled, MovesPerMinute: cfg.Rebalance.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Rebalance.Settled)},
-		Resize:   c.resizeOptions(),
+		Resize:   c.resizeOptions(), Cold: c.node.tier.cache,
 
 		LinkVersion: func(id membership.NodeID) uint16 { return c.links.Status(id).Version },
 	})
@@ -281,6 +283,8 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 		holder.HandleCall(question, answer)
 	case subject == peer.SubjectMirror && mirrors != nil:
 		mirrors.HandleCall(question, answer)
+	case subject == peer.SubjectTier && c.tier.Load() != nil:
+		c.tier.Load().HandleCall(question, answer)
 	case s != nil:
 		s.HandleCall(from, subject, question, answer)
 	case subject == peer.SubjectProbe:

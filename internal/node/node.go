@@ -101,6 +101,7 @@ type Node struct {
 	cluster *cluster        // nil for a single node
 	loops   []*loop         // The event loop of the metadata, then one for each data shard.
 	backups *backups
+	tier    *coldTier
 	mirrors *mirror.Service
 	broker  *broker.Broker
 	iggy    *iggy.Server
@@ -301,6 +302,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	jobs.Go(func() { n.backups.run(ctx) })
+	jobs.Go(func() { n.tier.run(ctx, n) })
 	jobs.Go(func() { n.mirrors.Run(ctx) })
 	if n.cluster != nil {
 		jobs.Go(func() { n.cluster.services.Load().Resize.Run(ctx) })

@@ -99,15 +99,18 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	}
 	n.engine, n.backend = e, e
 	e.Announce(n.membership, host.NewMeter(n.version, n.owned).Stats) // Periodic jobs and other nodes ask before any client does.
+	if n.tier, err = newColdTier(n); err != nil {
+		return errors.Join(err, e.Close())
+	}
 	if n.cluster != nil {
 		n.backend = n.cluster.connect(e)
 	}
-	if n.backups, err = newBackups(n); err != nil {
-		return errors.Join(err, e.Close())
-	}
+	n.backups = newBackups(n)
+	n.tier.makeService(n)
 	if n.mirrors = newMirrors(n, d); n.cluster != nil {
 		n.cluster.holder.Store(n.backups.holder)
 		n.cluster.mirrors.Store(n.mirrors)
+		n.cluster.tier.Store(n.tier.service)
 	}
 	return n.makeBroker()
 }
@@ -138,7 +141,7 @@ func (n *Node) makeBroker() error {
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
 		UpgradeSingle: func(ctx context.Context, target schema.Level) error { return upgradeSingle(ctx, n, target) },
 		Connections:   n.files.connections, ByteBudget: int64(n.cfg.RequestMemory()), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
-		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM,
+		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,

@@ -1,0 +1,84 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/partition"
+	"galgo/internal/storage/cipher"
+	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
+	"galgo/internal/tier"
+	"galgo/internal/tier/cache"
+	"galgo/internal/vsr/membership"
+)
+
+// coldTier is this node's part in the cold tier, and the store that it shares with the backups.
+type coldTier struct {
+	store    objstore.Store // It retries by itself. It is nil without store.url.
+	keys     *cipher.Ring
+	requests *objstore.Counters
+	catalog  *archive.Catalog // of the cache
+	cache    *cache.Cache
+	service  *tier.Service
+	ready    chan struct{} // closed once service is set
+}
+
+// newColdTier prepares the reads, which other nodes may ask for at once. It makes no request, so that a node starts while
+// the store is away.
+func newColdTier(n *Node) (_ *coldTier, err error) {
+	c, t := &n.cfg, &coldTier{requests: new(objstore.Counters), ready: make(chan struct{})}
+	if t.keys, err = StoreKeys(c.Store); err != nil {
+		return nil, err
+	}
+	if c.Store.URL != "" {
+		store, err := n.extras.OpenStore(c.Store, c.Store.URL)
+		if err != nil {
+			return nil, fmt.Errorf("store.url: %w", err)
+		}
+		store = objstore.Counting(store, t.requests)
+		t.store, t.catalog = objstore.Retrying(store, clock.System{}, randomUint64), archive.NewCatalog(store, t.keys)
+	}
+	t.cache = cache.New(cache.Options{Catalog: t.catalog, Clock: clock.System{}, Bytes: int64(c.ColdReadMemory()), Log: n.log, Unreadable: t.suspect})
+	return t, nil
+}
+
+func (t *coldTier) suspect(u partition.Upload, _ error) {
+	select {
+	case <-t.ready:
+		t.service.Suspect(u)
+	default: // The next read reports it again.
+	}
+}
+
+// makeService needs the backups.
+func (t *coldTier) makeService(n *Node) {
+	o := tier.Options{
+		Rate: uint64(n.cfg.Store.Rate), Spend: n.engine.Replicas().Background().Spend, Free: n.space.Free,
+		View: n.engine.View, Replicas: n.engine.Tier(), Clock: clock.System{}, Random: randomUint64, Log: n.log,
+	}
+	if t.store != nil {
+		o.Catalog, o.OwnSeries = archive.NewCatalog(t.store, t.keys), n.backups.scheduler.OwnSeries
+	}
+	if c := n.cluster; c != nil {
+		o.Peers = tier.Peers{Self: c.self, Call: c.links.Call, Responsive: c.services.Load().Monitor.Responsive, MembersOf: func(group uint64) membership.NodeSet {
+			return n.engine.Locator.MembersOf(n.engine.View(), group).Set()
+		}}
+	}
+	t.service = tier.New(o)
+	close(t.ready)
+}
+
+// run moves segments until ctx ends.
+func (t *coldTier) run(ctx context.Context, n *Node) {
+	defer t.cache.Close()
+	var jobs sync.WaitGroup
+	if records := n.engine.View().Backups(); t.catalog != nil && records.Created {
+		// This spares the first reader up to three round trips. After an error that reader tries again.
+		jobs.Go(func() { _, _ = t.catalog.Series(ctx, archive.SeriesID(records.Series)) })
+	}
+	t.service.Run(ctx)
+	jobs.Wait()
+}
