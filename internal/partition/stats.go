@@ -101,6 +101,8 @@ type Snapshot struct {
 	ColdBytes     uint64 // the part of that without a file on this replica
 	BacklogBytes  uint64 // sealed and not uploaded, even if the topic has no local_retention
 
+	UploadedEnd, ColdEnd uint64 // the offsets after the last such segment; 0 if there is none, or if Remote
+
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none
 
@@ -159,6 +161,7 @@ func (s *Stats) Snapshot() Snapshot {
 	snapshot.UploadedBytes, snapshot.BacklogBytes = min(s.uploaded.Load(), snapshot.SizeBytes), s.backlog.Load()
 	if s.usage != nil {
 		snapshot.ColdBytes = min(s.usage.Cold(), snapshot.UploadedBytes)
+		snapshot.UploadedEnd, snapshot.ColdEnd = s.usage.TierEnds()
 		snapshot.Resident, snapshot.Unwritten, snapshot.Obsolete = s.usage.Load()
 	}
 	return snapshot

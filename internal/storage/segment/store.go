@@ -66,6 +66,7 @@ func New(cfg Config, m Manifest) (*Store, error) {
 			st.tier.uploaded += info.Size
 		}
 	}
+	st.tier.publishEnds()
 	if m.Replacement.Edition > 0 {
 		st.rewriter.seg, st.rewriter.last = storedSegment(&st.cfg, m.Generation, m.Replacement), m.ReplacedLast
 	}
@@ -241,7 +242,7 @@ func (st *Store) At(i int) Info { return st.segments[i].info() }
 func (st *Store) Find(offset uint64) int { return st.segments.find(target{value: offset}) }
 
 // Usage holds the gauges of a store. Any goroutine may read them.
-type Usage struct{ resident, unwritten, obsolete, unsynced, cold atomic.Uint64 }
+type Usage struct{ resident, unwritten, obsolete, unsynced, cold, uploadedEnd, coldEnd atomic.Uint64 }
 
 // Cold returns the size in bytes of the Cold segments.
 func (u *Usage) Cold() uint64 { return u.cold.Load() }

@@ -94,6 +94,7 @@ func (t *Tier) Record(op uint64, u Upload, size, replaces uint64) bool {
 		t.uploaded += size
 	}
 	s.upload, s.uploadedAt, t.sealed = u, op, nil
+	t.publishEnds()
 	return true
 }
 
@@ -107,6 +108,7 @@ func (im Importer) Adopt(op uint64, segments []Info) {
 		im.tier.uploaded += s.size
 		im.tier.move(s, Cold)
 	}
+	im.tier.publishEnds()
 	im.tail.hideThrough(im.next-1, im.time)
 	im.publish()
 }
@@ -121,6 +123,7 @@ func (t *Tier) move(s *segment, to Residence) {
 	}
 	s.residence, s.patches, s.newIndex, t.sealed = to, nil, nil, nil
 	s.cold.Store(to != Local)
+	t.movedEnd(s)
 	t.st.usage.cold.Store(t.cold)
 }
 
@@ -135,6 +138,7 @@ func (t *Tier) forget(dropped []*segment) {
 		}
 	}
 	t.leaving, t.sealed = slices.DeleteFunc(t.leaving, func(s *segment) bool { return s.gone.Load() }), nil
+	t.publishEnds()
 	t.st.usage.cold.Store(t.cold)
 }
 
