@@ -73,6 +73,9 @@ type BackupStatus struct {
 	Backups     []Backup       `json:"backups"`               // those that have not expired, oldest first
 	// ExpiryFailure says why expired backups, which Backups does not list, are still in the store.
 	ExpiryFailure string `json:"expiry_failure,omitempty"`
+
+	// Tier is nil unless a topic has local_retention or cold segments. It leaves out partitions whose nodes do not respond.
+	Tier *TierSizes `json:"tier,omitempty"`
 }
 
 // Backup describes a backup.
@@ -682,6 +685,13 @@ type HiddenMessages struct {
 	AtMost   bool   `json:"readable_at_most,omitempty"` // some of those may be aborted
 	Aborted  uint64 `json:"aborted_messages"`
 	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
+}
+
+// TierSizes says where the messages of topics with local_retention are. It counts one replica of each partition.
+type TierSizes struct {
+	Local   uint64 `json:"local_bytes"`   // on the disk
+	Cold    uint64 `json:"cold_bytes"`    // only in the store
+	Backlog uint64 `json:"backlog_bytes"` // the part of Local that waits for its upload
 }
 
 // Holder is a consumer or group whose unread messages are kept beyond the topic's retention limits.

@@ -24,6 +24,8 @@ type TopicRetention struct {
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 	// Hidden is nil unless transactions keep stored messages from readers.
 	Hidden *HiddenMessages `json:"hidden,omitempty"`
+	// Tier is nil unless the topic has local_retention or cold segments.
+	Tier *TierSizes `json:"tier,omitempty"`
 }
 
 // TopicCompaction is the progress of compaction in a topic.

@@ -49,6 +49,9 @@ func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Chang
 		(*notify)()
 	}
 	view := c.broker.backend.View()
+	if mayChangeTier(&change) && !isRetry(view, s, r) && !admitTier(c.QueryNode(ctx, s), &change) {
+		return refused(change.Operation, galgo.CodeInvalidOptionValue)
+	}
 	endTokenDeletion := s.beginTokenDeletion(ctx, c, &change)
 	audited := c.broker.audit.BeginChange(view, s.Actor, c.Address, audit.Operation{
 		Operation: change.Operation, Body: change.Body, Fields: change.fields, Retry: isRetry(view, s, r),

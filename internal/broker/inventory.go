@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
@@ -11,6 +12,7 @@ type TopicSize struct {
 	Messages, Bytes, Segments, Arrived uint64
 	Uncompacted                        uint64 // has a meaning only for a compacted topic
 	Unstable                           uint64 // messages that readers do not get yet, because a transaction is open
+	Tier                               adminapi.TierSizes
 }
 
 // ownStats returns the statistics of this node's replica of a partition, or false if it is no member. Unlike Backend.Stats,
@@ -38,7 +40,7 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 	view, l := b.backend.View(), Listing{Of: LevelTopic}
 	all := make([]TopicSize, 0, view.Counts().Topics)
 	l.walk(view, func(e Entry) bool {
-		size := TopicSize{Entry: e}
+		size, tiered := TopicSize{Entry: e}, e.Topic.Options.Configs.Tiered()
 		for p := range view.Partitions(e.Topic) {
 			f, ok := b.ownStats(view, p)
 			if !ok {
@@ -50,6 +52,7 @@ func (b *Broker) Inventory() (metadata.Counts, []TopicSize) {
 			size.Arrived += f.Arrived
 			size.Unstable += f.Beyond.Unstable
 			size.Uncompacted += uncompacted(&f)
+			addToTier(&size.Tier, &f, tiered)
 		}
 		all = append(all, size)
 		return true

@@ -45,6 +45,10 @@ func (q *Query) Loads(m backend.Membership) ([]*Load, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return nil, galgo.CodeUnauthorized
 	}
+	return q.loads(m), galgo.CodeOK
+}
+
+func (q *Query) loads(m backend.Membership) []*Load {
 	loads := make([]*Load, len(m.Nodes))
 	for i, response := range q.requestReports(&reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
 		var one report
@@ -53,5 +57,5 @@ func (q *Query) Loads(m backend.Membership) ([]*Load, galgo.Code) {
 		}
 	}
 	loads[m.Self] = q.conn.broker.reportLoad()
-	return loads, galgo.CodeOK
+	return loads
 }

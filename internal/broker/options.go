@@ -47,7 +47,7 @@ type Options struct {
 	Restorer Restorer
 	// Mirrors serves the requests about mirrors; nil: they are refused.
 	Mirrors Mirrors
-	// Backups has the settings of this node's backups. The broker only reports them.
+	// Backups has the settings of this node's backups. Topics can have local_retention only with a store and a schedule.
 	Backups BackupSettings
 	// ExpiryFailure says why this node cannot delete expired backups, or returns ""; may be nil.
 	ExpiryFailure func() string

@@ -98,11 +98,14 @@ func (q *Query) Disk() (total, free uint64) {
 	return s.TotalDiskSpace, s.FreeDiskSpace
 }
 
-// OwnSizes yields the id and the bytes of each partition of a topic that this node has.
+// OwnSizes yields the id and the local bytes of each partition of a topic that this node has.
 func (q *Query) OwnSizes(e Entry) iter.Seq2[uint32, uint64] {
 	return func(yield func(uint32, uint64) bool) {
 		for p := range q.view.Partitions(e.Topic) {
-			if _, ok := q.conn.broker.ownStats(q.view, p); ok && !yield(p.ID, q.StatsOf(p).SizeBytes) {
+			if _, ok := q.conn.broker.ownStats(q.view, p); !ok {
+				continue
+			}
+			if f := q.StatsOf(p); !yield(p.ID, f.SizeBytes-f.ColdBytes) {
 				return
 			}
 		}

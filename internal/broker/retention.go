@@ -53,13 +53,14 @@ type TopicRetention struct {
 	// WithoutEffect lists the options that are set but that the server does not implement.
 	WithoutEffect []string                 `json:"options_without_effect,omitempty"`
 	Hidden        *adminapi.HiddenMessages `json:"hidden,omitempty"`
+	Tier          *adminapi.TierSizes      `json:"tier,omitempty"`
 	// Compaction is set only by RetentionOf.
 	Compaction *TopicCompaction `json:"compaction,omitempty"`
 }
 
 // Retention explains the retention of a topic that the query has found.
 func (q *Query) Retention(t *metadata.Topic) TopicRetention {
-	r := TopicRetention{Holds: q.Holds(t)}
+	r := TopicRetention{Holds: q.Holds(t), Tier: q.Tier(t)}
 	q.conn.fetcher.Metered(q.payerOf(), func() { r.Hidden = q.hiddenIn(t) })
 	configs := t.Options.Configs
 	for name, value := range configs.WithoutNotes().All {
@@ -67,6 +68,9 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	}
 	if t.Options.Compression == galgo.CompressionGzip && StoredCodec(q.view, t, compression.None) != compression.Gzip {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompressionAlgorithm)
+	}
+	if configs.Tiered() && t.Options.PreallocateSegments {
+		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionPreallocateSegments)
 	}
 	if configs.Compacted() && q.view.Level() < schema.Level3 {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompaction)

@@ -28,6 +28,7 @@ running backup, the last failure, and the age of the newest. Needs read_servers.
 				if s.Unavailable != "" {
 					defer e.say("No backups are made: %s.", s.Unavailable)
 				}
+				defer noteSingleCopy(e, s.Tier)
 				if all {
 					defer warnOfExpiry(e, s.ExpiryFailure)
 					return e.print(s, keptBackupsTable(s.Backups))
@@ -58,6 +59,7 @@ func backupStatusTable(s *client.BackupStatus) table {
 		t.add(dualCell{"Age (s)", "Age"}, dualCell{*s.AgeSeconds, human.Age(*s.AgeSeconds)})
 		t.add(inBytes("Size"), sizeCell(newest.Bytes))
 	}
+	addTier(&t, s.Tier)
 	if r := s.Running; r != nil {
 		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, human.DateOfTime(r.StartedAt), human.Progress(r.BytesDone, r.BytesTotal)))
 	}

@@ -100,13 +100,14 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 			a := &statuses[i]
 			a.Groups, a.Problems = f.choose(a.Groups), problems.where(func(p client.Problem) bool { return p.Node == "" || p.Node == a.Name })
 		}
-		level := levelLines(statuses)
+		level, tier := levelLines(statuses), queryTier(ctx, c, statuses)
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
 		err = e.print(shown, f.table(shown))
 		e.printCorruption(shown)
 		e.printTransfers(shown)
 		moves.UnderReplicated = 0 // The problems tell them from the unavailable ones.
 		sayMoves(e, moves)
+		sayTier(e, tier)
 		for _, line := range level {
 			e.say("%s", line)
 		}

@@ -28,7 +28,8 @@ func topicCommand() *command {
 type namedTopic struct {
 	client.Topic
 	fullName string
-	stream   galgo.Identifier // only in lists
+	stream   galgo.Identifier  // only in lists
+	tier     *client.TierSizes // likewise
 }
 
 func (t namedTopic) isIncomplete() bool { return isIncomplete(t.Topic) }
@@ -74,6 +75,7 @@ func topicOf(t namedTopic) topic {
 		ID: t.ID, CreatedAt: when.Timestamp(t.CreatedAt), Name: t.Name, FullName: t.fullName, Size: t.Size, MaxSize: human.PlainLimit(t.MaxSize),
 		Compression: t.Compression.String(), Expiry: human.PlainDuration(t.MessageExpiry), Messages: t.MessagesCount, Count: t.PartitionsCount,
 		Options: make(map[string]string), Restoring: t.Restoring, Mirror: t.Mirror, Incomplete: t.isIncomplete(),
+		TopicRetention: client.TopicRetention{Tier: t.tier},
 	}
 	for _, o := range append(t.DefaultOptions, t.Options...) {
 		v.Options[o.Key.String()] = o.Value.String()
@@ -122,7 +124,9 @@ func topicList(ctx context.Context, e *env, args []string) error {
 		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
 		defer noteMirrored(e, topics...)
-		return printList(e, topicViews(topics), topicTable(e.humanized(), topics...), slices.ContainsFunc(topics, namedTopic.isIncomplete))
+		t := topicTable(e.humanized(), topics...)
+		addTierColumns(ctx, e, c, t, topics)
+		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
 
@@ -144,6 +148,7 @@ func topicListAll(ctx context.Context, e *env) error {
 		defer noteHidden(ctx, e, c, topics)
 		defer noteRestoring(e, topics...)
 		defer noteMirrored(e, topics...)
+		addTierColumns(ctx, e, c, t, topics)
 		return printList(e, topicViews(topics), t, slices.ContainsFunc(topics, namedTopic.isIncomplete))
 	})
 }
@@ -176,7 +181,7 @@ func topicsIn(ctx context.Context, c *client.Client, stream galgo.Identifier) ([
 		if err != nil {
 			return nil, err
 		}
-		named[i] = namedTopic{t, name, stream}
+		named[i] = namedTopic{Topic: t, fullName: name, stream: stream}
 	}
 	return named, nil
 }
@@ -231,6 +236,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		addRetention(&t, &v.TopicRetention)
 		addCompaction(&t, v.Compaction)
+		defer noteSingleCopy(e, v.Tier)
 		defer noteRestoring(e, namedTopic{Topic: d.Topic, fullName: fullName})
 		defer noteMirrored(e, namedTopic{Topic: d.Topic, fullName: fullName})
 		if err := e.print(v, t); err != nil || !e.humanized() || e.globals.output == outputJSON {

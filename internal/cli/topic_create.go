@@ -16,14 +16,15 @@ import (
 
 // topicSettings has the flags with the options of a topic.
 type topicSettings struct {
-	retention, maxSize, keyHash, replicas, factor string
-	compact                                       bool
-	set                                           []string
+	retention, local, maxSize, keyHash, replicas, factor string
+	compact                                              bool
+	set                                                  []string
 }
 
 func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted, as 7d, "12 hours" or never`)
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
+	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
 	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms (repeat)")
@@ -53,6 +54,7 @@ func (s *topicSettings) options(words []string) ([]galgo.Header, error) {
 	}
 	add(galgo.OptionMessageExpiry, orElse(s.retention, strings.Join(words, " ")))
 	add(galgo.OptionMaxTopicSize, s.maxSize)
+	add(galgo.OptionLocalRetention, s.local)
 	add(galgo.OptionKeyHash, s.keyHash)
 	add(galgo.OptionReplicas, s.replicas)
 	add(galgo.OptionReplicationFactor, s.factor)

@@ -98,6 +98,7 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 func explainByState(err error, options []galgo.Header) error {
 	code, _ := galgo.CodeOf(err)
 	compaction := slices.IndexFunc(options, func(o galgo.Header) bool { return schema.IsCompactionOption(o.Key.String()) })
+	tier := slices.IndexFunc(options, isLocalRetention)
 	newest := ""
 	for _, o := range options {
 		if schema.OptionLevel(o.Key.String()) > schema.OptionLevel(newest) {
@@ -109,11 +110,13 @@ func explainByState(err error, options []galgo.Header) error {
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
 	case code == galgo.CodeUnsupportedOptionKey && newest != "":
 		return fmt.Errorf("%w: %s needs a cluster at level %d; galgo cluster status shows what holds the level back", err, newest, schema.OptionLevel(newest))
+	case tier >= 0:
+		return fmt.Errorf("%w: %s", err, whyTierIsRefused(options[tier]))
 	case compaction < 0:
 		return err
 	}
-	return fmt.Errorf("%w: %s: want a topic with %s=true, whose %s is not above its %s; see galgo topic get", err, options[compaction].Key,
-		galgo.OptionCompaction, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
+	return fmt.Errorf("%w: %s: want a topic with %s=true, whose %s is not above its %s, and without %s; see galgo topic get", err, options[compaction].Key,
+		galgo.OptionCompaction, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag, galgo.OptionLocalRetention)
 }
 
 func checkOptions(options []galgo.Header, check func(codec.Options) error) error {
@@ -138,6 +141,7 @@ var optionForms = map[string]string{
 	galgo.OptionEnforceFsync:                 "true or false",
 	galgo.OptionPartitionResizePolicy:        "mutable or fixed",
 	galgo.OptionKeyHash:                      "iggy or kafka",
+	galgo.OptionLocalRetention:               schema.LocalRetentionForms,
 	galgo.OptionKeySchemaValidation:          "off, id or full",
 	galgo.OptionValueSchemaValidation:        "off, id or full",
 	galgo.OptionReplicas:                     "1, 3, 5 or auto",

@@ -39,6 +39,7 @@ func addRetention(t *table, r *client.TopicRetention) {
 		}
 		t.add("Kafka: "+c.Name, c.Value)
 	}
+	addTier(t, r.Tier)
 	if h := r.Hidden; h != nil {
 		t.add("Messages that readers get", lagCell(client.Backlog{Lag: &h.Readable, AtMost: h.AtMost}))
 		t.add("Messages of aborted transactions", numberCell(h.Aborted))

@@ -44,6 +44,9 @@ type BackupStatus struct {
 	Failure     *BackupFailure `json:"failure,omitempty"`     // the last one, until a backup completes
 	AgeSeconds  *uint64        `json:"age_seconds,omitempty"` // of the newest complete backup
 	Backups     []Backup       `json:"backups"`               // those that have not expired, oldest first
+
+	// Tier is nil unless a topic has local_retention or cold segments. It leaves out partitions whose nodes do not respond.
+	Tier *TierSizes `json:"tier,omitempty"`
 }
 
 // Backup describes a backup.

@@ -10,6 +10,15 @@ type HiddenMessages struct {
 	Pending  uint64 `json:"pending_messages"` // in or behind an open transaction
 }
 
+// TierSizes says where the messages of topics with local_retention are. It counts one replica of each partition.
+//
+//client:copy
+type TierSizes struct {
+	Local   uint64 `json:"local_bytes"`   // on the disk
+	Cold    uint64 `json:"cold_bytes"`    // only in the store
+	Backlog uint64 `json:"backlog_bytes"` // the part of Local that waits for its upload
+}
+
 // HolderQueue is the Holder.Kind of a queue, whose backlog holds back retention.
 const HolderQueue = "queue"
 

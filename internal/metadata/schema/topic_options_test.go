@@ -37,12 +37,12 @@ func TestGoldenOptions(t *testing.T) {
 // TestCatalogueIsComplete holds the catalogue against what is parsed and derived.
 func TestCatalogueIsComplete(t *testing.T) {
 	catalogue := galgo.TopicOptionCatalogue()
-	if parsed := optionCount + len(laterSpellings) + 1 + len(tuningOptions) + len(RecordParts); len(catalogue) != parsed {
+	if parsed := optionCount + len(laterSpellings) + 1 + len(tuningOptions) + len(RecordParts) + 1; len(catalogue) != parsed {
 		t.Fatalf("%d options described, %d parsed", len(catalogue), parsed)
 	}
 	o := DefaultTopicOptions()
 	for _, c := range catalogue {
-		if IsCompactionOption(c.Key) || IsValidationOption(c.Key) {
+		if IsConfigOption(c.Key) {
 			if err := CheckTopicUpdate(AppendOption(nil, c.Key, c.Default)); err != nil || !c.Updatable || c.Description == "" {
 				t.Errorf("option %+v: %v", c, err)
 			}

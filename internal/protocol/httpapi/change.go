@@ -18,6 +18,9 @@ type changing struct {
 // Change runs a metadata change once, however often the request is retried, and returns the payload
 // of its result. A route makes at most one call of Change, ChangeBy, Send, or Poll with a commit.
 func (r *Request) Change(op schema.Operation, fields schema.Body) ([]byte, error) {
+	if err := broker.CheckTierChange(r.Conn.QueryNode(r.Context(), &broker.Session{Actor: r.Who.Actor}), broker.ChangeOf(op, fields)); err != nil {
+		return nil, Invalid("options", "options: %v", err)
+	}
 	run := func(s *broker.Session, once broker.RequestID) metadata.Response {
 		return r.Conn.Change(r.Context(), s, once, broker.ChangeOf(op, fields))
 	}

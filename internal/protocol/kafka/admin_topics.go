@@ -171,6 +171,9 @@ func (r *request) createTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOpt
 	if !d.failed() {
 		d = native.applyCleanup(&plan, t.Configs, r.conn.View().Level())
 	}
+	if !d.failed() {
+		d = checkTier(r, nil, &plan.options, plan.partitions)
+	}
 	if !d.failed() && (plan.options.Configs != "" || len(native.initial)+len(native.cleanup) > 0) {
 		d = r.checkUpgraded()
 	}

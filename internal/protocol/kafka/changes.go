@@ -157,6 +157,9 @@ func (r *request) alter(e broker.Entry, configs map[string]string, partitions ne
 	if d := mirrorError(r, e.Topic); d.failed() && (added > 0 || mirrors.Overwrites(&e.Topic.Options, &to)) {
 		return d
 	}
+	if d := checkTier(r, e.Topic, &to, e.Topic.Partitions); d.failed() && added == 0 {
+		return d
+	}
 	if d := r.checkUpgraded(); d.failed() || validateOnly {
 		return d
 	}

@@ -86,7 +86,7 @@ var topicConfigs = configSpecs{
 	"remote.copy.lag.ms":                      {kind: kmsg.ConfigTypeLong, defaultValue: "0", least: -1},
 	"remote.log.copy.disable":                 {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"remote.log.delete.on.disable":            {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
-	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "false"},
+	"remote.storage.enable":                   {kind: kmsg.ConfigTypeBoolean, defaultValue: "false", oneOf: "true false"},
 	"segment.index.bytes":                     {kind: kmsg.ConfigTypeInt, defaultValue: "10485760", least: 4},
 	"segment.jitter.ms":                       {kind: kmsg.ConfigTypeLong, defaultValue: "0"},
 	"segment.ms":                              {kind: kmsg.ConfigTypeLong, defaultValue: "604800000", least: 1},

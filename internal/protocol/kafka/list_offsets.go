@@ -85,11 +85,13 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 		}
 	}
 	switch {
-	case errorCode != 0, time == listTieredEnd:
+	case errorCode != 0:
 		return notFound, errorCode
+	case time == listLocalStart, time == listTieredEnd:
+		return tierOffset(&l.Stats, l.Base(), span, time)
 	case time == listEnd:
 		return timedOffset{offsetsOf(span, uncommitted).end, -1}, 0
-	case time == listStart, time == listLocalStart:
+	case time == listStart:
 		return timedOffset{int64(span.First), -1}, 0
 	}
 	if l.Uncommitted = uncommitted; uncommitted {

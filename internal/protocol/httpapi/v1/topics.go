@@ -94,7 +94,7 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
 		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic), Restoring: restoring, Paused: paused,
-		Mirror: q.MirrorOf(e.Topic),
+		Mirror: q.MirrorOf(e.Topic), TopicRetention: broker.TopicRetention{Tier: q.Tier(e.Topic)},
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),

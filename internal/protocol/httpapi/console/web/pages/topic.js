@@ -50,6 +50,22 @@ function Compaction({ topic: { compaction, partitions = [] } }) {
     <//>`;
 }
 
+function Tier({ topic: { tier } }) {
+  if (!tier) return null;
+  const facts = [
+    ['local', size(tier.local_bytes)],
+    ['cold', size(tier.cold_bytes)],
+    ['waiting for upload', size(tier.backlog_bytes)],
+  ];
+  return html`
+    <${Card} title="Cold tier">
+      <div class="padded">
+        <${Facts} pairs=${facts} />
+        <p class="dim">Cold data has one copy, which the backups share. For a second, run <code>galgo backup copy</code>.</p>
+      </div>
+    <//>`;
+}
+
 function InSync({ partition }) {
   const [replicas, inSync] = [partition.replicas ?? [], partition.in_sync ?? []];
   const missing = replicas.filter((name) => !inSync.includes(name));
@@ -90,6 +106,7 @@ function Details({ topic }) {
           <${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." />
         <//>
         <${Compaction} topic=${topic} />
+        <${Tier} topic=${topic} />
       </div>
       <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />${change('Change…', ChangeOptions)}`}>
         <div class="padded"><${Facts} pairs=${facts} /></div>
@@ -141,6 +158,7 @@ function Topic({ topic, tab, query }) {
     link('Details', 'details'),
   ];
   const note = [topic.full_name, ...contents(topic), count(topic.partition_count, 'partition'), `retention: ${retentionText(topic.retention)}`];
+  if (topic.tier) note.push(`${size(topic.tier.cold_bytes)} cold`);
   return html`
     <${Heading} title=${topic.name} above=${[[topic.stream, href(streamPath(streamOf(topic)))]]} note=${note}>
       <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>

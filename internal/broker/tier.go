@@ -1,0 +1,163 @@
+package broker
+
+import (
+	"bytes"
+	"log/slog"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
+	"galgo/internal/storage/space"
+)
+
+func addToTier(sum *adminapi.TierSizes, f *partition.Snapshot, tiered bool) {
+	sum.Local += f.SizeBytes - f.ColdBytes
+	sum.Cold += f.ColdBytes
+	if tiered {
+		sum.Backlog += f.BacklogBytes
+	}
+}
+
+// Tier returns nil unless a topic that the query has found has local_retention or cold segments.
+func (q *Query) Tier(t *metadata.Topic) *adminapi.TierSizes { return q.tierBy(t, q.StatsOf) }
+
+func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) *adminapi.TierSizes {
+	sum, tiered := adminapi.TierSizes{}, t.Options.Configs.Tiered()
+	for p := range q.view.Partitions(t) {
+		if f := stats(p); !f.Unknown {
+			addToTier(&sum, &f, tiered)
+		}
+	}
+	if !tiered && sum.Cold == 0 {
+		return nil
+	}
+	return new(sum)
+}
+
+// TierOfAll is the sum of Tier, but asks other nodes only about topics with the option. It checks no permission.
+func (q *Query) TierOfAll() *adminapi.TierSizes {
+	own := func(p *metadata.Partition) partition.Snapshot {
+		f, _ := q.conn.broker.ownStats(q.view, p)
+		return f
+	}
+	sum, found, l := adminapi.TierSizes{}, false, Listing{Of: LevelTopic}
+	l.walk(q.view, func(e Entry) bool {
+		stats := own
+		if e.Topic.Options.Configs.Tiered() {
+			stats = q.StatsOf
+		}
+		if one := q.tierBy(e.Topic, stats); one != nil {
+			sum.Local, sum.Cold, sum.Backlog, found = sum.Local+one.Local, sum.Cold+one.Cold, sum.Backlog+one.Backlog, true
+		}
+		return true
+	})
+	if !found {
+		return nil
+	}
+	return &sum
+}
+
+// CheckTier says why the next options of a topic cannot turn local_retention on or off. For a new topic t is nil. The reasons
+// are settings and disks, which the state machine does not know.
+func CheckTier(q *Query, t *metadata.Topic, to *schema.TopicOptions) error {
+	refuse := func(why string) error {
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s (%s) needs %s", galgo.OptionLocalRetention, schema.ConfigRemoteStorage, why)
+	}
+	switch was, backups := t != nil && t.Options.Configs.Tiered(), &q.Options().Backups; {
+	case was == to.Configs.Tiered():
+	case was:
+		return checkRecall(q, t)
+	case q.view.Level() < schema.Level5:
+		return refuse("a cluster at level 5; galgo cluster status shows what holds the level back")
+	case backups.Store == "":
+		return refuse("store.url, where the old segments go; give every node the same one, and restart them one by one")
+	case backups.Interval == 0:
+		return refuse("a backup.interval above 0, because only backups can restore cold segments, and free their space in the store")
+	}
+	return nil
+}
+
+// checkRecall refuses to fill a disk with the cold segments of a topic. It takes one replica's for those of all, and passes over
+// nodes that do not respond; the recalls themselves stop before a disk is full.
+func checkRecall(q *Query, t *metadata.Topic) error {
+	if !q.allows(metadata.RuleConfigureTopic, t.Stream, t.ID) {
+		return nil // The state machine refuses the change, and tells nothing about the disks.
+	}
+	cluster := q.conn.Cluster()
+	cold := make([]uint64, len(cluster.Nodes))
+	for p := range q.view.Partitions(t) {
+		f := q.StatsOf(p)
+		for i, n := range cluster.Nodes {
+			if !f.Unknown && q.view.Stores(n.Replica, p.Group) {
+				cold[i] += f.ColdBytes
+			}
+		}
+	}
+	for i, l := range q.loads(cluster) {
+		if l != nil && l.DiskTotal > 0 && cold[i] > 0 && l.DiskFree < cold[i]+space.LowMark(l.DiskTotal) {
+			return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s (%s) cannot be turned off: node %q has no room for %d cold bytes; lower the retention, trim the topic or enlarge the disk first",
+				galgo.OptionLocalRetention, schema.ConfigRemoteStorage, cluster.Nodes[i].Name, cold[i])
+		}
+	}
+	return nil
+}
+
+// CheckTierChange is CheckTier for a change in galgo's options. It leaves all other errors to the metadata. Conn.Change makes
+// this check too, but returns only a code.
+func CheckTierChange(q *Query, change Change) error {
+	if !mayChangeTier(&change) || q.view.Level() < schema.Level5 {
+		return nil
+	}
+	var t *metadata.Topic
+	optionsOf := func(stream, topic galgo.Identifier) schema.TopicOptions {
+		if found, err := q.view.Topic(stream, topic); err == nil {
+			t = found
+			return t.Options
+		}
+		return schema.DefaultTopicOptions() // The topic may be newer than the view.
+	}
+	var to schema.TopicOptions
+	var invalid error
+	switch change.Operation { // A request that does not decode has no options.
+	case schema.OperationCreateTopic:
+		r, _ := schema.DecodeCreateTopicRequest(change.Body)
+		to, invalid = schema.ParseTopicOptions(r.Options, r.Partitions)
+	case schema.OperationUpdateTopic:
+		r, _ := schema.DecodeUpdateTopicRequest(change.Body)
+		to, invalid = optionsOf(r.Stream, r.Topic).UpdateAtLevel(r.Options, q.view.Level())
+	case schema.OperationUpdateResource:
+		r, _ := schema.DecodeUpdateResourceRequest(change.Body)
+		if u, err := r.Parse(); err == nil && r.Scope == galgo.ScopeTopic {
+			to, invalid = u.Apply(optionsOf(r.Stream, r.Topic), q.view.Level())
+		}
+	}
+	if invalid != nil {
+		return nil
+	}
+	return CheckTier(q, t, &to)
+}
+
+// mayChangeTier spares nearly all changes the decoding.
+func mayChangeTier(c *Change) bool { return bytes.Contains(c.Body, []byte(galgo.OptionLocalRetention)) }
+
+// admitTier logs why it refuses a change. Of a bundle it marks only the parts, since those come from unrelated calls.
+func admitTier(q *Query, change *Change) bool {
+	if change.Operation != schema.OperationBundle {
+		err := CheckTierChange(q, *change)
+		if err != nil {
+			q.conn.Warn("a change of local_retention is refused", slog.String("reason", err.Error()))
+		}
+		return err == nil
+	}
+	if parts, err := schema.DecodeBundle(change.Body); err == nil {
+		for i, p := range parts {
+			if p.Operation.Bundles() && !admitTier(q, &Change{Operation: p.Operation, Body: p.Body}) {
+				parts[i].Code, parts[i].Body = galgo.CodeInvalidOptionValue, nil
+			}
+		}
+		*change = ChangeOf(schema.OperationBundle, parts)
+	}
+	return true
+}

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"galgo"
+	"galgo/client"
+	"galgo/internal/cli/human"
+	"galgo/internal/metadata/schema"
+)
+
+func isLocalRetention(o galgo.Header) bool { return o.Key.String() == galgo.OptionLocalRetention }
+
+// whyTierIsRefused is for a valid value, which the server refuses with only a code.
+func whyTierIsRefused(o galgo.Header) string {
+	if strings.EqualFold(o.Value.String(), galgo.LocalRetentionOff) {
+		return "local_retention=off needs room on each node for the cold bytes that galgo topic get shows; lower the retention, trim the topic or enlarge the disks first"
+	}
+	return "local_retention needs a topic that is not compacted, and nodes with store.url and a backup.interval above 0; galgo backup status shows these settings"
+}
+
+// addTier adds the sizes to a table of properties, unless they are nil.
+func addTier(t *table, s *client.TierSizes) {
+	if s != nil {
+		t.add(inBytes("Local"), sizeCell(s.Local))
+		t.add(inBytes("Cold"), sizeCell(s.Cold))
+		t.add(inBytes("Waiting for upload"), sizeCell(s.Backlog))
+	}
+}
+
+func noteSingleCopy(e *env, s *client.TierSizes) {
+	if s != nil {
+		e.say("Cold data has one copy, in the store, which the backups share. galgo backup copy URL makes a second.")
+	}
+}
+
+// addTierColumns fetches the sizes of the topics with local_retention. Only people get the columns, because scripts rely on theirs.
+func addTierColumns(ctx context.Context, e *env, c *client.Client, t table, topics []namedTopic) {
+	found := false
+	for i := range topics {
+		if v := &topics[i]; slices.ContainsFunc(v.Options, isLocalRetention) && !v.isIncomplete() {
+			r, _ := c.TopicRetention(ctx, v.stream, galgo.NumericID(v.ID)) // After an error the list is right without them.
+			v.tier, found = r.Tier, found || r.Tier != nil
+		}
+	}
+	if !found || !e.humanized() {
+		return
+	}
+	t[0] = append(t[0], "Local", "Cold", "To Upload")
+	for i, v := range topics {
+		cells := []any{"", "", ""}
+		if s := v.tier; s != nil {
+			cells = []any{sizeCell(s.Local), sizeCell(s.Cold), sizeCell(s.Backlog)}
+		}
+		t[i+1] = append(t[i+1], cells...)
+	}
+}
+
+// tierQueryTime is short, because the status is needed most when the cluster cannot respond.
+const tierQueryTime = time.Second
+
+// queryTier returns nil if the cluster has no cold tier, or does not say so in time.
+func queryTier(ctx context.Context, c *client.Client, statuses []nodeStatus) *client.TierSizes {
+	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && a.Level.Level >= int(schema.Level5) }) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, tierQueryTime)
+	defer cancel()
+	s, _ := c.Admin().Backups(ctx)
+	return s.Tier
+}
+
+func sayTier(e *env, s *client.TierSizes) {
+	if s != nil {
+		e.say("Cold tier: %s local, %s cold, %s waiting for upload.", human.Size(s.Local), human.Size(s.Cold), human.Size(s.Backlog))
+		noteSingleCopy(e, s)
+	}
+}

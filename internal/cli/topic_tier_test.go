@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"galgo/client/galgotest"
+)
+
+func TestLocalRetentionIsRefusedWithoutAStore(t *testing.T) {
+	t.Parallel()
+	r := backupRig{t, live(t, 1)}
+	for _, command := range []string{"topic create orders.new ", "topic update orders.events "} {
+		r.expect(command+"--local-retention 1d", ExitError, "store.url")
+		r.expect(command+"--set remote.storage.enable=true", ExitError, "needs store.url")
+		r.expect(command+"--local-retention 7", ExitError, "want an age")
+	}
+}
+
+func TestLocalRetentionInBothSpellings(t *testing.T) {
+	t.Parallel()
+	r := backupRig{t, []string{"GALGO_ADDRESS=" + galgotest.StartWith(t, "store.url=file://"+t.TempDir()).Addr(), "GALGO_HOME=" + t.TempDir()}}
+	const update, get = "topic update shop.log ", "topic get shop.log --output words"
+	r.expect("topic create shop.log --local-retention 2s,10GB", ExitOK)
+	r.expect("topic create shop.table --compact", ExitOK)
+	r.expect(get, ExitOK, "local_retention 2s,10GB", "local.retention.ms 2000", "Cold 0 B", "one copy")
+	r.expect("topic list --output words", ExitOK, "Local Cold To Upload")
+	r.expect("topic list shop --output json", ExitOK, `"cold_bytes":0`)
+	if got := run([]string{"cluster", "status"}, r.environ, ""); !strings.Contains(got.stderr, "galgo backup copy") {
+		t.Errorf("the status says %s", got.stderr)
+	}
+	r.expect("topic update shop.table --local-retention 1d", ExitError, "not compacted")
+	for flags, why := range map[string]string{
+		"--compact":                    "without local_retention",
+		"--set cleanup.policy=compact": "compacted topic cannot have local_retention",
+		"--set retention.ms=1999":      "exceeds retention.ms",
+		"--set retention.bytes=9999999 --set local.retention.bytes=-1":              "exceeds retention.bytes",
+		"--set remote.log.copy.disable=true":                                        "not supported",
+		"--set remote.storage.enable=false --set remote.log.delete.on.disable=true": "not supported",
+	} {
+		r.expect(update+flags, ExitError, why)
+	}
+	r.expect(update+"--retention 1s", ExitOK)
+	r.expect(update+"--set local.retention.bytes=-2", ExitOK)
+	r.expect(get, ExitOK, "local_retention 2s ")
+	r.expect(update+"--set remote.storage.enable=false", ExitOK)
+	r.expect(get, ExitOK, "local.retention.ms 2000 (no effect)")
+}
