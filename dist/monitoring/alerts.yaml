@@ -256,6 +256,20 @@ groups:
         annotations:
           summary: '{{ $value }} restored topics grow without a limit'
           description: 'galgo restore status lists them. Check that their expiry and size limits keep what you need, then run galgo restore resume-retention.'
+      - alert: GalgoTierBacklogGrows
+        expr: min_over_time(galgo_tier_backlog_bytes{work="upload"}[10m]) > min_over_time(galgo_tier_backlog_bytes{work="upload"}[10m] offset 10m)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value | humanize1024 }}B wait for their upload to the cold tier, and that keeps growing'
+          description: 'The disks will fill. Raise store.rate or the bandwidth to the store, or slow the producers.'
+      - alert: GalgoTierAtRisk
+        expr: galgo_problems{code=~"tier_backlog|tier_without_backups"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The node reports the problem {{ $labels.code }}'
+          description: 'galgo cluster status names the next step.'
       - alert: GalgoMirrorStopped
         expr: galgo_problems{code="mirror_stopped"} > 0
         for: 1m

@@ -275,6 +275,18 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoRetentionPaused",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_tier_backlog_bytes{instance="bad",work="upload"}', values: '0+1000x60'}
+      - {series: 'galgo_tier_backlog_bytes{instance="good",work="upload"}', values: '0x9 90000-1000x50'}
+      - {series: 'galgo_problems{instance="bad",code="tier_without_backups",level="warning",unhealthy="false"}', values: '1x60'}
+      - {series: 'galgo_problems{instance="good",code="tier_backlog",level="warning",unhealthy="false"}', values: '0x49 1x10'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="GalgoTierBacklogGrows",instance="bad"}', value: 1}
+          - {labels: '{alertname="GalgoTierAtRisk",instance="bad"}', value: 1}
+  - interval: 1m
+    input_series:
       - {series: 'galgo_problems{instance="bad",code="mirror_stopped",level="warning",unhealthy="false"}', values: '1x60'}
       - {series: 'galgo_problems{instance="good",code="mirror_stopped",level="warning",unhealthy="false"}', values: '0x49 1x10'}
       - {series: 'galgo_problems{instance="bad",code="mirror_stray_writes",level="warning",unhealthy="false"}', values: '1x60'}

@@ -54,6 +54,9 @@ func (n *Node) watchEngine(work context.Context) {
 	n.metrics.WatchTransfers(n.engine.Transfers)
 	n.metrics.WatchProblems(n.problems.Load().forMetrics)
 	n.backups.addMetrics(n)
+	if n.cfg.Store.URL != "" {
+		n.metrics.WatchTier(n.tier.service.Status, n.tier.cache.Stats, n.tier.requests)
+	}
 	n.metrics.WatchMirrors(n.mirrors.Local)
 	if n.cluster != nil {
 		n.metrics.WatchMoves(n.cluster.services.Load().Resize.LastMoves)

@@ -90,6 +90,7 @@ func (f *problemFinder) examine() *problem.Report {
 	if reason := n.backups.expiryFailure(); reason != "" {
 		x.Add(problem.ExpiryFailed, x.name, "node %q cannot delete expired backups: %s", x.name, reason)
 	}
+	x.checkTier(n)
 	x.CheckMirrors(n.mirrors.Local(), time.Now())
 	n.broker.CheckACLs(&x.List, x.name)
 	if len(m.Nodes) > 1 {

@@ -155,6 +155,22 @@ var (
 	topicUncompacted     = define(gauge, "galgo_topic_uncompacted_messages", "Messages of a compacted topic that no pass has covered yet.", "stream", "topic")
 )
 
+// The cold tier.
+var (
+	coldBytes       = define(gauge, "galgo_tier_cold_bytes", "Bytes of this node's replicas that are only in the store.")
+	localBytes      = define(gauge, "galgo_tier_local_bytes", "Bytes of this node's replicas that are on its disk, in all topics.")
+	topicCold       = define(gauge, "galgo_topic_cold_bytes", "The part of a topic's bytes that this node has no files of.", "stream", "topic")
+	tierBacklog     = define(gauge, "galgo_tier_backlog_bytes", "Bytes that this node has yet to upload, to copy from another series, or to recall.", "work")
+	tierMoved       = define(counter, "galgo_tier_moved_bytes_total", "Bytes of the segments that this node has uploaded, evicted or recalled.", "work")
+	tierLost        = define(gauge, "galgo_tier_lost_segments", "Cold segments that this node has found missing or corrupt in the store.")
+	coldCacheBytes  = define(gauge, "galgo_tier_cache_bytes", "Memory that holds cold messages.")
+	coldCacheHits   = define(counter, "galgo_tier_cache_hits_total", "Reads of a cold block from memory.")
+	coldCacheMisses = define(counter, "galgo_tier_cache_misses_total", "Times that a reader has had to wait for the store.")
+	storeRequests   = define(counter, "galgo_tier_requests_total", "Requests of the cold tier to the store: put, get, list or delete.", "kind")
+	storeErrors     = define(counter, "galgo_tier_request_errors_total", "Those of them that have failed.", "kind")
+	storeBytes      = define(counter, "galgo_tier_request_bytes_total", "Bytes that they have written or read.", "kind")
+)
+
 // Backups and restores.
 var (
 	backupInterval = define(gauge, "galgo_backup_interval_seconds", "The setting backup.interval; 0 for backups only on request.")

@@ -43,10 +43,13 @@ func (t *topics) readSizes(s *samples) {
 		sum.Messages += one.Messages
 		sum.Bytes += one.Bytes
 		sum.Segments += one.Segments
+		sum.Tier.Cold += one.Tier.Cold
 	}
 	s.add(storedMessages, float64(sum.Messages))
 	s.add(storedBytes, float64(sum.Bytes))
 	s.add(segments, float64(sum.Segments))
+	s.add(coldBytes, float64(sum.Tier.Cold))
+	s.add(localBytes, float64(sum.Bytes-sum.Tier.Cold))
 	named := largest(all, t.namesMax, func(one broker.TopicSize) uint64 { return one.Bytes })
 	s.add(omitted, float64(len(all)-len(named)), "topic")
 	for _, one := range named {
@@ -56,6 +59,9 @@ func (t *topics) readSizes(s *samples) {
 		s.addOf(one.Topic, topicAppended, float64(one.Arrived), p.Stream, p.Topic)
 		if one.Unstable > 0 {
 			s.addOf(one.Topic, topicUnstable, float64(one.Unstable), p.Stream, p.Topic)
+		}
+		if one.Tier.Cold > 0 || one.Topic.Options.Configs.Tiered() {
+			s.addOf(one.Topic, topicCold, float64(one.Tier.Cold), p.Stream, p.Topic)
 		}
 		if one.Topic.Options.Configs.Compacted() {
 			s.addOf(one.Topic, topicUncompacted, float64(one.Uncompacted), p.Stream, p.Topic)

@@ -43,6 +43,9 @@ var (
 	CertificateRejected = broken("certificate_rejected", "correct the files before the node restarts; until then it uses the previous ones")
 	CertificateExpired  = broken("certificate_expired", renew)
 	BackupOverdue       = broken("backup_overdue", checkStore)
+	TierLost            = broken("tier_segments_lost", "put the objects back from a copy or from the versions of the bucket, or give up those messages with galgo topic trim")
+	TierUnreadable      = broken("tier_unreadable", "readers of cold messages wait meanwhile; galgo store check on that node tests the store")
+	TierWithoutStore    = broken("tier_without_store", "give it the store.url that has the cold segments, and restart it")
 
 	NodeUnreachable = degraded("node_unreachable", checkNode)
 	NodeStarting    = degraded("node_starting", checkNode)
@@ -55,12 +58,15 @@ var (
 	NoRedundancy    = degraded("no_redundancy", "copies are made once three nodes are active: galgo node list shows them, and galgo server --join adds one")
 	MovesStalled    = degraded("moves_stalled", seeMoves)
 	BackupFailed    = degraded("backup_failed", checkStore)
+	TierFailing     = degraded("tier_failing", "it keeps trying; watch its free space, and test the store there with galgo store check")
 	SlowReplica     = degraded("replica_slow", "check its disk and its network, or replace it; stop no other node meanwhile")
 
 	// Scripts wait for a healthy cluster, so a state that an operator may choose for good is only advisory.
 	TwoNodes           = advisory("no_redundancy", NoRedundancy.Next)
 	ExpiryFailed       = advisory("backup_expiry_failed", "galgo store check tests a deletion, and galgo backup create tries again")
 	SeriesLeft         = advisory("backup_series_left", "give any copy its own store.url, or it expires your older backups; galgo backup list shows who wrote each")
+	TierBacklog        = advisory("tier_backlog", "if that grows, raise store.rate or the bandwidth to the store, or slow the producers")
+	TierWithoutBackups = advisory("tier_without_backups", "set backup.interval above 0; only backups can restore cold segments, and free their space in the store")
 	DiskLow            = advisory("disk_low", space.Remedy)
 	DiskSlow           = advisory("disk_slow", "check the disk and what else uses it, give it more throughput, or add nodes")
 	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)

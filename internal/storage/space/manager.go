@@ -258,7 +258,7 @@ func (m *Manager) wrote(n int64, toSegment bool) {
 }
 
 // Remedy is the next step for the operator of a node that is short of space.
-const Remedy = "delete or purge a topic, lower its retention, remove other files or enlarge the disk"
+const Remedy = "delete or purge a topic, lower its retention or set its local_retention, remove other files or enlarge the disk"
 
 func (m *Manager) report() {
 	note := func(msg string) {

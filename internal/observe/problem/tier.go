@@ -1,0 +1,53 @@
+package problem
+
+import (
+	"time"
+
+	"galgo/internal/api/adminapi"
+)
+
+// Stores fail single requests all the time, so a failure of the tier is reported when it has lasted this long.
+const tierGrace = 30 * time.Second
+
+// Failure is zero unless something keeps failing.
+type Failure struct {
+	Reason string
+	Since  time.Time
+}
+
+func (f Failure) lasts(now time.Time) bool { return f.Reason != "" && now.Sub(f.Since) >= tierGrace }
+
+// Tier is the state of the cold tier on one node.
+type Tier struct {
+	adminapi.TierSizes       // of its replicas
+	InUse               bool // A topic has local_retention.
+	HasStore, Scheduled bool
+	FreeDisk            uint64 // 0 if it is not known
+	Work, Reads         Failure
+	Lost                Partitions // counts segments
+	FirstLost           string     // describes that of the first example
+}
+
+// CheckTier is for every node, also one without a store.
+func (l *List) CheckTier(node string, t *Tier, now time.Time) {
+	needed := t.InUse || t.Cold > 0
+	if !t.HasStore {
+		if needed {
+			l.Add(TierWithoutStore, node, "node %q has no store.url, so it neither uploads nor reads cold segments; its replicas have %d cold bytes", node, t.Cold)
+		}
+		return
+	}
+	t.Lost.Report(l, TierLost, node, "cold segments that node %q finds missing or corrupt in the store (%s)", node, t.FirstLost)
+	if t.Reads.lasts(now) {
+		l.Add(TierUnreadable, node, "node %q cannot read cold segments: %s", node, t.Reads.Reason)
+	}
+	if t.Work.lasts(now) {
+		l.Add(TierFailing, node, "node %q cannot upload, evict or recall segments: %s", node, t.Work.Reason)
+	}
+	if t.FreeDisk > 0 && t.Backlog > t.FreeDisk {
+		l.Add(TierBacklog, node, "%d bytes on node %q wait for their upload, which is more than its disk has free", t.Backlog, node)
+	}
+	if needed && !t.Scheduled {
+		l.Add(TierWithoutBackups, node, "node %q has backup.interval=0, although topics use the cold tier", node)
+	}
+}
