@@ -45,6 +45,7 @@ galgo server 2> server.log & until galgo ping; do sleep 0.1; done
 		taskPage{name: "operate/audit"},
 		taskPage{name: "operate/back-up", before: "mkdir offsite"},
 		taskPage{name: "operate/restore", before: "galgo topic update shop.orders --retention 7d; galgo backup create"},
+		taskPage{name: "operate/cold-tier"},
 		taskPage{name: "operate/disk-full"},
 		taskPage{name: "guides/compaction", before: "galgo stream delete shop; galgo() { [ $1 = tail ] || command galgo \"$@\"; }"}, // tail never ends
 		taskPage{name: "guides/retention"},
