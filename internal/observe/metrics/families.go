@@ -166,9 +166,9 @@ var (
 	coldCacheBytes  = define(gauge, "galgo_tier_cache_bytes", "Memory that holds cold messages.")
 	coldCacheHits   = define(counter, "galgo_tier_cache_hits_total", "Reads of a cold block from memory.")
 	coldCacheMisses = define(counter, "galgo_tier_cache_misses_total", "Times that a reader has had to wait for the store.")
-	storeRequests   = define(counter, "galgo_tier_requests_total", "Requests of the cold tier to the store: put, get, list or delete.", "kind")
-	storeErrors     = define(counter, "galgo_tier_request_errors_total", "Those of them that have failed.", "kind")
-	storeBytes      = define(counter, "galgo_tier_request_bytes_total", "Bytes that they have written or read.", "kind")
+	storeRequests   = define(counter, "galgo_store_requests_total", "Requests of the cold tier and the backups to the store: put, get, list or delete.", "kind")
+	storeErrors     = define(counter, "galgo_store_request_errors_total", "Those of them that have failed.", "kind")
+	storeBytes      = define(counter, "galgo_store_request_bytes_total", "Bytes that they have written or read.", "kind")
 )
 
 // Backups and restores.

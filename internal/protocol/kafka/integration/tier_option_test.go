@@ -20,5 +20,5 @@ func TestLocalRetentionOverHTTP(t *testing.T) {
 	wantConfigs(t, n, "u", "local.retention.bytes=1000000000 local.retention.ms=3600000 remote.storage.enable=true")
 	n.Do("GET /v1/streams/kafka/topics", "").Want(200, `"cold_bytes":0`)
 	n.Do("GET /v1/backups", "").Want(200, `"cold_bytes":0`)
-	n.Do("GET /metrics", "").Want(200, `galgo_topic_cold_bytes{stream="kafka",topic="u"} 0`, `galgo_tier_requests_total{kind="put"}`)
+	n.Do("GET /metrics", "").Want(200, `galgo_topic_cold_bytes{stream="kafka",topic="u"} 0`, `galgo_store_requests_total{kind="put"}`)
 }
