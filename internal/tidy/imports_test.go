@@ -104,7 +104,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". storage/space partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". message/batch api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -207,7 +207,7 @@ var table = map[string]row{
 	"internal/observe/problem": {internal: own("api/adminapi backend vsr/membership metadata/... storage/space vsr"),
 		why: "it turns what the nodes report into problems, and asks nobody itself"},
 	"internal/observe/logging": {internal: own("config"), why: "it turns settings into a logger"},
-	"internal/observe/metrics": {internal: own(". api/adminapi backend broker/... metadata/... observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
+	"internal/observe/metrics": {internal: own("storage/objstore tier/... . api/adminapi backend broker/... metadata/... observe/problem protocol/httpapi replica/corruption shard storage/disk storage/layout"), external: []string{xsync, "github.com/prometheus/client_golang"},
 		why: "it reads what the parts of a node count, and hides the library of Prometheus"},
 	"internal/observe/tracing": {internal: own(". broker"), external: []string{"go.opentelemetry.io/otel", "go.opentelemetry.io/proto/otlp/trace", "google.golang.org/protobuf"},
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
