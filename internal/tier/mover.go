@@ -190,7 +190,7 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	return v.await(ctx, func(done func(bool)) { v.Replicas.Evict(t.Group, t.id().at, t.Upload, v.short.Load(), done) })
 }
 
-// check reads all of an upload. With the file it mends a borrowed one in the own series, where the primary's copy finds it.
+// check reads all of an upload. With the file it repairs a borrowed one in the own series, where the primary's copy finds it.
 func (v *mover) check(ctx context.Context, t task) error {
 	if t.Residence != partition.Local {
 		return v.download(ctx, t.Upload, func([]byte) error { return nil })
