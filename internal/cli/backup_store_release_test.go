@@ -36,7 +36,7 @@ func TestColdDataIsDeletedOnlyByName(t *testing.T) {
 func TestANewSeriesLeavesColdDataOnlyByName(t *testing.T) {
 	t.Parallel()
 	s := startWithStore(t, t.TempDir(), func(c *config.Config) { c.Backup.Interval = time.Hour })
-	s.all("stream create shop", "topic create shop.orders --local-retention 7d", "backup create")
+	s.all("stream create shop", "topic create shop.orders --set local_retention=7d", "backup create")
 	s.expect("store init", ExitError, "--with-cold-data")
 	s.all("store init --with-cold-data")
 }
