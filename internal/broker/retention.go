@@ -23,6 +23,12 @@ const LimitRecentProducers = "recent_producers"
 // limitUnsyncedSegments names the limit on the segments whose files a shard keeps open until their next sync.
 const limitUnsyncedSegments = "unsynced_segments"
 
+// No disk bounds the cold segments, so a long history can reach these limits.
+const (
+	limitSegments        = "segments_per_partition"
+	limitCheckpointBytes = "checkpoint_bytes_per_shard"
+)
+
 const (
 	// holdersMax bounds the holders that are named for a topic, and offsetsListedMax the offsets.
 	holdersMax       = 10
@@ -210,6 +216,7 @@ func (b *Broker) partitionLimits() []limits.Limit {
 	ofUser := offsetsOfUser(new(partition.Snapshot))
 	producers := limits.Limit{Name: LimitRecentProducers, Max: partition.SurplusMax}
 	unsynced := limits.Limit{Name: limitUnsyncedSegments}
+	segments, checkpoint := limits.Limit{Name: limitSegments, Max: partition.SegmentsAdmitted}, limits.Limit{Name: limitCheckpointBytes}
 	ranges, shardRanges := uint64(0), uint64(0)
 	view := b.backend.View()
 	for p := range view.AllPartitions() {
@@ -220,10 +227,12 @@ func (b *Broker) partitionLimits() []limits.Limit {
 		ranges, shardRanges = max(ranges, f.Ranges), max(shardRanges, f.Shard.Ranges)
 		offsets.Used, producers.Used = max(offsets.Used, f.Offsets), max(producers.Used, f.Shard.Surplus)
 		unsynced.Used, unsynced.Max = max(unsynced.Used, f.Shard.Unsynced), max(unsynced.Max, f.Shard.UnsyncedMax)
+		segments.Used = max(segments.Used, f.Segments)
+		checkpoint.Used, checkpoint.Max = max(checkpoint.Used, f.Shard.CheckpointBytes), max(checkpoint.Max, f.Shard.CheckpointBytesMax)
 	}
 	most := partition.DefaultRangeLimits
 	return []limits.Limit{
-		offsets, ofUser, producers, unsynced,
+		offsets, ofUser, producers, unsynced, segments, checkpoint,
 		{Name: partition.LimitPartitionRanges, Used: ranges, Max: uint64(most.Partition)}, {Name: partition.LimitShardRanges, Used: shardRanges, Max: uint64(most.Shard)},
 	}
 }

@@ -87,6 +87,11 @@ func (t *Tier) Evict(group uint64, at partition.Position, u partition.Upload, ur
 	t.on(group, func(d *data.Tier) { done(d.Evict(vsr.GroupID(group), at, u, urgent)) })
 }
 
+// Confirm implements tier.Replicas.
+func (t *Tier) Confirm(group uint64, at partition.Position, u partition.Upload, done func(ok bool)) {
+	t.on(group, func(d *data.Tier) { done(d.Confirm(vsr.GroupID(group), at, u)) })
+}
+
 // BeginRecall implements tier.Replicas.
 func (t *Tier) BeginRecall(group uint64, at partition.Position, done func(partition.Recall)) {
 	t.on(group, func(d *data.Tier) { d.BeginRecall(vsr.GroupID(group), at, done) })

@@ -48,7 +48,8 @@ type Cleaning struct {
 	// that many µs: a joined segment has the age of its newest part, and would otherwise never expire.
 	SegmentSize, JoinPeriod uint64
 
-	tiered bool // see Retention
+	tiered    bool // see Retention
+	skipsCold bool // see takeLocalAborted
 }
 
 const (
@@ -91,7 +92,7 @@ func (c *Cleaning) Done(tombstones bool) Cleaned {
 // Removed returns the operation that makes the partition forget the aborted offsets of the pass, except the spared ones.
 func (c *Cleaning) Removed(spared []segment.Range) AbortedRemoved {
 	spared = slices.Clone(spared)
-	if first := c.Segments[0].Base; c.Pins != nil && first > 0 {
+	if first := c.Segments[0].Base; (c.Pins != nil || c.skipsCold) && first > 0 {
 		spared = append(spared, segment.Range{To: first})
 	}
 	kept := segment.NewRanges(spared)
@@ -129,9 +130,14 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	if r.RollBytes > 0 {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
 	}
-	if m.Queues.Len() == 0 {
+	if manyAborted && c.takeLocalAborted(queueRetention{m, &r}) {
+		due = true
+	} else if m.Queues.Len() == 0 {
 		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, queueRetention{m, &r}.compactable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
-	} else if due = c.planAroundQueues(queueRetention{m, &r}, manyAborted); due {
+	} else {
+		due = c.planAroundQueues(queueRetention{m, &r}, manyAborted)
+	}
+	if due && m.Queues.Len() > 0 {
 		from := uint64(0)
 		if len(c.Segments) > 0 {
 			from = c.Segments[0].Base
@@ -142,6 +148,21 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 		c.Aborted = t.aborted.Within(c.Segments[0].Base, c.Segments[n-1].Last+1)
 	}
 	return c, due
+}
+
+// takeLocalAborted is takeAborted for the ranges after the cold segments, if those alone are many. Any other pass may wait for the
+// object store, while the ranges grow to the limit at which transactions wait.
+func (c *Cleaning) takeLocalAborted(q queueRetention) bool {
+	from, local, pass := q.log.store.Tier().LocalFrom(), q.Transactions, *c
+	if local.aborted = local.aborted.After(from); len(local.aborted) > 0 && local.aborted[0].From < from {
+		local.aborted = local.aborted[1:]
+	}
+	if from == 0 || len(local.aborted) < q.rule.Aborted || !pass.takeUnpinned(q, local) {
+		return false
+	}
+	pass.skipsCold = true
+	*c = pass
+	return true
 }
 
 // takeAborted makes a pass that removes the oldest aborted messages, and reports whether enough ranges could then be forgotten.

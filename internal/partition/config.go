@@ -17,6 +17,8 @@ const (
 	ProducerRingMax = 1 << 10
 	// SegmentsMax bounds the segments in a checkpoint.
 	SegmentsMax = 1 << 20
+	// SegmentsAdmitted is the number at which a partition takes no messages. It leaves room for the ops in flight.
+	SegmentsAdmitted = SegmentsMax / 16 * 15
 )
 
 // Defaults for the settings that are zero in a Config.

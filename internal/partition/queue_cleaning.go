@@ -54,12 +54,17 @@ func (c *Cleaning) planAroundQueues(q queueRetention, manyAborted bool) bool {
 			return true
 		}
 	}
-	if !manyAborted || r.Uptime < q.rests.aborted.until {
+	return manyAborted && c.takeUnpinned(q, *t)
+}
+
+// takeUnpinned is takeAborted from the first of some ranges that no queue pins.
+func (c *Cleaning) takeUnpinned(q queueRetention, unpinned Transactions) bool {
+	r := q.rule
+	if r.Uptime < q.rests.aborted.until {
 		return false
 	}
 	// A pass has a limited length, so it must not always begin at the same pinned range.
-	unpinned := *t
-	for range min(len(t.aborted)-1, r.Aborted) {
+	for range min(len(unpinned.aborted)-1, r.Aborted) {
 		if pins, _ := q.Queues.Pinned(unpinned.aborted[0].From, unpinned.aborted[0].To); pins == 0 {
 			break
 		}

@@ -68,10 +68,11 @@ type PurgedLog struct{ Generation, End uint64 }
 
 // ShardUsage is how much all partitions of a shard use of its limits.
 type ShardUsage struct {
-	Surplus               uint64 // the sum of Machine.Surplus
-	Ranges                uint64 // the sum of Transactions.Ranges
-	QueueBytes            uint64 // see ShardQueueBytesMax
-	Unsynced, UnsyncedMax uint64 // segments with unsynced writes, which keep their files open
+	Surplus                             uint64 // the sum of Machine.Surplus
+	Ranges                              uint64 // the sum of Transactions.Ranges
+	CheckpointBytes, CheckpointBytesMax uint64 // of the last checkpoint table
+	QueueBytes                          uint64 // see ShardQueueBytesMax
+	Unsynced, UnsyncedMax               uint64 // segments with unsynced writes, which keep their files open
 }
 
 // Snapshot is a copy of the values in Stats.

@@ -32,6 +32,9 @@ type TierState struct {
 	Leads             bool            // The replica is the primary, and takes writes.
 	Sealed            []SealedSegment // oldest first; shared, and never changed
 	Active            SegmentInfo     // zero if there is none
+	// WantsFree is the free disk space in bytes for which a transfer waits, or 0. Sealed then has only the files that could make
+	// way, with the uploads of the peer's checkpoint.
+	WantsFree uint64
 }
 
 // Uploaded is the body of OpUploaded. It applies to the sealed segment with the generation, base and edition of Upload.

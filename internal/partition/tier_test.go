@@ -97,6 +97,29 @@ func TestARewriteRecallsFewSegments(t *testing.T) {
 	}
 }
 
+func TestAbortedRangesDoNotWaitForColdSegments(t *testing.T) {
+	r := transactionRig(t)
+	for range 30 {
+		r.sendIn(1, 1, 300)
+		r.send(1, 300)
+	}
+	r.apply(endOf(1, false))
+	store, u := r.m.Store(), Upload{Series: 1}
+	store.Tier().Record(1, u, store.At(0).Size, 0)
+	store.Tier().Evict(u.Start(), u)
+	if c, due := r.m.DueCleaning(Retention{Aborted: 30, Tiered: true}); !due || c.Segments[0].Base != 0 {
+		t.Errorf("with few local ranges: %+v", c)
+	}
+	c, due := r.m.DueCleaning(Retention{Aborted: 4, Tiered: true})
+	if !due || !store.Tier().Need(c.Offsets()) {
+		t.Fatalf("with many: %+v", c)
+	}
+	done, known := c.Removed(nil), &r.m.Transactions
+	if known.forgetRemoved(done.Below, done.Kept); len(known.aborted) == 30 || known.aborted[0].From != 0 {
+		t.Errorf("it remembers %v", known.aborted)
+	}
+}
+
 func FuzzTierFormats(f *testing.F) {
 	a := adoptionAt(100, 1)
 	c := &Checkpoint{Group: testGroup, Op: 2, Manifest: segment.Manifest{Low: 100, Next: 110, Time: 1, Segments: a.Segments}, imports: importing, retired: new(retiredState)}

@@ -25,6 +25,8 @@ type file struct {
 	segmentID
 	state *partition.Export
 	i     int // of the segment in state
+	// anyFile also reads one that is not Local, for a caller that verifies it against the upload.
+	anyFile bool
 }
 
 // openFile returns a segment if it has the given size. It need not be sealed, because a backup learns that later than its primary.
@@ -38,7 +40,7 @@ func (v *mover) openFile(ctx context.Context, id segmentID, size uint64) (*file,
 	if i == len(all) || all[i].Start(states[0].Generation) != id.at || all[i].Size != size {
 		return nil, errNoFile
 	}
-	return &file{v, id, states[0], i}, nil
+	return &file{mover: v, segmentID: id, state: states[0], i: i}, nil
 }
 
 func (f *file) size() uint64 { return f.state.Segments[f.i].Size }
@@ -46,7 +48,11 @@ func (f *file) size() uint64 { return f.state.Segments[f.i].Size }
 // read visits the batches from a position, at which an offset begins, up to another. It starts the repair of a corrupt one.
 func (f *file) read(ctx context.Context, from, offset, until uint64, visit func(batch.Batch)) error {
 	var unpaid uint64
-	err := f.state.Read(f.i, from, offset, until, func(b batch.Batch) error {
+	read := f.state.Read
+	if f.anyFile {
+		read = f.state.ReadAnyFile
+	}
+	err := read(f.i, from, offset, until, func(b batch.Batch) error {
 		visit(b)
 		if unpaid += uint64(len(b)); unpaid >= archive.BlockSize {
 			f.useDisk(ctx, unpaid)
@@ -75,6 +81,15 @@ func (f *file) computeMap(ctx context.Context, l partition.UploadLayout, visit f
 		return nil, err
 	}
 	return builder.Finish(), nil
+}
+
+// mapOf computes the map of an upload, or fails with archive.ErrOtherBatches.
+func (f *file) mapOf(ctx context.Context, u partition.Upload) (*archive.Map, error) {
+	m, err := f.computeMap(ctx, u.Layout, nil)
+	if err == nil && m.Sum() != u.Sum {
+		return nil, archive.ErrOtherBatches
+	}
+	return m, err
 }
 
 // describe returns the upload that the file would be in a series, and its map.

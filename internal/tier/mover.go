@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,9 +11,6 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
-
-// verifiedFor is how long the primary relies on its last read of an upload when it evicts the file.
-const verifiedFor = time.Hour
 
 var (
 	errNoStore  = errors.New("store.url is not set on this node; give all nodes the same")
@@ -28,21 +23,18 @@ type mover struct {
 	buffers *buffers
 	limiter *clock.Limiter
 	short   atomic.Bool // see plan.short
-
-	mu       sync.Mutex
-	verified map[partition.Upload]time.Time
-	pruneAt  int
+	trust   *trust
 }
 
 func newMover(o *Options) *mover {
-	return &mover{Options: o, buffers: newBuffers(o.Clock, o.Layout), limiter: clock.NewLimiter(o.Clock, o.Rate), verified: make(map[partition.Upload]time.Time)}
+	return &mover{Options: o, buffers: newBuffers(o.Clock, o.Layout), limiter: clock.NewLimiter(o.Clock, o.Rate), trust: newTrust(o.Clock)}
 }
 
 func (v *mover) run(ctx context.Context, k kind, t task) error {
-	if v.Catalog == nil {
+	if v.Catalog == nil && k != compare {
 		return errNoStore
 	}
-	return [kinds]func(context.Context, task) error{check: v.check, evict: v.evict, upload: v.upload, recall: v.recall, copyUpload: v.copy}[k](ctx, t)
+	return [kinds]func(context.Context, task) error{check: v.check, evict: v.evict, upload: v.upload, recall: v.recall, copyUpload: v.copy, compare: v.compare}[k](ctx, t)
 }
 
 func (v *mover) deadline() time.Time { return v.Clock.Now().Add(replicaTimeout) }
@@ -51,6 +43,17 @@ func (v *mover) deadline() time.Time { return v.Clock.Now().Add(replicaTimeout) 
 func (v *mover) await(ctx context.Context, call func(done func(bool))) error {
 	if ok, _ := clock.Await(ctx, v.Clock, v.deadline(), call); !ok {
 		return errOutdated
+	}
+	return nil
+}
+
+// suggest is await for a call that a replica refuses only for reasons that its state shows.
+func (v *mover) suggest(ctx context.Context, call func(done func(bool))) error {
+	switch ok, responded := clock.Await(ctx, v.Clock, v.deadline(), call); {
+	case !responded:
+		return errOutdated
+	case !ok:
+		return errPostponed
 	}
 	return nil
 }
@@ -105,7 +108,7 @@ func (v *mover) upload(ctx context.Context, t task) error {
 }
 
 func (v *mover) record(ctx context.Context, t task, u partition.Upload) error {
-	v.noteVerified(u)
+	v.trust.noteVerified(u)
 	return v.await(ctx, func(done func(bool)) {
 		v.Replicas.RecordUpload(partition.Uploaded{Upload: u, Size: t.Size, Replaces: t.Upload.Series}, done)
 	})
@@ -117,7 +120,7 @@ func (v *mover) copy(ctx context.Context, t task) error {
 	if err != nil || o.upload == t.Upload {
 		return err
 	}
-	if err = errNoFile; t.Residence == partition.Local {
+	if err = errNoFile; t.Residence != partition.Cold {
 		err = o.completeFromFile(ctx, t)
 	}
 	if err != nil {
@@ -135,10 +138,9 @@ func (o objects) completeFromFile(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
+	f.anyFile = true
 	if o.m, err = o.series.ReadMap(ctx, o.upload); isDamage(err) {
-		if o.m, err = f.computeMap(ctx, o.upload.Layout, nil); err == nil && o.m.Sum() != o.upload.Sum {
-			err = archive.ErrOtherBatches
-		}
+		o.m, err = f.mapOf(ctx, o.upload)
 	}
 	if err == nil {
 		err = o.complete(ctx, f.asSource(o.m), 0)
@@ -176,7 +178,7 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	case err != nil:
 	case o.upload != t.Upload:
 		err = errOutdated
-	case t.Residence == partition.Damaged, t.Leads && !v.isVerified(t.Upload):
+	case t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
 		err = v.check(ctx, t)
 	default:
 		if err = o.find(ctx); isDamage(err) {
@@ -187,20 +189,52 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	return v.await(ctx, func(done func(bool)) { v.Replicas.Evict(t.Group, t.id().at, t.Upload, v.short.Load(), done) })
+	if v.trust.isSuspect(t.Upload) {
+		return errPostponed
+	}
+	return v.suggest(ctx, func(done func(bool)) { v.Replicas.Evict(t.Group, t.id().at, t.Upload, v.short.Load(), done) })
 }
 
-// check reads all of an upload. With the file it repairs a borrowed one in the own series, where the primary's copy finds it.
-func (v *mover) check(ctx context.Context, t task) error {
-	if t.Residence != partition.Local {
-		return v.download(ctx, t.Upload, func([]byte) error { return nil })
+// compare confirms the input of a rewrite, without the store (O8).
+func (v *mover) compare(ctx context.Context, t task) error {
+	f, err := v.openFile(ctx, t.id(), t.Size)
+	if err != nil {
+		return err
 	}
+	if _, err = f.mapOf(ctx, t.Upload); errors.Is(err, archive.ErrOtherBatches) {
+		f.contest()
+	}
+	if err != nil {
+		return err
+	}
+	return v.suggest(ctx, func(done func(bool)) { v.Replicas.Confirm(t.Group, t.id().at, t.Upload, done) })
+}
+
+// check reads all of an upload, and repairs it if it can. A Damaged file may be intact where the upload is not.
+func (v *mover) check(ctx context.Context, t task) (err error) {
+	reports := v.trust.reports(t.Upload)
+	if t.Residence == partition.Local {
+		err = v.repair(ctx, t)
+	} else {
+		err = v.download(ctx, t.Upload, func([]byte) error { return nil })
+		if errors.Is(err, errLost) && t.Residence != partition.Cold && v.repair(ctx, t) == nil {
+			err = nil
+		}
+	}
+	if err == nil {
+		v.trust.acquit(t.Upload, reports)
+	}
+	return err
+}
+
+// repair completes an upload from the file. It writes a borrowed one to the own series, where the primary's copy finds it.
+func (v *mover) repair(ctx context.Context, t task) error {
 	o, err := v.ownObjects(ctx, t)
 	if err == nil {
 		err = o.completeFromFile(ctx, t)
 	}
 	if err == nil {
-		v.noteVerified(o.upload)
+		v.trust.noteVerified(o.upload)
 	}
 	return err
 }
@@ -228,25 +262,11 @@ func (v *mover) recall(ctx context.Context, t task) error {
 	})
 	if err == nil {
 		err = r.Sync()
+	} else if errors.Is(err, errLost) && t.Residence == partition.Damaged {
+		v.trust.suspect(t.Upload)
 	}
 	if ended := v.await(ctx, func(done func(bool)) { v.Replicas.EndRecall(t.Group, r, done) }); err == nil && ended != nil {
 		return fmt.Errorf("the file was not taken: %w", ended)
 	}
 	return err
-}
-
-func (v *mover) noteVerified(u partition.Upload) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	now := v.Clock.Now()
-	if v.verified[u] = now; len(v.verified) > v.pruneAt {
-		maps.DeleteFunc(v.verified, func(_ partition.Upload, at time.Time) bool { return now.Sub(at).Abs() >= verifiedFor })
-		v.pruneAt = 2 * len(v.verified)
-	}
-}
-
-func (v *mover) isVerified(u partition.Upload) bool {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	return v.Clock.Now().Sub(v.verified[u]).Abs() < verifiedFor
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/internal/backup/archive"
@@ -54,7 +55,14 @@ func (n *node) RecordUpload(u partition.Uploaded, done func(bool)) {
 }
 
 func (n *node) Evict(_ uint64, _ partition.Position, _ partition.Upload, _ bool, done func(bool)) {
-	n.segment.Residence, n.state = partition.Cold, nil
+	if !n.segment.Packed {
+		n.segment.Residence, n.state = partition.Cold, nil
+	}
+	done(!n.segment.Packed)
+}
+
+func (n *node) Confirm(_ uint64, _ partition.Position, _ partition.Upload, done func(bool)) {
+	n.segment.Confirmed = true
 	done(true)
 }
 
@@ -247,6 +255,61 @@ func TestABorrowedUploadIsCopiedFromWhoeverHasIt(t *testing.T) {
 		}
 		n.do(copyUpload, recall)
 	}
+}
+
+func flip(store *memstore.Store, suffix string) {
+	b, _ := store.Object(objectWith(store, suffix))
+	b[10]++
+	store.SetObject(objectWith(store, suffix), b)
+}
+
+func TestASuspectIsRepairedBeforeItsFileGoes(t *testing.T) {
+	for _, follows := range []bool{false, true} {
+		store := newStore(t)
+		n := newNode(t, store, "a")
+		n.do(upload)
+		flip(store, ".1")
+		n.trust.suspect(n.segment.Upload)
+		if n.follows = follows; follows {
+			if err := n.try(evict); !errors.Is(err, errPostponed) {
+				t.Fatalf("the eviction: %v", err)
+			}
+			n.do(check)
+		}
+		n.do(evict, recall)
+	}
+}
+
+func TestARefusedEvictionIsNotReported(t *testing.T) {
+	n, table := newNode(t, newStore(t), "a"), newTaskTable()
+	n.do(upload)
+	n.segment.Packed = true
+	if err := n.try(evict); err == nil || table.end(evict, task{new(replica), &n.segment}, time.Unix(0, 0), time.Unix(99, 0), err) {
+		t.Errorf("the eviction: %v", err)
+	}
+}
+
+func TestOnlyTheUploadedBatchesAreConfirmed(t *testing.T) {
+	store := newStore(t)
+	right, wrong := newNode(t, store, "a"), newNode(t, store, "b")
+	right.do(upload)
+	wrong.segment = right.segment
+	store.SetFaults(memstore.Faults{Away: true})
+	if right.do(compare); wrong.try(compare) == nil || wrong.segment.Confirmed || !wrong.contested || !right.segment.Confirmed {
+		t.Errorf("right %+v, wrong %+v", right.segment, wrong.segment)
+	}
+}
+
+func TestADamagedFileRepairsItsUpload(t *testing.T) {
+	store := newStore(t)
+	n, wrong := newNode(t, store, "a"), newNode(t, store, "b")
+	n.do(upload)
+	n.segment.Residence = partition.Damaged
+	flip(store, ".1")
+	if wrong.segment = n.segment; !errors.Is(wrong.try(evict), errLost) || n.try(recall) == nil || !n.trust.isSuspect(n.segment.Upload) {
+		t.Fatal("the loss is not noticed")
+	}
+	n.do(check, recall)
 }
 
 var goldenRequest = request{requestSum, 2, 3, partition.Upload{Series: 4, Group: 5, Generation: 6, Base: 7, Edition: 8, Sum: [16]byte{9}, Newest: -1, Pieces: 1, Layout: testLayout}}

@@ -46,7 +46,8 @@ type plan struct {
 	conditions
 	tasks [kinds][]task
 	seals []*replica
-	short bool // The disk is below its evictionMark.
+	mark  uint64 // the evictionMark, or more if a transfer waits for that
+	short bool   // The disk is below mark.
 
 	backlog, borrowed, recalling uint64 // see Status
 	withoutRoom                  uint64 // the part of recalling that does not fit
@@ -59,13 +60,13 @@ type plan struct {
 }
 
 func newPlan(c conditions, replicas []replica) *plan {
-	p := &plan{conditions: c, short: c.free < evictionMark(c.total)}
+	p := &plan{conditions: c, mark: evictionMark(c.total)}
 	for i := range replicas {
 		p.addReplica(&replicas[i])
 	}
 	oldestFirst := func(a, b task) int { return cmp.Compare(a.Time, b.Time) }
 	slices.SortStableFunc(p.tasks[upload], oldestFirst)
-	if p.short {
+	if p.short = p.free < p.mark; p.short {
 		slices.SortStableFunc(p.spare, oldestFirst)
 		p.makeRoom(replicas)
 	}
@@ -80,6 +81,7 @@ func (p *plan) isOlder(since, age uint64) bool {
 }
 
 func (p *plan) addReplica(r *replica) {
+	p.mark = max(p.mark, r.WantsFree)
 	newer := r.Active.Size
 	for i := len(r.Sealed) - 1; i >= 0; i-- {
 		t := task{r, &r.Sealed[i]}
@@ -93,9 +95,11 @@ func (p *plan) addReplica(r *replica) {
 	}
 }
 
+func (p *plan) isSuspect(t task) bool { return len(p.suspects) > 0 && p.suspects[t.Upload] }
+
 // addUpload decides about the objects of a segment.
 func (p *plan) addUpload(t task) {
-	if len(p.suspects) > 0 && p.suspects[t.Upload] {
+	if p.isSuspect(t) {
 		p.add(check, t)
 	}
 	switch {
@@ -117,7 +121,10 @@ func (p *plan) addFile(t task, released bool) {
 	switch own := t.Upload.Exists() && t.Upload.Series == p.series; {
 	case t.Residence == partition.Leaving:
 		p.freeing += t.Size
+	case t.Needed && t.Residence == partition.Local && t.Upload.Exists() && !t.Confirmed:
+		p.add(compare, t)
 	case t.Residence == partition.Cold, !t.rule.Enabled, t.Needed:
+	case t.Packed, p.isSuspect(t):
 	case !own:
 		p.waiting += p.expected(t)
 	case released:
@@ -126,7 +133,7 @@ func (p *plan) addFile(t task, released bool) {
 	default:
 		p.spare = append(p.spare, t)
 	}
-	if !released && (t.Residence == partition.Cold || t.Residence == partition.Damaged) {
+	if !released && t.WantsFree == 0 && (t.Residence == partition.Cold || t.Residence == partition.Damaged) {
 		p.missing = append(p.missing, t)
 	}
 }
@@ -152,7 +159,7 @@ func (p *plan) isSealable(r *replica) bool {
 
 // makeRoom evicts the oldest files of the node, and if those are too few, seals its largest active segments.
 func (p *plan) makeRoom(replicas []replica) {
-	lacks := func() bool { return p.free+p.freeing < evictionMark(p.total) }
+	lacks := func() bool { return p.free+p.freeing < p.mark }
 	for i := 0; i < len(p.spare) && lacks(); i++ {
 		p.add(evict, p.spare[i])
 		p.freeing += p.expected(p.spare[i])
@@ -193,7 +200,7 @@ func (p *plan) addRecalls() {
 	}
 	for _, t := range p.missing {
 		if p.calm && !isRequired(t) {
-			take(t, evictionMark(p.total)+space.LowMark(p.total))
+			take(t, p.mark+space.LowMark(p.total))
 		}
 	}
 }

@@ -16,6 +16,7 @@ var testLayout = partition.UploadLayout{BlockShift: 10, PieceShift: 12}
 
 // replicaOf has a sealed segment of 1000 bytes for each letter, whose base and time are its index: s is only sealed, u uploaded,
 // b borrowed, l leaving, c cold, d damaged, and n and N are needed with and without a file.
+// k is needed and confirmed, p packed, and ? suspect.
 func replicaOf(letters string, rule schema.LocalRetention) replica {
 	r := replica{TierState: partition.TierState{Group: 1, Leads: true}, rule: rule}
 	for i, c := range letters {
@@ -25,6 +26,12 @@ func replicaOf(letters string, rule schema.LocalRetention) replica {
 			s.Upload.Series = 0
 		case 'b':
 			s.Upload.Series = 2
+		case 'k':
+			s.Needed, s.Confirmed = true, true
+		case 'p':
+			s.Packed = true
+		case '?':
+			s.Upload.Pieces = 1
 		case 'l':
 			s.Residence = partition.Leaving
 		case 'c', 'N':
@@ -62,11 +69,11 @@ func TestPlans(t *testing.T) {
 	for name, c := range map[string]struct {
 		letters                 string
 		rule                    schema.LocalRetention
-		free, active            uint64
+		free, active, wantsFree uint64
 		follows, uneasy, stuck0 bool
 		want                    string
 	}{
-		"only own uploads go":           {letters: "sbun", rule: nothing, free: ample, want: "evict2 upload0 copy1"},
+		"only own uploads go":           {letters: "sbunk", rule: nothing, free: ample, want: "evict2 upload0 copy1 compare3"},
 		"a follower only evicts":        {letters: "sbu", rule: nothing, free: ample, follows: true, want: "evict2"},
 		"the size is the least to keep": {letters: "uuuu", rule: keep(galgo.Never, 2001), free: ample, want: "evict0"},
 		"the active segment counts":     {letters: "uuuu", rule: keep(galgo.Never, 2001), free: ample, active: 1, want: "evict1 evict0"},
@@ -76,6 +83,9 @@ func TestPlans(t *testing.T) {
 		"at the mark":                   {letters: "uuu", rule: all, free: mark},
 		"below it the oldest go":        {letters: "luuu", rule: all, free: mark - 2001, active: 5000, want: "evict1 evict2"},
 		"a stuck one frees nothing":     {letters: "uuu", rule: all, free: mark - 1, stuck0: true, want: "evict0 evict1"},
+		"nor does a packed one":         {letters: "puu", rule: all, free: mark - 1, want: "evict1"},
+		"nor a suspect":                 {letters: "?uu", rule: all, free: mark - 1, want: "verify0 evict1"},
+		"a transfer needs more":         {letters: "duu", rule: all, free: ample, wantsFree: ample + 1001, want: "evict0 evict1"},
 		"a backlog will do":             {letters: "s", rule: all, free: mark - 1000, active: 5000, want: "upload0"},
 		"or else a seal":                {letters: "s", rule: all, free: mark - 1001, active: 5000, follows: true, want: "seal"},
 		"off evicts nothing":            {letters: "us", rule: off, free: 0, active: 5000},
@@ -88,6 +98,7 @@ func TestPlans(t *testing.T) {
 		r := replicaOf(c.letters, c.rule)
 		r.Leads, r.Active.Size = !c.follows, c.active
 		given := conditions{now: 100, series: 1, free: c.free, total: total, layout: testLayout, calm: !c.uneasy, stuck: map[segmentID]bool{{group: 1}: c.stuck0}}
+		r.WantsFree, given.suspects = c.wantsFree, map[partition.Upload]bool{{Series: 1, Pieces: 1}: true}
 		if got := newPlan(given, []replica{r}).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}

@@ -6,15 +6,17 @@ import "galgo/internal/partition"
 // be called once the node is stopping. A Position names a segment by its start.
 type Replicas interface {
 	// TierStates returns the replicas that have an upload, or whose topic has local_retention, ascending by group. It leaves
-	// out those whose state is in question or is being replaced.
+	// out those whose state is in question or is being replaced, unless they have WantsFree.
 	TierStates(done func([]partition.TierState))
 	// RecordUpload commits an OpUploaded, if this node is the primary, and reports whether the segment then has that upload.
 	RecordUpload(u partition.Uploaded, done func(ok bool))
 	// Seal seals the active segment if it begins at base, and this node is the primary.
 	Seal(group, base uint64)
-	// Evict makes a segment Leaving if it still has this upload and is not Needed. Its files go as soon as O3 allows, for which
+	// Evict makes a segment Leaving if it still has this upload and is neither Needed nor Packed. Its files go as soon as O3 allows, for which
 	// the shard makes a checkpoint: at once if urgent, and otherwise within seconds.
 	Evict(group uint64, at partition.Position, u partition.Upload, urgent bool, done func(ok bool))
+	// Confirm makes a segment Confirmed if it still has this upload, and is Local and Needed.
+	Confirm(group uint64, at partition.Position, u partition.Upload, done func(ok bool))
 	// BeginRecall returns nil unless the segment is Cold or Damaged. Otherwise EndRecall must follow.
 	BeginRecall(group uint64, at partition.Position, done func(partition.Recall))
 	// EndRecall makes the segment Local if the recall has been synced and the segment is still there. Otherwise it removes

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -28,8 +27,6 @@ const (
 	calmAfter = 10 * time.Minute
 	// A node reads as many of the uploads that it leads as there are in each scrubPeriod, chosen at random.
 	scrubPeriod = 30 * 24 * time.Hour
-	// suspectsMax bounds the uploads that wait for a check.
-	suspectsMax = 1024
 	// warnInterval lies between two warnings in the log, since an outage fails all tasks alike.
 	warnInterval = time.Minute
 )
@@ -69,11 +66,10 @@ type Service struct {
 	moved             [kinds]uint64
 	withoutRoomSince  time.Time
 
-	mu       sync.Mutex
-	ctx      context.Context // of Run, while that takes jobs
-	results  []result
-	suspects map[partition.Upload]bool
-	status   Status
+	mu      sync.Mutex
+	ctx     context.Context // of Run, while that takes jobs
+	results []result
+	status  Status
 }
 
 // result is that of a task.
@@ -87,7 +83,7 @@ type result struct {
 // New returns the service of a node. It makes no request to the store.
 func New(o Options) *Service {
 	o.Layout = cmp.Or(o.Layout, archive.DefaultLayout)
-	s := &Service{o: o, wake: clock.NewSignal(), table: newTaskTable(), suspects: make(map[partition.Upload]bool)}
+	s := &Service{o: o, wake: clock.NewSignal(), table: newTaskTable()}
 	s.mover = newMover(&s.o)
 	return s
 }
@@ -122,12 +118,9 @@ func (s *Service) spawn(job func(context.Context)) bool {
 	return s.ctx != nil
 }
 
-// Suspect has an upload checked, because a reader has found it missing or corrupt.
+// Suspect has an upload checked, because a reader has found it missing or corrupt. Until then its file stays.
 func (s *Service) Suspect(u partition.Upload) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.suspects[u] && len(s.suspects) < suspectsMax {
-		s.suspects[u] = true
+	if s.mover.trust.suspect(u) {
 		s.wake.Notify()
 	}
 }
@@ -197,9 +190,7 @@ func (s *Service) conditions(view *metadata.View, now time.Time, measure bool) c
 	for _, f := range s.table.reported() {
 		c.stuck[f.segmentID] = true
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c.suspects = maps.Clone(s.suspects)
+	c.suspects = s.mover.trust.allSuspects()
 	return c
 }
 
@@ -207,9 +198,6 @@ func (s *Service) finish(r result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.results = append(s.results, r)
-	if r.kind == check && r.err == nil {
-		delete(s.suspects, r.task.Upload)
-	}
 	s.wake.Notify()
 }
 
@@ -250,9 +238,7 @@ func (s *Service) forgetSuspects(p *plan) {
 	for _, t := range p.tasks[check] {
 		delete(p.suspects, t.Upload)
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	maps.DeleteFunc(s.suspects, func(u partition.Upload, _ bool) bool { return p.suspects[u] })
+	s.mover.trust.forget(p.suspects)
 }
 
 // scrub has an upload checked now and then, so that a loss is reported while a second store may still have the objects.

@@ -21,6 +21,7 @@ const (
 	upload
 	recall
 	copyUpload
+	compare
 	kinds
 )
 
@@ -28,7 +29,7 @@ const (
 var kindSpecs = [kinds]struct {
 	verb   string
 	places int
-}{check: {"verify", 1}, evict: {"evict", 4}, upload: {"upload", 4}, recall: {"recall", 2}, copyUpload: {"copy", 2}}
+}{check: {"verify", 1}, evict: {"evict", 4}, upload: {"upload", 4}, recall: {"recall", 2}, copyUpload: {"copy", 2}, compare: {"compare", 1}}
 
 const (
 	// The pause after a failure doubles from pauseMin to pauseMax. For a lost segment it goes on to lostPauseMax, because
@@ -42,6 +43,9 @@ const (
 
 // errLost means that the store lacks an object or has corrupted it, and that this node cannot write it again.
 var errLost = errors.New("this node has no other copy")
+
+// errPostponed means that the segment has changed since the plan. The next plan sees that, so it is not worth a report.
+var errPostponed = errors.New("the segment has changed meanwhile")
 
 // task is a segment that needs some work.
 type task struct {
@@ -158,7 +162,7 @@ func (x *taskTable) end(k kind, t task, began, now time.Time, err error) (report
 		x.refused[k].begin(now, pauseMax)
 	}
 	f.pause.begin(now, longest)
-	report = !f.reported && (lost || now.Sub(f.since) >= reportAfter)
+	report = !f.reported && !errors.Is(err, errPostponed) && (lost || now.Sub(f.since) >= reportAfter)
 	f.reported = f.reported || report
 	return report
 }

@@ -3,6 +3,7 @@ package data
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
@@ -57,7 +58,7 @@ type checkpointer struct {
 	done    []func(error)
 
 	backoff sched.Backoff
-	large   int // see warnOfSize
+	size    atomic.Uint64 // of the rows of the last table, in bytes
 
 	retaining  []*dataGroup // groups whose WAL is kept below their checkpoint for a peer
 	reclaiming bool         // releaseRetained is freeing files
@@ -250,7 +251,7 @@ func (k *checkpointer) writeTable() {
 		}
 		rows = append(rows, tableRow{id: g.spec.ID, incarnation: g.spec.Incarnation, memberID: g.spec.MemberID, groupCheckpoint: g.synced})
 	}
-	k.warnOfSize(rows)
+	k.measure(rows)
 	var sum snapshot.Sum
 	k.exec.Go(sched.QueueCheckpoint, func() (err error) {
 		sum, err = k.tables.write(number, rows)
@@ -264,17 +265,12 @@ func (k *checkpointer) writeTable() {
 	})
 }
 
-// warnOfSize reports a table that has half the size at which checkpoints fail.
-func (k *checkpointer) warnOfSize(rows []tableRow) {
+func (k *checkpointer) measure(rows []tableRow) {
 	size := 0
 	for i := range rows {
 		size += rowHead + len(rows[i].blob)
 	}
-	if size < snapshot.SizeMax/2 {
-		k.large = 0
-	} else if k.large++; sched.ShouldLog(k.large) {
-		k.note("the checkpoint of a shard nears its limit, at which the node stops; raise system.shards, add nodes, or shorten the retention of topics with many segments", "shard", k.shard, "bytes", size, "limit", snapshot.SizeMax)
-	}
+	k.size.Store(uint64(size))
 }
 
 // pair makes the WAL name the new checkpoint table (phase 3).

@@ -49,7 +49,7 @@ type groupCleaning struct {
 	listed   bool   // it is waiting or running
 	sealed   uint64 // offset after the sealed segments at the last look
 	expired  bool   // a truncation since then may have left segments to thin
-	recalls  bool   // a pass is due, and waits for the files of cold segments
+	recalls  bool   // a pass is due, and waits for its uploaded segments to be confirmed
 	failures int    // consecutive passes
 	wait     peerWait
 	kinds    [partition.CleaningKinds]passHistory
@@ -89,7 +89,7 @@ func (c *cleaner) consider(g *dataGroup, r partition.Retention) {
 	}
 }
 
-// dueCleaning returns the pass that is due, once its segments are local. It has the others recalled, and keeps all from being
+// dueCleaning returns the pass that is due, once its uploaded segments have been recalled or compared with their uploads. It keeps all from being
 // evicted until it is called again (O8).
 func (g *dataGroup) dueCleaning(r partition.Retention) (partition.Cleaning, bool) {
 	work, due := g.machine.DueCleaning(r)
@@ -100,7 +100,7 @@ func (g *dataGroup) dueCleaning(r partition.Retention) (partition.Cleaning, bool
 	return work, due && !g.cleaning.recalls
 }
 
-func (c *cleaner) noteRecalled(g *dataGroup) {
+func (c *cleaner) noteConfirmed(g *dataGroup) {
 	if g.cleaning.recalls {
 		c.consider(g, *c.retention.limitsOf(g))
 	}

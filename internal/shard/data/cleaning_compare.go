@@ -16,7 +16,7 @@ import (
 //
 // The primary alone decides what a pass removes, and a swap destroys the copies that could outvote a wrong batch with
 // valid checksums. So a majority must have all that the pass reads, and no replica may have anything else.
-// A majority has confirmed an uploaded segment already, and may have evicted it since.
+// A replica that has evicted a segment counts only if this file equals the upload (O1).
 func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next func()) {
 	if len(segments) == 0 || p.g.replica.Alone() {
 		next()
@@ -62,17 +62,15 @@ var (
 // judge returns an error unless the responses allow the pass to use a range.
 func (p *cleaning) judge(from segment.Position, sums []segment.RangeSum, responses []membership.Frame) error {
 	end, equal := sums[len(sums)-1].End, 1
+	s, _ := p.g.tier().At(from)
 	for _, m := range responses {
 		switch r := m.Range; {
 		case r.End > 0 && !slices.Contains(sums, segment.RangeSum{End: r.End, Sum: r.Sum}):
 			p.repairer.contest(p.g, from, end)
 			return errUnderRepair
-		case r.End == end:
+		case r.End == end, s.Confirmed && r.Sum == s.Upload.Sum:
 			equal++
 		}
-	}
-	if s, _ := p.g.tier().At(from); s.Upload.Exists() {
-		return nil
 	}
 	switch {
 	case equal <= len(responses) && p.g.cleaning.wait.continues(p.term, p.host.Now(), p.machine.Store().Bytes()):

@@ -86,7 +86,7 @@ func (c *Cutter) unpin(m *cutMark) {
 	switch {
 	case m.g.gone:
 		m.g.removeFiles(c.env)
-	case m.g.machine.Store().Obsolete() > 0, m.g.tier().HasLeaving():
+	case m.g.machine.Store().Obsolete() > 0:
 		c.groups.activate(m.g)
 	}
 }

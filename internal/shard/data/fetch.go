@@ -200,8 +200,11 @@ func (f *fetch) plan() {
 	var local segment.Manifest
 	var invalid error
 	unoffered, tiered := f.ckpt.row.leftOut, g.spec.Tiered
-	var leftOut segment.LeftOut
-	removed, full, covered := 0, fr.cfg.Space.Level() >= space.Full, g.saved.head.Op == g.replica.Core().Head()
+	full, covered := fr.cfg.Space.Level() >= space.Full, g.saved.head.Op == g.replica.Core().Head()
+	room := &fetchRoom{f: f, cfg: cfg, local: &local, unoffered: unoffered, tiered: tiered, emptiesActive: full && covered}
+	if s := g.shortageAt(fr.host.Now()); s != nil {
+		room.released, s.released = s.released, nil
+	}
 	if full && g.saved.head.Op < g.head.Op { // Only the segments of a checkpoint are removed.
 		fr.ckpt.request()
 	}
@@ -215,11 +218,10 @@ func (f *fetch) plan() {
 		if err := old.Discard(); err != nil { // what an earlier release has fetched may take the room that is needed
 			return err
 		}
-		if leftOut, err = segment.LeaveOut(cfg, &local, want, unoffered, extend, fr.cfg.transferRoom(tiered)); err != nil {
+		if room.leftOut, room.own, err = segment.LeaveOut(cfg, &local, want, unoffered, room.spare()); err != nil {
 			return err
 		}
-		want = want.Without(leftOut)
-		if t, err = segment.PlanTransfer(cfg, &local, want, extend); err != nil {
+		if t, err = segment.PlanTransfer(cfg, &local, want.Without(room.leftOut), extend); err != nil {
 			return err
 		}
 		if err := t.Locate(f.ckpt.Without(unoffered)); err != nil {
@@ -227,19 +229,11 @@ func (f *fetch) plan() {
 		}
 		_, needed := t.Left()
 		if fr.cfg.checkSpace(f.use, needed) != nil {
-			removed, err = segment.RemoveDropped(cfg, &local, want)
-			if err == nil && full && covered {
-				err = f.unlessEnded(func() error { return segment.EmptyDroppedActive(cfg, &local, want) })
-			}
+			err = room.makeFor(needed)
 		}
 		return errors.Join(err, fr.cfg.checkSpace(f.use, needed))
 	}, func(err error) {
-		if f.ckpt.row.leftOut = leftOut; len(leftOut) > 0 { // The installation goes by this replica's choice.
-			g.repair.droppedBelow, g.repair.wanted = leftOut.DroppedBelow(&f.ckpt.Manifest), want
-		}
-		if removed > 0 {
-			fr.note("removed segments that the other replicas have dropped or uploaded, to make room for a checkpoint from a peer", "group", g.spec.ID, "segments", removed)
-		}
+		room.apply(extend)
 		switch {
 		case f.ended:
 		case invalid != nil:

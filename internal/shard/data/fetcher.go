@@ -52,8 +52,9 @@ type fetcher struct {
 // catchUp is the state of a group from its first offer until it has caught up. That may take several
 // fetches, each of a newer checkpoint and of fewer bytes than the one before.
 type catchUp struct {
-	fetch   *fetch // nil between fetches
-	fetched peerCheckpoint
+	fetch    *fetch // nil between fetches
+	fetched  peerCheckpoint
+	shortage shortage // of the last fetch
 	// newFrom is the end of the first checkpoint, and newAbove its op. The rate limit spares later
 	// bytes and later editions, because a transfer that is slower than the producers would never end.
 	newFrom  *segment.Position

@@ -170,6 +170,7 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 	machine.ContinueFrom(g.machine)
 	g.machine, g.ledTerm = machine, noTerm
 	in.repairer.keepDamaged(g)
+	in.repairer.doubt(g, k.ckpt.doubted)
 	g.sweeping = true // deleter.noteWritten has not seen the ops of the checkpoint
 	g.endWatches(true)
 	g.head, g.membership, g.synced = k.ckpt.row.head, k.ckpt.row.membership, k.ckpt.row.groupCheckpoint

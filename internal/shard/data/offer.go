@@ -103,6 +103,8 @@ type peerCheckpoint struct {
 	*partition.Checkpoint
 	row   tableRow
 	files uint64 // position of the files
+	// doubted has the files of a distrusted replica that the source has evicted, and so cannot confirm.
+	doubted []segment.Position
 }
 
 // encodeOffered returns the length and the table of a peerCheckpoint.

@@ -4,6 +4,7 @@ import (
 	"galgo"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
+	"galgo/internal/storage/snapshot"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -17,6 +18,7 @@ func (d *Shard) Usage() partition.ShardUsage {
 	return partition.ShardUsage{
 		Surplus: uint64(d.surplus.count.Load()), Ranges: uint64(d.transactions.ranges.Load()), QueueBytes: d.queueMemory.bytes.Load(),
 		Unsynced: uint64(d.segments.unsynced.Load()), UnsyncedMax: uint64(unsyncedFactor * d.segments.unsyncedMax),
+		CheckpointBytes: d.ckpt.size.Load(), CheckpointBytesMax: snapshot.SizeMax,
 	}
 }
 

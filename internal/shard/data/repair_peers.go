@@ -158,7 +158,7 @@ func (d *Shard) deliverRange(m membership.Frame) {
 }
 
 // serveRange responds to request_copy and request_sum. The response is empty if this replica lacks
-// the segment.
+// the segment. If it lacks only the file, a sum has that of the upload and no end, so that a rewrite does not wait for it.
 func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 	if m.groups.recovering || g != nil && g.install.active {
 		return // the segment may exist, and an empty response could wrongly end a dispute
@@ -176,6 +176,10 @@ func (m *repairer) serveRange(g *dataGroup, req *membership.Frame) {
 	}
 	x := g.scan(positionOf(req.Range))
 	if x == nil {
+		if g != nil && req.Kind == vsr.MessageRequestSum {
+			s, _ := g.tier().At(positionOf(req.Range))
+			response.Range.Sum = s.Upload.Sum
+		}
 		m.peers.network.Send(response)
 		return
 	}

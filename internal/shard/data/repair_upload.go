@@ -16,6 +16,24 @@ func needsUpload(w *corruptRange, h *segment.VoteInput, j *segment.VoteResult) b
 // useUpload ends the round, and makes its segment Damaged, if that is uploaded. Polls then read the object store, and the
 // finding lasts until the file is recalled or evicted (O8).
 func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, fault string) bool {
+	if !m.damage(w, x, fault) {
+		return false
+	}
+	m.closeRange(w)
+	m.busy, m.due = false, true
+	return true
+}
+
+// doubt makes files Damaged that may be wrong, and may also be the last copies.
+func (m *repairer) doubt(g *dataGroup, files []segment.Position) {
+	for _, at := range files {
+		if x := g.scan(at); x != nil {
+			m.damage(&corruptRange{g: g, from: at}, x, "this replica's state was replaced, and its source has no file to compare")
+		}
+	}
+}
+
+func (m *repairer) damage(w *corruptRange, x *segment.Scanner, fault string) bool {
 	if !w.g.tier().Damage(w.from) {
 		return false
 	}
@@ -26,8 +44,6 @@ func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, fault string) 
 		m.files[i].at, m.files[i].damaged = w.from, true
 	}
 	m.ckpt.requestFor(w.g, w.from)
-	m.closeRange(w)
-	m.busy, m.due = false, true
 	return true
 }
 

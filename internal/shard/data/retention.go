@@ -59,7 +59,6 @@ type groupLimits struct {
 	queuesChanged bool // since the last look at them
 
 	overtakenStarts, overtakenScans int // see warnOfOvertaking
-	manySegments                    int // see warnOfSegments
 }
 
 // Retain starts a pass of retention, or gives the running one a new rule. Every partition records its current position for expiry by
@@ -103,7 +102,6 @@ func (d *Shard) RetainSome(ids []vsr.GroupID) {
 func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 	r.Aborted = rt.transactions.abortedMax()
 	rt.transactions.abortOrphans(g)
-	rt.warnOfSegments(g)
 	g.machine.Observe(r.Uptime)
 	rt.findUnread(g, &r)
 	g.limits.awaitsScans = g.machine.AwaitScans(r)
@@ -195,15 +193,6 @@ func (rt *retention) mayRetain(g *dataGroup) bool {
 func (rt *retention) warnOfOvertaking(g *dataGroup, times *int, message string) {
 	if *times++; sched.ShouldLog(*times) {
 		rt.note(message, "group", g.spec.ID, "times", *times)
-	}
-}
-
-// warnOfSegments reports a partition that has half the segments at which it refuses messages. No disk bounds the cold ones.
-func (rt *retention) warnOfSegments(g *dataGroup) {
-	if n := g.machine.Store().Len(); n >= segmentsAdmitted/2 {
-		if g.limits.manySegments++; sched.ShouldLog(g.limits.manySegments) {
-			rt.note("a partition has very many segments, and takes no messages at the limit; shorten its retention, or use a topic with a larger segment_size", "group", g.spec.ID, "segments", n, "limit", segmentsAdmitted)
-		}
 	}
 }
 

@@ -8,12 +8,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// segmentsAdmitted leaves room for the ops in flight. No start could read a checkpoint with more than partition.SegmentsMax.
-const segmentsAdmitted = partition.SegmentsMax / 16 * 15
-
 // admitsBytes reports whether the primary may propose n bytes of messages: its own disk and those of a quorum must have room.
 func (c *Config) admitsBytes(g *dataGroup, n int) bool {
-	if g.machine.Store().Len() >= segmentsAdmitted {
+	if g.machine.Store().Len() >= partition.SegmentsAdmitted {
 		return false
 	}
 	return !c.quorumLacksSpace(g) && c.Space.Admit(n)

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"galgo"
-	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
@@ -54,14 +53,22 @@ func (t *Tier) States(enabled []vsr.GroupID) (states []partition.TierState) {
 		return !g.inUploaded
 	})
 	for _, g := range t.uploaded {
-		if t.settled(g.spec.ID) == g {
-			states = append(states, t.stateOf(g))
-		}
+		states = t.appendState(states, g)
 	}
 	for _, id := range enabled {
-		if g := t.settled(id); g != nil && !g.inUploaded {
-			states = append(states, t.stateOf(g))
+		if g := t.groups.byID[id]; g != nil && !g.inUploaded {
+			states = t.appendState(states, g)
 		}
+	}
+	return states
+}
+
+func (t *Tier) appendState(states []partition.TierState, g *dataGroup) []partition.TierState {
+	if s := g.shortageAt(t.host.Now()); s != nil {
+		return append(states, s.stateOf(g))
+	}
+	if t.settled(g.spec.ID) == g {
+		return append(states, t.stateOf(g))
 	}
 	return states
 }
@@ -115,11 +122,21 @@ func (t *Tier) Seal(id vsr.GroupID, base uint64) {
 	})
 }
 
-// Evict reports whether the segment is Leaving or Cold.
+// Confirm lets a rewrite use a file that has the sum of its upload.
+func (t *Tier) Confirm(id vsr.GroupID, at segment.Position, u partition.Upload) bool {
+	g := t.settled(id)
+	if g == nil || !g.tier().Confirm(at, u) {
+		return false
+	}
+	t.cleaner.noteConfirmed(g)
+	return true
+}
+
+// Evict reports whether the segment is Leaving or Cold, or will make way for the next fetch.
 func (t *Tier) Evict(id vsr.GroupID, at segment.Position, u partition.Upload, urgent bool) bool {
 	g := t.settled(id)
 	if g == nil || !g.tier().Evict(at, u) {
-		return false
+		return t.groups.byID[id].shortageAt(t.host.Now()).release(u)
 	}
 	if t.ckpt.noteDropped(g); urgent {
 		t.ckpt.requestFor(g, at)
@@ -176,7 +193,7 @@ func (t *Tier) EndRecall(begun partition.Recall, done func(ok bool)) {
 		ok := r.Finished(err)
 		if ok {
 			t.repairer.due = true
-			t.cleaner.noteRecalled(r.g)
+			t.cleaner.noteConfirmed(r.g)
 		}
 		done(ok)
 	})
@@ -198,29 +215,15 @@ func (t *Tier) run(g *dataGroup, job func() error, done func(error)) {
 
 // isFinalForUploads reports whether an op records an upload, or may drop or replace a segment. Objects are deleted because of
 // such ops, so a power loss must not take them back (O2).
-func (c *Config) isFinalForUploads(g *dataGroup, p *vsr.Prepare) bool {
+// The feature level does not count, because a backup may get the op before it learns of the level.
+func (g *dataGroup) isFinalForUploads(p *vsr.Prepare) bool {
 	switch p.Operation {
 	case partition.OpUploaded, partition.OpAdopt:
 		return true
 	case partition.OpTruncate, partition.OpDeleteRecords, partition.OpPurge, partition.OpPurgeMessages:
-		return c.Histories.enabled()
-	case partition.OpRewritten: // Only a record that ends with a segment can cause the swap.
-		store, b := g.machine.Store(), batch.Batch(p.Body)
-		last := b.BaseOffset() + uint64(b.MessageCount()) - 1
-		i := store.Find(last)
-		return c.Histories.enabled() && i < store.Len() && store.At(i).Last == last
+		return true
+	case partition.OpRewritten:
+		return g.machine.Store().Rewriter().MaySwap(p.Offset, p.Body)
 	}
 	return false
-}
-
-// transferRoom returns nil if a transfer must take all that its source offers. It must not run on the event loop.
-func (c *Config) transferRoom(tiered bool) *segment.Room {
-	if !tiered {
-		return nil
-	}
-	free, total := c.Space.Free()
-	if total == 0 {
-		return nil
-	}
-	return &segment.Room{Spare: int64(free) - int64(2*space.LowMark(total)), Usable: int64(free) - int64(space.LowMark(total))}
 }

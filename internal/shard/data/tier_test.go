@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	firstUpload = partition.Upload{Series: 1, Group: 1, Pieces: 1, Layout: partition.UploadLayout{BlockShift: 10, PieceShift: 12}}
+	firstUpload = partition.Upload{Series: 1, Group: 1, Sum: [16]byte{1}, Pieces: 1, Layout: partition.UploadLayout{BlockShift: 10, PieceShift: 12}}
 	firstLog    = segment.Extent{}.File(1)
 )
 
@@ -49,6 +49,7 @@ func TestUploadsAndDropsAreSynced(t *testing.T) {
 	if again, _ := reopened(t, disk.Clone().PowerLoss(nil), s); len(again.Tier.States(nil)) != 1 {
 		t.Error("a power loss takes the upload back")
 	}
+	d.cfg.Histories = nil // A backup may not know the level yet.
 	_, bound, _ := d.Oldest(1, 1)
 	d.Truncate(1, 0, bound, func() {})
 	drive(d, exec)
@@ -114,11 +115,6 @@ func TestAPassRecallsItsInputs(t *testing.T) {
 	if s.retain(); !s.Tier.States(nil)[0].Sealed[0].Needed || s.Stats().Cleaner.Failures > 0 {
 		t.Fatal("the pass does not wait for its input")
 	}
-	pass := &cleaning{cleaner: s.cleaner, g: s.groups.byID[1], machine: s.Machine(1)}
-	cold := membership.Frame{Message: vsr.Message{Rest: new(vsr.Rest)}}
-	if err := pass.judge(segment.Position{}, []segment.RangeSum{{End: 1}}, []membership.Frame{cold, cold}); err != nil {
-		t.Errorf("it needs the hashes of cold replicas: %v", err)
-	}
 	s.Tier.BeginRecall(1, segment.Position{}, func(r partition.Recall) {
 		if err := errors.Join(r.Write(batches), r.Sync()); err != nil {
 			t.Fatal(err)
@@ -129,5 +125,134 @@ func TestAPassRecallsItsInputs(t *testing.T) {
 	s.wantMessages(1, 1)
 	if s.Tier.States([]vsr.GroupID{1})[0].Sealed[0].Needed {
 		t.Error("it stays needed")
+	}
+}
+
+// behindAnUpload returns a replica with the sealed first segment, and an offer that has its upload and one more message.
+func behindAnUpload(t *testing.T, evicted bool) (*fetchRig, *dataGroup) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), withUploads)
+	r := newFetchRig(t)
+	offer := func() {
+		stored(t, d, exec, 1, 10)
+		if err := checkpointed(t, d, exec); err != nil {
+			t.Fatal(err)
+		}
+		r.offer, r.bytes = offerOf(t, d, 1)
+	}
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 2000)
+	d.Tier.Seal(1, 0)
+	offer()
+	r.fetch()
+	if uploadFirst(t, d, exec); evicted {
+		evictFirst(t, d, exec)
+	}
+	offer()
+	g := r.groups.byID[1]
+	g.spec.Tiered = true
+	return r, g
+}
+
+func (r *fetchRig) hasFirst() bool { return r.cfg.Disk.(*memdisk.Disk).Bytes(firstLog) != nil }
+
+func (r *fetchRig) fetchAgain() {
+	r.groups.byID[1].replica.Core().TransferFailed(r.offer)
+	r.fetch()
+}
+
+func TestAFullReplicaGivesUpNoLastCopy(t *testing.T) {
+	for _, evicted := range []bool{false, true} {
+		r, g := behindAnUpload(t, evicted)
+		r.free = 200
+		if r.fetch(); r.hasFirst() != evicted {
+			t.Fatalf("it has the file: %v, and so has the source", !evicted)
+		}
+		if evicted {
+			g.repair.disputed++ // Even a state in question must get its room.
+			s := r.Tier.States([]vsr.GroupID{1})[0]
+			if s.WantsFree <= r.free || s.Sealed[0].Upload != firstUpload || !r.Tier.Evict(1, segment.Position{}, firstUpload, true) {
+				t.Fatalf("the tier sees %+v", s)
+			}
+			g.repair.disputed--
+			if r.fetchAgain(); r.hasFirst() {
+				t.Fatal("the file stays after the verification")
+			}
+		}
+		r.free += 2000
+		r.fetchAgain()
+		wantMessages(t, r.Shard, 1, 3)
+	}
+}
+
+func TestAnAbandonedFetchLeavesNoLocalSegmentWithoutAFile(t *testing.T) {
+	r, g := behindAnUpload(t, false)
+	r.free = 200
+	r.fetch()
+	if g.tier().Record(9, firstUpload, g.machine.Store().At(0).Size, 0); g.tier().IsLocal(0) {
+		t.Error("polls would read the removed file")
+	}
+}
+
+func TestADistrustedReplicaKeepsWhatItsSourceHasEvicted(t *testing.T) {
+	r, g := behindAnUpload(t, true)
+	g.catchUp = &catchUp{distrusts: true}
+	if r.fetch(); !r.hasFirst() || g.tier().Sealed()[0].Residence != segment.Damaged {
+		t.Errorf("%+v", g.tier().Sealed())
+	}
+}
+
+func TestColdReplicasCountOnlyForAConfirmedFile(t *testing.T) {
+	r, g := behindAnUpload(t, true)
+	r.fetch()
+	other := newFetchRig(t)
+	other.offer, other.bytes = r.offer, r.bytes
+	other.fetch()
+	behind := membership.Frame{Message: vsr.Message{Kind: vsr.MessageRequestSum, From: 1, Rest: new(vsr.Rest)}}
+	other.repairer.serveRange(other.groups.byID[1], &behind)
+	cold := membership.Frame{Message: vsr.Message{Rest: other.network.messages[0].Rest}}
+	judge := func(responses ...membership.Frame) error {
+		return (&cleaning{cleaner: r.cleaner, g: g, machine: g.machine}).judge(segment.Position{}, []segment.RangeSum{{End: 1}}, responses)
+	}
+	if judge(cold, cold) == nil {
+		t.Error("a pass takes a file that nothing confirms")
+	}
+	g.tier().Need(segment.Range{To: 1})
+	r.Tier.Confirm(1, segment.Position{}, firstUpload)
+	if all, one := judge(cold, cold), judge(cold, behind); all != nil || !errors.Is(one, errPeerBehind) {
+		t.Errorf("beside cold replicas: %v; if one is behind: %v", all, one)
+	}
+}
+
+func TestTheLogAndAReshardNeedNoEvictedFile(t *testing.T) {
+	disk := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, disk, func(c *Config) { withUploads(c); c.DirectFrom = bulk })
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	if err := checkpointed(t, d, exec); err != nil { // A direct write needs a durable file.
+		t.Fatal(err)
+	}
+	stored(t, d, exec, 1, bulk)
+	direct := d.log.DirectOpsAbove(1, 0)
+	uploadFirst(t, d, exec)
+	evictFirst(t, d, exec)
+	if len(direct) == 0 || d.log.First(1) <= direct[0].Op || d.Usage().CheckpointBytes == 0 {
+		t.Fatalf("the log begins at op %d; direct writes %v; %+v", d.log.First(1), direct, d.Usage())
+	}
+	if err := disk.SyncDir(segment.Dir(1)); err != nil { // A power loss would bring the file back.
+		t.Fatal(err)
+	}
+	for _, reshards := range []bool{false, true} {
+		after := disk.Clone().PowerLoss(nil)
+		if cfg := dataConfig(t, after, exec); reshards {
+			for _, cfg.Shards = range []uint32{2, 1} {
+				if _, err := Reshard(cfg, 3-int(cfg.Shards), func(vsr.GroupID) bool { return true }); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		again, _ := reopened(t, after, spec(1))
+		if s := again.PartitionStats(1).Snapshot(); s.Messages != 2 || s.ColdBytes == 0 {
+			t.Errorf("reshards %v: %+v", reshards, s)
+		}
 	}
 }

@@ -33,7 +33,7 @@ func NewExport(st *Store, pin bool) *Export {
 	x := &Export{Manifest: st.Manifest(), st: st, cfg: &st.cfg, spans: make([]span, len(st.segments))}
 	if pin && !st.closed {
 		st.pin.Unpin()
-		st.pin = x
+		st.pin, st.tier.sealed = x, nil
 		x.pinned.Store(true)
 	}
 	written := st.WrittenBelow()
@@ -50,7 +50,7 @@ func NewExport(st *Store, pin bool) *Export {
 // Unpin ends the pin, if there is one, on the store's goroutine. Removals may then be due.
 func (x *Export) Unpin() {
 	if x != nil && x.pinned.Swap(false) {
-		x.st.pin = nil
+		x.st.pin, x.st.tier.sealed = nil, nil
 	}
 }
 
@@ -73,10 +73,19 @@ func (x *Export) IsLocal(i int) bool {
 // which must not keep it. offset is that of the batch at from. The error is that of visit, ErrStale, a *CorruptionError
 // or an I/O error.
 func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
+	return x.read(i, from, offset, until, false, visit)
+}
+
+// ReadAnyFile is Read that also tries a Damaged or Leaving file. The caller must verify the batches against the upload.
+func (x *Export) ReadAnyFile(i int, from, offset, until uint64, visit func(batch.Batch) error) error {
+	return x.read(i, from, offset, until, true, visit)
+}
+
+func (x *Export) read(i int, from, offset, until uint64, anyFile bool, visit func(batch.Batch) error) error {
 	if x.remote != nil {
 		return x.remote(i, from, offset, until, visit)
 	}
-	if !x.IsLocal(i) {
+	if !anyFile && !x.IsLocal(i) {
 		return ErrStale
 	}
 	s := &x.spans[i]
@@ -102,7 +111,7 @@ func (x *Export) Read(i int, from, offset, until uint64, visit func(batch.Batch)
 		if s.seg.gone.Load() && !x.pinned.Load() { // The file may have been reused for another segment.
 			return ErrStale
 		}
-		if !x.IsLocal(i) {
+		if !anyFile && !x.IsLocal(i) {
 			return ErrStale
 		}
 		if err == nil {

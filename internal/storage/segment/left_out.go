@@ -77,56 +77,68 @@ func (o LeftOut) DroppedBelow(m *Manifest) Position {
 	return below
 }
 
-// Room is the disk space of a transfer, in bytes. Spare is what it may fill with uploaded segments, and Usable what it may fill
-// with the others. Both are negative if the disk is fuller than that already.
-type Room struct{ Spare, Usable int64 }
-
-// LeaveOut decides of which segments of want the replica will have no files, given those that the source does not offer. local and
-// trusted are as for PlanTransfer.
+// LeaveOut decides of which segments of want the replica will have no files, given those that the source does not offer. local is
+// as for PlanTransfer. It never leaves out a whole file of the replica, and returns the indexes of the uploaded ones as own.
 //
-// With a room, it also leaves out what the replica has evicted, and the oldest uploaded segments that do not fit. If even the others
-// do not fit, it gives up its own oldest files: a full replica takes no ops, so it would never learn of their uploads.
-func LeaveOut(cfg Config, local, want *Manifest, unoffered LeftOut, trusted bool, room *Room) (LeftOut, error) {
-	cfg, err := cfg.withDefaults()
-	if err != nil || len(unoffered) == 0 {
+// spare is the disk space that uploaded segments may fill, and may be negative. Unless it is nil, LeaveOut also leaves out what the
+// replica has evicted, and the oldest uploaded segments that do not fit.
+func LeaveOut(cfg Config, local, want *Manifest, unoffered LeftOut, spare *int64) (out LeftOut, own []int, err error) {
+	if cfg, err = cfg.withDefaults(); err != nil || len(unoffered) == 0 {
+		return nil, nil, err
+	}
+	l, err := listDir(&cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	out, needed := NewLeftOut(want), int64(0)
+	var optional []int
+	for i, s := range want.Stored() {
+		have, found := local.find(want.Generation, s.Base, s.Edition)
+		whole := found && have.hasBatchesOf(s) && l.logSize(&cfg, want.Generation, s) >= s.Size
+		switch {
+		case !s.Upload.Exists() && whole:
+		case !s.Upload.Exists():
+			needed += int64(s.Size)
+		case whole:
+			own = append(own, i)
+		case unoffered[i], spare != nil && have.Upload.Exists():
+			out[i] = true
+		default:
+			optional = append(optional, i)
+		}
+	}
+	if spare == nil {
+		return out, own, nil
+	}
+	for _, f := range l.staged { // Each is used or removed.
+		needed -= int64(l.sizes[f.name()])
+	}
+	for _, i := range slices.Backward(optional) {
+		needed += int64(want.Segments[i].Size)
+		out[i] = needed > *spare
+	}
+	return out, own, nil
+}
+
+func (l *listing) logSize(cfg *Config, generation uint64, s Info) uint64 {
+	return l.sizes[path.Join(cfg.Dir, fileName(generation, s.Base, s.Edition, logSuffix))]
+}
+
+// Absent returns the segments of local that are left out of want, and whose files are absent or empty.
+func (o LeftOut) Absent(cfg Config, local, want *Manifest) (absent []Position, err error) {
+	if cfg, err = cfg.withDefaults(); err != nil || len(o) == 0 {
 		return nil, err
 	}
 	l, err := listDir(&cfg)
 	if err != nil {
 		return nil, err
 	}
-	out, needed := NewLeftOut(want), int64(0)
-	var own, optional []int
-	for i, s := range want.Stored() {
-		have, found := local.find(want.Generation, s.Base, s.Edition)
-		whole := found && have.hasBatchesOf(s) && l.sizes[path.Join(cfg.Dir, fileName(want.Generation, s.Base, s.Edition, logSuffix))] >= s.Size
-		switch {
-		case !s.Upload.Exists() && whole:
-		case !s.Upload.Exists():
-			needed += int64(s.Size)
-		case whole && (trusted || !unoffered[i]):
-			own = append(own, i)
-		case unoffered[i], room != nil && have.Upload.Exists():
-			out[i] = true
-		default:
-			optional = append(optional, i)
+	for i, s := range want.Segments {
+		if at := s.Start(want.Generation); o[i] && local.Lists(at) && l.logSize(&cfg, want.Generation, s) == 0 {
+			absent = append(absent, at)
 		}
 	}
-	if room == nil {
-		return out, nil
-	}
-	fetches := needed > 0
-	for _, f := range l.staged { // Each is used or removed.
-		needed -= int64(l.sizes[f.name()])
-	}
-	for lacking := needed - room.Usable; fetches && lacking > 0 && len(own) > 0; own = own[1:] {
-		out[own[0]], lacking = true, lacking-int64(want.Segments[own[0]].Size)
-	}
-	for _, i := range slices.Backward(optional) {
-		needed += int64(want.Segments[i].Size)
-		out[i] = needed > room.Spare
-	}
-	return out, nil
+	return absent, nil
 }
 
 // Locate sets Incoming.At for a source that offers the files of another manifest than the one that was planned.

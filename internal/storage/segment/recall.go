@@ -148,5 +148,6 @@ func (r *Recall) Finished(err error) bool {
 		return false
 	}
 	r.tier.move(r.seg, Local)
+	r.seg.confirmed = r.tier.isNeeded(r.seg)
 	return true
 }

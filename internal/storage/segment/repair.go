@@ -67,6 +67,7 @@ func (st *Store) Patch(patches []Patch) {
 		return i < len(patches) && patches[i].pos < old.end()
 	})
 	s.patches = append(kept, patches...)
+	s.confirmed, s.absent, st.tier.sealed = false, false, nil
 	slices.SortFunc(s.patches, func(a, b Patch) int { return cmp.Compare(a.pos, b.pos) })
 	st.Evict(0) // the corruption in the file may have come from the batch in memory
 }

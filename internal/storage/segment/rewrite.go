@@ -58,6 +58,12 @@ func (w *Rewriter) Abandon(op uint64) {
 	}
 }
 
+// MaySwap reports whether a record that is not applied yet may complete the replacement of an edition. Any may, if the start of
+// that replacement is not applied either.
+func (w *Rewriter) MaySwap(edition uint64, b batch.Batch) bool {
+	return w.seg == nil || w.seg.edition != edition || b.BaseOffset()+uint64(b.MessageCount()) > w.last
+}
+
 // Swap says that one segment has taken the place of the segments From..To-1. Both are 0 if there was no swap.
 type Swap struct{ From, To int }
 

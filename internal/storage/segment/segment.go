@@ -55,6 +55,8 @@ type segment struct {
 	uploadedAt uint64 // op that recorded the upload; 0 if the store was opened with it
 	residence  Residence
 	recalling  bool
+	confirmed  bool // see Tier.Confirm
+	absent     bool // see Tier.NoteAbsent
 
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
 	// its files reports ErrStale instead of corruption.

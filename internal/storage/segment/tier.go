@@ -53,7 +53,7 @@ func (t *Tier) Sealed() []SealedSegment {
 }
 
 func (t *Tier) describe(s *segment) SealedSegment {
-	return SealedSegment{Info: s.info(), Residence: s.residence, Needed: t.isNeeded(s)}
+	return SealedSegment{Info: s.info(), Residence: s.residence, Needed: t.isNeeded(s), Confirmed: s.confirmed, Packed: t.st.pin.packs(s)}
 }
 
 // At describes the sealed segment of a position, if there is one.
@@ -94,6 +94,9 @@ func (t *Tier) Record(op uint64, u Upload, size, replaces uint64) bool {
 		t.uploaded += size
 	}
 	s.upload, s.uploadedAt, t.sealed = u, op, nil
+	if s.absent {
+		t.leave(s)
+	}
 	t.publishEnds()
 	return true
 }
@@ -122,6 +125,7 @@ func (t *Tier) move(s *segment, to Residence) {
 		t.cold, t.coldLen = t.cold+s.size, t.coldLen+1
 	}
 	s.residence, s.patches, s.newIndex, t.sealed = to, nil, nil, nil
+	s.confirmed, s.absent = false, false
 	s.cold.Store(to != Local)
 	t.movedEnd(s)
 	t.st.usage.cold.Store(t.cold)
@@ -142,33 +146,80 @@ func (t *Tier) forget(dropped []*segment) {
 	t.st.usage.cold.Store(t.cold)
 }
 
-// Need keeps the files of the segments with these offsets, in place of those of the last call. It reports whether all are Local.
+// Need keeps the files of the segments with these offsets, in place of those of the last call. It reports whether all uploaded
+// ones among them are confirmed.
 func (t *Tier) Need(offsets Range) bool {
-	if t.needed != offsets {
+	if before := t.neededSegments(); t.needed != offsets {
 		t.needed, t.sealed = offsets, nil
-	}
-	for i := t.st.Find(offsets.From); i < t.st.Len() && t.isNeeded(t.st.segments[i]); i++ {
-		if t.st.segments[i].residence != Local {
-			return false
+		for _, s := range before {
+			s.confirmed = s.confirmed && t.isNeeded(s)
 		}
 	}
+	return !slices.ContainsFunc(t.neededSegments(), func(s *segment) bool { return s.upload.Exists() && !s.confirmed })
+}
+
+func (t *Tier) neededSegments() []*segment {
+	from := t.st.Find(t.needed.From)
+	to := from
+	for to < t.st.Len() && t.isNeeded(t.st.segments[to]) {
+		to++
+	}
+	return t.st.segments[from:to]
+}
+
+// Confirm notes that the file of a segment has the sum of an upload. It reports whether the segment is Local and needed, and has
+// that upload.
+func (t *Tier) Confirm(at Position, u Upload) bool {
+	s := t.find(at)
+	if s == nil || s.upload != u || s.residence != Local || !t.isNeeded(s) {
+		return false
+	}
+	s.confirmed, t.sealed = true, nil
 	return true
+}
+
+// LocalFrom returns the offset after the last segment that is not Local, or 0.
+func (t *Tier) LocalFrom() uint64 {
+	return t.endOfLast(t.uploaded, func(s *segment) bool { return s.residence != Local })
 }
 
 func (t *Tier) isNeeded(s *segment) bool { return s.base < t.needed.To && s.last >= t.needed.From }
 
-// Evict makes a segment Leaving if it has the upload, and is neither needed nor being recalled. It reports whether the segment
+// Evict makes a segment Leaving if it has the upload, and is not needed, packed or being recalled. It reports whether the segment
 // is then Leaving or Cold. A RemoveJob takes its files as soon as O3 allows.
 func (t *Tier) Evict(at Position, u Upload) bool {
 	s := t.find(at)
 	if s == nil || !u.Exists() || s.upload != u || t.isNeeded(s) || s.recalling {
 		return false
 	}
+	if t.st.pin.packs(s) {
+		return false
+	}
+	t.leave(s)
+	return true
+}
+
+func (t *Tier) leave(s *segment) {
 	if s.residence == Local || s.residence == Damaged {
 		t.move(s, Leaving)
 		t.leaving = append(t.leaving, s)
 	}
-	return true
+}
+
+// NoteAbsent makes a segment Leaving, now or when it gets its upload, because a transfer has removed its file. The store may
+// outlast that transfer.
+func (t *Tier) NoteAbsent(at Position) {
+	i := t.st.Find(at.Base)
+	if i == t.st.Len() {
+		return
+	}
+	switch s := t.st.segments[i]; {
+	case s.recalling || !s.position(0, 0).SameSegment(at):
+	case s.upload.Exists():
+		t.leave(s)
+	default:
+		s.absent = true
+	}
 }
 
 // Damage makes a Local segment Damaged if it is uploaded, and reports whether it did.
@@ -181,9 +232,6 @@ func (t *Tier) Damage(at Position) bool {
 	t.st.Evict(0) // A wrong batch may be in memory too.
 	return true
 }
-
-// HasLeaving reports whether any segment is Leaving.
-func (t *Tier) HasLeaving() bool { return len(t.leaving) > 0 }
 
 // AwaitsCheckpoint reports whether the files of a segment can be neither removed nor recalled before the next checkpoint.
 func (t *Tier) AwaitsCheckpoint(at Position) bool {
@@ -198,7 +246,7 @@ func (t *Tier) isUnsaved(s *segment) bool { return s.uploadedAt > t.st.durableOp
 // removable returns some Leaving segments whose files may go (O3).
 func (t *Tier) removable() (due []*segment) {
 	for _, s := range t.leaving {
-		if len(due) < removeBatchMax && !t.isUnsaved(s) && !t.st.pin.packs(s) {
+		if len(due) < removeBatchMax && !t.isUnsaved(s) {
 			due = append(due, s)
 		}
 	}

@@ -102,13 +102,19 @@ func TestEvictionWaitsForTheCheckpointAndTheBackup(t *testing.T) {
 	r = newTierRig(t)
 	packing := NewExport(r.st, true)
 	r.upload()
-	r.evict()
+	if r.evict() || !r.st.tier.Sealed()[0].Packed {
+		t.Fatal("evicted although a backup packs it")
+	}
 	r.must(r.save())
-	r.want(Leaving, 2)
+	r.want(Local, 2)
 	if got, err := exportedFirst(packing); err != nil || !bytes.Equal(got, r.batches) {
 		t.Fatalf("the backup reads %d bytes: %v", len(got), err)
 	}
+	if packing.Unpin(); r.st.tier.Sealed()[0].Packed {
+		t.Error("it stays packed")
+	}
 	naming := NewExport(r.st, true)
+	r.evict()
 	r.must(r.remove())
 	r.want(Cold, 0)
 	if _, err := exportedFirst(naming); !errors.Is(err, ErrStale) || naming.IsLocal(0) || !naming.IsLocal(1) {
@@ -211,6 +217,37 @@ func TestRecallOfADamagedFileWaitsForTheCheckpoint(t *testing.T) {
 	}
 }
 
+func TestADamagedFileIsReadOnlyOnRequest(t *testing.T) {
+	r := newTierRig(t)
+	r.upload()
+	r.st.tier.Damage(Position{})
+	x := NewExport(r.st, false)
+	if _, err := exportedFirst(x); !errors.Is(err, ErrStale) {
+		t.Errorf("a plain read: %v", err)
+	}
+	r.must(x.ReadAnyFile(0, 0, 0, x.Segments[0].Size, func(batch.Batch) error { return nil }))
+}
+
+func TestAConfirmationLastsWhileTheFileIsNeeded(t *testing.T) {
+	r := newTierRig(t)
+	r.upload()
+	for range 2 {
+		if tier := r.st.Tier(); tier.Need(Range{0, 1}) || !tier.Confirm(Position{}, uploadAt(0)) || !tier.Need(Range{0, 2}) || !tier.Need(Range{}) {
+			t.Fatalf("%+v", tier.Sealed()[0])
+		}
+	}
+}
+
+func TestAnyRecordOfAnUnknownReplacementMaySwap(t *testing.T) {
+	r := newTierRig(t)
+	w, all := r.st.Rewriter(), splitBatches(r.batches)
+	unknown := w.MaySwap(99, all[0])
+	w.Begin(99, 0, []Input{{Last: r.st.At(0).Last}})
+	if !unknown || w.MaySwap(99, all[0]) || !w.MaySwap(99, all[len(all)-1]) || !w.MaySwap(100, all[0]) {
+		t.Error("only the earlier records of the known replacement cannot")
+	}
+}
+
 func TestLeaveOut(t *testing.T) {
 	r := newTierRig(t)
 	local, want := r.st.Manifest(), r.st.Manifest()
@@ -221,14 +258,13 @@ func TestLeaveOut(t *testing.T) {
 	active, size := int64(want.Segments[3].Size), int64(want.Segments[0].Size)
 	for name, c := range map[string]struct {
 		unoffered, want LeftOut
-		room            *Room
+		room            *int64
 	}{
-		"it keeps its own":  {LeftOut{true, true, false, false}, LeftOut{false, true, false, false}, nil},
-		"the newest fits":   {make(LeftOut, 4), LeftOut{false, true, false, false}, &Room{active + size, active + size}},
-		"none fits":         {make(LeftOut, 4), LeftOut{false, true, true, false}, &Room{0, active}},
-		"its own makes way": {make(LeftOut, 4), LeftOut{true, true, true, false}, &Room{-9, -9}},
+		"it keeps its own": {LeftOut{true, true, false, false}, LeftOut{false, true, false, false}, nil},
+		"the newest fits":  {make(LeftOut, 4), LeftOut{false, true, false, false}, new(active + size)},
+		"none fits":        {make(LeftOut, 4), LeftOut{false, true, true, false}, new(int64(-9))},
 	} {
-		if got, err := LeaveOut(r.cfg, &local, &want, c.unoffered, true, c.room); err != nil || !slices.Equal(got, c.want) {
+		if got, _, err := LeaveOut(r.cfg, &local, &want, c.unoffered, c.room); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}

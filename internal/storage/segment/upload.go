@@ -92,4 +92,8 @@ type SealedSegment struct {
 	Residence Residence
 	// Needed means that a rewrite waits for the file, or reads it.
 	Needed bool
+	// Confirmed means that a Needed file was recalled, or was found to have the sum of its upload.
+	Confirmed bool
+	// Packed means that a running backup takes the segment from the file, which cannot be evicted until that ends.
+	Packed bool
 }

@@ -130,18 +130,30 @@ const (
 
 // Check returns an error that wraps disk.ErrNoSpace unless the disk has room for n more bytes. It asks the filesystem.
 func (m *Manager) Check(use Use, n uint64) error {
-	if m == nil {
-		return nil
-	}
-	free, total, err := m.o.Free()
-	kept := [...]uint64{Copying: Watermark(total), Freeing: Watermark(total) / 5, Replay: 0}[use]
-	if use == Freeing {
-		free += uint64(m.spendable())
-	}
-	if err != nil || total == 0 || free >= n+kept {
+	free, kept, limited := m.roomFor(use)
+	if !limited || free >= n+kept {
 		return nil
 	}
 	return fmt.Errorf("%w: it needs %s, and %s must stay free, but the disk has %s", disk.ErrNoSpace, megabytes(n), megabytes(kept), megabytes(free))
+}
+
+// Lacking returns the bytes that must be freed before Check succeeds.
+func (m *Manager) Lacking(use Use, n uint64) uint64 {
+	if free, kept, limited := m.roomFor(use); limited {
+		return n + kept - min(free, n+kept)
+	}
+	return 0
+}
+
+func (m *Manager) roomFor(use Use) (free, kept uint64, limited bool) {
+	if m == nil {
+		return 0, 0, false
+	}
+	free, total, err := m.o.Free()
+	if use == Freeing {
+		free += uint64(m.spendable())
+	}
+	return free, [...]uint64{Copying: Watermark(total), Freeing: Watermark(total) / 5, Replay: 0}[use], err == nil && total > 0
 }
 
 // CoversStart reports whether the reserve holds the log files that a start may have to create, whatever segments take. It blocks.
