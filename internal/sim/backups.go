@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"galgo"
 	"galgo/internal/backup"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -89,6 +90,9 @@ func (b *backups) start(n *node) {
 	}
 	scheduler := backup.NewScheduler(o)
 	n.tasks.Go(func() { scheduler.Run(b.ctx) })
+	if b.w.tier != nil {
+		b.w.tier.start(n, o.Store, scheduler)
+	}
 	if b.restores != nil {
 		b.restores.start(n, timers, scheduler)
 	}
@@ -106,6 +110,7 @@ func (b *backups) operate() {
 		case !b.wanted || b.w.clientSet.copier == nil || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
 		case r.Created && b.abandoned == r.Series:
 			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
+		case b.w.tier != nil && r.Created && !b.w.faultsEnded && !oneIn(b.rng, 8): // Backups would take most of the steps.
 		case !r.Requested:
 			b.propose(metadata.BackupOp{Step: metadata.BackupRequest})
 		case len(r.Kept) > 0 && !b.w.faultsEnded && oneIn(b.rng, 30):
@@ -179,8 +184,9 @@ func (b *backups) completes() func() string {
 // finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
 func (b *backups) finish() {
 	w := b.w
-	if b.restoreEnds() && b.mustSucceed() && w.runFor(max(0, b.store.lateUntil-w.now)) && b.leavesNoGarbage() {
+	if b.restoreEnds() && b.mustSucceed() && w.tier.settles() && w.runFor(max(0, b.store.lateUntil-w.now)) && b.leavesNoGarbage() {
 		b.forge()
+		w.tier.await(galgo.LocalRetentionOff)
 	}
 	b.cancel()
 	b.check.kept()

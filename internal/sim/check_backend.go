@@ -66,6 +66,9 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted,
 			}
 			q.op, q.remote = served()
+			if t := b.n.w.tier; t != nil && req.Key == historyConsumer {
+				t.reads.planned = &q
+			}
 			if !q.remote || req.PassThrough == 0 { // Otherwise the other node has left batches compressed.
 				q.read()
 			}

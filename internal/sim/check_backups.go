@@ -140,6 +140,8 @@ func (c *backupCheck) deletes(n *node, name string) {
 	case c.w.failure != nil:
 	case c.needs(name):
 		c.w.fail("kept", "%v deletes %s, which a kept backup needs", n, name)
+	case uploadGroup(name) != 0:
+		c.w.tier.uploads.deletes(n, name)
 	case r.Running && id.Number == r.Last:
 		c.w.fail("kept", "%v deletes %s, whose attempt is running", n, name)
 	}
@@ -153,6 +155,9 @@ func (c *backupCheck) garbage() string {
 		if uint64(id.Series) == r.Series && !c.needs(name) && (kind != archive.Owners || id.Number < r.Attempts[0].Number) {
 			return fmt.Sprintf("the store has %s, which no kept backup needs", name)
 		}
+	}
+	if c.w.tier != nil {
+		return c.w.tier.uploads.garbage()
 	}
 	return ""
 }
@@ -203,6 +208,18 @@ func (c *backupCheck) read(id archive.ID, manifest []byte) (*checkedBackup, erro
 			}
 		}
 	}
+	for _, s := range b.Uploads() {
+		if s.Lost {
+			c.w.cover.TierLostInBackup++
+			continue
+		}
+		content := c.w.tier.uploads.contents[s.Uploaded.Upload]
+		if content == nil {
+			return nil, objstore.ErrNotFound
+		}
+		c.w.cover.TierBackedUp++
+		b.objects = append(b.objects, content.objects...)
+	}
 	machine, err := metadata.Decode(b.State, b.Clients)
 	if err != nil {
 		return nil, err
@@ -228,8 +245,16 @@ func (c *backupCheck) readExtent(series *archive.Series, p *archive.Partition, e
 
 // batches returns those of a partition in a backup that has been read.
 func (c *backupCheck) batches(p *archive.Partition) (all []decodedBatch) {
-	for e := range p.Extents() {
-		all = append(all, c.extents[*e]...)
+	if p.Partial {
+		p = p.Prefix()
+	}
+	for _, s := range p.Segments {
+		if s.InUpload() {
+			all = append(all, c.w.tier.uploads.contents[s.Uploaded.Upload].batches...)
+		}
+		for _, e := range s.Extents {
+			all = append(all, c.extents[e]...)
+		}
 	}
 	return all
 }
@@ -323,8 +348,13 @@ func (g *groupModel) hasOffsetsAt(op vsr.Op, offsets []archive.StoredOffset) boo
 
 // compareBatches returns an error unless batches have all messages that the partition has as of an op, and no others.
 func (g *groupModel) compareBatches(op vsr.Op, batches []decodedBatch) error {
-	sends, next := g.at(op)
-	low := g.lowAt(op)
+	_, next := g.at(op)
+	return g.compareRange(op, batches, g.lowAt(op), next)
+}
+
+// compareRange is compareBatches for the offsets from low up to next.
+func (g *groupModel) compareRange(op vsr.Op, batches []decodedBatch, low, next uint64) error {
+	sends, _ := g.at(op)
 	want := low
 	skipRemoved := func() {
 		for want < next && !g.has(op, want) {

@@ -139,7 +139,7 @@ func (r *checkedReplicas) Marked(groups []uint64, done func([]*partition.Export,
 // checkPinned checks that the oldest file of a state has lasted until the end of its cut.
 func (r *checkedReplicas) checkPinned(p pinnedState) {
 	w := r.n.w
-	if len(p.Segments) == 0 || r.installs[p.group] {
+	if len(p.Segments) == 0 || p.Segments[0].Upload.Exists() || r.installs[p.group] {
 		return
 	}
 	s, g := p.Segments[0], w.model.group(p.group)

@@ -281,11 +281,15 @@ func differenceAt(a, b []byte) int {
 func (w *world) readAll() {
 	w.model.transactions.checkComplete(w)
 	for _, n := range w.nodes {
-		for p := range n.engine.View().AllPartitions() {
-			q := &pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: vsr.GroupID(p.Group), count: 1 << 30}
-			for more := true; more; more = q.resumeAt > 0 {
-				q.readNow(p.Group)
-			}
+		w.readAllAt(n)
+	}
+}
+
+func (w *world) readAllAt(n *node) {
+	for p := range n.engine.View().AllPartitions() {
+		q := &pollCheck{plan: new(partition.Plan), n: n, process: n.process, group: vsr.GroupID(p.Group), count: 1 << 30}
+		for more := true; more; more = q.resumeAt > 0 {
+			q.readNow()
 		}
 	}
 }

@@ -24,7 +24,7 @@ func (w *world) progressUnderLoad() {
 		return
 	}
 	checks := []func(){w.growth.ends, w.replicasCatchUp}
-	if w.mirrors == nil { // These would take most of its run, after the mirror has ended.
+	if w.mirrors == nil && w.tier == nil { // These would take most of their runs.
 		checks = append(checks, w.transfers.run, w.compacts)
 	}
 	for _, check := range checks {

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"errors"
 	"slices"
 
 	"galgo"
@@ -181,14 +182,23 @@ func (l *lostMajority) deletedBelow(g *groupModel, generation uint64) (below uin
 // read returns the payloads up to an offset, by their offsets, and the first offset of the partition.
 func (l *lostMajority) read(from *survivor, p *metadata.Partition, last uint64) (stored map[uint64][]byte, first uint64) {
 	stored = map[uint64][]byte{}
-	for end := uint64(0); end <= last && l.w.failure == nil; {
+	for end, until := uint64(0), l.w.now+convergeTimeout; end <= last && l.w.failure == nil; {
 		var plan partition.Plan
 		var reply partition.Reply
 		l.ask("a poll", p, []*survivor{from}, func(s *survivor, done func(galgo.Code)) {
 			request := backend.PollRequest{Group: p.Group, Kind: galgo.ConsumerSingle, Strategy: galgo.FromOffset(end), Uncommitted: true, Count: 1 << 30, Plan: &plan}
 			s.running.Poll(request, func(r backend.PollReply) { done(r.Code) })
 		})
-		if err := plan.Read(&reply); err != nil || reply.Count == 0 {
+		plan.Cold = from.cold
+		err := plan.Read(&reply)
+		if _, pending := errors.AsType[*partition.Pending](err); pending && l.w.now < until && l.w.runFor(5*millisecond) {
+			l.w.cover.TierRecovered++
+			continue
+		}
+		if plan.HasUploads() && from.running.View().Backups().Created {
+			l.w.fail("recovery", "group %d has uploads, but the cluster stays in its series", p.Group)
+		}
+		if err != nil || reply.Count == 0 {
 			l.w.fail("recovery", "group %d has no message from offset %d on: %v", p.Group, end, err)
 		}
 		first, end = plan.First, reply.Last+1

@@ -73,6 +73,7 @@ const (
 	workSegments
 	workRetain
 	workCoordinate
+	workTier
 	works
 )
 

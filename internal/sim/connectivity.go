@@ -23,7 +23,7 @@ func (n *node) startCluster(members *groups.Members, rng *rand.Rand) {
 	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
 	n.tasks.Go(func() { n.cluster.Watch(ctx) })
 	s := services.New(services.Options{
-		Self: n.id, Engine: e, Peers: n.rpc, Clock: n.tasks, Random: rng.Uint64, Timeout: duration(w.plan.electionTimeout()),
+		Self: n.id, Engine: e, Peers: n.rpc, Clock: n.tasks, Cold: n.cold, Random: rng.Uint64, Timeout: duration(w.plan.electionTimeout()),
 		Note:     func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
 		Balancer: balancer.Options{Nodes: w.plan.replicas, Enabled: true, Periods: w.plan.balancerPeriods()}, Resize: n.resizeOptions(),
 		Taps: services.Taps{
@@ -108,6 +108,8 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 		n.cluster.Router.HandleCall(from, subject, request, respond)
 	case subject == peer.SubjectMirror:
 		n.mirrors.HandleCall(request, respond)
+	case subject == peer.SubjectTier:
+		n.tier.service.HandleCall(request, respond)
 	case subject == peer.SubjectBackup:
 		n.w.backups.faults.deliver(n, request, respond)
 	default:

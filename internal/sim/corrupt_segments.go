@@ -213,8 +213,13 @@ func (a *segmentAtlas) forgeOn(n *node) (s corruptRange, ok bool) {
 	if !w.plan.faults[faultDecay] || len(w.nodes) < 3 || n.keys != nil || w.failure != nil {
 		return s, false
 	}
+	return a.forgeIn(n, a.anySegment(n))
+}
+
+func (a *segmentAtlas) forgeIn(n *node, file string) (s corruptRange, ok bool) {
+	w := a.w
 	a.survey()
-	all := slices.DeleteFunc(batchesOf(n, a.anySegment(n)), func(s corruptRange) bool { return !a.spare(n, s.storedBatch) })
+	all := slices.DeleteFunc(batchesOf(n, file), func(s corruptRange) bool { return !a.spare(n, s.storedBatch) })
 	if len(all) == 0 {
 		return s, false
 	}

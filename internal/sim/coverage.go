@@ -103,6 +103,16 @@ type Coverage struct {
 	RestoresRemoved                                         int // cancelled or failed
 	StoresAway, StoresEmpty, Clones                         int
 
+	TierUploaded, TierCopied, TierAdopted, TierBorrowed          int // segments; the last: adopted from another series
+	TierEvicted, TierEvictedEarly, TierRecalled, TierDamaged     int // files
+	TierLatePurged, TierLateDropped, TierLateRewritten           int // uploads whose segment was gone before their op
+	TierLateDeposed, TierLateRepeated                            int // whose node no longer led; whose segment had got another
+	TierPowerBefore, TierPowerAfter, TierPowerInRecall           int // before the checkpoint of an eviction; after the removal
+	TierBackedUp, TierLostInBackup, TierMended, TierForged       int // uploads
+	TierDeleted                                                  int // objects
+	TierPolls, TierPollsDelayed, TierHistoryPolls, TierRecovered int // served by the store; in an outage; through a broker; after a recovery
+	TierOutages, TierThousandsRead                               int
+
 	MirrorCopied, MirrorVerified                     int // records
 	MirrorAborted, MirrorHoles, MirrorSkipped        int // records that were not copied: aborted; compacted; deleted
 	MirrorCommits, MirrorTrims, MirrorDropped        int // the last: truncations of copies that follow

@@ -17,7 +17,7 @@ const gapOffsets = 40
 // reachesLevel5 reports whether the run raises the cluster to schema.Level5. Three in four do among single nodes
 // and clusters that grow. The others keep the rules of existing clusters under test.
 func (w *world) reachesLevel5() bool {
-	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas || w.plan.mirrors || w.plan.work.queues.workers > 0)
+	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas || w.plan.mirrors || w.plan.tiered || w.plan.work.queues.workers > 0)
 }
 
 // highestRaise returns the raise that a client proposes. A cluster that grows goes on from there; see growth.raise.

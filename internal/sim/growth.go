@@ -133,6 +133,9 @@ func (g *growth) begin() {
 	if g.w.mirrors != nil && !g.w.faultsEnded { // Moves would take most of the steps.
 		most *= 5
 	}
+	if g.w.tier != nil && !g.w.faultsEnded && g.raised && g.changing == nil {
+		most = 400 * millisecond
+	}
 	g.w.after(between(g.rng, 10*millisecond, most), func() {
 		g.step()
 		g.begin()

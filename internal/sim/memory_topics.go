@@ -34,6 +34,12 @@ func (m *model) forgetLost(g *groupModel, op vsr.Op) {
 		g.gaps.lost = append(g.gaps.lost, lost.generation)
 		lost.send.stored = slices.DeleteFunc(lost.send.stored, func(at storedSend) bool { return at.op > op })
 	}
+	if n := len(g.uploads); n > 0 && g.uploads[n-1].op > op {
+		g.uploads = slices.DeleteFunc(g.uploads, func(s *uploadedSegment) bool { return s.op > op })
+		if !m.w.excused(excuseShortLog, m.w.nodes[0].corrupt) {
+			m.w.fail("durability", "group %d restarts with op %d, and has forgotten an upload", g.id, op)
+		}
+	}
 	g.compaction.forget(op)
 	g.forgetImports(op)
 	g.gaps.forget(op)

@@ -66,7 +66,7 @@ func (c mirrorClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 func (n *node) startMirrors(rng *rand.Rand) {
 	c := mirrorClock{n.tasks}
 	o := mirror.Options{
-		Backend: n.backend, Local: n.engine, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
+		Backend: n.backend, Local: n.engine, Cold: n.cold, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
 		Open:   func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
 		Extras: func() []mirror.Extra { return nil },
 	}

@@ -48,6 +48,7 @@ type groupModel struct {
 	imports     importModel
 	copy        *copyModel // nil unless a mirror has created it
 	gaps        gapModel
+	uploads     []*uploadedSegment
 	queues      partitionQueues
 	sends       []storedSend
 	purges      []storedPurge
@@ -190,7 +191,7 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 	}
 	var err error
 	switch p.Operation {
-	case partition.OpImport, partition.OpImported, partition.OpSource:
+	case partition.OpImport, partition.OpImported, partition.OpAdopt, partition.OpSource:
 		err = m.learnImport(g, p)
 	case partition.OpSend:
 		m.checkNotRestoring(g.id, "a send")
@@ -199,6 +200,8 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		}
 		m.learnGap(g, p)
 		err = m.learnSend(g, p)
+	case partition.OpUploaded:
+		err = m.w.tier.uploads.learn(g, p)
 	case partition.OpHistory:
 		err = m.learnHistory(g, p)
 	case partition.OpStoreOffset:

@@ -28,7 +28,8 @@ type importModel struct {
 
 type importedBatch struct {
 	decodedBatch
-	op vsr.Op
+	op      vsr.Op
+	adopted bool
 }
 
 func (im *importModel) end() uint64 {
@@ -62,6 +63,8 @@ func (m *model) learnImport(g *groupModel, p *vsr.Prepare) error {
 			m.endImport(g, p.Op, end)
 		}
 		return err
+	case p.Operation == partition.OpAdopt:
+		return m.w.tier.uploads.learnAdoption(g, p)
 	case p.Offset > 0 && batch.Batch(p.Body).BaseOffset() != p.Offset:
 		return nil
 	}
@@ -72,7 +75,7 @@ func (m *model) learnImport(g *groupModel, p *vsr.Prepare) error {
 		if err != nil {
 			return err
 		}
-		im.batches = append(im.batches, importedBatch{d, p.Op})
+		im.batches = append(im.batches, importedBatch{d, p.Op, false})
 	}
 	return nil
 }
@@ -194,7 +197,8 @@ func (s importSource) compare(im *importModel, end *partition.ImportEnd) error {
 	if end.First < start.First || end.First > max(start.First, start.described.DeletedBelow) {
 		return fmt.Errorf("it starts at offset %d, and its backup at %d", end.First, start.First)
 	}
-	if !slices.EqualFunc(im.batches, want, func(a importedBatch, b decodedBatch) bool { return a.BatchID == b.BatchID }) {
+	got := slices.DeleteFunc(slices.Clone(im.batches), func(b importedBatch) bool { return b.adopted && b.end <= end.First }) // A segment is adopted whole.
+	if !slices.EqualFunc(got, want, func(a importedBatch, b decodedBatch) bool { return a.BatchID == b.BatchID }) {
 		return fmt.Errorf("its %d batches up to offset %d are not the %d of its backup", len(im.batches), im.end(), len(want))
 	}
 	var offsets []archive.StoredOffset

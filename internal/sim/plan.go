@@ -25,6 +25,7 @@ type plan struct {
 	grows     bool
 	schemas   bool // clients use the schema registry
 	mirrors   bool
+	tiered    bool
 	clients   int
 	steps     int // events until all faults end
 	config    config.Config
@@ -129,7 +130,7 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName, mirrorsName)
+	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName, mirrorsName, tierName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -154,6 +155,7 @@ func (o *Options) takeLevel5(name string, p part) (named bool) {
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
 	unnamed := len(o.Faults) == 0
+	tiered := o.takeTier()
 	rebalances, schemas, queues := o.takeFault(rebalanceName), o.takeLevel5(schemasName, partSchemas), o.takeLevel5(queuesName, partQueues)
 	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
 	p := plan{
@@ -166,6 +168,7 @@ func draw(o Options) (plan, error) {
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
 		schemas:  schemas,
+		tiered:   tiered,
 		mirrors:  o.takeMirrors(),
 	}
 	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
@@ -249,6 +252,7 @@ func draw(o Options) (plan, error) {
 	p.favorSchemas()
 	p.drawQueues(o, queues)
 	p.favorMirrors(o)
+	p.favorTier(o)
 	p.fitGrowth()
 	return p, nil
 }
@@ -384,6 +388,9 @@ func (p *plan) String() string {
 	}
 	if p.mirrors {
 		on[len(on)-1] += "; mirrors"
+	}
+	if p.tiered {
+		on[len(on)-1] += "; tier"
 	}
 	if q := p.work.queues; q.workers > 0 {
 		on[len(on)-1] += fmt.Sprintf("; queues with %+v", q)

@@ -28,7 +28,7 @@ var beforeRecovery = []fault{faultCrash, faultPower, faultDoom, faultPause, faul
 
 // playRecovery is play for a run with recoverName, which has been taken from its options.
 func playRecovery(o Options, traced bool) (*world, error) {
-	features := slices.DeleteFunc([]string{schemasName, queuesName, mirrorsName}, func(name string) bool { return !o.takeFault(name) })
+	features := slices.DeleteFunc([]string{schemasName, queuesName, mirrorsName, tierName}, func(name string) bool { return !o.takeFault(name) })
 	if len(o.Faults) > 0 {
 		return nil, fmt.Errorf("%s chooses its own faults; leave out %s", recoverName, strings.Join(o.Faults, ", "))
 	}

@@ -79,6 +79,7 @@ func (r *restores) operate() {
 		case last.Running():
 		case oneIn(r.rng, 6):
 			r.resumeRetention()
+		case r.w.tier != nil && r.w.cover.TierBackedUp == 0: // There is nothing to adopt yet.
 		case last.Number < restoresMax:
 			r.begin(!oneIn(r.rng, 4))
 		}
@@ -110,7 +111,7 @@ func (r *restores) resumeRetention() {
 // begin requests a restore. Without pin, its backup may expire before the restore has begun.
 func (r *restores) begin(pin bool) {
 	req, ok := r.drawRequest(pin)
-	if last := r.view().Restore(); !ok || last.Running() || r.view().Level() < schema.Level3 || !r.view().Bootstrapped() {
+	if last := r.view().Restore(); !ok || last.Running() || r.view().Level() < schema.Level3 || !r.view().Bootstrapped() || r.w.tier != nil && r.view().Level() < schema.Level5 {
 		return
 	}
 	r.call(fmt.Sprintf("%+v", req), func(ctx context.Context, s *restore.Service) error {
@@ -221,6 +222,9 @@ func (b *backups) inherit(from *backups) {
 	for _, name := range from.store.Names() {
 		data, _ := from.store.Object(name)
 		b.store.SetObject(name, data)
+	}
+	if b.w.tier != nil {
+		b.w.tier.uploads.contents = from.w.tier.uploads.contents
 	}
 	b.options.Keys, b.check.keys, b.check.backups, b.check.extents = from.options.Keys, from.options.Keys, from.check.backups, from.check.extents
 }

@@ -99,7 +99,7 @@ func (w *world) assemble() {
 	if w.plan.faults[faultBackup] {
 		w.backups = newBackups(w)
 	}
-	w.clientSet, w.atlas, w.growth = newClientSet(w), newSegmentAtlas(w), newGrowth(w)
+	w.clientSet, w.atlas, w.growth, w.tier = newClientSet(w), newSegmentAtlas(w), newGrowth(w), newColdTier(w)
 }
 
 // begin starts the nodes, the load and the faults.
@@ -141,6 +141,9 @@ func (w *world) beginLoad() {
 	w.clientSet.begin()
 	if w.backups != nil {
 		w.clientSet.beginCopier()
+	}
+	if w.tier != nil {
+		w.tier.operate()
 	}
 	if w.plan.schemas {
 		w.clientSet.beginSchemaClients()

@@ -101,7 +101,9 @@ func (a *segmentAtlas) survey() {
 		maps.DeleteFunc(a.saved[n.id], func(group vsr.GroupID, _ vsr.Op) bool { return !n.hasReplica(group) })
 		if slices.ContainsFunc(a.ranges, func(s corruptRange) bool { return s.n == n }) {
 			durable := n.disk.Durable()
-			a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && (a.dropped(s) || s.repaired(durable)) })
+			a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool {
+				return s.n == n && (a.dropped(s) || s.repaired(durable) || a.w.isCold(s.storedBatch, durable))
+			})
 		}
 	}
 }
@@ -183,6 +185,9 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if !a.touched[n.id] {
 		a.w.fail("mending", "node %d reports corruption in a segment that no fault has corrupted: %v", n.id, args)
 	}
+	if strings.Contains(fmt.Sprint(args), "polls read the object store") {
+		a.w.cover.TierDamaged++
+	}
 	if msg != "corruption repaired" {
 		return
 	}
@@ -229,13 +234,13 @@ func (a *segmentAtlas) waitsFor() string {
 		return fmt.Sprintf("unrepaired corruption in %v", slices.Sorted(maps.Keys(waiting)))
 	}
 	for _, s := range a.ranges {
-		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.repaired(s.n.disk) {
+		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && !s.repaired(s.n.disk) && !a.w.isCold(s.storedBatch, s.n.disk) {
 			return fmt.Sprintf("%v has corruption in %s at byte %d", s.n, s.file, s.Pos)
 		}
 	}
 	for _, s := range a.indexes {
 		got := s.n.disk.Bytes(indexOf(s.file))
-		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && (len(got) <= s.at || got[s.at] != s.right[s.at]) {
+		if a.w.retains(s.storedBatch, s.n.commitMin(s.group)) && !waiting[s.file] && (len(got) <= s.at || got[s.at] != s.right[s.at]) && !a.w.isCold(s.storedBatch, s.n.disk) {
 			return fmt.Sprintf("%v has corruption in the index of %s at byte %d", s.n, s.file, s.at)
 		}
 	}
@@ -280,6 +285,6 @@ func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 // explains reports whether injected corruption explains the code of a poll that another node has read.
 func (a *segmentAtlas) explains(group vsr.GroupID, code galgo.Code) bool {
 	return code == galgo.CodeCannotReadMessage && slices.ContainsFunc(a.w.nodes, func(n *node) bool {
-		return (a.w.plan.grows || n.isMember(group)) && (a.mayBeCorrupt(n) || n.faulted)
+		return (a.w.plan.grows || n.isMember(group)) && (a.mayBeCorrupt(n) || n.faulted || a.w.tier != nil && a.w.tier.reads.unreadable)
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror"
+	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/vsr/membership"
 )
@@ -29,9 +30,11 @@ type serving struct {
 	backend     *checkedBackend
 	cluster     *services.Services // Nil on a single node.
 	remote      remoteReads
-	holder      *backup.Holder   // Nil unless the run makes backups.
-	restore     *restore.Service // The same.
-	mirrors     *mirror.Service  // Nil unless the run has a mirror.
+	holder      *backup.Holder       // Nil unless the run makes backups.
+	restore     *restore.Service     // The same.
+	mirrors     *mirror.Service      // Nil unless the run has a mirror.
+	cold        partition.ColdSource // Nil unless the run has the tier.
+	tier        nodeTier
 	broker      *broker.Broker
 	coordinator *groups.Coordinator[*singleMember] // Nil if the run has Kafka groups,
 	groupServer kafka.GroupServer                  // which this one serves.
@@ -42,6 +45,7 @@ func (n *node) startServices(members *groups.Members) {
 	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
 	n.tasks = &scheduler{n: n, rng: rng}
 	n.rpc = &rpc{from: n, conns: map[membership.NodeID]*rpcConn{}}
+	n.cold = w.tier.openCache(n)
 	e := n.engine
 	e.Announce(func(netip.Addr) backend.Membership { return n.membership(e) }, func() backend.Stats { return backend.Stats{} })
 	var b backend.Backend = e
@@ -54,7 +58,7 @@ func (n *node) startServices(members *groups.Members) {
 	n.broker = broker.New(broker.Options{
 		Hasher: plainPasswords{}, Logger: slog.New(slog.DiscardHandler), Clock: n.tasks, Random: randomBytes{rng}, ReadAheadMax: 1, Isolated: isolated, CannotServe: cannotServe,
 		ReplyTimeout: duration(w.plan.work.replyTimeout), HeartbeatInterval: duration(w.plan.work.heartbeat),
-		FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
+		Cold: n.cold, FullDisks: e.Replicas().FullDisks, OwnStats: e.Locator.OwnStats, Home: n.home(), Polls: groups.PollLimits{WaitingPerSession: sharedConnections},
 	}, n.backend)
 	n.broker.Serve()
 	if w.plan.work.rebalances.groups > 0 {

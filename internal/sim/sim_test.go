@@ -34,6 +34,12 @@ type aim struct {
 
 // The first aim that matches a counter is used. At least one run in twenty should reach it.
 var aims = []aim{
+	{"^TierRecovered", "tier,recover", 3, nil},
+	{"^TierAdopted|^TierBorrowed", "tier,restore", 1, nil},
+	{"^TierDamaged", "tier,decay", 1, nil},
+	{"^TierLateRewritten", "tier,none", 1, func(p *plan) bool { return p.work.compaction.keys > 0 }},
+	{"^TierLateDeposed|^TierForged", "tier,none", 3, nil},
+	{"^Tier", "tier,power", 1, nil},
 	{"^QueueRestored", "queues,restore", 1, nil},
 	{"^QueueClock", "queues,clock", 1, nil},
 	{"^QueueOpsForgotten|^QueueCopiedAgain|^QueueFailovers|^QueueTakerDied", "queues,power,crash", 1, nil},

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"galgo/internal/backup/archive"
@@ -114,6 +115,9 @@ func objectName(series uint64, kind archive.Kind, o archive.Object) string {
 // parseName returns the attempt that writes an object, and its kind. Markers and keys have none.
 func parseName(name string) (attempt archive.ID, kind archive.Kind) {
 	for _, kind := range []archive.Kind{archive.Packs, archive.Indexes, archive.Manifests, archive.Owners} {
+		if !strings.Contains(name, string(kind)) {
+			continue
+		}
 		if _, err := fmt.Sscanf(name, "%16x/"+string(kind)+"/%10d", (*uint64)(&attempt.Series), &attempt.Number); err == nil {
 			return attempt, kind
 		}
@@ -130,6 +134,11 @@ type storeClient struct {
 // Put implements objstore.Store.
 func (c storeClient) Put(ctx context.Context, name string, data []byte) error {
 	b := c.w.backups
+	if group := uploadGroup(name); group != 0 {
+		c.w.tier.faults.stall(c.n, group, 4)
+		c.w.logf("%v puts %s", c.n, name)
+		return c.Store.Put(ctx, name, data)
+	}
 	id, kind := parseName(name)
 	for _, r := range [...]refusedWrites{c.unmounted, c.clone} {
 		if kind != "" && uint64(id.Series) == r.series && id.Number > r.after {

@@ -3,11 +3,13 @@ package sim
 import (
 	"slices"
 
+	"galgo/internal/backup/archive"
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
+	"galgo/internal/tier/cache"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -66,6 +68,11 @@ func (s *survivor) run(all []*survivor) (err error) {
 	}
 	if s.running, err = engine.Open(s.disk, o); err != nil {
 		return err
+	}
+	if t := s.w.tier; t != nil {
+		s.tasks = &scheduler{n: s.node, rng: t.rng}
+		s.rpc = &rpc{from: s.node}
+		s.cold = cache.New(cache.Options{Catalog: archive.NewCatalog(&t.uploads.direct, s.w.backups.options.Keys), Clock: s.tasks, Bytes: t.cacheBytes})
 	}
 	for i, d := range s.running.Drivers() {
 		loops[i].driver = d

@@ -114,6 +114,7 @@ func (t *tap) Remove(name string) error {
 	if err := t.call(memdisk.OpRemove, name, 0); err != nil {
 		return err
 	}
+	t.w.nodes[t.node].tier.replicas.removes(name)
 	return t.d.Remove(name)
 }
 

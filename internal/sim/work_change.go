@@ -97,6 +97,9 @@ func (c *client) drawChange(kind work) (changeInput, schema.Operation, []byte) {
 		}
 		in.kind = renameTopic
 		return in, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: topic, Name: in.other}.Append(nil)
+	case workTier:
+		in.kind = unchecked
+		return in, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: stream, Topic: topic, Name: in.topic, Options: c.w.tier.options()}.Append(nil)
 	case workUser:
 		return c.drawUser(in)
 	case workSegments:

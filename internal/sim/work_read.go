@@ -64,7 +64,7 @@ func (c *client) pollOf(g *metadata.Partition) {
 		case oneIn(c.rng, 20): // Read late, when files may have been removed.
 			w.after(between(c.rng, 1, 3*second), q.read)
 		default:
-			q.read()
+			q.readPatiently(5)
 		}
 	})
 }
@@ -96,6 +96,9 @@ type pollCheck struct {
 	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
 	resumeAt uint64 // unless 0, the response was full and ended before this offset
+
+	pending *partition.Pending // what its last read has lacked from the store
+	waited  bool               // any of its reads has
 
 	uncommitted, earlyCommits bool
 }
@@ -193,7 +196,10 @@ func (q *pollCheck) read() {
 		w.cover.PollsOfDisk++
 	}
 	var reply partition.Reply
-	if suspect, err := q.plan.ReadOrSuspect(&reply); err != nil {
+	q.plan.Cold = q.n.cold
+	if suspect, err := q.plan.ReadOrSuspect(&reply); q.lacksCold(err) {
+		return
+	} else if err != nil {
 		q.failed(err)
 		if suspect != nil {
 			q.pollAgain(suspect)
@@ -229,7 +235,7 @@ func (q *pollCheck) read() {
 		rest = tail
 	}
 	w.cover.PolledMessages += got
-	if got < len(want) && reply.Bytes > segment.ReplyMax-1<<20 { // No message is that large.
+	if got < len(want) && (reply.Bytes > segment.ReplyMax-1<<20 || got > 0 && q.plan.HasUploads()) { // No message is that large, but a block may be in the store.
 		q.resumeAt = want[got]
 	} else if got < len(want) && (q.bytes == 0 && !q.plan.Lenient() && !q.remote || got == 0) {
 		w.fail("polls", "poll of group %d at node %d from offset %d: %d messages, want %d of %d as of op %d", q.group, q.n.id, want[0], got, len(want), next, q.op)
@@ -263,7 +269,7 @@ func sendAt(sends []storedSend, offset uint64) (_ *storedSend, index int) {
 // a poll too rarely.
 func (q *pollCheck) readWithFault(count uint32) {
 	w := q.n.w
-	if !q.plan.OnDisk() || w.faultsEnded || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.mayBeCorrupt(q.n) || w.cover.PollsOfDisk%8 != 0 {
+	if !q.plan.OnDisk() || q.plan.HasUploads() || w.faultsEnded || !w.plan.faults[faultIO] || q.n.faulted || w.atlas.mayBeCorrupt(q.n) || w.cover.PollsOfDisk%8 != 0 {
 		return
 	}
 	q.n.disk.Inject(memdisk.Fault{Class: memdisk.Fail, Ops: memdisk.OpRead, Match: isSegment})
@@ -388,10 +394,22 @@ func (c *client) compareOffset(n *node, group vsr.GroupID, op vsr.Op, k consumer
 	}
 }
 
-// readNow polls a partition from its first message, or from where the last response was full, without network delays. It retries, because a
-// node without a recent heartbeat from its primary may refuse the poll.
-func (q *pollCheck) readNow(group uint64) {
-	w := q.n.w
+// readNow polls a partition from its first message, or from where the last response was full, without network delays.
+func (q *pollCheck) readNow() {
+	w, from, until := q.n.w, q.resumeAt, q.n.w.now+progressTimeout
+	for q.planNow(); w.failure == nil; q.planNow() {
+		if q.read(); q.pending == nil {
+			return
+		}
+		if q.resumeAt = from; w.runFor(3*millisecond) && w.now > until {
+			w.fail("cold", "%v never gets offset %d of group %d from the store: %v", q.n, from, q.group, q.pending)
+		}
+	}
+}
+
+// planNow makes the plan for readNow. It retries, because a node without a recent heartbeat from its primary may refuse the poll.
+func (q *pollCheck) planNow() {
+	w, group := q.n.w, uint64(q.group)
 	q.strategy, q.resumeAt = galgo.FromOffset(q.resumeAt), 0
 	code, busy := galgo.CodeTransientNotAccepted, false
 	ask := func() {
@@ -409,8 +427,5 @@ func (q *pollCheck) readNow(group uint64) {
 	}
 	if code != galgo.CodeOK {
 		w.fail("polls", "poll of group %d at node %d ends with %v", q.group, q.n.id, code)
-	}
-	if w.failure == nil {
-		q.read()
 	}
 }

@@ -61,6 +61,7 @@ type world struct {
 	schemas      *schemaCheck
 	queues       *queueCheck  // nil unless the run has queues
 	mirrors      *mirrorCheck // nil unless the run has a mirror
+	tier         *coldTier    // nil unless the run has one
 	growth       *growth
 	history      history
 	memberships  map[vsr.GroupID]membership.List // see membershipOf
