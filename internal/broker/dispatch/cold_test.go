@@ -51,5 +51,14 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 		if code := r.readNew(&found, 1, new(r.stats()), true); code != galgo.CodeOK || found.To == 0 {
 			t.Errorf("once the store is back, the scan reaches %d, %v", found.To, code)
 		}
+
+		// The store works again, but the message is not in the cache.
+		time.Sleep(storeAwayFor)
+		away.Store(true)
+		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
+		g.Runs = []queue.Run{{To: 1}}
+		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || len(g.Runs) != 1 {
+			t.Errorf("long after the outage, the worker gets %+v, %v", g.Runs, code)
+		}
 	})
 }

@@ -116,6 +116,10 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 // coldRunsMax bounds the runs of a grant that are passed over because the object store does not deliver them.
 const coldRunsMax = 64
 
+// storeAwayFor is how long no grant waits for the object store after one has waited in vain. It must end by itself: each take
+// may get other messages, which no read finds without a wait.
+const storeAwayFor = 2 * stallTimeout
+
 // readRuns waits for the object store only while it has no message, and for a small part of the lease. Then it tries the later
 // runs, which may be local.
 func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
@@ -127,14 +131,18 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 		return got.Code
 	}
 	_, lacking := f.RetryCold(g.caller.ctx, 0, attempt)
-	if lacking && !g.from.storeAway.Load() {
+	if clk := g.caller.service.cfg.Clock; !lacking {
+		g.from.storeAwayAt.Store(0)
+	} else if clk.Now().Sub(time.UnixMilli(g.from.storeAwayAt.Load())).Abs() >= storeAwayFor {
 		ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.
 		defer cancel()
-		defer g.caller.service.cfg.Clock.AfterFunc(g.Lease/4, cancel).Stop()
+		defer clk.AfterFunc(g.Lease/4, cancel).Stop()
 		defer f.Lend(g.reserved)()
-		_, lacking = f.RetryCold(ctx, stallTimeout, attempt)
+		if _, lacking = f.RetryCold(ctx, stallTimeout, attempt); lacking {
+			g.from.storeAwayAt.Store(clk.Now().UnixMilli())
+		}
 	}
-	for g.from.storeAway.Store(lacking); lacking && passed < min(len(g.Runs)-1, coldRunsMax); {
+	for lacking && passed < min(len(g.Runs)-1, coldRunsMax) {
 		passed++
 		_, lacking = f.RetryCold(g.caller.ctx, 0, attempt)
 	}
