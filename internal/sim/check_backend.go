@@ -63,7 +63,7 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
 			q := pollCheck{
 				n: b.n, process: b.process, group: vsr.GroupID(req.Group), consumer: consumerKey{req.Kind, req.Key},
-				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted,
+				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted, shadows: true,
 			}
 			q.op, q.remote = served()
 			if t := b.n.w.tier; t != nil && req.Key == historyConsumer {

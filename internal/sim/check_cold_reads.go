@@ -37,6 +37,16 @@ func (c *coldReads) foundUnreadable(n *node, u partition.Upload, err error) {
 	}
 }
 
+// loadedBlocks reads from a cache without making it load or reserve anything.
+type loadedBlocks struct{ partition.ColdSource }
+
+func (c loadedBlocks) Block(q partition.ColdQuery) (partition.ColdBlock, error) {
+	q.Optional = true
+	return c.ColdSource.Block(q)
+}
+
+func (loadedBlocks) Advance(partition.ColdBlock, uint64, []partition.ColdSegment) {}
+
 // lacksCold reports whether the store explains the error of a read.
 func (q *pollCheck) lacksCold(err error) bool {
 	w := q.n.w

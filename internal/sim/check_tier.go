@@ -7,6 +7,7 @@ import (
 
 	"galgo"
 	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
@@ -35,6 +36,7 @@ func (t *coldTier) settles() bool {
 		func() { t.await(retention) },
 		func() { t.reads.crowdReads(longest) },
 		func() { w.readAllAt(pick(t.rng, w.nodes...)) },
+		t.pinColdBackup,
 		func() { t.await(galgo.LocalRetentionOff) },
 	} {
 		if w.failure == nil {
@@ -44,11 +46,22 @@ func (t *coldTier) settles() bool {
 	return w.failure == nil
 }
 
+// pinColdBackup keeps a backup for a second cluster, which adopts only the uploads of topics that have the option.
+func (t *coldTier) pinColdBackup() {
+	b := t.w.backups
+	if b.restores == nil || !t.w.awaitUnderLoad(b.completes()) {
+		return
+	}
+	newest, _ := b.records().Newest()
+	t.coldBackup = newest.Number()
+	b.propose(metadata.BackupOp{Step: metadata.BackupPin, Number: t.coldBackup})
+}
+
 // outlastsOutage checks that a partition takes a send and serves it while the store is away, and a reader waits for that. The
 // primary may then get a wrong batch with valid checksums, which it has yet to upload.
 func (t *coldTier) outlastsOutage(g *groupModel) {
 	w, store, c := t.w, t.w.backups.store, t.w.clientSet.clients[0]
-	w.runUntil(second, func() bool { return !store.out })
+	w.runUntil(convergeTimeout, func() bool { return !store.out && c.open == 0 })
 	away := store.faults
 	*pick(t.rng, &away.Away, &away.Denied) = true
 	store.SetFaults(away)

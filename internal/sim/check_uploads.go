@@ -311,6 +311,7 @@ func (r *checkedTier) RecordUpload(u partition.Uploaded, done func(bool)) {
 		w.tier.faults.loseObject(u.Upload)
 	}
 	w.tier.faults.stall(r.n, group, 1)
+	w.tier.faults.repeat(u)
 	r.Replicas.RecordUpload(u, func(ok bool) {
 		if w.logf("%v records the upload of %+v: %t", r.n, archive.NameOf(u.Upload), ok); !ok && w.model.exists(group) && !w.checks.lastSeen(r.n, group).Primary {
 			w.cover.TierLateDeposed++

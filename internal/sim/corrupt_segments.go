@@ -204,6 +204,7 @@ func (a *segmentAtlas) moveForged(s corruptRange) {
 	if !w.runUntil(convergeTimeout, func() bool { return w.waitsFor() == "" }) {
 		w.fail("mending", "after the moves of a group with a forged batch: %s", w.waitsFor())
 	}
+	w.tier.await(galgo.LocalRetentionOff)
 	w.checkpointAll()
 }
 

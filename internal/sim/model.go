@@ -331,6 +331,9 @@ func (m *model) learnSend(g *groupModel, p *vsr.Prepare) error {
 	g.sends = append(g.sends, storedSend{op: p.Op, generation: g.generation(), base: g.next, taken: m.takenAt(p), time: g.time, size: uint64(len(p.Body)), checksum: checksum, begun: p.Session, send: s})
 	g.transactional = g.transactional || p.Session > 0
 	m.transactions.stored(m.w, g, p, s)
+	if m.w.tier != nil {
+		m.w.tier.storedAt = m.w.now
+	}
 	g.next += uint64(count)
 	m.w.checks.stored(g, p.Op, s, batch.BaseOffset())
 	return nil

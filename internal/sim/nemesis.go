@@ -101,8 +101,10 @@ func (s *nemesis) next() {
 	})
 }
 
-// mustNotDisturb reports whether a scenario is running that excludes other faults.
-func (s *nemesis) mustNotDisturb() bool { return s.scenario != nil && s.scenario.undisturbed }
+// mustNotDisturb reports whether a scenario is running that excludes other faults, or the tier needs a rest from them.
+func (s *nemesis) mustNotDisturb() bool {
+	return s.scenario != nil && s.scenario.undisturbed || s.w.tier.starves()
+}
 
 // clearFaults ends the lasting faults: cut links, failing disks and paused nodes.
 func (s *nemesis) clearFaults() {
@@ -164,6 +166,9 @@ func (s *nemesis) revive(n *node) {
 	down := between(s.recovery, millisecond, 300*millisecond)
 	if oneIn(s.recovery, 4) {
 		down = between(s.recovery, second, 8*second)
+	}
+	if s.w.tier != nil {
+		down = min(down, 2*second)
 	}
 	if s.w.faultsEnded {
 		down = 10 * millisecond

@@ -19,26 +19,27 @@ import (
 // of the faults, with its own rates and settings (swarm testing). With all faults at once, the
 // frequent ones would hide the rare ones.
 type plan struct {
-	gather    *data.GatherConfig // nil unless the run forces it
-	replicas  int                // nodes
-	founders  int                // the first of them; the others join later
-	grows     bool
-	schemas   bool // clients use the schema registry
-	mirrors   bool
-	tiered    bool
-	clients   int
-	steps     int // events until all faults end
-	config    config.Config
-	timing    vsr.Timing
-	tails     int64
-	files     int    // segment files held open
-	unsynced  int    // Options.UnsyncedSegments of the engine
-	apart     int    // WAL writes of at least this many bytes are synced by a separate call
-	segments  uint64 // the segment size in bytes; 0: the topic's
-	encrypted int    // number of nodes, from the first on, whose disks are encrypted
-	shuffle   uint64 // seeds the order of the members of each group; 0: by node id
-	spread    spreadPlan
-	growth    growthPlan
+	gather     *data.GatherConfig // nil unless the run forces it
+	replicas   int                // nodes
+	founders   int                // the first of them; the others join later
+	grows      bool
+	schemas    bool // clients use the schema registry
+	mirrors    bool
+	tiered     bool
+	clients    int
+	steps      int // events until all faults end
+	uploadsMax int // with the tier, they also end after so many uploads
+	config     config.Config
+	timing     vsr.Timing
+	tails      int64
+	files      int    // segment files held open
+	unsynced   int    // Options.UnsyncedSegments of the engine
+	apart      int    // WAL writes of at least this many bytes are synced by a separate call
+	segments   uint64 // the segment size in bytes; 0: the topic's
+	encrypted  int    // number of nodes, from the first on, whose disks are encrypted
+	shuffle    uint64 // seeds the order of the members of each group; 0: by node id
+	spread     spreadPlan
+	growth     growthPlan
 
 	faults map[fault]bool
 	// every is the mean time between two faults, in µs.

@@ -197,6 +197,12 @@ func (r *restores) playSecondCluster(o Options, traced bool) {
 	}
 	id := archive.ID{Series: archive.SeriesID(records.Series), Number: newest.Number()}
 	o.Replicas = pick(r.rng, slices.DeleteFunc([]int{1, 1, 3, 3, 5}, func(n int) bool { return n == first.plan.replicas })...)
+	if first.tier != nil {
+		o.Replicas = pick(r.rng, 1, 1, 3)
+		if _, kept := records.Find(first.tier.coldBackup); kept {
+			id.Number = first.tier.coldBackup
+		}
+	}
 	p, _ := draw(o)                                             // It has accepted these options before.
 	p.faults[faultFork], p.faults[faultFailover] = false, false // Scenarios create streams.
 	p.steps, p.work.raiseAt = p.steps/3, 0

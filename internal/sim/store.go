@@ -73,7 +73,7 @@ func (s *store) beginOutage(kind outage) {
 	}
 	f, r := s.faults, s.w.backups.records()
 	// Nothing can tell an empty mount from a new store, and a clone is found only in a true listing.
-	established := r.Created && s.clone.series != r.Series
+	established := r.Created && s.clone.series != r.Series && s.w.backups.abandoned != r.Series
 	switch {
 	case kind == outageEmpty && established:
 		f.Empty, s.unmounted = true, refusedWrites{r.Series, r.Last}

@@ -48,19 +48,26 @@ func (p *plan) favorTier(o Options) {
 		}
 		p.drawQueues(o, oneIn(rng, 8) && !p.mirrors)
 		p.faults[faultFork], p.faults[faultFailover], p.faults[faultSlowDisk] = false, false, false
+		p.faults[faultAmbush], p.faults[faultDoubt] = oneIn(rng, 3) && p.faults[faultAmbush], oneIn(rng, 3) && p.faults[faultDoubt]
+		p.faults[faultPower] = oneIn(rng, 3) || p.faults[faultPower]
+		p.faults[faultReplace] = oneIn(rng, 2) && p.replicas > 1
 		p.faults[faultRestore] = oneIn(rng, 3) && !p.mirrors
 	}
 	p.faults[faultBackup], p.failover.released = true, 0
-	p.steps = cmp.Or(o.Steps, min(p.replicas, 2)*int(between(rng, 8_000, 16_000)))
+	p.steps = cmp.Or(o.Steps, min(p.replicas, 2)*int(between(rng, 6_000, 11_000)))
+	p.uploadsMax = cmp.Or(o.Steps, 60)
 	p.segments, p.tails = pick[uint64](rng, 2<<10, 4<<10, 8<<10), min(p.tails, pick[int64](rng, 4<<10, 4<<10, 1<<20))
-	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big = 2, min(w.apps, 1), min(w.sharedApps, rng.IntN(2)), 0, 0
+	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big = 2, min(w.apps, 1), min(w.sharedApps, pick(rng, 0, 0, 0, 1)), 0, 0
 	w.streams, w.topics, w.partitions = 1, min(w.topics, 2), min(w.partitions, 2)
-	w.think, w.payloadMax = min(max(w.think, 15*millisecond), 40*millisecond), min(w.payloadMax, 128)
+	w.think, w.payloadMax = min(max(w.think, 20*millisecond), 50*millisecond), min(w.payloadMax, 128)
+	w.transactions.producers, w.batchMax = min(w.transactions.producers, 2), min(w.batchMax, 12)
 	w.expiry = pick(rng, 0, 0, uint64(700*millisecond), uint64(2*second))
 	for _, rare := range []work{workRemove, workShrink, workPurge, workGrow, workUser, workLogin, workLogout} {
-		w.weights[rare] = min(w.weights[rare], rng.IntN(2))
+		w.weights[rare] = min(w.weights[rare], pick(rng, 0, 0, 1))
 	}
-	w.timeout, p.every = min(w.timeout, second), min(max(p.every, 300*millisecond), second)
+	w.timeout, p.every = min(w.timeout, second), between(rng, 150*millisecond, 600*millisecond)
+	p.config.System.Shards = min(p.config.System.Shards, 2)
+	p.timing.ElectionTicks = min(p.timing.ElectionTicks, 5*p.timing.HeartbeatTicks+10)
 	p.nodes.jobMax, p.nodes.stall = min(p.nodes.jobMax, 2*millisecond), 4*p.nodes.stall
 }
 
@@ -71,6 +78,8 @@ type coldTier struct {
 
 	speed      time.Duration // see fastTimers
 	cacheBytes int64
+	storedAt   int64           // when the last send was stored
+	coldBackup uint64          // see pinColdBackup
 	retention  string          // what the operator is setting
 	tiered     map[uint64]bool // the topics that have had the option, by the op that created them
 
@@ -92,7 +101,8 @@ func newColdTier(w *world) *coldTier {
 	}
 	rng := stream(w.seed, partTier+2)
 	b := w.backups
-	b.speed, b.faults.every, b.options.WatchInterval = max(b.speed, 4), 3*b.faults.every, pick(rng, 0, 100*time.Millisecond, 200*time.Millisecond)
+	b.speed, b.faults.every, b.options.WatchInterval = 10, 3*b.faults.every, pick(rng, 0, 100*time.Millisecond, 200*time.Millisecond)
+	b.options.PackSize = pick(rng, 8<<10, 32<<10, 1<<20, 1<<20)
 	return &coldTier{
 		w: w, rng: rng, speed: pick[time.Duration](rng, 4, 8), cacheBytes: pick[int64](rng, 4<<10, 16<<10, 128<<10), tiered: map[uint64]bool{},
 		uploads: newUploadCheck(w), faults: tierFaults{w: w, rng: stream(w.seed, partTier+3), every: pick(rng, 0, 8, 24)}, reads: coldReads{w: w, rng: rng},
@@ -142,9 +152,13 @@ func (t *coldTier) operate() {
 	w := t.w
 	w.after(between(t.rng, 1, 60*millisecond), func() {
 		if w.faultsEnded {
+			w.plan.work.think *= 8 // All that is stored from now on only prolongs the final checks.
 			return
 		}
 		defer t.operate()
+		if w.cover.TierUploaded >= w.plan.uploadsMax {
+			w.plan.steps = w.steps
+		}
 		if !w.nemesis.allowsRequests() || t.view().Level() < schema.Level5 {
 			return
 		}

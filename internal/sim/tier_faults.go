@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
@@ -26,12 +27,17 @@ func (f *tierFaults) strikes(rarity int) bool {
 	return f.w.backups.faults.allowed() && oneIn(f.rng, rarity*f.every)
 }
 
+// starves reports whether the faults of nodes and links must pause, because they leave the tier nothing to do. t may be nil.
+func (t *coldTier) starves() bool {
+	return t != nil && !t.w.faultsEnded && (t.w.cover.TierUploaded == 0 || t.w.now-t.storedAt > second)
+}
+
 // inject may begin or end the pressure on a disk, or have the operator start a new series.
 func (f *tierFaults) inject() {
 	if f.strikes(2) {
 		f.pressed[f.rng.IntN(len(f.w.nodes))] = pick(f.rng, 0, f.rng.Uint64N(pressedDisk/3))
 	}
-	if b := f.w.backups; f.strikes(24) {
+	if b := f.w.backups; f.strikes(24) && !b.store.out { // Nothing can tell an empty mount from a new store.
 		b.abandoned = b.records().Series
 	}
 }
@@ -66,6 +72,20 @@ func (f *tierFaults) stall(n *node, group vsr.GroupID, rarity int) {
 	clock.Sleep(context.Background(), n.tasks, duration(wait))
 }
 
+// repeat may have the op of an upload come again much later, at whichever node leads then. It has another value, as if its writer
+// had another release, so that it shows if it replaces the first.
+func (f *tierFaults) repeat(u partition.Uploaded) {
+	w := f.w
+	if u.Upload.Newest++; f.strikes(1) {
+		w.after(between(f.rng, 0, second), func() {
+			s, n := w.model.uploaded(archive.NameOf(u.Upload)), w.primaryOf(vsr.GroupID(u.Upload.Group))
+			if s != nil && s.upload.Series != u.Replaces && n != nil && !w.loadEnded {
+				n.engine.Tier().RecordUpload(u, func(bool) {})
+			}
+		})
+	}
+}
+
 // takeFiles are the faults by which a replica may be left without a file that it has not evicted.
 var takeFiles = []fault{faultRot, faultDecay, faultAstray, faultHoles, faultSpace, faultFull}
 
@@ -86,7 +106,7 @@ func (f *tierFaults) loseObject(u partition.Upload) {
 
 // losePower may cut the power of a node in a moment, and then counts that.
 func (f *tierFaults) losePower(n *node, counter *int) {
-	if w := f.w; w.plan.faults[faultPower] && f.strikes(3*len(w.nodes)) {
+	if w := f.w; w.plan.faults[faultPower] && f.strikes(2*len(w.nodes)) {
 		n.after(between(f.rng, 0, 4*w.plan.nodes.jobMax), func() {
 			if w.backups.faults.allowed() {
 				*counter++

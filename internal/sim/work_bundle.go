@@ -10,7 +10,7 @@ import (
 // them all.
 func (r *changeRecord) bundle() {
 	c := r.client
-	if !c.w.plan.work.bundles || !r.op.Bundles() || oneIn(c.rng, 3) {
+	if !c.w.plan.work.bundles || !r.op.Bundles() || c.w.tier != nil && c.w.loadEnded || oneIn(c.rng, 3) {
 		return
 	}
 	parts := schema.Bundle{{Operation: r.op, Body: r.body}}

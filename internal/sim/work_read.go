@@ -95,6 +95,7 @@ type pollCheck struct {
 	op       vsr.Op // the last op that the replica had applied
 	remote   bool   // the replica is on another node, which may shorten the response
 	repeated bool   // it is a retry after corruption was found
+	shadows  bool   // the broker reads the same plan
 	resumeAt uint64 // unless 0, the response was full and ended before this offset
 
 	pending *partition.Pending // what its last read has lacked from the store
@@ -196,7 +197,9 @@ func (q *pollCheck) read() {
 		w.cover.PollsOfDisk++
 	}
 	var reply partition.Reply
-	q.plan.Cold = q.n.cold
+	if q.plan.Cold = q.n.cold; q.shadows && q.n.cold != nil {
+		q.plan.Cold = loadedBlocks{q.n.cold}
+	}
 	if suspect, err := q.plan.ReadOrSuspect(&reply); q.lacksCold(err) {
 		return
 	} else if err != nil {
