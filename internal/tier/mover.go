@@ -179,7 +179,7 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	case o.upload != t.Upload:
 		err = errOutdated
 	case t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
-		err = v.check(ctx, t)
+		err = o.checkWithFile(ctx, t) // check would ask for the series again, which may be another by now.
 	default:
 		if err = o.find(ctx); isDamage(err) {
 			v.Log.Warn("the store has lost a part of an uploaded segment; uploading it again. Remove any lifecycle rule of the store", "err", err)
@@ -230,11 +230,16 @@ func (v *mover) check(ctx context.Context, t task) (err error) {
 // repair completes an upload from the file. It writes a borrowed one to the own series, where the primary's copy finds it.
 func (v *mover) repair(ctx context.Context, t task) error {
 	o, err := v.ownObjects(ctx, t)
-	if err == nil {
-		err = o.completeFromFile(ctx, t)
+	if err != nil {
+		return err
 	}
+	return o.checkWithFile(ctx, t)
+}
+
+func (o objects) checkWithFile(ctx context.Context, t task) error {
+	err := o.completeFromFile(ctx, t)
 	if err == nil {
-		v.trust.noteVerified(o.upload)
+		o.trust.noteVerified(o.upload)
 	}
 	return err
 }

@@ -203,6 +203,19 @@ func TestAFileGoesOnlyIfTheStoreHasItsUpload(t *testing.T) {
 	}
 }
 
+func TestAnEvictionVerifiesTheRecordedUploadWhileTheSeriesChanges(t *testing.T) {
+	store := newStore(t)
+	first, n := newNode(t, store, "a"), newNode(t, store, "a")
+	first.do(upload)
+	n.segment = first.segment
+	store.Remove(objectWith(store, ".1"))
+	n.OwnSeries = func(context.Context) (id archive.SeriesID, _ error) {
+		id, n.series = n.series, 2
+		return id, nil
+	}
+	n.do(evict, recall)
+}
+
 func TestAWrongFileMendsNothing(t *testing.T) {
 	for _, suffix := range []string{".map", ".0"} {
 		store := newStore(t)
