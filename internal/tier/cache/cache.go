@@ -62,6 +62,7 @@ type Cache struct {
 	mu           sync.Mutex
 	entries      map[key]*entry
 	maps, blocks pool
+	unread       map[key]bool // dropped before the reader that had asked for them returned
 	replays      []replay
 	hits, misses uint64
 	latency      time.Duration // a moving average of the loads that have succeeded
@@ -73,7 +74,7 @@ type Cache struct {
 
 // New returns an empty cache. It makes no request.
 func New(o Options) *Cache {
-	c := &Cache{o: o, entries: map[key]*entry{}}
+	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]bool{}}
 	c.maps.size, c.maps.requestsMax = o.Bytes/mapsFraction, mapRequestsMax
 	c.blocks.size, c.blocks.requestsMax = o.Bytes-c.maps.size, blockRequestsMax
 	c.life, c.end = context.WithCancel(context.Background())
@@ -141,6 +142,10 @@ func (c *Cache) take(e *entry, optional bool) error {
 	}
 	if e.asked, e.usedAt = e.asked+1, c.o.Clock.Now(); e.asked == 1 {
 		c.misses++
+	}
+	if c.unread[e.key] { // This reader does return, so the entry is kept for it.
+		delete(c.unread, e.key)
+		e.asked++
 	}
 	return &partition.Pending{Watch: e.watch, Cause: c.currentFailure()}
 }

@@ -146,6 +146,20 @@ func TestEveryReaderGetsItsBlockUnderPressure(t *testing.T) {
 	}
 }
 
+// Queues and other nodes ask again after a pause that is longer than a load.
+func TestReadersThatDoNotWaitGetTheirBlocks(t *testing.T) {
+	withRig(t, 2, 1<<10, func(t *testing.T, r *rig) {
+		var served [2]bool
+		for i := range 40 {
+			served[i%2] = served[i%2] || r.read(i%2*segmentBlocks, 0) == nil
+			time.Sleep(3 * roundTrip)
+		}
+		if !served[0] || !served[1] {
+			t.Errorf("served: %v", served)
+		}
+	})
+}
+
 func TestStoreThatIsAwayLosesNothing(t *testing.T) {
 	for _, faults := range []memstore.Faults{{Away: true}, {Denied: true}, {Empty: true}} {
 		withRig(t, 1, 1<<20, func(t *testing.T, r *rig) {

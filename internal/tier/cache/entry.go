@@ -53,6 +53,7 @@ type entry struct {
 	idle        *list.Element // while it is loaded and not pinned
 
 	asked    int  // how often readers have missed it
+	taken    bool // by any reader
 	finished bool // its last reader has reached its end
 	usedAt   time.Time
 	watches  []*func()
@@ -136,7 +137,7 @@ func (e *entry) claim() {
 	if e.reservation != nil && e.reservation.Stop() {
 		e.reservation.Reset(claimLinger)
 	}
-	e.reservation = nil
+	e.reservation, e.taken = nil, true
 }
 
 // watch is partition.Pending.Watch.

@@ -70,6 +70,14 @@ func (c *Cache) startQueued() {
 	}
 }
 
+// noteUnread keeps readers that poll from taking each other's memory for ever.
+func (c *Cache) noteUnread(k key) {
+	if len(c.unread) >= queuedMax {
+		clear(c.unread)
+	}
+	c.unread[k] = true
+}
+
 // start makes room for an entry that its pool admits, and loads it.
 func (c *Cache) start(e *entry) {
 	p := e.pool
@@ -78,6 +86,9 @@ func (c *Cache) start(e *entry) {
 		p.removeIdle(old)
 		p.used -= old.bytes
 		c.remove(old)
+		if old.asked > 0 && !old.taken {
+			c.noteUnread(old.key)
+		}
 	}
 	p.used, p.requests = p.used+e.bytes, p.requests+1
 	l := load{cache: c, key: e.key, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(e.bytes/slowRate)*time.Second}
