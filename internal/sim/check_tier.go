@@ -102,7 +102,7 @@ func (t *coldTier) await(retention string) {
 	w.logf("all topics get the local retention %s", retention)
 	w.awaitUnderLoad(func() (left string) {
 		for p := range t.view().AllPartitions() {
-			if topic, _ := t.view().TopicOf(p); topic.Options.Configs.LocalRetention().String() != retention {
+			if topic, _ := t.view().TopicOf(p); topic.Options.Configs.LocalRetention().String() != retention && !topic.Options.Configs.Compacted() {
 				t.set(p, retention)
 				return fmt.Sprintf("topic %s does not get the local retention %s", topic.Name, retention)
 			}

@@ -336,7 +336,7 @@ func (r *checkedTier) Evict(group uint64, at partition.Position, u partition.Upl
 		if content, err := w.tier.uploads.read(u); err != nil {
 			w.fail("evict", "%v evicts %+v: %v", r.n, name, err)
 		} else if content.lost {
-			w.cover.TierMended++
+			w.cover.TierRepaired++
 			content.lost = false
 		}
 		if urgent {

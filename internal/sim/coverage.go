@@ -108,7 +108,7 @@ type Coverage struct {
 	TierLatePurged, TierLateDropped, TierLateRewritten           int // uploads whose segment was gone before their op
 	TierLateDeposed, TierLateRepeated                            int // whose node no longer led; whose segment had got another
 	TierPowerBefore, TierPowerAfter, TierPowerInRecall           int // before the checkpoint of an eviction; after the removal
-	TierBackedUp, TierLostInBackup, TierMended, TierForged       int // uploads
+	TierBackedUp, TierLostInBackup, TierRepaired, TierForged     int // uploads
 	TierDeleted                                                  int // objects
 	TierPolls, TierPollsDelayed, TierHistoryPolls, TierRecovered int // served by the store; in an outage; through a broker; after a recovery
 	TierOutages, TierThousandsRead                               int

@@ -44,6 +44,9 @@ func playRecovery(o Options, traced bool) (*world, error) {
 		return nil, err
 	}
 	p.work.compression, p.work.compaction = false, compactionPlan{} // The check expects every message.
+	if p.tiered && o.Steps == 0 {                                   // The first eviction takes a backup and a checkpoint.
+		p.steps *= 4
+	}
 	w := newWorld(o, p, traced)
 	defer w.release()
 	w.begin()

@@ -30,7 +30,7 @@ const partTier part = 1 << 35
 // takeTier prefers small clusters, in which the same steps move more segments.
 func (o *Options) takeTier() bool {
 	if o.Replicas == 0 && slices.Contains(o.Faults, tierName) {
-		o.Replicas = pick(stream(o.Seed, partTier), 1, 1, 1, 3, 3, 4)
+		o.Replicas = pick(stream(o.Seed, partTier), 1, 1, 1, 1, 3, 3, 3, 4)
 	}
 	return o.takeLevel5(tierName, partTier)
 }

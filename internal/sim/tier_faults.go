@@ -90,7 +90,7 @@ func (f *tierFaults) repeat(u partition.Uploaded) {
 var takeFiles = []fault{faultRot, faultDecay, faultAstray, faultHoles, faultSpace, faultFull}
 
 // loseObject may take an object from an upload that has just been verified for the first time. All replicas still have its
-// file, so none may evict that before it has mended the upload.
+// file, so none may evict that before it has repaired the upload.
 func (f *tierFaults) loseObject(u partition.Upload) {
 	w := f.w
 	if !f.strikes(1) || slices.ContainsFunc(takeFiles, func(other fault) bool { return w.plan.faults[other] }) {
