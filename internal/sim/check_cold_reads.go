@@ -134,7 +134,7 @@ func (c *coldReads) isCurrent(q *pollCheck) bool {
 // crowdReads checks that many readers of random offsets all get their messages through one small cache.
 func (c *coldReads) crowdReads(g *groupModel) {
 	w, readers := c.w, 12
-	if oneIn(c.rng, 50) {
+	if w.seed%50 == 0 {
 		w.cover.TierThousandsRead++
 		readers = 1000
 	}

@@ -38,6 +38,7 @@ var aims = []aim{
 	{"^TierAdopted|^TierBorrowed", "tier,restore", 1, nil},
 	{"^TierDamaged", "tier,decay", 1, nil},
 	{"^TierLateRewritten", "tier,none", 1, func(p *plan) bool { return p.work.compaction.keys > 0 }},
+	{"^TierLateDropped", "tier,none", 1, func(p *plan) bool { return p.work.expiry > 0 }},
 	{"^TierLateDeposed|^TierForged", "tier,none", 3, nil},
 	{"^Tier", "tier,power", 1, nil},
 	{"^QueueRestored", "queues,restore", 1, nil},
