@@ -250,12 +250,17 @@ func draw(o Options) (plan, error) {
 	p.drawTransactions(o, transacts)
 	p.drawGathering(o.Seed, gathers)
 	p.drawRebalances(o, unnamed, rebalances)
+	p.fitFeatures(o, queues)
+	return p, nil
+}
+
+// fitFeatures adapts the plan to what needs feature level 4 or 5.
+func (p *plan) fitFeatures(o Options, queues bool) {
 	p.favorSchemas()
 	p.drawQueues(o, queues)
 	p.favorMirrors(o)
 	p.favorTier(o)
 	p.fitGrowth()
-	return p, nil
 }
 
 func (p *plan) drawApps(seed uint64) {
