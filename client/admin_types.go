@@ -235,6 +235,13 @@ const (
 	MirrorPromoted  = "promoted"
 )
 
+// MirrorDeletion deletes a mirror. Its promoted topics stay.
+type MirrorDeletion struct {
+	Name string `json:"name"`
+	// WithTopics deletes the other topics in the same step. Without it there must be none.
+	WithTopics bool `json:"with_topics,omitempty"`
+}
+
 // MirrorSecurity says how a mirror connects and logs in. It has no secrets.
 type MirrorSecurity struct {
 	TLS bool `json:"tls,omitempty"`
@@ -281,6 +288,8 @@ type MirrorRequest struct {
 	// An update without Credentials keeps them, unless it changes where or how they are sent.
 	Credentials *MirrorCredentials `json:"credentials,omitempty"`
 	DryRun      bool               `json:"dry_run,omitempty"`
+	// An update with IfSettings fails with CodeLifecycleBusy unless the mirror still has these.
+	IfSettings *MirrorSettings `json:"if_settings,omitempty"`
 }
 
 // MirrorPlan is the result of checking a source.
@@ -319,8 +328,10 @@ type Mirror struct {
 	// CompleteAt yet) and following.
 	State string `json:"state"`
 	// CompleteAt is a time at which the source had no record and no commit in the mirrored topics that is missing here.
-	CompleteAt time.Time       `json:"complete_at,omitzero"`
-	Topics     []MirroredTopic `json:"topics"`
+	CompleteAt time.Time `json:"complete_at,omitzero"`
+	// ConsistentAt is the time of the point for PromoteRequest.Consistent, if there is one.
+	ConsistentAt time.Time       `json:"consistent_at,omitzero"`
+	Topics       []MirroredTopic `json:"topics"`
 	// FetchedBytes counts since the nodes have started.
 	FetchedBytes   uint64 `json:"fetched_bytes"`
 	BytesPerSecond uint64 `json:"bytes_per_second"`
@@ -367,6 +378,8 @@ type PromoteRequest struct {
 	MirrorTopics
 	// Lost does not ask the source, and accepts that records and commits may be missing.
 	Lost bool `json:"lost,omitempty"`
+	// Consistent, with Lost, hides what was copied after the last point at which transactions and commits agree. The source must be galgo.
+	Consistent bool `json:"consistent,omitempty"`
 	// Force accepts omissions, and groups that still have members at the source.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dry_run,omitempty"`

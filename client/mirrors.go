@@ -23,25 +23,32 @@ func (a Admin) CreateMirror(ctx context.Context, r MirrorRequest) (MirrorPlan, e
 	return ask[MirrorPlan](ctx, a.c, "create the mirror", adminapi.CreateMirror, r.internal())
 }
 
-// UpdateMirror replaces all settings of a mirror, so begin with those that [Admin.Mirror] returns. The plan is empty if only
-// Rate or Paused change.
+// UpdateMirror replaces all settings of a mirror, so begin with those that [Admin.Mirror] returns, and give them as IfSettings.
+// The plan is empty if only Rate or Paused change.
 func (a Admin) UpdateMirror(ctx context.Context, r MirrorRequest) (MirrorPlan, error) {
 	return ask[MirrorPlan](ctx, a.c, "update the mirror", adminapi.UpdateMirror, r.internal())
 }
 
 func (r *MirrorRequest) internal() adminapi.MirrorRequest {
 	return adminapi.MirrorRequest{
-		Name: r.Name, Credentials: (*adminapi.MirrorCredentials)(r.Credentials), DryRun: r.DryRun,
-		MirrorSettings: adminapi.MirrorSettings{
-			Brokers: r.Brokers, Security: adminapi.MirrorSecurity(r.Security), Topics: r.Topics, Exclude: r.Exclude,
-			Rate: r.Rate, ACLs: r.ACLs, Registry: r.Registry, Paused: r.Paused,
-		},
+		Name: r.Name, MirrorSettings: *internalSettings(&r.MirrorSettings), Credentials: (*adminapi.MirrorCredentials)(r.Credentials), DryRun: r.DryRun,
+		IfSettings: internalSettings(r.IfSettings),
 	}
 }
 
-// DeleteMirror deletes a mirror and its credentials, but no topic. Each of its topics must be promoted or deleted first.
-func (a Admin) DeleteMirror(ctx context.Context, name string) error {
-	return tell(ctx, a.c, "delete the mirror", adminapi.DeleteMirror, adminapi.NamedMirror{Name: name})
+func internalSettings(s *MirrorSettings) *adminapi.MirrorSettings {
+	if s == nil {
+		return nil
+	}
+	return &adminapi.MirrorSettings{
+		Brokers: s.Brokers, Security: adminapi.MirrorSecurity(s.Security), Topics: s.Topics, Exclude: s.Exclude,
+		Rate: s.Rate, ACLs: s.ACLs, Registry: s.Registry, Paused: s.Paused,
+	}
+}
+
+// DeleteMirror deletes a mirror and its credentials.
+func (a Admin) DeleteMirror(ctx context.Context, r MirrorDeletion) error {
+	return tell(ctx, a.c, "delete the mirror", adminapi.DeleteMirror, adminapi.MirrorDeletion(r))
 }
 
 // AcceptMirrorLoss lets stopped partitions go on without the records or tombstones that have expired at the source, and tries
@@ -54,7 +61,7 @@ func (a Admin) AcceptMirrorLoss(ctx context.Context, of MirrorTopics) (int, erro
 // PromoteMirror makes one attempt to open mirrored topics for sends. Repeat it until the result is Done.
 func (a Admin) PromoteMirror(ctx context.Context, r PromoteRequest) (Promotion, error) {
 	return ask[Promotion](ctx, a.c, "promote the mirror", adminapi.PromoteMirror,
-		adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics(r.MirrorTopics), Lost: r.Lost, Force: r.Force, DryRun: r.DryRun})
+		adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics(r.MirrorTopics), Lost: r.Lost, Consistent: r.Consistent, Force: r.Force, DryRun: r.DryRun})
 }
 
 // VerifyMirror compares a part of a mirror with its source. Repeat it with the Cursor of each result until that is empty.

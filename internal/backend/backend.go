@@ -68,6 +68,8 @@ type Backend interface {
 	Consumers(group uint64, done func(consumers []partition.Consumer, ok bool))
 	// Producers lists the sequenced producers of a partition. ok is false unless this node has a replica that can be read now.
 	Producers(group uint64, done func(producers []partition.ProducerState, ok bool))
+	// Point describes a partition as of an op of the metadata. It gives nil unless this node has a replica that can be read now.
+	Point(group, op uint64, done func(*partition.Point))
 
 	// MetadataLeader is Leader for the metadata group. It is cheap enough for every request.
 	MetadataLeader() (node membership.NodeID, known bool)

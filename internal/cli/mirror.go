@@ -9,7 +9,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/adminapi"
-	"galgo/internal/api/topicname"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 )
@@ -53,16 +52,31 @@ func sayEach(e *env, prefix string, texts []string) {
 	}
 }
 
+// mirrorChangeAttempts bounds how often a command loses against other changes of the settings.
+const mirrorChangeAttempts = 5
+
+// changeMirror calls change with the newest status, again if the settings have changed before its update.
+func changeMirror(ctx context.Context, c *client.Client, name string, change func(*client.MirrorSettings) error) (m client.Mirror, err error) {
+	for range mirrorChangeAttempts {
+		if m, err = c.Admin().Mirror(ctx, name); err == nil {
+			err = change(&m.Settings)
+		}
+		if code, _ := galgo.CodeOf(err); code != galgo.CodeLifecycleBusy {
+			break
+		}
+	}
+	return m, err
+}
+
 // setPaused returns the status from before the change.
 func setPaused(ctx context.Context, c *client.Client, name string, paused bool) (client.Mirror, error) {
-	m, err := c.Admin().Mirror(ctx, name)
-	if err != nil || m.Settings.Paused == paused {
-		return m, err
-	}
-	r := client.MirrorRequest{Name: name, MirrorSettings: m.Settings}
-	r.Paused = paused
-	_, err = c.Admin().UpdateMirror(ctx, r)
-	return m, err
+	return changeMirror(ctx, c, name, func(now *client.MirrorSettings) (err error) {
+		r := client.MirrorRequest{Name: name, MirrorSettings: *now, IfSettings: now}
+		if r.Paused = paused; now.Paused != paused {
+			_, err = c.Admin().UpdateMirror(ctx, r)
+		}
+		return err
+	})
 }
 
 func mirrorPauseCommand() *command {
@@ -128,42 +142,30 @@ func mirrorDeleteCommand() *command {
 		long: "Delete a mirror and its credentials. Promoted topics stay. If it has others, it needs --with-topics.",
 	}, func(ctx context.Context, e *env, yes bool, args []string) error {
 		return e.with(ctx, func(limited context.Context, c *client.Client) error {
-			d := mirrorDeletion{e: e, c: c, name: args[0]}
+			d := mirrorDeletion{e, c, client.MirrorDeletion{Name: args[0], WithTopics: withTopics}}
 			if !withTopics {
-				return d.finish(limited)
+				return d.run(limited)
 			}
-			return e.confirmThen(ctx, limited, yes, d.loss, func(context.Context) error { return d.withTopics(ctx) })
+			return e.confirmThen(ctx, limited, yes, d.loss, d.run)
 		})
 	})
 	return withFlags(c, func(fs *flagSet) {
-		fs.BoolVar(&withTopics, "with-topics", false, "first delete its topics here that are not promoted")
+		fs.BoolVar(&withTopics, "with-topics", false, "also delete its topics here that are not promoted")
 	})
 }
 
 type mirrorDeletion struct {
-	e       *env
-	c       *client.Client
-	name    string
-	deleted int // topics
-}
-
-// unpromoted returns the topics to delete, and the state of the mirror.
-func (d *mirrorDeletion) unpromoted(ctx context.Context) (topics []client.MirroredTopic, state string, _ error) {
-	m, err := d.c.Admin().Mirror(ctx, d.name)
-	for _, t := range m.Topics {
-		switch t.State {
-		case client.MirrorPromoting:
-			return nil, "", fmt.Errorf("topic %s is being promoted; try again when galgo mirror status %s shows it as promoted", escape.Text(t.Name), d.name)
-		case client.MirrorFollowing, client.MirrorStopped:
-			topics = append(topics, t)
-		}
-	}
-	return topics, m.State, err
+	e *env
+	c *client.Client
+	client.MirrorDeletion
 }
 
 func (d *mirrorDeletion) loss(ctx context.Context) (string, error) {
-	topics, state, err := d.unpromoted(ctx)
-	lines := []string{fmt.Sprintf("mirror %s and %s here", d.name, human.Count(uint64(len(topics)), "topic"))}
+	m, err := d.c.Admin().Mirror(ctx, d.Name)
+	state, topics := m.State, slices.DeleteFunc(m.Topics, func(t client.MirroredTopic) bool {
+		return t.State == client.MirrorPromoting || t.State == client.MirrorPromoted
+	})
+	lines := []string{fmt.Sprintf("mirror %s and %s here", d.Name, human.Count(uint64(len(topics)), "topic"))}
 	for _, t := range topics {
 		line := escape.Text(t.Name)
 		if t.State == client.MirrorStopped {
@@ -172,58 +174,19 @@ func (d *mirrorDeletion) loss(ctx context.Context) (string, error) {
 		lines = append(lines, line)
 	}
 	if len(topics) > 0 && state != client.MirrorFollowing && state != client.MirrorCopying {
-		lines = append(lines, fmt.Sprintf("The mirror is %s. If its source is gone, these may be the only copies; galgo mirror promote %s --lost keeps them", state, d.name))
+		lines = append(lines, fmt.Sprintf("The mirror is %s. If its source is gone, these may be the only copies; galgo mirror promote %s --lost keeps them", state, d.Name))
 	}
 	return strings.Join(lines, "\n  "), err
 }
 
-// withTopics gives each step its own timeout, because a mirror may have thousands of topics.
-func (d *mirrorDeletion) withTopics(ctx context.Context) error {
-	step := func(do func(context.Context) error) error {
-		limited, cancel := context.WithTimeout(ctx, d.e.globals.timeout)
-		defer cancel()
-		return do(limited)
-	}
-	var topics []client.MirroredTopic
-	err := step(func(ctx context.Context) error {
-		m, err := d.c.Admin().Mirror(ctx, d.name)
-		if err != nil || m.State == client.MirrorPromoted {
-			return err
-		}
-		// Without the pause, each topic would be copied again. It is always sent, so that a user who may not delete the mirror
-		// is refused before any topic is gone.
-		m.Settings.Paused = true
-		if _, err = d.c.Admin().UpdateMirror(ctx, client.MirrorRequest{Name: d.name, MirrorSettings: m.Settings}); err == nil {
-			d.e.say("Mirror %s is paused.", d.name)
-			topics, _, err = d.unpromoted(ctx)
-		}
-		return err
-	})
-	if err != nil {
+func (d *mirrorDeletion) run(ctx context.Context) error {
+	if err := d.c.Admin().DeleteMirror(ctx, d.MirrorDeletion); err != nil {
 		return err
 	}
-	for _, t := range topics {
-		if err := step(func(ctx context.Context) error { return d.deleteTopic(ctx, t.Name) }); err != nil && !isMissing(err) {
-			return fmt.Errorf("%d of %d topics are deleted; run the command again: %w", d.deleted, len(topics), err)
-		}
-		d.deleted++
-		d.e.say("Topic %s is deleted.", escape.Text(t.Name))
+	if d.WithTopics {
+		d.e.say("Mirror %s is deleted, with its topics that were not promoted.", d.Name)
+	} else {
+		d.e.say("Mirror %s is deleted.", d.Name)
 	}
-	return step(d.finish)
-}
-
-func (d *mirrorDeletion) deleteTopic(ctx context.Context, name string) error {
-	stream, topic, ok := topicname.Split(name)
-	if !ok {
-		return fmt.Errorf("%q is not the name of a topic", name)
-	}
-	return d.c.DeleteTopic(ctx, galgo.NamedID(stream), galgo.NamedID(topic))
-}
-
-func (d *mirrorDeletion) finish(ctx context.Context) error {
-	if err := d.c.Admin().DeleteMirror(ctx, d.name); err != nil {
-		return err
-	}
-	d.e.say("Mirror %s is deleted.", d.name)
-	return printIfJSON(d.e, map[string]int{"deleted_topics": d.deleted})
+	return printIfJSON(d.e, d.MirrorDeletion)
 }

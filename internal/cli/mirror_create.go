@@ -43,15 +43,20 @@ give all or none. A change of the addresses, of TLS or of the mechanism needs th
 		example: "  galgo mirror update old --rate none\n  galgo mirror update old --source-user mirror --source-password-file new-password",
 		run: func(ctx context.Context, e *env, args []string) error {
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				m, err := c.Admin().Mirror(ctx, args[0])
-				if err != nil {
+				var r client.MirrorRequest
+				var plan client.MirrorPlan
+				_, err := changeMirror(ctx, c, args[0], func(now *client.MirrorSettings) (err error) {
+					if r.IfSettings == nil {
+						if r, err = f.request(e, args[0], *now); err != nil {
+							return err
+						}
+						r.IfSettings = new(*now)
+					}
+					// Only a pause is taken over. After any other change, the credentials might go to brokers that the user has not seen.
+					r.Paused, r.IfSettings.Paused = now.Paused, now.Paused
+					plan, err = c.Admin().UpdateMirror(ctx, r)
 					return err
-				}
-				r, err := f.request(e, args[0], m.Settings)
-				if err != nil {
-					return err
-				}
-				plan, err := c.Admin().UpdateMirror(ctx, r)
+				})
 				if err != nil {
 					return err
 				}

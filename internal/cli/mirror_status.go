@@ -96,6 +96,9 @@ func sayMirrorState(e *env, m *client.Mirror) {
 		if !m.CompleteAt.IsZero() {
 			complete = "Records and commits are complete as of " + human.DateOfTime(m.CompleteAt) + "."
 		}
+		if !m.ConsistentAt.IsZero() {
+			complete += "\nThe last consistent point is of " + human.DateOfTime(m.ConsistentAt) + "."
+		}
 		e.say("It fetches %s/s (limit for each node: %s).\n%s", human.Size(m.BytesPerSecond), rateLimitText(m.Settings.Rate), complete)
 	}
 	sayEach(e, "Waiting: ", m.Delays)

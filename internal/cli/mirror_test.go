@@ -121,7 +121,8 @@ func TestMirrorChangesKeepTheOtherSettings(t *testing.T) {
 		r.respond(adminapi.GetMirror.Call, m)
 		r.respond(adminapi.UpdateMirror.Call, client.MirrorPlan{})
 		r.expect(line, ExitOK)
-		r.wantLast(adminapi.UpdateMirror.Call, `{"name":"m","brokers":["b:1"],"security":{"tls":true,"mechanism":"PLAIN"},"acls":true`+change+"}")
+		seen, _ := json.Marshal(m.Settings)
+		r.wantLast(adminapi.UpdateMirror.Call, `{"name":"m","brokers":["b:1"],"security":{"tls":true,"mechanism":"PLAIN"},"acls":true`+change+`,"if_settings":`+string(seen)+"}")
 	}
 	r.respond(adminapi.AcceptMirrorLoss.Call, adminapi.AcceptedLoss{Partitions: 2})
 	r.respond(adminapi.GetMirror.Call, mirrorOfTests)
@@ -139,8 +140,8 @@ func TestMirrorPromote(t *testing.T) {
 	r.expect("promote m --lost -q", ExitUsage, "5 are missing", "--yes")
 	r.wantLast(call, `{"name":"m","lost":true,"dry_run":true}`)
 	r.respond(call, done, done)
-	r.expect("promote m --lost --yes --force --topics a -o json", ExitOK, `"done":true`)
-	r.wantLast(call, `{"name":"m","topics":["a"],"lost":true,"force":true}`)
+	r.expect("promote m --lost --consistent --yes --force --topics a -o json", ExitOK, `"done":true`)
+	r.wantLast(call, `{"name":"m","topics":["a"],"lost":true,"consistent":true,"force":true}`)
 }
 
 func TestMirrorVerify(t *testing.T) {
@@ -154,14 +155,19 @@ func TestMirrorVerify(t *testing.T) {
 	r.expect("verify m", ExitError, "nothing was compared")
 }
 
-func TestMirrorDeleteSparesPromotedTopics(t *testing.T) {
+func TestMirrorDeleteLeavesTheTopicsToTheServer(t *testing.T) {
 	r := newMirrorRig(t)
-	r.respond(adminapi.GetMirror.Call, mirrorOfTests, mirrorOfTests, mirrorOfTests)
-	r.respond(adminapi.UpdateMirror.Call, galgo.CodeUnauthorized, client.MirrorPlan{})
 	r.respond(adminapi.DeleteMirror.Call, nil)
-	r.expect("delete m --with-topics", ExitDenied)
-	r.expect("delete m --with-topics", ExitOK, "paused. Topic orders.events is deleted. Topic fresh is deleted. Mirror m is deleted.")
-	if n := len(r.server.Requests(wire.CommandDeleteTopic)); n != 2 {
-		t.Errorf("%d topics are deleted, want 2", n)
-	}
+	r.expect("delete m --with-topics", ExitOK, "Mirror m is deleted, with its topics")
+	r.wantLast(adminapi.DeleteMirror.Call, `{"name":"m","with_topics":true}`)
+}
+
+func TestMirrorUpdateKeepsAPauseThatCameFirst(t *testing.T) {
+	r, m := newMirrorRig(t), client.Mirror{Settings: client.MirrorSettings{Brokers: []string{"b:1"}}}
+	paused := m
+	paused.Settings.Paused = true
+	r.respond(adminapi.GetMirror.Call, m, paused)
+	r.respond(adminapi.UpdateMirror.Call, galgo.CodeLifecycleBusy, client.MirrorPlan{})
+	r.expect("update m --acls", ExitOK)
+	r.wantLast(adminapi.UpdateMirror.Call, `{"name":"m","brokers":["b:1"],"acls":true,"paused":true,"if_settings":{"brokers":["b:1"],"paused":true}}`)
 }

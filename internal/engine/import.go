@@ -55,3 +55,10 @@ func (im imports) HoldFrom(group, sourceFirst uint64) {
 		s.SourceFirst.Store(sourceFirst)
 	}
 }
+
+// Point implements backend.Backend.
+func (im imports) Point(group, op uint64, done func(*partition.Point)) {
+	view := im.engine.View() // Taken first, so that it still has the transactions that are open in the partition.
+	outcome := func(begun uint64) (committed, known bool) { return view.WasCommitted(begun, op) }
+	im.engine.read(group, func(d *data.Shard) { done(data.PointOf(d, vsr.GroupID(group), op, outcome)) }, func() { done(nil) })
+}

@@ -110,6 +110,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 			r.Queues = topicQueues{e, t.Stream, t.ID}
 		}
 		r.Mirrored = view.IsMirroredGroup(p.Group)
+		r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
 		r.GroupsExpire = ok && t.CreatedAtLevel5
 		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}

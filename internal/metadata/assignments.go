@@ -112,6 +112,6 @@ func (s *state) addPlaced(created []Change, t topicPlacement) {
 func (s *state) dropRemoved(removed []Change) {
 	for i := 0; s.topology.HasFounders() && i < len(removed); i++ {
 		s.topology.RemovePartition(removed[i].Group)
-		s.mirrors.RemoveStop(removed[i].Group)
+		s.mirrors.RemovePartition(removed[i].Group)
 	}
 }

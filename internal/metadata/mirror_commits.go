@@ -108,9 +108,12 @@ func (s *state) putCopiedGroup(name string, commits []mirrors.Commit, payer sche
 }
 
 // DiffCommits returns the changes after which the copied commits in those of the topics that are following equal the source's,
-// and the groups for which that is impossible. Both are sorted by the group's name.
-func (v *View) DiffCommits(topics []*mirrors.Topic, source []mirrors.Commit) (changes []mirrors.Commit, conflicts []mirrors.Conflict) {
+// and the groups for which that is impossible. Both are sorted by the group's name. The unread groups keep their commits.
+func (v *View) DiffCommits(topics []*mirrors.Topic, source []mirrors.Commit, unread ...mirrors.Conflict) (changes []mirrors.Commit, conflicts []mirrors.Conflict) {
 	wanted := v.s.wantedCommits(topics, source)
+	for _, c := range unread {
+		delete(wanted, longname.Stored(c.Group))
+	}
 	room := copiedGroupsMax - int(min(v.s.coordinated.quota.total, copiedGroupsMax))
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
 		changed, growth, conflict := v.s.diffGroup(name, wanted[name])
@@ -123,6 +126,8 @@ func (v *View) DiffCommits(topics []*mirrors.Topic, source []mirrors.Commit) (ch
 			conflicts = append(conflicts, mirrors.Conflict{Group: name, Reason: conflict})
 		}
 	}
+	conflicts = append(conflicts, unread...)
+	slices.SortStableFunc(conflicts, func(a, b mirrors.Conflict) int { return cmp.Compare(a.Group, b.Group) })
 	return changes, conflicts
 }
 

@@ -162,6 +162,7 @@ func (s *state) closeMirrored(mirror uint64, c *mirrors.Close) {
 	for _, t := range c.Topics {
 		if e := *s.mirrors.Resolve(mirror, t.Topic); isFollowing(&e) {
 			e.Phase, e.Lost, e.EndSum = mirrors.Closing, c.Lost, t.EndSum
+			e.AtPoint = c.AtPoint && e.Gone != mirrors.Deleted
 			s.mirrors.PutTopic(e)
 		}
 	}

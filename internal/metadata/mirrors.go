@@ -127,11 +127,7 @@ func (s *state) checkMirror(o mirrors.Op) error {
 		}
 		current = false
 	case mirrors.Delete:
-		for e := range s.mirrors.Topics(m.ID) {
-			if e.Phase != mirrors.Open {
-				return galgo.Errorf(galgo.CodeTopicMirrored, "mirror %q still copies topics, such as %q; run galgo mirror promote %[1]s to keep them, or galgo mirror delete %[1]s --with-topics", m.Name, e.Name)
-			}
-		}
+		return s.checkMirrorDeletion(m, c)
 	case mirrors.PutTopic:
 		return s.checkMirroredTopic(m, &c)
 	case mirrors.SetGone:
@@ -166,6 +162,18 @@ func (s *state) checkNewMirror(c mirrors.Create) error {
 		return mirrorExceeds(galgo.CodeInvalidOptionValue, mirrors.LimitMirrors, mirrors.MirrorsMax)
 	}
 	return checkMirrorSettings(c.Settings, c.Sealed)
+}
+
+func (s *state) checkMirrorDeletion(m *mirrors.Mirror, c mirrors.Delete) error {
+	for e := range s.mirrors.Topics(m.ID) {
+		switch {
+		case e.Phase == mirrors.Closing:
+			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q is being promoted; try again when galgo mirror status %s shows it as promoted", e.Name, m.Name)
+		case isFollowing(e) && !c.WithTopics:
+			return galgo.Errorf(galgo.CodeLifecycleBusy, "mirror %q still copies topics, such as %q; run galgo mirror promote %[1]s to keep them, or galgo mirror delete %[1]s --with-topics", m.Name, e.Name)
+		}
+	}
+	return nil
 }
 
 func checkMirrorSettings(settings, sealed string) error {
@@ -221,14 +229,11 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 	case mirrors.Update:
 		m.Settings, m.Sealed = c.Settings, c.Sealed
 	case mirrors.Delete:
-		s.removeMirror(m.ID)
-		return nil, nil
+		return s.removeMirror(m.ID), nil
 	case mirrors.PutTopic:
 		changes, err = s.putMirroredTopic(m.ID, &c, placed)
 	case mirrors.SetGone:
-		e := *s.mirrors.Resolve(m.ID, c.Topic)
-		e.Gone = c.Reason
-		s.mirrors.PutTopic(e)
+		s.setGone(*s.mirrors.Resolve(m.ID, c.Topic), c.Reason)
 	case mirrors.PutStops:
 		for _, stop := range c.Stops {
 			if _, ok := s.followingPartition(m.ID, stop.Group); ok {
@@ -236,6 +241,8 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 			}
 		}
 	case mirrors.PutCommits:
+		m.PointAt = c.PointAt
+		s.putEnds(m.ID, c.Ends)
 		err = s.putCopiedCommits(&m, c.Commits)
 	case mirrors.Trim:
 		changes = s.trimMirrored(m.ID, c.Firsts)
@@ -259,15 +266,18 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 	return changes, err
 }
 
-func (s *state) removeMirror(id uint64) {
-	for e := range s.mirrors.Topics(id) {
-		if t, ok := s.topicOfMirror(e); ok {
+func (s *state) removeMirror(id uint64) (changes []Change) {
+	for _, e := range slices.Collect(s.mirrors.Topics(id)) {
+		if t, ok := s.topicOfMirror(e); ok && isFollowing(e) {
+			changes = s.dropTopic(t, changes)
+		} else if ok {
 			for p := range s.catalog.Partitions(t) {
-				s.mirrors.RemoveStop(p.Group)
+				s.mirrors.RemovePartition(p.Group)
 			}
 		}
 	}
 	s.mirrors.Remove(id)
+	return changes
 }
 
 // EncodeBackup is EncodeState without the mirrors, so that their credentials stay in the cluster (M18).

@@ -221,7 +221,7 @@ func TestPromotionInTheMetadata(t *testing.T) {
 	r.change(galgo.CodeOK, mirrors.Close{Version: r.mirror().Version, Topics: all, Whole: true})
 	r.change(galgo.CodeOK, mirrors.PutCommits{Version: r.mirror().Version, Commits: []mirrors.Commit{{Name: "g", Group: 1, Offset: 550}}})
 	r.wantUnread(600)
-	r.change(galgo.CodeTopicMirrored, mirrors.Delete{})
+	r.change(galgo.CodeLifecycleBusy, mirrors.Delete{})
 	r.change(galgo.CodeOK, mirrors.PauseRetention{Topic: ref})
 	r.change(galgo.CodeOK, open)
 	r.change(galgo.CodeOK, mirrors.Delete{})

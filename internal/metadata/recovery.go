@@ -176,7 +176,7 @@ func (s *state) replaceEmptied(g EmptiedGroup) {
 	if _, e := s.mirroredPartition(old.Group); e != nil { // It keeps the source's offsets (M1).
 		p.OffsetEpoch = old.OffsetEpoch
 	}
-	s.mirrors.RemoveStop(old.Group)
+	s.mirrors.RemovePartition(old.Group)
 	s.catalog.nextGroup++
 	s.topology.RemovePartition(old.Group)
 	s.catalog.removePartition(old)

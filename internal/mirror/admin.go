@@ -50,6 +50,8 @@ func (o *Options) unlessStored(m *mirrors.Mirror, err error) error {
 	return err
 }
 
+var errSettingsChanged = conflict("the settings of the mirror have changed meanwhile; read them again, and repeat the change")
+
 // Update implements broker.Mirrors.
 func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan adminapi.MirrorPlan, _ error) {
 	view, old, err := s.o.find(ctx, r.Name)
@@ -57,6 +59,9 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 		return plan, err
 	}
 	m, was := *old, settingsOf(old)
+	if r.IfSettings != nil && string(encodeJSON(r.IfSettings)) != old.Settings && string(encodeJSON(r.MirrorSettings)) != old.Settings { // Otherwise it may be a retry.
+		return plan, errSettingsChanged
+	}
 	redirected := !slices.Equal(r.Brokers, was.Brokers) || r.Security != was.Security || r.Registry != was.Registry && r.Registry != ""
 	if redirected && r.Credentials == nil && old.Sealed != "" { // Otherwise an administrator could have them sent to any server.
 		return plan, invalid("the change affects where or how the credentials are sent; give them again")
@@ -71,6 +76,9 @@ func (s *Service) Update(ctx context.Context, r adminapi.MirrorRequest) (plan ad
 		}
 	}
 	err = s.o.propose(ctx, m.ID, mirrors.Update{FromSettings: old.Settings, FromSealed: old.Sealed, Settings: m.Settings, Sealed: m.Sealed})
+	if isOutdated(err) {
+		err = errSettingsChanged
+	}
 	return plan, s.o.unlessStored(&m, err)
 }
 
@@ -94,12 +102,12 @@ func (o *Options) configure(m *mirrors.Mirror, r *adminapi.MirrorRequest) (err e
 }
 
 // Delete implements broker.Mirrors.
-func (s *Service) Delete(ctx context.Context, name string) error {
-	_, m, err := s.o.find(ctx, name)
+func (s *Service) Delete(ctx context.Context, r adminapi.MirrorDeletion) error {
+	_, m, err := s.o.find(ctx, r.Name)
 	if err != nil {
 		return err
 	}
-	err = s.o.propose(ctx, m.ID, mirrors.Delete{})
+	err = s.o.propose(ctx, m.ID, mirrors.Delete{WithTopics: r.WithTopics})
 	if _, exists := s.o.Backend.View().Mirrors().Get(m.ID); !exists {
 		return nil
 	}

@@ -185,6 +185,7 @@ func (c *sourceCheck) warnOfSize() {
 
 func (c *sourceCheck) countGroups(ctx context.Context) error {
 	groups, err := c.source.Groups(ctx, source.GroupQuery{})
+	c.Omissions = append(c.Omissions, omissionsOf(deniedOf(groups))...)
 	copied := map[string]bool{}
 	for _, t := range c.Topics {
 		copied[t.Name] = true
@@ -205,18 +206,17 @@ func (c *sourceCheck) countGroups(ctx context.Context) error {
 
 // doubtsAbout says why the source may have more groups than it has listed.
 func (l *link) doubtsAbout(ctx context.Context, groups []source.Group) []string {
-	const offsetsTopic = "__consumer_offsets"
 	if len(groups) == 0 {
 		return []string{"the source shows this login no consumer group; if it has some, the login lacks Describe on them, and their commits are not copied"}
 	}
 	if l.mirror.IsGalgo {
 		return nil
 	}
-	d, _ := l.source.Describe(ctx, []string{offsetsTopic}) // It lists an internal topic only with an error.
-	if sourceTopics(d.Topics).named(offsetsTopic) == nil {
+	d, _ := l.source.Describe(ctx, []string{metadata.OffsetsTopic}) // It lists an internal topic only with an error.
+	if sourceTopics(d.Topics).named(metadata.OffsetsTopic) == nil {
 		return nil
 	}
-	return []string{"the login cannot describe " + offsetsTopic + ", so a new group whose coordinator is down would be missed; allow it Describe on that topic"}
+	return []string{"the login cannot describe " + metadata.OffsetsTopic + ", so a new group whose coordinator is down would be missed; allow it Describe on that topic"}
 }
 
 // extrasTime bounds the dry run, which reads a whole registry.

@@ -56,17 +56,21 @@ func (w *worker) openEnded(ctx context.Context, view *metadata.View, closing []*
 // repeatLostCloses promotes a topic again if a recovery has taken its promotion from the metadata, and not from its partitions.
 // These may have sends, and can never follow again. If this node's metadata is merely behind, the op changes nothing.
 func (w *worker) repeatLostCloses(ctx context.Context) {
-	hasEnded := func(p mirrored) bool { return w.Local.Leads(p.here.Group) && w.isImported(p.here.Group) }
 	for clock.Sleep(ctx, w.Clock, closeTimeout) {
-		view, change := w.Backend.View(), mirrors.Close{Lost: true}
-		for _, t := range topicsIn(view, w.id, nil, mirrors.Following) {
-			if slices.ContainsFunc(partitionsOf(view, t), hasEnded) {
-				change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
-			}
+		w.closeEnded(ctx)
+	}
+}
+
+func (w *worker) closeEnded(ctx context.Context) {
+	hasEnded := func(p mirrored) bool { return w.Local.Leads(p.here.Group) && w.isImported(p.here.Group) }
+	view, change := w.Backend.View(), mirrors.Close{Lost: true}
+	for _, t := range topicsIn(view, w.id, nil, mirrors.Following) {
+		if slices.ContainsFunc(partitionsOf(view, t), hasEnded) {
+			change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 		}
-		if len(change.Topics) > 0 {
-			_ = w.propose(ctx, w.id, change) // It is tried again.
-		}
+	}
+	if len(change.Topics) > 0 {
+		_ = w.propose(ctx, w.id, change) // It is tried again.
 	}
 }
 
@@ -87,7 +91,7 @@ func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []
 		for _, p := range partitionsOf(view, t) {
 			if id := p.here.Group; w.Local.Leads(id) && !w.isImported(id) {
 				group.Go(func() error {
-					w.endImport(ctx, t, id, sourceEnds[id])
+					w.endImport(ctx, view, t, id, sourceEnds[id])
 					return nil
 				})
 			}
@@ -96,7 +100,7 @@ func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []
 	_ = group.Wait()
 }
 
-func (w *worker) endImport(ctx context.Context, t *mirrors.Topic, group, sourceEnd uint64) {
+func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.Topic, group, sourceEnd uint64) {
 	deadline := w.Clock.Now().Add(closeTimeout)
 	c, _ := clock.Await(ctx, w.Clock, deadline, func(done func(*partition.Copy)) {
 		w.Local.CopyOf(group, func(c partition.Copy, ok bool) {
@@ -116,6 +120,9 @@ func (w *worker) endImport(ctx context.Context, t *mirrors.Topic, group, sourceE
 		req.Source = &partition.Source{Version: 1, Epoch: source.NoEpoch}
 	case t.Lost:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: max(sourceEnd, c.Source.End)}
+		if t.AtPoint {
+			req.End.Aborted = hiddenIn(view, group, c.Source.Start, c.Next)
+		}
 	default:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, Complete: true}
 	}

@@ -1,7 +1,9 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +23,8 @@ const (
 	// stuckAfter is how long a round may come no closer to its watermarks before that is reported.
 	stuckAfter = time.Minute
 )
+
+var errNoPoint = errors.New("the source has told none, or has removed records of it before they were copied; after a minute they go on without one")
 
 // coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time; see publishRound.
 type coordinator struct {
@@ -98,6 +102,10 @@ func (c *coordinator) watchProgress(r *round, closer bool) {
 }
 
 func (c *coordinator) publish(ctx context.Context, r *round) {
+	if err := r.checkPoint(ctx, c.link); err != nil || r.wouldCostPoint(c.Backend.View(), c.mirror.ID) {
+		c.board.post(jobCommits, nil, fmt.Errorf("commits wait for a consistent point: %w", cmp.Or(err, errNoPoint)))
+		return
+	}
 	last := c.published
 	isNews := last == nil || !slices.Equal(r.commits, last.commits) || !slices.Equal(r.watermarks, last.watermarks) || r.began.Sub(last.began) >= slowInterval
 	completes := r.isWhole() && isNews
@@ -109,16 +117,27 @@ func (c *coordinator) publish(ctx context.Context, r *round) {
 		switch {
 		case len(r.firsts) > 0:
 			return mirrors.Trim{Version: m.Version, Firsts: r.firsts[:min(len(r.firsts), mirrors.BatchMax)]}
-		case completes && m.CompleteAt != micros(r.began) && !r.isOvertaken(m):
-			return mirrors.Complete{Version: m.Version, At: micros(r.began)}
+		case completes && m.CompleteAt != r.at() && !r.isOvertaken(m):
+			return mirrors.Complete{Version: m.Version, At: r.at()}
 		}
 		return nil
 	})
 	if err == nil && completes {
 		c.published = r
 	}
-	if err != nil {
+	if err = cmp.Or(err, c.withdrawnRight(r)); err != nil {
 		err = fmt.Errorf("commits: %w", err)
 	}
 	c.board.post(jobCommits, omissionsOf(r.conflicts), err)
+}
+
+// withdrawnRight is reported as a delay, because no alert shows an omission, and the copied commits of that group grow old.
+func (c *coordinator) withdrawnRight(r *round) error {
+	copied := c.Backend.View().CopiedGroups(c.mirror.ID)
+	for _, denied := range deniedOf(r.groups) {
+		if _, found := slices.BinarySearch(copied, denied.Group); found {
+			return fmt.Errorf("%s, or delete that group here; other groups go on", denied.Reason)
+		}
+	}
+	return nil
 }

@@ -114,6 +114,22 @@ func (l *link) offsets(ctx context.Context, of []source.Partition, bound source.
 	return values, err
 }
 
+// ends is offsets for the high watermarks.
+func (l *link) ends(ctx context.Context, of []source.Partition, op uint64) (ends []source.End, err error) {
+	if !l.mirror.IsGalgo || len(of) == 0 {
+		values, err := l.offsets(ctx, of, source.HighWatermark)
+		for _, v := range values {
+			ends = append(ends, source.End{Offset: source.Offset{Value: v}})
+		}
+		return ends, err
+	}
+	ends, err = l.source.Ends(ctx, of, op)
+	if i := slices.IndexFunc(ends, func(e source.End) bool { return e.Err != nil }); i >= 0 {
+		return nil, fmt.Errorf("%s: %w", partitionName(of[i].Topic, of[i].Index), ends[i].Err)
+	}
+	return ends, err
+}
+
 func (l *link) followExtras(ctx context.Context, extras []Extra, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
 	for _, e := range extras {
 		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
@@ -152,6 +168,9 @@ type mirrored struct {
 }
 
 func (p mirrored) String() string { return partitionName(p.there.Topic, p.there.Index) }
+
+// native converts an offset that Kafka's clients see.
+func (p mirrored) native(offset uint64) uint64 { return offset - min(offset, p.here.EpochBase()) }
 
 func partitionName(topic string, index int32) string {
 	return fmt.Sprintf("partition %d of %s", index, topic)

@@ -29,6 +29,9 @@ type promotion struct {
 
 // Promote implements broker.Mirrors.
 func (s *Service) Promote(ctx context.Context, r adminapi.PromoteRequest) (adminapi.Promotion, error) {
+	if r.Consistent && !r.Lost {
+		return adminapi.Promotion{}, invalid("--consistent needs --lost; a promotion without --lost is always consistent")
+	}
 	return s.attempts.run(ctx, string(encodeJSON(r)), func(ctx context.Context) (adminapi.Promotion, error) { return s.attempt(ctx, r) })
 }
 
@@ -40,10 +43,10 @@ func (s *Service) attempt(ctx context.Context, r adminapi.PromoteRequest) (admin
 	p := promotion{Service: s, request: r, mirror: m}
 	switch following := p.topics(view, mirrors.Following); {
 	case len(following) == 0 && (m.Promoted || !p.isWhole()):
-	case settingsOf(m).Paused && !(r.Lost && r.Force): // galgo mirror delete --with-topics pauses it, and then deletes topics by name.
-		err = conflict("the mirror is paused; run galgo mirror resume %s first. Unless somebody is deleting it, --lost --force opens its topics as they are", m.Name)
 	case r.Lost:
-		err = p.closeLost(ctx, view, following)
+		err = p.closeLost(ctx)
+	case settingsOf(m).Paused:
+		err = conflict("the mirror is paused; run galgo mirror resume %s first, or add --lost if its source is gone", m.Name)
 	default:
 		if err = refuseStopped(view, following); err == nil {
 			err = p.closeDrained(ctx)
@@ -101,7 +104,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 		p.waitForSource(ctx, l, err)
 		return nil
 	}
-	unpublished, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits)
+	unpublished, conflicts := p.o.Backend.View().DiffCommits(last.settled, last.commits, deniedOf(last.groups)...)
 	if err := p.checkOmissions(slices.Concat(last.omissions, omissionsOf(conflicts), omissions)); err != nil {
 		return err // before the operator stops any program
 	}
@@ -137,9 +140,10 @@ func (p *promotion) checkOmissions(omissions []adminapi.MirrorOmission) error {
 	if len(omissions) == 0 {
 		return nil
 	}
-	o := omissions[0]
+	inconsistent := slices.IndexFunc(omissions, func(o adminapi.MirrorOmission) bool { return o.Kind == omittedGroup || isOfTopic(o) })
+	o := omissions[max(inconsistent, 0)]
 	text := fmt.Sprintf("%s %q%s cannot be copied: %s", o.Kind, o.Name, andMore(len(omissions)-1), o.Reason)
-	if !p.request.Force && !p.request.Lost {
+	if !p.request.Force && (!p.request.Lost || p.request.Consistent && inconsistent >= 0) {
 		return conflict("%s. galgo mirror status %s lists all; --force promotes without them", text, p.mirror.Name)
 	}
 	p.warn("%s", text)
@@ -187,7 +191,6 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 			unequal = append(unequal, partition.there.Topic)
 		}
 	}
-	age := uint64(p.o.Clock.Now().Sub(first.read).Milliseconds())
 	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID, reportStatus))
 	var behind, lacking []string
 	for _, t := range status.Topics {
@@ -197,7 +200,7 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 		if len(t.Stops) > 0 {
 			lacking = append(lacking, t.Name)
 		}
-		if t.Measured < t.Partitions || t.Lag > 0 || t.LagMillis > age {
+		if t.Measured < t.Partitions || t.Lag > 0 {
 			behind = append(behind, t.Name)
 		}
 	}
@@ -210,8 +213,9 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 		p.Waits = append(p.Waits, status.Delays...)
 	case len(unequal) > 0 && len(p.Waits) == 0:
 		p.wait("the last records of %s are not known to be copied; an open transaction at the source may hold them until it ends", listOf(slices.Compact(unequal)))
-	case len(p.Waits) == 0 && !first.isConfirmed(ctx, p.Service, p.mirror.ID): // In the status, a former primary can stand in for another partition.
-		p.wait("a partition has not heard from the source lately; galgo mirror status %s shows the lag", p.mirror.Name)
+	case len(p.Waits) == 0 && !first.isConfirmed(ctx, p.Service, p.mirror.ID):
+		p.wait("%v has not heard from the source lately; galgo mirror status %s shows the lag", first.partitions[first.confirmed], p.mirror.Name)
+		p.Waits = append(p.Waits, status.Delays...)
 	}
 }
 

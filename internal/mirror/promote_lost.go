@@ -8,17 +8,35 @@ import (
 	"galgo/internal/metadata/mirrors"
 )
 
-// closeLost closes topics where their copies end, and says what may be missing (M14).
-func (p *promotion) closeLost(ctx context.Context, view *metadata.View, following []*mirrors.Topic) error {
-	p.warnOfLoss(view, following, p.reports(ctx, p.mirror.ID, reportStatus))
-	if p.request.DryRun {
-		return nil
+// closeLost closes topics where their copies end or at the point, and says what may be missing (M14, M23).
+func (p *promotion) closeLost(ctx context.Context) error {
+	if view := p.o.Backend.View(); p.request.Consistent {
+		p.o.awaitStats(ctx, partitionsOf(view, p.topics(view, mirrors.Following)...))
 	}
-	m, exists := p.o.Backend.View().Mirrors().Get(p.mirror.ID)
-	if !exists || m.Settings != p.mirror.Settings {
+	reports := p.reports(ctx, p.mirror.ID, reportStatus)
+	view := p.o.Backend.View() // The op names its version, so nothing slow may follow.
+	m, exists := view.Mirrors().Get(p.mirror.ID)
+	if !exists {
 		return errRoundOutdated
 	}
-	change := mirrors.Close{Version: m.Version, Lost: true, Whole: p.isWhole()}
+	p.mirror = m
+	following := p.topics(view, mirrors.Following)
+	p.warnOfLoss(view, following, reports)
+	switch refusal := refusePoint(view, m, following); {
+	case !p.request.Consistent:
+		p.warn("groups go on from their last copied commits, so they may repeat work, also if they use transactions; the last transactions may be here in part")
+		if refusal == nil && p.request.DryRun {
+			p.warn("add --consistent to go back to the point of %s instead, at which transactions are whole and agree with the commits", timeOf(m.PointAt).Format(time.RFC3339))
+		}
+	case refusal != nil:
+		return refusal
+	case len(following) > 0:
+		p.warnOfHiding(view)
+	}
+	if err := p.checkOmissions(statusOf(view, m, reports).Omissions); err != nil || p.request.DryRun {
+		return err
+	}
+	change := mirrors.Close{Version: m.Version, Lost: true, Whole: p.isWhole(), AtPoint: p.request.Consistent}
 	for _, t := range following {
 		change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 	}
@@ -66,8 +84,9 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 	if len(unmeasured) > 0 {
 		p.warn("no running node knows where %s ended at the source", listOf(unmeasured))
 	}
-	_ = p.checkOmissions(statusOf(view, p.mirror, reports).Omissions) // It only warns.
-	p.warn("groups go on from their last copied commits, so they may repeat work, also if they use transactions; the last transactions may be here in part")
+	if settingsOf(p.mirror).Paused {
+		p.warn("the mirror is paused; if its source still works, resume it and promote without --lost, and nothing is missing")
+	}
 	if len(responding) > 0 {
 		p.warn("the source has served %s within the last seconds; if it still does, promote without --lost, and nothing is missing", listOf(responding))
 	}

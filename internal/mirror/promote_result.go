@@ -20,10 +20,13 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 		}
 	}
 	open := p.topics(view, mirrors.Open)
-	var paused, lost, shortened []string
+	var paused, lost, shortened, uncut []string
 	for _, t := range open {
 		if local, exists := view.TopicOfMirror(t); exists && view.IsRetentionPaused(local) {
 			paused = append(paused, t.Name)
+		}
+		if p.request.Consistent && t.Lost && !t.AtPoint && t.Gone != mirrors.Deleted {
+			uncut = append(uncut, t.Name)
 		}
 		if t.Lost && t.EndSum != 0 {
 			shortened = append(shortened, t.Name)
@@ -33,6 +36,9 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 	}
 	if len(paused) > 0 {
 		p.warn("retention is paused for %s, because it would delete records that the source had kept; galgo restore resume-retention ends that", listOf(paused))
+	}
+	if len(uncut) > 0 {
+		p.warn("%s had been opened without --consistent, so programs may repeat work there", listOf(uncut))
 	}
 	if p.Done = true; p.request.Lost {
 		return nil
@@ -80,13 +86,28 @@ func (l *link) findStray(ctx context.Context, open []*mirrors.Topic) (map[string
 			partitions, stray[t.Name] = appendPartitions(partitions, there), -t.EndSum // The sums may wrap around.
 		}
 	}
-	ends, err := l.offsets(ctx, partitions, source.HighWatermark)
+	ends, err := l.ends(ctx, partitions, 0)
 	if err != nil {
 		return nil, err
 	}
+	view, promotedAt := l.Backend.View(), map[source.Partition]uint64{}
+	for _, p := range partitionsOf(view, open...) {
+		if end, has := view.Mirrors().EndOf(p.here.Group); has && p.here.PurgeGeneration == 0 { // A purge here changes the base.
+			promotedAt[p.there] = p.here.EpochBase() + end.Stable
+		}
+	}
 	for i, p := range partitions {
-		stray[p.Topic] += ends[i]
+		stray[p.Topic] += ends[i].Value
+		if at, known := promotedAt[p]; known {
+			stray[p.Topic] -= gapsSince(&ends[i], at)
+		}
 	}
 	maps.DeleteFunc(stray, func(_ string, n uint64) bool { return int64(n) <= 0 })
 	return stray, nil
+}
+
+// gapsSince counts the offsets from one on that the source has skipped. Where earlier gaps began is unknown, so all offsets
+// before their end count. A record follows each gap.
+func gapsSince(e *source.End, offset uint64) uint64 {
+	return max(e.GapBefore, offset) - offset + max(e.Gap.To, offset) - max(e.Gap.From, offset)
 }

@@ -37,7 +37,11 @@ type round struct {
 	commits   []mirrors.Commit
 	conflicts []mirrors.Conflict // as of the last comparison
 	firsts    []mirrors.First    // of repartition topics (M8)
+	point
 }
+
+// at returns when it began, as the metadata stores times.
+func (r *round) at() uint64 { return uint64(r.began.UnixMicro()) }
 
 var errTopicsChanged = errors.New("the mirrored topics are changing")
 
@@ -73,7 +77,7 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 		return r, unread
 	}
 	r.partitions = partitionsOf(view, r.topics...)
-	if r.watermarks, err = c.offsets(ctx, atSource(r.partitions), source.HighWatermark); err != nil {
+	if err := r.readEnds(ctx, c.link); err != nil {
 		return r, err
 	}
 	r.read = c.Clock.Now()
@@ -97,7 +101,12 @@ func (r *round) readCommits(ctx context.Context, l *link, view *metadata.View, t
 		return err
 	}
 	for i, p := range trimmed {
-		if first := firsts[i] - min(firsts[i], p.here.EpochBase()); first > p.here.DeletedBelow {
+		first := p.native(firsts[i])
+		end, known := l.endOf(p.here)
+		if !known {
+			end = 0
+		}
+		if r.repartitioned = append(r.repartitioned, repartitionedCopy{p.here.Group, first, end}); first > p.here.DeletedBelow {
 			r.firsts = append(r.firsts, mirrors.First{Group: p.here.Group, Offset: first})
 		}
 	}
@@ -105,8 +114,7 @@ func (r *round) readCommits(ctx context.Context, l *link, view *metadata.View, t
 	if final {
 		query.Final = atSource(partitionsOf(view, topics...))
 	}
-	r.groups, err = l.source.Groups(ctx, query)
-	return err
+	return r.readGroups(ctx, l, query)
 }
 
 func (r *round) translateCommits() {
@@ -190,25 +198,32 @@ var errRoundOutdated = galgo.Errorf(mirrors.CodeOutdated, "the mirror has change
 
 // isOvertaken reports whether a later round is complete. A time that was there before may only be that of a fast clock.
 func (r *round) isOvertaken(m *mirrors.Mirror) bool {
-	return m.CompleteAt != r.completeAt && m.CompleteAt > micros(r.began)
+	return m.CompleteAt != r.completeAt && m.CompleteAt > r.at()
 }
 
-// publishRound writes the commits of a round. Then it proposes what next returns for a view that has exactly those, until that
+// publishRound writes the commits and ends of a round. Then it proposes what next returns for a view that has exactly those, until that
 // is nil. Each op names the version that it was made for, so one that is late or repeated changes nothing (M11).
 func (l *link) publishRound(ctx context.Context, r *round, next func(*metadata.View, *mirrors.Mirror) mirrors.Change) error {
-	var commits []mirrors.Commit
+	var left mirrors.PutCommits
 	for refused := 0; refused < publishAttempts; {
 		view := l.Backend.View()
 		m, exists := view.Mirrors().Get(l.mirror.ID)
-		if len(commits) == 0 {
-			commits, r.conflicts = view.DiffCommits(r.settled, r.commits)
-		}
-		if !exists || r.check(view) != nil || len(commits) > 0 && r.isOvertaken(m) {
+		if !exists || r.check(view) != nil {
 			break
 		}
-		some := commits[:min(len(commits), mirrors.BatchMax)]
-		var change mirrors.Change = mirrors.PutCommits{Version: m.Version, Commits: some}
-		if len(some) == 0 {
+		if fitsOneOp(&left) { // The op that sets the point must have all that its version lacks (M20).
+			left = r.diff(view, m)
+		}
+		some := mirrors.PutCommits{Version: m.Version, Commits: left.Commits[:min(len(left.Commits), mirrors.BatchMax)], Ends: left.Ends[:min(len(left.Ends), mirrors.BatchMax)]}
+		if fitsOneOp(&left) {
+			some.PointAt = left.PointAt
+		}
+		isEmpty := len(some.Commits)+len(some.Ends) == 0 && some.PointAt == 0
+		if !isEmpty && r.isOvertaken(m) {
+			break
+		}
+		var change mirrors.Change = some
+		if isEmpty {
 			if change = next(view, m); change == nil {
 				return nil
 			}
@@ -220,7 +235,7 @@ func (l *link) publishRound(ctx context.Context, r *round, next func(*metadata.V
 		case err != nil || closes:
 			return err
 		default:
-			commits = commits[len(some):]
+			left.Commits, left.Ends = left.Commits[len(some.Commits):], left.Ends[len(some.Ends):]
 		}
 	}
 	return errRoundOutdated
@@ -231,4 +246,17 @@ func omissionsOf(conflicts []mirrors.Conflict) (omissions []adminapi.MirrorOmiss
 		omissions = append(omissions, adminapi.MirrorOmission{Kind: omittedGroup, Name: c.Group, Reason: c.Reason})
 	}
 	return omissions
+}
+
+func fitsOneOp(c *mirrors.PutCommits) bool {
+	return max(len(c.Commits), len(c.Ends)) <= mirrors.BatchMax
+}
+
+func deniedOf(groups []source.Group) (denied []mirrors.Conflict) {
+	for _, g := range groups {
+		if g.Denied != nil {
+			denied = append(denied, mirrors.Conflict{Group: g.Name, Reason: g.Denied.Error()})
+		}
+	}
+	return denied
 }

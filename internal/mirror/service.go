@@ -172,8 +172,6 @@ func conflict(format string, args ...any) error {
 	return galgo.Errorf(galgo.CodeLifecycleBusy, format, args...)
 }
 
-func micros(t time.Time) uint64 { return uint64(t.UnixMicro()) }
-
 func timeOf(micros uint64) time.Time {
 	if micros == 0 {
 		return time.Time{}

@@ -86,7 +86,7 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		case !stopped || stop.AcceptedAt != 0:
 		case stop.Reason == mirrors.Expired || stop.Reason == mirrors.Tombstones:
 			changes = append(changes, *stop)
-			changes[len(changes)-1].AcceptedAt = micros(s.o.Clock.Now())
+			changes[len(changes)-1].AcceptedAt = uint64(s.o.Clock.Now().UnixMicro())
 		case stop.Reason == mirrors.Unreadable:
 			changes = append(changes, mirrors.Stop{Group: stop.Group})
 		}

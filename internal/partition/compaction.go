@@ -120,12 +120,13 @@ func (c *Cleaning) take(store *segment.Store, from, to int) {
 // DueCleaning returns the pass that the rules call for now, if any. No pass has a message of an open transaction.
 func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	t := &m.Transactions
-	manyAborted := r.Aborted > 0 && len(t.aborted) >= r.Aborted
+	manyAborted := r.Aborted > 0 && len(t.aborted) >= r.Aborted && !isCopying(m)                                  // The ranges of a copy have no messages.
 	if !r.Compaction.Enabled && !manyAborted && m.Queues.Len() == 0 || m.log.store.Find(m.log.deletedBelow) > 0 { // retention is about to drop a segment
 		return c, false
 	}
 	l, size := &m.log, m.log.store.Config().SegmentSize
 	end, _ := t.ends()
+	stable, end := r.Point.lower(m, queueRetention{m, &r}.compactable(), end)
 	c = Cleaning{Generation: m.Generation(), DeletedBelow: l.deletedBelow, Newest: end - 1, SegmentSize: size, JoinPeriod: r.Expiry / joinPeriodsPerExpiry, tiered: r.Tiered}
 	if r.RollBytes > 0 {
 		c.SegmentSize = min(size, max(r.RollBytes, joinedSizeMin))
@@ -133,7 +134,7 @@ func (m *Machine) DueCleaning(r Retention) (c Cleaning, due bool) {
 	if manyAborted && c.takeLocalAborted(queueRetention{m, &r}) {
 		due = true
 	} else if m.Queues.Len() == 0 {
-		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, queueRetention{m, &r}.compactable(), r) || manyAborted && c.takeAborted(t, end, r.Aborted)
+		due = r.Compaction.Enabled && c.takeDue(l, &m.cleaned, stable, r) || manyAborted && c.takeAborted(t, end, r.Aborted)
 	} else {
 		due = c.planAroundQueues(queueRetention{m, &r}, manyAborted)
 	}

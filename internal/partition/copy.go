@@ -92,6 +92,7 @@ func applyCopy(m *Machine, e *Entry, op *Import) {
 	case op.end != nil:
 		store.FinishCopy(op.end.Time)
 		m.imports, m.history.History = imported, op.end.history()
+		m.Transactions.aborted = m.Transactions.aborted.Union(op.end.Aborted)
 	default:
 		m.log.appendCopied(e.Batch())
 		end := uint64(0)

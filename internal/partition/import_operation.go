@@ -57,9 +57,9 @@ func (r *ImportRequest) Operation() (operation uint8, body []byte) {
 //	  0     8  first  the messages below this offset are deleted
 //	  8     8  next   the end of the partition, which may have no batch
 //	 16     8  time   later batches get a higher timestamp, µs
-//	 24        only if messages are aborted: a zero byte, and their offsets as Ranges.Append says
-//	           stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
-//	           a copy has neither, but unless both are 0: a byte 255, complete u8, the end of the source u64
+//	 24        only for a copy, unless both are 0: a byte 255, complete u8, the end of the source u64
+//	           only if messages are aborted: a zero byte, and their offsets as Ranges.Append says
+//	           not for a copy: stored offsets, ascending, 13 bytes each: kind u8, key u32, offset u64
 type ImportEnd struct {
 	First, Next, Time uint64
 	Aborted           Ranges
@@ -105,9 +105,9 @@ func DecodeImportEnd(b []byte) (*ImportEnd, error) {
 	if e.First > e.Next || e.Next > importedMax || e.Time > importedMax {
 		return nil, fmt.Errorf("partition: the end of an import has the offsets %d to %d and the time %d, which are out of range", e.First, e.Next, e.Time)
 	}
-	if b = b[importEndSize:]; len(b) == copyEndSize && b[0] == copyEndMark && b[1] <= 1 {
+	if b = b[importEndSize:]; len(b) >= copyEndSize && b[0] == copyEndMark && b[1] <= 1 {
 		if e.Complete, e.SourceEnd = b[1] == 1, le.Uint64(b[2:]); e.isOfCopy() {
-			return e, nil
+			b = b[copyEndSize:]
 		}
 	}
 	if len(b) > 0 && b[0] == 0 {
@@ -142,7 +142,7 @@ type Import struct {
 
 // isOnlyForRestores reports whether the op brings state that a copy keeps by itself.
 func (op *Import) isOnlyForRestores() bool {
-	return op.queue != nil || op.adopt != nil || op.end != nil && (op.end.First > 0 || len(op.end.Aborted)+len(op.end.Offsets) > 0)
+	return op.queue != nil || op.adopt != nil || op.end != nil && (op.end.First > 0 || len(op.end.Offsets) > 0)
 }
 
 // importSpan says where an import starts, and the times that it covers.

@@ -134,7 +134,7 @@ func (m *Machine) dispatch(e *Entry) Result {
 	case OpImport, OpAdopt, OpImportQueue, OpImported, OpSource:
 		return applyImport(m, e)
 	case OpEndTransaction:
-		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd)) {
+		if m.Transactions.end(decoded(m, e, DecodeTransactionEnd), e.Timestamp) {
 			m.arrived++ // This wakes the readers that wait at the stable offset.
 		}
 		return Result{}

@@ -27,6 +27,7 @@ type Retention struct {
 	GroupsExpire bool
 	// Mirrored keeps the messages from Stats.SourceFirst on, whatever Expiry and Bytes say.
 	Mirrored bool
+	Point    KeptPoint
 	// Tiered means that the topic has local_retention.
 	Tiered bool
 

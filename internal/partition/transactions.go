@@ -112,10 +112,11 @@ type Transactions struct {
 	byBegun map[uint64]*unended
 	aborted Ranges
 	ranges  int // of the open ones
+	recent  recentCommits
 }
 
 func loadTransactions(log *messageLog, s *TransactionState) Transactions {
-	t := Transactions{log: log, decided: s.Decided, aborted: slices.Clip(s.Aborted)}
+	t := Transactions{log: log, decided: s.Decided, aborted: slices.Clip(s.Aborted), recent: recentCommits{forgotten: s.Decided}}
 	for _, o := range s.Open {
 		for _, r := range o.Offsets {
 			t.add(o.Begun, r)
@@ -164,7 +165,7 @@ func (m *Machine) NoteCommit(begun uint64) {
 }
 
 // end applies the end of a transaction, and reports whether the partition had messages of it.
-func (t *Transactions) end(e TransactionEnd) bool {
+func (t *Transactions) end(e TransactionEnd, time uint64) bool {
 	t.decided = max(t.decided, e.Decided)
 	o := t.byBegun[e.Begun]
 	if o == nil {
@@ -173,7 +174,9 @@ func (t *Transactions) end(e TransactionEnd) bool {
 	i := slices.Index(t.open, o)
 	t.open, t.ranges = slices.Delete(t.open, i, i+1), t.ranges-len(o.Offsets)
 	delete(t.byBegun, e.Begun)
-	if !e.Committed {
+	if e.Committed {
+		t.recent.add(o.Offsets, e.Decided, time)
+	} else {
 		t.aborted = t.aborted.Union(o.Offsets.After(t.log.store.Low()))
 	}
 	return true

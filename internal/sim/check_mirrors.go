@@ -81,6 +81,9 @@ func (c *mirrorCheck) learn(p *vsr.Prepare, before *metadata.View, out *metadata
 		c.w.logf("op %d changes the mirror: %T%+[2]v", p.Op, op.Change)
 		c.learnOp(before, op.Change, c.attempts[string(p.Body)])
 	}
+	if m.PointAt != 0 {
+		c.checkPoint()
+	}
 	for _, t := range c.source.all {
 		if at := int64(m.CompleteAt) - epoch; at > 0 && c.mustFollow(t) {
 			if missing := c.missingAsOf(t, at); missing != "" {
@@ -234,7 +237,8 @@ func (c *mirrorCheck) checkTrim(g *groupModel, below uint64) {
 	c.w.cover.MirrorTrims++
 	p := g.copy.of
 	o, _ := commitIn(c.view(), g, c.source.programs[0].group)
-	if p.topic.name != repartitionTopic || below > p.first || below > max(uint64(o.Next), g.copy.start) {
+	// After a truncation, the source itself may have deleted up to a commit that its group then takes back.
+	if p.topic.name != repartitionTopic || below > p.first || below > max(uint64(o.Next), g.copy.start) && len(p.former) == 0 {
 		c.fail("M8", "the copy of %v is trimmed to offset %d; the source begins at %d, and the copied commit is %d", p, below, p.first, o.Next)
 	}
 }
@@ -246,6 +250,9 @@ func (c *mirrorCheck) learnClose(change mirrors.Close, by promotionAttempt) {
 		for _, p := range there.partitions {
 			if g := c.copyOf(p); g != nil && !g.copy.closed && t.Phase != mirrors.Following {
 				closes, g.copy.closed, g.copy.lost = true, true, change.Lost
+				if end, _ := c.view().Mirrors().EndOf(uint64(g.id)); change.AtPoint && t.Gone != mirrors.Deleted {
+					g.copy.point = &end
+				}
 			}
 		}
 		switch {

@@ -118,6 +118,7 @@ type Coverage struct {
 	MirrorCommits, MirrorTrims, MirrorDropped        int // the last: truncations of copies that follow
 	MirrorTruncated, MirrorExpired, MirrorTombstones int // stops
 	MirrorTopicsGone, MirrorCopiesDeleted            int
+	MirrorPoints, MirrorHidden                       int // checks of a point; records that a promotion has hidden
 	MirrorPromoted, MirrorLost                       int // topics
 
 	// Most of these count messages.

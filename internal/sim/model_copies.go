@@ -33,6 +33,7 @@ type copyModel struct {
 	closed, lost   bool // by the metadata
 	ended, written bool
 	sourceEnd      uint64
+	point          *mirrors.End // if it was closed at one
 }
 
 type copyEnd struct {
@@ -184,6 +185,7 @@ func (c *mirrorCheck) learnEnd(g *groupModel, p *vsr.Prepare) error {
 		c.fail("M13", "op %d ends the copy in group %d, whose topic still follows", p.Op, g.id)
 	}
 	g.copy.ended, g.copy.sourceEnd = true, end.SourceEnd
+	c.learnHidden(g, p.Op, end.Aborted)
 	return nil
 }
 

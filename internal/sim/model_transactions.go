@@ -152,7 +152,7 @@ func (g *groupModel) fate(op vsr.Op, s *storedSend) (open, aborted bool) {
 	}
 	end, ended := g.ends[s.begun]
 	ended = ended && end.op <= op
-	return !ended, ended && !end.committed
+	return !ended && s.begun != hiddenAtPromotion, ended && !end.committed
 }
 
 // abortedInBackup stands for all transactions that a backup has not committed. Their own numbers would not do, because
@@ -164,6 +164,9 @@ func (l *transactionLedger) backedUp(g *groupModel, op, metadataOp vsr.Op) []sto
 	sends, _ := g.at(op)
 	sends = slices.Clone(sends)
 	for i, s := range sends {
+		if s.begun == hiddenAtPromotion && g.ends[s.begun].op > op {
+			s.begun = 0
+		}
 		if sends[i].begun = 0; s.begun > 0 && (!l.committed[s.begun] || l.decidedAt[s.begun] > metadataOp) {
 			sends[i].begun = abortedInBackup
 		}

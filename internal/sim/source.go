@@ -166,7 +166,9 @@ func (s *sourceCluster) process(g *sourceProgram) {
 	g.pending = c
 	s.after(most, func() {
 		if g.pending = nil; !aborts {
-			c.serial, c.at = len(s.commits), s.now()
+			if c.serial, c.at = len(s.commits), s.now(); x != nil {
+				x.commit = c
+			}
 			s.commits, from.commits = append(s.commits, c), append(from.commits, c)
 			s.w.logf("the source takes commit %d of offset %d in %v", c.serial, c.offset, from)
 		}

@@ -99,22 +99,24 @@ func (c sourceClient) Sizes(ctx context.Context, of []source.Partition) ([]uint6
 }
 
 func (c sourceClient) Groups(ctx context.Context, q source.GroupQuery) ([]source.Group, error) {
-	return askSourceForEach(ctx, c, c.programs, func(program *sourceProgram) source.Group {
-		g, t := source.Group{Name: program.group}, c.topics[program.from]
-		if q.Final != nil && c.now() >= c.leftUntil {
-			g.Reads = []string{program.from}
+	return askSourceForEach(ctx, c, c.programs, func(program *sourceProgram) source.Group { return c.groupOf(program, q) })
+}
+
+func (c sourceClient) groupOf(program *sourceProgram, q source.GroupQuery) source.Group {
+	g, t := source.Group{Name: program.group}, c.topics[program.from]
+	if q.Final != nil && c.now() >= c.leftUntil {
+		g.Reads = []string{program.from}
+	}
+	for i := 0; t != nil && i < len(t.partitions); i++ {
+		p := t.partitions[i]
+		named := slices.ContainsFunc(q.Final, func(f source.Partition) bool { return f.Topic == t.name && f.Index == p.index })
+		if named && program.transacts && program.pending != nil && program.pending.in == p {
+			g.Pending = true
+		} else if n := len(p.commits); n > 0 && (named || q.Final == nil) {
+			g.Commits = append(g.Commits, source.Commit{Topic: t.name, Partition: p.index, Offset: p.base + p.committed(), Text: strconv.Itoa(p.commits[n-1].serial)})
 		}
-		for i := 0; t != nil && i < len(t.partitions); i++ {
-			p := t.partitions[i]
-			named := slices.ContainsFunc(q.Final, func(f source.Partition) bool { return f.Topic == t.name && f.Index == p.index })
-			if named && program.transacts && program.pending != nil && program.pending.in == p {
-				g.Pending = true
-			} else if n := len(p.commits); n > 0 && (named || q.Final == nil) {
-				g.Commits = append(g.Commits, source.Commit{Topic: t.name, Partition: p.index, Offset: p.base + p.committed(), Text: strconv.Itoa(p.commits[n-1].serial)})
-			}
-		}
-		return g
-	})
+	}
+	return g
 }
 
 func (sourceClient) ACLs(context.Context) ([]source.ACL, error) { return nil, nil }

@@ -87,6 +87,7 @@ type sourceTransaction struct {
 	producer         int64
 	first            uint64
 	ended, committed bool
+	commit           *sourceCommit // once that is taken, which for a point is the decision
 }
 
 // sourceCommit is identified by its text, which is its serial number.

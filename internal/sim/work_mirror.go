@@ -45,6 +45,7 @@ func (c *mirrorCheck) begin() {
 	cl := &client{w: w, clientSet: set, index: len(set.clients) + len(set.apps), rng: stream(w.seed, partMirrors+3), id: galgo.ClientID{1, 0xAD}}
 	set.apps, w.history.restored = append(set.apps, cl), append(w.history.restored, mirroredStream)
 	c.admin = &mirrorAdmin{client: cl, check: c, source: c.source, promotesFrom: w.plan.steps / 4 * (1 + cl.rng.IntN(4)), losesSource: oneIn(cl.rng, 4)}
+	c.admin.losesSource = c.admin.losesSource || c.source.isGalgo && oneIn(cl.rng, 2)
 	c.source.begin()
 	cl.reconnect(func() { c.admin.act(context.Background()) })
 }
@@ -100,7 +101,7 @@ func (a *mirrorAdmin) finish(ctx context.Context) {
 	switch s := a.source; {
 	case a.status.State == adminapi.MirrorPromoted:
 		a.caughtUp = true
-		a.note("delete", nil, a.node.mirrors.Delete(ctx, mirrorName))
+		a.note("delete", nil, a.node.mirrors.Delete(ctx, adminapi.MirrorDeletion{Name: mirrorName}))
 	case a.caughtUp && a.losesSource:
 		s.downUntil = math.MaxInt64
 		a.promote(ctx, adminapi.PromoteRequest{MirrorTopics: mirrorTopics(), Lost: true})
@@ -184,6 +185,7 @@ func (a *mirrorAdmin) promoteEarly(ctx context.Context) {
 func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
 	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
 	defer func() { a.attempt = promotionAttempt{} }()
+	r.Consistent = r.Lost && a.source.isGalgo && !oneIn(a.rng, 4)
 	result, err := a.node.mirrors.Promote(ctx, r)
 	a.note(fmt.Sprintf("promote %+v", r), result, err)
 	if a.source.now()-a.attempt.began > 15*second { // The attempt may still run, and must not be taken for the next one.

@@ -307,6 +307,7 @@ var documented = []struct {
 	{formats, "partition.Adoption", layout("partition.Adoption")},
 	{formats, "segment.Upload", layout("segment.Upload")},
 	{formats, "segment.LeftOut", layout("segment.LeftOut")},
+	{formats, "gaps.End", layout("gaps.End")},
 	{formats, "gaps.Field", layout("gaps.Field")},
 	{formats, "datadir.PageCache", layout("datadir.PageCache")},
 	{formats, "partition.ImportEnd", layout("partition.ImportEnd")},

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	countStore       = "count-KSTREAM-AGGREGATE-STATE-STORE-0000000002"
-	loadedPartitions = 3
+	countStore             = "count-KSTREAM-AGGREGATE-STATE-STORE-0000000002"
+	loadedPartitions       = 3
+	paymentsPerTransaction = 12
 	// loadPause lets six servers fit on two CPUs. Their cost is in the requests, and not in the records.
 	loadPause = time.Second
 )
@@ -132,7 +133,7 @@ func (w *writers) next() (records []*kgo.Record) {
 func (w *writers) pay(ctx context.Context, c *kgo.Client) error {
 	w.transactions++
 	var records []*kgo.Record
-	for i := range 12 {
+	for i := range paymentsPerTransaction {
 		id := fmt.Sprintf("payment-%d-%d", w.transactions, i)
 		records = append(records, keyed("payments", id, id))
 	}

@@ -55,11 +55,14 @@ func runMirrorWithFewRights(p *programRun) {
 		p.report("without a right: %s", strings.Join(m.Delays, "; "))
 		p.check(p.galgo.hasCommitted("billing", ends))
 		ends = work()
-		if output := p.mirror("promote", "--dry-run"); !strings.Contains(output, "Would wait") {
+		if right == onGroups {
+			p.mirrorRefuses(`group "billing" cannot be copied`, "promote", "--dry-run")
+		} else if output := p.mirror("promote", "--dry-run"); !strings.Contains(output, "Would wait") {
 			p.failf("promote would not wait for a source that hides something:\n%s", output)
 		}
 		p.restartNode()
 		source.grant(right)
+		p.eventually("the commits follow again", func() error { return p.galgo.hasCommitted("billing", ends) })
 		checkComplete()
 		p.awaitMirror("the mirror follows", func(m client.Mirror) bool { return m.State == client.MirrorFollowing })
 	}

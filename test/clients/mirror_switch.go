@@ -4,7 +4,9 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,9 +85,14 @@ func runMirrorOfBusyLoss(p *programRun) {
 	}
 	s.lostAt = time.Now()
 	s.completeAt = p.awaitMirror("the mirror misses its source", func(m client.Mirror) bool { return m.State == client.MirrorWaiting }).CompleteAt
-	if output, want := p.mirror("promote", "--lost", "--yes"), "took after "+s.completeAt.Format(time.RFC3339); !strings.Contains(output, want) {
-		p.failf("promote has not printed %q:\n%s", want, output)
+	output := p.mirror("promote", "--lost", "--dry-run") + p.mirror("promote", "--lost", "--consistent", "--yes")
+	for _, want := range []string{"add --consistent", "took after " + s.completeAt.Format(time.RFC3339), " copied offsets of "} {
+		if !strings.Contains(output, want) {
+			p.failf("promote has not printed %q:\n%s", want, output)
+		}
 	}
+	p.report("promote %s", regexp.MustCompile("hides [^;]*").FindString(output))
+	p.check(os.RemoveAll(filepath.Join(s.dir, "state")))
 	ends, err := p.galgo.ends("orders")
 	p.check(err)
 	for i, end := range ends["orders"] {
@@ -208,6 +215,7 @@ func (s *switchOver) goOn() {
 	s.awaitWork(s.galgo)
 	stop(false)
 	s.judgeRecords()
+	s.judgeTransactions()
 	for group, r := range s.readers {
 		s.judgeReader(group, earlier[group], r)
 	}
@@ -246,6 +254,19 @@ func (s *switchOver) judgeRecords() {
 	s.report("%d of %d acknowledged records are lost; none of %d aborted transactions is visible", lost, len(s.writers.acknowledged), s.writers.aborted)
 }
 
+func (s *switchOver) judgeTransactions() {
+	sizes := map[string]int{}
+	for _, r := range s.galgo.mustRead("payments") {
+		sizes[strings.Split(string(r.Value), "-")[1]]++
+	}
+	for number, size := range sizes {
+		if size != paymentsPerTransaction {
+			s.failf("transaction %s has %d of its %d records", number, size, paymentsPerTransaction)
+		}
+	}
+	s.report("all %d transactions are whole", len(sizes))
+}
+
 func (s *switchOver) judgeReader(group string, before, after *reader) {
 	name := "the group " + group
 	if group == ownPositions {
@@ -279,7 +300,7 @@ func (s *switchOver) judgeReader(group string, before, after *reader) {
 	s.report("%s has read %d records at the source and %d in galgo, skipped none, and repeated %d", name, len(before.reads), len(after.reads), repeated)
 }
 
-// judgeCounts wants each count of each word once. After a loss under load, counts may only be too high.
+// judgeCounts wants each count of each word once.
 func (s *switchOver) judgeCounts() {
 	words, want := s.galgo.mustRead("words"), map[string]int{}
 	for _, r := range words {
@@ -287,18 +308,21 @@ func (s *switchOver) judgeCounts() {
 	}
 	s.galgo.awaitCommits("count", "words")
 	s.galgo.awaitCommits("count", countStore+"-repartition")
-	counts, excess := map[string]int{}, 0
+	counts := map[string]int{}
 	for _, r := range s.galgo.mustRead("counts") {
 		count, err := strconv.Atoi(string(r.Value))
-		if s.check(err); s.isExact() && count != counts[string(r.Key)]+1 {
+		if s.check(err); count != counts[string(r.Key)]+1 {
 			s.failf("%s follows the count %d", lineOf(r), counts[string(r.Key)])
 		}
 		counts[string(r.Key)] = count
 	}
 	for word, n := range want {
-		if excess += counts[word] - n; counts[word] < n || s.isExact() && excess > 0 {
+		if counts[word] != n {
 			s.failf("%s occurs %d times, and its count is %d", word, n, counts[word])
 		}
 	}
-	s.report("Streams has counted all %d words, and %d too many", len(words), excess)
+	if len(counts) != len(want) {
+		s.failf("%d different words are counted, and the input has %d", len(counts), len(want))
+	}
+	s.report("Streams has counted each of %d words once", len(words))
 }

@@ -24,7 +24,7 @@ var (
 		Command: 9142, Name: "mirror.status", Needs: permission.ReadServers,
 		Routes: []string{"GET /v1/mirrors/{mirror}"}, Advice: seeMirrors,
 	})
-	DeleteMirror = define[NamedMirror, None](Call{
+	DeleteMirror = define[MirrorDeletion, None](Call{
 		Command: 9143, Name: "mirror.delete", Needs: permission.ManageServers, NoRetry: true,
 		Routes: []string{"DELETE /v1/mirrors/{mirror}"}, Advice: seeMirrors,
 	})
@@ -64,6 +64,15 @@ const (
 // NamedMirror is a request about one mirror.
 type NamedMirror struct {
 	Name string `json:"name"`
+}
+
+// MirrorDeletion deletes a mirror. Its promoted topics stay.
+//
+//client:copy
+type MirrorDeletion struct {
+	Name string `json:"name"`
+	// WithTopics deletes the other topics in the same step. Without it there must be none.
+	WithTopics bool `json:"with_topics,omitempty"`
 }
 
 // MirrorList has all mirrors.
@@ -130,6 +139,8 @@ type MirrorRequest struct {
 	// An update without Credentials keeps them, unless it changes where or how they are sent.
 	Credentials *MirrorCredentials `json:"credentials,omitempty"`
 	DryRun      bool               `json:"dry_run,omitempty"`
+	// An update with IfSettings fails with CodeLifecycleBusy unless the mirror still has these.
+	IfSettings *MirrorSettings `json:"if_settings,omitempty"`
 }
 
 // MirrorPlan is the result of checking a source.
@@ -176,8 +187,10 @@ type Mirror struct {
 	// CompleteAt yet) and following.
 	State string `json:"state"`
 	// CompleteAt is a time at which the source had no record and no commit in the mirrored topics that is missing here.
-	CompleteAt time.Time       `json:"complete_at,omitzero"`
-	Topics     []MirroredTopic `json:"topics"`
+	CompleteAt time.Time `json:"complete_at,omitzero"`
+	// ConsistentAt is the time of the point for PromoteRequest.Consistent, if there is one.
+	ConsistentAt time.Time       `json:"consistent_at,omitzero"`
+	Topics       []MirroredTopic `json:"topics"`
 	// FetchedBytes counts since the nodes have started.
 	FetchedBytes   uint64 `json:"fetched_bytes"`
 	BytesPerSecond uint64 `json:"bytes_per_second"`
@@ -261,6 +274,8 @@ type PromoteRequest struct {
 	MirrorTopics
 	// Lost does not ask the source, and accepts that records and commits may be missing.
 	Lost bool `json:"lost,omitempty"`
+	// Consistent, with Lost, hides what was copied after the last point at which transactions and commits agree. The source must be galgo.
+	Consistent bool `json:"consistent,omitempty"`
 	// Force accepts omissions, and groups that still have members at the source.
 	Force  bool `json:"force,omitempty"`
 	DryRun bool `json:"dry_run,omitempty"`

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 func (c Caller) createMirror(r adminapi.MirrorRequest) (adminapi.MirrorPlan, error) {
@@ -57,11 +56,11 @@ func checkNoSecrets(s *adminapi.MirrorSettings) error {
 	return nil
 }
 
-func (c Caller) deleteMirror(r adminapi.NamedMirror) error {
+func (c Caller) deleteMirror(r adminapi.MirrorDeletion) error {
 	_, err := manageMirrors(c, func(ctx context.Context, m broker.Mirrors) (adminapi.None, error) {
-		return adminapi.None{}, m.Delete(ctx, r.Name)
+		return adminapi.None{}, m.Delete(ctx, r)
 	})
-	c.auditMirror("delete mirror", adminapi.MirrorTopics{Name: r.Name}, err)
+	c.auditMirror("delete mirror", adminapi.MirrorTopics{Name: r.Name}, err, slog.Bool("with_topics", r.WithTopics))
 	return err
 }
 
@@ -80,7 +79,7 @@ func (c Caller) promoteMirror(r adminapi.PromoteRequest) (adminapi.Promotion, er
 		return m.Promote(ctx, r)
 	})
 	if err != nil || !r.DryRun && (p.Done || closed) {
-		c.auditMirror("promote mirror", r.MirrorTopics, err, slog.Bool("lost", r.Lost), slog.Bool("force", r.Force), slog.Bool("dry_run", r.DryRun))
+		c.auditMirror("promote mirror", r.MirrorTopics, err, slog.Bool("lost", r.Lost), slog.Bool("consistent", r.Consistent), slog.Bool("force", r.Force), slog.Bool("dry_run", r.DryRun))
 	}
 	p.Topics = orEmpty(p.Topics)
 	return p, err
@@ -143,8 +142,8 @@ func manageMirrors[T any](c Caller, call mirrorCall[T]) (none T, _ error) {
 	if err := c.checkMirrorRights(); err != nil {
 		return none, err
 	}
-	if c.View().Level() < schema.Level5 {
-		return none, galgo.Errorf(galgo.CodeFeatureUnavailable, "mirrors need a cluster at level 5; galgo cluster upgrade --level 5 raises it")
+	if err := metadata.CheckMirrorsLevel(c.View().Level()); err != nil {
+		return none, err
 	}
 	return callMirrors(c, call)
 }

@@ -44,3 +44,5 @@ func (n *Node) ApplyIn(t testing.TB, group uint64, e partition.Entry) {
 		t.Fatalf("operation %d in group %d: %v", e.Operation, group, code)
 	}
 }
+
+func (n *Node) Point(_, _ uint64, done func(*partition.Point)) { done(nil) }

@@ -22,14 +22,15 @@ const PartitionsMax = 10_000
 //	   n  change:
 //	        1 create           as in the snapshot, from the name to the credentials
 //	        2 update           four texts: settings and credentials as seen, and from now on
-//	        3 delete           nothing
+//	        3 delete           with topics, u8
 //	        4 put topic        topic; source id, 16; partitions as seen, u32; options as seen, and from now on; list of offset epochs, u32
 //	        5 set gone         topic; reason, u8
 //	        6 put stops        list of stops as in the snapshot
-//	        7 put commits      version, u64; list of: name, 1+n; group and offset, u64; text; forget, u8
+//	        7 put commits      version, u64; list of: name, 1+n; group and offset, u64; text; forget, u8;
+//	                           then a list of ends as in the snapshot, and the time of the point, u64
 //	        8 trim             version, u64; list of: group and offset, u64
 //	        9 complete         version and time, u64
-//	       10 close            version, u64; list of: topic, and end sum, u64; lost and whole, u8
+//	       10 close            version, u64; list of: topic, and end sum, u64; lost, whole and at point, u8
 //	       11 pause retention  topic
 //	       12 open             list of: topic, and end sum, u64
 //	       13 claim ACLs       list of sums, 16; release, u8
@@ -60,8 +61,8 @@ func (c Create) Fill(m *Mirror) {
 // Update is a compare-and-set of the settings and the credentials.
 type Update struct{ FromSettings, FromSealed, Settings, Sealed string }
 
-// Delete removes a mirror whose topics are all Open.
-type Delete struct{}
+// Delete removes a mirror whose topics are all Open. WithTopics first deletes those that are Following.
+type Delete struct{ WithTopics bool }
 
 // PutTopic creates a topic, with its stream, if Topic.Added is 0. Otherwise it changes a Following topic that still has
 // Partitions and From.
@@ -88,6 +89,8 @@ type PutStops struct{ Stops []Stop }
 type PutCommits struct {
 	Version uint64
 	Commits []Commit
+	Ends    []End
+	PointAt uint64 // replaces Mirror.PointAt
 }
 
 // Commit is the offset that a consumer group reads next in a partition.
@@ -120,6 +123,7 @@ type Close struct {
 	Version     uint64
 	Topics      []Closed
 	Lost, Whole bool
+	AtPoint     bool // sets Topic.AtPoint, unless the source has deleted the topic
 }
 
 // Closed is a topic with the sum of its partitions' ends, which may wrap around.
@@ -152,7 +156,7 @@ func (o Op) Append(b []byte) []byte {
 	return o.Change.append(append(le.AppendUint64(append(b, stored.BodyVersion), o.Mirror), o.Change.kind()))
 }
 
-func (Delete) append(b []byte) []byte           { return b }
+func (c Delete) append(b []byte) []byte         { return stored.AppendBool(b, c.WithTopics) }
 func (c SetGone) append(b []byte) []byte        { return append(appendRef(b, c.Topic), uint8(c.Reason)) }
 func (c PutStops) append(b []byte) []byte       { return stored.AppendList(b, c.Stops, appendStop) }
 func (c Complete) append(b []byte) []byte       { return stored.AppendUint64s(b, c.Version, c.At) }
@@ -174,9 +178,10 @@ func (c PutTopic) append(b []byte) []byte {
 }
 
 func (c PutCommits) append(b []byte) []byte {
-	return stored.AppendList(le.AppendUint64(b, c.Version), c.Commits, func(b []byte, c Commit) []byte {
+	b = stored.AppendList(le.AppendUint64(b, c.Version), c.Commits, func(b []byte, c Commit) []byte {
 		return stored.AppendBool(appendTexts(stored.AppendUint64s(stored.AppendName(b, c.Name), c.Group, c.Offset), c.Text), c.Forget)
 	})
+	return le.AppendUint64(stored.AppendList(b, c.Ends, appendEnd), c.PointAt)
 }
 
 func (c Trim) append(b []byte) []byte {
@@ -185,7 +190,7 @@ func (c Trim) append(b []byte) []byte {
 
 func (c Close) append(b []byte) []byte {
 	b = stored.AppendList(le.AppendUint64(b, c.Version), c.Topics, appendClosed)
-	return stored.AppendBool(stored.AppendBool(b, c.Lost), c.Whole)
+	return stored.AppendBool(stored.AppendBool(stored.AppendBool(b, c.Lost), c.Whole), c.AtPoint)
 }
 
 func appendClosed(b []byte, t Closed) []byte { return le.AppendUint64(appendRef(b, t.Topic), t.EndSum) }
@@ -211,7 +216,7 @@ func readChange(r *stored.Reader) Change {
 	case Update{}.kind():
 		return Update{readText(r, SettingsMax), readText(r, SealedMax), readText(r, SettingsMax), readText(r, SealedMax)}
 	case Delete{}.kind():
-		return Delete{}
+		return Delete{r.Bool()}
 	case PutTopic{}.kind():
 		return PutTopic{ref(), r.Array16(), r.Uint32(), stored.ReadTopicOptions(r), stored.ReadTopicOptions(r), stored.ReadList(r, PartitionsMax, 4, r.Uint32)}
 	case SetGone{}.kind():
@@ -221,13 +226,13 @@ func readChange(r *stored.Reader) Change {
 	case PutCommits{}.kind():
 		return PutCommits{r.Uint64(), stored.ReadList(r, BatchMax, 1, func() Commit {
 			return Commit{r.Name(1, galgo.NameMax), r.Uint64(), r.Uint64(), readText(r, schema.CommitTextMax), r.Bool()}
-		})}
+		}), stored.ReadList(r, BatchMax, 1, func() End { return readEnd(r) }), r.Uint64()}
 	case Trim{}.kind():
 		return Trim{r.Uint64(), stored.ReadList(r, BatchMax, 16, func() First { return First{r.Uint64(), r.Uint64()} })}
 	case Complete{}.kind():
 		return Complete{r.Uint64(), r.Uint64()}
 	case Close{}.kind():
-		return Close{r.Uint64(), stored.ReadList(r, TopicsMax, 1, closed), r.Bool(), r.Bool()}
+		return Close{r.Uint64(), stored.ReadList(r, TopicsMax, 1, closed), r.Bool(), r.Bool(), r.Bool()}
 	case PauseRetention{}.kind():
 		return PauseRetention{ref()}
 	case OpenTopics{}.kind():

@@ -12,27 +12,31 @@ import (
 
 var (
 	ref      = TopicRef{"t", 9}
+	end      = End{1, 2, 5, []Range{{3, 4}}}
 	defaults = schema.DefaultTopicOptions()
 )
 
 const goldenRef = "0174" + "0900000000000000"
 const goldenStop = "0100000000000000" + "0200000000000000" + "0300000000000000" + "0400000000000000" + "05" + "0100000064"
+const goldenEnds = "01000000" + "0100000000000000" + "0200000000000000" + "0500000000000000" + "01000000" + "0300000000000000" + "0400000000000000"
 const goldenCreate = "016d" + "0163" + "01" + "020000000300000000000000" + "0100000073" + "0100000078"
 
 var goldenChanges = map[string]Change{
 	"0d" + "00000000" + "01": ClaimACLs{Release: true},
 	"01" + goldenCreate:      Create{"m", "c", true, schema.Actor{User: 2, Born: 3}, "s", "x"},
 	"02" + "0100000061" + "0100000062" + "0100000063" + "00000000": Update{"a", "b", "c", ""},
-	"03": Delete{},
+	"03" + "01": Delete{true},
 	"04" + goldenRef + "05000000000000000000000000000000" + "02000000" + hex.EncodeToString(defaults.AppendState(defaults.AppendState(nil))) + "0100000003000000": PutTopic{
 		ref, [16]byte{5}, 2, defaults, defaults, []uint32{3},
 	},
 	"05" + goldenRef + "02":        SetGone{ref, Recreated},
 	"06" + "01000000" + goldenStop: PutStops{[]Stop{{1, Expired, 2, 3, "d", 4}}},
-	"07" + "0600000000000000" + "01000000" + "0167" + "0100000000000000" + "0200000000000000" + "0100000078" + "01": PutCommits{6, []Commit{{"g", 1, 2, "x", true}}},
-	"08" + "0600000000000000" + "01000000" + "0100000000000000" + "0200000000000000":                                Trim{6, []First{{1, 2}}},
-	"09" + "0200000000000000" + "0100000000000000":                                                                  Complete{2, 1},
-	"0a" + "0100000000000000" + "01000000" + goldenRef + "0200000000000000" + "0100":                                Close{1, []Closed{{ref, 2}}, true, false},
+	"07" + "0600000000000000" + "01000000" + "0167" + "0100000000000000" + "0200000000000000" + "0100000078" + "01" + goldenEnds + "0900000000000000": PutCommits{
+		6, []Commit{{"g", 1, 2, "x", true}}, []End{end}, 9,
+	},
+	"08" + "0600000000000000" + "01000000" + "0100000000000000" + "0200000000000000":   Trim{6, []First{{1, 2}}},
+	"09" + "0200000000000000" + "0100000000000000":                                     Complete{2, 1},
+	"0a" + "0100000000000000" + "01000000" + goldenRef + "0200000000000000" + "010001": Close{1, []Closed{{ref, 2}}, true, false, true},
 	"0b" + goldenRef: PauseRetention{ref},
 	"0c" + "01000000" + goldenRef + "0600000000000000": OpenTopics{[]Closed{{ref, 6}}},
 }
@@ -59,17 +63,18 @@ func FuzzOp(f *testing.F) {
 
 func sampleSection() []byte {
 	t := New()
-	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}})
-	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6})
+	t.Put(Mirror{"m", 7, 8, 1, 2, "c", true, false, schema.Actor{User: 2, Born: 3}, "s", "x", []ACLSum{{4}}, 3})
+	t.PutTopic(Topic{7, "t", [16]byte{5}, 1, 2, 9, Closing, Recreated, false, 6, true})
+	t.PutEnd(end)
 	t.PutStop(Stop{1, Expired, 2, 3, "d", 4})
 	return t.AppendSection(nil)
 }
 
 func TestGoldenSection(t *testing.T) {
-	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0200000000000000" + "00" + goldenCreate +
+	const want = "01000000" + "0700000000000000" + "0800000000000000" + "0100000000000000" + "0200000000000000" + "0300000000000000" + "00" + goldenCreate +
 		"01000000" + "04000000000000000000000000000000" +
-		"01000000" + "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0600000000000000" + "010200" +
-		"01000000" + goldenStop
+		"01000000" + "0174" + "05000000000000000000000000000000" + "0100000002000000" + "0900000000000000" + "0600000000000000" + "01020001" +
+		"01000000" + goldenStop + goldenEnds
 	if got := hex.EncodeToString(sampleSection()); got != want {
 		t.Fatalf("got %s, want %s", got, want)
 	}

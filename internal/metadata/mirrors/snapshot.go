@@ -13,30 +13,33 @@ import (
 var le = binary.LittleEndian
 
 // Size returns the bytes that AppendSection appends.
-func (t *Table) Size() int { return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes }
-
-func (m *Mirror) size() int {
-	return 32 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
+func (t *Table) Size() int {
+	return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes + 4 + t.ends.Bytes
 }
 
-func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 3 }
+func (m *Mirror) size() int {
+	return 40 + 1 + 1 + len(m.Name) + 1 + len(m.ClusterID) + 1 + 12 + 4 + len(m.Settings) + 4 + len(m.Sealed) + 4 + 16*len(m.ACLs) + 4
+}
+
+func (t *Topic) size() int { return 1 + len(t.Name) + 16 + 8 + 16 + 4 }
 func (s *Stop) size() int  { return 32 + 1 + 4 + len(s.Detail) }
 
 // AppendSection appends what DecodeSection reads.
 func (t *Table) AppendSection(b []byte) []byte {
 	b = stored.AppendList(b, slices.Collect(t.All()), func(b []byte, m *Mirror) []byte {
-		b = stored.AppendBool(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt), m.Promoted)
+		b = stored.AppendBool(stored.AppendUint64s(b, m.ID, m.Version, m.CreatedAt, m.CompleteAt, m.PointAt), m.Promoted)
 		b = Create{m.Name, m.ClusterID, m.IsGalgo, m.Creator, m.Settings, m.Sealed}.append(b)
 		return stored.AppendList(appendSums(b, m.ACLs), slices.Collect(t.Topics(m.ID)), appendTopic)
 	})
-	return stored.AppendList(b, slices.Collect(cow.From(t.stops, 0)), func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
+	b = stored.AppendList(b, slices.Collect(cow.From(t.stops, 0)), func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
+	return stored.AppendList(b, slices.Collect(cow.From(t.ends, 0)), func(b []byte, e *End) []byte { return appendEnd(b, *e) })
 }
 
 // DecodeSection fills an empty table.
 //
 //	size  field
 //	   4  mirrors         count; each, ascending by id:
-//	  32    id, version, created at, complete at
+//	  40    id, version, created at, complete at, point at
 //	   1    promoted
 //	 1+n    name
 //	 1+n    cluster id    of the source
@@ -52,15 +55,18 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  16      added, end sum
 //	   1      phase       0: following; 1: closing; 2: open
 //	   1      gone        0, or the reason 1 or 2
-//	   1      lost
+//	   2      lost, at point
 //	   4  stops           count; each, ascending by group:
 //	  32    group, offset, to, accepted at
 //	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable
 //	 4+n    detail
+//	   4  ends            count; each, ascending by group:
+//	  24    group, stable, next
+//	 4+n    hidden        count; first and end offset of each range, u64
 func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) bool) {
 	var id, group uint64
 	for range r.Count(MirrorsMax, 1) {
-		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), Promoted: r.Bool()}
+		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), PointAt: r.Uint64(), Promoted: r.Bool()}
 		readCreate(r).Fill(&m)
 		m.ACLs = readClaims(r)
 		if _, taken := t.Named(m.Name); taken || m.ID <= id || m.ID == math.MaxUint64 {
@@ -80,11 +86,13 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 		group = s.Group
 		t.PutStop(s)
 	}
+	t.decodeEnds(r, hasPartition)
 }
 
 func appendTopic(b []byte, t *Topic) []byte {
 	b = le.AppendUint32(le.AppendUint32(append(stored.AppendName(b, t.Name), t.SourceID[:]...), t.Stream), t.Topic)
-	return stored.AppendBool(append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone)), t.Lost)
+	b = stored.AppendBool(append(stored.AppendUint64s(b, t.Added, t.EndSum), uint8(t.Phase), uint8(t.Gone)), t.Lost)
+	return stored.AppendBool(b, t.AtPoint)
 }
 
 func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
@@ -92,7 +100,7 @@ func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
 	for range r.Count(TopicsMax, 1) {
 		e := Topic{
 			Mirror: mirror, Name: r.Name(1, galgo.NameMax), SourceID: r.Array16(), Stream: r.Uint32(), Topic: r.Uint32(),
-			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated), Lost: r.Bool(),
+			Added: r.Uint64(), EndSum: r.Uint64(), Phase: Phase(r.Uint8()), Gone: readReason(r, Recreated), Lost: r.Bool(), AtPoint: r.Bool(),
 		}
 		if _, taken := t.ReadOnlyAt(e.Stream, e.Topic); e.Name <= before || e.Phase > Open || e.Phase != Open && taken {
 			r.Fail(stored.ErrCorrupt, "the mirrored topic %q is out of order, has an unknown phase, or has no topic of its own", e.Name)

@@ -13,7 +13,7 @@ import (
 const (
 	MirrorsMax  = 16
 	TopicsMax   = 1 << 16 // of one mirror, since one op closes them all
-	BatchMax    = 1000    // stops, commits or first offsets in one op
+	BatchMax    = 1000    // stops, commits, ends or first offsets in one op
 	DetailMax   = 512     // bytes, as are the following
 	SettingsMax = 256 << 10
 	SealedMax   = 32 << 10
@@ -41,6 +41,8 @@ type Mirror struct {
 	Settings, Sealed string
 	// ACLs are those that it claims, ascending.
 	ACLs []ACLSum
+	// PointAt is the time in µs of the point that the copied commits and the ends belong to, or 0 if they belong to none (M20).
+	PointAt uint64
 }
 
 // Phase says how far the promotion of a topic is. The numbers are stored.
@@ -83,6 +85,8 @@ type Topic struct {
 	// Lost and EndSum are those of its Close.
 	Lost   bool
 	EndSum uint64
+	// AtPoint means that its promotion hides all that is not in the point (M23).
+	AtPoint bool
 }
 
 // TopicRef tells a topic from earlier and later copies of the same name.
@@ -110,6 +114,7 @@ type View struct {
 	stops    cow.Map[uint64, *Stop]
 	readOnly cow.Map[uint64, *Topic] // those that are not Open, by placeOf
 	counts   cow.Map[uint64, int]    // of topics, by mirror
+	ends     cow.Map[uint64, *End]
 }
 
 func keyOf(mirror uint64, name string) string {
@@ -196,13 +201,13 @@ type Table struct{ View }
 func New() Table {
 	return Table{View{
 		cow.NewSized[uint64]((*Mirror).size), cow.NewSized[string]((*Topic).size), cow.NewSized[uint64]((*Stop).size),
-		cow.New[uint64, *Topic](), cow.New[uint64, int](),
+		cow.New[uint64, *Topic](), cow.New[uint64, int](), cow.NewSized[uint64]((*End).size),
 	}}
 }
 
 // Clone copies the table in O(1); see cow.Clone.
 func (t *Table) Clone() Table {
-	return Table{View{cow.Clone(t.mirrors), cow.Clone(t.topics), cow.Clone(t.stops), cow.Clone(t.readOnly), cow.Clone(t.counts)}}
+	return Table{View{cow.Clone(t.mirrors), cow.Clone(t.topics), cow.Clone(t.stops), cow.Clone(t.readOnly), cow.Clone(t.counts), cow.Clone(t.ends)}}
 }
 
 // Put adds or replaces a mirror.
@@ -212,7 +217,7 @@ func (t *Table) Put(m Mirror) { cow.Set(&t.mirrors, m.ID, &m) }
 func (t *Table) MarkIncomplete(id, op uint64) {
 	old, _ := t.Get(id)
 	m := *old
-	m.Version, m.CompleteAt = op, 0
+	m.Version, m.CompleteAt, m.PointAt = op, 0, 0
 	t.Put(m)
 }
 
@@ -249,11 +254,14 @@ func (t *Table) RemoveTopic(topic *Topic) {
 // PutStop replaces the stop of a partition, or removes it if s has no reason.
 func (t *Table) PutStop(s Stop) {
 	if s.Reason == 0 {
-		t.RemoveStop(s.Group)
+		cow.Delete(&t.stops, s.Group)
 	} else {
 		cow.Set(&t.stops, s.Group, &s)
 	}
 }
 
-// RemoveStop removes the stop of a partition, if it has one.
-func (t *Table) RemoveStop(group uint64) { cow.Delete(&t.stops, group) }
+// RemovePartition removes the stop and the end of a partition.
+func (t *Table) RemovePartition(group uint64) {
+	cow.Delete(&t.stops, group)
+	t.RemoveEnd(group)
+}

@@ -45,7 +45,7 @@ func TestAClusterFollowsAndTakesOver(t *testing.T) {
 	request.Paused = true
 	check(admin.UpdateMirror(ctx, request))
 	check(nil, kadm.NewClient(producer).CommitAllOffsets(ctx, "g", kadm.OffsetsList{{Topic: "orders", At: last}}.Offsets()))
-	if _, err := admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: all, Lost: true}); err == nil || !strings.Contains(err.Error(), "paused") {
+	if _, err := admin.PromoteMirror(ctx, client.PromoteRequest{MirrorTopics: all}); err == nil || !strings.Contains(err.Error(), "paused") {
 		t.Fatalf("the promotion of a paused mirror gives %v", err)
 	}
 	request.Paused = false
@@ -70,5 +70,5 @@ func TestAClusterFollowsAndTakesOver(t *testing.T) {
 	if commit, ok := commits.Lookup("orders", 0); !ok || commit.At != last || equal != sent || next.Offset != last+1 {
 		t.Errorf("%d of %d records are equal. The last offset was %d, the commit is %+v, and the next send gets %d", equal, sent, last, commit, next.Offset)
 	}
-	check(nil, admin.DeleteMirror(ctx, "m"))
+	check(nil, admin.DeleteMirror(ctx, client.MirrorDeletion{Name: "m"}))
 }

@@ -100,6 +100,10 @@ func onlyGroup(name string, r *kmsg.OffsetFetchResponse) kmsg.OffsetFetchRespons
 }
 
 func (g *group) addCommits(a kmsg.OffsetFetchResponseGroup, stable bool) error {
+	if a.ErrorCode == kerr.GroupAuthorizationFailed.Code {
+		g.Denied = refusal(a.ErrorCode, "Describe", "group", g.Name)
+		return nil
+	}
 	if a.ErrorCode != 0 && a.ErrorCode != kerr.GroupIDNotFound.Code {
 		return refusal(a.ErrorCode, "Describe", "group", g.Name)
 	}

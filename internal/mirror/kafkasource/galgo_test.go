@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/auth"
@@ -56,7 +57,7 @@ func TestGalgoAsTheSource(t *testing.T) {
 	if got, err := c.Sizes(ctx, of); err != nil || got[0] == 0 {
 		t.Error(got, err)
 	}
-	if got, err := c.Groups(ctx, source.GroupQuery{Known: []string{"deleted"}, Final: of}); fmt.Sprint(got) != "[{g [{orders 0 1 text}] false []}]" {
+	if got, err := c.Groups(ctx, source.GroupQuery{Known: []string{"deleted"}, Final: of}); fmt.Sprint(got) != "[{g [{orders 0 1 text}] false [] <nil>}]" {
 		t.Error(got, err)
 	}
 	if got, err := c.ACLs(ctx); err != nil {
@@ -65,5 +66,51 @@ func TestGalgoAsTheSource(t *testing.T) {
 	start := []source.Position{{Partition: of[0], LeaderEpoch: -1, Epoch: source.NoEpoch}}
 	if got, err := c.Fetch(ctx, source.FetchRequest{Positions: start, Bytes: 1, PartitionBytes: 1}); err != nil || len(got[0].Records) == 0 || got[0].Stable != 1 || got[0].Epoch != 0 {
 		t.Error(got, err)
+	}
+}
+
+func TestGalgoTellsAPoint(t *testing.T) {
+	n, ctx := kafkatest.Start(t), t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	of := []source.Partition{{Topic: "orders", TopicID: n.Topic("orders", 1, "compression.type=gzip")}}
+	c, err := kafkasource.Open(source.Config{Brokers: []string{n.Addr}})
+	must(err)
+	defer c.Close()
+	plain, payer := n.Kafka(), n.Kafka(kgo.TransactionalID("payer"))
+	must(payer.BeginTransaction())
+	for _, by := range []*kgo.Client{plain, payer, plain, payer} {
+		must(by.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("v")}).FirstErr())
+	}
+	must(kadm.NewClient(plain).CommitAllOffsets(ctx, "g", kadm.OffsetsList{{Topic: "orders", At: 1, Metadata: "text"}}.Offsets()))
+	groups, before, err := c.GroupsAtOp(ctx, nil)
+	if must(err); len(groups) != 1 || fmt.Sprint(groups[0].Commits) != "[{orders 0 1 text}]" {
+		t.Error(groups)
+	}
+	want := func(op uint64, want string) {
+		t.Helper()
+		e, err := c.Ends(ctx, of, op)
+		if must(err); fmt.Sprint(e[0].Known, e[0].Stable, e[0].Next, e[0].Hidden) != want || e[0].Value != 4 {
+			t.Errorf("op %d: %+v, want %s", op, e, want)
+		}
+	}
+	want(before, "true 1 3 [{1 2}]")
+	must(payer.EndTransaction(ctx, kgo.TryCommit))
+	_, after, err := c.GroupsAtOp(ctx, nil)
+	must(err)
+	want(before, "true 1 3 [{1 2}]")
+	want(after, "true 4 4 []")
+	want(after+1000, "false 0 0 []")
+	_, err = kadm.NewClient(plain).ListCommittedOffsets(ctx, "orders") // It waits for the end of the transaction.
+	must(err)
+	got, err := c.Fetch(ctx, source.FetchRequest{Positions: []source.Position{{Partition: of[0], LeaderEpoch: -1, Epoch: source.NoEpoch}}, Bytes: 1 << 20, PartitionBytes: 1 << 20})
+	must(err)
+	var first kmsg.RecordBatch
+	if must(first.ReadFrom(got[0].Records)); first.NumRecords != 1 {
+		t.Errorf("%d batches are joined", first.NumRecords)
 	}
 }

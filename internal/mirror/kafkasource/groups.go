@@ -69,7 +69,7 @@ func (c *cluster) Groups(ctx context.Context, q source.GroupQuery) ([]source.Gro
 	}
 	var all []source.Group
 	for _, g := range sorted {
-		if g.finish(len(q.Final) > 0); g.consumes || g.Pending || len(g.Commits)+len(g.Reads) > 0 {
+		if g.finish(len(q.Final) > 0); g.consumes || g.Denied != nil || g.Pending || len(g.Commits)+len(g.Reads) > 0 {
 			all = append(all, g.Group)
 		}
 	}
@@ -129,6 +129,8 @@ func (c *cluster) locate(ctx context.Context, m *metadata, names []string, group
 			switch g.ErrorCode {
 			case 0, kerr.GroupIDNotFound.Code:
 				groups[g.Group] = &group{Group: source.Group{Name: g.Group}, coordinator: brokers[i]}
+			case kerr.GroupAuthorizationFailed.Code:
+				groups[g.Group] = &group{Group: source.Group{Name: g.Group, Denied: refusal(g.ErrorCode, "Describe", "group", g.Group)}}
 			case kerr.NotCoordinator.Code, kerr.CoordinatorNotAvailable.Code:
 			default:
 				return refusal(g.ErrorCode, "Describe", "group", g.Group)

@@ -28,6 +28,9 @@ func (f *fake) hasGroups(names ...string) {
 					p.ErrorCode = kerr.UnstableOffsetCommit.Code
 				}
 			}
+			if g.Group == "hidden" {
+				a.ErrorCode = kerr.GroupAuthorizationFailed.Code
+			}
 			r.Groups = append(r.Groups, a)
 		}
 		return r
@@ -74,6 +77,10 @@ func TestNoGroupIsLeftOut(t *testing.T) {
 	c := f.open()
 	for name, want := range map[string]string{"hidden": `allows Describe on group "hidden"`, "moving": "moving or down", "unlisted": ""} {
 		got, err := c.Groups(t.Context(), source.GroupQuery{Known: []string{name}})
+		if name == "hidden" {
+			wantError(t, err, "")
+			err = got[0].Denied
+		}
 		if wantError(t, err, want); err == nil && len(got) != 1 {
 			t.Fatal(got)
 		}
@@ -99,7 +106,7 @@ func TestManyGroups(t *testing.T) {
 }
 
 func TestAnOutdatedBrokerHidesNoTopic(t *testing.T) {
-	for outdated, thorough := range map[int]bool{1: false, 2: true} {
+	for outdated, thorough := range map[int]bool{1: true, 2: false} {
 		f := newFake(t, 3)
 		on(f, func(broker int, q *kmsg.MetadataRequest) kmsg.Response {
 			if f.topics["orders"] = [16]byte{1}; broker < outdated {
@@ -112,6 +119,17 @@ func TestAnOutdatedBrokerHidesNoTopic(t *testing.T) {
 			if d, err := c.Describe(t.Context(), []string{offsetsTopic}); err != nil || len(d.Topics) != 1 {
 				t.Fatalf("with %d outdated brokers: %v, %v", outdated, d, err)
 			}
+		}
+	}
+}
+
+func TestAGroupThatIsOnlyListedFailsNoOther(t *testing.T) {
+	f := newFake(t, 1)
+	f.hasGroups("classic", "hidden")
+	for _, final := range [][]source.Partition{nil, {orders}} {
+		got, err := f.open().Groups(t.Context(), source.GroupQuery{Final: final})
+		if err != nil || len(got) != 2 || len(got[0].Commits) != 1 || got[0].Denied != nil || got[1].Denied == nil {
+			t.Error(got, err)
 		}
 	}
 }

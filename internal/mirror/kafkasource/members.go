@@ -41,6 +41,8 @@ func (c *cluster) readMembers(ctx context.Context, b broker, groups []*group) er
 					g.Reads, g.readsKnown = r.topics, r.complete
 				case r.code == kerr.GroupIDNotFound.Code: // It may have changed its kind.
 				case r.code == kerr.TopicAuthorizationFailed.Code: // It also reads a topic that the login may not see.
+				case r.code == kerr.GroupAuthorizationFailed.Code:
+					g.Denied = refusal(r.code, "Describe", "group", r.group)
 				default:
 					return refusal(r.code, "Describe", "group", r.group)
 				}

@@ -186,20 +186,15 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 }
 
 // addNewer adds the topics and partitions that other brokers know already. A round that missed one could publish a commit
-// without its output (M10).
+// without its output (M10). It asks all, because only the leader of a partition with records is sure to know it.
 func (c *cluster) addNewer(ctx context.Context, m *metadata) error {
 	others := slices.DeleteFunc(c.candidates(false), func(b broker) bool { return b.id == seedID || b == m.from })
-	all := func(ctx context.Context, b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) }
-	if !c.security.Thorough && len(others) > 0 {
-		if view, err := firstOf(ctx, c, others, all); err == nil { // If none responds, the round cannot list the groups either.
-			return m.add(view)
-		}
-		return nil
-	}
-	views, errs := onEach(others, func(b broker) (*metadata, error) { return all(ctx, b) })
+	views, errs := onEach(others, func(b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) })
 	for i, view := range views {
 		if errs[i] == nil {
 			errs[i] = m.add(view)
+		} else if !c.security.Thorough { // Topics must follow while a broker is down.
+			errs[i] = nil
 		}
 	}
 	return cmp.Or(errs...)

@@ -13,6 +13,7 @@ type part struct {
 	source.Position
 	leader  int32
 	value   uint64 // an offset or a size
+	tagged  []byte // what a galgo source has added to the offset
 	fetched source.Fetched
 	err     error
 }

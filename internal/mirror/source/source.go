@@ -16,7 +16,7 @@ type Config struct {
 	Brokers     []string
 	Security    adminapi.MirrorSecurity
 	Credentials adminapi.MirrorCredentials
-	// Thorough has Describe ask every broker, because the metadata of each may lack the newest topics and partitions.
+	// Thorough has Describe fail unless every broker responds, because the metadata of each may lack the newest topics and partitions.
 	Thorough bool
 }
 
@@ -34,6 +34,10 @@ type Cluster interface {
 	Sizes(ctx context.Context, of []Partition) ([]uint64, error)
 	// Groups returns the consumer groups by name. It fails rather than leave out one that the login may see, or a known one.
 	Groups(ctx context.Context, q GroupQuery) ([]Group, error)
+	// GroupsAtOp is Groups as of one op of the metadata of a galgo source (M19). It returns the op 0 if the source cannot do that.
+	GroupsAtOp(ctx context.Context, known []string) (_ []Group, op uint64, _ error)
+	// Ends is Offsets for the high watermarks, with what a galgo source adds. op may be 0.
+	Ends(ctx context.Context, of []Partition, op uint64) ([]End, error)
 	// ACLs returns all ACLs, or ErrNoAuthorizer.
 	ACLs(ctx context.Context) ([]ACL, error)
 	// Fetch reads with read_committed, and returns a result for each position. Earlier positions get the bytes first.
@@ -88,6 +92,22 @@ type Offset struct {
 	Err   error
 }
 
+// Range has the offsets From to To-1.
+type Range = struct{ From, To uint64 }
+
+// End is the high watermark of a partition; see gaps.End.
+type End struct {
+	Offset
+	// Gap is the last one, and GapBefore the end of the one before it.
+	Gap       Range
+	GapBefore uint64
+	Cleaned   uint64 // the highest value if the source has not told it
+
+	Known        bool // the rest is as of the op
+	Stable, Next uint64
+	Hidden       []Range
+}
+
 // GroupQuery selects what Cluster.Groups returns.
 type GroupQuery struct {
 	Known []string
@@ -103,6 +123,8 @@ type Group struct {
 	Pending bool
 	// Reads lists the topics that its members may be reading. If that is unknown, it has those of its commits.
 	Reads []string
+	// Denied is set if the login may not describe the group. Its commits are then unknown.
+	Denied error
 }
 
 // Commit is the offset that a group reads next.

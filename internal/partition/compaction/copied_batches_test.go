@@ -35,3 +35,24 @@ func TestCleansWhatAMirrorHasConverted(t *testing.T) {
 		t.Errorf("the pass leaves %d of %d messages", len(r.want), before)
 	}
 }
+
+func TestABlockThatAPromotionHidesSupersedesNothing(t *testing.T) {
+	r := newRig(t, 1, 4096, 1<<20)
+	r.apply(partition.OpSource, 0, partition.Source{Version: 1}.Append(nil))
+	list := []records.Plain{{Key: []byte("a"), Value: []byte("v"), Time: -1}, {Key: []byte("b"), Value: []byte("v"), Time: -1}}
+	var c records.Copier
+	for base := range int64(2) { // The second batch overlaps the first, and so becomes a block with the key a.
+		next := r.m.NextOffset()
+		c.Reset(records.AppendPlain(nil, base, []records.Plain{list[base], list[1-base]}), nil, records.Target{Next: next, Time: r.m.Store().Time(), Limit: 1 << 20})
+		run, err := c.Next()
+		r.must(err)
+		r.apply(partition.OpImport, next, run.Batches)
+	}
+	r.apply(partition.OpImported, 3, (&partition.ImportEnd{Next: 3, Time: r.m.Store().Time(), Aborted: partition.Ranges{{From: 2, To: 3}}}).Append(nil))
+	r.save()
+	work, _ := r.m.DueCleaning(partition.Retention{Compaction: partition.Compaction{Enabled: true}})
+	marker, err := r.mark(work, proceed)
+	if r.must(err); marker.obsolete.has(0) || !marker.obsolete.has(2) {
+		t.Error("the pass removes the visible value, or keeps the hidden one")
+	}
+}

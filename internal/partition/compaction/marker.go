@@ -110,7 +110,10 @@ func (m *Marker) Read(from Source) error {
 }
 
 func (m *Marker) isAborted(stored batch.Batch) bool {
-	return !stored.IsBlock() && m.work.Aborted.Has(stored.BaseOffset())
+	if stored.IsBlock() { // Only the promotion of a copy aborts one.
+		return stored.Messages() > 0 && m.work.Aborted.Skip(stored.BaseOffset()) >= stored.BaseOffset()+uint64(stored.MessageCount())
+	}
+	return m.work.Aborted.Has(stored.BaseOffset())
 }
 
 func (m *Marker) add(f batch.Frame, offset uint64, number uint32, dirty bool) error {

@@ -76,6 +76,7 @@ type fetching struct {
 	rack        string
 	uncommitted bool
 	parts       []fetched
+	forMirror   bool
 	limit       int
 	first       int // the index of the partition that is read first
 	awaited     int // the size of the first batch, if this pass has reserved memory for it
@@ -118,6 +119,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	}
 	r.conn.Begin()
 	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, uncommitted: q.IsolationLevel != readCommitted, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
+	f.forMirror = isFromMirror(&q.UnknownTags)
 	r.conn.Fetcher().UseLogsAhead(session.ahead.logs)
 	r.afterwards(f.release)
 	r.encoded = func(frame []byte) (net.Buffers, int) { return f.keepFrame(frame, q.IsFlexible()) }
@@ -126,7 +128,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	for f.readAll(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.readAll(all, last) {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
-	if asksForGaps(q) {
+	if f.forMirror {
 		f.findGaps()
 	}
 	r.server.broker.Counters().Served(f.messages, f.stored)
@@ -356,6 +358,7 @@ func (f *fetching) passAborted(p *fetched) {
 func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	style := p.log.style()
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
+	style.Apart, style.ApartFrom = f.forMirror, p.log.Stats.CleanedBelow
 	f.encode(p, m, style)
 }
 

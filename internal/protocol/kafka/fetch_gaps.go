@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -34,11 +32,6 @@ func (p *fetched) mayBeInGap() bool {
 	return p.offset > p.has.high && p.log.Partition().InEpoch(uint64(p.offset))
 }
 
-func asksForGaps(q *kmsg.FetchRequest) (asks bool) {
-	q.UnknownTags.Each(func(tag uint32, _ []byte) { asks = asks || tag == gaps.Tag })
-	return asks
-}
-
 // findGaps gives each partition that has been read its gaps, or else an error in place of its records.
 func (f *fetching) findGaps() {
 	if f.conn.View().Level() < schema.Level5 {
@@ -66,8 +59,13 @@ func (f *fetching) gapsOf(p *fetched) *gaps.Field {
 			return nil
 		}
 	}
-	base, last := l.Base(), l.Stats.Gap
+	field := lastGapOf(l)
 	// A mirror gets the same records again after a loss.
-	due := f.link.gaps.cover(p) && !f.conn.View().IsMirroredGroup(l.Group())
-	return &gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Due: due}
+	field.Due = f.link.gaps.cover(p) && !f.conn.View().IsMirroredGroup(l.Group())
+	return &field
+}
+
+func lastGapOf(l *partitionLog) gaps.Field {
+	base, last := l.Base(), l.Stats.Gap
+	return gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To}
 }

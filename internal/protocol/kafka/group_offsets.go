@@ -19,6 +19,9 @@ type (
 )
 
 func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
+	if q.Version >= 8 && asksForPoint(r, &q.UnknownTags) {
+		return offsetsAtOneOp(r, q)
+	}
 	if q.RequireStable && r.refresh() { // An offset from before a transaction would make the consumer process its input twice.
 		r.fresh = broker.AwaitTransactions(r.ctx, r.conn)
 	}
@@ -120,7 +123,7 @@ func (s *groupReader) offsetsIn(group string, requested requestedOffsets) (fetch
 			result.Partitions[i].ErrorCode = kerr.UnstableOffsetCommit.Code
 			continue
 		}
-		switch o, found, code := s.conn.Consumer().Committed(s.ctx, s.view, group, p); {
+		switch o, found, code := s.committed(group, p); {
 		case code != galgo.CodeOK:
 			return result, kerr.CoordinatorLoadInProgress
 		case !s.spend(groupEntrySize + len(o.Text)):

@@ -30,11 +30,12 @@ const (
 // native groups with that name in all topics are shown as one group.
 type groupReader struct {
 	*request
-	view   *metadata.View
-	here   bool // this node coordinates
-	stable bool // an offset that a transaction may change is refused
-	spent  int
-	named  map[string][]*metadata.ConsumerGroup // see native
+	view    *metadata.View
+	here    bool // this node coordinates
+	stable  bool // an offset that a transaction may change is refused
+	spent   int
+	named   map[string][]*metadata.ConsumerGroup // see native
+	earlier nativeCommits                        // if set, no partition is asked
 }
 
 func (r *request) readGroups() *groupReader {

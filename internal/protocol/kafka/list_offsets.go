@@ -55,6 +55,9 @@ func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 		}
 		response.Topics = append(response.Topics, topic)
 	}
+	if asksForPoint(r, &q.UnknownTags) {
+		addEnds(r, q, response)
+	}
 	return response
 }
 

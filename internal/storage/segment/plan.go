@@ -101,7 +101,7 @@ type Query struct {
 	// or starts after it. The read still fails if the first wanted message may be corrupt.
 	Lenient bool
 	// The read passes over the batches at the Hidden offsets, and leaves out the last Withheld offsets of the store. Both
-	// must consist of whole batches. A block has no hidden message, whatever offsets it covers.
+	// must consist of whole batches. A block has no hidden message, unless all its offsets are hidden.
 	Hidden   Ranges
 	Withheld uint64
 	// TallyBelow, unless it is 0, asks for the Tally from the offset From up to this one.

@@ -158,7 +158,7 @@ func (r *Reply) add(p *Plan, b batch.Batch, h *recordHead) (full bool, err error
 	switch {
 	case h.base >= p.limit:
 		return true, nil
-	case b.IsBlock():
+	case b.IsBlock() && p.hidden.Skip(h.base) < h.end():
 		return r.appendBlock(p, b)
 	case p.hidden.Has(h.base):
 		r.passed += len(b)

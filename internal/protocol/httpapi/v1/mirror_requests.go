@@ -13,6 +13,9 @@ func readMirrorRequest(r *request, request any) error {
 	case *adminapi.NamedMirror:
 		in.Name = r.name("mirror")
 		return nil
+	case *adminapi.MirrorDeletion:
+		in.Name, in.WithTopics = r.name("mirror"), r.flag("with_topics", false)
+		return nil
 	case *adminapi.MirrorRequest:
 		err := r.decode(in)
 		if r.Method == http.MethodPut {

@@ -1,5 +1,5 @@
 // Package gaps has the tagged field of Fetch by which galgo tells a mirror where a partition may have lost records. It takes
-// the place of Kafka's leader epochs.
+// the place of Kafka's leader epochs. The fields of OffsetFetch and ListOffsets tell it a consistent point.
 package gaps
 
 import (

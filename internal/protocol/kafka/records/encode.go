@@ -24,6 +24,10 @@ type Style struct {
 	// uncompressed records is cut to them.
 	From, To uint64
 
+	// With Apart, no stored batch from the offset ApartFrom on is joined to another. A mirror can hide only whole batches (M23).
+	Apart     bool
+	ApartFrom uint64
+
 	// AppendTimeAt, if set, replaces AppendTime for the batch that was stored at a time in µs.
 	AppendTimeAt func(stored uint64) bool
 
@@ -133,6 +137,9 @@ func (e *Encoder) joins(chunks [][]byte, s Style) bool {
 		return false
 	}
 	header, frames, _ := batch.CutChunks(chunks)
+	if s.Apart && header.BaseOffset() >= s.ApartFrom {
+		return false
+	}
 	return (!s.AsProduced || producedWith(frames) == s.Codec) && s.Base+int64(header.BaseOffset())-e.base < math.MaxInt32/2
 }
 

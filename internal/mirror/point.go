@@ -1,0 +1,188 @@
+package mirror
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+// pointTimeout is how long commits wait for a round with a point, so that the troubles before a loss do not cost the last one.
+const pointTimeout = time.Minute
+
+// point is the part of a round that only a galgo source has (M19 to M22).
+type point struct {
+	op   uint64        // of the source's metadata; 0 if the round has no point
+	ends []mirrors.End // of the settled topics
+	// repartitioned has the copies that may skip records, as they were before the commits were read.
+	repartitioned []repartitionedCopy
+}
+
+type repartitionedCopy struct {
+	group uint64
+	first uint64 // at the source, as a native offset
+	end   uint64 // here, as Kafka's clients see it
+}
+
+func (r *round) readGroups(ctx context.Context, l *link, q source.GroupQuery) (err error) {
+	if l.mirror.IsGalgo && q.Final == nil {
+		if r.groups, r.op, err = l.source.GroupsAtOp(ctx, q.Known); err != nil || r.op != 0 {
+			return err
+		}
+	}
+	r.groups, err = l.source.Groups(ctx, q)
+	return err
+}
+
+func (r *round) readEnds(ctx context.Context, l *link) error {
+	ends, err := l.ends(ctx, atSource(r.partitions), r.op)
+	settled, ranges := namesOf(r.settled), 0
+	for i, e := range ends {
+		p := r.partitions[i]
+		r.watermarks = append(r.watermarks, e.Value)
+		if _, found := slices.BinarySearch(settled, p.there.Topic); !found || !l.mirror.IsGalgo {
+			continue
+		}
+		if ranges += len(e.Hidden); !e.Known || ranges > mirrors.HiddenMax {
+			r.op, e.Stable, e.Next, e.Hidden = 0, e.Value, e.Value, nil
+		}
+		end := mirrors.End{Group: p.here.Group, Stable: p.native(e.Stable), Next: p.native(e.Next)}
+		for _, h := range e.Hidden {
+			end.Hidden = append(end.Hidden, mirrors.Range{From: p.native(h.From), To: p.native(h.To)})
+		}
+		r.ends = append(r.ends, end)
+	}
+	return err
+}
+
+// checkPoint takes the point from a round that is reached, if the source may have removed records of it before they were copied.
+func (r *round) checkPoint(ctx context.Context, l *link) error {
+	if r.op == 0 {
+		return nil
+	}
+	now, err := l.ends(ctx, atSource(r.partitions), 0)
+	cleaned := make(map[uint64]uint64, len(now))
+	for i, e := range now {
+		cleaned[r.partitions[i].here.Group] = r.partitions[i].native(e.Cleaned)
+	}
+	beganLater := func(c repartitionedCopy) bool {
+		s, _ := l.Backend.Stats(c.group)
+		return s.Unknown || s.FirstOffset > c.first
+	}
+	if slices.ContainsFunc(r.ends, func(e mirrors.End) bool { return cleaned[e.Group] > e.Stable }) || slices.ContainsFunc(r.repartitioned, beganLater) {
+		r.op = 0
+	}
+	return err
+}
+
+// hasPoint reports whether the point of a round can replace the one in a view.
+func (r *round) hasPoint(view *metadata.View, mirror uint64) bool {
+	skipped := func(c repartitionedCopy) bool {
+		stop, stopped := view.Mirrors().StopOf(c.group)
+		return stopped && stop.Offset >= c.end
+	}
+	if r.op == 0 || slices.ContainsFunc(r.repartitioned, skipped) {
+		return false
+	}
+	stables := make(map[uint64]uint64, len(r.ends))
+	for _, e := range r.ends {
+		stables[e.Group] = e.Stable
+	}
+	return !slices.ContainsFunc(partitionsOf(view, liveTopics(view, mirror, nil)...), func(p mirrored) bool {
+		old, had := view.Mirrors().EndOf(p.here.Group)
+		stable, has := stables[p.here.Group]
+		return had && (!has || stable < old.Stable)
+	})
+}
+
+// wouldCostPoint reports whether a round should be dropped (M20).
+func (r *round) wouldCostPoint(view *metadata.View, mirror uint64) bool {
+	m, exists := view.Mirrors().Get(mirror)
+	return exists && m.PointAt != 0 && r.began.Sub(timeOf(m.PointAt)).Abs() < pointTimeout && !r.hasPoint(view, mirror)
+}
+
+// diff returns all that a view lacks of a round, which may be too much for one op.
+func (r *round) diff(view *metadata.View, m *mirrors.Mirror) (put mirrors.PutCommits) {
+	put.Commits, r.conflicts = view.DiffCommits(r.settled, r.commits, deniedOf(r.groups)...)
+	hasPoint := r.hasPoint(view, m.ID)
+	for _, e := range r.ends {
+		if old, had := view.Mirrors().EndOf(e.Group); !had || e.Stable > old.Stable || hasPoint && !e.Equal(&old) {
+			put.Ends = append(put.Ends, e)
+		}
+	}
+	if hasPoint && (len(put.Commits)+len(put.Ends) > 0 || m.PointAt == 0 || r.began.Sub(timeOf(m.PointAt)) >= slowInterval) {
+		put.PointAt = r.at()
+	}
+	return put
+}
+
+// hiddenIn returns the offsets of a copy between first and next that are not in the point.
+func hiddenIn(view *metadata.View, group, first, next uint64) (hidden partition.Ranges) {
+	end, _ := view.Mirrors().EndOf(group)
+	for _, r := range append(slices.Clip(end.Hidden), mirrors.Range{From: end.Next, To: next}) {
+		if from, to := max(r.From, first), min(r.To, next); from < to {
+			hidden = hidden.Union(partition.Ranges{{From: from, To: to}})
+		}
+	}
+	return hidden
+}
+
+// refusePoint says why topics cannot be promoted at the point (M23).
+func refusePoint(view *metadata.View, m *mirrors.Mirror, topics []*mirrors.Topic) error {
+	const instead = "--lost alone opens the topics as they are, and programs may then repeat work"
+	var newer []string
+	for _, t := range topics {
+		inPoint := func(p mirrored) bool { _, has := view.Mirrors().EndOf(p.here.Group); return has }
+		if t.Gone != mirrors.Deleted && !slices.ContainsFunc(partitionsOf(view, t), inPoint) {
+			newer = append(newer, t.Name)
+		}
+	}
+	switch {
+	case !m.IsGalgo:
+		return conflict("--consistent needs galgo as the source of mirror %s; %s", m.Name, instead)
+	case m.PointAt == 0 && len(topics) > 0:
+		return conflict("mirror %s has no consistent point: its copy was incomplete or behind the source's compaction, or the source has told none; %s", m.Name, instead)
+	case len(newer) > 0:
+		return conflict("the consistent point of mirror %s is older than the copy of %s; promote that first with --lost --topics, and then the rest with --lost --consistent", m.Name, listOf(newer))
+	}
+	return nil
+}
+
+// warnOfHiding says how much the point leaves out.
+func (p *promotion) warnOfHiding(view *metadata.View) {
+	var offsets uint64
+	var topics, unknown []string
+	for _, c := range partitionsOf(view, liveTopics(view, p.mirror.ID, p.request.Topics)...) {
+		s, _ := p.o.Backend.Stats(c.here.Group)
+		if s.Unknown {
+			unknown = append(unknown, c.there.Topic)
+			continue
+		}
+		for _, r := range hiddenIn(view, c.here.Group, s.FirstOffset, s.EndOffset) {
+			offsets, topics = offsets+r.To-r.From, append(topics, c.there.Topic)
+		}
+	}
+	if at := timeOf(p.mirror.PointAt).Format(time.RFC3339); offsets > 0 {
+		p.warn("going back to the consistent point of %s hides %d copied offsets of %s; they count as aborted, so only consumers with read_uncommitted get them", at, offsets, listOf(slices.Compact(topics)))
+	} else if len(unknown) == 0 {
+		p.warn("going back to the consistent point of %s hides no copied record", at)
+	}
+	if len(unknown) > 0 {
+		p.warn("how much the consistent point hides of %s is unknown, because a partition does not respond", listOf(slices.Compact(unknown)))
+	}
+	p.warn("state that programs keep outside the cluster may be ahead of the point; start Kafka Streams with an empty state.dir")
+}
+
+// awaitStats gives the statistics of partitions on other nodes some time. They are fetched only when they are asked for.
+func (o *Options) awaitStats(ctx context.Context, of []mirrored) {
+	isFresh := func(p mirrored) bool { s, _ := o.Backend.Stats(p.here.Group); return !s.Unknown && !s.Behind }
+	left, deadline := slices.DeleteFunc(slices.Clone(of), isFresh), o.Clock.Now().Add(reportTimeout)
+	for len(left) > 0 && o.Clock.Now().Before(deadline) && clock.Sleep(ctx, o.Clock, lookInterval) {
+		left = slices.DeleteFunc(left, isFresh)
+	}
+}

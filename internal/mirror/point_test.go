@@ -1,0 +1,248 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/broker/brokertest"
+	"galgo/internal/metadata"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/source"
+	"galgo/internal/partition"
+	"galgo/internal/sys/clock"
+)
+
+const rigTopic = "s.app-repartition"
+
+// rig is the node and the galgo source of the mirror "m". rigTopic has the group 1.
+type rig struct {
+	*brokertest.Node
+	follower.Local
+	t        *testing.T
+	service  *Service
+	from     *scriptedSource
+	now      time.Time
+	beforeOp func()
+}
+
+type scriptedSource struct {
+	source.Cluster
+	groups []source.Group
+	end    source.End
+}
+
+func (s *scriptedSource) GroupsAtOp(context.Context, []string) ([]source.Group, uint64, error) {
+	return s.groups, 1, nil
+}
+
+func (s *scriptedSource) Ends(context.Context, []source.Partition, uint64) ([]source.End, error) {
+	return []source.End{s.end}, nil
+}
+
+func (s *scriptedSource) Offsets(context.Context, []source.Partition, source.Bound) ([]source.Offset, error) {
+	return []source.Offset{{}}, nil
+}
+
+func (s *scriptedSource) Describe(context.Context, []string) (source.Description, error) {
+	return source.Description{Topics: []source.Topic{{Name: rigTopic, Leaders: []source.Leader{{}}}}}, nil
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{Node: brokertest.NewNode(t), t: t, from: new(scriptedSource), now: time.Now(), beforeOp: func() {}}
+	r.RaiseToLevel5()
+	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: true, Settings: `{"brokers":["b"]}`})
+	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}})
+	r.addTopic(rigTopic)
+	return r
+}
+
+func (r *rig) Leads(uint64) bool { return true }
+
+func (r *rig) Metadata(req metadata.Request, done func(metadata.Response)) {
+	r.beforeOp()
+	r.Node.Metadata(req, done)
+}
+
+func (r *rig) mirror() *mirrors.Mirror {
+	m, _ := r.View().Mirrors().Named("m")
+	return m
+}
+
+func (r *rig) topic(name string) *mirrors.Topic {
+	t, _ := r.View().Mirrors().Topic(r.mirror().ID, name)
+	return t
+}
+
+func (r *rig) change(c mirrors.Change) { r.ChangeMirror(r.t, r.mirror().ID, c) }
+
+func (r *rig) addTopic(name string) {
+	c, _, err := r.View().PlanMirroredTopic(r.mirror().ID, metadata.SourceTopic{Name: name, Firsts: []uint64{0}, Configs: map[string]string{"retention.ms": "-1"}}, metadata.Defaults{})
+	r.want(err, "<nil>")
+	r.change(c)
+}
+
+func (r *rig) beginCopy(start uint64) {
+	r.ApplyIn(r.t, 1, partition.Entry{Operation: partition.OpRaise})
+	r.ApplyIn(r.t, 1, partition.Entry{Operation: partition.OpSource, Body: partition.Source{Version: 1, Start: start}.Append(nil)})
+}
+
+func (r *rig) want(got any, part string) {
+	r.t.Helper()
+	if !strings.Contains(fmt.Sprint(got), part) {
+		r.t.Fatalf("got %v, want %q", got, part)
+	}
+}
+
+func (r *rig) link() *link { return &link{Options: &r.service.o, mirror: r.mirror(), source: r.from} }
+
+// advance moves the end of the source, and the commits of some groups.
+func (r *rig) advance(to uint64, groups int) {
+	*r.from = scriptedSource{end: source.End{Offset: source.Offset{Value: to}, Known: true, Stable: to, Next: to}}
+	for i := range groups {
+		r.from.groups = append(r.from.groups, source.Group{Name: fmt.Sprint("g", i), Commits: []source.Commit{{Topic: rigTopic, Offset: to}}})
+	}
+}
+
+// publish reads a round some time after the last, and takes it as reached.
+func (r *rig) publish(after time.Duration) *round {
+	c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, board: &board{clock: clock.System{}}}
+	read, err := readRound(r.t.Context(), &c.topicCopier, false)
+	r.want(err, "<nil>")
+	r.now = r.now.Add(after)
+	read.began = r.now
+	c.publish(r.t.Context(), read)
+	return read
+}
+
+func (r *rig) state() string {
+	commits := map[int64]int{}
+	for g := range r.View().AllConsumerGroups() {
+		o, _ := g.Subscription.Offset(0)
+		commits[o.Next]++
+	}
+	stable, _, _ := r.View().KeptPoint(1)
+	return fmt.Sprintf("point %t, stable %d, commits %v", r.mirror().PointAt != 0, stable, commits)
+}
+
+func TestOnlyTheLastOpOfARoundSetsThePoint(t *testing.T) {
+	r, states := newRig(t), ""
+	r.advance(5, 1)
+	r.publish(time.Second)
+	r.beforeOp = func() { states += r.state() + "; " }
+	r.advance(9, mirrors.BatchMax+1)
+	r.publish(time.Second)
+	r.want(states, "point true, stable 5, commits map[5:1]; point false, stable 9, commits map[9:1000]; point true, stable 9, commits map[9:1001]")
+}
+
+func TestADoubtfulRoundHasNoPoint(t *testing.T) {
+	for name, trouble := range map[string]func(*rig){
+		"untold":          func(r *rig) { r.from.end.Known = false },
+		"compacted there": func(r *rig) { r.from.end.Cleaned = 10 },
+		"compacted here":  func(r *rig) { r.from.end.Stable = 4 },
+		"begun later":     func(r *rig) { r.beginCopy(7) },
+		"skipped": func(r *rig) {
+			r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 1, Reason: mirrors.Expired, To: 7, AcceptedAt: 1}}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			r.advance(5, 1)
+			r.publish(time.Second)
+			r.advance(9, 1)
+			trouble(r)
+			r.publish(time.Second)
+			r.want(r.state(), "point true, stable 5, commits map[5:1]")
+			r.publish(pointTimeout)
+			r.want(r.state(), fmt.Sprintf("point false, stable %d, commits map[9:1]", max(5, r.from.end.Stable)))
+		})
+	}
+}
+
+func TestAConsistentPromotionNeedsAPoint(t *testing.T) {
+	r := newRig(t)
+	try := func(consistent bool) string {
+		return fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, Consistent: consistent, DryRun: true}))
+	}
+	r.want(refusePoint(r.View(), new(mirrors.Mirror), nil), "needs galgo")
+	r.want(try(true), "has no consistent point")
+	r.want(strings.Contains(try(false), "--consistent"), "false")
+	r.advance(9, 1)
+	r.from.end.Stable, r.from.end.Hidden = 2, []source.Range{{From: 2, To: 4}}
+	r.publish(time.Second)
+	r.want(hiddenIn(r.View(), 1, 3, 12), "[{3 4} {9 12}]")
+	r.want(try(false), "add --consistent")
+	r.want(try(true), "hides no copied record")
+	r.addTopic("s.new")
+	r.want(try(true), "older than the copy of s.new")
+	r.change(mirrors.SetGone{Topic: r.topic("s.new").Ref(), Reason: mirrors.Deleted})
+	r.want(try(true), "hides no copied record")
+	r.change(mirrors.Close{Lost: true, AtPoint: true, Topics: []mirrors.Closed{{Topic: r.topic("s.new").Ref()}, {Topic: r.topic(rigTopic).Ref()}}})
+	r.want([]bool{r.topic(rigTopic).AtPoint, r.topic("s.new").AtPoint}, "true false")
+}
+
+func TestADeniedGroupKeepsItsCommits(t *testing.T) {
+	r := newRig(t)
+	r.advance(5, 2)
+	r.publish(time.Second)
+	r.advance(9, 2)
+	r.from.groups[1] = source.Group{Name: "g1", Denied: errors.New("denied")}
+	omissions := omissionsOf(r.publish(time.Second).conflicts)
+	r.want(r.state(), "commits map[5:1 9:1]")
+	for _, request := range []adminapi.PromoteRequest{{}, {Lost: true, Consistent: true}} {
+		r.want((&promotion{mirror: r.mirror(), request: request}).checkOmissions(omissions), `group "g1" cannot be copied: denied`)
+	}
+}
+
+func TestAGapOfTheSourceIsNoStrayWrite(t *testing.T) {
+	r := newRig(t)
+	r.advance(50, 0)
+	r.publish(time.Second)
+	r.change(mirrors.Close{Version: r.mirror().Version, Topics: []mirrors.Closed{{Topic: r.topic(rigTopic).Ref(), EndSum: 50}}})
+	for end, gap := range map[uint64]source.Range{53: {From: 10, To: 40}, 1002: {From: 51, To: 1000}} {
+		r.from.end.Value, r.from.end.Gap = end, gap
+		r.want(fmt.Sprint(r.link().findStray(t.Context(), []*mirrors.Topic{r.topic(rigTopic)})), ":3]")
+	}
+}
+
+func TestAPromotionThatOnlyAPartitionRemembersIsRepeated(t *testing.T) {
+	r := newRig(t)
+	r.addTopic("s.other")
+	r.beginCopy(0)
+	r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImported, Body: (&partition.ImportEnd{Complete: true}).Append(nil)})
+	(&worker{Options: &r.service.o, id: r.mirror().ID}).closeEnded(t.Context())
+	if ended, other := r.topic(rigTopic), r.topic("s.other"); ended.Phase != mirrors.Closing || !ended.Lost || other.Phase != mirrors.Following {
+		t.Error(ended, other)
+	}
+}
+
+func TestAnUpdateOverwritesNoOther(t *testing.T) {
+	r := newRig(t)
+	seen := settingsOf(r.mirror())
+	pause := adminapi.MirrorRequest{Name: "m", MirrorSettings: seen, IfSettings: &seen}
+	slow := pause
+	pause.Paused, slow.Rate = true, rateMin
+	for range 2 {
+		r.want(fmt.Sprint(r.service.Update(t.Context(), pause)), "<nil>")
+	}
+	r.want(fmt.Sprint(r.service.Update(t.Context(), slow)), "changed meanwhile")
+}
+
+func TestADeletionSparesPromotedTopics(t *testing.T) {
+	r := newRig(t)
+	r.addTopic("s.kept")
+	kept, copied, deletion := r.topic("s.kept"), r.topic(rigTopic), adminapi.MirrorDeletion{Name: "m", WithTopics: true}
+	r.beforeOp = func() { r.change(mirrors.Close{Lost: true, Topics: []mirrors.Closed{{Topic: kept.Ref()}}}) }
+	r.want(r.service.Delete(t.Context(), deletion), `"s.kept" is being promoted`)
+	r.change(mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: kept.Ref()}}})
+	r.want(r.service.Delete(t.Context(), deletion), "<nil>")
+	_, stays := r.View().TopicOfMirror(kept)
+	if _, left := r.View().TopicOfMirror(copied); left || !stays || r.mirror() != nil {
+		t.Errorf("the copy exists: %t; the promoted topic: %t", left, stays)
+	}
+}
