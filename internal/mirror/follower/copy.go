@@ -32,7 +32,7 @@ type partitionCopy struct {
 	// While taken is set, the next fields belong to one task, and otherwise to Follower.Run.
 	taken          atomic.Bool
 	partition.Copy // after the requests in flight
-	currency       currency
+	freshness      freshness
 	leader         source.Leader
 	turn           uint64        // when it last got records
 	stop           *mirrors.Stop // that is to be recorded
@@ -54,7 +54,7 @@ type Progress struct {
 	Measured               bool
 	SourceFirst, SourceEnd uint64
 	End                    uint64    // committed
-	Current                time.Time // see currency; zero if it is unknown
+	Current                time.Time // see freshness; zero if it is unknown
 	// Confirmed is when the source was last asked, and had the history that End belongs to.
 	Confirmed time.Time
 	// Err has kept it from going on since the time Failing.
@@ -86,7 +86,7 @@ func (c *partitionCopy) position() source.Position {
 
 // reset forgets all that the partition has not stored. complete is when the mirror was last complete, or else its creation.
 func (c *partitionCopy) reset(state partition.Copy, complete uint64, now time.Time) {
-	c.Copy, c.stop, c.currency = state, nil, currency{at: state.Source.Current, retention: state.Source.TombstoneRetention}
+	c.Copy, c.stop, c.freshness = state, nil, freshness{at: state.Source.Current, retention: state.Source.TombstoneRetention}
 	c.sourceEnd = max(c.sourceEnd, state.Source.End)
 	c.valid.Store(true)
 	c.mu.Lock()

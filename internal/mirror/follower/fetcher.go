@@ -107,7 +107,7 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 		}
 	}
 	if !c.hasBegun() || c.Next == c.Source.Start { // It has no value whose tombstone it could miss.
-		c.currency = currency{at: micros(f.asked), retention: c.rules.Load().tombstoneRetention}
+		c.freshness = freshness{at: micros(f.asked), retention: c.rules.Load().tombstoneRetention}
 	}
 	if err := f.importRecords(ctx, c, got); err != nil || c.stop != nil {
 		return err
@@ -191,7 +191,7 @@ func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy) (err er
 		}
 		f.retentions[c.name.Topic] = retention
 	}
-	if c.currency.observe(retention); c.currency.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.currency.at) {
+	if c.freshness.observe(retention); c.freshness.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.freshness.at) {
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Tombstones})
 	}
 	return nil
@@ -203,18 +203,18 @@ func (c *partitionCopy) excusesLossSince(at uint64) bool {
 }
 
 func (f *fetcher) noteCurrent(ctx context.Context, c *partitionCopy, got *source.Fetched, stable uint64) error {
-	before := c.currency.at
-	c.currency.advance(stable, micros(f.asked), c.Next, c.rules.Load().tombstoneRetention)
-	if c.currency.at != before || c.Next >= stable {
-		c.report(func(p *Progress) { p.Current = time.UnixMicro(int64(c.currency.at)) })
+	before := c.freshness.at
+	c.freshness.advance(stable, micros(f.asked), c.Next, c.rules.Load().tombstoneRetention)
+	if c.freshness.at != before || c.Next >= stable {
+		c.report(func(p *Progress) { p.Current = time.UnixMicro(int64(c.freshness.at)) })
 	}
 	epoch := got.Epoch
 	if epoch == source.NoEpoch && c.hasBegun() {
 		epoch = c.Source.Epoch
 	}
-	excuseEnded := c.excusesLossSince(c.Source.Current) && !c.excusesLossSince(c.currency.at)
+	excuseEnded := c.excusesLossSince(c.Source.Current) && !c.excusesLossSince(c.freshness.at)
 	beyondGap := c.sourceEnd > max(c.Source.End, c.Next)+partition.GapMin/2 // The gap after a lost source must pass its end (M14).
-	if !c.hasBegun() || epoch != c.Source.Epoch || beyondGap || excuseEnded || c.currency.differsFrom(&c.Source) {
+	if !c.hasBegun() || epoch != c.Source.Epoch || beyondGap || excuseEnded || c.freshness.differsFrom(&c.Source) {
 		return f.store(ctx, c, epoch)
 	}
 	return nil
@@ -231,7 +231,7 @@ func (f *fetcher) halt(ctx context.Context, c *partitionCopy, stop mirrors.Stop)
 // store proposes what the next primary must know of the source. The first such op begins the copy.
 func (f *fetcher) store(ctx context.Context, c *partitionCopy, epoch int64) error {
 	next := partition.Source{
-		Version: c.Source.Version + 1, Epoch: epoch, Current: c.currency.at, TombstoneRetention: c.currency.retention, Start: c.Source.Start, End: c.sourceEnd,
+		Version: c.Source.Version + 1, Epoch: epoch, Current: c.freshness.at, TombstoneRetention: c.freshness.retention, Start: c.Source.Start, End: c.sourceEnd,
 	}
 	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Source: &next}
 	if !c.hasBegun() {

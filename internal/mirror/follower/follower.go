@@ -33,7 +33,7 @@ const (
 	requestBytesMin = 16 << 10
 )
 
-// lookInterval is how often a follower looks which partitions this node leads.
+// lookInterval is how often a follower looks which partitions this node leads, unless they are thousands.
 const lookInterval = 200 * time.Millisecond
 
 // Local is the node's engine. No done function may wait.
@@ -94,7 +94,7 @@ func (f *Follower) Run(ctx context.Context) {
 	for look := f.o.Clock.Now(); ctx.Err() == nil; f.o.Clock.Wait(ctx, f.wake, look) {
 		if now := f.o.Clock.Now(); !now.Before(look) {
 			f.findLed()
-			look = now.Add(lookInterval)
+			look = now.Add(max(lookInterval, time.Duration(len(*f.copies.Load()))*pacePerPartition))
 		}
 		f.dispatch(ctx)
 	}
