@@ -78,6 +78,8 @@ func (c *backupCheck) learn(p *vsr.Prepare, before *metadata.View) {
 	c.ops[p.Group] = append(c.ops[p.Group][:p.Op-1], times)
 	if v := w.model.metadata.View(); p.Group == vsr.MetadataGroup && v.Mirrors().Len() > 0 {
 		c.hashes[p.Op] = sum64(v.EncodeBackup()) ^ sum64(v.EncodeClients())<<1
+	} else if p.Group == vsr.MetadataGroup {
+		delete(c.hashes, p.Op) // A recovery gives the numbers of lost ops to others.
 	}
 	if p.Group != vsr.MetadataGroup || schema.Operation(p.Operation) != schema.OperationBackup {
 		return

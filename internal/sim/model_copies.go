@@ -69,7 +69,7 @@ func (c *copyModel) has(e *sourceEntry) bool {
 // mayDiffer reports whether either side may have lost something that the other has.
 func (c *copyModel) mayDiffer() bool {
 	p := c.of
-	return len(p.former) > 0 || c.end() < p.first || slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.expired && !c.has(e) })
+	return len(p.former) > 0 || c.accepted || c.end() < p.first || slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.expired && !c.has(e) })
 }
 
 // compare returns an error unless the copy is the beginning of one history of its source.
@@ -164,7 +164,7 @@ func (c *mirrorCheck) learnRecords(g *groupModel, p *vsr.Prepare) error {
 		switch m := to.recordAt(e.offset); {
 		case m != nil:
 			c.w.cover.MirrorCopied++
-			g.sends = append(g.sends, storedSend{op: p.Op, base: e.offset, time: m.ServerTimestamp, send: e.message})
+			g.sends = append(g.sends, storedSend{op: p.Op, base: e.offset, time: m.ServerTimestamp, taken: min(c.w.now, int64(m.ServerTimestamp)-epoch), send: e.message})
 		case e.compacted:
 			c.w.cover.MirrorHoles++
 		case e.isCommitted():
@@ -205,6 +205,8 @@ func (c *mirrorCheck) checkSend(g *groupModel, p *vsr.Prepare) {
 // checkDropped precedes the deletion of the offsets below one.
 func (c *mirrorCheck) checkDropped(g *groupModel, op vsr.Op, below uint64) {
 	of, t := g.copy.of, c.topic(g.copy.of.topic.name)
+	sends, _ := g.at(op)
+	expiry := min(of.topic.retention, of.topic.firstRetention) * millisecond // The promotion has kept one between them.
 	for offset := max(g.lowAt(op), of.first, g.copy.deletedBelow); offset < below && c.w.model.exists(g.id); offset++ {
 		if !g.has(op, offset) {
 			continue
@@ -212,6 +214,9 @@ func (c *mirrorCheck) checkDropped(g *groupModel, op vsr.Op, below uint64) {
 		c.w.model.checkNotPaused(g, op)
 		if t != nil && t.Phase != mirrors.Open || of.topic.configs()["retention.ms"] == "-1" {
 			c.fail("M4", "op %d of group %d drops offset %d, but %v begins at %d", op, g.id, offset, of, of.first)
+		}
+		if s, _ := sendAt(sends, offset); s != nil {
+			c.w.model.checkAge(g, op, s, expiry)
 		}
 	}
 	if !g.copy.closed {

@@ -57,10 +57,16 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	expiry := int64(m.w.plan.work.expiry)
 	sends, _ := g.at(op)
 	for _, s := range sends {
-		if age := m.w.now - s.taken; s.base <= upTo && s.base+uint64(s.send.count) > g.lowAt(op) && (expiry == 0 || age < expiry) {
-			m.w.fail("expiry", "op %d of group %d drops offset %d after %d µs, before the expiry of %d µs", op, g.id, s.base, age, expiry)
-			return
+		if s.base <= upTo && s.base+uint64(s.send.count) > g.lowAt(op) {
+			m.checkAge(g, op, &s, expiry)
 		}
+	}
+}
+
+// checkAge fails the run unless a send that retention drops has expired.
+func (m *model) checkAge(g *groupModel, op vsr.Op, s *storedSend, expiry int64) {
+	if age := m.w.now - s.taken; expiry == 0 || age < expiry {
+		m.w.fail("expiry", "op %d of group %d drops offset %d after %d µs, before the expiry of %d µs", op, g.id, s.base, age, expiry)
 	}
 }
 
