@@ -14,7 +14,8 @@ func mirrorVerifyCommand() *command {
 	return &command{
 		use: "verify NAME", short: "Compare the copied records with the source", args: exactly(1), connects: true,
 		long: `Read the topics on both sides, and compare their records. It prints each difference, and then exits
-with 1. Records that are not copied yet, or that compaction has removed on one side, are only counted.`,
+with 1. Records that are not copied yet are only counted. In a compacted topic, each key must have
+the same latest value.`,
 		flags: func(fs *flagSet) { mirrorTopicsFlag(fs, &r.Topics) },
 		run: func(ctx context.Context, e *env, args []string) error {
 			r.Name = args[0]
@@ -59,7 +60,7 @@ func (v *mirrorComparison) amount() string {
 func (v *mirrorComparison) report() error {
 	v.e.say("Compared %s.", v.amount())
 	if v.Compacted > 0 {
-		v.e.say("Not verified: %s of compacted topics that only one side has.", human.Count(v.Compacted, "record"))
+		v.e.say("Only one side has %s of compacted topics, so the latest values of their keys were compared.", human.Count(v.Compacted, "record"))
 	}
 	if v.Lag > 0 {
 		v.e.say("Not copied yet, and so not compared: %s.", human.Count(v.Lag, "offset"))

@@ -125,7 +125,7 @@ func (s *Service) Verify(ctx context.Context, r adminapi.VerifyMirrorRequest) (v
 		return v, err
 	}
 	defer l.source.Close()
-	return compare.Step(ctx, compare.Options{Backend: s.o.Backend, Cold: s.o.Cold, Clock: s.o.Clock, Source: l.source}, topicsIn(view, m.ID, r.Topics, allPhases...), r.Cursor)
+	return compare.Step(ctx, compare.Options{Backend: s.o.Backend, Cold: s.o.Cold, Clock: s.o.Clock, Source: l.source, Memory: &s.compared}, topicsIn(view, m.ID, r.Topics, allPhases...), r.Cursor)
 }
 
 // findTopics is find for a request in which each pattern must match a topic.

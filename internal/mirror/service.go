@@ -17,6 +17,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/compare"
 	"galgo/internal/mirror/follower"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
@@ -68,6 +69,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	attempts attempts
+	compared compare.Memory
 
 	mu      sync.Mutex
 	workers map[uint64]*worker // by the id of the mirror
@@ -84,6 +86,7 @@ func (s *Service) Run(ctx context.Context) {
 	defer tasks.Wait(s.o.Clock)
 	defer s.attempts.tasks.Wait(s.o.Clock)
 	for clock.Sleep(ctx, s.o.Clock, lookInterval) {
+		s.compared.Expire(s.o.Clock.Now())
 		for m := range s.o.Backend.View().Mirrors().All() {
 			if s.workerOf(m.ID) != nil {
 				continue

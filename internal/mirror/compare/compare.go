@@ -1,8 +1,8 @@
 // Package compare compares mirrored topics with their source, as Kafka's consumers get both. It works in steps, between which it
-// keeps only a cursor. A partition is compared up to the end that its copy had when its turn came, so the work ends under any load.
+// keeps a cursor and a Memory. A partition is compared up to the end that its copy had when its turn came, so the work ends under any load.
 //
-// What cannot be read is an error or a difference. In a compacted topic, a record that only one side has is merely counted, because
-// each replica of either side is cleaned at its own time.
+// What cannot be read is an error or a difference. Each replica of a compacted topic is cleaned at its own time, so there a record
+// may be on one side only, if the latest value of its key agrees.
 package compare
 
 import (
@@ -40,6 +40,7 @@ type Options struct {
 	Cold    partition.ColdSource // may be nil
 	Clock   clock.Clock
 	Source  source.Cluster
+	Memory  *Memory
 }
 
 // cursor is the first partition that is not finished.
@@ -50,12 +51,16 @@ type cursor struct {
 	Group uint64 `json:"g,omitempty"`
 	Next  uint64 `json:"n,omitempty"`
 	End   uint64 `json:"e,omitempty"`
+	Start uint64 `json:"s,omitempty"`
+	// Turn counts the advances of the partition's keyCheck, and is 0 without one.
+	Turn uint64 `json:"k,omitempty"`
 }
 
 type step struct {
 	Options
 	deadline time.Time
 	at       cursor
+	keys     *keyCheck                   // of the partition at the cursor
 	result   adminapi.MirrorVerification // of all before the cursor
 }
 
@@ -66,6 +71,11 @@ func Step(ctx context.Context, o Options, topics []*mirrors.Topic, from string) 
 	if text, err := base64.RawURLEncoding.DecodeString(from); from != "" && (err != nil || json.Unmarshal(text, &s.at) != nil) {
 		return s.result, galgo.Errorf(galgo.CodeInvalidFormat, "the cursor does not come from a comparison of a mirror; begin without one")
 	}
+	if s.keys = o.Memory.take(s.at); s.keys == nil && s.at.Turn > 0 {
+		return s.result, galgo.Errorf(galgo.CodeResourceNotFound, "cannot go on comparing the keys of topic %.300q, because this node does not have those of the last step; "+
+			"begin again, send all steps to one node, and run at most %d comparisons at a time", s.at.Topic, waitingMax)
+	}
+	defer func() { o.Memory.put(s.at, s.keys, o.Clock.Now()) }()
 	for begin, attempt := s.at, 1; ; attempt++ {
 		switch done, err := s.run(ctx, topics); {
 		case done:
@@ -135,7 +145,7 @@ func (s *step) list(ctx context.Context, topics []*mirrors.Topic) (pairs []*pair
 		for i := first; err == nil && i < min(here.Partitions, uint32(len(there.Leaders))); i++ {
 			p := newPair(&s.Options, view, t, here, there, i)
 			if p.resumed = p.here.Group == s.at.Group; p.resumed {
-				p.next, p.end, p.found = s.at.Next, s.at.End, adminapi.MirrorVerification{}
+				p.start, p.next, p.end, p.keys, p.found = s.at.Start, s.at.Next, s.at.End, s.keys, adminapi.MirrorVerification{}
 			}
 			pairs = append(pairs, p)
 		}
@@ -173,15 +183,19 @@ func (s *step) finish(ctx context.Context, p *pair) error {
 		r.Records, r.Bytes, r.Compacted, r.Lag = r.Records+f.Records, r.Bytes+f.Bytes, r.Compacted+f.Compacted, r.Lag+f.Lag
 		r.Differences, p.found = append(r.Differences, f.Differences...), adminapi.MirrorVerification{}
 		if p.isDone() {
-			if s.at = (cursor{Topic: p.there.Topic, Partition: uint32(p.there.Index) + 1}); p.here != nil {
+			if s.at, s.keys = (cursor{Topic: p.there.Topic, Partition: uint32(p.there.Index) + 1}), nil; p.here != nil {
 				r.Partitions++
 			}
 			return nil
 		}
-		if s.at = (cursor{p.there.Topic, p.here.ID, p.here.Group, p.next, p.end}); s.isOver() {
+		turn := uint64(0)
+		if s.keys = p.keys; p.keys != nil {
+			turn = s.at.Turn + 1
+		}
+		if s.at = (cursor{p.there.Topic, p.here.ID, p.here.Group, p.next, p.end, p.start, turn}); s.isOver() {
 			return nil
 		}
-		s.fetch(ctx, []*pair{p})
+		s.advance(ctx, p)
 	}
 	return fmt.Errorf("%v: %w", p, p.err)
 }

@@ -27,7 +27,7 @@ import (
 const base = 1_000_000_000_500
 
 // encode returns a log from an index on. A letter is a record with that value, a dot a hole, and | a marker. T and K are the
-// record b with another time or key.
+// record b with another time or key. The digits 1 to 4 are values of four keys, and 6 to 9 their tombstones.
 func encode(log string, from, most int) (b []byte) {
 	for i := from; i < len(log) && most > 0; i++ {
 		r := records.Plain{Value: []byte("b"), Time: 5}
@@ -41,6 +41,10 @@ func encode(log string, from, most int) (b []byte) {
 			r.Time++
 		case 'K':
 			r.Key = []byte{}
+		case '1', '2', '3', '4':
+			r.Key = []byte{log[i]}
+		case '6', '7', '8', '9':
+			r.Key, r.Value = []byte{log[i] - 5}, nil
 		default:
 			r.Value[0] = log[i]
 		}
@@ -68,11 +72,12 @@ func (c *testClock) Wait(ctx context.Context, signal <-chan struct{}, deadline t
 // rig is also the source, whose partitions all have the same log.
 type rig struct {
 	source.Cluster
-	t     *testing.T
-	node  *brokertest.Node
-	clock testClock
-	topic *mirrors.Topic
-	group uint64 // of the last partition
+	t      *testing.T
+	node   *brokertest.Node
+	clock  testClock
+	memory Memory
+	topic  *mirrors.Topic
+	group  uint64 // of the last partition
 
 	described source.Description
 	log       string
@@ -83,12 +88,16 @@ type rig struct {
 }
 
 func newRig(t *testing.T, partitions int, there, here string) *rig {
+	return newRigWith(t, "delete", partitions, there, here)
+}
+
+func newRigWith(t *testing.T, policy string, partitions int, there, here string) *rig {
 	r := &rig{t: t, node: brokertest.NewNode(t), log: there, first: base, onFetch: func(*source.Fetched) {}}
 	r.described.Topics = []source.Topic{{Name: "s.t", Leaders: make([]source.Leader, partitions)}}
 	r.node.RaiseToLevel5()
 	m := r.node.AddMirror(t, "m", schema.Actor{})
 	change, _, err := r.node.View().PlanMirroredTopic(m.ID, metadata.SourceTopic{
-		Name: "s.t", Firsts: slices.Repeat([]uint64{base}, partitions), Configs: map[string]string{"message.timestamp.type": "LogAppendTime"},
+		Name: "s.t", Firsts: slices.Repeat([]uint64{base}, partitions), Configs: map[string]string{"message.timestamp.type": "LogAppendTime", schema.ConfigCleanupPolicy: policy},
 	}, mirrors.Defaults{CheckConfig: func(_, value string) (string, error) { return value, nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +151,7 @@ func (r *rig) Offsets(_ context.Context, of []source.Partition, bound source.Bou
 func (r *rig) Fetch(_ context.Context, q source.FetchRequest) (all []source.Fetched, _ error) {
 	r.fetches++
 	for i, p := range q.Positions {
-		all = append(all, source.Fetched{First: r.first, Records: encode(r.log, int(p.Offset-base), 2)})
+		all = append(all, source.Fetched{First: r.first, Stable: base + uint64(len(r.log)), Records: encode(r.log, int(p.Offset-base), 2)})
 		r.onFetch(&all[i])
 	}
 	return all, nil
@@ -150,8 +159,8 @@ func (r *rig) Fetch(_ context.Context, q source.FetchRequest) (all []source.Fetc
 
 func (r *rig) verify() string {
 	var sum adminapi.MirrorVerification
-	for range 100 {
-		v, err := Step(r.t.Context(), Options{Backend: r.node, Clock: &r.clock, Source: r}, slices.Collect(r.node.View().Mirrors().Topics(r.topic.Mirror)), sum.Cursor)
+	for range 200 {
+		v, err := Step(r.t.Context(), Options{Backend: r.node, Clock: &r.clock, Source: r, Memory: &r.memory}, slices.Collect(r.node.View().Mirrors().Topics(r.topic.Mirror)), sum.Cursor)
 		if err != nil {
 			return err.Error()
 		}
@@ -244,5 +253,60 @@ func TestPartitionsShareFetchesAndCountOnce(t *testing.T) {
 	r.onFetch = func(*source.Fetched) { r.clock.now.Add(int64(stepTime / 3)) }
 	if got := r.verify(); got != "5 partitions, 25 equal, 0 compacted, lag 5 []" {
 		t.Errorf("got %q in several steps", got)
+	}
+}
+
+func TestLatestValuesOfKeys(t *testing.T) {
+	const stale, lacking = " has the latest value of its key here", " has the latest value of its key at the source"
+	for name, test := range map[string]struct {
+		policy, there, here string
+		first               uint64
+		want                string
+	}{
+		"cleaned at other times":  {"compact", ".212", "1.12", 0, "2 equal, 2 compacted, lag 0 []"},
+		"deleted on both":         {"compact", "1627....a", "....3849a", 0, "1 equal, 8 compacted, lag 0 []"},
+		"replaced beyond the end": {"compact", ".2333333336", "12", 0, "1 equal, 1 compacted, lag 9 []"},
+		"missed tombstone":        {"compact", "..23", "1.2", 0, "500" + stale},
+		"tombstone still there":   {"compact", "162", "1.2", 0, "500" + stale},
+		"tombstone only here":     {"compact", "1.2", "162", 0, "500" + lacking},
+		"missed value":            {"compact", "112", "1.2", 0, "501" + lacking},
+		"first of many":           {"compact", "........a", "1234.789a", 0, "500" + stale},
+		"last of many":            {"compact", "........a", "1234678.a", 0, "503" + stale},
+		"below the first offset":  {"compact", "..2", "1.2", 2, "500" + stale},
+		"expired":                 {"compact,delete", "..2", "1.2", 2, "1 equal, 0 compacted, lag 0 []"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRigWith(t, test.policy, 1, test.there, test.here)
+			r.first += test.first
+			for _, r.memory.keysMax = range []int{0, 1} {
+				if got := r.verify(); !strings.Contains(got, test.want) || len(r.memory.waiting) > 0 {
+					t.Errorf("with a limit of %d keys: got %q, want %q; %d checks stay", r.memory.keysMax, got, test.want, len(r.memory.waiting))
+				}
+				r.onFetch = func(f *source.Fetched) { // Each fetch ends a step, and some fail.
+					if r.clock.now.Add(int64(2 * stepTime)); r.fetches%3 == 0 {
+						f.Err = errors.New("no leader")
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestAPromotedCopyMayReplaceValues(t *testing.T) {
+	r := newRigWith(t, "compact", 1, "12", ".21")
+	r.promote(false)
+	if got := r.verify(); !strings.HasSuffix(got, "[]") {
+		t.Error(got)
+	}
+}
+
+func TestForgottenKeysAreNoSuccess(t *testing.T) {
+	r := newRigWith(t, "compact", 1, "..234", "1.234")
+	r.onFetch = func(*source.Fetched) { r.clock.now.Add(int64(2 * stepTime)) }
+	o, topics := Options{Backend: r.node, Clock: &r.clock, Source: r, Memory: &r.memory}, []*mirrors.Topic{r.topic}
+	v, _ := Step(t.Context(), o, topics, "")
+	r.memory.Expire(r.clock.Now().Add(2 * waitMax))
+	if v, err := Step(t.Context(), o, topics, v.Cursor); !strings.Contains(fmt.Sprint(err), "begin again") {
+		t.Errorf("got %+v, %v", v, err)
 	}
 }

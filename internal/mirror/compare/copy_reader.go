@@ -29,6 +29,7 @@ const (
 type copyReader struct {
 	pair  *pair
 	bytes int // of a poll
+	read  int // bytes of all polls
 
 	// As of the last poll, the messages are between first and end, and a consumer gets as far as stable.
 	first, end, stable uint64
@@ -90,6 +91,7 @@ func (r *copyReader) tryPoll(ctx context.Context, offset uint64, count uint32) (
 		r.first, r.end, r.stable = base+plan.First, base+plan.End, base+plan.End+plan.Beyond.Aborted
 		style := records.Style{Base: int64(base), AppendTimeAt: p.topic.Options.Configs.TimestampTypes().IsAppendTime}
 		r.encoded, _ = new(records.Encoder).Append(r.encoded[:0], reply.Chunks, style)
+		r.read += len(r.encoded)
 		r.records.Reset(r.encoded, nil, offset, batchMax)
 		return nil
 	}

@@ -36,7 +36,11 @@ type pair struct {
 
 	promoted, lost, compacted, resumed bool
 
-	next, end uint64 // what is left to compare
+	keys    *keyCheck // nil while both sides have the same records
+	keysMax int
+
+	start     uint64 // of each pass
+	next, end uint64 // what is left of this pass
 	found     adminapi.MirrorVerification
 	err       error // if set, found and next mean nothing
 }
@@ -61,7 +65,11 @@ func (p *pair) String() string {
 	return fmt.Sprintf("partition %d of topic %q", p.there.Index, p.there.Topic)
 }
 
-func (p *pair) isDone() bool { return p.next >= p.end }
+func (p *pair) isDone() bool { return p.next >= p.end && p.keys == nil }
+
+func (p *pair) positionAt(offset uint64) source.Position {
+	return source.Position{Partition: p.there, LeaderEpoch: p.leader.Epoch, Offset: offset, Epoch: source.NoEpoch}
+}
 
 func (p *pair) differs(format string, args ...any) {
 	p.found.Differences = append(p.found.Differences, p.String()+": "+fmt.Sprintf(format, args...))
@@ -98,21 +106,24 @@ func (p *pair) fitSource(first, end uint64) {
 	default:
 		p.found.Lag = lag
 	}
-	if p.end = min(p.end, end); !p.promoted || first > p.next { // Until then, retention here must keep what the source has (M4).
+	// Until the promotion, retention here must keep what the source has (M4).
+	if first < p.next && !p.promoted || first > p.next && !p.keepsKeys() {
 		p.next = first
 	}
+	p.start, p.end = p.next, min(p.end, end)
 }
 
 // compare advances by one response of the source.
 func (p *pair) compare(ctx context.Context, f *source.Fetched) error {
-	if f.Err != nil || f.First > p.next {
-		p.next = max(p.next, f.First)
+	if f.Err != nil {
 		return f.Err
+	} else if f.First > p.next {
+		return p.passDeleted(ctx, min(f.First, p.end))
 	}
 	var there records.Reader
 	there.Reset(f.Records, f.Aborted, p.next, batchMax)
 	here := copyReader{pair: p, bytes: min(2*len(f.Records), readBytes)}
-	for !p.isDone() {
+	for p.next < p.end {
 		want, err := there.Next()
 		if errors.Is(err, records.ErrCorrupt) {
 			return err
@@ -133,6 +144,18 @@ func (p *pair) compare(ctx context.Context, f *source.Fetched) error {
 	return nil
 }
 
+// passDeleted advances towards the first offset of the source.
+func (p *pair) passDeleted(ctx context.Context, first uint64) (err error) {
+	if !p.keepsKeys() {
+		p.next = first
+	}
+	here := copyReader{pair: p, bytes: readBytes}
+	for err == nil && p.next < first && here.read < fetchBytes {
+		err = p.match(ctx, nil, &here, first)
+	}
+	return err
+}
+
 // match advances by one record of either side, or to upTo. The source has no other record below that than want, which may be nil.
 func (p *pair) match(ctx context.Context, want *records.Fetched, here *copyReader, upTo uint64) error {
 	got, err := here.from(ctx, p.next)
@@ -142,15 +165,18 @@ func (p *pair) match(ctx context.Context, want *records.Fetched, here *copyReade
 	case min(a, b) >= upTo:
 		p.next = upTo
 	case b < a:
-		return p.oneSided(ctx, b, "has a record here, but none at the source")
+		return p.oneSided(ctx, got, inCopy, "has a record here, but none at the source")
 	case a < b:
-		return p.missing(ctx, a, here.first)
+		return p.missing(ctx, want, here.first)
 	default:
 		if what := want.Difference(got); what != "" {
 			p.stopAt(a, "differs in its "+what)
-		} else {
-			p.next, p.found.Records, p.found.Bytes = a+1, p.found.Records+1, p.found.Bytes+uint64(want.Size())
+			return nil
 		}
+		if p.next = a + 1; p.counts() {
+			p.found.Records, p.found.Bytes = p.found.Records+1, p.found.Bytes+uint64(want.Size())
+		}
+		p.noteKey(want, onBoth)
 	}
 	return nil
 }
@@ -163,7 +189,8 @@ func offsetOf(r *records.Fetched) uint64 {
 }
 
 // missing handles a record that only the source has. Retention may have deleted it on both sides since it was fetched.
-func (p *pair) missing(ctx context.Context, offset, first uint64) error {
+func (p *pair) missing(ctx context.Context, r *records.Fetched, first uint64) error {
+	offset := r.Offset
 	if offset < first && !p.promoted && !p.compacted {
 		there, err := p.Source.Offsets(ctx, []source.Partition{p.there}, source.First)
 		if err != nil {
@@ -181,10 +208,10 @@ func (p *pair) missing(ctx context.Context, offset, first uint64) error {
 		p.stopAt(offset, "has a record at the source, but none here, where the topic was promoted with --lost")
 		return nil
 	}
-	return p.oneSided(ctx, offset, "has a record at the source, but none here")
+	return p.oneSided(ctx, r, atSource, "has a record at the source, but none here")
 }
 
-func (p *pair) oneSided(ctx context.Context, offset uint64, what string) error {
+func (p *pair) oneSided(ctx context.Context, r *records.Fetched, on sides, what string) error {
 	if !p.compacted { // The config follows late, and not at all after a promotion.
 		there, err := p.Source.Configs(ctx, []string{p.there.Topic})
 		if err != nil {
@@ -194,16 +221,19 @@ func (p *pair) oneSided(ctx context.Context, offset uint64, what string) error {
 		}
 		p.compacted = strings.Contains(there[0].Values[schema.ConfigCleanupPolicy], "compact")
 	}
-	if p.compacted {
-		p.next, p.found.Compacted = offset+1, p.found.Compacted+1
-	} else {
-		p.stopAt(offset, what)
+	if !p.compacted {
+		p.stopAt(r.Offset, what)
+		return nil
 	}
+	if p.next = r.Offset + 1; p.counts() {
+		p.found.Compacted++
+	}
+	p.noteKey(r, on)
 	return nil
 }
 
 // stopAt quotes no record, because the caller need not be allowed to read the topic.
 func (p *pair) stopAt(offset uint64, what string) {
 	p.differs("offset %d %s; later ones were not compared", offset, what)
-	p.next = p.end
+	p.next, p.keys = p.end, nil
 }

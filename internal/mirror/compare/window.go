@@ -22,7 +22,11 @@ const (
 
 // begin finds the offsets to compare, and compares the first of them. The failure of a partition is in its pair.
 func (s *step) begin(ctx context.Context, window []*pair) error {
-	fresh := slices.DeleteFunc(slices.Clone(window), func(p *pair) bool { return p.here == nil || p.resumed })
+	if window[0].resumed {
+		s.advance(ctx, window[0])
+		return nil
+	}
+	fresh := slices.DeleteFunc(slices.Clone(window), func(p *pair) bool { return p.here == nil })
 	if len(fresh) > 0 {
 		if err := s.measure(ctx, fresh); err != nil {
 			return err
@@ -35,9 +39,18 @@ func (s *step) begin(ctx context.Context, window []*pair) error {
 		}
 	}
 	for _, broker := range slices.Sorted(maps.Keys(byLeader)) {
-		s.fetch(ctx, byLeader[broker])
+		s.fetch(ctx, byLeader[broker], len(window))
 	}
 	return nil
+}
+
+// advance does the next part of the work on a partition, or fails.
+func (s *step) advance(ctx context.Context, p *pair) {
+	if p.next < p.end {
+		s.fetch(ctx, []*pair{p}, 1)
+	} else if p.keys != nil {
+		p.err = p.decideKeys(ctx)
+	}
 }
 
 // measure asks the source last, so that a sound copy cannot be ahead of it.
@@ -63,15 +76,13 @@ func (s *step) measure(ctx context.Context, pairs []*pair) error {
 }
 
 // fetch compares the next records of partitions that have the same leader. The first of them advances or fails.
-func (s *step) fetch(ctx context.Context, pairs []*pair) {
-	request := source.FetchRequest{Broker: pairs[0].leader.Broker, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(pairs)}
+// sharing is the number of partitions among which the memory for keys is divided.
+func (s *step) fetch(ctx context.Context, pairs []*pair, sharing int) {
+	var positions []source.Position
 	for _, p := range pairs {
-		request.Positions = append(request.Positions, source.Position{Partition: p.there, LeaderEpoch: p.leader.Epoch, Offset: p.next, Epoch: source.NoEpoch})
+		positions, p.keysMax = append(positions, p.positionAt(p.next)), cmp.Or(s.Memory.keysMax, keysMax/sharing)
 	}
-	all, err := []source.Fetched(nil), errors.New("it has no leader at the source")
-	if request.Broker >= 0 {
-		all, err = s.Source.Fetch(ctx, request)
-	}
+	all, err := s.fetchFrom(ctx, pairs[0].leader.Broker, positions)
 	s.each(ctx, pairs, func(i int, p *pair) error {
 		if err != nil {
 			return err
@@ -80,8 +91,19 @@ func (s *step) fetch(ctx context.Context, pairs []*pair) {
 		if err := p.compare(ctx, &all[i]); err != nil || i > 0 || p.next > before {
 			return err
 		}
-		return fmt.Errorf("the source returns nothing at offset %d, and its last stable offset is %d", p.next, all[i].Stable)
+		return errNothingAt(p.next, &all[i])
 	})
+}
+
+func (o *Options) fetchFrom(ctx context.Context, broker int32, positions []source.Position) ([]source.Fetched, error) {
+	if broker < 0 {
+		return nil, errors.New("it has no leader at the source")
+	}
+	return o.Source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: positions, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(positions)})
+}
+
+func errNothingAt(offset uint64, f *source.Fetched) error {
+	return fmt.Errorf("the source returns nothing at offset %d, and its last stable offset is %d", offset, f.Stable)
 }
 
 func (s *step) each(ctx context.Context, pairs []*pair, do func(int, *pair) error) {

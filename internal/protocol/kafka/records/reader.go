@@ -48,6 +48,19 @@ func (r *Reader) Next() (*Fetched, error) {
 // Size returns the bytes of key, value and headers with their lengths.
 func (f *Fetched) Size() int { return len(f.fields) }
 
+// Key returns nil if the record has none.
+func (f *Fetched) Key() []byte {
+	key, _, _ := cutBytes(f.fields)
+	return key
+}
+
+// IsTombstone reports whether the value is null.
+func (f *Fetched) IsTombstone() bool {
+	_, rest, _ := cutBytes(f.fields)
+	value, _, ok := cutBytes(rest)
+	return ok && value == nil
+}
+
 // Difference names the first of time, key, value and headers in which two records differ. It is empty if there is none.
 func (f *Fetched) Difference(other *Fetched) string {
 	a, b := f.fields, other.fields
