@@ -194,3 +194,28 @@ func (s *copyShard) wantUniqueKeys(from, to uint64) {
 		}
 	}
 }
+
+func TestACopyIsHeldInDoubt(t *testing.T) {
+	for name, test := range map[string]struct {
+		rule           partition.Retention
+		inFlight, held bool
+	}{
+		"within its limit":         {partition.Retention{Mirrored: true, Bytes: 1 << 30}, false, false},
+		"in flight without limits": {partition.Retention{Mirrored: true}, true, false},
+		"in flight with a size":    {partition.Retention{Mirrored: true, Bytes: 1 << 30}, true, true},
+		"in flight with an expiry": {partition.Retention{Mirrored: true, Expiry: 1 << 60}, true, true},
+		"metadata in doubt":        {partition.Retention{}, false, true},
+	} {
+		s := newCopyShard(t, true)
+		s.want(copied(500, 1), galgo.CodeOK)
+		if test.inFlight {
+			s.Import(copied(501, 2), func(error) {})
+			s.Turn()
+		}
+		g := s.groups.byID[1]
+		g.spec.Mirrored, g.limits.rule = true, test.rule
+		if c, ok := s.CopyOf(1); !ok || c.Held != test.held {
+			t.Errorf("%s: got %+v, %t", name, c, ok)
+		}
+	}
+}
