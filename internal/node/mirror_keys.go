@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hmac"
@@ -9,11 +10,15 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"sync"
+	"time"
 
 	"galgo"
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -65,6 +70,11 @@ func (s sealedCredentials) open(key sealKey) (plain []byte, ok bool) {
 		}
 	}
 	return nil, false
+}
+
+func (s sealedCredentials) opensWith(key sealKey) bool {
+	_, ok := s.open(key)
+	return ok
 }
 
 // mirrorKeys seals the credentials of mirrors (M18). During a rotation it seals them for both secrets, so that they are ready
@@ -164,7 +174,7 @@ func (k *mirrorKeys) Open(sealed string) (plain []byte, outdated bool, err error
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	keys, fileErr := k.load()
-	outdated = int(s.head[1]) != len(keys) || slices.ContainsFunc(keys, func(key sealKey) bool { _, ok := s.open(key); return !ok })
+	outdated = int(s.head[1]) != len(keys) || slices.ContainsFunc(keys, func(key sealKey) bool { return !s.opensWith(key) })
 	for _, key := range k.seen {
 		if plain, ok := s.open(key); ok {
 			return plain, outdated, nil
@@ -174,6 +184,36 @@ func (k *mirrorKeys) Open(sealed string) (plain []byte, outdated bool, err error
 		return nil, false, fileErr
 	}
 	return nil, false, errNoMirrorKey
+}
+
+// retireMirrorKey removes the key that a member of a cluster has from its time as a single node. It would still open the
+// credentials in old parts of the log.
+func (n *Node) retireMirrorKey(ctx context.Context) {
+	const interval = 10 * time.Second
+	for clock.Sleep(ctx, clock.System{}, interval) && n.sealer.hasFile() {
+		if fresh, _ := clock.Await(ctx, clock.System{}, time.Time{}, n.backend.Fresh); !fresh {
+			continue
+		}
+		if err := n.sealer.removeUnusedFile(n.backend.View().Mirrors().All()); err != nil {
+			n.log.Warn("cannot remove a key that no mirror needs any more; delete it from the data directory", "file", mirrorKeyFile, "err", err)
+			return
+		}
+	}
+}
+
+func (k *mirrorKeys) hasFile() bool {
+	_, err := disk.ReadFile(k.disk, mirrorKeyFile, keyFileMax)
+	return !errors.Is(err, disk.ErrNotExist)
+}
+
+// removeUnusedFile does nothing unless the cluster's secrets open the credentials of all mirrors.
+func (k *mirrorKeys) removeUnusedFile(all iter.Seq[*mirrors.Mirror]) error {
+	for m := range all {
+		if s, ok := decodeSealed(m.Sealed); m.Sealed != "" && (!ok || !slices.ContainsFunc(keysOf(k.secrets()), s.opensWith)) {
+			return nil
+		}
+	}
+	return k.disk.Remove(mirrorKeyFile) // If a power loss undoes it, the next start repeats it.
 }
 
 func randomKey() (k sealKey) {

@@ -2,8 +2,10 @@ package node
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
+	"galgo/internal/metadata/mirrors"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -42,6 +44,19 @@ func TestMirrorKeysSurviveGrowth(t *testing.T) {
 	}
 	sealed = resealed(t, clusterKeys(first, &secrets{own: "old"}), sealed, true)
 	resealed(t, clusterKeys(second, &secrets{own: "old"}), sealed, false)
+}
+
+func TestMirrorKeyFileGoesOnceUnused(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	sealed, _ := newMirrorKeys(new(Node), d).Seal([]byte("password"))
+	k := clusterKeys(d, &secrets{own: "old"})
+	for _, needed := range []bool{true, false} {
+		err := k.removeUnusedFile(slices.Values([]*mirrors.Mirror{{}, {Sealed: goldenSealed}, {Sealed: sealed}}))
+		if err != nil || k.hasFile() != needed {
+			t.Fatalf("that the file exists is %t, want %t: %v", k.hasFile(), needed, err)
+		}
+		sealed = resealed(t, clusterKeys(d, &secrets{own: "old"}), sealed, needed)
+	}
 }
 
 func TestMirrorKeysSurviveRotation(t *testing.T) {

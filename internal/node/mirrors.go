@@ -10,15 +10,14 @@ import (
 	"galgo/internal/mirror/schemasync"
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka"
-	"galgo/internal/storage/disk"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
 
 // newMirrors needs the backend. The broker must exist before the service is used.
-func newMirrors(n *Node, d disk.Disk) *mirror.Service {
+func newMirrors(n *Node) *mirror.Service {
 	o := mirror.Options{
-		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: newMirrorKeys(n, d), BatchMax: int(n.cfg.MessageBus.MaxMessageSize),
+		Backend: n.backend, Local: n.engine, Open: n.extras.openSource, Sealer: n.sealer, BatchMax: int(n.cfg.MessageBus.MaxMessageSize),
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: kafka.CheckTopicConfig,
 		},

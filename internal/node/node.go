@@ -103,6 +103,7 @@ type Node struct {
 	backups *backups
 	tier    *coldTier
 	mirrors *mirror.Service
+	sealer  *mirrorKeys
 	broker  *broker.Broker
 	iggy    *iggy.Server
 	issuers *issuer.Set
@@ -306,6 +307,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.mirrors.Run(ctx) })
 	if n.cluster != nil {
 		jobs.Go(func() { n.cluster.services.Load().Resize.Run(ctx) })
+		jobs.Go(func() { n.retireMirrorKey(ctx) })
 	}
 	jobs.Go(func() { n.watchBackupDisks(ctx) })
 	err = n.serveAll(ctx, listeners)

@@ -107,7 +107,8 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	}
 	n.backups = newBackups(n)
 	n.tier.makeService(n)
-	if n.mirrors = newMirrors(n, d); n.cluster != nil {
+	n.sealer = newMirrorKeys(n, d)
+	if n.mirrors = newMirrors(n); n.cluster != nil {
 		n.cluster.holder.Store(n.backups.holder)
 		n.cluster.mirrors.Store(n.mirrors)
 		n.cluster.tier.Store(n.tier.service)
