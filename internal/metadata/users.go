@@ -4,6 +4,8 @@ import (
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/mirrors"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -65,7 +67,7 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	if u.ID == RootUser && !u.Active {
 		return rejected(galgo.CodeInvalidUserStatus)
 	}
-	if code := s.principals.Rename(old.Name, u.Name); code != galgo.CodeOK {
+	if code := s.renamePrincipal(old.Name, u.Name); code != galgo.CodeOK {
 		return rejected(code)
 	}
 	var ended []galgo.ClientID
@@ -74,6 +76,23 @@ func (m *Machine) updateUser(c call, req schema.UpdateUserRequest) result {
 	}
 	s.users.put(&u)
 	return result{ended: ended}
+}
+
+// renamePrincipal moves the claims of mirrors with the rights that they have copied, or no mirror could withdraw those. Denials
+// lose their claims and so stay, because a new name must not escape them.
+func (s *state) renamePrincipal(from, to string) galgo.Code {
+	moved := map[mirrors.ACLSum]mirrors.ACLSum{}
+	for _, acl := range s.principals.Principal(from).ACLs {
+		was, is := policy.Binding{Principal: policy.UserPrefix + from, ACL: acl}, policy.Binding{Principal: policy.UserPrefix + to, ACL: acl}
+		if !acl.Deny && !s.principals.HasBinding(is) {
+			moved[was.Sum()] = is.Sum()
+		}
+	}
+	code := s.principals.Rename(from, to)
+	if code == galgo.CodeOK && len(moved) > 0 {
+		s.mirrors.MoveClaims(moved)
+	}
+	return code
 }
 
 // deleteUser removes a user with its tokens, sessions, ACLs and quotas: the next user with this id or name must not

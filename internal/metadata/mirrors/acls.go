@@ -13,7 +13,7 @@ const ACLsMax = 1 << 17
 // LimitACLs is its name in errors.
 const LimitACLs = "acls_per_mirror"
 
-// ACLSum identifies an ACL with its principal. Package mirror/acls computes it.
+// ACLSum identifies an ACL with its principal. policy.Binding.Sum computes it.
 type ACLSum = [16]byte
 
 // ClaimACLs records that a mirror is about to add ACLs, and so may remove them later. Release ends that.
@@ -45,6 +45,22 @@ func (c ClaimACLs) Apply(m *Mirror) bool {
 	}
 	m.ACLs = append(all, rest...)
 	return true
+}
+
+// MoveClaims replaces each claim that is a key of moved by its value.
+func (t *Table) MoveClaims(moved map[ACLSum]ACLSum) {
+	for _, old := range slices.Collect(t.All()) {
+		m := *old
+		m.ACLs = slices.Clone(m.ACLs)
+		for i, sum := range m.ACLs {
+			if to, ok := moved[sum]; ok {
+				m.ACLs[i] = to
+			}
+		}
+		slices.SortFunc(m.ACLs, compareSums)
+		m.ACLs = slices.Compact(m.ACLs)
+		t.Put(m)
+	}
 }
 
 // ACLClaims reports whether a mirror claims an ACL, and whether any other does.

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,6 +44,12 @@ type Binding struct {
 }
 
 func (b Binding) String() string { return fmt.Sprintf("%v for %q", b.ACL, b.Principal) }
+
+// Sum identifies a binding. It is stored, so it hashes an encoding that never changes.
+func (b Binding) Sum() [16]byte {
+	sum := sha256.Sum256(PrincipalChange{Name: StoredName(b.Principal), Add: []ACL{b.ACL}}.Append(nil))
+	return [16]byte(sum[:])
+}
 
 // deniedPrefixMax is the least that Kafka's protocol keeps of a group name or transactional id above NameMax.
 const deniedPrefixMax = 219

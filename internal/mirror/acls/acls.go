@@ -8,7 +8,6 @@ package acls
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -84,12 +83,6 @@ func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mir
 	return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "others keep changing the ACLs that mirror %q copies; galgo audit shows who", m.Name)
 }
 
-// sumOf is stored, so it hashes an encoding that never changes.
-func sumOf(b policy.Binding) mirrors.ACLSum {
-	sum := sha256.Sum256(policy.PrincipalChange{Name: policy.StoredName(b.Principal), Add: []policy.ACL{b.ACL}}.Append(nil))
-	return mirrors.ACLSum(sum[:])
-}
-
 // copying is one call of Follow.
 type copying struct {
 	creator.Login
@@ -116,12 +109,12 @@ func (p *plan) isEmpty() bool {
 func (c *copying) plan(view *metadata.View) (p plan) {
 	table := view.Mirrors()
 	wanted, omissions := choose(c.entries, func(b policy.Binding) bool {
-		own, others := table.ACLClaims(c.mirror, sumOf(b))
+		own, others := table.ACLClaims(c.mirror, b.Sum())
 		return !own && !others && !c.added[b] && view.HasBinding(b)
 	})
 	kept := map[mirrors.ACLSum]bool{}
 	for _, e := range wanted {
-		sum := sumOf(e.Binding)
+		sum := e.Sum()
 		switch own, _ := table.ACLClaims(c.mirror, sum); {
 		case e.refusal != nil || own && view.HasBinding(e.Binding):
 		case e.Deny:
@@ -136,7 +129,7 @@ func (c *copying) plan(view *metadata.View) (p plan) {
 		return p
 	}
 	for b := range view.Bindings("") {
-		sum := sumOf(b)
+		sum := b.Sum()
 		switch own, others := table.ACLClaims(c.mirror, sum); {
 		case b.IsPermission || !own || others || kept[sum]:
 		case b.Deny:
@@ -190,7 +183,7 @@ func (c *copying) add(ctx context.Context, entries []*entry) error {
 	for _, change := range policy.ChangesOfBindings(bindings, false) {
 		var claim mirrors.ClaimACLs
 		for _, i := range change.Indexes {
-			sum := sumOf(bindings[i])
+			sum := bindings[i].Sum()
 			if own, _ := c.View().Mirrors().ACLClaims(c.mirror, sum); !own {
 				claim.Sums = append(claim.Sums, sum)
 			}

@@ -186,7 +186,7 @@ func TestNeedsTheCreatorsPresentRights(t *testing.T) {
 }
 
 func TestSumGolden(t *testing.T) {
-	if got := fmt.Sprintf("%x", sumOf(entryOf(parse("ann-a."), schema.Level5).Binding)); got != "186a49f215547234cd1141f926141cc3" {
+	if got := fmt.Sprintf("%x", entryOf(parse("ann-a."), schema.Level5).Sum()); got != "186a49f215547234cd1141f926141cc3" {
 		t.Error("sum", got)
 	}
 }
@@ -198,4 +198,13 @@ func TestABrokerWithoutAnAuthorizerWithdrawsNothing(t *testing.T) {
 	if _, err := r.try("off", false); err == nil || r.stored() != "ann-a" {
 		t.Errorf("got %v and the ACLs %q", err, r.stored())
 	}
+}
+
+func TestARenamedUserLosesCopiedRights(t *testing.T) {
+	r := newRig(t)
+	ann := r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own"), schema.Level5).ACL)
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "bob", Add: []policy.ACL{entryOf(parse("bob+b"), schema.Level5).ACL}})
+	r.follow("ann+a ann+b ann-c", "ann+a ann+b ann+own ann-c bob+b", 0)
+	r.node.AsRoot(t, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NumericID(ann.User), Username: new("bob")})
+	r.follow("ann+a", "ann+a bob+b bob+own bob-c", 0)
 }
