@@ -34,7 +34,7 @@ func (o *Options) check(ctx context.Context, view *metadata.View, m *mirrors.Mir
 	}
 	defer l.source.Close()
 	c := sourceCheck{link: l, view: view, MirrorPlan: adminapi.MirrorPlan{Topics: []adminapi.PlannedMirrorTopic{}}}
-	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.countGroups, c.tryExtras} {
+	for _, step := range []func(context.Context) error{c.chooseTopics, c.measure, c.countGroups, c.tryOptional} {
 		if err := step(ctx); err != nil {
 			return adminapi.MirrorPlan{}, invalid("%s", textOf(err))
 		}
@@ -219,10 +219,10 @@ func (l *link) doubtsAbout(ctx context.Context, groups []source.Group) []string 
 	return []string{"the login cannot describe " + metadata.OffsetsTopic + ", so a new group whose coordinator is down would be missed; allow it Describe on that topic"}
 }
 
-// extrasTime bounds the dry run, which reads a whole registry.
-const extrasTime = 12 * time.Second
+// optionalTime bounds the dry run, which reads a whole registry.
+const optionalTime = 12 * time.Second
 
-func (c *sourceCheck) tryExtras(ctx context.Context) error {
+func (c *sourceCheck) tryOptional(ctx context.Context) error {
 	if c.settings.ACLs {
 		c.warn("all ACLs follow, also those of other topics and of the cluster, so the source's administrators can grant rights here until the promotion")
 	}
@@ -234,10 +234,10 @@ func (c *sourceCheck) tryExtras(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	timeout := c.Clock.AfterFunc(extrasTime, cancel)
-	omissions, err := c.followExtras(ctx, c.Extras(), true)
+	timeout := c.Clock.AfterFunc(optionalTime, cancel)
+	omissions, err := c.followOptional(ctx, c.OptionalCopiers(), true)
 	if c.Omissions = append(c.Omissions, omissions...); !timeout.Stop() && err != nil {
-		c.warn("ACLs and schemas could not be checked within %v; galgo mirror status will show whether they follow", extrasTime)
+		c.warn("ACLs and schemas could not be checked within %v; galgo mirror status will show whether they follow", optionalTime)
 		return nil
 	}
 	return err

@@ -49,7 +49,7 @@ func (w *worker) openEnded(ctx context.Context, view *metadata.View, closing []*
 		}
 	}
 	if len(open.Topics) > 0 && w.propose(ctx, w.id, open) == nil {
-		w.board.log.Info("promoted mirrored topics, which now take sends", "topics", len(open.Topics))
+		w.findings.log.Info("promoted mirrored topics, which now take sends", "topics", len(open.Topics))
 	}
 }
 
@@ -81,8 +81,8 @@ func (w *worker) isImported(group uint64) bool {
 
 func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) {
 	sourceEnds := map[uint64]uint64{}
-	if f := w.follower.Load(); f != nil {
-		for p := range f.Progress {
+	if im := w.importer.Load(); im != nil {
+		for p := range im.Progress {
 			sourceEnds[p.Group] = p.SourceEnd
 		}
 	}

@@ -29,8 +29,8 @@ var errNoPoint = errors.New("the source has told none, or has removed records of
 // coordinator is the part of a mirror that runs on the metadata primary. Two may run at a time; see publishRound.
 type coordinator struct {
 	topicCopier
-	service *Service
-	board   *board
+	service  *Service
+	findings *findings
 	// A copy that is always behind reaches only the oldest round. The newest ends the wait for records that the source has lost.
 	oldest, newest *round
 	published      *round
@@ -40,8 +40,8 @@ type coordinator struct {
 func (c *coordinator) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if m, exists := c.Backend.View().Mirrors().Get(c.mirror.ID); !exists || m.Promoted {
-			c.board.post(jobRounds, nil, nil)
-			c.board.post(jobCommits, nil, nil)
+			c.findings.post(jobRounds, nil, nil)
+			c.findings.post(jobCommits, nil, nil)
 			return
 		}
 		r, err := readRound(ctx, &c.topicCopier, false)
@@ -50,7 +50,7 @@ func (c *coordinator) run(ctx context.Context) {
 		} else if c.newest = r; c.oldest == nil {
 			c.oldest, c.advanced = r, c.Clock.Now()
 		}
-		c.board.post(jobRounds, r.omissions, err)
+		c.findings.post(jobRounds, r.omissions, err)
 		next := c.Clock.Now().Add(min(roundInterval+time.Duration(len(r.partitions)+len(r.commits))*roundPerOffset, roundIntervalMax))
 		for c.publishReached(ctx); c.Clock.Now().Before(next) && clock.Sleep(ctx, c.Clock, c.lookInterval()); {
 			c.publishReached(ctx)
@@ -80,7 +80,7 @@ func (c *coordinator) publishReached(ctx context.Context) {
 			}
 			continue
 		}
-		if c.board.post(jobWatermarks, nil, nil); valid {
+		if c.findings.post(jobWatermarks, nil, nil); valid {
 			c.publish(ctx, r)
 		}
 		if r == c.newest {
@@ -95,15 +95,15 @@ func (c *coordinator) watchProgress(r *round, closer bool) {
 	var err error
 	if now := c.Clock.Now(); closer {
 		c.advanced = now
-	} else if now.Sub(c.advanced) > stuckAfter && r.reached < len(r.partitions) { // Otherwise fetches fail, which the followers report.
+	} else if now.Sub(c.advanced) > stuckAfter && r.reached < len(r.partitions) { // Otherwise fetches fail, which the importers report.
 		err = fmt.Errorf("commits wait until %v reaches offset %d; if it has no lag, a transaction is open there at the source", r.partitions[r.reached], r.watermarks[r.reached])
 	}
-	c.board.post(jobWatermarks, nil, err)
+	c.findings.post(jobWatermarks, nil, err)
 }
 
 func (c *coordinator) publish(ctx context.Context, r *round) {
 	if err := r.checkPoint(ctx, c.link); err != nil || r.wouldCostPoint(c.Backend.View(), c.mirror.ID) {
-		c.board.post(jobCommits, nil, fmt.Errorf("commits wait for a consistent point: %w", cmp.Or(err, errNoPoint)))
+		c.findings.post(jobCommits, nil, fmt.Errorf("commits wait for a consistent point: %w", cmp.Or(err, errNoPoint)))
 		return
 	}
 	last := c.published
@@ -128,7 +128,7 @@ func (c *coordinator) publish(ctx context.Context, r *round) {
 	if err = cmp.Or(err, c.withdrawnRight(r)); err != nil {
 		err = fmt.Errorf("commits: %w", err)
 	}
-	c.board.post(jobCommits, omissionsOf(r.conflicts), err)
+	c.findings.post(jobCommits, omissionsOf(r.conflicts), err)
 }
 
 // withdrawnRight is reported as a delay, because no alert shows an omission, and the copied commits of that group grow old.

@@ -130,8 +130,8 @@ func (l *link) ends(ctx context.Context, of []source.Partition, op uint64) (ends
 	return ends, err
 }
 
-func (l *link) followExtras(ctx context.Context, extras []Extra, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
-	for _, e := range extras {
+func (l *link) followOptional(ctx context.Context, copiers []OptionalCopier, dryRun bool) (omissions []adminapi.MirrorOmission, failures error) {
+	for _, e := range copiers {
 		some, err := e.Follow(ctx, l.mirror, l.settings, l.credentials, l.source, dryRun)
 		if err != nil && failures != nil { // A delay is shown as one line.
 			err = fmt.Errorf("%w. Also: %w", failures, err)

@@ -73,10 +73,10 @@ func TestPatternsSelectTopics(t *testing.T) {
 
 func TestAStuckRoundNamesThePartitionThatItWaitsFor(t *testing.T) {
 	for reached, want := range []string{"partition 0 of t reaches offset 5", "partition 1 of t reaches offset 7", "<nil>"} {
-		c := coordinator{topicCopier: topicCopier{link: &link{Options: &Options{Clock: clock.System{}}}}, board: &board{clock: clock.System{}}}
+		c := coordinator{topicCopier: topicCopier{link: &link{Options: &Options{Clock: clock.System{}}}}, findings: &findings{clock: clock.System{}}}
 		partitions := []mirrored{{there: source.Partition{Topic: "t"}}, {there: source.Partition{Topic: "t", Index: 1}}}
 		c.watchProgress(&round{partitions: partitions, watermarks: []uint64{5, 7}, reached: reached}, false)
-		if got := fmt.Sprint(c.board.jobs[jobWatermarks].err); !strings.Contains(got, want) {
+		if got := fmt.Sprint(c.findings.jobs[jobWatermarks].err); !strings.Contains(got, want) {
 			t.Errorf("after %d partitions it reports %q, want %q", reached, got, want)
 		}
 	}

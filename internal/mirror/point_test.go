@@ -12,7 +12,7 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
@@ -23,7 +23,7 @@ const rigTopic = "s.app-repartition"
 // rig is the node and the galgo source of the mirror "m". rigTopic has the group 1.
 type rig struct {
 	*brokertest.Node
-	follower.Local
+	importer.Local
 	t        *testing.T
 	service  *Service
 	from     *scriptedSource
@@ -111,7 +111,7 @@ func (r *rig) advance(to uint64, groups int) {
 
 // publish reads a round some time after the last, and takes it as reached.
 func (r *rig) publish(after time.Duration) *round {
-	c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, board: &board{clock: clock.System{}}}
+	c := coordinator{topicCopier: topicCopier{link: r.link(), configsDue: r.now.Add(time.Hour)}, findings: &findings{clock: clock.System{}}}
 	read, err := readRound(r.t.Context(), &c.topicCopier, false)
 	r.want(err, "<nil>")
 	r.now = r.now.Add(after)

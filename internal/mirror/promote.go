@@ -92,7 +92,7 @@ func (p *promotion) closeDrained(ctx context.Context) error {
 	}
 	p.Warnings = l.doubtsAbout(ctx, first.groups)
 	// These can take long, and nothing slow may come between the last round and the close.
-	omissions, err := l.followExtras(ctx, l.Extras(), p.request.DryRun)
+	omissions, err := l.followOptional(ctx, l.OptionalCopiers(), p.request.DryRun)
 	if err != nil {
 		p.unlessForced("%s", textOf(err))
 	}

@@ -9,7 +9,7 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -48,8 +48,8 @@ type confirmedEnd struct {
 }
 
 func (w *worker) confirmedEnds() (ends []confirmedEnd) {
-	if f := w.follower.Load(); f != nil {
-		for p := range f.Progress {
+	if im := w.importer.Load(); im != nil {
+		for p := range im.Progress {
 			if !p.Confirmed.IsZero() {
 				ends = append(ends, confirmedEnd{p.Group, p.End, w.Clock.Now().Sub(p.Confirmed)})
 			}
@@ -79,7 +79,7 @@ type topicReport struct {
 	LagMillis uint64 `json:"lag_ms,omitempty"`
 }
 
-func (t topicReport) with(p *follower.Progress, now time.Time) topicReport {
+func (t topicReport) with(p *importer.Progress, now time.Time) topicReport {
 	end := min(max(p.End, p.SourceFirst), p.SourceEnd)
 	if p.Measured {
 		t.Measured, t.Copied, t.Lag = t.Measured+1, t.Copied+end-min(end, p.SourceFirst), t.Lag+p.SourceEnd-end
@@ -98,13 +98,13 @@ func (s *Service) ownReport(mirror uint64, kind reportKind) report {
 	if kind == reportEnds {
 		return report{Ends: w.confirmedEnds()}
 	}
-	r, f, now := w.board.report(), w.follower.Load(), s.o.Clock.Now()
-	if f == nil {
+	r, im, now := w.findings.report(), w.importer.Load(), s.o.Clock.Now()
+	if im == nil {
 		return r
 	}
-	var first follower.Progress
+	var first importer.Progress
 	delayed := 0
-	for p := range f.Progress {
+	for p := range im.Progress {
 		r.Topics[p.Topic] = r.Topics[p.Topic].with(&p, now)
 		if p.Err != nil && now.Sub(p.Failing) >= delayAfter {
 			if delayed++; delayed == 1 {

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 )
 
@@ -92,7 +92,7 @@ func (r *round) readCommits(ctx context.Context, l *link, view *metadata.View, t
 	}
 	var trimmed []mirrored
 	for _, t := range topics {
-		if local, _ := view.TopicOfMirror(t); follower.IsRepartitionTopic(t.Name, local) {
+		if local, _ := view.TopicOfMirror(t); importer.IsRepartitionTopic(t.Name, local) {
 			trimmed = append(trimmed, partitionsOf(view, t)...)
 		}
 	}

@@ -1,5 +1,5 @@
 // Package mirror follows other clusters over Kafka's protocol. Each node copies the records of the partitions that it leads
-// (package follower), the metadata primary copies topics and commits, and any node can promote. The numbered rules are those of
+// (package importer), the metadata primary copies topics and commits, and any node can promote. The numbered rules are those of
 // docs/internals/decisions/0051-mirrors.md.
 package mirror
 
@@ -18,7 +18,7 @@ import (
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/compare"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
@@ -35,9 +35,9 @@ type Sealer interface {
 	Open(sealed string) (plain []byte, outdated bool, err error)
 }
 
-// Extra copies something that follows only on request. It does nothing unless its setting is on. Its first call reads all of
+// OptionalCopier copies something that follows only on request. It does nothing unless its setting is on. Its first call reads all of
 // the source, and later ones may find a change only after some time. One task uses it.
-type Extra interface {
+type OptionalCopier interface {
 	Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error)
 }
 
@@ -50,15 +50,15 @@ type Peers struct {
 
 // Options holds the dependencies of a Service.
 type Options struct {
-	Backend  backend.Backend
-	Cold     partition.ColdSource // may be nil
-	Local    follower.Local
-	Peers    Peers
-	Open     func(source.Config) (source.Cluster, error)
-	Sealer   Sealer
-	Extras   func() []Extra // returns new ones
-	Defaults metadata.Defaults
-	BatchMax int
+	Backend         backend.Backend
+	Cold            partition.ColdSource // may be nil
+	Local           importer.Local
+	Peers           Peers
+	Open            func(source.Config) (source.Cluster, error)
+	Sealer          Sealer
+	OptionalCopiers func() []OptionalCopier // returns new ones
+	Defaults        metadata.Defaults
+	BatchMax        int
 
 	Clock  clock.Clock
 	Random func() uint64

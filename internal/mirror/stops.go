@@ -8,7 +8,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 )
 
 // stopsOf returns the stops of a topic with their texts, also the accepted ones.
@@ -25,7 +25,7 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 	for p := range view.Partitions(local) {
 		s, stopped := view.Mirrors().StopOf(p.Group)
 		// What Streams had deleted is not missed once the commits that it made before are here (M8).
-		if stopped && !(s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && follower.IsRepartitionTopic(t.Name, local)) {
+		if stopped && !(s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && importer.IsRepartitionTopic(t.Name, local)) {
 			add(int32(p.ID), s)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/mirror/follower"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/sys/clock"
 )
 
@@ -15,12 +15,12 @@ type worker struct {
 	*Options
 	service  *Service
 	id       uint64
-	board    *board
-	follower atomic.Pointer[follower.Follower] // the last one, which knows the lag also during a pause
+	findings *findings
+	importer atomic.Pointer[importer.Importer] // the last one, which knows the lag also during a pause
 }
 
 func newWorker(s *Service, m *mirrors.Mirror) *worker {
-	return &worker{Options: &s.o, service: s, id: m.ID, board: &board{clock: s.o.Clock, log: s.o.Log.With("mirror", m.Name)}}
+	return &worker{Options: &s.o, service: s, id: m.ID, findings: &findings{clock: s.o.Clock, log: s.o.Log.With("mirror", m.Name)}}
 }
 
 func (w *worker) mirror() (*mirrors.Mirror, bool) { return w.Backend.View().Mirrors().Get(w.id) }
@@ -52,7 +52,7 @@ func (w *worker) while(ctx context.Context, holds func() bool, tasks ...func(con
 // follow returns when the settings have changed, or if it cannot begin.
 func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 	l, err := w.connect(m, toRead)
-	if w.board.post(jobConnect, nil, err); err != nil {
+	if w.findings.post(jobConnect, nil, err); err != nil {
 		return
 	}
 	defer l.source.Close()
@@ -62,12 +62,12 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 	}
 	tasks := []func(context.Context){l.reseal}
 	if !l.settings.Paused {
-		f := follower.New(follower.Options{
+		im := importer.New(importer.Options{
 			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
-			Stop: w.recordStops, Count: w.board.count, Clock: w.Clock, Random: w.Random,
+			Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
 		})
-		w.follower.Store(f)
-		tasks = append(tasks, f.Run, func(ctx context.Context) { w.coordinate(ctx, l) })
+		w.importer.Store(im)
+		tasks = append(tasks, im.Run, func(ctx context.Context) { w.coordinate(ctx, l) })
 	}
 	w.while(ctx, unchanged, tasks...)
 }
@@ -76,7 +76,7 @@ func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
 	err := w.propose(ctx, w.id, mirrors.PutStops{Stops: stops})
 	for _, s := range stops {
 		if err == nil && s.AcceptedAt == 0 {
-			w.board.log.Error("a mirrored partition has stopped; galgo mirror status says what to do", "group", s.Group, "reason", s.Reason.String(), "offset", s.Offset)
+			w.findings.log.Error("a mirrored partition has stopped; galgo mirror status says what to do", "group", s.Group, "reason", s.Reason.String(), "offset", s.Offset)
 			break
 		}
 	}
@@ -87,24 +87,24 @@ func (w *worker) recordStops(ctx context.Context, stops []mirrors.Stop) error {
 func (w *worker) coordinate(ctx context.Context, l *link) {
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
 		if w.leadsMetadata() {
-			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, board: w.board}
+			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, findings: w.findings}
 			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
-			w.board.clear()
+			w.findings.clear()
 		}
 	}
 }
 
 func (w *worker) watchSlowly(ctx context.Context, l *link) {
-	extras := w.Extras()
+	copiers := w.OptionalCopiers()
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, slowInterval) {
 		if m, exists := w.mirror(); exists && !m.Promoted {
-			omissions, err := l.followExtras(ctx, extras, false)
-			w.board.post(jobExtras, omissions, err)
+			omissions, err := l.followOptional(ctx, copiers, false)
+			w.findings.post(jobOptional, omissions, err)
 		} else {
-			w.board.post(jobExtras, nil, nil)
+			w.findings.post(jobOptional, nil, nil)
 		}
 		if stray, err := l.findStray(ctx, topicsIn(w.Backend.View(), w.id, nil, mirrors.Open)); err == nil { // The source may be shut down.
-			w.board.postStray(stray)
+			w.findings.postStray(stray)
 		}
 	}
 }

@@ -21,8 +21,10 @@ func newMirrors(n *Node) *mirror.Service {
 		Defaults: metadata.Defaults{
 			MinReplicas: n.cfg.Cluster.ReplicasFloor(), Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, CheckConfig: kafka.CheckTopicConfig,
 		},
-		Extras: func() []mirror.Extra { return []mirror.Extra{acls.New(n.broker, n.backend), schemasync.New(n.broker)} },
-		Clock:  clock.System{}, Random: randomUint64, Log: n.log, Cold: n.tier.cache,
+		OptionalCopiers: func() []mirror.OptionalCopier {
+			return []mirror.OptionalCopier{acls.New(n.broker, n.backend), schemasync.New(n.broker)}
+		},
+		Clock: clock.System{}, Random: randomUint64, Log: n.log, Cold: n.tier.cache,
 	}
 	if c := n.cluster; c != nil {
 		o.Peers = mirror.Peers{Self: c.self, Call: c.links.Call, Others: func() (others membership.NodeSet) {

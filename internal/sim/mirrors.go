@@ -67,8 +67,8 @@ func (n *node) startMirrors(rng *rand.Rand) {
 	c := mirrorClock{n.tasks}
 	o := mirror.Options{
 		Backend: n.backend, Local: n.engine, Cold: n.cold, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
-		Open:   func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
-		Extras: func() []mirror.Extra { return nil },
+		Open:            func(source.Config) (source.Cluster, error) { return sourceClient{n.w.mirrors.source, c}, nil },
+		OptionalCopiers: func() []mirror.OptionalCopier { return nil },
 	}
 	if n.cluster != nil {
 		o.Peers = mirror.Peers{Self: n.id, Call: n.rpc.Call, Others: func() (others membership.NodeSet) {

@@ -123,7 +123,7 @@ var table = map[string]row{
 		why: "it is the format of backups, which commands read without a cluster"},
 
 	// Mirrors.
-	"internal/mirror": {internal: own(". api/adminapi api/permission api/topicname backend backup broker/... cluster/peer message/compression message/payload metadata/... mirror/compare mirror/follower mirror/source partition protocol/kafka/records sys/clock vsr/membership"),
+	"internal/mirror": {internal: own(". api/adminapi api/permission api/topicname backend backup broker/... cluster/peer message/compression message/payload metadata/... mirror/compare mirror/importer mirror/source partition protocol/kafka/records sys/clock vsr/membership"),
 		why: "it knows the source only through an interface, and so runs unchanged in the simulator"},
 	"internal/mirror/source": {internal: own("api/adminapi api/topicname"), why: "it is the contract between a mirror and its source"},
 	"internal/mirror/kafkasource": {internal: own("mirror/source protocol/kafka/gaps"), external: []string{franz, xsync, "golang.org/x/oauth2"},

@@ -29,17 +29,17 @@ import (
 // passesMax is how often one call compares and writes. A refused denial costs a pass, and so does a concurrent change.
 const passesMax = 5
 
-// Follower serves all mirrors of a node. It is safe for concurrent use.
-type Follower struct {
+// Copier serves all mirrors of a node. It is safe for concurrent use.
+type Copier struct {
 	broker  *broker.Broker
 	backend backend.Backend
 }
 
 // New does no I/O. The backend is that of the broker.
-func New(b *broker.Broker, to backend.Backend) *Follower { return &Follower{b, to} }
+func New(b *broker.Broker, to backend.Backend) *Copier { return &Copier{b, to} }
 
 // Follow copies all ACLs of the source, whichever topics the mirror has. It proposes nothing if nothing has changed.
-func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, _ adminapi.MirrorCredentials, from source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
 	if !s.ACLs || m.Promoted {
 		return nil, nil
 	}

@@ -54,7 +54,7 @@ func parse(word string) source.ACL {
 
 type rig struct {
 	*testing.T
-	*Follower
+	*Copier
 	node   *brokertest.Node
 	mirror *mirrors.Mirror
 }

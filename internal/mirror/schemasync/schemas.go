@@ -25,8 +25,8 @@ import (
 // appliesMax is how often one call writes, if others keep changing the same subjects.
 const appliesMax = 3
 
-// Follower serves one mirror and one goroutine.
-type Follower struct {
+// Copier serves one mirror and one goroutine.
+type Copier struct {
 	broker *broker.Broker
 	last   *finished
 }
@@ -42,10 +42,10 @@ type finished struct {
 }
 
 // New does no I/O.
-func New(b *broker.Broker) *Follower { return &Follower{broker: b, last: new(finished)} }
+func New(b *broker.Broker) *Copier { return &Copier{broker: b, last: new(finished)} }
 
 // Follow copies what has changed. It finds new subjects and new schemas at once, and other changes within 60 calls.
-func (f *Follower) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, _ source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
+func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.MirrorSettings, c adminapi.MirrorCredentials, _ source.Cluster, dryRun bool) ([]adminapi.MirrorOmission, error) {
 	if s.Registry == "" || m.Promoted {
 		return nil, nil
 	}

@@ -28,7 +28,7 @@ var login = adminapi.MirrorCredentials{RegistryUsername: "ann", RegistryPassword
 // rig has a registry that answers by path.
 type rig struct {
 	*testing.T
-	*Follower
+	*Copier
 	node     *brokertest.Node
 	mirror   *mirrors.Mirror
 	settings adminapi.MirrorSettings
@@ -44,7 +44,7 @@ func newRig(t *testing.T) *rig {
 	r.node.RaiseToLevel5()
 	root, _ := r.node.View().User(galgo.NumericID(metadata.RootUser))
 	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
-	r.mirror, r.Follower = r.node.AddMirror(t, "m", root.Actor()), New(broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, r.node))
+	r.mirror, r.Copier = r.node.AddMirror(t, "m", root.Actor()), New(broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, r.node))
 	t.Cleanup(r.broker.Serve())
 	r.local.Login, _ = creator.Open(t.Context(), r.broker, r.mirror, metadata.RuleManageServer, "", "")
 	server := httptest.NewTLSServer(r)

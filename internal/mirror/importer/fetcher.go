@@ -1,4 +1,4 @@
-package follower
+package importer
 
 import (
 	"context"
@@ -27,10 +27,10 @@ const (
 
 // fetcher makes the fetches from one broker, one at a time, and proposes their records.
 type fetcher struct {
-	*Follower
+	*Importer
 	broker  int32
 	running atomic.Bool
-	idle    bool // as Follower.Run has last seen it
+	idle    bool // as Importer.Run has last seen it
 
 	copier     records.Copier
 	asked      time.Time         // when the fetch began
@@ -248,22 +248,22 @@ func (f *fetcher) importRun(ctx context.Context, c *partitionCopy, run records.R
 }
 
 // propose does not wait for the result. If the request fails, so do those behind it.
-func (f *Follower) propose(ctx context.Context, c *partitionCopy, req partition.ImportRequest) error {
+func (im *Importer) propose(ctx context.Context, c *partitionCopy, req partition.ImportRequest) error {
 	size, end := int64(max(len(req.Batches), requestBytesMin)), c.Next
-	if err := f.proposed.Acquire(ctx, uint64(size)); err != nil {
+	if err := im.proposed.Acquire(ctx, uint64(size)); err != nil {
 		return err
 	}
 	c.inFlight.Add(size)
-	f.o.Local.Import(req, func(err error) {
+	im.o.Local.Import(req, func(err error) {
 		if err == nil {
 			c.succeed()
 			c.report(func(p *Progress) { p.End = end })
 		} else if c.valid.Swap(false) {
-			c.noteFailure(f.o.Clock.Now(), err)
+			c.noteFailure(im.o.Clock.Now(), err)
 		}
-		f.proposed.Release(uint64(size))
+		im.proposed.Release(uint64(size))
 		if left := c.inFlight.Add(-size); left <= partitionBytesMax && left+size > partitionBytesMax {
-			f.wake.Notify()
+			im.wake.Notify()
 		}
 	})
 	return nil

@@ -1,4 +1,4 @@
-package follower
+package importer
 
 import (
 	"strings"

@@ -26,12 +26,12 @@ const (
 	jobRounds
 	jobWatermarks
 	jobCommits
-	jobExtras
+	jobOptional
 	jobCount
 )
 
-// board holds what the tasks of a worker have to report. It is safe for concurrent use.
-type board struct {
+// findings holds what the tasks of a worker have to report. It is safe for concurrent use.
+type findings struct {
 	clock clock.Clock
 	log   *slog.Logger
 
@@ -51,13 +51,13 @@ type outcome struct {
 }
 
 // post records an attempt. A failure that has found no omissions keeps the earlier ones.
-func (b *board) post(j job, omissions []adminapi.MirrorOmission, err error) {
+func (f *findings) post(j job, omissions []adminapi.MirrorOmission, err error) {
 	if errors.Is(err, context.Canceled) {
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	o, now := &b.jobs[j], b.clock.Now()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	o, now := &f.jobs[j], f.clock.Now()
 	if err == nil || omissions != nil {
 		o.omissions = omissions
 	}
@@ -66,7 +66,7 @@ func (b *board) post(j job, omissions []adminapi.MirrorOmission, err error) {
 	}
 	if o.err = err; o.isDelay(now) && !o.logged {
 		o.logged = true
-		b.log.Warn("a mirror waits, and goes on by itself once the cause is gone", "err", err)
+		f.log.Warn("a mirror waits, and goes on by itself once the cause is gone", "err", err)
 	}
 }
 
@@ -74,36 +74,36 @@ func (o *outcome) isDelay(now time.Time) bool {
 	return o.err != nil && now.Sub(o.failing) >= delayAfter
 }
 
-func (b *board) postStray(stray map[string]uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.stray = stray
+func (f *findings) postStray(stray map[string]uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.stray = stray
 }
 
 // clear forgets what this node has found as the metadata primary.
-func (b *board) clear() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.jobs, b.stray = [jobCount]outcome{}, nil
+func (f *findings) clear() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.jobs, f.stray = [jobCount]outcome{}, nil
 }
 
-func (b *board) count(bytes int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	now := b.clock.Now()
-	if elapsed := now.Sub(b.window); elapsed >= rateWindow {
-		b.rate, b.beforeWindow, b.window = uint64(float64(b.fetched-b.beforeWindow)/elapsed.Seconds()), b.fetched, now
+func (f *findings) count(bytes int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := f.clock.Now()
+	if elapsed := now.Sub(f.window); elapsed >= rateWindow {
+		f.rate, f.beforeWindow, f.window = uint64(float64(f.fetched-f.beforeWindow)/elapsed.Seconds()), f.fetched, now
 	}
-	b.fetched += uint64(bytes)
+	f.fetched += uint64(bytes)
 }
 
-func (b *board) report() report {
-	b.count(0)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	r := report{Fetched: b.fetched, Rate: b.rate, Stray: b.stray, Topics: map[string]topicReport{}}
-	for _, o := range b.jobs {
-		if r.Omissions = append(r.Omissions, o.omissions...); o.isDelay(b.clock.Now()) {
+func (f *findings) report() report {
+	f.count(0)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := report{Fetched: f.fetched, Rate: f.rate, Stray: f.stray, Topics: map[string]topicReport{}}
+	for _, o := range f.jobs {
+		if r.Omissions = append(r.Omissions, o.omissions...); o.isDelay(f.clock.Now()) {
 			r.Delays = append(r.Delays, textOf(o.err))
 		}
 	}

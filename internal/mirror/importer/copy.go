@@ -1,4 +1,4 @@
-package follower
+package importer
 
 import (
 	"errors"
@@ -29,7 +29,7 @@ type partitionCopy struct {
 	inFlight atomic.Int64 // the bytes of the requests without a result
 	valid    atomic.Bool  // Copy was read, and no request has failed since
 
-	// While taken is set, the next fields belong to one task, and otherwise to Follower.Run.
+	// While taken is set, the next fields belong to one task, and otherwise to Importer.Run.
 	taken          atomic.Bool
 	partition.Copy // after the requests in flight
 	freshness      freshness
@@ -63,8 +63,8 @@ type Progress struct {
 }
 
 // Progress yields the partitions that this node leads, by topic.
-func (f *Follower) Progress(yield func(Progress) bool) {
-	for _, c := range *f.copies.Load() {
+func (im *Importer) Progress(yield func(Progress) bool) {
+	for _, c := range *im.copies.Load() {
 		c.mu.Lock()
 		p := c.progress
 		c.mu.Unlock()

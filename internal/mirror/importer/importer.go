@@ -1,9 +1,9 @@
-// Package follower copies the records of a mirror into the partitions that this node leads. The numbered rules are those of
+// Package importer copies the records of a mirror into the partitions that this node leads. The numbered rules are those of
 // docs/internals/decisions/0051-mirrors.md.
 //
 // It keeps nothing that a failover could lose: a partition stores its own end and the history that this belongs to, and refuses
 // every request that does not continue both (M5).
-package follower
+package importer
 
 import (
 	"cmp"
@@ -33,7 +33,7 @@ const (
 	requestBytesMin = 16 << 10
 )
 
-// lookInterval is how often a follower looks which partitions this node leads, unless they are thousands.
+// lookInterval is how often an importer looks which partitions this node leads, unless they are thousands.
 const lookInterval = 200 * time.Millisecond
 
 // Local is the node's engine. No done function may wait.
@@ -46,7 +46,7 @@ type Local interface {
 	HoldFrom(group, sourceFirst uint64)
 }
 
-// Options holds the dependencies of a Follower.
+// Options holds the dependencies of an Importer.
 type Options struct {
 	Mirror   *mirrors.Mirror // only for what never changes
 	Source   source.Cluster
@@ -61,8 +61,8 @@ type Options struct {
 	Random func() uint64
 }
 
-// Follower is safe for concurrent use.
-type Follower struct {
+// Importer is safe for concurrent use.
+type Importer struct {
 	o         Options
 	directory *directory
 	limiter   *clock.Limiter
@@ -77,44 +77,44 @@ type Follower struct {
 }
 
 // New starts nothing.
-func New(o Options) *Follower {
-	f := &Follower{
+func New(o Options) *Importer {
+	im := &Importer{
 		o: o, limiter: clock.NewLimiter(o.Clock, o.Rate), proposed: clock.NewSemaphore(o.Clock, proposedBytesMax),
 		wake: clock.NewSignal(), fetchers: map[int32]*fetcher{},
 	}
-	f.directory = newDirectory(&f.o)
-	f.copies.Store(new([]*partitionCopy))
-	return f
+	im.directory = newDirectory(&im.o)
+	im.copies.Store(new([]*partitionCopy))
+	return im
 }
 
 // Run copies until ctx ends.
-func (f *Follower) Run(ctx context.Context) {
-	defer f.tasks.Wait(f.o.Clock)
-	f.tasks.Go(f.o.Clock, func() { f.directory.run(ctx) })
-	for look := f.o.Clock.Now(); ctx.Err() == nil; f.o.Clock.Wait(ctx, f.wake, look) {
-		if now := f.o.Clock.Now(); !now.Before(look) {
-			f.findLed()
-			look = now.Add(max(lookInterval, time.Duration(len(*f.copies.Load()))*pacePerPartition))
+func (im *Importer) Run(ctx context.Context) {
+	defer im.tasks.Wait(im.o.Clock)
+	im.tasks.Go(im.o.Clock, func() { im.directory.run(ctx) })
+	for look := im.o.Clock.Now(); ctx.Err() == nil; im.o.Clock.Wait(ctx, im.wake, look) {
+		if now := im.o.Clock.Now(); !now.Before(look) {
+			im.findLed()
+			look = now.Add(max(lookInterval, time.Duration(len(*im.copies.Load()))*pacePerPartition))
 		}
-		f.dispatch(ctx)
+		im.dispatch(ctx)
 	}
 }
 
-func (f *Follower) findLed() {
-	view, old := f.o.View(), *f.copies.Load()
+func (im *Importer) findLed() {
+	view, old := im.o.View(), *im.copies.Load()
 	known := make(map[uint64]*partitionCopy, len(old))
 	for _, c := range old {
 		known[c.group] = c
 	}
 	led := make([]*partitionCopy, 0, len(old))
-	for mirrored := range view.Mirrors().Topics(f.o.Mirror.ID) {
+	for mirrored := range view.Mirrors().Topics(im.o.Mirror.ID) {
 		t, exists := view.TopicOfMirror(mirrored)
 		if !exists || mirrored.Phase == mirrors.Open {
 			continue
 		}
 		rules := rulesOf(mirrored, t)
 		for p := range view.Partitions(t) {
-			if !f.o.Local.Leads(p.Group) {
+			if !im.o.Local.Leads(p.Group) {
 				continue
 			}
 			c := known[p.Group]
@@ -125,18 +125,18 @@ func (f *Follower) findLed() {
 			led = append(led, c)
 		}
 	}
-	f.copies.Store(&led)
+	im.copies.Store(&led)
 }
 
 // dispatch starts the next step of each partition that is free for one.
-func (f *Follower) dispatch(ctx context.Context) {
-	view, now := f.o.View(), f.o.Clock.Now()
+func (im *Importer) dispatch(ctx context.Context) {
+	view, now := im.o.View(), im.o.Clock.Now()
 	ready, backlogged := map[int32][]*partitionCopy{}, false
 	var stopping []*partitionCopy
-	for _, by := range f.fetchers { // Before the copies are read, or a fetch could start with half of those of the last one.
+	for _, by := range im.fetchers { // Before the copies are read, or a fetch could start with half of those of the last one.
 		by.idle = !by.running.Load()
 	}
-	for _, c := range *f.copies.Load() {
+	for _, c := range *im.copies.Load() {
 		if c.taken.Load() || now.Before(c.notBefore) {
 			continue
 		}
@@ -148,14 +148,14 @@ func (f *Follower) dispatch(ctx context.Context) {
 			c.report(func(p *Progress) { p.Measured = false }) // Its lag would stay what it was.
 		case inFlight > 0 && (!valid || c.stop != nil):
 		case !valid:
-			f.load(view, c)
+			im.load(view, c)
 		case c.stop != nil:
 			stopping = append(stopping, c)
 		case inFlight > partitionBytesMax:
 			backlogged = true
 		default:
 			var err error
-			if c.leader, err = f.directory.leaderOf(c.name); err != nil {
+			if c.leader, err = im.directory.leaderOf(c.name); err != nil {
 				c.fail(now, err)
 			} else {
 				c.accepted, ready[c.leader.Broker] = stop, append(ready[c.leader.Broker], c)
@@ -163,58 +163,58 @@ func (f *Follower) dispatch(ctx context.Context) {
 		}
 	}
 	for some := range slices.Chunk(stopping, mirrors.BatchMax) {
-		f.start(some, func() { f.recordStops(ctx, some) }, func() {})
+		im.start(some, func() { im.recordStops(ctx, some) }, func() {})
 	}
 	for broker := range ready {
-		if f.fetchers[broker] == nil {
-			f.fetchers[broker] = &fetcher{Follower: f, broker: broker, idle: true}
+		if im.fetchers[broker] == nil {
+			im.fetchers[broker] = &fetcher{Importer: im, broker: broker, idle: true}
 		}
 	}
 	for _, broker := range slices.Sorted(maps.Keys(ready)) {
-		f.startFetch(ctx, f.fetchers[broker], ready[broker], backlogged)
+		im.startFetch(ctx, im.fetchers[broker], ready[broker], backlogged)
 	}
 }
 
-func (f *Follower) startFetch(ctx context.Context, by *fetcher, copies []*partitionCopy, backlogged bool) {
+func (im *Importer) startFetch(ctx context.Context, by *fetcher, copies []*partitionCopy, backlogged bool) {
 	if !by.idle {
 		return
 	}
-	req := source.FetchRequest{Broker: by.broker, Bytes: min(readBytesMax/len(f.fetchers), fetchBytesMax), PartitionBytes: partitionBytesMax}
-	if f.o.Rate > 0 {
-		req.Bytes = int(min(uint64(req.Bytes), f.o.Rate/uint64(len(f.fetchers))+1))
+	req := source.FetchRequest{Broker: by.broker, Bytes: min(readBytesMax/len(im.fetchers), fetchBytesMax), PartitionBytes: partitionBytesMax}
+	if im.o.Rate > 0 {
+		req.Bytes = int(min(uint64(req.Bytes), im.o.Rate/uint64(len(im.fetchers))+1))
 	}
 	if !backlogged { // That partition must not wait for records in the idle ones.
 		req.Wait = fetchWait
 	}
 	slices.SortStableFunc(copies, func(a, b *partitionCopy) int { return cmp.Compare(a.turn, b.turn) })
 	by.running.Store(true)
-	f.start(copies, func() { by.fetch(ctx, req, copies) }, func() { by.running.Store(false) })
+	im.start(copies, func() { by.fetch(ctx, req, copies) }, func() { by.running.Store(false) })
 }
 
 // start runs a task that has some copies to itself.
-func (f *Follower) start(copies []*partitionCopy, task, released func()) {
+func (im *Importer) start(copies []*partitionCopy, task, released func()) {
 	for _, c := range copies {
 		c.taken.Store(true)
 	}
-	f.tasks.Go(f.o.Clock, func() {
+	im.tasks.Go(im.o.Clock, func() {
 		task()
 		for _, c := range copies {
 			c.taken.Store(false)
 		}
 		released()
-		f.wake.Notify()
+		im.wake.Notify()
 	})
 }
 
 // load reads where a partition ends.
-func (f *Follower) load(view *metadata.View, c *partitionCopy) {
-	complete := f.o.Mirror.CreatedAt
-	if m, exists := view.Mirrors().Get(f.o.Mirror.ID); exists {
+func (im *Importer) load(view *metadata.View, c *partitionCopy) {
+	complete := im.o.Mirror.CreatedAt
+	if m, exists := view.Mirrors().Get(im.o.Mirror.ID); exists {
 		complete = max(complete, m.CompleteAt)
 	}
 	c.taken.Store(true)
-	f.o.Local.CopyOf(c.group, func(state partition.Copy, ok bool) {
-		if now := f.o.Clock.Now(); !ok || state.Ended {
+	im.o.Local.CopyOf(c.group, func(state partition.Copy, ok bool) {
+		if now := im.o.Clock.Now(); !ok || state.Ended {
 			c.fail(now, errNoWrites)
 		} else {
 			c.reset(state, complete, now)
@@ -224,15 +224,15 @@ func (f *Follower) load(view *metadata.View, c *partitionCopy) {
 }
 
 // recordStops is called for copies whose last request was committed. So no stop comes from the outdated end of a former primary.
-func (f *Follower) recordStops(ctx context.Context, copies []*partitionCopy) {
+func (im *Importer) recordStops(ctx context.Context, copies []*partitionCopy) {
 	var stops []mirrors.Stop
 	for _, c := range copies {
 		stops = append(stops, *c.stop)
 	}
-	err := f.o.Stop(ctx, stops)
+	err := im.o.Stop(ctx, stops)
 	for _, c := range copies {
 		if c.valid.Store(false); err != nil {
-			c.fail(f.o.Clock.Now(), err)
+			c.fail(im.o.Clock.Now(), err)
 		}
 	}
 }
