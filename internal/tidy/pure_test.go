@@ -42,6 +42,9 @@ var bannedInPure = map[string]string{
 	"unsafe":     "encode and decode by hand",
 }
 
+// deterministicHash is exempt from the ban of crypto/, because its result depends only on its input.
+const deterministicHash = "crypto/sha256"
+
 // bannedInSeamed is the same for packages on the disk seam.
 var bannedInSeamed = map[string]string{
 	"math/rand":  "randomness is an input",
@@ -76,7 +79,7 @@ func bannedImports(tree *tree, dirs []string, banned map[string]string) []string
 	var complaints []string
 	for _, s := range sourcesOf(tree, dirs) {
 		for name, at := range s.imports() {
-			if instead, ok := ban(banned, name); ok {
+			if instead, ok := ban(banned, name); ok && name != deterministicHash {
 				complaints = append(complaints, fmt.Sprintf("%s: %q is banned here; use instead: %s", tree.where(at), name, instead))
 			}
 		}
