@@ -69,7 +69,7 @@ func (c *copyModel) has(e *sourceEntry) bool {
 // mayDiffer reports whether either side may have lost something that the other has.
 func (c *copyModel) mayDiffer() bool {
 	p := c.of
-	return len(p.former) > 0 || c.accepted || c.end() < p.first || slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.expired && !c.has(e) })
+	return len(p.former) > 0 || c.end() < p.first || slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.expired && !c.has(e) })
 }
 
 // compare returns an error unless the copy is the beginning of one history of its source.
