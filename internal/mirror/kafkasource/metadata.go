@@ -20,8 +20,8 @@ const (
 	metadataIDsFrom = 10
 	// namedTopicsMax keeps a request with the longest names below galgo's 2 MiB. Beyond it, all topics are requested.
 	namedTopicsMax = 7000
-	// absenceTimeout bounds how long a silent broker delays the description of the topics that do exist.
-	absenceTimeout = 3 * time.Second
+	// slowBrokerTimeout bounds how long one broker delays the description of the topics that the others know.
+	slowBrokerTimeout = 3 * time.Second
 )
 
 // metadata is one response of one broker.
@@ -155,6 +155,7 @@ func (m *metadata) leader(p source.Partition) (none source.Leader, _ error) {
 
 // Describe implements source.Cluster.
 func (c *cluster) Describe(ctx context.Context, known []string) (d source.Description, _ error) {
+	began := time.Now()
 	m, err := c.metadata(ctx, nil)
 	if err != nil {
 		return d, err
@@ -165,7 +166,7 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 	}
 	maps.DeleteFunc(m.topics, func(_ string, t source.Topic) bool { return isAbsent(t) })
 	if c.security.Thorough || len(known) > 0 {
-		if err := c.addNewer(ctx, m); err != nil {
+		if err := c.addNewer(ctx, m, time.Since(began)); err != nil {
 			return d, err
 		}
 	}
@@ -187,7 +188,13 @@ func (c *cluster) Describe(ctx context.Context, known []string) (d source.Descri
 
 // addNewer adds the topics and partitions that other brokers know already. A round that missed one could publish a commit
 // without its output (M10). It asks all, because only the leader of a partition with records is sure to know it.
-func (c *cluster) addNewer(ctx context.Context, m *metadata) error {
+// took is the time that m has needed, which the others get too.
+func (c *cluster) addNewer(ctx context.Context, m *metadata, took time.Duration) error {
+	if !c.security.Thorough {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, took+slowBrokerTimeout)
+		defer cancel()
+	}
 	others := slices.DeleteFunc(c.candidates(false), func(b broker) bool { return b.id == seedID || b == m.from })
 	views, errs := onEach(others, func(b broker) (*metadata, error) { return c.metadataFrom(ctx, b, nil) })
 	for i, view := range views {
@@ -216,7 +223,7 @@ func (m *metadata) add(other *metadata) error {
 
 // addUnlessAbsent believes that a topic is deleted only if all brokers say so (M7).
 func (c *cluster) addUnlessAbsent(ctx context.Context, m *metadata, names []string) {
-	ctx, cancel := context.WithTimeout(ctx, absenceTimeout)
+	ctx, cancel := context.WithTimeout(ctx, slowBrokerTimeout)
 	defer cancel()
 	views, errs := onEach(sortedBrokers(m.brokers), func(b broker) (*metadata, error) { return c.metadataFrom(ctx, b, names) })
 	for _, name := range names {

@@ -1,6 +1,7 @@
 package kafkasource
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/pem"
 	"fmt"
@@ -105,4 +106,22 @@ func TestASilentBrokerDelaysNoOther(t *testing.T) {
 	c.silence = 20 * time.Millisecond
 	_, err = c.metadataFrom(t.Context(), broker{address: silent.seed}, nil)
 	wantError(t, err, "advertised.listeners")
+}
+
+func TestASlowBrokerHoldsUpNoDescription(t *testing.T) {
+	t.Parallel()
+	f := newFake(t, 3)
+	on(f, func(broker int, q *kmsg.MetadataRequest) kmsg.Response {
+		if broker == 1 {
+			return nil
+		}
+		return f.metadata(broker, q)
+	})
+	c := f.open()
+	c.silence = time.Hour
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if d, err := c.Describe(ctx, []string{"orders"}); err != nil || ctx.Err() != nil || len(d.Topics) != 1 {
+		t.Error(d, err, ctx.Err())
+	}
 }
