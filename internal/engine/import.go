@@ -2,6 +2,7 @@ package engine
 
 import (
 	"galgo"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
@@ -61,4 +62,19 @@ func (im imports) Point(group, op uint64, done func(*partition.Point)) {
 	view := im.engine.View() // Taken first, so that it still has the transactions that are open in the partition.
 	outcome := func(begun uint64) (committed, known bool) { return view.WasCommitted(begun, op) }
 	im.engine.read(group, func(d *data.Shard) { done(data.PointOf(d, vsr.GroupID(group), op, outcome)) }, func() { done(nil) })
+}
+
+// isPromotedAtPoint searches all mirrored topics, which only a copy that has lost its end needs.
+func isPromotedAtPoint(view *metadata.View, group uint64) bool {
+	p, exists := view.PartitionOf(group)
+	for m := range view.Mirrors().All() {
+		for t := range view.Mirrors().Topics(m.ID) {
+			if exists && t.AtPoint && t.Stream == p.Stream && t.Topic == p.Topic {
+				if _, same := view.TopicOfMirror(t); same {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }

@@ -53,14 +53,24 @@ func (w *worker) openEnded(ctx context.Context, view *metadata.View, closing []*
 	}
 }
 
-// repeatLostCloses promotes a topic again if a recovery has taken its promotion from the metadata, and not from its partitions.
-// These may have sends, and can never follow again. If this node's metadata is merely behind, the op changes nothing.
+// repeatLostCloses repeats the side of a promotion that a recovery has taken (M13).
 func (w *worker) repeatLostCloses(ctx context.Context) {
 	for clock.Sleep(ctx, w.Clock, closeTimeout) {
 		w.closeEnded(ctx)
+		w.hideAgain(ctx)
 	}
 }
 
+// hideAgain ends the copies of topics that are open at the point. Other copies end by themselves, before their next send.
+func (w *worker) hideAgain(ctx context.Context) {
+	view := w.Backend.View()
+	if open := slices.DeleteFunc(topicsIn(view, w.id, nil, mirrors.Open), func(t *mirrors.Topic) bool { return !t.AtPoint }); len(open) > 0 {
+		w.endImports(ctx, view, open)
+	}
+}
+
+// closeEnded promotes a topic again if only its partitions have the promotion. These may have sends, and can never follow again.
+// If this node's metadata is merely behind, the op changes nothing.
 func (w *worker) closeEnded(ctx context.Context) {
 	hasEnded := func(p mirrored) bool { return w.Local.Leads(p.here.Group) && w.isImported(p.here.Group) }
 	view, change := w.Backend.View(), mirrors.Close{Lost: true}
@@ -69,8 +79,8 @@ func (w *worker) closeEnded(ctx context.Context) {
 			change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 		}
 	}
-	if len(change.Topics) > 0 {
-		_ = w.propose(ctx, w.id, change) // It is tried again.
+	if len(change.Topics) > 0 && w.propose(ctx, w.id, change) == nil { // Otherwise it is tried again.
+		w.findings.log.Warn("repeated a promotion that only partitions remembered, as with --lost alone; programs may repeat work, even if it had --consistent", "topics", len(change.Topics))
 	}
 }
 
@@ -111,7 +121,12 @@ func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.
 			}
 		})
 	})
-	if c == nil || c.Ended || c.Held && w.keepHeldRecords(ctx, t) != nil {
+	switch {
+	case c == nil || c.Ended:
+		return
+	case t.Phase == mirrors.Open && c.Source.Version == 0: // It was added or emptied since.
+		return
+	case t.Phase != mirrors.Open && c.Held && w.keepHeldRecords(ctx, t) != nil:
 		return
 	}
 	req := partition.ImportRequest{Group: group, After: c.Next, SourceVersion: c.Source.Version}
@@ -121,12 +136,12 @@ func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.
 	case t.Lost:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: max(sourceEnd, c.Source.End)}
 		if t.AtPoint {
-			req.End.Aborted = hiddenIn(view, group, c.Source.Start, c.Next)
+			req.End.Aborted = w.withHolesBefore(ctx, group, hiddenIn(view, group, c.Source.Start, c.Next), deadline)
 		}
 	default:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, Complete: true}
 	}
-	clock.Await(ctx, w.Clock, deadline, func(done func(error)) { w.Local.Import(req, done) })
+	clock.Await(ctx, w.Clock, w.Clock.Now().Add(closeTimeout), func(done func(error)) { w.Local.Import(req, done) })
 }
 
 // keepHeldRecords pauses a retention that would delete records which the source had kept (M4). A live Kafka needs no pause: it

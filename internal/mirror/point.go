@@ -3,8 +3,12 @@ package mirror
 import (
 	"context"
 	"slices"
+	"sort"
 	"time"
 
+	"galgo"
+	"galgo/internal/backend"
+	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
@@ -130,6 +134,34 @@ func hiddenIn(view *metadata.View, group, first, next uint64) (hidden partition.
 		}
 	}
 	return hidden
+}
+
+// withHolesBefore extends the last hidden range back to a message that stays, because readers reach the end only over aborted
+// offsets. A skip, a gap or an expired tombstone may precede it.
+func (o *Options) withHolesBefore(ctx context.Context, group uint64, hidden partition.Ranges, deadline time.Time) partition.Ranges {
+	for s, _ := o.Backend.Stats(group); len(hidden) > 0; {
+		to := hidden[len(hidden)-1].From
+		if to <= s.FirstOffset || !o.isHole(ctx, group, to-1, to, deadline) {
+			break
+		}
+		kept := sort.Search(int(to-1-s.FirstOffset), func(i int) bool { return o.isHole(ctx, group, s.FirstOffset+uint64(i), to, deadline) })
+		hidden = hidden.Union(partition.Ranges{{From: s.FirstOffset + uint64(kept), To: to}})
+	}
+	return hidden
+}
+
+// isHole reports whether a copy has no message between two offsets, but a later one. It is false if the read fails, which must
+// neither hide a message nor hold up a takeover.
+func (o *Options) isHole(ctx context.Context, group, from, to uint64, deadline time.Time) bool {
+	q := backend.PollRequest{Group: group, Kind: galgo.ConsumerSingle, PassThrough: compression.All, Strategy: galgo.FromOffset(from), Count: 1, Bytes: 1, Plan: new(partition.Plan)}
+	planned, ok := clock.Await(ctx, o.Clock, deadline, func(done func(backend.PollReply)) { o.Backend.Poll(q, done) })
+	if !ok || planned.Code != galgo.CodeOK {
+		return false
+	}
+	var reply partition.Reply
+	q.Plan.Decompression, q.Plan.Now = partition.Decompression{PassThrough: compression.All}, o.Clock.Now()
+	suspect, err := q.Plan.ReadOrSuspect(&reply)
+	return err == nil && suspect == nil && reply.Count > 0 && reply.First >= to
 }
 
 // refusePoint says why topics cannot be promoted at the point (M23).

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
+	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/brokertest"
+	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/importer"
@@ -57,7 +60,7 @@ func newRig(t *testing.T) *rig {
 	r := &rig{Node: brokertest.NewNode(t), t: t, from: new(scriptedSource), now: time.Now(), beforeOp: func() {}}
 	r.RaiseToLevel5()
 	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: true, Settings: `{"brokers":["b"]}`})
-	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}})
+	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}, Log: slog.New(slog.DiscardHandler)})
 	r.addTopic(rigTopic)
 	return r
 }
@@ -215,7 +218,7 @@ func TestAPromotionThatOnlyAPartitionRemembersIsRepeated(t *testing.T) {
 	r.addTopic("s.other")
 	r.beginCopy(0)
 	r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImported, Body: (&partition.ImportEnd{Complete: true}).Append(nil)})
-	(&worker{Options: &r.service.o, id: r.mirror().ID}).closeEnded(t.Context())
+	newWorker(r.service, r.mirror()).closeEnded(t.Context())
 	if ended, other := r.topic(rigTopic), r.topic("s.other"); ended.Phase != mirrors.Closing || !ended.Lost || other.Phase != mirrors.Following {
 		t.Error(ended, other)
 	}
@@ -245,4 +248,44 @@ func TestADeletionSparesPromotedTopics(t *testing.T) {
 	if _, left := r.View().TopicOfMirror(copied); left || !stays || r.mirror() != nil {
 		t.Errorf("the copy exists: %t; the promoted topic: %t", left, stays)
 	}
+}
+
+// endingCopy records the request that ends it.
+type endingCopy struct {
+	*rig
+	state partition.Copy
+	got   []partition.ImportRequest
+}
+
+func (c *endingCopy) CopyOf(_ uint64, done func(partition.Copy, bool)) { done(c.state, true) }
+
+func (c *endingCopy) Import(req partition.ImportRequest, done func(error)) {
+	c.got = append(c.got, req)
+	done(nil)
+}
+
+func TestALostEndHidesAgainUpToTheLastMessageOfThePoint(t *testing.T) {
+	r := newRig(t)
+	r.beginCopy(0)
+	for offset, kind := range "m.m..h...h" { // messages of the point, holes, hidden messages
+		b := batch.NewCompressed(batch.Compressed{Encoding: batch.EncodingBlock}, nil, 0, 1)
+		if kind != '.' {
+			b, _ = batch.Append(nil, []galgo.Message{{ID: galgo.MessageID{1}, Payload: []byte("v")}})
+		}
+		b.Stamp(0, uint64(offset), uint64(offset)+1)
+		r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImport, Offset: uint64(offset), Body: b})
+	}
+	r.advance(8, 0)
+	r.from.end.Stable, r.from.end.Hidden = 5, []source.Range{{From: 5, To: 6}}
+	r.publish(time.Second)
+	topics := []mirrors.Closed{{Topic: r.topic(rigTopic).Ref()}}
+	r.change(mirrors.Close{Lost: true, AtPoint: true, Topics: topics})
+	r.change(mirrors.OpenTopics{Topics: topics})
+	w, c := newWorker(r.service, r.mirror()), &endingCopy{rig: r}
+	w.Local = c
+	w.hideAgain(t.Context()) // It has never been a copy.
+	c.state = partition.Copy{Source: partition.Source{Version: 1}, Next: 10}
+	w.hideAgain(t.Context())
+	r.want(len(c.got), "1")
+	r.want(c.got[0].End.Aborted, "[{3 10}]")
 }

@@ -17,6 +17,8 @@ type Histories struct {
 	Gap func(since, now uint64) uint64
 	// Mirrored reports whether the metadata has the topic of a partition as mirrored. It may be nil.
 	Mirrored func(vsr.GroupID) bool
+	// AtPoint reports whether only its mirror may end a copy, because that hides messages (M23). It may be nil.
+	AtPoint func(vsr.GroupID) bool
 }
 
 func (hs *Histories) enabled() bool { return hs != nil && hs.Enabled() }
@@ -72,8 +74,11 @@ func (hs *Histories) endCopy(d *Shard, g *dataGroup, now uint64) bool {
 	if !f.Copying() || !hs.enabled() || hs.isMirrored(g) || d.cfg.MetadataSound != nil && !d.cfg.MetadataSound() {
 		return false
 	}
+	if hs.AtPoint != nil && hs.AtPoint(g.spec.ID) {
+		return false
+	}
 	end := f.IncompleteEnd()
-	d.note("a partition has lost the end of its mirror in a recovery, and repeats it; its next message leaves a gap", "group", g.spec.ID, "offset", end.Next)
+	d.note("a partition has lost the end of its mirror in a recovery, and repeats it with all copied messages visible; its next message leaves a gap", "group", g.spec.ID, "offset", end.Next)
 	req := vsr.Request{Operation: partition.OpImported, Timestamp: g.replica.Core().NextTimestamp(now), Offset: end.Next, Body: end.Append(nil)}
 	f.Inherit(partition.Entry{Operation: req.Operation, Offset: req.Offset, Body: req.Body})
 	g.mustPropose(req, nil, func(galgo.Code) {})

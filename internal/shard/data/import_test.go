@@ -219,3 +219,16 @@ func TestACopyIsHeldInDoubt(t *testing.T) {
 		}
 	}
 }
+
+func TestASendEndsNoCopyThatMustHideMessages(t *testing.T) {
+	s := newCopyShard(t, true)
+	s.want(copied(500, 3), galgo.CodeOK)
+	s.promoted, s.cfg.Histories.AtPoint = true, func(vsr.GroupID) bool { return true }
+	code := s.store(1, 10)
+	if drive(s.Shard, s.exec); *code != galgo.CodeTransientNotAccepted {
+		t.Fatalf("the send returns %v", *code)
+	}
+	end := &partition.ImportEnd{Next: 503, Time: 502, Aborted: partition.Ranges{{From: 501, To: 503}}}
+	s.want(partition.ImportRequest{Group: 1, After: 503, SourceVersion: 1, End: end}, galgo.CodeOK)
+	stored(t, s.Shard, s.exec, 1, 10)
+}
