@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -35,9 +36,10 @@ type findings struct {
 	clock clock.Clock
 	log   *slog.Logger
 
-	mu    sync.Mutex
-	jobs  [jobCount]outcome
-	stray map[string]uint64 // by topic
+	mu         sync.Mutex
+	jobs       [jobCount]outcome
+	stray      map[string]uint64 // by topic
+	unverified map[string]bool   // topics; see importer.Options.Doubt
 
 	fetched, rate, beforeWindow uint64
 	window                      time.Time
@@ -45,6 +47,7 @@ type findings struct {
 
 type outcome struct {
 	omissions []adminapi.MirrorOmission
+	known     bool // the omissions
 	err       error
 	failing   time.Time
 	logged    bool
@@ -59,7 +62,7 @@ func (f *findings) post(j job, omissions []adminapi.MirrorOmission, err error) {
 	defer f.mu.Unlock()
 	o, now := &f.jobs[j], f.clock.Now()
 	if err == nil || omissions != nil {
-		o.omissions = omissions
+		o.omissions, o.known = omissions, true
 	}
 	if o.err == nil {
 		o.failing, o.logged = now, false
@@ -79,6 +82,20 @@ func (f *findings) postStray(stray map[string]uint64) {
 	defer f.mu.Unlock()
 	f.stray = stray
 }
+
+func (f *findings) postDoubt(topic string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.unverified == nil {
+		f.unverified = map[string]bool{}
+	}
+	if !f.unverified[topic] {
+		f.unverified[topic] = true
+		f.log.Warn("the copy of a compacted topic has been behind; "+verifyAdvice, "topic", topic)
+	}
+}
+
+const verifyAdvice = "if delete.retention.ms was lowered at the source meanwhile, deleted keys may have stayed here, which galgo mirror verify finds"
 
 // clear forgets what this node has found as the metadata primary.
 func (f *findings) clear() {
@@ -102,6 +119,7 @@ func (f *findings) report() report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := report{Fetched: f.fetched, Rate: f.rate, Stray: f.stray, Topics: map[string]topicReport{}}
+	r.KnowsOmissions, r.Unverified = f.jobs[jobRounds].known && f.jobs[jobCommits].known, maps.Clone(f.unverified)
 	for _, o := range f.jobs {
 		if r.Omissions = append(r.Omissions, o.omissions...); o.isDelay(f.clock.Now()) {
 			r.Delays = append(r.Delays, textOf(o.err))

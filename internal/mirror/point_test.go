@@ -289,3 +289,27 @@ func TestALostEndHidesAgainUpToTheLastMessageOfThePoint(t *testing.T) {
 	r.want(len(c.got), "1")
 	r.want(c.got[0].End.Aborted, "[{3 10}]")
 }
+
+func TestAPromotionSaysWhatItCannotKnow(t *testing.T) {
+	r := newRig(t)
+	r.advance(5, 1)
+	r.publish(time.Second)
+	w := newWorker(r.service, r.mirror())
+	r.service.workers[w.id] = w
+	doubts := func() bool {
+		p, err := r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, Consistent: true, DryRun: true})
+		r.want(err, "<nil>")
+		return strings.Contains(fmt.Sprint(p.Warnings), "whether a topic or a group")
+	}
+	w.findings.post(jobRounds, nil, nil)
+	r.want(doubts(), "true")
+	w.findings.post(jobCommits, nil, nil)
+	w.findings.post(jobRounds, nil, errors.New("the source is gone"))
+	r.want(doubts(), "false")
+	w.findings.postDoubt(rigTopic)
+	w.findings.clear()
+	r.want(doubts(), "true")
+	var p promotion
+	p.adviseVerify([]*mirrors.Topic{r.topic(rigTopic)}, []report{w.findings.report()})
+	r.want(p.Warnings, "galgo mirror verify")
+}

@@ -191,7 +191,9 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 			unequal = append(unequal, partition.there.Topic)
 		}
 	}
-	status := statusOf(p.o.Backend.View(), p.mirror, p.reports(ctx, p.mirror.ID, reportStatus))
+	reports := p.reports(ctx, p.mirror.ID, reportStatus)
+	p.adviseVerify(r.topics, reports)
+	status := statusOf(p.o.Backend.View(), p.mirror, reports)
 	var behind, lacking []string
 	for _, t := range status.Topics {
 		if t.State != adminapi.MirrorFollowing || !selection(p.request.Topics).has(t.Name) {
@@ -237,4 +239,13 @@ func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts
 		change.Version = m.Version
 		return change
 	})
+}
+
+func (p *promotion) adviseVerify(topics []*mirrors.Topic, reports []report) {
+	doubted := slices.DeleteFunc(namesOf(topics), func(name string) bool {
+		return !slices.ContainsFunc(reports, func(r report) bool { return r.Unverified[name] })
+	})
+	if len(doubted) > 0 {
+		p.warn("the compacted copies of %s have been behind; %s", listOf(doubted), verifyAdvice)
+	}
 }

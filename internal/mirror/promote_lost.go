@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"galgo/internal/metadata"
@@ -32,6 +33,9 @@ func (p *promotion) closeLost(ctx context.Context) error {
 		return refusal
 	case len(following) > 0:
 		p.warnOfHiding(view)
+	}
+	if !slices.ContainsFunc(reports, func(r report) bool { return r.KnowsOmissions }) {
+		p.warn("no running node knows whether a topic or a group could not be copied; check galgo topic list and the commits of your groups, because a program with such a one may lose or repeat work")
 	}
 	if err := p.checkOmissions(statusOf(view, m, reports).Omissions); err != nil || p.request.DryRun {
 		return err

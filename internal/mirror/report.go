@@ -31,6 +31,9 @@ type report struct {
 	Delays    []string                  `json:"delays,omitempty"`
 	Omissions []adminapi.MirrorOmission `json:"omissions,omitempty"`
 	Ends      []confirmedEnd            `json:"ends,omitempty"`
+
+	KnowsOmissions bool            `json:"knows_omissions,omitempty"` // of topics and groups
+	Unverified     map[string]bool `json:"unverified,omitempty"`
 }
 
 type reportKind uint8

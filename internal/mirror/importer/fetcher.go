@@ -194,6 +194,9 @@ func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy) (err er
 	if c.freshness.observe(retention); c.freshness.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.freshness.at) {
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Tombstones})
 	}
+	if c.freshness.hadOutage(micros(f.o.Clock.Now())) {
+		f.o.Doubt(c.name.Topic)
+	}
 	return nil
 }
 

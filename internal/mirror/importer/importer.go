@@ -59,6 +59,8 @@ type Options struct {
 	Count  func(fetchedBytes int)
 	Clock  clock.Clock
 	Random func() uint64
+	// Doubt gets a compacted topic that lacks offsets from a time in which its delete.retention.ms may have changed unseen.
+	Doubt func(topic string)
 }
 
 // Importer is safe for concurrent use.
