@@ -297,7 +297,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A mirror is far behind its source'
-          description: 'galgo mirror status shows whether it is paused, stopped or at its rate.'
+          description: 'galgo mirror status shows whether it is paused, stopped or at its rate. Compacted copies of a galgo source grow meanwhile.'
       - alert: GalgoMirrorOmitsTopics
         expr: galgo_problems{code="mirror_omits_topics"} > 0
         for: 15m
