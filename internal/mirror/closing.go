@@ -79,7 +79,10 @@ func (w *worker) closeEnded(ctx context.Context) {
 			change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
 		}
 	}
-	if len(change.Topics) > 0 && w.propose(ctx, w.id, change) == nil { // Otherwise it is tried again.
+	if len(change.Topics) == 0 || w.propose(ctx, w.id, change) != nil { // It is tried again.
+		return
+	}
+	if t, exists := w.Backend.View().Mirrors().Topic(w.id, change.Topics[0].Topic.Name); exists && t.Lost && !t.AtPoint {
 		w.findings.log.Warn("repeated a promotion that only partitions remembered, as with --lost alone; programs may repeat work, even if it had --consistent", "topics", len(change.Topics))
 	}
 }
