@@ -37,7 +37,9 @@ func TestCommitsInPartitionsAreReadBeforeTheOpOfAPoint(t *testing.T) {
 	root, _ := n.View().User(galgo.NumericID(metadata.RootUser))
 	q := &kmsg.OffsetFetchRequest{Version: 8}
 	q.UnknownTags.Set(gaps.Tag, nil)
-	a := GroupServer{s}.Serve(t.Context(), b.Connect(1, broker.TransportTCP, nil, nil), root.Actor(), "", q).(*kmsg.OffsetFetchResponse)
+	conn := b.NewRequestConn(broker.TransportTCP, "")
+	conn.Begin()
+	a := GroupServer{s}.Serve(t.Context(), conn, root.Actor(), "", q).(*kmsg.OffsetFetchResponse)
 	var op uint64
 	a.UnknownTags.Each(func(_ uint32, field []byte) { op = gaps.DecodeOp(field) })
 	if len(a.Groups) != 1 || len(a.Groups[0].Topics) != 1 || uint64(a.Groups[0].Topics[0].Partitions[0].Offset) > op {
