@@ -61,7 +61,7 @@ func (f *backupFaults) beforeRequest(n *node, kind archive.Kind) {
 }
 
 func (f *backupFaults) removeSegments() {
-	if c := pick(f.rng, f.w.clientSet.clients...); c.mayAct() && !f.w.loadEnded {
+	if c := pick(f.rng, f.w.clientSet.clients...); c.mayAct() && !f.w.loadEnded && (f.w.tier == nil || f.w.clientSet.copier != nil) { // An adoption uses the store before the clients begin.
 		c.change(pick(f.rng, workPurge, workPurge, workSegments, workRemove))
 	}
 	for _, n := range f.w.nodes {

@@ -61,7 +61,7 @@ func (f *tierFaults) stall(n *node, group vsr.GroupID, rarity int) {
 		wait += w.plan.electionTimeout()
 		w.backups.faults.mute(replicaID{n.id, group}, wait)
 		wait = pick(f.rng, 0, wait, 2*wait)
-	case oneIn(f.rng, 3):
+	case oneIn(f.rng, 3) && w.clientSet.copier != nil: // The clients of a second cluster wait for its restore.
 		w.after(0, func() {
 			w.clientSet.clients[0].changeAt(group, pick(f.rng, workPurge, workPurge, workSegments, workSegments, workRemove))
 		})
