@@ -52,7 +52,7 @@ type Scanner struct {
 // Scan returns a scanner for the segment or the replacement at a position, or nil if there is none that is Local.
 func (st *Store) Scan(at Position) *Scanner {
 	for _, s := range [...]*segment{st.segmentFrom(at), st.rewriter.seg} {
-		if s != nil && !st.closed && s.residence == Local && s.position(0, 0).SameSegment(at) {
+		if s != nil && !st.closed && s.position(0, 0).SameSegment(at) {
 			return &Scanner{s.span(s.size, st.tail.unwritten(), st.rewriter.tail.unwritten()), &st.cfg, &st.suspect}
 		}
 	}
