@@ -102,7 +102,7 @@ type Snapshot struct {
 	ColdBytes     uint64 // the part of that without a file on this replica
 	BacklogBytes  uint64 // sealed and not uploaded, even if the topic has no local_retention
 
-	UploadedEnd, ColdEnd uint64 // the offsets after the last such segment; 0 if there is none, or if Remote
+	UploadedEnd, ColdEnd uint64 // the offsets after the last such segment; 0 if there is none
 
 	CleanedBelow uint64 // each key has one message at most below this offset
 	CleanedAt    uint64 // time of the last pass of compaction in µs; 0 if there was none

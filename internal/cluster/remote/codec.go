@@ -92,7 +92,7 @@ const (
 )
 
 // tierSize is the length of the fields that flagTier announces.
-const tierSize = 24
+const tierSize = 40
 
 // counters lists the numbers of a result that are plain fields of the statistics, in their order on the wire.
 func counters(s *partition.Snapshot) [16]*uint64 {
@@ -117,7 +117,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	144     8  end       of that generation; 0 if the replica knows of no such purge
 //	152     4  length    of the body, which follows
 //	156    24  gap       only with flag 8, and counted in the length: the end of the gap before the last, and the start and end of the last
-//	       24  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded
+//	       40  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded;
+//	                     the offsets after the last uploaded and the last cold segment
 //
 // Only a served read has a body. Its content depends on the kind:
 //
@@ -146,6 +147,7 @@ func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks
 	}
 	if sealed {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, s.UploadedBytes), s.ColdBytes), s.BacklogBytes)
+		b = le.AppendUint64(le.AppendUint64(b, s.UploadedEnd), s.ColdEnd)
 	}
 	if r.Outcome == backend.ReadServed {
 		b = appendBody(b, what, r, chunks)
@@ -218,6 +220,7 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 			return backend.ReadResult{}, nil, errMalformed
 		}
 		s.UploadedBytes, s.ColdBytes, s.BacklogBytes = le.Uint64(rest), le.Uint64(rest[8:]), le.Uint64(rest[16:])
+		s.UploadedEnd, s.ColdEnd = le.Uint64(rest[24:]), le.Uint64(rest[32:])
 		length, rest = length-tierSize, rest[tierSize:]
 	}
 	if length > uint64(len(rest)) || !decodeBody(rest[:length:length], what, &r) {

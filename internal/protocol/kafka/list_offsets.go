@@ -91,7 +91,8 @@ func (r *request) listOffset(n partitionName, time int64, uncommitted bool) (tim
 	case errorCode != 0:
 		return notFound, errorCode
 	case time == listLocalStart, time == listTieredEnd:
-		return tierOffset(&l.Stats, l.Base(), span, time)
+		stats, _ := r.conn.Fetcher().Stats(r.ctx, l.Group()) // Those of the log may precede the first response of a member.
+		return tierOffset(&stats, l.Base(), span, time)
 	case time == listEnd:
 		return timedOffset{offsetsOf(span, uncommitted).end, -1}, 0
 	case time == listStart:

@@ -53,10 +53,10 @@ func checkTierConfigs(was, is map[string]string) apiError {
 	return apiError{}
 }
 
-// tierOffset returns the offset from which this replica has all files, or the last one that is uploaded.
+// tierOffset returns the offset from which the replica that serves this node has all files, or the last one that is uploaded.
 func tierOffset(s *partition.Snapshot, base uint64, span fetch.Span, time int64) (timedOffset, int16) {
 	switch {
-	case s.UploadedBytes > 0 && (s.Remote || s.Generation != span.Generation):
+	case s.Unknown, s.UploadedBytes > 0 && s.Generation != span.Generation:
 		return notFound, kerr.NotLeaderForPartition.Code
 	case time == listLocalStart:
 		return timedOffset{int64(max(base+s.ColdEnd, span.First)), -1}, 0
