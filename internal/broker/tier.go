@@ -161,3 +161,6 @@ func admitTier(q *Query, change *Change) bool {
 	}
 	return true
 }
+
+// LendReserved is fetch.Fetcher.Lend for what a query has reserved.
+func LendReserved(q *Query) (end func()) { return q.conn.fetcher.Lend(q.charge) }

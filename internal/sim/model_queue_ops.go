@@ -180,7 +180,11 @@ func (c *queueChange) acknowledgeHeld(s *queue.Step, offset uint64, m *queuedMes
 			c.fail("Q2", "offset %d is given back, but its worker has seen it", offset)
 		}
 		c.w.cover.QueueGivenBack++
-		c.makeReady(m)
+		if s.State == queue.Retrying {
+			c.change(m, queue.Retrying, deadline(c.clocks.retries, s.Time))
+		} else {
+			c.makeReady(m)
+		}
 		m.attempts--
 	case queue.Vanish:
 		c.vanish(offset, m)

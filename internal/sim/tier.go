@@ -103,14 +103,10 @@ func newColdTier(w *world) *coldTier {
 	b := w.backups
 	b.speed, b.faults.every, b.options.WatchInterval = 10, 3*b.faults.every, pick(rng, 0, 100*time.Millisecond, 200*time.Millisecond)
 	b.options.PackSize = pick(rng, 8<<10, 32<<10, 1<<20, 1<<20)
-	t := &coldTier{
+	return &coldTier{
 		w: w, rng: rng, speed: pick[time.Duration](rng, 4, 8), cacheBytes: pick[int64](rng, 4<<10, 16<<10, 128<<10), tiered: map[uint64]bool{},
 		uploads: newUploadCheck(w), faults: tierFaults{w: w, rng: stream(w.seed, partTier+3), every: pick(rng, 0, 8, 24)}, reads: coldReads{w: w, rng: rng},
 	}
-	if w.queues != nil { // Blocks that were loaded for messages which are then given back can fill a smaller one for longer than a grant waits.
-		t.cacheBytes = 128 << 10
-	}
-	return t
 }
 
 // openCache returns the source of the cold reads of a new process, or nil if the run has no tier.

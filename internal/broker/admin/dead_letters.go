@@ -6,11 +6,13 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/broker/dispatch"
+	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/partition/queue"
 )
@@ -25,6 +27,7 @@ const (
 // deadLetterReader fills a page.
 type deadLetterReader struct {
 	queueCall
+	coldWait    time.Duration // 0 once the page holds messages, or has waited in vain
 	page        adminapi.DeadLetterPage
 	rows, bytes int // that the page may still take
 }
@@ -58,7 +61,8 @@ func ListDeadLetters(c Caller, r adminapi.DeadLettersRequest) (none adminapi.Dea
 	if !c.Reserve(deadLetterCopies * bytes) {
 		return none, broker.ErrorOf(galgo.CodeTransientNotAccepted)
 	}
-	reader := deadLetterReader{queueCall: q, rows: adminapi.PageRequest{Limit: r.Limit}.Rows(), bytes: bytes}
+	defer broker.LendReserved(c.Query)()
+	reader := deadLetterReader{coldWait: fetch.ColdWait, queueCall: q, rows: adminapi.PageRequest{Limit: r.Limit}.Rows(), bytes: bytes}
 	for i, from := 0, r.From.Offset; i < len(sources) && reader.page.Next == nil; i, from = i+1, 0 {
 		if s := statuses[i]; s == nil || s.Messages[queue.Dead]+s.Messages[queue.Exported] > 0 && !reader.addPartition(sources[i], from) {
 			reader.page.Unavailable = append(reader.page.Unavailable, sources[i].Partition.ID)
@@ -87,8 +91,17 @@ func (r *deadLetterReader) addPartition(source dispatch.Source, from uint64) boo
 				r.page.Next = &adminapi.PartitionOffset{Partition: source.Partition.ID, Offset: from}
 				return true
 			}
-			added := r.addRun(d, source, run.Within(from, from+uint64(r.rows)))
-			if from += added; added == 0 {
+			var added uint64
+			_, cold := r.Conn().Fetcher().RetryCold(r.Context(), r.coldWait, func() (code galgo.Code) {
+				added, code = r.addRun(d, source, run.Within(from, from+uint64(r.rows)))
+				return code
+			})
+			if cold || added > 0 {
+				r.coldWait = 0
+			}
+			if from += added; cold && len(r.page.DeadLetters) > 0 {
+				r.rows = 0 // The next page waits for the store.
+			} else if added == 0 {
 				return false
 			}
 		}
@@ -98,7 +111,7 @@ func (r *deadLetterReader) addPartition(source dispatch.Source, from uint64) boo
 
 // addRun returns how many of the first messages of a run it has added. Those that cannot be read are listed too, so that
 // they can be discarded.
-func (r *deadLetterReader) addRun(d dispatch.Caller, source dispatch.Source, run queue.Run) uint64 {
+func (r *deadLetterReader) addRun(d dispatch.Caller, source dispatch.Source, run queue.Run) (uint64, galgo.Code) {
 	next := run.From
 	add := func(m galgo.Message, unreadable string) {
 		r.page.DeadLetters = append(r.page.DeadLetters, adminapi.DeadLetter{Partition: source.Partition.ID, Message: m, Death: adminapi.Death{
@@ -123,7 +136,7 @@ func (r *deadLetterReader) addRun(d dispatch.Caller, source dispatch.Source, run
 	if addMissing(run.To - queue.Count(got.Unread)); got.Code == galgo.CodeCannotReadMessage && next < run.To {
 		add(galgo.Message{Offset: next}, "the message is corrupt on disk; see galgo cluster status")
 	}
-	return next - run.From
+	return next - run.From, got.Code
 }
 
 func retryDeadLetters(c Caller, r adminapi.DeadLetterChoice) (adminapi.DeadLetterResult, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/backend"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/limits"
@@ -43,22 +44,41 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || len(g.Runs) != 1 || g.Runs[0].From != 2 || time.Since(began) > g.Lease/4 {
 			t.Errorf("the worker gets %+v, %v, after %v", g.Runs, code, time.Since(began))
 		}
-		if len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack || r.calls[0].steps[0].To != 1 {
+		if len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack || r.calls[0].steps[0].To != 1 || r.calls[0].steps[0].State != queue.Retrying {
 			t.Error("the cold message is not given back")
 		}
 
+		e := export{source: r.source}
+		if err := e.read(g.caller, new(copier), queue.Result{Runs: []queue.Run{{To: 3}}}, 1<<20); err != nil || e.from != 1 || e.failure == nil {
+			t.Errorf("the export goes on at %d after %v, %v", e.from, e.failure, err)
+		}
+
+		r.calls = nil
 		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
 		if code := r.readNew(&found, 1, new(r.stats()), true); code != galgo.CodeOK || found.To == 0 {
 			t.Errorf("once the store is back, the scan reaches %d, %v", found.To, code)
 		}
 
 		// The store works again, but the message is not in the cache.
-		time.Sleep(storeAwayFor)
+		time.Sleep(postponement)
 		away.Store(true)
 		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
 		g.Runs = []queue.Run{{To: 1}}
 		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || len(g.Runs) != 1 {
 			t.Errorf("long after the outage, the worker gets %+v, %v", g.Runs, code)
+		}
+
+		node.Between(func() {
+			node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
+				if q.Strategy.Value < 2 {
+					done(backend.PollReply{Code: galgo.CodeCannotReadMessage})
+				}
+				return q.Strategy.Value < 2
+			}
+		})
+		r.calls, g.Runs, g.Log.Stats.UploadedEnd = nil, []queue.Run{{To: 3}}, 3
+		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || queue.Count(g.Runs) != 1 || len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack {
+			t.Errorf("behind a lost object, the worker gets %+v, %v", g.Runs, code)
 		}
 	})
 }

@@ -153,6 +153,7 @@ func (e *export) page(c Caller) error {
 		return errors.New("the node has no memory left for messages")
 	}
 	defer c.fetcher.ResponsePool().Release(charge)
+	defer c.fetcher.Lend(charge)()
 	copier := newCopier(view, source, status.Epoch, c.now())
 	if err := e.read(c, copier, listed, int(min(capacity, exportBytes))); err != nil || len(copier.copies) == 0 {
 		return err
@@ -163,11 +164,14 @@ func (e *export) page(c Caller) error {
 
 // read makes the copies of as many listed dead letters as fit, and moves the pass beyond them.
 func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) error {
-	got := Reading{Missing: listed.Runs}
+	got, cold := Reading{Missing: listed.Runs}, false
 	if !to.headersOnly {
 		log := fetch.ServerLog(e.source.Partition)
 		log.Uncommitted = true
-		got = ReadRuns(c.ctx, c.fetcher, &log, listed.Runs, bytes, EachMessage(listed.Runs, to.addMessage))
+		_, cold = c.fetcher.RetryCold(c.ctx, exportTimeout/2, func() galgo.Code {
+			got = ReadRuns(c.ctx, c.fetcher, &log, listed.Runs, bytes, EachMessage(listed.Runs, to.addMessage))
+			return got.Code
+		})
 	}
 	for _, r := range got.Missing {
 		for offset := r.From; offset < r.To; offset++ {
@@ -178,6 +182,9 @@ func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) erro
 	case len(got.Unread) == 0:
 	case got.Code == galgo.CodeOK:
 		e.from = got.Unread[0].From
+	case cold: // The local ones need not wait.
+		stats, _ := c.service.cfg.Backend.Stats(e.source.Partition.Group)
+		e.from, e.failure = max(got.Unread[0].From+1, stats.ColdEnd), fmt.Errorf("the store has not delivered the dead letter at offset %d; run galgo store check", got.Unread[0].From)
 	case got.Code == galgo.CodeCannotReadMessage:
 		e.from, e.failure = got.Unread[0].From+1, fmt.Errorf("the dead letter at offset %d is corrupt on disk", got.Unread[0].From)
 	default:

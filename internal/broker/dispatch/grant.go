@@ -113,41 +113,58 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 	return galgo.CodeOK
 }
 
-// coldRunsMax bounds the runs of a grant that are passed over because the object store does not deliver them.
-const coldRunsMax = 64
+// postponement is how long messages that the object store has not delivered stay out of the takes.
+const postponement = 5 * time.Second
 
-// storeAwayFor is how long no grant waits for the object store after one has waited in vain. It must end by itself: each take
-// may get other messages, which no read finds without a wait.
-const storeAwayFor = 2 * stallTimeout
-
-// readRuns waits for the object store only while it has no message, and for a small part of the lease. Then it tries the later
-// runs, which may be local.
+// readRuns postpones the messages that the object store does not deliver, which costs them no attempt: it may return, and a
+// replica may repair a lost object. It passes half of the rest at a time, so the readable ones behind them get their turn.
 func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
-	f, passed := g.caller.fetcher, 0
+	rest, stats := Reading{Unread: slices.Clone(g.Runs)}, &g.Log.Stats
 	attempt := func() galgo.Code {
-		if got = ReadRuns(g.caller.ctx, f, &g.Log, g.Runs[passed:], bytes, use); len(got.Found)+len(got.Missing) > 0 {
-			return galgo.CodeOK
-		}
+		got = ReadRuns(g.caller.ctx, g.caller.fetcher, &g.Log, rest.Unread, bytes, use)
 		return got.Code
 	}
-	_, lacking := f.RetryCold(g.caller.ctx, 0, attempt)
-	if clk := g.caller.service.cfg.Clock; !lacking {
-		g.from.storeAwayAt.Store(0)
-	} else if clk.Now().Sub(time.UnixMilli(g.from.storeAwayAt.Load())).Abs() >= storeAwayFor {
-		ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.
-		defer cancel()
-		defer clk.AfterFunc(g.Lease/4, cancel).Stop()
-		defer f.Lend(g.reserved)()
-		if _, lacking = f.RetryCold(ctx, stallTimeout, attempt); lacking {
-			g.from.storeAwayAt.Store(clk.Now().UnixMilli())
+	isLost := func() bool { return got.Code == galgo.CodeCannotReadMessage && got.Unread[0].From < stats.UploadedEnd }
+	var passed []queue.Run
+	for lacking := g.awaitStore(attempt); lacking || isLost(); _, lacking = g.caller.fetcher.RetryCold(g.caller.ctx, 0, attempt) {
+		if got.hasBegun() {
+			got.Code = galgo.CodeOK
+			break
+		}
+		first := rest.Unread[0].From
+		below := first + (rest.Unread[len(rest.Unread)-1].To-first+1)/2
+		if first < stats.ColdEnd {
+			below = min(below, stats.ColdEnd)
+		}
+		if passed = rest.cut(passed, below); len(rest.Unread) == 0 {
+			got = Reading{Code: galgo.CodeTransientNotAccepted}
+			break
 		}
 	}
-	for lacking && passed < min(len(g.Runs)-1, coldRunsMax) {
-		passed++
-		_, lacking = f.RetryCold(g.caller.ctx, 0, attempt)
+	g.post(queue.Step{Action: queue.GiveBack, State: queue.Retrying, Time: Millis(postponement)}, passed)
+	if len(got.Found) > 0 && got.Found[0].From < stats.ColdEnd {
+		g.from.storeAwayUntil.Store(0)
 	}
-	g.post(queue.Step{Action: queue.GiveBack}, g.Runs[:passed])
 	return got
+}
+
+// awaitStore repeats a read that lacks cold messages, for a small part of the lease.
+func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
+	f := g.caller.fetcher
+	if _, lacking = f.RetryCold(g.caller.ctx, 0, attempt); !lacking || g.caller.now().UnixMilli() < g.from.storeAwayUntil.Load() {
+		return lacking
+	}
+	ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.
+	defer cancel()
+	defer g.caller.service.cfg.Clock.AfterFunc(g.Lease/4, cancel).Stop()
+	defer f.Lend(g.reserved)()
+	if _, lacking = f.RetryCold(ctx, stallTimeout, attempt); g.caller.ctx.Err() != nil { // The worker has left, which says nothing about the store.
+		return false
+	}
+	if lacking {
+		g.from.storeAwayUntil.Store(g.caller.now().Add(postponement).UnixMilli())
+	}
+	return lacking
 }
 
 // Reading divides runs by what a read has found of them.
@@ -158,19 +175,30 @@ type Reading struct {
 	Code                   galgo.Code // of the read that has failed
 }
 
+func (got *Reading) hasBegun() bool { return len(got.Found)+len(got.Missing) > 0 }
+
 // ReadRuns reads the messages of ascending runs, up to a size that only the first message or batch may exceed. use is called as
 // by fetch.Fetcher.ReadLog, in the order of the offsets. It may also get messages outside the runs, which EachMessage skips.
+// Once it has a result, it ends before messages that have not arrived from the object store.
 func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queue.Run, bytes int, use func(*fetch.Messages)) Reading {
 	got := Reading{Unread: slices.Clone(runs)}
 	for full := false; len(got.Unread) > 0 && !full && got.Code == galgo.CodeOK; {
 		first, empty := got.Unread[0], true
 		var span fetch.Span
-		span, got.Code = f.ReadLog(ctx, log, fromOffset(log, first.From), uint32(min(first.Len(), queue.LeasedMax)), bytes-got.Bytes, func(m *fetch.Messages) {
-			if empty, full = false, got.Bytes > 0 && got.Bytes+m.Bytes > bytes; !full && got.note(m) {
-				got.Bytes += m.Bytes
-				use(m)
-			}
-		})
+		read := func() {
+			span, got.Code = f.ReadLog(ctx, log, fromOffset(log, first.From), uint32(min(first.Len(), queue.LeasedMax)), bytes-got.Bytes, func(m *fetch.Messages) {
+				if empty, full = false, got.Bytes > 0 && got.Bytes+m.Bytes > bytes; !full && got.note(m) {
+					got.Bytes += m.Bytes
+					use(m)
+				}
+			})
+		}
+		if !got.hasBegun() {
+			read()
+		} else if len(f.TryCold(read)) > 0 {
+			got.Code = galgo.CodeOK
+			break
+		}
 		if end := endOf(span, log.Uncommitted) - log.Base(); got.Code == galgo.CodeOK && empty {
 			if got.missBelow(end); len(got.Unread) > 0 { // This replica is behind.
 				got.Code = galgo.CodeTransientNotAccepted

@@ -117,7 +117,11 @@ func (c *change) acknowledge(s *Step) (refused []Run) {
 			r.Time = max(r.Time, c.clocks.in(Leased, s.Time))
 			c.move(r, r)
 		case GiveBack:
-			c.makeReady(r, max(r.Attempts, 1)-1)
+			if attempts := max(r.Attempts, 1) - 1; s.State == Retrying {
+				c.move(r, Run{State: Retrying, Attempts: attempts, Time: c.clocks.in(Retrying, s.Time)})
+			} else {
+				c.makeReady(r, attempts)
+			}
 		case Vanish:
 			c.Vanished += r.Len()
 			c.finish(r)

@@ -10,7 +10,7 @@ const (
 	Ready
 	// Leased is with Run.Holder until Run.Time, on the clock of leases.
 	Leased
-	// Retrying has failed, and is Ready at Run.Time, on the clock of retries.
+	// Retrying has failed or could not be read, and is Ready at Run.Time, on the clock of retries.
 	Retrying
 	// Scheduled is Ready at the Run.Time that its producer has chosen, on the wall clock.
 	Scheduled

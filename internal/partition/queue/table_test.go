@@ -396,3 +396,13 @@ func TestCheckpointsChangeNoOutcome(t *testing.T) {
 		}
 	}
 }
+
+func TestPostponedMessageKeepsItsAttempts(t *testing.T) {
+	p := newPrimary(t, 1)
+	p.expect(take(1, 9), "0-1#1")
+	p.expect(Step{Action: GiveBack, State: Retrying, Holder: 1, To: 1, Time: 100}, "")
+	p.wait(99)
+	p.expect(take(1, 9), "")
+	p.wait(1)
+	p.expect(take(1, 9), "0-1#1")
+}
