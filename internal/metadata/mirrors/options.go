@@ -100,6 +100,13 @@ func (t *Translation) Follow(o schema.TopicOptions, partitions uint32) (_ schema
 			omitted = append(omitted, fmt.Sprintf("%.100s=%.100s: %v", name, t.Values[name], err))
 		}
 	}
+	if policy := configs[schema.ConfigCleanupPolicy]; o.Configs.Tiered() && strings.Contains(policy, "compact") {
+		// The empty policy deletes nothing, so the copy keeps all that the source does.
+		if configs[schema.ConfigCleanupPolicy] = ""; strings.Contains(policy, "delete") {
+			configs[schema.ConfigCleanupPolicy] = "delete"
+		}
+		omitted = append(omitted, fmt.Sprintf("%s=%.100s: the topic here is not compacted until you turn its %s off", schema.ConfigCleanupPolicy, policy, galgo.OptionLocalRetention))
+	}
 	o.Configs = schema.NewTopicConfigs(configs).WhileCopied()
 	if o, err = o.Reconfigured("", partitions, false, false); err != nil {
 		return o, nil, err

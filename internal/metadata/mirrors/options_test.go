@@ -3,6 +3,7 @@ package mirrors
 import (
 	"testing"
 
+	"galgo"
 	"galgo/internal/metadata/schema"
 )
 
@@ -20,5 +21,17 @@ func TestLocalRetentionDoesNotFollowTheSource(t *testing.T) {
 	got, omitted, err := source.Follow(own, 1)
 	if err != nil || Overwrites(&plain, &own) || got.Configs.LocalRetention().String() != "7B" || len(omitted) != 0 {
 		t.Errorf("got %q without %q, %v", got.Configs, omitted, err)
+	}
+}
+
+func TestOnlyCompactionWaitsForLocalRetention(t *testing.T) {
+	for policy, expiry := range map[string]uint64{"compact": galgo.Never, "compact,delete": 5e6} {
+		source := Translation{Values: map[string]string{schema.ConfigCleanupPolicy: policy, schema.ConfigRetentionMs: "5000"}}
+		own := schema.DefaultTopicOptions()
+		own.Configs, own.MessageExpiry = "remote.storage.enable=true\n", 1e6
+		got, omitted, err := source.Follow(own, 2)
+		if err != nil || !got.Configs.Tiered() || got.MessageExpiry != expiry || len(omitted) != 1 {
+			t.Errorf("%s: got %+v without %q, %v", policy, got, omitted, err)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
@@ -18,6 +19,8 @@ const (
 	// fetchBytes limits a fetch, and readsMax the reads of local partitions at a time.
 	fetchBytes = 8 << 20
 	readsMax   = 8
+	// fetchWait lets a source load records from its object store. Without a wait it returns none.
+	fetchWait = 500 * time.Millisecond
 )
 
 // begin finds the offsets to compare, and compares the first of them. The failure of a partition is in its pair.
@@ -99,7 +102,7 @@ func (o *Options) fetchFrom(ctx context.Context, broker int32, positions []sourc
 	if broker < 0 {
 		return nil, errors.New("it has no leader at the source")
 	}
-	return o.Source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: positions, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(positions)})
+	return o.Source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: positions, Wait: fetchWait, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(positions)})
 }
 
 func errNothingAt(offset uint64, f *source.Fetched) error {
