@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/position"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
@@ -138,4 +139,91 @@ func TestSearchByTimePassesOverUploads(t *testing.T) {
 			t.Errorf("time %d: offset %d, %v, after reads of %d; want %+v", ms, offset, code, read, want)
 		}
 	}
+}
+
+// The cache has room for one block, and each partition is one.
+func TestMergeOfColdPartitionsNeedsOneLoadForEachMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const partitions, messages = 8, 80
+		r := newRig(t)
+		r.makeTopic(partitions)
+		s := r.conn.Sessionless(new(r.root()), "")
+		for i := range uint32(messages) {
+			r.send(s, galgo.ToPartition(i%partitions), 0, "old")
+			time.Sleep(time.Millisecond)
+		}
+		held, reserved, loads, seen := uint64(0), false, 0, 0
+		r.node.Between(func() {
+			r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
+				if q.Count == 0 || q.Group == held {
+					reserved = false
+					return false
+				}
+				if !reserved {
+					held, reserved, loads = q.Group, true, loads+1
+				}
+				reply := r.node.Read(q)
+				q.Plan.Receive(q.Group, partition.Received{Pending: true})
+				done(reply)
+				return true
+			}
+		})
+		reader, _ := r.broker.NewReaders().Open(t.Context(), r.conn.Fetcher(), s.Actor, fetch.Reading{Stream: "s", Topic: "t", From: galgo.FromFirst(), Bytes: 1 << 20})
+		defer reader.Close()
+		for i, last := 0, uint64(0); i < messages; i++ {
+			r.conn.Begin()
+			reader.Read(t.Context(), messages, func(_ uint32, m *galgo.Message) bool {
+				if m.ServerTimestamp < last {
+					t.Errorf("message %d is out of order", seen)
+				}
+				seen, last = seen+1, m.ServerTimestamp
+				return true
+			})
+		}
+		if t.Log(loads, "loads"); seen != messages || loads > messages+partitions {
+			t.Errorf("%d messages take %d loads", seen, loads)
+		}
+	})
+}
+
+func TestRequestsLoseOnlyTheMemoryThatColdReadsHaveUsed(t *testing.T) {
+	pool := newRig(t).broker.Memory()
+	eighth := pool.Size() / 8
+	for _, used := range []int64{eighth, 0} {
+		if pool.SetAside(func() int64 { return used }); !pool.TryAcquire(8 * eighth) {
+			t.Fatal("the largest request never fits")
+		}
+		if pool.Release(2 * eighth); pool.TryAcquire(eighth) != (used == 0) {
+			t.Errorf("beside a cache of %d bytes: %+v", used, pool.Usage())
+		}
+		pool.Release(pool.Usage().Used)
+	}
+}
+
+func TestColdPartitionsOfAReaderSeekTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, asked := newRig(t), map[uint64]time.Time{}
+		r.makeTopic(20)
+		s := r.conn.Sessionless(new(r.root()), "")
+		r.node.Between(func() {
+			r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
+				if asked[q.Group].IsZero() {
+					asked[q.Group] = time.Now()
+				}
+				reply := r.node.Read(q)
+				if q.Group%3 > 0 && time.Since(asked[q.Group]) < time.Second {
+					q.Plan.Receive(q.Group, partition.Received{Pending: true})
+				}
+				done(reply)
+				return true
+			}
+		})
+		r.conn.Begin()
+		began := time.Now()
+		reader, code := r.broker.NewReaders().Open(t.Context(), r.conn.Fetcher(), s.Actor, fetch.Reading{Stream: "s", Topic: "t", From: galgo.FromTimestamp(1), Clock: position.ServerClock})
+		defer reader.Close()
+		if code != galgo.CodeOK || reader.Partitions() != 20 || time.Since(began) > 2*time.Second {
+			t.Errorf("%d partitions after %v: %v", reader.Partitions(), time.Since(began), code)
+		}
+	})
 }

@@ -31,14 +31,5 @@ func (c *Config) FitBudget(s *Sources, defaultMax, available, memory ByteSize) {
 	}
 }
 
-// ColdReadMemory returns the part of system.memory_budget that holds what is read from the cold tier.
+// ColdReadMemory returns the most that reads of the cold tier take of system.memory_budget.
 func (c *Config) ColdReadMemory() ByteSize { return max(c.System.MemoryBudget/8, 16<<20) }
-
-// RequestMemory returns the part of system.memory_budget that connections share. It always suffices for one of them.
-func (c *Config) RequestMemory() ByteSize {
-	budget := c.System.MemoryBudget
-	if c.Store.URL == "" {
-		return budget
-	}
-	return budget - min(c.ColdReadMemory(), budget-min(budget, c.Limits.BytesPerConnection))
-}

@@ -11,18 +11,3 @@ func TestFitPartitions(t *testing.T) {
 		}
 	}
 }
-
-func TestColdReadsTakeAPartOfTheBudget(t *testing.T) {
-	c := Default()
-	if got := c.RequestMemory(); got != c.System.MemoryBudget {
-		t.Errorf("without a store, requests get %v", got)
-	}
-	c.Store.URL = "s3://bucket"
-	if sum := c.RequestMemory() + c.ColdReadMemory(); sum != c.System.MemoryBudget {
-		t.Errorf("the parts have %v together", sum)
-	}
-	c.System.MemoryBudget = c.Limits.BytesPerConnection
-	if got := c.RequestMemory(); got != c.Limits.BytesPerConnection {
-		t.Errorf("requests get %v of the smallest budget", got)
-	}
-}

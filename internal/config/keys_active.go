@@ -132,7 +132,7 @@ var systemKeys = []key{
 	{name: "system.reset_root_password", def: "false", at: func(c *Config) any { return &c.System.ResetRootPassword },
 		help: "at the start, give the root user the password of GALGO_ROOT_PASSWORD"},
 	{name: "system.memory_budget", def: "2 GiB", min: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
-		help: "maximum bytes of requests and polled messages buffered for all connections; at the limit the server stops reading sockets. With store.url, an eighth is for reads of the cold tier. The default is lower if the process has less than 5 GiB of memory"},
+		help: "maximum bytes of requests and polled messages buffered for all connections; at the limit the server stops reading sockets. Reads of the cold tier take up to an eighth. The default is lower if the process has less than 5 GiB of memory"},
 	{name: "system.cached_behind", def: "0", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },
 		help: "bytes at the end of each segment to keep in the page cache; older messages are read from disk; 0: the operating system decides"},
 	{name: "system.shards", def: "0", min: "0", max: "1024", at: func(c *Config) any { return &c.System.Shards },

@@ -141,13 +141,14 @@ func (n *Node) makeBroker() error {
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing, FullDisks: n.engine.Replicas().FullDisks, ExpiryFailure: n.backups.expiryFailure,
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
 		UpgradeSingle: func(ctx context.Context, target schema.Level) error { return upgradeSingle(ctx, n, target) },
-		Connections:   n.files.connections, ByteBudget: int64(n.cfg.RequestMemory()), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
+		Connections:   n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: n.cfg.Kafka.SCRAM, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
 	}, n.backend)
+	n.broker.Memory().SetAside(n.tier.cache.Peak)
 	if n.cluster != nil {
 		n.cluster.broker.Store(n.broker)
 	}

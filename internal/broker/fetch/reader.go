@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -162,29 +163,43 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 		return code
 	}
 	r.cursors = slices.DeleteFunc(r.cursors, func(l *cursor) bool { return !r.survives(view, t, l) })
-	id, count := uint32(0), t.Partitions
-	if only := r.reading.Partition; only.Present {
-		id, count = only.ID, 1
+	locate := func() galgo.Code { return cmp.Or(r.addCursors(ctx, view, t, from), r.locateStops(ctx)) }
+	if cmp.Or(r.reading.Clock, position.ServerClock) == position.ServerClock { // Each search is one read, so all partitions can wait for the object store together.
+		code, _ = r.fetcher.RetryCold(ctx, await.RetryTimeout, locate)
+	} else {
+		code = locate()
 	}
-	for i := 0; i < int(count); i, id = i+1, id+1 {
+	if code == galgo.CodeOK {
+		r.op, r.created = view.Op(), t.CreatedAt
+	}
+	return code
+}
+
+func (r *Reader) addCursors(ctx context.Context, view *metadata.View, t *metadata.Topic, from galgo.PollingStrategy) (failure galgo.Code) {
+	id, end := uint32(0), t.Partitions
+	if only := r.reading.Partition; only.Present {
+		id, end = only.ID, only.ID+1
+	}
+	for i := 0; id < end; id++ {
 		if i < len(r.cursors) && r.cursors[i].Partition == id {
+			i++
 			continue
 		}
 		p, _ := view.Partition(t, id)
-		l, code := r.newCursor(ctx, p, from)
-		if code != galgo.CodeOK {
+		missed := len(r.fetcher.cold.missed)
+		switch l, code := r.newCursor(ctx, p, from); {
+		case code == galgo.CodeOK:
+			r.cursors, i = slices.Insert(r.cursors, i, l), i+1
+		case len(r.fetcher.cold.missed) > missed:
+			failure = code
+		default:
 			return code
 		}
-		r.cursors = slices.Insert(r.cursors, i, l)
 	}
-	if code := r.locateStops(ctx); code != galgo.CodeOK {
-		return code
-	}
-	r.op, r.created = view.Op(), t.CreatedAt
-	return galgo.CodeOK
+	return failure
 }
 
-func (r *Reader) locateStops(ctx context.Context) galgo.Code {
+func (r *Reader) locateStops(ctx context.Context) (failure galgo.Code) {
 	if r.reading.Until == (galgo.PollingStrategy{}) {
 		return galgo.CodeOK
 	}
@@ -192,14 +207,19 @@ func (r *Reader) locateStops(ctx context.Context) galgo.Code {
 		if l.stop != nil && l.partition.PurgeGeneration <= l.Generation {
 			continue
 		}
+		missed := len(r.fetcher.cold.missed)
 		spot, _, code := r.fetcher.Locate(ctx, l.partition, justAfter(r.reading.Until), r.reading.Clock)
 		r.sampled = r.sampled || spot.Sampled
-		if code != galgo.CodeOK {
+		switch {
+		case code == galgo.CodeOK:
+			l.stop = &spot.Offset
+		case len(r.fetcher.cold.missed) > missed:
+			failure = code
+		default:
 			return code
 		}
-		l.stop = &spot.Offset
 	}
-	return galgo.CodeOK
+	return failure
 }
 
 // justAfter returns the end of a range that includes the message at an offset or a time.

@@ -35,6 +35,7 @@ type MemoryPool struct {
 
 	mu        sync.Mutex
 	used      int64
+	aside     func() int64
 	waits     uint64
 	waiters   []*memoryWaiter // by finish
 	served    int64           // the virtual time of fair queueing: the bytes that each waiter has been entitled to so far
@@ -56,7 +57,15 @@ type memoryWaiter struct {
 
 // NewMemoryPool returns a pool of size bytes. Its waits and disconnections are reported under the name.
 func (l *Registry) NewMemoryPool(name string, size int64) *MemoryPool {
-	return &MemoryPool{name: name, size: size, limits: l, transfers: map[*Transfer]struct{}{}}
+	return &MemoryPool{name: name, size: size, limits: l, aside: func() int64 { return 0 }, transfers: map[*Transfer]struct{}{}}
+}
+
+// SetAside keeps bytes free for a cache that does not give them back. A reservation that needs them is still granted when it is
+// the only one. bytes must not block.
+func (p *MemoryPool) SetAside(bytes func() int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.aside = bytes
 }
 
 // Size returns the capacity of the pool in bytes.
@@ -159,13 +168,15 @@ func (p *MemoryPool) Adjust(n int64) {
 }
 
 // needed is how much must be free for a reservation of n bytes.
-func (p *MemoryPool) needed(n int64) int64 { return min(n+min(n, p.size/headroomFraction), p.size) }
+func (p *MemoryPool) needed(n int64) int64 {
+	return min(n+min(n, p.size/headroomFraction)+p.aside(), p.size)
+}
 
 func (p *MemoryPool) fits(n int64) bool { return p.used+p.needed(n) <= p.size }
 
 // spare returns how much one response may take beyond its minimum: half of what is free below five eighths of the pool.
 // So any number of unread responses leave the rest of the pool to requests and to responses of the minimum size.
-func (p *MemoryPool) spare() int64 { return (p.size/8*5 - p.used) / 2 }
+func (p *MemoryPool) spare() int64 { return ((p.size-p.aside())/8*5 - p.used) / 2 }
 
 func (p *MemoryPool) take(least, most int64) int64 {
 	n := max(least, min(most, p.spare()))

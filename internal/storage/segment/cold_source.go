@@ -36,6 +36,8 @@ type ColdBlock struct {
 	Position    uint64 // in the segment
 	First, Next uint64 // offsets
 	Pin         interface{ Release() }
+	// Room is how many bytes of blocks one read can expect the source to hold at once.
+	Room int
 }
 
 // Pending is the error of a read whose first message has not arrived from the object store. The reader gives up what it

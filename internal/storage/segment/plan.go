@@ -133,7 +133,7 @@ func (st *Store) Plan(q Query, p *Plan) {
 	if q.ByTime {
 		want = target{byTime: true, value: q.From, least: q.First}
 	}
-	if q.Last {
+	if p.cold.whole = q.Last; q.Last {
 		want.value, p.search = st.segments.countBack(max(min(q.From, p.limit), q.First), q.First, q.Count, q.Hidden)
 		if want.value == p.search.below { // no message precedes those that were counted
 			p.count, p.search = p.count-p.search.wanted, backSearch{}

@@ -20,6 +20,26 @@ type coldRead struct {
 	uploaded bool          // see Plan.HasUploads
 	// During a read, block is the last one that it has used. A search and the read after it so need only one load.
 	block ColdBlock
+	// whole is for the last messages, whose reader does not ask for the rest of a short reply.
+	whole       bool
+	taken, room int // the bytes of the blocks that the read has used, and their Room
+}
+
+// needsNextBlock reports whether the read fails without its next block. Beyond the room of the source it would fail for ever,
+// so that limits a reply as its size does.
+func (p *Plan) needsNextBlock(r *Reply) bool {
+	return r.Count == 0 || p.cold.whole && p.cold.taken <= p.cold.room && r.Bytes < p.bytes
+}
+
+// loadRest starts the loads that a whole read probably needs from an offset on. ColdSource.Advance would give up its first blocks.
+func (p *Plan) loadRest(s *span, offset uint64, r *Reply) {
+	of, size := p.cold.segments[s.cold-1], max(s.size, 1)
+	fitting := uint64(max(min(p.bytes-r.Bytes, p.cold.room-p.cold.taken), 0)) / size
+	for end := min(offset+min(uint64(p.count-r.Count), fitting), of.Next); offset < end; offset += of.Upload.Layout.BlockSize()/2/size + 1 {
+		if b, err := p.Cold.Block(ColdQuery{ColdSegment: of, Offset: offset}); err == nil {
+			b.Pin.Release()
+		}
+	}
 }
 
 // add returns the value of span.cold for the next segment.
@@ -68,7 +88,7 @@ func (p *Plan) coldStep(s *span) coldStep {
 }
 
 // readCold is readSpan for a cold segment. A reply that has messages ends before a block that cannot be read now. The next
-// poll begins there, and gets the error.
+// poll begins there, and gets the error. See needsNextBlock for the exception.
 func (p *Plan) readCold(s *span, r *Reply) (full bool, err error) {
 	if p.Cold == nil {
 		return true, new(Pending)
@@ -85,11 +105,13 @@ func (p *Plan) readCold(s *span, r *Reply) (full bool, err error) {
 			next = note.offset
 			continue
 		}
-		finished := false
-		if err = p.takeBlock(s, step.offset, step.time, r.Count > 0); err == nil {
+		finished, optional := false, !p.needsNextBlock(r)
+		if err = p.takeBlock(s, step.offset, step.time, optional); err == nil {
 			full, finished, err = p.readBlock(s, r)
+		} else if p.cold.whole {
+			p.loadRest(s, step.offset, r)
 		}
-		if err != nil && r.Count > 0 {
+		if err != nil && r.Count > 0 && (optional || !p.cold.whole) {
 			return true, nil
 		}
 		if !finished {
@@ -98,7 +120,9 @@ func (p *Plan) readCold(s *span, r *Reply) (full bool, err error) {
 		if next = p.cold.block.Next; r.Count == 0 {
 			p.Cold.Notes().put(step, coldNote{offset: next})
 		}
-		p.Cold.Advance(p.cold.block, p.hidden.Skip(next), p.cold.segments[s.cold-1:])
+		if !p.cold.whole {
+			p.Cold.Advance(p.cold.block, p.hidden.Skip(next), p.cold.segments[s.cold-1:])
+		}
 	}
 	return true, nil
 }
@@ -110,6 +134,7 @@ func (p *Plan) takeBlock(s *span, offset, time uint64, optional bool) (err error
 	}
 	p.cold.release()
 	p.cold.block, err = p.Cold.Block(ColdQuery{p.cold.segments[s.cold-1], offset, time, optional})
+	p.cold.taken, p.cold.room = p.cold.taken+len(p.cold.block.Batches), max(p.cold.room, p.cold.block.Room)
 	if _, pending := errors.AsType[*Pending](err); err == nil || pending {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/backup/archive"
@@ -58,6 +59,7 @@ type Cache struct {
 	life  context.Context
 	end   context.CancelFunc
 	notes partition.ColdNotes
+	peak  atomic.Int64
 
 	mu           sync.Mutex
 	entries      map[key]*entry
@@ -95,6 +97,9 @@ func (c *Cache) Stats() Stats {
 	return s
 }
 
+// Peak returns the most of Options.Bytes that has been in use. It takes no lock.
+func (c *Cache) Peak() int64 { return min(c.peak.Load(), c.o.Bytes) }
+
 // Notes implements partition.ColdSource.
 func (c *Cache) Notes() *partition.ColdNotes { return &c.notes }
 
@@ -122,7 +127,7 @@ func (c *Cache) Block(q partition.ColdQuery) (none partition.ColdBlock, _ error)
 		return none, err
 	}
 	c.hits, e.finished = c.hits+1, false
-	return partition.ColdBlock{Batches: e.batches, Position: blocks[i].Position, First: blocks[i].First, Next: blocks[i].Next, Pin: e}, nil
+	return partition.ColdBlock{Batches: e.batches, Position: blocks[i].Position, First: blocks[i].First, Next: blocks[i].Next, Pin: e, Room: int(c.blocks.size / 3)}, nil
 }
 
 // take pins an entry if it is loaded. Otherwise it queues its load, unless that is optional.

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/internal/backup/archive"
@@ -98,6 +99,21 @@ func TestPlansReadAdoptedSegments(t *testing.T) {
 				if timed := r.poll(st, segment.Query{ByTime: true, From: want[i], Count: 1}); last[0] != want[i] || timed[0] != want[i] {
 					t.Errorf("offset %d is %d from the end, and %d by its time", want[i], last, timed)
 				}
+			}
+		})
+	}
+}
+
+func TestLastMessagesComeWhole(t *testing.T) {
+	for memory, whole := range map[int64]bool{32 << 20: true, 4 << 20: false} {
+		withRig(t, 0, memory, func(t *testing.T, r *rig) {
+			st, err := segment.New(segment.Config{Group: 2, Disk: memdisk.New(memdisk.Options{})}, segment.Manifest{})
+			r.must(err)
+			want := slices.Concat(r.adopt(st, false), r.adopt(st, false))[30:]
+			began := time.Now()
+			got := r.poll(st, segment.Query{Last: true, From: st.Next(), Count: uint32(len(want))})
+			if slices.Equal(got, want) != whole || time.Since(began) > 6*roundTrip || r.Peak() == 0 {
+				t.Errorf("a cache of %d bytes gives %d messages after %v, and has used %d bytes", memory, len(got), time.Since(began), r.Peak())
 			}
 		})
 	}

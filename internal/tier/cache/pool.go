@@ -91,6 +91,7 @@ func (c *Cache) start(e *entry) {
 		}
 	}
 	p.used, p.requests = p.used+e.bytes, p.requests+1
+	c.peak.Store(max(c.peak.Load(), c.maps.used+c.blocks.used))
 	l := load{cache: c, key: e.key, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(e.bytes/slowRate)*time.Second}
 	if e.parent != nil {
 		l.blocks = e.parent.blocks
