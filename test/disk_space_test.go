@@ -28,13 +28,15 @@ type smallCluster struct {
 	c     *client.Client
 }
 
-func newSmallCluster(t *testing.T, kind string, nodes int, size int64) *smallCluster {
+var quickRemedies = []string{"GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=1s", "GALGO_CLUSTER_REPAIR_RETRY_INTERVAL=200ms"}
+
+func newSmallCluster(t *testing.T, kind string, nodes int, size int64, env ...string) *smallCluster {
 	r := &smallCluster{release: newRelease(t, nodes)}
 	for _, s := range r.fleet {
 		f := newFilesystem(t, kind, size)
 		r.disks, s.dir = append(r.disks, f), filepath.Join(f.dir, "data")
 		s.unset = "GALGO_WAL_"
-		s.env = append(s.env, "GALGO_SYSTEM_SHARDS=0", "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=1s", "GALGO_CLUSTER_REPAIR_RETRY_INTERVAL=200ms")
+		s.env = append(append(s.env, "GALGO_SYSTEM_SHARDS=0"), env...)
 	}
 	r.start()
 	r.c = r.dial(0)
@@ -85,7 +87,7 @@ func TestFullClusterFreesItself(t *testing.T) {
 				testenv.Long(t)
 			}
 			t.Parallel()
-			r := newSmallCluster(t, c.kind, c.nodes, 96<<20)
+			r := newSmallCluster(t, c.kind, c.nodes, 96<<20, quickRemedies...)
 			r.sendUntilFull()
 			for i, s := range r.fleet {
 				s.kill()
@@ -120,7 +122,7 @@ func (r *smallCluster) wantKafkaRefused() {
 func TestOneFullNode(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	r := newSmallCluster(t, "ext4", 3, 128<<20)
+	r := newSmallCluster(t, "ext4", 3, 128<<20, quickRemedies...)
 	const bulk = 100
 	stored := sendBulk(t.Context(), r.c, bulk)
 	until(t, "the status names the full disk", func() bool { r.disks[1].fill(); return r.fullNodes() == 1 })

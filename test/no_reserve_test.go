@@ -15,7 +15,7 @@ import (
 func TestFullDirectoryWithoutAReserveFreesItself(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	r := newSmallCluster(t, "tmpfs", 1, 64<<20)
+	r := newSmallCluster(t, "tmpfs", 1, 64<<20, quickRemedies...)
 	s := r.fleet[0]
 	sendBulk(t.Context(), r.c, 50)
 	r.dial(0) // If the log of the metadata ends with a login, the start has to copy its file.

@@ -51,6 +51,7 @@ type virtual struct {
 	began time.Time
 	// doomed is the only node that may lose its disk. If two did, there might be no copy left.
 	doomed int
+	extras node.Extras
 }
 
 type virtualNode struct {
@@ -93,6 +94,7 @@ func (v *virtual) start(i int) {
 	n := v.nodes[i]
 	n.running = inprocess.Launch(node.Options{
 		Config: n.cfg, Log: slog.New(slog.DiscardHandler), Disk: n.disk, Network: cmp.Or(n.network, node.Network(n.host)), PasswordCost: auth.CheapParams(), Version: "1.0.0",
+		Extras: v.extras,
 	})
 }
 
