@@ -37,6 +37,7 @@ var agedSteps = []agedStep{
 	{"move-all", (*agedChaos).moveAll},
 	{"lose-store", (*agedChaos).loseStore},
 	{"restore", (*agedChaos).restoreTopic},
+	{"recall", (*agedChaos).recall},
 }
 
 // linger lets the trouble last, so that various timeouts of nodes and clients fall into it.

@@ -28,6 +28,7 @@ var agedUses = []func(*agedChaos){
 	(*agedChaos).useRestoredTopic,
 	(*agedChaos).useSchemas,
 	(*agedChaos).useQueues,
+	(*agedChaos).useTier,
 	(*agedChaos).useMirrors,
 	(*agedChaos).useACLs,
 	(*agedChaos).useAudit,
@@ -73,10 +74,10 @@ func (c *agedChaos) age() {
 }
 
 // useTransactions has each Kafka library write a topic, copy that of the other exactly once, and read the other's copy.
-// One copy is compacted. Its keys are the numbers, so only aborted messages may go.
+// One copy is compacted. Its keys are the numbers, so only aborted messages may go. The other is in the cold tier.
 func (c *agedChaos) useTransactions() {
 	byFranz, byRdkafka := c.newLedger("app.franz", ""), c.newLedger("app.rdkafka", "")
-	franzCopy, rdkafkaCopy := c.newLedger("app.franz-copier", ""), c.newLedger("app.rdkafka-copier", "--compact --set compaction_max_lag=30s")
+	franzCopy, rdkafkaCopy := c.newColdLedger("app.franz-copier"), c.newLedger("app.rdkafka-copier", "--compact --set compaction_max_lag=30s")
 	franzCopy.source, rdkafkaCopy.source = byRdkafka, byFranz
 	c.writeWithFranz(byFranz, func(int) []kgo.RecordHeader { return nil })
 	c.copyWithFranz(franzCopy)
@@ -96,7 +97,7 @@ func (c *agedChaos) useIggy() {
 
 // useRestoredTopic starts the readers of the topic that restoreTopic deletes. Two of them keep their own positions.
 func (c *agedChaos) useRestoredTopic() {
-	l := c.newLedger("app.restored", "")
+	l := c.newColdLedger("app.restored")
 	c.restored = l
 	c.runRdkafka("member", l, l.reader("librdkafka's group"))
 	c.runRdkafka("follow", l, l.reader("librdkafka"))
