@@ -70,6 +70,7 @@ func buildGalgo(path string, cheapHashes bool) error {
 func TestMain(m *testing.M) {
 	drainAndExit()
 	serveAndExit()
+	readColdAndExit()
 	testenv.OverlapWaits()
 	flag.Parse()
 	benchmarks := flag.Lookup("test.bench").Value.String() != ""
