@@ -41,7 +41,10 @@ func newColdTier(n *Node) (_ *coldTier, err error) {
 		store = objstore.Counting(store, t.requests)
 		t.store, t.catalog = objstore.Retrying(store, clock.System{}, randomUint64), archive.NewCatalog(store, t.keys)
 	}
-	t.cache = cache.New(cache.Options{Catalog: t.catalog, Clock: clock.System{}, Bytes: int64(c.ColdReadMemory()), Log: n.log, Unreadable: t.suspect})
+	t.cache = cache.New(cache.Options{
+		Catalog: t.catalog, Clock: clock.System{}, Bytes: int64(c.ColdReadMemory()), Log: n.log, Unreadable: t.suspect,
+		Produced: n.engine.Replicas().Background().Produced,
+	})
 	return t, nil
 }
 

@@ -92,6 +92,17 @@ func (b *Budget) NoteProduced(bytes uint64) {
 	b.produced += bytes
 }
 
+// Produced returns the bytes of messages per second, or 0 if there have been none for a second or two.
+func (b *Budget) Produced() uint64 {
+	if b == nil {
+		return 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.advance()
+	return max(b.produced, b.producedRate)
+}
+
 // Spend counts bytes of background work, and returns how many µs that work should wait before its next step. Work for which
 // another node waits does not, and so goes before the rest.
 func (b *Budget) Spend(bytes uint64) (wait uint64) {

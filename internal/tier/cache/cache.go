@@ -41,6 +41,8 @@ type Options struct {
 	Log   *slog.Logger
 	// Unreadable, unless it is nil, learns of each load that finds an object missing or corrupt. It must not block.
 	Unreadable func(u partition.Upload, err error)
+	// Produced is sched.Budget.Produced. If it is nil, loads never slow down for producers.
+	Produced func() uint64
 }
 
 // Stats describe a Cache.
@@ -66,6 +68,7 @@ type Cache struct {
 	maps, blocks pool
 	unread       map[key]bool // dropped before the reader that had asked for them returned
 	replays      []replay
+	pace         pace
 	hits, misses uint64
 	latency      time.Duration // a moving average of the loads that have succeeded
 
@@ -76,7 +79,7 @@ type Cache struct {
 
 // New returns an empty cache. It makes no request.
 func New(o Options) *Cache {
-	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]bool{}}
+	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]bool{}, pace: pace{restraint: speedUpPart}}
 	c.maps.size, c.maps.requestsMax = o.Bytes/mapsFraction, mapRequestsMax
 	c.blocks.size, c.blocks.requestsMax = o.Bytes-c.maps.size, blockRequestsMax
 	c.life, c.end = context.WithCancel(context.Background())

@@ -52,6 +52,7 @@ type load struct {
 	cache   *Cache
 	blocks  *archive.Map // nil if it is the map that is loaded
 	timeout time.Duration
+	turn    time.Duration
 
 	result content
 	took   time.Duration
@@ -60,6 +61,9 @@ type load struct {
 
 func (l *load) run(e *entry) {
 	c := l.cache
+	if l.turn > 0 {
+		clock.Sleep(c.life, c.o.Clock, l.turn)
+	}
 	slow, err := l.attempt()
 	for n := 1; slow && n < attemptsMax; n++ {
 		l.timeout *= timeoutFactor

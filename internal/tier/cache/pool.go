@@ -94,7 +94,7 @@ func (c *Cache) start(e *entry) {
 	c.peak.Store(max(c.peak.Load(), c.maps.used+c.blocks.used))
 	l := load{cache: c, key: e.key, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(e.bytes/slowRate)*time.Second}
 	if e.parent != nil {
-		l.blocks = e.parent.blocks
+		l.blocks, l.turn = e.parent.blocks, c.turnOf(e.bytes)
 	}
 	c.o.Clock.Go(func() { l.run(e) })
 }
