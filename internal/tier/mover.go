@@ -179,7 +179,7 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	case o.upload != t.Upload:
 		err = errOutdated
 	case t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
-		err = o.checkWithFile(ctx, t) // check would ask for the series again, which may be another by now.
+		err = v.checkWith(ctx, t, o.repair) // check would ask for the series again, which may be another by now.
 	default:
 		if err = o.find(ctx); isDamage(err) {
 			v.Log.Warn("the store has lost a part of an uploaded segment; uploading it again. Remove any lifecycle rule of the store", "err", err)
@@ -211,13 +211,15 @@ func (v *mover) compare(ctx context.Context, t task) error {
 }
 
 // check reads all of an upload, and repairs it if it can. A Damaged file may be intact where the upload is not.
-func (v *mover) check(ctx context.Context, t task) (err error) {
+func (v *mover) check(ctx context.Context, t task) error { return v.checkWith(ctx, t, v.repairOwn) }
+
+func (v *mover) checkWith(ctx context.Context, t task, repair func(context.Context, task) error) (err error) {
 	reports := v.trust.reports(t.Upload)
 	if t.Residence == partition.Local {
-		err = v.repair(ctx, t)
+		err = repair(ctx, t)
 	} else {
 		err = v.download(ctx, t.Upload, func([]byte) error { return nil })
-		if errors.Is(err, errLost) && t.Residence != partition.Cold && v.repair(ctx, t) == nil {
+		if errors.Is(err, errLost) && t.Residence != partition.Cold && repair(ctx, t) == nil {
 			err = nil
 		}
 	}
@@ -227,16 +229,16 @@ func (v *mover) check(ctx context.Context, t task) (err error) {
 	return err
 }
 
-// repair completes an upload from the file. It writes a borrowed one to the own series, where the primary's copy finds it.
-func (v *mover) repair(ctx context.Context, t task) error {
+// repairOwn completes an upload from the file. It writes a borrowed one to the own series, where the primary's copy finds it.
+func (v *mover) repairOwn(ctx context.Context, t task) error {
 	o, err := v.ownObjects(ctx, t)
 	if err != nil {
 		return err
 	}
-	return o.checkWithFile(ctx, t)
+	return o.repair(ctx, t)
 }
 
-func (o objects) checkWithFile(ctx context.Context, t task) error {
+func (o objects) repair(ctx context.Context, t task) error {
 	err := o.completeFromFile(ctx, t)
 	if err == nil {
 		o.trust.noteVerified(o.upload)

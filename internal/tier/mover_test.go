@@ -216,7 +216,7 @@ func TestAnEvictionVerifiesTheRecordedUploadWhileTheSeriesChanges(t *testing.T) 
 	n.do(evict, recall)
 }
 
-func TestAWrongFileMendsNothing(t *testing.T) {
+func TestAWrongFileRepairsNothing(t *testing.T) {
 	for _, suffix := range []string{".map", ".0"} {
 		store := newStore(t)
 		right, wrong := newNode(t, store, "a"), newNode(t, store, "b")
