@@ -28,7 +28,7 @@ func TestColdDataIsDeletedOnlyByName(t *testing.T) {
 	r.expect("store release --yes "+borrower+url, ExitOK)
 	r.expect("store delete --yes "+lender+url, ExitError, "add --with-cold-data")
 	r.expect("store delete --yes --with-cold-data "+lender+url, ExitOK)
-	if left, _ := store.List(t.Context(), ""); len(left) != 1 {
+	if left, _ := store.List(t.Context(), lender+"/segments"); len(left) > 0 {
 		t.Errorf("%v are left", left)
 	}
 }

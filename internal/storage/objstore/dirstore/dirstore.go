@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -271,12 +272,16 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// prune removes the empty directories from dir upwards, and syncs the first that stays. os.Remove would also remove a link to
+// prunable matches the directories that go when they are empty. Earlier releases write to all others, and their Put fails if
+// its directory goes meanwhile.
+var prunable = regexp.MustCompile(`/(segments|borrowers)(/|$)`)
+
+// prune removes the prunable directories from dir upwards, and syncs the first that stays. os.Remove would also remove a link to
 // a directory that has objects.
 func (s *Store) prune(dir string) error {
 	s.removeAbandoned(dir)
 	for ; len(dir) > len(s.root); dir = filepath.Dir(dir) {
-		if syscall.Rmdir(dir) != nil {
+		if !prunable.MatchString(filepath.ToSlash(dir[len(s.root):])) || syscall.Rmdir(dir) != nil {
 			if err := s.syncDir(dir); !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}

@@ -54,7 +54,7 @@ func TestAnObjectIsSyncedBeforeItHasItsName(t *testing.T) {
 	if err := errors.Join(s.Put(t.Context(), "a/b/c", nil), s.Delete(t.Context(), "a/b/c")); err != nil {
 		t.Fatal(err)
 	}
-	if want := []string{"", "/root/a/b/", "/root/a/b named", "/root/a named", "/root named", "/root"}; !slices.Equal(synced, want) {
+	if want := []string{"", "/root/a/b/", "/root/a/b named", "/root/a named", "/root named", "/root/a/b"}; !slices.Equal(synced, want) {
 		t.Errorf("synced %q, want %q", synced, want)
 	}
 }
@@ -100,13 +100,16 @@ func TestAReadOnlyDirectoryNamesADropInThatSurvivesAMissingMount(t *testing.T) {
 	}
 }
 
-func TestEmptyDirectoriesGoAndLinksStay(t *testing.T) {
+func TestOnlyTheEmptyDirectoriesOfColdDataGo(t *testing.T) {
 	s, ctx := New(t.TempDir()), t.Context()
-	if err := os.Symlink(t.TempDir(), filepath.Join(s.root, "link")); err != nil {
+	if err := os.Symlink(t.TempDir(), filepath.Join(s.root, "borrowers")); err != nil {
 		t.Skip(err)
 	}
-	err := errors.Join(s.Put(ctx, "a/b/c", nil), s.Put(ctx, "link/a", nil), s.Put(ctx, "link/b", nil), s.Delete(ctx, "a/b/c"), s.Delete(ctx, "link/a"))
-	if left, _ := s.List(ctx, ""); err != nil || len(left) != 1 || left[0].Name != "link" {
+	err := s.Put(ctx, "borrowers/b", nil)
+	for _, name := range []string{"segments/1/a", "borrowers/a", "packs/a"} {
+		err = errors.Join(err, s.Put(ctx, name, nil), s.Delete(ctx, name))
+	}
+	if left, _ := s.List(ctx, ""); err != nil || len(left) != 2 || left[0].Name != "borrowers" || left[1].Name != "packs" {
 		t.Errorf("%v are left: %v", left, err)
 	}
 }
