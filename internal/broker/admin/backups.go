@@ -11,6 +11,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/partition"
 )
 
 // keptBackupSize is the estimated size of a Backup in a response, in bytes.
@@ -84,11 +85,16 @@ func (c Caller) mayHaveColdData() bool {
 		return false
 	}
 	for p := range view.AllPartitions() {
-		if t, _ := view.TopicOf(p); t.Options.Configs.LocalRetention().Enabled || c.StatsOf(p).UploadedBytes > 0 {
+		if t, _ := view.TopicOf(p); t.Options.Configs.LocalRetention().Enabled || mayHaveUploads(c.StatsOf(p)) {
 			return true
 		}
 	}
 	return false
+}
+
+// mayHaveUploads is true in doubt. CatchingUp includes a partition whose nodes do not respond.
+func mayHaveUploads(s partition.Snapshot) bool {
+	return s.UploadedBytes > 0 || s.CatchingUp || s.Behind
 }
 
 func (c Caller) requestStep(action string, step metadata.BackupStep, refuseCold bool) (r adminapi.RequestedBackup, _ error) {
@@ -99,7 +105,8 @@ func (c Caller) requestStep(action string, step metadata.BackupStep, refuseCold 
 		// The view is fresh, so every later attempt has begun after the client's request.
 		records := c.View().Backups()
 		if refuseCold && c.mayHaveColdData() {
-			return galgo.Errorf(galgo.CodeInvalidCommand, "series %v may have the only copy of the cold data of topics with local_retention. If the store has moved, "+
+			return galgo.Errorf(galgo.CodeInvalidCommand, "series %v may have the only copy of the cold data of topics that have or had local_retention, "+
+				"or whose partitions do not respond. If the store has moved, "+
 				"mount it or copy that directory into it, which needs no new series. With --with-cold-data the cluster copies what store.url "+
 				"still has of that series, and cannot read the rest", archive.SeriesID(records.Series))
 		}
