@@ -42,12 +42,17 @@ type attempt struct {
 	base     base
 	pacer    pacer
 
+	loanFailure string // see Scheduler.LoanFailure
+
 	done, total atomic.Uint64 // bytes
 }
 
 // run makes a backup, and records it in the metadata.
 func (a *attempt) run(ctx context.Context) (*archive.Manifest, error) {
 	if err := a.claimSeries(ctx); err != nil {
+		return nil, err
+	}
+	if err := a.awaitRestore(ctx); err != nil {
 		return nil, err
 	}
 	if err := a.loadBase(ctx); err != nil {
@@ -259,6 +264,9 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 // shown that it has all of it, because older backups then expire. It reads the marker between each write and the read
 // that confirms it, because a directory that has lost its mount also returns what was written to it.
 func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
+	if isRestoringAll(s.view) {
+		return nil, errRestoreBegan
+	}
 	x, index := *a.base.Index, a.newObject()
 	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeBackup(), s.view.EncodeClients()
 	if err := a.series.WriteIndex(ctx, index, &x); err != nil {

@@ -98,7 +98,10 @@ func TestABorrowerKeepsUploadsThroughALostMount(t *testing.T) {
 		store.Begin()
 		_ = c.collectUploads(t.Context(), store)
 	})
-	n.mustBackUp(false)
+	n.uploaded = 1
+	if n.mustBackUp(false); n.uploaded > 0 {
+		t.Error("the next backup reads all indexes again")
+	}
 	if n.expect("with a borrower", dead, true); !strings.Contains(n.ExpiryFailure(), "galgo store release 0000000000000007") {
 		t.Errorf("the failure is %q", n.ExpiryFailure())
 	}

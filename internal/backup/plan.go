@@ -167,6 +167,10 @@ func (b base) extentsOf(earlier *archive.Partition, state *partition.Export, i i
 		}
 		end += e.Bytes
 	}
+	// The file may be evicted, and these extents the last copy of a lost upload. The time of the last batch identifies them too.
+	if next, time := segment.End(); info.Upload.Exists() && end == info.Size && next == info.Last+1 && time == info.Time {
+		return slices.Clone(extents)
+	}
 	if len(extents) > 0 && (!b.local || earlier.Partial) && !hasBatch(state, i, end, extents[len(extents)-1].Last) {
 		return nil
 	}

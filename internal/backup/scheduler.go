@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -80,7 +81,10 @@ type Scheduler struct {
 	holdUntil time.Time
 	// expiryFailure is set from a failed collection until one succeeds that includes the packs.
 	expiryFailure atomic.Value // string
+	loanFailure   atomic.Value // string
 	left          atomic.Pointer[LeftSeries]
+	closed        atomic.Uint64 // the last series that Watch has closed
+	released      time.Time     // by releaseUndone
 }
 
 // NewScheduler returns the scheduler of a node.
@@ -97,8 +101,9 @@ func NewScheduler(o Options) *Scheduler {
 func (s *Scheduler) Run(ctx context.Context) {
 	s.copies.start(s.o.Metadata.View().Backups(), s.o.Clock)
 	for clock.Sleep(ctx, s.o.Clock, pollInterval) {
-		if s.ExpiryFailure() != "" && s.o.Metadata.View().Backups().Last != s.number { // Another node has taken over.
+		if s.o.Metadata.View().Backups().Last != s.number { // Another node has taken over.
 			s.expiryFailure.Store("")
+			s.loanFailure.Store("")
 		}
 		if records := s.o.Metadata.View().Backups(); s.pins.observe(records) && records.Created && s.leads() {
 			s.storePins(ctx, archive.SeriesID(records.Series))
@@ -108,6 +113,7 @@ func (s *Scheduler) Run(ctx context.Context) {
 		}
 		s.storePlace(ctx)
 		s.collectHeld(ctx)
+		s.releaseUndone(ctx)
 	}
 }
 
@@ -140,6 +146,14 @@ func (s *Scheduler) ExpiryFailure() string {
 	return reason
 }
 
+// LoanFailure is like ExpiryFailure, and says why another series may delete uploads that the cluster needs. s may be nil.
+func (s *Scheduler) LoanFailure() (reason string) {
+	if s != nil {
+		reason, _ = s.loanFailure.Load().(string)
+	}
+	return reason
+}
+
 // LeftSeries is a series that the cluster has given up, because another one writes to it.
 type LeftSeries struct {
 	At     time.Time
@@ -162,8 +176,7 @@ func (s *Scheduler) leads() bool {
 // IsScheduled reports whether a cluster makes backups without a request. The backup of a new, empty cluster would be the newest
 // in the store just when an older one is to be restored.
 func IsScheduled(view *metadata.View) bool {
-	restore := view.Restore()
-	return view.Counts().Partitions > 0 && !(restore.Running() && restore.Whole())
+	return view.Counts().Partitions > 0 && !isRestoringAll(view)
 }
 
 func (s *Scheduler) due(view *metadata.View) bool {
@@ -213,7 +226,7 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 		s.collectOrHold(ctx, a, before, before.Requested || s.uploaded > m.Bytes/collectPart)
 	case ctx.Err() != nil || errors.Is(err, errReplaced):
 	case errors.Is(err, errShared):
-		if !errors.Is(err, errCopied) {
+		if !errors.Is(err, errCopied) && s.closed.Load() != a.records.Series {
 			s.closeSeries(ctx, a.series)
 		}
 		s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
@@ -241,6 +254,8 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 			records, now := s.o.Metadata.View().Backups(), s.o.Clock.Now()
 			if leader, known := s.o.Metadata.MetadataLeader(); records.Token != a.records.Token || known && leader != s.o.Cluster.Self {
 				cancel(errReplaced)
+			} else if s.closed.Load() == a.records.Series { // No node uploads a segment until there is a new one.
+				cancel(fmt.Errorf("series %v was closed: %w", archive.SeriesID(a.records.Series), errShared))
 			} else if done, total := a.done.Load(), a.total.Load(); now.Sub(reported) >= progressInterval && (done != records.Done || total != records.Total) {
 				reported = now
 				op := metadata.BackupOp{Step: metadata.BackupProgress, Number: a.records.Last, Done: done, Total: total}
@@ -249,6 +264,9 @@ func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifes
 		}
 	})
 	m, err := a.run(ctx)
+	if err == nil || a.loanFailure != "" {
+		s.loanFailure.Store(a.loanFailure)
+	}
 	if err != nil {
 		err = cmp.Or(context.Cause(ctx), err)
 	}
@@ -275,6 +293,8 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records
 		s.expiryFailure.Store(err.Error())
 	} else if packs {
 		s.expiryFailure.Store("")
+	}
+	if packs && (err == nil || errors.Is(err, archive.ErrBorrowed)) { // A borrower stays for days.
 		s.collected, s.uploaded = now, 0
 	}
 }

@@ -28,6 +28,17 @@ func (s *Scheduler) OwnSeries(ctx context.Context) (archive.SeriesID, error) {
 	return s.signer.ownSeries(ctx)
 }
 
+// Announce calls OwnSeries now and then while the node has uploads, until ctx ends. So a copy of the cluster shows itself, and
+// becomes a borrower, even if it never uploads or evicts.
+func (s *Scheduler) Announce(ctx context.Context, hasUploads func() bool) {
+	var pause clock.Backoff
+	for clock.Sleep(ctx, s.o.Clock, pause.Next(pollInterval, retryInterval)) {
+		if s.o.Metadata.View().Level() >= schema.Level5 && hasUploads() {
+			_, _ = s.OwnSeries(ctx) // The backups report a store that fails.
+		}
+	}
+}
+
 // signer shows this process to any copy of the cluster, without an attempt of its own.
 type signer struct {
 	*Options

@@ -73,3 +73,25 @@ func TestOwnSeriesNeedsAStoreThatTakesBackups(t *testing.T) {
 	n.mustBackUp(false)
 	n.mustOwn()
 }
+
+func TestARepeatedSignatureAddsNoOwner(t *testing.T) {
+	n := newTierNode(t)
+	for _, token := range []uint64{1, 2, 1} {
+		n.propose(metadata.BackupOp{Step: metadata.BackupSign, Series: n.View().Backups().Series, Token: token})
+	}
+	if got := n.View().Backups().Attempts; len(got) != 3 {
+		t.Errorf("the owners are %v", got)
+	}
+}
+
+func TestAnIdleCopyBecomesABorrower(t *testing.T) {
+	inVirtualTime(t, func(n *tierNode) {
+		n.upload(1, 0)
+		n.clone().mustOwn()
+		go n.Run(n.t.Context())
+		go n.Announce(n.t.Context(), func() bool { return true })
+		if time.Sleep(5 * time.Second); len(n.objects("/borrowers/")) != 1 {
+			n.t.Errorf("the store has %q", n.store.Names())
+		}
+	})
+}

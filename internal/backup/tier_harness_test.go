@@ -52,7 +52,15 @@ type tierNode struct {
 
 // newTierNode returns one that has made a backup, and keeps only the newest.
 func newTierNode(t *testing.T) *tierNode {
-	n := &tierNode{emptyNode: emptyNode{onMark: func() {}}, t: t, store: memstore.New(clock.System{}, rand.Uint64), m: metadata.New(), segments: map[uint64][]partition.SegmentInfo{}}
+	n := &tierNode{emptyNode: emptyNode{onMark: func() {}}, t: t, store: memstore.New(clock.System{}, rand.Uint64), segments: map[uint64][]partition.SegmentInfo{}}
+	n.found(true)
+	n.mustBackUp(false)
+	return n
+}
+
+// found starts a new cluster on the store.
+func (n *tierNode) found(withTopic bool) {
+	n.m = metadata.New()
 	client, shop := galgo.ClientID{1}, galgo.NamedID("shop")
 	bootstrap, _ := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64}}.Encode()
 	n.apply(metadata.Input{Operation: schema.OperationBootstrap, Body: bootstrap})
@@ -62,13 +70,17 @@ func newTierNode(t *testing.T) *tierNode {
 		n.must(err)
 		n.apply(metadata.Input{Operation: op, Client: client, Session: 2, Request: request, Body: body})
 	}
-	call(1, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "shop"})
-	call(2, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: shop, Name: "orders", Partitions: 2})
+	if withTopic {
+		call(1, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "shop"})
+		call(2, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: shop, Name: "orders", Partitions: 2})
+	}
 	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
 	n.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	if withTopic {
+		tiered := schema.AppendOption(nil, galgo.OptionLocalRetention, galgo.StringValue("1d"))
+		call(3, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: shop, Topic: galgo.NamedID("orders"), Name: "orders", Options: tiered})
+	}
 	n.restart()
-	n.mustBackUp(false)
-	return n
 }
 
 func (n *tierNode) restart() {

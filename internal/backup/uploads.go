@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -64,7 +65,8 @@ func (a *attempt) borrow(ctx context.Context, segments []*partition.SegmentInfo)
 	for _, lender := range archive.Lenders(segments, a.series.ID()) {
 		err := archive.Loan{Lender: lender, Borrower: a.series.ID(), Random: a.Random()}.Ensure(ctx, a.Store)
 		if err != nil && !errors.Is(err, objstore.ErrNotFound) && ctx.Err() == nil { // The backup reports a series that is missing.
-			a.Log.Error("cannot protect the cold data that this cluster has in another series; allow it to write there. The next backup tries again", "err", err)
+			a.loanFailure = fmt.Sprintf("series %v may delete cold data that this cluster needs: %v. %s", lender, err, archive.LoanAdvice)
+			a.Log.Error("cannot protect cold data in another series; the next backup tries again", "err", a.loanFailure)
 		}
 	}
 }

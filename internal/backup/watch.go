@@ -25,10 +25,9 @@ var closingOwner = archive.Object{}
 // a new series; if it is the original, it would otherwise lose backups.
 func (s *Scheduler) Watch(ctx context.Context) {
 	var series *archive.Series
-	var closed archive.SeriesID
 	for s.o.WatchInterval > 0 && clock.Sleep(ctx, s.o.Clock, s.o.WatchInterval) {
 		records := s.o.Metadata.View().Backups()
-		id := archive.SeriesID(records.Series)
+		id, closed := archive.SeriesID(records.Series), archive.SeriesID(s.closed.Load())
 		if !records.Created || id == closed || !s.leads() {
 			continue
 		}
@@ -40,7 +39,7 @@ func (s *Scheduler) Watch(ctx context.Context) {
 			series = opened
 		}
 		if _, err := checkOwners(ctx, series, records, s.log.freshView); errors.Is(err, errShared) && s.closeSeries(ctx, series) {
-			closed = id
+			s.closed.Store(records.Series)
 			s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 			s.o.Log.Warn("the next backup starts a new series; give any copy of this cluster its own store.url", "store", s.o.Store.String(), "reason", err)
 		}

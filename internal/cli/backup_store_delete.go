@@ -45,7 +45,7 @@ borrows cold data is not deleted.` + storeSettingsHelp,
 			if !withRecent && b.hasRecent() {
 				return fmt.Errorf("series %v has a backup of the last 48 hours, so a cluster may still use it; to delete it all the same, add --with-recent", id)
 			}
-			if err := archive.DeleteSeries(ctx, clock.System{}, b.store, id); err != nil {
+			if err := archive.DeleteSeries(ctx, clock.System{}, b.store, id, withCold); err != nil {
 				return fmt.Errorf("delete series %v in %v: %w; repeat the command to delete the rest", id, b.store, err)
 			}
 			e.say("Deleted series %v.", id)
@@ -82,13 +82,8 @@ func (b *storedBackups) checkDeletion(ctx context.Context, id archive.SeriesID, 
 	if len(entries) == 0 {
 		return fmt.Errorf("%v has no series %v; galgo backup list shows those that it has", b.store, id)
 	}
-	if err := archive.CheckNoBorrower(ctx, b.store, id); err != nil {
+	if err := archive.CheckDeletion(ctx, b.store, id, withCold); err != nil {
 		return fmt.Errorf("nothing is deleted: %w", err)
-	}
-	if cold, err := archive.HasColdData(ctx, b.store, id); err != nil {
-		return err
-	} else if cold && !withCold {
-		return fmt.Errorf("series %v has or borrows cold data, of which a cluster may have no other copy; if no cluster needs it, add --with-cold-data", id)
 	}
 	pins, err := archive.ListObjects(ctx, b.store, id, archive.Pins)
 	if len(pins) > 0 && !withPinned {

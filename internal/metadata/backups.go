@@ -144,6 +144,9 @@ func (b *Backups) apply(o BackupOp, now uint64, inUse ...uint64) galgo.Code {
 	case BackupPin, BackupUnpin:
 		return b.pin(o.Number, o.Step == BackupPin)
 	case BackupSign:
+		if _, repeated := b.Signature(o.Token); repeated && o.Series == b.Series {
+			break
+		}
 		if n := len(b.Attempts); o.Series != b.Series || n == 0 || !b.addOwner(b.Attempts[n-1].signed(o.Token)) {
 			return CodeBackupOutdated
 		}

@@ -59,6 +59,8 @@ type RestoreSource struct {
 	SchemaContext string
 	// OtherSchemas adds the schemas of the topics that are not restored, since the cluster lacks some. It needs Level5.
 	OtherSchemas bool
+	// LostUploads counts the uploads that the store has lost since the backup, and that the operator does without. It needs Level5.
+	LostUploads uint32
 }
 
 // Whole reports whether everything is restored, with its ids.

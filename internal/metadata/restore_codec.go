@@ -72,6 +72,7 @@ func DecodeRestoreOp(body []byte) (RestoreOp, error) {
 //	 4+n  stream, topic, as_stream, as_topic: 1+n each
 //	 2+n  context  from level 5, and only if the schemas get a new one: the byte 2, and its name as 1+n
 //	   1  others   from level 5, and only if the schemas of other topics come too: the byte 3
+//	   5  lost     from level 5, and only if the restore does without uploads that the store has lost: the byte 4, and their count as u32
 //	   1  encrypted: 0 or 1
 func appendRestoreSource(b []byte, s *RestoreSource) []byte {
 	b = stored.AppendUint64s(appendReason(b, s.URL), s.Series, s.Backup, s.Earlier, s.Until, s.Time, s.Topics, s.Partitions, s.Bytes)
@@ -81,11 +82,14 @@ func appendRestoreSource(b []byte, s *RestoreSource) []byte {
 	if s.OtherSchemas {
 		b = append(b, withOtherSchemas)
 	}
+	if s.LostUploads > 0 {
+		b = le.AppendUint32(append(b, lostUploadsFollow), s.LostUploads)
+	}
 	return stored.AppendBool(b, s.Encrypted)
 }
 
 // These are no values of the field that comes otherwise.
-const schemaContextFollows, withOtherSchemas = 2, 3
+const schemaContextFollows, withOtherSchemas, lostUploadsFollow = 2, 3, 4
 
 func readRestoreSource(r *stored.Reader) RestoreSource {
 	s := RestoreSource{
@@ -99,6 +103,10 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 	if ahead := *r; ahead.Uint8() == withOtherSchemas {
 		r.Uint8()
 		s.OtherSchemas = true
+	}
+	if ahead := *r; ahead.Uint8() == lostUploadsFollow && ahead.Uint32() > 0 {
+		r.Uint8()
+		s.LostUploads = r.Uint32()
 	}
 	s.Encrypted = r.Bool()
 	return s

@@ -227,3 +227,11 @@ func TestGroupOfACopyIsUnusedUntilItJoinsOrCommits(t *testing.T) {
 		}
 	}
 }
+
+func TestLostUploadsHaveTheirBytes(t *testing.T) {
+	op := RestoreOp{Step: RestoreBegin, Source: RestoreSource{LostUploads: 7}}
+	got, err := DecodeRestoreOp(op.Encode())
+	if b := appendRestoreSource(nil, &op.Source); err != nil || got.Source != op.Source || !bytes.HasSuffix(b, []byte{4, 7, 0, 0, 0, 0}) {
+		t.Errorf("got %x, %v", b, err)
+	}
+}

@@ -17,6 +17,7 @@ func (x *examination) checkTier(n *Node) {
 	}
 	if t.HasStore {
 		work, reads := n.tier.service.Status(), n.tier.cache.Stats()
+		t.Loan = n.backups.scheduler.LoanFailure()
 		t.Work = problem.Failure{Reason: work.Failure, Since: work.FailingSince}
 		t.Reads = problem.Failure{Reason: reads.Failure, Since: reads.FailingSince}
 		for i, s := range work.Lost {

@@ -340,6 +340,8 @@ var documented = []struct {
 	{formats, "metadata.appendRestoreBatch", layout("metadata.appendRestoreBatch")},
 	{formats, "archive.blockLengthSize", layout("archive.blockLengthSize")},
 	{formats, "archive.indexVersion", layout("archive.indexVersion")},
+	{formats, "archive.mapVersion", layout("archive.mapVersion")},
+	{formats, "tier.request", layout("tier.request")},
 	{formats, "backup.holdRequest", layout("backup.holdRequest")},
 	{formats, "backup.holdResponse", layout("backup.holdResponse")},
 	{formats, "backup.sumRequest", layout("backup.sumRequest")},

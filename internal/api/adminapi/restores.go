@@ -45,7 +45,7 @@ type RestoreRequest struct {
 	// AllowUnencrypted lets nodes that have store.key_file restore a backup that was made without a key. Anyone who can
 	// write to the store could have made that backup, and its users.
 	AllowUnencrypted bool `json:"allow_unencrypted,omitempty"`
-	// AllowPartial accepts partitions of which the backup lacks messages. Each ends before the first missing one.
+	// AllowPartial accepts partitions of which the backup lacks messages. Each skips lost cold segments, and ends before any other missing message.
 	AllowPartial bool `json:"allow_partial,omitempty"`
 }
 

@@ -40,11 +40,22 @@ func (l Loan) Write(ctx context.Context, store objstore.Store) error {
 
 // Ensure is Write unless the lender has any record of the borrower.
 func (l Loan) Ensure(ctx context.Context, store objstore.Store) error {
-	loans, err := LoansFrom(ctx, store, l.Lender)
-	if err != nil || slices.ContainsFunc(loans, func(other Loan) bool { return other.Borrower == l.Borrower }) {
+	if err := l.find(ctx, store); !errors.Is(err, objstore.ErrNotFound) {
 		return err
 	}
 	return l.Write(ctx, store)
+}
+
+// LoanAdvice tells an operator what to do about a Loan that is missing.
+const LoanAdvice = "Allow the cluster to write to that directory and run galgo backup create, or save the backup with galgo backup copy"
+
+// find returns objstore.ErrNotFound unless the lender has any record of the borrower.
+func (l Loan) find(ctx context.Context, store objstore.Store) error {
+	loans, err := LoansFrom(ctx, store, l.Lender)
+	if err == nil && !slices.ContainsFunc(loans, func(other Loan) bool { return other.Borrower == l.Borrower }) {
+		err = fmt.Errorf("%w for series %v, so the cold data that it borrows there may be deleted", objstore.ErrNotFound, l.Borrower)
+	}
+	return named(l.Lender.String()+"/"+string(Borrowers), err)
 }
 
 // Release removes records.

@@ -15,6 +15,7 @@ import (
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/storage/objstore/storetest"
 	"galgo/internal/sys/clock"
 )
 
@@ -43,6 +44,7 @@ func writeColdBackup(t testing.TB, keys *cipher.Ring) (*memstore.Store, *Manifes
 		p.Segments = append(p.Segments, Segment{Base: base, Sealed: true, Uploaded: &partition.SegmentInfo{Base: base, Last: p.Next - 1, Size: m.Bytes(0, 5), Sealed: true, Upload: u}})
 	}
 	x.Partitions = append(x.Partitions, p)
+	must(0, Loan{Lender: testLender, Borrower: testSeries}.Write(ctx, store))
 	must(0, must(Open(ctx, store, testSeries, keys)).WriteIndex(ctx, manifest.IndexObject(), x))
 	return store, manifest, x
 }
@@ -91,15 +93,14 @@ func (s borrowedLate) Delete(ctx context.Context, name string) error {
 func TestASeriesWithABorrowerIsNotDeleted(t *testing.T) {
 	ctx, c := t.Context(), clock.System{}
 	store, _, _ := writeColdBackup(t, ring(1))
-	must(0, Loan{Lender: testLender, Borrower: testSeries}.Write(ctx, store))
-	for _, err := range []error{DeleteSeries(ctx, c, store, testLender), DeleteSeries(ctx, c, borrowedLate{store}, testSeries)} {
+	for _, err := range []error{DeleteSeries(ctx, c, store, testLender, true), DeleteSeries(ctx, c, borrowedLate{store}, testSeries, true)} {
 		if !errors.Is(err, ErrBorrowed) {
 			t.Errorf("got %v", err)
 		}
 	}
 	foreign := testLender.String() + "/segments/10/0-0-0-notes.map"
 	store.SetObject(foreign, nil)
-	must(0, errors.Join(Release(ctx, store, must(LoansTo(ctx, store, 1))), DeleteSeries(ctx, c, store, testSeries), DeleteSeries(ctx, c, store, testLender)))
+	must(0, errors.Join(Release(ctx, store, must(LoansTo(ctx, store, 1))), DeleteSeries(ctx, c, store, testSeries, true), DeleteSeries(ctx, c, store, testLender, true)))
 	if left := store.Names(); len(left) != 1 || left[0] != foreign {
 		t.Errorf("%q are left", left)
 	}
@@ -128,4 +129,22 @@ func TestGoldenBytesWithUploads(t *testing.T) {
 	if got := (Loan{testLender, testSeries, 15}).path(); got != "0000000000000def/borrowers/0000000000000abc-000000000000000f" {
 		t.Error(got)
 	}
+}
+
+func TestALostMountMisleadsNoDeletion(t *testing.T) {
+	storetest.WithEachUnmount(t, 14, func(t *testing.T, store *storetest.Unmounted) {
+		inner, _, _ := writeColdBackup(t, nil)
+		ctx, before := t.Context(), len(inner.Names())
+		store.Store = inner
+		store.Begin()
+		if err := DeleteSeries(ctx, clock.System{}, store, testSeries, false); err == nil || len(inner.Names()) != before {
+			t.Fatalf("without the flag, %q are left: %v", inner.Names(), err)
+		}
+		store.Begin()
+		err := DeleteSeries(ctx, clock.System{}, store, testSeries, true)
+		has := func(dir string) bool { return len(must(inner.List(ctx, testSeries.String()+"/"+dir))) > 0 }
+		if (has("manifests") || has("indexes")) && !has(uploadsDir) {
+			t.Errorf("a backup outlives its uploads: %v", err)
+		}
+	})
 }

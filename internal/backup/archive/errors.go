@@ -19,8 +19,11 @@ var (
 const RepairAdvice = "Later backups share a corrupt object until it is gone: move it out of the store, and run galgo backup create, " +
 	"which uploads again what the cluster still has. For other messages, galgo backup verify --all --read finds a sound backup"
 
-// AdviceFor returns RepairAdvice, or UploadAdvice if the text of a problem is about an upload.
+// AdviceFor returns RepairAdvice, unless the text of a problem is about a loan or an upload.
 func AdviceFor(problem string) string {
+	if strings.Contains(problem, "/"+string(Borrowers)) {
+		return LoanAdvice
+	}
 	if strings.Contains(problem, "/"+uploadsDir+"/") || strings.Contains(problem, "/"+markerName) {
 		return UploadAdvice
 	}

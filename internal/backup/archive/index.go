@@ -87,6 +87,14 @@ func (s *Segment) End() (next, time uint64) {
 	return s.Base, 0
 }
 
+// RestoredEnd is End with the gap that a restore leaves for the messages of a lost upload.
+func (s *Segment) RestoredEnd() (next, time uint64) {
+	if s.Lost {
+		return s.Uploaded.Last + 1, s.Uploaded.Time
+	}
+	return s.End()
+}
+
 // Extent is a run of blocks in a pack, which holds consecutive batches of one segment.
 type Extent struct {
 	Pack             Pack
@@ -182,12 +190,12 @@ func (p *Partition) Extents() iter.Seq[*Extent] {
 	}
 }
 
-// Prefix returns a partial partition up to its first missing message. No stored offset is beyond that.
+// Prefix returns a partial partition up to its first missing message that is not in a lost upload. No stored offset is beyond that.
 func (p *Partition) Prefix() *Partition {
 	prefix := *p
 	prefix.Next, prefix.Segments, prefix.Offsets = p.First, nil, nil
 	for _, s := range p.Segments {
-		next, _ := s.End()
+		next, _ := s.RestoredEnd()
 		if s.Base > prefix.Next || next == s.Base {
 			break
 		}
@@ -195,7 +203,7 @@ func (p *Partition) Prefix() *Partition {
 	}
 	if n := len(prefix.Segments); n > 0 && prefix.Next < p.Next {
 		last := &prefix.Segments[n-1]
-		_, prefix.Time = last.End()
+		_, prefix.Time = last.RestoredEnd()
 		last.Sealed = false
 	}
 	for _, o := range p.Offsets {

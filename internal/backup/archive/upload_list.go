@@ -18,7 +18,9 @@ import (
 const listers = 8
 
 // UploadAdvice tells an operator what to do about an upload that is missing or corrupt.
-const UploadAdvice = "The cluster and all its backups share that object: put it back from a copy or from the store's older versions"
+const UploadAdvice = "The cluster and all its backups share that object: put it back from a copy or from the store's older versions. " +
+	"Otherwise backups are complete again once retention or galgo segment delete has removed that segment, " +
+	"and galgo restore --allow-partial brings back the other segments; move a corrupt object out of the store first"
 
 // SegmentName identifies the segment after which the objects of an upload are named.
 type SegmentName struct{ Group, Generation, Base, Edition uint64 }
@@ -129,7 +131,12 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 	for _, dir := range slices.SortedFunc(maps.Keys(byDir), func(a, b [2]uint64) int { return slices.Compare(a[:], b[:]) }) {
 		lists.Go(func() error {
 			series, err := s.Sibling(ctx, SeriesID(dir[0]))
-			if IsPermanent(err) {
+			var entries []objstore.Entry
+			if err == nil {
+				entries, err = store.List(ctx, series.uploadDir(dir[1]))
+				err = named(series.uploadDir(dir[1]), err)
+			}
+			if series != s && (IsPermanent(err) || errors.Is(err, objstore.ErrRefused)) { // Permissions may differ by series.
 				for _, i := range byDir[dir] {
 					problems[i] = err
 				}
@@ -137,7 +144,6 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 			} else if err != nil {
 				return err
 			}
-			entries, err := store.List(ctx, series.uploadDir(dir[1]))
 			listed := make(map[string]objstore.Entry, len(entries))
 			for _, e := range entries {
 				listed[e.Name] = e
@@ -145,7 +151,7 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 			for _, i := range byDir[dir] {
 				problems[i] = series.checkListed(segments[i], listed)
 			}
-			return named(series.uploadDir(dir[1]), err)
+			return nil
 		})
 	}
 	return problems, lists.Wait()

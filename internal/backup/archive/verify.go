@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
 )
 
@@ -51,12 +52,19 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	return append(problems, corrupt...), err
 }
 
-// verifyUploads returns the first problem of each upload.
+// verifyUploads returns the first problem of each upload, and one for each lender without a loan.
 func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, read bool, progress func(uint64)) ([]error, error) {
 	segments, of := x.neededUploads()
 	problems, err := s.FindUploads(ctx, c, segments)
 	if err != nil {
 		return nil, err
+	}
+	for _, lender := range Lenders(segments, s.id) {
+		err := Loan{Lender: lender, Borrower: s.id}.find(ctx, s.store)
+		if err != nil && !IsPermanent(err) && !errors.Is(err, objstore.ErrRefused) {
+			return nil, err
+		}
+		problems = append(problems, err)
 	}
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for i, segment := range segments {

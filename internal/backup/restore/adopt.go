@@ -54,6 +54,11 @@ func (s *Service) fitTier(p *plan) (warnings []string) {
 	case level < schema.Level5:
 		reason = fmt.Sprintf("the cluster has feature level %d", level)
 	default:
+		for _, t := range p.topics {
+			for i := 0; i < len(t.tasks) && t.hasLocalRetention(); i++ {
+				t.tasks[i].ownSeries = s.o.OwnSeries
+			}
+		}
 		return nil
 	}
 	for i := range p.topics {

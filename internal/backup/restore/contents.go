@@ -84,7 +84,7 @@ func (c *Contents) source(p *metadata.Partition) *Source {
 		}
 	}
 	for _, s := range state.Segments {
-		next, time := s.End()
+		next, time := s.RestoredEnd()
 		if !s.Sealed || next > below || time > p.DeletedUntil {
 			break
 		}

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"time"
 
@@ -64,7 +65,7 @@ func (r importRun) readExtents(ctx context.Context, t *Task, from uint64, visit 
 		reads = append(reads, read)
 		group.Go(func() error {
 			defer close(read.done)
-			read.blocks, read.err = r.readExtent(ctx, e)
+			read.blocks, read.err = r.readExtent(ctx, t, e)
 			return nil
 		})
 	}
@@ -103,13 +104,17 @@ func (r importRun) steps(ctx context.Context, t *Task, end uint64) iter.Seq2[tas
 }
 
 // readExtent reads an extent once the disk has room for all that is being read.
-func (r importRun) readExtent(ctx context.Context, e taskExtent) (blocks [][]byte, err error) {
+func (r importRun) readExtent(ctx context.Context, t *Task, e taskExtent) (blocks [][]byte, err error) {
 	if e.isUpload() {
 		return nil, nil
 	}
 	err = r.persist(ctx, e.source.Series, func() (err error) {
 		if err = r.Local.CheckImportSpace(readBytesMax); err == nil {
 			blocks, err = e.read(ctx)
+		} else if t.ownSeries != nil {
+			if _, refusal := t.ownSeries(ctx); refusal != nil {
+				err = fmt.Errorf("%w, and local_retention makes no room until this node can write to store.url: %v", err, refusal)
+			}
 		}
 		return err
 	})

@@ -34,6 +34,8 @@ type Task struct {
 	Queues        []uint32 // the ids of the queues that are restored
 
 	adopter *adopter // nil if all uploads are imported
+	// ownSeries is Options.OwnSeries if the partition needs evictions to make room.
+	ownSeries func(context.Context) (archive.SeriesID, error)
 }
 
 // isTransactional reports whether the partition has had transactions in either backup.
@@ -57,7 +59,7 @@ func (t *Task) Committed() *archive.Partition {
 // start returns the source with which the partition begins.
 func (t *Task) start() *Source { return cmp.Or(t.Earlier, t.From) }
 
-// taskExtent is an extent that a task reads, a whole upload, or a piece of one.
+// taskExtent is an extent that a task reads, a whole upload, a piece of one, or the gap for a lost one.
 type taskExtent struct {
 	*archive.Extent
 	source  *Source
@@ -78,18 +80,25 @@ func (e taskExtent) pieces(ctx context.Context, from uint64) (all []taskExtent, 
 	return all, err
 }
 
-// read returns the blocks of an extent or a piece.
+// read returns the blocks of all but a whole upload.
 func (e taskExtent) read(ctx context.Context) ([][]byte, error) {
+	if e.isGap() {
+		return [][]byte{e.gapBatches()}, nil
+	}
 	if e.piece != nil {
 		return e.piece.Read(ctx, e.source.Partition)
 	}
 	return e.source.Series.ReadExtent(ctx, e.source.Partition, e.Extent)
 }
 
-// extentsOf describes an upload as one extent, which has no pack and no length.
-func extentsOf(s *archive.Segment) []archive.Extent {
+// extentsOf describes an upload as one extent, which has no pack and no length. A gap has no bytes either, and begins no
+// earlier than from, because another node or backup may have had a part of its messages.
+func extentsOf(s *archive.Segment, from uint64) []archive.Extent {
 	if u := s.Uploaded; s.InUpload() {
 		return []archive.Extent{{Bytes: u.Size, First: u.Base, Next: u.Last + 1, Last: archive.BatchID{Time: u.Time}}}
+	}
+	if next, _ := s.End(); s.Lost && next <= s.Uploaded.Last {
+		return append(slices.Clip(s.Extents), archive.Extent{First: max(next, from), Next: s.Uploaded.Last + 1, Last: archive.BatchID{Time: s.Uploaded.Time}})
 	}
 	return s.Extents
 }
@@ -104,7 +113,7 @@ func (t *Task) extents(from uint64) iter.Seq[taskExtent] {
 			}
 			for i := range source.Partition.Segments {
 				s := &source.Partition.Segments[i]
-				extents := extentsOf(s)
+				extents := extentsOf(s, from)
 				for j := range extents {
 					e := taskExtent{&extents[j], source, s, nil}
 					if e.Next <= from {
@@ -155,7 +164,7 @@ func (t *Task) last(after uint64) partition.ImportRequest {
 	}
 	req := partition.ImportRequest{Group: t.Group, After: after, End: end}
 	for e := range t.extents(max(after, 1) - 1) {
-		next, _ := e.segment.End()
+		next, _ := e.segment.RestoredEnd()
 		req.Seal = e.segment.Sealed && next == after
 		break
 	}

@@ -201,7 +201,7 @@ func (p *plan) needed() *archive.Index {
 	for _, t := range p.topics {
 		for i := range t.tasks {
 			for e := range t.tasks[i].extents(0) {
-				if !e.isUpload() {
+				if !e.isUpload() && !e.isGap() {
 					extents = append(extents, *e.Extent)
 				}
 			}

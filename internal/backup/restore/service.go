@@ -190,6 +190,11 @@ func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest,
 	if err := series.CheckPacks(ctx, p.needed()); err != nil {
 		return nil, nil, withAdvice(err)
 	}
+	if req.AllowPartial && s.o.Metadata.View().Level() >= schema.Level5 {
+		if source.LostUploads, err = p.markLost(ctx, s.o.Clock, series); err != nil {
+			return nil, nil, err
+		}
+	}
 	if err := series.CheckUploads(ctx, s.o.Clock, p.uploads()); err != nil {
 		return nil, nil, withAdvice(err)
 	}

@@ -63,7 +63,7 @@ func (p *plan) refusePartial() error {
 	if partial == "" {
 		return nil
 	}
-	return invalidf("the backup is partial: it lacks messages of %s. With --allow-partial such a partition is restored up to its first missing message. "+
+	return invalidf("the backup is partial: it lacks messages of %s. With --allow-partial such a partition has a gap for each lost cold segment, and ends before any other missing message. "+
 		"Or choose a complete backup with --backup; galgo backup list shows which are", partial)
 }
 
@@ -133,6 +133,7 @@ func (p *plan) review(ctx context.Context, l shortlist, source *metadata.Restore
 		warnings = append(warnings, fmt.Sprintf("the backup has no state for the queues of %s, so they begin again at their start, and deliver finished messages and dead letters again", reset))
 	}
 	warnings = append(warnings, p.warnOfCompaction(first)...)
+	warnings = append(warnings, p.warnOfGaps()...)
 	if l.skipped != nil {
 		warnings = append(warnings, fmt.Sprintf("this leaves out the newer backup %s, because this cluster has no record of making it; --backup selects it", l.skipped.Describe()))
 	}

@@ -130,7 +130,7 @@ func (w *worker) readPlan(ctx context.Context, source *metadata.RestoreSource) e
 	return nil
 }
 
-// tryPlan takes no failure to open the series for permanent. Another node has opened it, so this one lacks a mount or a
+// tryPlan takes no failure to open a series for permanent. Another node has opened it, so this one lacks a mount or a
 // setting, which the operator can add.
 func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (permanent bool, _ error) {
 	store, err := w.o.OpenStore(source.URL)
@@ -149,13 +149,19 @@ func (w *worker) tryPlan(ctx context.Context, source *metadata.RestoreSource) (p
 	if err != nil {
 		return archive.IsPermanent(err), err
 	}
-	if w.plan, err = newPlan(t, source, w.o.Metadata.View()); err == nil {
-		if warnings := w.fitTier(w.plan); warnings != nil && w.o.LeadsMetadata() { // The node that took the request may have other settings.
-			w.o.Log.Warn("the restore drops an option", "reason", warnings[0])
-		}
-		w.allowAdoption(w.plan, store, *source)
+	p, err := newPlan(t, source, w.o.Metadata.View())
+	if err != nil {
+		return true, err
 	}
-	return true, err
+	if err := p.openUploads(ctx, w.o.Clock, series, source); err != nil {
+		return false, fmt.Errorf("%v: %w", store, err)
+	}
+	if warnings := w.fitTier(p); warnings != nil && w.o.LeadsMetadata() { // The node that took the request may have other settings.
+		w.o.Log.Warn("the restore drops an option", "reason", warnings[0])
+	}
+	w.allowAdoption(p, store, *source)
+	w.plan = p
+	return false, nil
 }
 
 // create adds the rest of the plan to the metadata, if this node is its primary.

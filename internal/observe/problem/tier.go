@@ -26,6 +26,7 @@ type Tier struct {
 	Work, Reads         Failure
 	Lost                Partitions // counts segments
 	FirstLost           string     // describes that of the first example
+	Loan                string     // why another series may delete cold data
 }
 
 // CheckTier is for every node, also one without a store.
@@ -43,6 +44,9 @@ func (l *List) CheckTier(node string, t *Tier, now time.Time) {
 	}
 	if t.Work.lasts(now) {
 		l.Add(TierFailing, node, "node %q cannot upload, evict or recall segments: %s", node, t.Work.Reason)
+	}
+	if t.Loan != "" {
+		l.Add(TierFailing, node, "node %q cannot record the cluster as a borrower, so %s", node, t.Loan)
 	}
 	if t.FreeDisk > 0 && t.Backlog > t.FreeDisk {
 		l.Add(TierBacklog, node, "%d bytes on node %q wait for their upload, which is more than its disk has free", t.Backlog, node)
