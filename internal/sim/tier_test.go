@@ -24,3 +24,12 @@ func TestTierWithOtherFeatures(t *testing.T) {
 		run(t, Options{Seed: uint64(seed + 1), Faults: append(faults, tierName)})
 	}
 }
+
+// In these runs the cache has a few blocks, which loads without a reader would fill.
+func TestQueuesGetOnInASmallColdCache(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	for _, seed := range []uint64{9, 23} {
+		run(t, Options{Seed: seed, Replicas: 1, Faults: []string{tierName, queuesName}})
+	}
+}

@@ -126,7 +126,7 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 	}
 	isLost := func() bool { return got.Code == galgo.CodeCannotReadMessage && got.Unread[0].From < stats.UploadedEnd }
 	var passed []queue.Run
-	for lacking := g.awaitStore(attempt); lacking || isLost(); _, lacking = g.caller.fetcher.RetryCold(g.caller.ctx, 0, attempt) {
+	for lacking := g.awaitStore(attempt); lacking || isLost(); lacking = g.caller.fetcher.TryCached(g.caller.ctx, attempt) {
 		if got.hasBegun() {
 			got.Code = galgo.CodeOK
 			break
@@ -151,7 +151,7 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 // awaitStore repeats a read that lacks cold messages, for a small part of the lease.
 func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
 	f := g.caller.fetcher
-	if _, lacking = f.RetryCold(g.caller.ctx, 0, attempt); !lacking || g.caller.now().UnixMilli() < g.from.storeAwayUntil.Load() {
+	if lacking = f.TryCached(g.caller.ctx, attempt); !lacking || g.caller.now().UnixMilli() < g.from.storeAwayUntil.Load() {
 		return lacking
 	}
 	ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.

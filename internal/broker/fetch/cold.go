@@ -25,9 +25,10 @@ type Loads []*partition.Pending
 
 // coldState is what a Fetcher knows of its waits for the object store.
 type coldState struct {
-	trying bool // a caller has taken over the waiting
-	missed Loads
-	pause  time.Duration
+	trying     bool // a caller has taken over the waiting
+	cachedOnly bool // see TryCached
+	missed     Loads
+	pause      time.Duration
 	// These are given up during a wait.
 	lent  int64
 	pacer *scanner
@@ -40,6 +41,30 @@ func (f *Fetcher) TryCold(reads func()) (missed Loads) {
 	reads()
 	missed, f.cold.trying, f.cold.missed = f.cold.missed, trying, outer
 	return missed
+}
+
+// TryCached is RetryCold for a caller that will not wait or ask again soon. It starts no load on this node, because the cache
+// would keep that for it, and so delay the loads for which readers do wait.
+func (f *Fetcher) TryCached(ctx context.Context, attempt func() galgo.Code) (lacking bool) {
+	f.cold.cachedOnly = true
+	_, lacking = f.RetryCold(ctx, 0, attempt)
+	f.cold.cachedOnly = false
+	return lacking
+}
+
+// cachedSource gives only the blocks that a source has loaded.
+type cachedSource struct{ partition.ColdSource }
+
+func (s cachedSource) Block(q partition.ColdQuery) (partition.ColdBlock, error) {
+	q.Optional = true
+	return s.ColdSource.Block(q)
+}
+
+func (c *coldState) sourceOf(all partition.ColdSource) partition.ColdSource {
+	if c.cachedOnly && all != nil {
+		return cachedSource{all}
+	}
+	return all
 }
 
 // RetryCold repeats an attempt for up to limit while it fails for lack of cold messages, and reports whether that is why the

@@ -249,7 +249,7 @@ func (f *Fetcher) read(ctx context.Context, request *backend.PollRequest, resolv
 		}
 		request.Handle = reply.Handle
 		into.plan.Decompression, into.plan.Now = decompression, f.service.cfg.Clock.Now()
-		into.plan.Cold = f.service.cfg.Cold
+		into.plan.Cold = f.cold.sourceOf(f.service.cfg.Cold)
 		if f.ahead.serve(into) {
 			return galgo.CodeOK, nil
 		}
