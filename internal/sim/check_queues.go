@@ -177,10 +177,11 @@ type loggedTake struct {
 	holder uint64
 	clocks queueClocks
 
-	granted  bool
-	seen     []uint64 // by the worker
-	returned uint64   // messages that its node has tried to give back, or has not found
-	gapEnd   uint64   // of a gap in which the take ends, until its node has tried to skip that
+	granted   bool
+	seen      []uint64 // by the worker
+	returned  uint64   // messages that its node has tried to give back, or has not found
+	gapEnd    uint64   // of a gap in which the take ends, until its node has tried to skip that
+	endUnread bool     // Its read has stopped at a cold block, and so has not seen that gap.
 }
 
 func (t *loggedTake) end() uint64 { return t.Runs[len(t.Runs)-1].To }
@@ -214,6 +215,7 @@ func (c *queueCheck) returns(lane *queueLane, s queue.Step) {
 			}
 		case hasOffset(t.Runs, s.From):
 			t.returned += s.To - s.From
+			t.endUnread = t.endUnread || c.w.plan.tiered && s.Action == queue.GiveBack && s.To == t.end()
 		}
 	}
 }
@@ -277,5 +279,5 @@ func (c *queueCheck) checkReturned() {
 func (c *queueCheck) isUnsettled(t *loggedTake) bool {
 	s := t.sent
 	hindered := s.hasDied() || !c.exists(s.g, s.queue) || c.isPurged(s.g, s.op.Generation)
-	return !hindered && (t.gapEnd > 0 || uint64(len(t.seen))+t.returned < queue.Count(t.Runs))
+	return !hindered && (t.gapEnd > 0 && !t.endUnread || uint64(len(t.seen))+t.returned < queue.Count(t.Runs))
 }

@@ -173,12 +173,15 @@ func (a *segmentAtlas) removed(n *node, group vsr.GroupID) {
 }
 
 // noted checks a node's log messages about corruption. It depends on the attributes that
-// corruption.Finding logs (kind, group, file, detail), and on two of the texts.
+// corruption.Finding logs (kind, group, file, detail), and on some of the texts.
 func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) == 8 && strings.HasSuffix(fmt.Sprint(args[7]), "frees the file") && !a.mayBeCorrupt(n) && !n.faulted {
 		a.w.fail("mending", "node %d reports corruption in a WAL that no fault has corrupted: %v", n.id, args)
 	}
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
+		return
+	}
+	if strings.Contains(fmt.Sprint(args), "this replica's state was replaced") { // The file is only doubted, for a verdict that has its own check.
 		return
 	}
 	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1 || a.w.excused(excuseMadeRoom, slices.Contains(a.givenUp[n.id], fmt.Sprint(args[5])))
