@@ -92,8 +92,31 @@ func (o objects) withBuffer(ctx context.Context, n uint32, copies uint64, use fu
 	return o.buffers.with(ctx, o.series.StoredBytes(o.m, from, to), copies, use)
 }
 
+// retryFailed reads the piece that has failed the last download block by block. So a loss that lasts costs each try one block.
+func (o objects) retryFailed(ctx context.Context) error {
+	block, failed := o.trust.takeFailedBlock(o.upload)
+	if !failed {
+		return nil
+	}
+	n := o.m.Blocks[block].Piece
+	return o.withBuffer(ctx, n, 0, func(buffer []byte) error {
+		read := func() error {
+			_, err := o.series.ReadBlocks(ctx, o.upload, o.m, block, block+1, buffer)
+			return err
+		}
+		for _, end := o.m.Piece(n); block < end; block++ {
+			if err := o.require(ctx, read); err != nil {
+				o.trust.noteFailedBlock(o.upload, block)
+				return err
+			}
+		}
+		return nil
+	})
+}
+
 // download passes the blocks to visit, in order.
-func (o objects) download(ctx context.Context, visit func(batches []byte) error) (err error) {
+func (o objects) download(ctx context.Context, visit func(batches []byte) error) error {
+	err := o.retryFailed(ctx)
 	for n := uint32(0); n < o.m.Pieces() && err == nil; n++ {
 		if err = o.limiter.Wait(ctx, int(o.m.Bytes(o.m.Piece(n)))); err != nil {
 			break
@@ -104,6 +127,9 @@ func (o objects) download(ctx context.Context, visit func(batches []byte) error)
 				blocks, err = o.readPiece(ctx, n, buffer)
 				return err
 			})
+			if first, _ := o.m.Piece(n); errors.Is(err, errLost) {
+				o.trust.noteFailedBlock(o.upload, first)
+			}
 			for i := 0; i < len(blocks) && err == nil; i++ {
 				err = visit(blocks[i])
 			}

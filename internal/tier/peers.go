@@ -38,6 +38,20 @@ func (p Peers) others(group uint64) (nodes []membership.NodeID, needed int) {
 // notify sends a request to the other members of its group, and waits for nothing.
 func (p Peers) notify(r request) {
 	nodes, _ := p.others(r.group)
+	p.send(nodes, r)
+}
+
+// all returns the other nodes that respond.
+func (p Peers) all() (nodes []membership.NodeID) {
+	for i := 0; p.Call != nil && i < membership.NodesMax; i++ {
+		if node := membership.NodeID(i); node != p.Self && p.Responsive(node) {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+func (p Peers) send(nodes []membership.NodeID, r request) {
 	for _, node := range nodes {
 		p.Call(node, peer.Control, peer.SubjectTier, r.encode(), nil, func([]byte, error) {})
 	}
@@ -46,12 +60,13 @@ func (p Peers) notify(r request) {
 // request is the body of a call with peer.SubjectTier.
 //
 //	off  size  field
-//	  0     1  kind    1 sum, 2 seal, 3 check
+//	  0     1  kind    1 sum, 2 seal, 3 check, 4 lost
 //	  1     8  group
 //	  9     8  value   sum: the size of the segment; seal: the base of the active segment
 //	 17    72  upload  sum: the one that the sender would make; check: the one in doubt
 //
-// The response to a sum is that of the receiver's file, or empty if it cannot tell. The others have an empty one.
+// The response to a sum is that of the receiver's file, or empty if it cannot tell. That to lost is the uploads of its
+// Status.Lost, one after the other. The others have an empty one.
 type request struct {
 	kind         uint8
 	group, value uint64
@@ -62,6 +77,7 @@ const (
 	requestSum uint8 = 1 + iota
 	requestSeal
 	requestCheck
+	requestLost
 
 	requestHeadSize = 17
 )
@@ -72,7 +88,7 @@ func (r request) encode() []byte {
 
 func decodeRequest(b []byte) (_ request, ok bool) {
 	u, err := partition.DecodeUpload(b[min(len(b), requestHeadSize):])
-	if err != nil || b[0] < requestSum || b[0] > requestCheck || u.Exists() == (b[0] == requestSeal) {
+	if err != nil || b[0] < requestSum || b[0] > requestLost || u.Exists() == (b[0] == requestSeal || b[0] == requestLost) {
 		return request{}, false
 	}
 	return request{b[0], binary.LittleEndian.Uint64(b[1:]), binary.LittleEndian.Uint64(b[9:]), u}, true
@@ -89,6 +105,9 @@ func (s *Service) HandleCall(body []byte, respond func([]byte)) {
 		s.o.Replicas.Seal(r.group, r.value)
 	case requestCheck:
 		s.Suspect(r.upload)
+	case requestLost:
+		respond(s.encodeLost())
+		return
 	}
 	respond(nil)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"galgo/internal/partition"
 )
 
 // Status is what one node knows of its work.
@@ -24,6 +26,7 @@ type Status struct {
 // LostSegment is a cold segment that cannot be read in full.
 type LostSegment struct {
 	Group, Base, Last uint64
+	Upload            partition.Upload
 	Reason            string
 }
 
@@ -51,7 +54,7 @@ func (s *Service) publish(p *plan, now time.Time) {
 		if !errors.Is(f.err, errLost) {
 			status.Failure, status.FailingSince = f.err.Error(), f.since
 		} else if !listed[f.segmentID] {
-			listed[f.segmentID], status.Lost = true, append(status.Lost, LostSegment{f.group, f.at.Base, f.last, f.err.Error()})
+			listed[f.segmentID], status.Lost = true, append(status.Lost, LostSegment{f.group, f.at.Base, f.last, f.upload, f.err.Error()})
 		}
 	}
 	s.mu.Lock()

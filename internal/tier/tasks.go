@@ -32,8 +32,7 @@ var kindSpecs = [kinds]struct {
 }{check: {"verify", 1}, evict: {"evict", 4}, upload: {"upload", 4}, recall: {"recall", 2}, copyUpload: {"copy", 2}, compare: {"compare", 1}}
 
 const (
-	// The pause after a failure doubles from pauseMin to pauseMax. For a lost segment it goes on to lostPauseMax, because
-	// each try may download all of it.
+	// The pause after a failure doubles from pauseMin to pauseMax. For a lost segment it may go on to lostPauseMax.
 	pauseMin     = 200 * time.Millisecond
 	pauseMax     = 15 * time.Second
 	lostPauseMax = 10 * time.Minute
@@ -69,6 +68,7 @@ type taskID struct {
 type failure struct {
 	taskID
 	last     uint64 // offset of the segment
+	upload   partition.Upload
 	err      error
 	since    time.Time
 	pause    pause
@@ -151,13 +151,18 @@ func (x *taskTable) end(k kind, t task, began, now time.Time, err error) (report
 	if err == nil {
 		delete(x.failures, id)
 		x.refused[k].backoff.Reset()
+		for other := range kinds { // The upload may be whole again.
+			if f := x.failures[taskID{other, id.segmentID}]; f != nil && errors.Is(f.err, errLost) {
+				f.pause = pause{}
+			}
+		}
 		return false
 	}
 	f := cmp.Or(x.failures[id], &failure{taskID: id, last: t.Last, since: began})
-	x.failures[id], f.err = f, err
+	x.failures[id], f.upload, f.err = f, t.Upload, err
 	lost, longest := errors.Is(err, errLost), pauseMax
 	if lost {
-		longest = lostPauseMax
+		longest = x.lostPause(k, t)
 	} else if errors.Is(err, objstore.ErrRefused) {
 		x.refused[k].begin(now, pauseMax)
 	}
@@ -165,6 +170,15 @@ func (x *taskTable) end(k kind, t task, began, now time.Time, err error) (report
 	report = !f.reported && !errors.Is(err, errPostponed) && (lost || now.Sub(f.since) >= reportAfter)
 	f.reported = f.reported || report
 	return report
+}
+
+// lostPause is short for the tasks whose next try reads only the block that has failed, unless they are many. The others may read
+// the whole segment.
+func (x *taskTable) lostPause(k kind, t task) time.Duration {
+	if k == recall || k == check && t.Residence == partition.Cold {
+		return min(pauseMax+time.Duration(len(x.failures))*time.Second, lostPauseMax)
+	}
+	return lostPauseMax
 }
 
 // reported returns the failures that are worth a report, oldest first.

@@ -24,10 +24,11 @@ type trust struct {
 	verified map[partition.Upload]time.Time
 	pruneAt  int
 	suspects map[partition.Upload]int // the number of reports
+	failedAt map[partition.Upload]int // the first block that may have failed the last download
 }
 
 func newTrust(c clock.Clock) *trust {
-	return &trust{clock: c, verified: make(map[partition.Upload]time.Time), suspects: make(map[partition.Upload]int)}
+	return &trust{clock: c, verified: make(map[partition.Upload]time.Time), suspects: make(map[partition.Upload]int), failedAt: make(map[partition.Upload]int)}
 }
 
 func (x *trust) noteVerified(u partition.Upload) {
@@ -89,4 +90,21 @@ func (x *trust) forget(suspects map[partition.Upload]bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	maps.DeleteFunc(x.suspects, func(u partition.Upload, _ int) bool { return suspects[u] })
+}
+
+func (x *trust) noteFailedBlock(u partition.Upload, block int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if len(x.failedAt) >= 2*suspectsMax { // Those of deleted segments would stay for ever.
+		clear(x.failedAt)
+	}
+	x.failedAt[u] = block
+}
+
+func (x *trust) takeFailedBlock(u partition.Upload) (block int, ok bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	block, ok = x.failedAt[u]
+	delete(x.failedAt, u)
+	return block, ok
 }
