@@ -9,6 +9,9 @@ import (
 	"galgo/internal/sys/clock"
 )
 
+const hintLeftOut = "Put the object back from another copy or from the store's older versions, and copy again. " +
+	"Or move it out of the store, run galgo backup create, and copy that backup with --backup. It is partial unless a node still has those messages."
+
 type copiedBackup struct {
 	Backup archive.ID `json:"backup"`
 	Bytes  uint64     `json:"copied_bytes"`
@@ -66,6 +69,9 @@ cold data of topics with local_retention.` + storeSettingsHelp,
 				}
 				if err != nil {
 					err = fmt.Errorf("copy backup %v from %v to %v: %w", m.ID, b.store, target, err)
+					if errors.Is(err, archive.ErrLeftOut) {
+						err = withHint(err, hintLeftOut)
+					}
 					if len(chosen) == 1 || !archive.IsPermanent(err) {
 						return err
 					}

@@ -83,6 +83,22 @@ func TestVerifyAndCopyCoverUploads(t *testing.T) {
 	}
 }
 
+func TestACopyGoesOnPastADamagedUpload(t *testing.T) {
+	ctx, c, target := t.Context(), clock.System{}, newStore()
+	store, m, x := writeColdBackup(t, nil)
+	s, segment := must(Open(ctx, store, testSeries, nil)), x.Partitions[1].Segments[1].Uploaded
+	name := s.pieceObject(segment.Upload, 0).name
+	object, _ := store.Object(name)
+	store.SetObject(name, make([]byte, len(object)))
+	if _, err := s.Copy(ctx, c, m, target, nil); !errors.Is(err, ErrLeftOut) || !strings.Contains(err.Error(), name) || FindBackup(ctx, target, m.ID) == nil {
+		t.Fatalf("the copy has %q: %v", target.Names(), err)
+	}
+	store.SetObject(name, object)
+	if copied := must(s.Copy(ctx, c, m, target, nil)); copied != segment.Size {
+		t.Errorf("%d bytes were left, want %d", copied, segment.Size)
+	}
+}
+
 // borrowedLate gains a borrower with the first deletion.
 type borrowedLate struct{ objstore.Store }
 

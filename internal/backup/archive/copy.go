@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"galgo/internal/partition"
@@ -10,8 +11,12 @@ import (
 	"galgo/internal/sys/clock"
 )
 
+// ErrLeftOut means that a copy has all objects of a backup but the damaged ones and the manifest.
+var ErrLeftOut = errors.New("the rest is copied, but is no backup yet")
+
 // Copy copies the objects of a backup that another store lacks, and returns the bytes of the packs and uploads among them. It verifies
 // what it reads. The manifest goes last, so an interrupted copy is no backup, and running it again continues it.
+// It goes on past objects that are missing or corrupt, and then returns an ErrLeftOut.
 func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (copied uint64, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
@@ -34,16 +39,23 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 		copied += segment.Size
 	}
 	group, groupCtx := clock.NewGroup(ctx, c, readers)
-	for _, segment := range lacking {
+	damaged := make([]error, len(lacking)+len(missing))
+	passDamage := func(i int, err error) error {
+		if IsPermanent(err) {
+			damaged[i], err = err, nil
+		}
+		return err
+	}
+	for i, segment := range lacking {
 		group.Go(func() error {
 			defer progress.report(segment.Size, copied)
-			return s.copyUpload(groupCtx, segment, to)
+			return passDamage(i, s.copyUpload(groupCtx, segment, to))
 		})
 	}
-	for _, p := range missing {
+	for i, p := range missing {
 		group.Go(func() error {
 			defer progress.report(p.Size, copied)
-			return s.copyObject(groupCtx, s.blocks(Packs, p.Object), int64(p.Size), target)
+			return passDamage(len(lacking)+i, s.copyObject(groupCtx, s.blocks(Packs, p.Object), int64(p.Size), target))
 		})
 	}
 	if err := group.Wait(); err != nil {
@@ -54,6 +66,11 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	}
 	if err := s.copyMarker(ctx, target); err != nil {
 		return 0, err
+	}
+	if damaged = withoutNil(damaged); len(damaged) > 1 {
+		return 0, fmt.Errorf("%w, and %d more, which galgo backup verify --read names; %w", damaged[0], len(damaged)-1, ErrLeftOut)
+	} else if len(damaged) == 1 {
+		return 0, fmt.Errorf("%w; %w", damaged[0], ErrLeftOut)
 	}
 	if err := cmp.Or(target.CheckPacks(ctx, x), firstProblem(s.findUploadsIn(ctx, c, to, segments))); err != nil {
 		return 0, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
