@@ -41,6 +41,7 @@ type attempt struct {
 	copies   *copyGuard
 	base     base
 	pacer    pacer
+	losses   *losses // nil until it looks for an upload
 
 	loanFailure string // see Scheduler.LoanFailure
 
@@ -326,6 +327,7 @@ func (a *attempt) manifest(s *snapshot, index archive.Object) *archive.Manifest 
 	for i, state := range s.states {
 		if s.lacking[s.groups[i]] {
 			part, _ := a.base.Partition(s.groups[i])
+			m.Messages += part.Prefix().Messages()
 			m.Bytes += part.Bytes()
 			continue
 		}

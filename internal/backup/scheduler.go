@@ -48,6 +48,8 @@ type Options struct {
 	// WatchInterval is how often Watch looks for another writer. With 0 no series is closed, and no deletion waits for that.
 	WatchInterval time.Duration
 
+	Tier func() Tier // It may be nil. It is a function because the tier is made after the scheduler.
+
 	Metadata  Metadata
 	Forwarder Forwarder // for OwnSeries
 	Holder    *Holder

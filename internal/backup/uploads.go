@@ -33,7 +33,10 @@ func (a *attempt) planFor(ctx context.Context, s *snapshot) (*plan, error) {
 	wanted := slices.DeleteFunc(a.base.uploadsIn(s), func(info *partition.SegmentInfo) bool { return a.base.uploads.has(info.Upload) })
 	if len(wanted) > 0 {
 		a.borrow(ctx, wanted)
-		if err := a.findUploads(ctx, wanted); err != nil {
+		if err := a.findUploads(ctx, slices.Clone(wanted)); err != nil {
+			return nil, err
+		}
+		if err := a.shareLosses(ctx, wanted, !s.time.IsZero()); err != nil {
 			return nil, err
 		}
 	}

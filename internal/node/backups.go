@@ -67,6 +67,7 @@ func newBackups(n *Node) *backups {
 		ClusterName: c.Cluster.Name, Release: n.version, Spend: n.engine.Replicas().Background().Spend, WatchInterval: seriesWatchInterval,
 		Metadata: n.engine, Forwarder: n.backend, Holder: b.holder, Cluster: peers, Clock: system, Random: randomUint64, Log: n.log,
 	}
+	o.Tier = func() backup.Tier { return n.tier.service }
 	o.Host, _ = os.Hostname() // A manifest does without it.
 	if n.owned != nil {
 		o.Fingerprint = fingerprintOf(n.engine.Replicas().DiskID(), o.Host, c.System.Path)

@@ -88,6 +88,9 @@ func (b *backups) start(n *node) {
 	if n.cluster != nil {
 		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, Locator: &n.engine.Locator}
 	}
+	if b.w.tier != nil {
+		o.Tier = func() backup.Tier { return n.tier.service }
+	}
 	scheduler := backup.NewScheduler(o)
 	n.tasks.Go(func() { scheduler.Run(b.ctx) })
 	if b.w.tier != nil {

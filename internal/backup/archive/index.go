@@ -227,3 +227,17 @@ func (p *Partition) Bytes() (n uint64) {
 	}
 	return n
 }
+
+// Messages counts those that the backup has of the partition. In an extent, those that compaction has removed count too.
+func (p *Partition) Messages() (n uint64) {
+	between := func(first, next uint64) uint64 { return next - min(max(first, p.First), next) }
+	for e := range p.Extents() {
+		n += between(e.First, e.Next)
+	}
+	for _, s := range p.Segments {
+		if s.InUpload() {
+			n += min(s.Uploaded.Messages(), between(s.Base, s.Uploaded.Last+1))
+		}
+	}
+	return n
+}

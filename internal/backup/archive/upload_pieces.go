@@ -40,8 +40,7 @@ func (s *Series) Pieces(ctx context.Context, segment *partition.SegmentInfo) (pi
 
 // Read is Series.ReadExtent for a piece of a segment of p.
 func (k *Piece) Read(ctx context.Context, p *Partition) ([][]byte, error) {
-	from, to := k.m.Piece(k.n)
-	blocks, err := k.series.ReadBlocks(ctx, k.upload, k.m, from, to, nil)
+	blocks, err := k.blocks(ctx)
 	if err == nil {
 		err = k.check(p.ID, blocks)
 	}
@@ -49,4 +48,18 @@ func (k *Piece) Read(ctx context.Context, p *Partition) ([][]byte, error) {
 		return nil, named(k.series.pieceObject(k.upload, k.n).name, err)
 	}
 	return blocks, nil
+}
+
+// ReadUpload verifies the blocks of an uploaded segment against its map.
+func (s *Series) ReadUpload(ctx context.Context, segment *partition.SegmentInfo) error {
+	pieces, err := s.Pieces(ctx, segment)
+	for i := 0; err == nil && i < len(pieces); i++ {
+		_, err = pieces[i].blocks(ctx)
+	}
+	return err
+}
+
+func (k *Piece) blocks(ctx context.Context) ([][]byte, error) {
+	from, to := k.m.Piece(k.n)
+	return k.series.ReadBlocks(ctx, k.upload, k.m, from, to, nil)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"galgo/internal/backup/archive"
@@ -134,6 +135,21 @@ func (s *Service) allowAdoption(p *plan, store objstore.Store, source metadata.R
 			t.tasks[i].adopter = a
 		}
 	}
+}
+
+// warnOfAdoption says that the success of a restore shows nothing about the bytes of the uploads that it adopts.
+func (s *Service) warnOfAdoption(p *plan, source *metadata.RestoreSource) []string {
+	adopts := slices.ContainsFunc(p.topics, func(t plannedTopic) bool {
+		return t.hasLocalRetention() && slices.ContainsFunc(t.tasks, func(task Task) bool { return len(task.uploads()) > 0 })
+	})
+	if !adopts {
+		return nil
+	}
+	if own, err := s.o.OpenStore(s.o.URL); err != nil || own.String() != source.URL {
+		return nil
+	}
+	id := archive.ID{Series: archive.SeriesID(source.Series), Number: source.Backup}
+	return []string{fmt.Sprintf("cold segments stay in the store, and are listed but not read, so a corrupt one goes unnoticed; galgo backup verify --read --backup %v reads them", id)}
 }
 
 // protection keeps all collectors from the uploads of a restore (O10, O11).

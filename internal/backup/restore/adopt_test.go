@@ -177,3 +177,12 @@ func TestAClusterWithoutAStoreDropsLocalRetention(t *testing.T) {
 		t.Errorf("got %q and %q; it needs %d bytes, and before %d", warnings, configs, p.localBytes(), tiered)
 	}
 }
+
+func TestAnAdoptionWarnsThatItReadsNothing(t *testing.T) {
+	h := newHistory(t, 0, 0).uploaded(1)
+	for url, want := range map[string]int{h.store.String(): 1, "s3://other": 0} {
+		if got := h.restorer().warnOfAdoption(tieredPlan(h), &metadata.RestoreSource{URL: url}); len(got) != want {
+			t.Errorf("from %s: %q", url, got)
+		}
+	}
+}

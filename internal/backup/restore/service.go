@@ -133,6 +133,7 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 		return begin, nil, err
 	}
 	warnings = append(warnings, s.fitTier(p)...)
+	warnings = append(warnings, s.warnOfAdoption(p, &begin.Source)...)
 	p.measure(&begin.Source)
 	view = s.o.Metadata.View()
 	if all := uint64(view.Counts().Partitions) + begin.Source.Partitions; s.o.PartitionsMax > 0 && all > uint64(s.o.PartitionsMax) {
