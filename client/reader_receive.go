@@ -147,6 +147,9 @@ func (r *Reader) accept(f *fetch) (err error) {
 	return err
 }
 
+// stalledAfter is longer than an election; see ReaderConfig.OnStalled.
+const stalledAfter = 5 * time.Second
+
 // apply moves a partition past what a fetch has found.
 func (r *Reader) apply(x *fetchTarget) error {
 	p, t := x.partition, x.partition.topic
@@ -160,14 +163,18 @@ func (r *Reader) apply(x *fetchTarget) error {
 		r.due.Store(true)
 	case x.code.Retriable():
 		p.refusedSince = cmp.Or(p.refusedSince, time.Now())
+		if !p.stalled && r.cfg.OnStalled != nil && time.Since(p.refusedSince) >= stalledAfter {
+			p.stalled = true
+			r.cfg.OnStalled(p.name(), p.next)
+		}
 		if calls := r.client.calls; calls.refusals.expired(p.refusedSince) {
 			calls.pending.reportReadRefused()
 		}
 	case x.code != galgo.CodeOK:
-		return t.failure(fmt.Errorf("partition %d: %w", p.id, wire.Rejection(x.code)))
+		return t.failure(fmt.Errorf("partition %d, offset %d: %w", p.id, p.next, wire.Rejection(x.code)))
 	default:
 		if !p.refusedSince.IsZero() {
-			p.refusedSince = time.Time{}
+			p.refusedSince, p.stalled = time.Time{}, false
 			r.client.calls.refusals.reset()
 		}
 		r.advance(p, x)

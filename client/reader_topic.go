@@ -55,6 +55,7 @@ type readerPartition struct {
 	bookmark     bookmark.Bookmark
 	checkedOn    uint64 // the connection on which the position was last confirmed
 	refusedSince time.Time
+	stalled      bool // OnStalled has been called since then
 }
 
 func (p *readerPartition) name() TopicPartition { return TopicPartition{p.topic.name, p.id} }

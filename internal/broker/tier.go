@@ -3,6 +3,7 @@ package broker
 import (
 	"bytes"
 	"log/slog"
+	"slices"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -94,6 +95,10 @@ func checkRecall(q *Query, t *metadata.Topic) error {
 				cold[i] += f.ColdBytes
 			}
 		}
+	}
+	if q.Options().Backups.Store == "" && slices.ContainsFunc(cold, func(n uint64) bool { return n > 0 }) {
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s (%s) cannot be turned off: this node has no store.url from which to recall the cold segments; set it, and restart the node",
+			galgo.OptionLocalRetention, schema.ConfigRemoteStorage)
 	}
 	for i, l := range q.loads(cluster) {
 		if l != nil && l.DiskTotal > 0 && cold[i] > 0 && l.DiskFree < cold[i]+space.LowMark(l.DiskTotal) {

@@ -58,7 +58,7 @@ func TestLocalRetentionNeedsScheduledBackups(t *testing.T) {
 }
 
 func TestLocalRetentionStaysOnWithoutRoom(t *testing.T) {
-	r, s := newTierRig(t, broker.BackupSettings{})
+	r, s := newTierRig(t, broker.BackupSettings{Store: "s3://bucket"})
 	r.node.AsRoot(t, schema.OperationUpdateTopic, tierUpdate("1d"))
 	for _, c := range []struct {
 		cold    uint64 // of each partition
@@ -74,6 +74,20 @@ func TestLocalRetentionStaysOnWithoutRoom(t *testing.T) {
 		}
 		if got := q.TierOfAll(); got.Cold != 2*c.cold || got.Local != 14 || got.Backlog != 6 {
 			t.Errorf("%+v: the sizes are %+v", c, got)
+		}
+	}
+}
+
+func TestLocalRetentionStaysOnWithoutTheStoreOfItsColdData(t *testing.T) {
+	r, s := newTierRig(t, broker.BackupSettings{})
+	r.node.AsRoot(t, schema.OperationUpdateTopic, tierUpdate("1d"))
+	for cold := range uint64(2) {
+		r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) {
+			return partition.Snapshot{SizeBytes: 1, ColdBytes: cold}, true, true
+		}
+		err := broker.CheckTierChange(r.conn.QueryNode(t.Context(), s), broker.ChangeOf(schema.OperationUpdateTopic, tierUpdate("off")))
+		if (err != nil) != (cold > 0) {
+			t.Errorf("with %d cold bytes: %v", cold, err)
 		}
 	}
 }

@@ -28,6 +28,7 @@ running backup, the last failure, and the age of the newest. Needs read_servers.
 				if s.Unavailable != "" {
 					defer e.say("No backups are made: %s.", s.Unavailable)
 				}
+				defer noteIdleSchedule(ctx, e, c, &s)
 				defer noteSingleCopy(e, s.Tier)
 				if all {
 					defer warnOfExpiry(e, s.ExpiryFailure)
@@ -36,6 +37,19 @@ running backup, the last failure, and the age of the newest. Needs read_servers.
 				return e.print(s, backupStatusTable(&s))
 			})
 		},
+	}
+}
+
+// noteIdleSchedule explains backup.IsScheduled to a cluster that has had topics.
+func noteIdleSchedule(ctx context.Context, e *env, c *client.Client, s *client.BackupStatus) {
+	if s.IntervalSeconds == 0 || len(s.Backups) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, tierQueryTime)
+	defer cancel()
+	if stats, err := c.Stats(ctx); err == nil && stats.PartitionsCount == 0 {
+		e.say("No backups are scheduled while the cluster has no partitions. So none expires, the cold data of deleted topics stays in the store, " +
+			"and what the cluster has borrowed stays too. Create any topic to resume them.")
 	}
 }
 

@@ -157,6 +157,9 @@ func hintFor(err error) string {
 		return "Give --username and --password, or set GALGO_USERNAME and GALGO_PASSWORD."
 	case isCall(err) && client.OutcomeOf(err) == client.Unknown:
 		return "The outcome is unknown: check whether the change was applied before you retry."
+	case code == galgo.CodeCannotReadMessage:
+		return "The message is corrupt on disk or lost in the store. galgo cluster status names the segment and the way to repair it. " +
+			"To read on behind it, use galgo consume --partition and --from, or galgo group seek."
 	case code == galgo.CodeUnauthorized:
 		return "galgo acl check names the permission or the ACL that decides. galgo user get USER shows the permissions, and galgo user grant adds to them."
 	case isTransient(err):

@@ -13,6 +13,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/position"
+	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/message/search"
 )
@@ -175,6 +176,7 @@ type consumer struct {
 
 	reader      *client.Reader
 	inGroup     bool
+	stalled     bool
 	committedAt time.Time
 }
 
@@ -194,6 +196,7 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	}
 	cfg.OnRevoked = func([]client.TopicPartition) { stopOn(c.commit(reading)) }
 	cfg.OnLost = func(lost *client.LostError) { c.e.reportError(lost) }
+	cfg.OnStalled = c.noteStall
 	cfg.OnOutage = func(err error) {
 		if cfg.End != (client.Position{}) && !errors.Is(err, client.ErrThrottled) { // A script that reads to an end must not hang.
 			stop(err)
@@ -235,6 +238,15 @@ func (c *consumer) run(ctx context.Context, conn *client.Client, cfg client.Read
 	}
 	c.inGroup = false // Close calls OnRevoked.
 	return cmp.Or(err, c.reader.Close(closing), c.values.result())
+}
+
+// noteStall speaks only once, since one cause stalls many partitions.
+func (c *consumer) noteStall(p client.TopicPartition, offset uint64) {
+	if !c.stalled {
+		c.e.say("Waiting for offset %d of partition %d of %s: the store of its cold messages is away or slow, or the partition is unavailable. "+
+			"Nothing is skipped; galgo cluster status shows the cause.", offset, p.Partition, escape.Text(p.Topic))
+	}
+	c.stalled = true
 }
 
 // noteStartBeyondEnd explains why nothing is printed. It leaves errors to the first read.

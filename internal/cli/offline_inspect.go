@@ -174,7 +174,7 @@ func inspectSnapshots(_ context.Context, in *inspect.Inspector) (any, table, err
 
 func inspectSegmentCommand() *command {
 	group := ""
-	return inspectSubcommand("segment", "Verify the messages of the partitions",
+	c := inspectSubcommand("segment", "Verify the messages of the partitions",
 		func(fs *flagSet) {
 			fs.StringVar(&group, "group", "", "check only this consensus group (default: all)")
 		},
@@ -190,6 +190,15 @@ func inspectSegmentCommand() *command {
 			all, err := in.Segments(ctx, only)
 			return all, segmentTable(all), err
 		})
+	check := c.run
+	c.run = func(ctx context.Context, e *env, args []string) error {
+		err := check(ctx, e, args)
+		if err == nil {
+			e.say("Cold segments, if any, have no file here; galgo backup verify --read checks them.")
+		}
+		return err
+	}
+	return c
 }
 
 func segmentTable(all []inspect.SegmentReport) table {

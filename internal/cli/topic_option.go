@@ -61,6 +61,8 @@ func shownOption(o galgo.Header) string {
 		return human.Duration(n)
 	case err == nil && (key == galgo.OptionMaxTopicSize || key == galgo.OptionSegmentSize || key == galgo.OptionSizeOfMessagesRequiredToSave):
 		return human.Limit(n)
+	case isLocalRetention(o):
+		return inYears(o.Value.String())
 	}
 	return o.Value.String()
 }
@@ -114,6 +116,9 @@ func explainByState(err error, options []galgo.Header) error {
 		return fmt.Errorf("%w: %s", err, whyTierIsRefused(options[tier]))
 	case compaction < 0:
 		return err
+	case options[compaction].Key.String() == galgo.OptionCompaction && options[compaction].Value.String() == "true":
+		return fmt.Errorf("%w: only a topic without %s can be compacted, so set --local-retention off first. If galgo topic get shows none, its %s is above its %s", err,
+			galgo.OptionLocalRetention, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
 	}
 	return fmt.Errorf("%w: %s: want a topic with %s=true, whose %s is not above its %s, and without %s; see galgo topic get", err, options[compaction].Key,
 		galgo.OptionCompaction, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag, galgo.OptionLocalRetention)

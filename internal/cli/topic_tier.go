@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -17,9 +18,19 @@ func isLocalRetention(o galgo.Header) bool { return o.Key.String() == galgo.Opti
 // whyTierIsRefused is for a valid value, which the server refuses with only a code.
 func whyTierIsRefused(o galgo.Header) string {
 	if strings.EqualFold(o.Value.String(), galgo.LocalRetentionOff) {
-		return "local_retention=off needs room on each node for the cold bytes that galgo topic get shows; lower the retention, trim the topic or enlarge the disks first"
+		return "local_retention=off needs store.url on each node, and room there for the cold bytes that galgo topic get shows; lower the retention, trim the topic or enlarge the disks first"
 	}
 	return "local_retention needs a topic that is not compacted, and nodes with store.url and a backup.interval above 0; galgo backup status shows these settings"
+}
+
+// inYears rewrites a local_retention whose age is whole years. The server gives those in days or hours.
+func inYears(value string) string {
+	age, _, _ := strings.Cut(value, ",")
+	year, _ := galgo.ParseDuration("1y")
+	if µs, err := galgo.ParseDuration(age); err == nil && µs > 0 && µs%year == 0 {
+		return fmt.Sprintf("%dy%s", µs/year, value[len(age):])
+	}
+	return value
 }
 
 // addTier adds the sizes to a table of properties, unless they are nil.

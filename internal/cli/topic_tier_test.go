@@ -31,7 +31,7 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	}
 	r.expect("topic update shop.table --local-retention 1d", ExitError, "not compacted")
 	for flags, why := range map[string]string{
-		"--compact":                    "without local_retention",
+		"--compact":                    "--local-retention off first",
 		"--set cleanup.policy=compact": "compacted topic cannot have local_retention",
 		"--set retention.ms=1999":      "exceeds retention.ms",
 		"--set retention.bytes=9999999 --set local.retention.bytes=-1":              "exceeds retention.bytes",
@@ -45,4 +45,9 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	r.expect(get, ExitOK, "local_retention 2s ")
 	r.expect(update+"--set remote.storage.enable=false", ExitOK)
 	r.expect(get, ExitOK, "local.retention.ms 2000 (no effect)")
+	r.expect("topic create shop.years --local-retention 9y,1GB", ExitOK)
+	r.expect("topic get shop.years --output words", ExitOK, "local_retention 9y,1GB")
+	r.expect("backup create", ExitOK)
+	r.expect("stream delete shop --yes", ExitOK)
+	r.expect("backup status", ExitOK, "Create any topic")
 }

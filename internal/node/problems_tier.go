@@ -1,7 +1,6 @@
 package node
 
 import (
-	"fmt"
 	"time"
 
 	"galgo/internal/observe/problem"
@@ -22,7 +21,7 @@ func (x *examination) checkTier(n *Node) {
 		t.Reads = problem.Failure{Reason: reads.Failure, Since: reads.FailingSince}
 		for i, s := range work.Lost {
 			if t.Lost.Add(x.view, s.Group); i == 0 {
-				t.FirstLost = fmt.Sprintf("the first has the offsets %d to %d: %s", s.Base, s.Last, s.Reason)
+				t.FirstLost = s.Reason
 			}
 		}
 	}

@@ -134,7 +134,7 @@ func (r *deadLetterReader) addRun(d dispatch.Caller, source dispatch.Source, run
 		add(m, "")
 	})
 	if addMissing(run.To - queue.Count(got.Unread)); got.Code == galgo.CodeCannotReadMessage && next < run.To {
-		add(galgo.Message{Offset: next}, "the message is corrupt on disk; see galgo cluster status")
+		add(galgo.Message{Offset: next}, "the message is corrupt on disk or lost in the store; see galgo cluster status")
 	}
 	return next - run.From, got.Code
 }

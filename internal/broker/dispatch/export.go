@@ -186,7 +186,7 @@ func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) erro
 		stats, _ := c.service.cfg.Backend.Stats(e.source.Partition.Group)
 		e.from, e.failure = max(got.Unread[0].From+1, stats.ColdEnd), fmt.Errorf("the store has not delivered the dead letter at offset %d; run galgo store check", got.Unread[0].From)
 	case got.Code == galgo.CodeCannotReadMessage:
-		e.from, e.failure = got.Unread[0].From+1, fmt.Errorf("the dead letter at offset %d is corrupt on disk", got.Unread[0].From)
+		e.from, e.failure = got.Unread[0].From+1, fmt.Errorf("the dead letter at offset %d is corrupt on disk or lost in the store", got.Unread[0].From)
 	default:
 		return galgo.Errorf(got.Code, "cannot read the dead letter at offset %d", got.Unread[0].From)
 	}

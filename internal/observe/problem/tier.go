@@ -9,6 +9,10 @@ import (
 // Stores fail single requests all the time, so a failure of the tier is reported when it has lasted this long.
 const tierGrace = 30 * time.Second
 
+// stalledTierAdvice replaces the advice about space, since neither local_retention nor store.rate helps then.
+const stalledTierAdvice = "the cold tier fails, and so may free no space: test the store on that node with galgo store check. " +
+	"Meanwhile slow the producers, remove other files or enlarge the disk"
+
 // Failure is zero unless something keeps failing.
 type Failure struct {
 	Reason string
@@ -25,11 +29,11 @@ type Tier struct {
 	FreeDisk            uint64 // 0 if it is not known
 	Work, Reads         Failure
 	Lost                Partitions // counts segments
-	FirstLost           string     // describes that of the first example
+	FirstLost           string     // what the node "cannot" do with that of the first example
 	Loan                string     // why another series may delete cold data
 }
 
-// CheckTier is for every node, also one without a store.
+// CheckTier is for every node, also one without a store. It follows the check of the disk, whose advice it may change.
 func (l *List) CheckTier(node string, t *Tier, now time.Time) {
 	needed := t.InUse || t.Cold > 0
 	if !t.HasStore {
@@ -38,7 +42,7 @@ func (l *List) CheckTier(node string, t *Tier, now time.Time) {
 		}
 		return
 	}
-	t.Lost.Report(l, TierLost, node, "cold segments that node %q finds missing or corrupt in the store (%s)", node, t.FirstLost)
+	t.Lost.Report(l, TierLost, node, "node %q %s. Lost segments", node, t.FirstLost)
 	if t.Reads.lasts(now) {
 		l.Add(TierUnreadable, node, "node %q cannot read cold segments: %s", node, t.Reads.Reason)
 	}
@@ -50,6 +54,11 @@ func (l *List) CheckTier(node string, t *Tier, now time.Time) {
 	}
 	if t.FreeDisk > 0 && t.Backlog > t.FreeDisk {
 		l.Add(TierBacklog, node, "%d bytes on node %q wait for their upload, which is more than its disk has free", t.Backlog, node)
+	}
+	for i, p := range *l {
+		if t.InUse && t.Work.Reason != "" && (DiskFull.Matches(p) || DiskLow.Matches(p) || TierBacklog.Matches(p)) {
+			(*l)[i].Next = stalledTierAdvice
+		}
 	}
 	if needed && !t.Scheduled {
 		l.Add(TierWithoutBackups, node, "node %q has backup.interval=0, although topics use the cold tier", node)

@@ -35,3 +35,13 @@ func TestProblemsOfTheTier(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailingTierChangesTheAdviceAboutSpace(t *testing.T) {
+	now, l := time.Now(), List{}
+	s := Tier{InUse: true, HasStore: true, Scheduled: true, FreeDisk: 1, Work: Failure{"503", now}}
+	s.Backlog = 2
+	l.Add(DiskFull, "n1", "full")
+	if l.CheckTier("n1", &s, now); len(l) != 2 || l[0].Next != stalledTierAdvice || l[1].Next != stalledTierAdvice {
+		t.Errorf("got %+v", l)
+	}
+}
