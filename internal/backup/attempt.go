@@ -265,7 +265,7 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 // shown that it has all of it, because older backups then expire. It reads the marker between each write and the read
 // that confirms it, because a directory that has lost its mount also returns what was written to it.
 func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
-	if isRestoringAll(s.view) {
+	if isAdoptingAll(s.view) {
 		return nil, errRestoreBegan
 	}
 	x, index := *a.base.Index, a.newObject()

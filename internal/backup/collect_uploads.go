@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/objstore"
 )
 
@@ -68,6 +69,10 @@ func (u *uploadCollector) find(ctx context.Context) error {
 	}
 	if err != nil {
 		return err
+	}
+	if u.newest.Level() < schema.Level5 { // A power loss may have taken its drops back (O2).
+		u.loans = nil
+		return nil
 	}
 	issued := u.newest.GroupsIssued()
 	if u.dead, err = u.series.ListUploads(ctx, u.clock, groups, func(name archive.SegmentName) bool { return isGone(name, x, issued) }); err != nil {

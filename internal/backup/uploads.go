@@ -140,8 +140,16 @@ func hasLocalRetention(view *metadata.View, group uint64) bool {
 
 // mayEvict reports whether the disk can be expected to make room by itself. Its free space then rises and falls all the time.
 func (a *attempt) mayEvict() bool {
-	s := newSnapshot(a.Metadata.View())
-	return a.Holder.disk.Level() < space.Full && slices.ContainsFunc(s.groups, func(group uint64) bool { return hasLocalRetention(s.view, group) })
+	return a.Holder.disk.Level() < space.Full && usesTier(a.Metadata.View())
+}
+
+func usesTier(view *metadata.View) bool {
+	for p := range view.AllPartitions() {
+		if hasLocalRetention(view, p.Group) {
+			return true
+		}
+	}
+	return false
 }
 
 // turnover returns the bytes of the uploads that only one of two indexes names. before may be nil.

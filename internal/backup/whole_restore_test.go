@@ -8,11 +8,21 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 func (n *tierNode) restoreAll(steps ...metadata.RestoreStep) {
 	for _, step := range steps {
-		n.must(Propose(n.t.Context(), n.o.Clock, n, schema.OperationRestore, metadata.RestoreOp{Step: step, Number: 1}.Encode()))
+		op := metadata.RestoreOp{Step: step, Number: 1, Index: n.View().Restore().Batches}
+		if step == metadata.RestoreAdd {
+			topic := metadata.RestoredTopic{Stream: "s", Name: "t", Options: schema.DefaultTopicOptions(), Epochs: []uint32{0}}
+			topic.Options.Configs = schema.NewTopicConfigs(map[string]string{schema.ConfigRemoteStorage: "true"})
+			op.Batch = metadata.RestoreBatch{Streams: []metadata.RestoredStream{{Name: "s"}}, Topics: []metadata.RestoredTopic{topic}}
+		}
+		body, _ := n.View().Place(schema.OperationRestore, op.Encode(), func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID {
+			return [][]membership.NodeID{{0}}
+		})
+		n.must(Propose(n.t.Context(), n.o.Clock, n, schema.OperationRestore, body))
 	}
 	time.Sleep(5 * time.Second)
 }
@@ -22,7 +32,7 @@ func (n *tierNode) beginAdoption() {
 	lender := n.series().ID()
 	n.found(false)
 	n.o.Clock, n.o.WatchInterval = clock.System{}, time.Second
-	n.restoreAll(metadata.RestoreBegin)
+	n.restoreAll(metadata.RestoreBegin, metadata.RestoreAdd)
 	go n.Run(n.t.Context())
 	n.mustOwn()
 	n.must(archive.Loan{Lender: lender, Borrower: n.series().ID()}.Write(n.t.Context(), n.store))

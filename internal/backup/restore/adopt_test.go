@@ -52,6 +52,15 @@ func TestUploadsAreImportedFromTheirPieces(t *testing.T) {
 	})
 }
 
+func TestReadersEndBeforeALostLastSegment(t *testing.T) {
+	h := newHistory(t, 0, 100).uploaded(4)
+	h.Segments[0].Lost, h.Segments[2].Lost, h.Segments[3].Lost = true, true, true
+	task := Task{From: h.source()}
+	if got := task.last(h.Next).End.Aborted; !slices.Equal(got, partition.Ranges{{From: 120, To: 140}}) {
+		t.Errorf("readers pass over %v", got)
+	}
+}
+
 // importLog takes the requests of an import that continue each other.
 type importLog struct {
 	Local

@@ -162,6 +162,9 @@ func (t *Task) last(after uint64) partition.ImportRequest {
 			return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Key, b.Key))
 		})
 	}
+	if from := t.lostFrom(after); from < after { // Readers would wait for a message behind the gap.
+		end.Aborted = end.Aborted.Union(partition.Ranges{{From: from, To: after}})
+	}
 	req := partition.ImportRequest{Group: t.Group, After: after, End: end}
 	for e := range t.extents(max(after, 1) - 1) {
 		next, _ := e.segment.RestoredEnd()

@@ -28,6 +28,21 @@ func (e taskExtent) gapBatches() (batches []byte) {
 	return batches
 }
 
+// lostFrom returns the start of the gaps that end at an offset, or else that offset.
+func (t *Task) lostFrom(end uint64) (from uint64) {
+	from = end
+	for e := range t.extents(0) {
+		switch {
+		case e.First >= end:
+		case e.isGap():
+			from = min(from, e.First)
+		default:
+			from = end
+		}
+	}
+	return from
+}
+
 // markLost turns the uploads that the store has lost since the backup into gaps, and counts them. One that only needs a key, a
 // permission or its return from an archive is not lost.
 func (p *plan) markLost(ctx context.Context, c clock.Clock, series *archive.Series) (count uint32, _ error) {
