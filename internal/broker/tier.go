@@ -26,6 +26,9 @@ func (q *Query) Tier(t *metadata.Topic) *adminapi.TierSizes { return q.tierBy(t,
 
 func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) *adminapi.TierSizes {
 	sum, tiered := adminapi.TierSizes{}, t.Options.Configs.Tiered()
+	if !tiered && q.view.Backups().Last == 0 { // Nothing was ever uploaded.
+		return nil
+	}
 	for p := range q.view.Partitions(t) {
 		if f := stats(p); !f.Unknown {
 			addToTier(&sum, &f, tiered)

@@ -188,8 +188,8 @@ func TestMetricsWithAHangingLoop(t *testing.T) {
 			w.scrape(0).is(0, `scrape_source_up{source="shard_0"`).is(1, `replicas{shard="metadata"`, "stored_messages", "consumer_groups_unmeasured")
 		}
 		waiting := l.inbox.take(nil)
-		if len(waiting) != 4 {
-			w.Errorf("ten scrapes left %d questions at the loop, want one for its figures, one for problems, one for lag and a step of the scrub", len(waiting))
+		if len(waiting) != 5 {
+			w.Errorf("ten scrapes left %d questions at the loop, want one for its figures, one for problems, one for lag, one of the cold tier and a step of the scrub", len(waiting))
 		}
 		for _, f := range waiting {
 			l.Post(f)

@@ -131,7 +131,8 @@ func (s *Service) step(ctx context.Context) (replicas, segments int) {
 		return 0, 0
 	}
 	s.takeResults() // before the states are read, which then show the effects
-	states, ok := clock.Await(ctx, s.o.Clock, s.mover.deadline(), s.o.Replicas.TierStates)
+	// With a deadline, the questions would pile up at a loop that hangs.
+	states, ok := clock.Await(ctx, s.o.Clock, time.Time{}, s.o.Replicas.TierStates)
 	if !ok {
 		return 0, 0
 	}

@@ -125,8 +125,14 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 		return got.Code
 	}
 	isLost := func() bool { return got.Code == galgo.CodeCannotReadMessage && got.Unread[0].From < stats.UploadedEnd }
+	again := func(storeAway bool) (lacking bool) {
+		if storeAway {
+			return g.caller.fetcher.TryCached(g.caller.ctx, attempt)
+		}
+		return g.awaitStore(attempt)
+	}
 	var passed []queue.Run
-	for lacking := g.awaitStore(attempt); lacking || isLost(); lacking = g.caller.fetcher.TryCached(g.caller.ctx, attempt) {
+	for lacking := g.awaitStore(attempt); lacking || isLost(); lacking = again(lacking) {
 		if got.hasBegun() {
 			got.Code = galgo.CodeOK
 			break

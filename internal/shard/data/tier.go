@@ -215,15 +215,16 @@ func (t *Tier) run(g *dataGroup, job func() error, done func(error)) {
 
 // isFinalForUploads reports whether an op records an upload, or may drop or replace a segment. Objects are deleted because of
 // such ops, so a power loss must not take them back (O2).
-// The feature level does not count, because a backup may get the op before it learns of the level.
-func (g *dataGroup) isFinalForUploads(p *vsr.Prepare) bool {
+// Uploads show level 5 too, because a backup may get the op before its metadata has that level.
+func (g *dataGroup) isFinalForUploads(p *vsr.Prepare, hs *Histories) bool {
+	mayBeUploaded := func() bool { return hs.enabled() || g.tier().HasUploads() }
 	switch p.Operation {
 	case partition.OpUploaded, partition.OpAdopt:
 		return true
 	case partition.OpTruncate, partition.OpDeleteRecords, partition.OpPurge, partition.OpPurgeMessages:
-		return true
+		return mayBeUploaded()
 	case partition.OpRewritten:
-		return g.machine.Store().Rewriter().MaySwap(p.Offset, p.Body)
+		return mayBeUploaded() && g.machine.Store().Rewriter().MaySwap(p.Offset, p.Body)
 	}
 	return false
 }
