@@ -13,6 +13,8 @@ import (
 const (
 	// claimTimeout is how long a reader may take to ask again. So long its entry keeps its place in the queue, and then in memory.
 	claimTimeout = time.Second
+	// pollTimeout replaces it in memory for a reader that does not wait. It exceeds the pauses of those that poll.
+	pollTimeout = 300 * time.Millisecond
 	// claimLinger is how long the entry stays after that, for others that have waited, and for a request that reads twice.
 	claimLinger = 20 * time.Millisecond
 
@@ -128,9 +130,16 @@ func (e *entry) Release() {
 }
 
 // reserve keeps an entry that has just been loaded for its reader. Otherwise the next load in the queue would take its memory.
-func (e *entry) reserve() {
+//
+// The time of a reader that does not wait counts from its last question. Readers that have given up would otherwise add up their
+// times, and so make more readers give up.
+func (e *entry) reserve(waited bool) {
+	left := claimTimeout
+	if !waited {
+		left = max(pollTimeout-e.cache.o.Clock.Now().Sub(e.usedAt).Abs(), 0)
+	}
 	e.pin()
-	e.reservation = e.cache.o.Clock.AfterFunc(claimTimeout, e.Release)
+	e.reservation = e.cache.o.Clock.AfterFunc(left, e.Release)
 }
 
 func (e *entry) claim() {

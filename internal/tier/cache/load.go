@@ -143,7 +143,7 @@ func (l *load) finish(e *entry, err error) (woken []*func()) {
 		e.state, e.content, c.failure = loaded, l.result, nil
 		c.latency += (min(l.took, l.timeout) - c.latency) / 8
 		if len(woken) > 0 || e.asked > 1 { // A reader that has asked once and does not wait may never return.
-			e.reserve()
+			e.reserve(len(woken) > 0)
 		}
 	case l.lost:
 		e.state, e.err = unreadable, err
