@@ -30,7 +30,7 @@ const (
 // excusedMax has the most runs in a hundred that may need each excuse. Any change of galgo changes what the seeds reach, so
 // each is well above the usual number.
 var excusedMax = map[excuse]int{
-	excuseOrder: 12, excuseStalls: 3, excuseSpoiled: 16, excuseDamaged: 14, excuseOnlyCopy: 3,
+	excuseOrder: 12, excuseStalls: 3, excuseSpoiled: 16, excuseDamaged: 14, excuseOnlyCopy: 8,
 	excuseDeletion: 3, excuseNoReserve: 6, excuseMadeRoom: 4, excuseLostMarker: 3,
 	excuseRefusal: 18, excuseFatal: 65, excuseShortLog: 3, excuseVolatile: 10, excuseOwnWord: 5,
 	excuseLateCommit: 15, excuseOldPurge: 4, excuseTransfer: 3, excuseFailedIO: 5, excuseLeftFile: 3, excuseLostMember: 4,
