@@ -125,8 +125,9 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 		return got.Code
 	}
 	isLost := func() bool { return got.Code == galgo.CodeCannotReadMessage && got.Unread[0].From < stats.UploadedEnd }
+	began := g.caller.now()
 	again := func(storeAway bool) (lacking bool) {
-		if storeAway {
+		if storeAway || g.caller.now().Sub(began) > g.Lease/4 {
 			return g.caller.fetcher.TryCached(g.caller.ctx, attempt)
 		}
 		return g.awaitStore(attempt)
