@@ -222,6 +222,22 @@ func (r *reader) take(record *kgo.Record) {
 	r.positions[record.Topic][record.Partition] = kgo.NewOffset().At(record.Offset + 1)
 }
 
+// awaitBeyondEnds waits until the reader has a record of each partition that was sent after the call.
+func (r *reader) awaitBeyondEnds(at *kafkaClient, topic string) {
+	ends, err := at.ends(topic)
+	at.run.check(err)
+	at.run.eventually("the reader gets new records of "+topic, func() error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		for i, end := range ends[topic] {
+			if position := r.positions[topic][i].EpochOffset().Offset; position <= end.Offset {
+				return fmt.Errorf("it is at %d in partition %d, which ended at %d", position, i, end.Offset)
+			}
+		}
+		return nil
+	})
+}
+
 func (r *reader) snapshot() map[string]int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

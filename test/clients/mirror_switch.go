@@ -74,6 +74,7 @@ func runMirrorOfBusyLoss(p *programRun) {
 		p.check(n.cmd.Process.Signal(syscall.SIGSTOP))
 		s.source.awaitOutput("orders", 50)
 	}
+	s.readers[ownPositions].awaitBeyondEnds(s.source, "orders")
 	source.end()
 	s.streams.kill()
 	s.stopWriters(true)
