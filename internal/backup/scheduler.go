@@ -251,9 +251,10 @@ func (s *Scheduler) backUp(ctx context.Context, before metadata.Backups) {
 func (s *Scheduler) supervise(ctx context.Context, a *attempt) (*archive.Manifest, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	s.o.Clock.Go(func() {
-		for reported := s.o.Clock.Now(); clock.Sleep(ctx, s.o.Clock, pollInterval); {
-			records, now := s.o.Metadata.View().Backups(), s.o.Clock.Now()
+	c := s.o.Clock // The task may outlive the attempt.
+	c.Go(func() {
+		for reported := c.Now(); clock.Sleep(ctx, c, pollInterval); {
+			records, now := s.o.Metadata.View().Backups(), c.Now()
 			if leader, known := s.o.Metadata.MetadataLeader(); records.Token != a.records.Token || known && leader != s.o.Cluster.Self {
 				cancel(errReplaced)
 			} else if s.closed.Load() == a.records.Series { // No node uploads a segment until there is a new one.

@@ -53,7 +53,9 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 			t.Errorf("the export goes on at %d after %v, %v", e.from, e.failure, err)
 		}
 
+		s.mu.Lock()
 		r.calls = nil
+		s.mu.Unlock()
 		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
 		if code := r.readNew(&found, 1, new(r.stats()), true); code != galgo.CodeOK || found.To == 0 {
 			t.Errorf("once the store is back, the scan reaches %d, %v", found.To, code)
@@ -76,7 +78,9 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 				return q.Strategy.Value < 2
 			}
 		})
+		s.mu.Lock()
 		r.calls, g.Runs, g.Log.Stats.UploadedEnd = nil, []queue.Run{{To: 3}}, 3
+		s.mu.Unlock()
 		if code := g.Read(1<<20, func(*fetch.Messages) {}); code != galgo.CodeOK || queue.Count(g.Runs) != 1 || len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack {
 			t.Errorf("behind a lost object, the worker gets %+v, %v", g.Runs, code)
 		}
