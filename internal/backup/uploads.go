@@ -135,7 +135,7 @@ func (a *attempt) planCurrent(ctx context.Context) (*snapshot, *plan, error) {
 func hasLocalRetention(view *metadata.View, group uint64) bool {
 	p, _ := view.PartitionOf(group)
 	t, _ := view.TopicOf(p)
-	return t.Options.Configs.LocalRetention().Enabled
+	return t.Options.Configs.Tiered()
 }
 
 // mayEvict reports whether the disk can be expected to make room by itself. Its free space then rises and falls all the time.

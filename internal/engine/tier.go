@@ -38,7 +38,7 @@ func (t *Tier) enabledIn(view *metadata.View) *enabledGroups {
 	found, topics := &enabledGroups{op: view.Op(), byShard: make([][]vsr.GroupID, len(t.e.data))}, int64(0)
 	for stream := range view.Streams() {
 		for topic := range view.Topics(stream) {
-			if topics++; !topic.Options.Configs.LocalRetention().Enabled {
+			if topics++; !topic.Options.Configs.Tiered() {
 				continue
 			}
 			for p := range view.Partitions(topic) {

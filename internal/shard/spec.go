@@ -59,6 +59,6 @@ func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bo
 		ID: vsr.GroupID(p.Group), Incarnation: p.CreatedRevision, Stream: p.Stream, Topic: p.Topic, Partition: p.ID,
 		SegmentSize: o.SegmentSize, MessagesToSave: o.MessagesRequiredToSave, BytesToSave: o.SizeOfMessagesRequiredToSave,
 		Preallocate: o.PreallocateSegments, PurgeGeneration: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil},
-		Restoring: v.IsRestoring(t), Mirrored: v.IsMirroredGroup(group), Emptied: p.WasEmptied(), Tiered: o.Configs.LocalRetention().Enabled,
+		Restoring: v.IsRestoring(t), Mirrored: v.IsMirroredGroup(group), Emptied: p.WasEmptied(), Tiered: o.Configs.Tiered(),
 	}, o, true
 }

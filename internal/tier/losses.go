@@ -45,7 +45,7 @@ func (s *Service) encodeLost() (b []byte) {
 }
 
 func decodeLost(b []byte) (lost []partition.Upload) {
-	for one := range slices.Chunk(b, len(partition.Upload{}.Append(nil))) {
+	for one := range slices.Chunk(b, partition.UploadSize) {
 		if u, err := partition.DecodeUpload(one); err == nil {
 			lost = append(lost, u)
 		}

@@ -75,7 +75,7 @@ func (s *Service) fitTier(p *plan) (warnings []string) {
 	return shortened(warnings, "%d more topics lose local_retention too")
 }
 
-func (t *plannedTopic) hasLocalRetention() bool { return t.Options.Configs.LocalRetention().Enabled }
+func (t *plannedTopic) hasLocalRetention() bool { return t.Options.Configs.Tiered() }
 
 // localBytes returns the space that the plan needs on a disk. A topic with local_retention makes room while it is imported.
 func (p *plan) localBytes() (n uint64) {

@@ -85,7 +85,7 @@ func (c Caller) mayHaveColdData() bool {
 		return false
 	}
 	for p := range view.AllPartitions() {
-		if t, _ := view.TopicOf(p); t.Options.Configs.LocalRetention().Enabled || mayHaveUploads(c.StatsOf(p)) {
+		if t, _ := view.TopicOf(p); t.Options.Configs.Tiered() || mayHaveUploads(c.StatsOf(p)) {
 			return true
 		}
 	}

@@ -263,7 +263,7 @@ func (p *planner) planPartition(q *metadata.Partition, all copies) {
 func usesTier(v *metadata.View, byGroup map[vsr.GroupID]copies) bool {
 	for q := range v.AllPartitions() {
 		t, _ := v.TopicOf(q)
-		if t.Options.Configs.LocalRetention().Enabled || slices.ContainsFunc(byGroup[vsr.GroupID(q.Group)], func(c copyOn) bool { return c.Uploads }) {
+		if t.Options.Configs.Tiered() || slices.ContainsFunc(byGroup[vsr.GroupID(q.Group)], func(c copyOn) bool { return c.Uploads }) {
 			return true
 		}
 	}
