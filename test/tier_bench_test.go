@@ -143,7 +143,7 @@ func (c coldBench) download(b *testing.B) time.Duration {
 	}
 	for _, o := range objects {
 		for at := int64(0); at < o.Size; at += part {
-			reads <- func(buffer []byte) error { return store.ReadAt(b.Context(), o.Name, buffer[:min(part, o.Size-at)], at) }
+			reads <- func(buffer []byte) error { return store.ReadAt(b.Context(), o.Name, at, buffer[:min(part, o.Size-at)]) }
 		}
 	}
 	close(reads)

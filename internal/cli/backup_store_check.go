@@ -123,7 +123,7 @@ func (c *storeCheck) probe(ctx context.Context, store objstore.Store) {
 	got, err := store.Get(ctx, name, size)
 	c.note("get", "the bytes are the same", firstError(err, unless(bytes.Equal(got, data), "the store returns other bytes than it was given")))
 	part := make([]byte, 1000)
-	err = store.ReadAt(ctx, name, part, size/2)
+	err = store.ReadAt(ctx, name, size/2, part)
 	c.note("range", "the bytes are the same", firstError(err, unless(bytes.HasPrefix(data[size/2:], part), "the store returns other bytes than those of the range")))
 	entries, err := store.List(ctx, "")
 	c.note("list", "it has the new object", firstError(err, unless(slices.Contains(entries, objstore.Entry{Name: name, Size: size}), "the list lacks the new object, or has another size")))

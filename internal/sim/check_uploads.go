@@ -65,9 +65,12 @@ func (s *directStore) Get(_ context.Context, name string, _ int64) ([]byte, erro
 	return data, nil
 }
 
-func (s *directStore) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *directStore) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	data, err := s.Get(ctx, name, 0)
-	copy(b, data[min(int(offset), len(data)):])
+	data = data[min(int(offset), len(data)):]
+	for _, b := range into {
+		data = data[copy(b, data):]
+	}
 	return err
 }
 

@@ -106,7 +106,7 @@ func FindBackup(ctx context.Context, store objstore.Store, id ID) error {
 		return err
 	}
 	index := id.Series.path(Indexes, m.IndexObject())
-	return named(index, store.ReadAt(ctx, index, make([]byte, 1), 0))
+	return named(index, store.ReadAt(ctx, index, 0, make([]byte, 1)))
 }
 
 // Matching returns the backups that an id can mean. A number alone may match one in each series.

@@ -58,7 +58,7 @@ func (s *Series) ReadExtent(ctx context.Context, p *Partition, e *Extent) (block
 	codec := s.blocks(Packs, e.Pack.Object)
 	b := make([]byte, e.Length)
 	err = rereading(func() error {
-		if err = s.store.ReadAt(ctx, codec.name, b, int64(e.Position)); err == nil {
+		if err = s.store.ReadAt(ctx, codec.name, int64(e.Position), b); err == nil {
 			blocks, err = codec.split(b, e.Position)
 		}
 		return err

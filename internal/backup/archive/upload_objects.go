@@ -100,13 +100,21 @@ func (k Block) describes(batches []byte) bool {
 
 // ReadBlocks returns the batches of the blocks from..to-1, which must be of one piece, with one request. It has verified them
 // against the map. They may share memory with buffer, which it uses if that has room for StoredBytes.
-func (s *Series) ReadBlocks(ctx context.Context, u partition.Upload, m *Map, from, to int, buffer []byte) (blocks [][]byte, err error) {
+func (s *Series) ReadBlocks(ctx context.Context, u partition.Upload, m *Map, from, to int, buffer []byte) ([][]byte, error) {
+	length := int(s.StoredBytes(m, from, to))
+	return s.ReadBlocksInto(ctx, u, m, from, to, slices.Grow(buffer[:0], length)[:length])
+}
+
+// ReadBlocksInto is ReadBlocks with buffers that each have the exact StoredBytes of the next one or more blocks.
+func (s *Series) ReadBlocksInto(ctx context.Context, u partition.Upload, m *Map, from, to int, buffers ...[]byte) (blocks [][]byte, err error) {
 	codec := s.pieceObject(u, m.Blocks[from].Piece)
-	position, length := s.StoredBytes(m, int(m.Blocks[from].pieceStart), from), int(s.StoredBytes(m, from, to))
-	buffer = slices.Grow(buffer[:0], length)[:length]
+	position := s.StoredBytes(m, int(m.Blocks[from].pieceStart), from)
 	err = rereading(func() error {
-		if err = s.store.ReadAt(ctx, codec.name, buffer, int64(position)); err == nil {
-			blocks, err = codec.split(buffer, position)
+		blocks, err = nil, s.store.ReadAt(ctx, codec.name, int64(position), buffers...)
+		for i, at := 0, position; i < len(buffers) && err == nil; i++ {
+			var some [][]byte
+			some, err = codec.split(buffers[i], at)
+			blocks, at = append(blocks, some...), at+uint64(len(buffers[i]))
 		}
 		if err == nil && !slices.EqualFunc(m.Blocks[from:to], blocks, Block.describes) {
 			return fmt.Errorf("%w: the blocks at byte %d are not those of the map", ErrCorrupt, position)
@@ -123,5 +131,5 @@ func (s *Series) ReadBlocks(ctx context.Context, u partition.Upload, m *Map, fro
 func (s *Series) FindPiece(ctx context.Context, u partition.Upload, m *Map, n uint32) error {
 	name := s.pieceObject(u, n).name
 	from, to := m.Piece(n)
-	return named(name, s.store.ReadAt(ctx, name, make([]byte, 1), int64(s.StoredBytes(m, from, to)-1)))
+	return named(name, s.store.ReadAt(ctx, name, int64(s.StoredBytes(m, from, to)-1), make([]byte, 1)))
 }

@@ -48,8 +48,8 @@ func (c counting) Get(ctx context.Context, name string, limit int64) ([]byte, er
 	return data, c.counters.Get.count(len(data), err)
 }
 
-func (c counting) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
-	return c.counters.Get.count(len(b), c.store.ReadAt(ctx, name, b, offset))
+func (c counting) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
+	return c.counters.Get.count(TotalLen(into), c.store.ReadAt(ctx, name, offset, into...))
 }
 
 func (c counting) List(ctx context.Context, dir string) ([]Entry, error) {

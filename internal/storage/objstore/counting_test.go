@@ -13,7 +13,7 @@ func TestRequestsAreCountedByKind(t *testing.T) {
 	var counters objstore.Counters
 	ctx, s := t.Context(), objstore.Counting(memstore.New(clock.System{}, nil), &counters)
 	s.Put(ctx, "a", []byte("abc"))
-	s.ReadAt(ctx, "a", make([]byte, 2), 0)
+	s.ReadAt(ctx, "a", 0, make([]byte, 2))
 	s.Get(ctx, "missing", 9)
 	s.Get(ctx, "a", 1)
 	s.Delete(ctx, "a")

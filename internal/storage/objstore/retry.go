@@ -70,8 +70,8 @@ func (r *retrying) Get(ctx context.Context, name string, limit int64) (data []by
 	return data, err
 }
 
-func (r *retrying) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
-	return r.retry(ctx, func() error { return r.store.ReadAt(ctx, name, b, offset) })
+func (r *retrying) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
+	return r.retry(ctx, func() error { return r.store.ReadAt(ctx, name, offset, into...) })
 }
 
 func (r *retrying) List(ctx context.Context, dir string) (entries []Entry, err error) {

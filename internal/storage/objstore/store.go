@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 )
 
 // Errors of a Store. Any other error is temporary, and the request may be retried.
@@ -31,8 +32,8 @@ type Store interface {
 	Put(ctx context.Context, name string, data []byte) error
 	// Get returns an object of at most limit bytes.
 	Get(ctx context.Context, name string, limit int64) ([]byte, error)
-	// ReadAt fills b with the bytes of an object from offset on.
-	ReadAt(ctx context.Context, name string, b []byte, offset int64) error
+	// ReadAt fills one buffer after the other with the bytes of an object from offset on, in one request.
+	ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error
 	// List returns the objects and directories that are directly in dir, sorted by name. dir has no trailing slash, and
 	// is "" for the top. A directory that does not exist is empty.
 	List(ctx context.Context, dir string) ([]Entry, error)
@@ -40,6 +41,24 @@ type Store interface {
 	Delete(ctx context.Context, name string) error
 	// String returns the URL of the store, without credentials.
 	String() string
+}
+
+// TotalLen returns the number of bytes that Store.ReadAt reads into some buffers.
+func TotalLen(buffers [][]byte) (n int) {
+	for _, b := range buffers {
+		n += len(b)
+	}
+	return n
+}
+
+// Fill is io.ReadFull for one buffer after the other.
+func Fill(from io.Reader, buffers [][]byte) error {
+	for _, b := range buffers {
+		if _, err := io.ReadFull(from, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Entry is an object or a directory in a listing.

@@ -26,7 +26,8 @@ const (
 
 type slowStore struct {
 	*memstore.Store
-	hangs atomic.Bool // once
+	hangs  atomic.Bool // once
+	blocks atomic.Int64
 }
 
 func (s *slowStore) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
@@ -34,12 +35,13 @@ func (s *slowStore) Get(ctx context.Context, name string, limit int64) ([]byte, 
 	return s.Store.Get(ctx, name, limit)
 }
 
-func (s *slowStore) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *slowStore) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	if time.Sleep(roundTrip); s.hangs.Swap(false) {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	return s.Store.ReadAt(ctx, name, b, offset)
+	s.blocks.Add(int64(len(into)))
+	return s.Store.ReadAt(ctx, name, offset, into...)
 }
 
 // rig has a block of about 4 KiB for each offset.
@@ -123,8 +125,8 @@ func TestReplayLoadsEachBlockOnceAndAhead(t *testing.T) {
 			r.must(r.read(offset, 2))
 		}
 		trips, reads := int(time.Since(began)/roundTrip), r.store.Counts().Reads-before
-		if t.Log(trips, "round trips"); trips > len(r.batches)/24 || reads != 1+len(r.segments)+len(r.batches) {
-			t.Errorf("%d blocks take %d round trips and %d requests", len(r.batches), trips, reads)
+		if t.Log(trips, "round trips"); trips > len(r.batches)/24 || reads > len(r.batches)/4 || int(r.store.blocks.Load()) != len(r.batches) {
+			t.Errorf("%d blocks take %d round trips, and %d requests for %d blocks", len(r.batches), trips, reads, r.store.blocks.Load())
 		}
 	})
 }
@@ -198,6 +200,26 @@ func TestLostObjectIsReportedUntilItIsBack(t *testing.T) {
 			r.must(r.read(0, 2))
 		})
 	}
+}
+
+func TestCorruptBlockSparesTheOthersOfItsRequest(t *testing.T) {
+	withRig(t, 1, 1<<20, func(t *testing.T, r *rig) {
+		for _, name := range r.store.Names() {
+			if object, _ := r.store.Object(name); strings.HasSuffix(name, ".4") {
+				object[len(object)/4]++
+				r.store.SetObject(name, object)
+			}
+		}
+		var failed []int
+		for offset := range r.batches {
+			if r.read(offset, 2) != nil {
+				failed = append(failed, offset)
+			}
+		}
+		if time.Sleep(time.Minute); len(failed) != 1 || r.blocks.requests != 0 {
+			t.Errorf("offsets %v fail, and %d requests remain", failed, r.blocks.requests)
+		}
+	})
 }
 
 func TestRequestThatHangsIsRepeated(t *testing.T) {

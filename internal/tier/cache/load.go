@@ -46,24 +46,39 @@ func (b *buffer) free() {
 	}
 }
 
-// load reads one entry from the store, without the lock.
+// load reads a map, or consecutive blocks of one piece, with one request and without the lock.
 type load struct {
-	key
+	key     // of the first entry
+	entries []*entry
 	cache   *Cache
 	blocks  *archive.Map // nil if it is the map that is loaded
 	timeout time.Duration
 	turn    time.Duration
 
-	result content
-	took   time.Duration
-	lost   bool // the error is that of a missing or corrupt object
+	results []content // for each entry
+	took    time.Duration
+	lost    bool // the error is that of a missing or corrupt object
 }
 
-func (l *load) run(e *entry) {
+func (l *load) run() {
 	c := l.cache
 	if l.turn > 0 {
 		clock.Sleep(c.life, c.o.Clock, l.turn)
 	}
+	err := l.request()
+	if !l.lost || len(l.entries) == 1 {
+		l.finish(err, true)
+		return
+	}
+	for i, e := range l.entries { // The neighbours of a corrupt block stay readable.
+		single := load{key: e.key, entries: l.entries[i : i+1], cache: c, blocks: l.blocks, timeout: l.timeout}
+		single.finish(single.request(), i == len(l.entries)-1)
+	}
+}
+
+// request repeats an attempt that is slow, and reports one that fails.
+func (l *load) request() error {
+	c := l.cache
 	slow, err := l.attempt()
 	for n := 1; slow && n < attemptsMax; n++ {
 		l.timeout *= timeoutFactor
@@ -77,9 +92,7 @@ func (l *load) run(e *entry) {
 	case c.o.Unreadable != nil:
 		c.o.Unreadable(l.upload, err)
 	}
-	for _, wake := range l.finish(e, err) {
-		(*wake)()
-	}
+	return err
 }
 
 func (l *load) report(err error) {
@@ -108,39 +121,63 @@ func (l *load) attempt() (slow bool, err error) {
 }
 
 func (l *load) read(ctx context.Context, series *archive.Series) (err error) {
+	l.results = make([]content, len(l.entries))
 	if l.block == theMap {
-		l.result.blocks, err = series.ReadMap(ctx, l.upload)
+		l.results[0].blocks, err = series.ReadMap(ctx, l.upload)
 		return err
 	}
-	var pooled *buffer
-	var into []byte
-	if bufferSize(l.blocks.Blocks[l.block].Bytes) == bufferBytes {
-		pooled = buffers.Get().(*buffer)
-		into = pooled[:]
+	into := make([][]byte, len(l.entries))
+	for i, e := range l.entries {
+		stored := series.StoredBytes(l.blocks, e.block, e.block+1)
+		if bufferSize(l.blocks.Blocks[e.block].Bytes) == bufferBytes && stored <= bufferBytes {
+			l.results[i].buffer = buffers.Get().(*buffer)
+			into[i] = l.results[i].buffer[:stored]
+		} else {
+			into[i] = make([]byte, stored)
+		}
 	}
-	read, err := series.ReadBlocks(ctx, l.upload, l.blocks, l.block, l.block+1, into)
-	if err != nil || series.Encrypted() { // Decrypted batches have memory of their own.
-		pooled.free()
-		pooled = nil
-	}
-	if err == nil {
-		l.result = content{batches: read[0], buffer: pooled}
+	read, err := series.ReadBlocksInto(ctx, l.upload, l.blocks, l.block, l.block+len(into), into...)
+	for i := range l.results {
+		result := &l.results[i]
+		if err != nil || series.Encrypted() { // Decrypted batches have memory of their own.
+			result.buffer.free()
+			result.buffer = nil
+		}
+		if err == nil {
+			result.batches = read[i]
+		}
 	}
 	return err
 }
 
-// finish gives the entry its result, and returns the watches to wake.
-func (l *load) finish(e *entry, err error) (woken []*func()) {
+// finish gives the entries their results, and wakes their readers. last says that it ends what the pool counts as a request.
+func (l *load) finish(err error, last bool) {
 	c := l.cache
+	var woken []*func()
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	for i := range l.entries {
+		woken = append(woken, l.settle(i, err)...)
+	}
+	if last {
+		l.entries[0].pool.requests--
+	}
+	c.startQueued()
+	c.mu.Unlock()
+	for _, wake := range woken {
+		(*wake)()
+	}
+}
+
+// settle gives an entry its result, and returns the watches to wake.
+func (l *load) settle(i int, err error) (woken []*func()) {
+	c, e := l.cache, l.entries[i]
 	woken, e.watches = e.watches, nil
-	if e.pool.requests--; err != nil {
+	if err != nil {
 		e.pool.used -= e.bytes
 	}
 	switch {
 	case err == nil:
-		e.state, e.content, c.failure = loaded, l.result, nil
+		e.state, e.content, c.failure = loaded, l.results[i], nil
 		c.latency += (min(l.took, l.timeout) - c.latency) / 8
 		if len(woken) > 0 || e.asked > 1 { // A reader that has asked once and does not wait may never return.
 			e.reserve(len(woken) > 0)
@@ -156,6 +193,5 @@ func (l *load) finish(e *entry, err error) (woken []*func()) {
 		c.remove(e)
 	}
 	e.unpin()
-	c.startQueued()
 	return woken
 }

@@ -12,7 +12,7 @@ const (
 	// while less than one probe in a hundred is late.
 	slowDownPart, speedUpPart = 8, 800
 	// Loads always get pacedRateMin bytes per second, and catchUpFactor times what is produced.
-	pacedRateMin  = 64 << 20
+	pacedRateMin  = 32 << 20
 	catchUpFactor = 2
 )
 

@@ -40,10 +40,10 @@ func (p *pool) removeIdle(e *entry) {
 	}
 }
 
-// admits reports whether the load of an entry can start now.
-func (p *pool) admits(e *entry) bool {
+// admits reports whether the load of so many bytes can start now.
+func (p *pool) admits(bytes int64) bool {
 	pinned := p.used - p.idleBytes
-	return p.requests < p.requestsMax && (pinned == 0 || pinned+e.bytes <= p.size)
+	return p.requests < p.requestsMax && (pinned == 0 || pinned+bytes <= p.size)
 }
 
 // leastUseful returns an idle entry. There must be one.
@@ -61,7 +61,7 @@ func (c *Cache) startQueued() {
 			if e := p.queue[0]; len(e.watches) == 0 && c.o.Clock.Now().Sub(e.usedAt) > claimTimeout {
 				c.remove(e)
 				e.unpin()
-			} else if p.admits(e) {
+			} else if p.admits(e.bytes) {
 				c.start(e)
 			} else {
 				break
@@ -78,10 +78,17 @@ func (c *Cache) noteUnread(k key) {
 	c.unread[k] = true
 }
 
-// start makes room for an entry that its pool admits, and loads it.
-func (c *Cache) start(e *entry) {
-	p := e.pool
-	for p.used > 0 && p.used+e.bytes > p.size {
+func bytesOf(entries []*entry) (bytes int64) {
+	for _, e := range entries {
+		bytes += e.bytes
+	}
+	return bytes
+}
+
+// start makes room for the entries of a load that their pool admits, and runs it.
+func (c *Cache) start(entries ...*entry) {
+	e, p, bytes := entries[0], entries[0].pool, bytesOf(entries)
+	for p.used > 0 && p.used+bytes > p.size {
 		old := p.leastUseful(c.o.Clock.Now())
 		p.removeIdle(old)
 		p.used -= old.bytes
@@ -90,11 +97,11 @@ func (c *Cache) start(e *entry) {
 			c.noteUnread(old.key)
 		}
 	}
-	p.used, p.requests = p.used+e.bytes, p.requests+1
+	p.used, p.requests = p.used+bytes, p.requests+1
 	c.peak.Store(max(c.peak.Load(), c.maps.used+c.blocks.used))
-	l := load{cache: c, key: e.key, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(e.bytes/slowRate)*time.Second}
+	l := load{cache: c, key: e.key, entries: entries, timeout: max(timeoutMin, timeoutFactor*c.latency) + time.Duration(bytes/slowRate)*time.Second}
 	if e.parent != nil {
-		l.blocks, l.turn = e.parent.blocks, c.turnOf(e.bytes)
+		l.blocks, l.turn = e.parent.blocks, c.turnOf(bytes)
 	}
-	c.o.Clock.Go(func() { l.run(e) })
+	c.o.Clock.Go(l.run)
 }

@@ -13,7 +13,10 @@ const (
 	// The window of a replay grows by this factor whenever its reader had to wait, so a slow reader keeps a small one.
 	windowGrowth = 4
 	// windowBlocksMax bounds a window, in blocks of full size.
-	windowBlocksMax = 64
+	windowBlocksMax = 128
+	// A store charges money and time for each request, so one asks for up to runBlocksMax blocks. A connection has a limited
+	// rate, so a window is still spread over windowRequestsMin.
+	runBlocksMax, windowRequestsMin = 8, 8
 )
 
 // replay is a reader that has finished a block, and is expected at an offset.
@@ -65,20 +68,42 @@ func (c *Cache) readAhead(r replay, ahead []partition.ColdSegment) {
 			distance += int64(s.Size)
 			continue
 		}
-		blocks := m.blocks.Blocks
-		for i := sort.Search(len(blocks), func(i int) bool { return blocks[i].Next > r.next }); i < len(blocks) && distance <= 2*r.window; i++ {
-			if distance += int64(max(blocks[i].Bytes, min(bufferSize(blocks[i].Bytes), s.Upload.Layout.BlockSize()))); distance <= r.window {
-				c.startAhead(c.blockEntry(m, i))
-			}
-		}
+		distance = c.readBlocksAhead(r, m, distance)
 	}
 }
 
-// startAhead reports whether an entry is present or on its way. It leaves some requests to readers that wait, and never passes one.
-func (c *Cache) startAhead(e *entry) bool {
-	if p := e.pool; e.state == absent && len(p.queue) == 0 && p.requests < p.requestsMax/8*7 && p.admits(e) && c.life.Err() == nil {
-		c.add(e)
-		c.start(e)
+// readBlocksAhead is readAhead for one map, at a distance from the reader. It returns the distance that it has reached.
+// A run that the end of the window cuts short waits until the window has moved.
+func (c *Cache) readBlocksAhead(r replay, m *entry, distance int64) int64 {
+	blocks, blockSize := m.blocks.Blocks, m.upload.Layout.BlockSize()
+	runBytes := min(r.window/windowRequestsMin, runBlocksMax*int64(blockSize))
+	var run []*entry
+	for i := sort.Search(len(blocks), func(i int) bool { return blocks[i].Next > r.next }); i < len(blocks) && distance <= 2*r.window; i++ {
+		if distance += int64(max(blocks[i].Bytes, min(bufferSize(blocks[i].Bytes), blockSize))); distance > r.window {
+			continue
+		}
+		e := c.blockEntry(m, i)
+		if e.state == absent {
+			run = append(run, e)
+		}
+		endsPiece := i+1 == len(blocks) || blocks[i+1].Piece != blocks[i].Piece
+		if len(run) > 0 && (e.state != absent || endsPiece || bytesOf(run) >= runBytes) {
+			c.startAhead(run...)
+			run = nil
+		}
 	}
-	return e.state != absent
+	return distance
+}
+
+// startAhead reports whether the entries of a load are present or on their way. It leaves some requests to readers that wait, and
+// never passes one.
+func (c *Cache) startAhead(entries ...*entry) bool {
+	first := entries[0]
+	if p := first.pool; first.state == absent && len(p.queue) == 0 && p.requests < p.requestsMax/8*7 && p.admits(bytesOf(entries)) && c.life.Err() == nil {
+		for _, e := range entries {
+			c.add(e)
+		}
+		c.start(entries...)
+	}
+	return first.state != absent
 }

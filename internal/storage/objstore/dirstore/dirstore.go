@@ -216,13 +216,13 @@ func (s *Store) Get(ctx context.Context, name string, limit int64) (data []byte,
 }
 
 // ReadAt implements objstore.Store.
-func (s *Store) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *Store) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	return s.read(ctx, name, func(f *os.File, size int64) error {
-		if offset < 0 || offset > size-int64(len(b)) {
-			return fmt.Errorf("%w: it has %d bytes, and so no %d at byte %d", objstore.ErrNotFound, size, len(b), offset)
+		length := int64(objstore.TotalLen(into))
+		if offset < 0 || offset > size-length {
+			return fmt.Errorf("%w: it has %d bytes, and so no %d at byte %d", objstore.ErrNotFound, size, length, offset)
 		}
-		_, err := f.ReadAt(b, offset)
-		return err
+		return objstore.Fill(io.NewSectionReader(f, offset, length), into)
 	})
 }
 

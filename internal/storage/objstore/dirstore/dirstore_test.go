@@ -25,7 +25,7 @@ func TestAnUnusableRootRefusesEveryRequest(t *testing.T) {
 		s := New(filepath.Join(dir, root))
 		_, get := s.Get(ctx, "a/b", 1)
 		_, list := s.List(ctx, "a")
-		for i, err := range []error{s.Put(ctx, "a/b", nil), get, s.ReadAt(ctx, "a/b", make([]byte, 1), 0), list, s.Delete(ctx, "a/b")} {
+		for i, err := range []error{s.Put(ctx, "a/b", nil), get, s.ReadAt(ctx, "a/b", 0, make([]byte, 1)), list, s.Delete(ctx, "a/b")} {
 			if !errors.Is(err, objstore.ErrRefused) {
 				t.Errorf("%s, request %d: got %v, want a refusal", root, i, err)
 			}

@@ -222,14 +222,17 @@ func (s *Store) Get(ctx context.Context, name string, limit int64) (data []byte,
 }
 
 // ReadAt implements objstore.Store.
-func (s *Store) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *Store) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	return s.request(ctx, &s.counts.Reads, func(objects map[string][]byte) error {
 		object, ok := objects[name]
-		if !ok || offset < 0 || offset > int64(len(object)-len(b)) {
+		if !ok || offset < 0 || offset > int64(len(object)-objstore.TotalLen(into)) {
 			return objstore.ErrNotFound
 		}
-		copy(b, object[offset:])
-		clear(b[len(s.deliver(b)):])
+		rest := object[offset:]
+		for _, b := range into {
+			rest = rest[copy(b, rest):]
+			clear(b[len(s.deliver(b)):])
+		}
 		return nil
 	})
 }

@@ -27,7 +27,7 @@ func (s *Store) List(ctx context.Context, dir string) ([]objstore.Entry, error) 
 	for i, e := range entries {
 		class, suspect := classes[i]
 		if _, known := tiers[class]; suspect && !known {
-			switch err := s.ReadAt(ctx, path.Join(dir, e.Name), make([]byte, 1), 0); {
+			switch err := s.ReadAt(ctx, path.Join(dir, e.Name), 0, make([]byte, 1)); {
 			case err == nil:
 				tiers[class] = objstore.Online
 			case objstore.IsTemporary(err):

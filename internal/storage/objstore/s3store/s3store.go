@@ -197,10 +197,10 @@ func (s *Store) Get(ctx context.Context, name string, limit int64) (data []byte,
 }
 
 // ReadAt implements objstore.Store.
-func (s *Store) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *Store) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	var options minio.GetObjectOptions
-	end := offset + int64(len(b))
-	if len(b) == 0 {
+	end := offset + int64(objstore.TotalLen(into))
+	if end == offset {
 		return nil
 	} else if offset < 0 || options.SetRange(offset, end-1) != nil {
 		return fmt.Errorf("%w: no object has a byte %d", objstore.ErrNotFound, offset)
@@ -217,10 +217,9 @@ func (s *Store) ReadAt(ctx context.Context, name string, b []byte, offset int64)
 		case first != offset:
 			return fmt.Errorf("%w: it ignores ranges: it sent the bytes from %d on, not from %d", objstore.ErrRefused, first, offset)
 		case last >= -1 && last < end-1:
-			return fmt.Errorf("%w: it has %d bytes, and so no %d at byte %d", objstore.ErrNotFound, last+1, len(b), offset)
+			return fmt.Errorf("%w: it has %d bytes, and so no %d at byte %d", objstore.ErrNotFound, last+1, end-offset, offset)
 		}
-		_, err = io.ReadFull(body, b)
-		return err
+		return objstore.Fill(body, into)
 	})
 }
 

@@ -124,7 +124,7 @@ func TestAWebServerIsNoEmptyStore(t *testing.T) {
 
 func TestAnIgnoredRangeIsRefused(t *testing.T) {
 	s := open(t, mock(t, func(w http.ResponseWriter, _ *http.Request) { respond(w, 200, "application/octet-stream", "content") }))
-	if err := s.ReadAt(t.Context(), "a", make([]byte, 2), 3); kindOf(err) != objstore.ErrRefused {
+	if err := s.ReadAt(t.Context(), "a", 3, make([]byte, 2)); kindOf(err) != objstore.ErrRefused {
 		t.Errorf("got %v, want a refusal", err)
 	}
 }

@@ -53,14 +53,14 @@ func Conform(t *testing.T, s objstore.Store) {
 	expect("get above the limit", err, objstore.ErrTooLarge)
 	for _, r := range [][2]int64{{0, 1}, {0, size}, {size - 1, 1}, {4097, 1 << 20}} {
 		b := make([]byte, r[1])
-		if err := s.ReadAt(ctx, "a/large", b, r[0]); err != nil || !bytes.Equal(b, large[r[0]:][:r[1]]) {
+		if err := s.ReadAt(ctx, "a/large", r[0], b[:len(b)/3], b[len(b)/3:]); err != nil || !bytes.Equal(b, large[r[0]:][:r[1]]) {
 			t.Fatalf("read %d bytes at %d: %v, or other bytes", r[1], r[0], err)
 		}
 	}
 	for _, offset := range []int64{size - 1, size, size + 1, -1} {
-		expect("read beyond the object", s.ReadAt(ctx, "a/large", make([]byte, 2), offset), objstore.ErrNotFound)
+		expect("read beyond the object", s.ReadAt(ctx, "a/large", offset, make([]byte, 2)), objstore.ErrNotFound)
 	}
-	expect("read in a missing object", s.ReadAt(ctx, "a/none", make([]byte, 1), 0), objstore.ErrNotFound)
+	expect("read in a missing object", s.ReadAt(ctx, "a/none", 0, make([]byte, 1)), objstore.ErrNotFound)
 
 	for _, name := range []string{"a/large", "a/large", "none/none"} {
 		expect("delete "+name, s.Delete(ctx, name), nil)

@@ -47,11 +47,11 @@ func (s *Unmounted) Get(ctx context.Context, name string, limit int64) ([]byte, 
 }
 
 // ReadAt implements objstore.Store.
-func (s *Unmounted) ReadAt(ctx context.Context, name string, b []byte, offset int64) error {
+func (s *Unmounted) ReadAt(ctx context.Context, name string, offset int64, into ...[]byte) error {
 	if s.isEmpty() {
 		return objstore.ErrNotFound
 	}
-	return s.Store.ReadAt(ctx, name, b, offset)
+	return s.Store.ReadAt(ctx, name, offset, into...)
 }
 
 // List implements objstore.Store.
