@@ -46,6 +46,8 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 		}
 		if len(r.calls) != 1 || r.calls[0].steps[0].Action != queue.GiveBack || r.calls[0].steps[0].To != 1 || r.calls[0].steps[0].State != queue.Retrying {
 			t.Error("the cold message is not given back")
+		} else if ms := r.calls[0].steps[0].Time; ms != Millis(postponementMin) {
+			t.Errorf("one slow load postpones the message by %d ms", ms)
 		}
 
 		e := export{source: r.source}
@@ -62,7 +64,7 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 		}
 
 		// The store works again, but the message is not in the cache.
-		time.Sleep(postponement)
+		time.Sleep(postponementMax)
 		away.Store(true)
 		time.AfterFunc(time.Millisecond, func() { away.Store(false) })
 		g.Runs = []queue.Run{{To: 1}}
@@ -85,4 +87,20 @@ func TestColdMessagesAreNeitherPassedNorSpent(t *testing.T) {
 			t.Errorf("behind a lost object, the worker gets %+v, %v", g.Runs, code)
 		}
 	})
+}
+
+func TestPostponementGrowsWithTheOutage(t *testing.T) {
+	var o storeOutage
+	now := time.Unix(1e9, 0)
+	for range 10 {
+		now = now.Add(o.pause(now) + stallTimeout)
+		o.extend(now)
+	}
+	if got := o.pause(now); got != postponementMax {
+		t.Errorf("a long outage pauses the waits for %v", got)
+	}
+	now = now.Add(time.Minute)
+	if o.extend(now); o.pause(now) != postponementMin {
+		t.Errorf("the next outage begins with %v", o.pause(now))
+	}
 }

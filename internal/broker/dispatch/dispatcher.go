@@ -34,8 +34,7 @@ type dispatcher struct {
 	watches atomic.Bool // the runner learns of new messages; a shard clears it, without the lock
 	// readSize is the bytes of a message in a read that had no room for its take. It fades with each read that had.
 	readSize atomic.Int64
-	// storeAwayUntil, in Unix ms, keeps grants from waiting for the object store after one has done so in vain.
-	storeAwayUntil atomic.Int64
+	outage   storeOutage
 
 	calls   []*call
 	waiting list.List // of *call: the takes that wait for messages, oldest first

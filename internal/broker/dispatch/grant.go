@@ -113,9 +113,6 @@ func (g *Grant) Read(bytes int, use func(*fetch.Messages)) galgo.Code {
 	return galgo.CodeOK
 }
 
-// postponement is how long messages that the object store has not delivered stay out of the takes.
-const postponement = 5 * time.Second
-
 // readRuns postpones the messages that the object store does not deliver, which costs them no attempt: it may return, and a
 // replica may repair a lost object. It passes half of the rest at a time, so the readable ones behind them get their turn.
 func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
@@ -133,10 +130,14 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 		return g.awaitStore(attempt)
 	}
 	var passed []queue.Run
+	postponement := postponementMin
 	for lacking := g.awaitStore(attempt); lacking || isLost(); lacking = again(lacking) {
 		if got.hasBegun() {
 			got.Code = galgo.CodeOK
 			break
+		}
+		if postponement = max(postponement, g.from.outage.pause(g.caller.now())); !lacking { // A repair takes its time.
+			postponement = postponementMax
 		}
 		first := rest.Unread[0].From
 		below := first + (rest.Unread[len(rest.Unread)-1].To-first+1)/2
@@ -150,7 +151,7 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 	}
 	g.post(queue.Step{Action: queue.GiveBack, State: queue.Retrying, Time: Millis(postponement)}, passed)
 	if len(got.Found) > 0 && got.Found[0].From < stats.ColdEnd {
-		g.from.storeAwayUntil.Store(0)
+		g.from.outage.end()
 	}
 	return got
 }
@@ -158,7 +159,7 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 // awaitStore repeats a read that lacks cold messages, for a small part of the lease.
 func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
 	f := g.caller.fetcher
-	if lacking = f.TryCached(g.caller.ctx, attempt); !lacking || g.caller.now().UnixMilli() < g.from.storeAwayUntil.Load() {
+	if lacking = f.TryCached(g.caller.ctx, attempt); !lacking || g.from.outage.pause(g.caller.now()) > 0 {
 		return lacking
 	}
 	ctx, cancel := context.WithCancel(g.caller.ctx) // It also ends the wait for the memory that was lent.
@@ -169,7 +170,7 @@ func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
 		return false
 	}
 	if lacking {
-		g.from.storeAwayUntil.Store(g.caller.now().Add(postponement).UnixMilli())
+		g.from.outage.extend(g.caller.now())
 	}
 	return lacking
 }
@@ -192,17 +193,18 @@ func ReadRuns(ctx context.Context, f *fetch.Fetcher, log *fetch.Log, runs []queu
 	for full := false; len(got.Unread) > 0 && !full && got.Code == galgo.CodeOK; {
 		first, empty := got.Unread[0], true
 		var span fetch.Span
-		read := func() {
+		read := func() galgo.Code {
 			span, got.Code = f.ReadLog(ctx, log, fromOffset(log, first.From), uint32(min(first.Len(), queue.LeasedMax)), bytes-got.Bytes, func(m *fetch.Messages) {
 				if empty, full = false, got.Bytes > 0 && got.Bytes+m.Bytes > bytes; !full && got.note(m) {
 					got.Bytes += m.Bytes
 					use(m)
 				}
 			})
+			return got.Code
 		}
 		if !got.hasBegun() {
 			read()
-		} else if len(f.TryCold(read)) > 0 {
+		} else if f.TryCached(ctx, read) {
 			got.Code = galgo.CodeOK
 			break
 		}

@@ -46,9 +46,10 @@ func (f *Fetcher) TryCold(reads func()) (missed Loads) {
 // TryCached is RetryCold for a caller that will not wait or ask again soon. It starts no load on this node, because the cache
 // would keep that for it, and so delay the loads for which readers do wait.
 func (f *Fetcher) TryCached(ctx context.Context, attempt func() galgo.Code) (lacking bool) {
+	outer := f.cold.cachedOnly
 	f.cold.cachedOnly = true
 	_, lacking = f.RetryCold(ctx, 0, attempt)
-	f.cold.cachedOnly = false
+	f.cold.cachedOnly = outer
 	return lacking
 }
 
