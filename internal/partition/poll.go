@@ -45,6 +45,9 @@ type (
 // UploadTimesMax is the most segments in Plan.Uploads.
 const UploadTimesMax = segment.UploadTimesMax
 
+// PendingPauseMax is the longest pause of a reader between two polls that end with a Pending.
+const PendingPauseMax = segment.PendingPauseMax
+
 // ErrStale is the error of a Plan that can no longer be read. The caller polls again.
 var ErrStale = segment.ErrStale
 

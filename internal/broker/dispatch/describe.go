@@ -48,7 +48,7 @@ func describe(ctx context.Context, f *fetch.Fetcher, source Source, status queue
 	if d.Ready > 0 {
 		if first := min(status.Lowest[queue.Backlog], status.Next); h.time == 0 || h.epoch != status.Epoch || h.offset != first {
 			if *h = (head{epoch: status.Epoch, offset: first}); ctx.Err() == nil {
-				f.Briefly(ctx, func() galgo.Code {
+				f.RetryColdForReport(ctx, func() galgo.Code {
 					spot, _, code := f.Peek(ctx, p, galgo.FromOffset(first), true)
 					h.time = spot.Time
 					return code

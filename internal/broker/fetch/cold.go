@@ -16,8 +16,8 @@ const (
 	ColdWait = 5 * time.Second
 	// BriefWait is for work that can do without the messages, or that keeps others waiting.
 	BriefWait = 300 * time.Millisecond
-	// A load that cannot be watched, such as that of another node, is asked for after pauses that grow within these bounds.
-	coldPauseMin, coldPauseMax = 5 * time.Millisecond, 250 * time.Millisecond
+	// A load that cannot be watched, such as that of another node, is asked for after pauses that grow from this one.
+	coldPauseMin = 5 * time.Millisecond
 )
 
 // Loads are what some reads lack from the object store.
@@ -90,8 +90,8 @@ func (f *Fetcher) RetryCold(ctx context.Context, limit time.Duration, attempt fu
 	}
 }
 
-// Briefly is RetryCold for the figures of a report. It waits only at the start of the request, which may have many more to make.
-func (f *Fetcher) Briefly(ctx context.Context, attempt func() galgo.Code) (code galgo.Code, lacking bool) {
+// RetryColdForReport is RetryCold for the figures of a report. It waits only at the start of the request, which may have many more to make.
+func (f *Fetcher) RetryColdForReport(ctx context.Context, attempt func() galgo.Code) (code galgo.Code, lacking bool) {
 	return f.RetryCold(ctx, f.briefWait(), attempt)
 }
 
@@ -131,7 +131,7 @@ func (f *Fetcher) WatchLoads(loads Loads, wake func()) (stop func()) {
 		}
 	}
 	if len(stops) < len(loads) {
-		f.cold.pause = min(max(f.cold.pause*5/4, coldPauseMin), coldPauseMax)
+		f.cold.pause = min(max(f.cold.pause*5/4, coldPauseMin), partition.PendingPauseMax)
 		timer := f.service.cfg.Clock.AfterFunc(f.cold.pause, wake)
 		stops = append(stops, func() { timer.Stop() })
 	}

@@ -10,25 +10,25 @@ import (
 	"galgo/internal/partition"
 )
 
-// stretch is the offsets [from, to) of a Log, in which no record is later than most, in ms.
-type stretch struct {
+// timedRange is the offsets [from, to) of a Log, in which no record is later than most, in ms.
+type timedRange struct {
 	from, to uint64
 	most     int64
 }
 
-// unbounded is stretch.most of what is not uploaded.
+// unbounded is timedRange.most of what is not uploaded.
 const unbounded = math.MaxInt64
 
 // scan searches a span. It reads only those uploaded segments that can have the record.
 func (s *timeSearch) scan(span Span) galgo.Code {
-	all, code := s.stretches(span)
+	all, code := s.timedRanges(span)
 	if s.time == Newest {
-		slices.SortStableFunc(all, func(a, b stretch) int { return cmp.Compare(b.most, a.most) })
+		slices.SortStableFunc(all, func(a, b timedRange) int { return cmp.Compare(b.most, a.most) })
 	}
 	for i := 0; i < len(all) && code == galgo.CodeOK && s.found == notFound; i++ {
 		switch best := (timedOffset{int64(all[i].from), all[i].most}); {
 		case s.wants(best), s.time == Newest && best.beats(s.newest):
-			code = s.scanStretch(all[i], span)
+			code = s.scanRange(all[i], span)
 		default:
 			s.pass(block{newest: best})
 		}
@@ -36,8 +36,8 @@ func (s *timeSearch) scan(span Span) galgo.Code {
 	return code
 }
 
-// scanStretch gives each stretch but the last an index of its own, so that the retry of a long search gets further there too.
-func (s *timeSearch) scanStretch(part stretch, of Span) galgo.Code {
+// scanRange gives each range but the last an index of its own, so that the retry of a long search gets further there too.
+func (s *timeSearch) scanRange(part timedRange, of Span) galgo.Code {
 	log := indexedLog{group: s.log.Group(), generation: of.Generation, appendTime: s.appendTime, uncommitted: s.log.Uncommitted}
 	index := &s.fetcher.service.times
 	if part.most != unbounded || part.to < of.End {
@@ -46,12 +46,12 @@ func (s *timeSearch) scanStretch(part stretch, of Span) galgo.Code {
 	return s.scanIndexed(index, log, Span{First: part.from, End: part.to})
 }
 
-// stretches divides a span at the bounds of its uploaded segments.
-func (s *timeSearch) stretches(span Span) (all []stretch, _ galgo.Code) {
+// timedRanges divides a span at the bounds of its uploaded segments.
+func (s *timeSearch) timedRanges(span Span) (all []timedRange, _ galgo.Code) {
 	base, next := s.log.Base(), span.First
 	add := func(to uint64, most int64) {
 		if to = min(to, span.End); to > next {
-			all, next = append(all, stretch{next, to, most}), to
+			all, next = append(all, timedRange{next, to, most}), to
 		}
 	}
 	stats, _ := s.fetcher.backend.Stats(s.log.Group())

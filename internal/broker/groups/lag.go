@@ -172,7 +172,7 @@ func (m *LagMeter) measurePartition(ctx context.Context, c *Consumer, remote *re
 		lag.Offset, lag.Time = was.Offset, was.Time
 	default:
 		var spot position.Spot
-		_, timeIsCold = c.fetcher.Briefly(ctx, func() galgo.Code {
+		_, timeIsCold = c.fetcher.RetryColdForReport(ctx, func() galgo.Code {
 			spot, span, code = c.fetcher.Peek(ctx, p, galgo.FromOffset(lag.Offset), true)
 			return code
 		})

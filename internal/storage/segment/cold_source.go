@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"sync"
+	"time"
 )
 
 // ColdSource has the blocks of uploaded segments. It is safe for concurrent use, and no method waits for the object store.
@@ -49,6 +50,9 @@ type Pending struct {
 	// Cause is the current failure of the store, or nil.
 	Cause error
 }
+
+// PendingPauseMax is the longest pause of a reader that has no Pending.Watch. A ColdSource keeps what it has loaded for longer.
+const PendingPauseMax = 250 * time.Millisecond
 
 func (p *Pending) Error() string {
 	if p.Cause != nil {
