@@ -123,11 +123,13 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	r.conn.Fetcher().UseLogsAhead(session.ahead.logs)
 	r.afterwards(f.release)
 	r.encoded = func(frame []byte) (net.Buffers, int) { return f.keepFrame(frame, q.IsFlexible()) }
-	deadline := time.Now().Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
+	began := time.Now()
+	deadline := began.Add(min(time.Duration(q.MaxWaitMillis)*time.Millisecond, fetchWaitMax))
 	last := q.MaxWaitMillis <= 0 || q.MinBytes <= 0 || len(all) == 0
 	for f.readAll(all, last); !last && !f.urgent && f.plain < int(q.MinBytes); f.readAll(all, last) {
 		last = !f.await(int(q.MinBytes)-f.plain, deadline)
 	}
+	f.awaitCold(all, began.Add(fetch.BriefWait))
 	if f.forMirror {
 		f.findGaps()
 	}
@@ -397,6 +399,14 @@ func (f *fetching) await(bytes int, deadline time.Time) bool {
 		logs[i] = f.parts[i].log.Log
 	}
 	return f.conn.Fetcher().AwaitLogs(f.ctx, logs, uint64(bytes), deadline, loads...)
+}
+
+// awaitCold delays a response that is empty for lack of cold records, even beyond the wait that the consumer allows, as a slow disk
+// would. The consumer would otherwise ask again at full speed. Records of any partition end the delay.
+func (f *fetching) awaitCold(all []*fetchPartition, deadline time.Time) {
+	for more := true; more && len(f.loads) > 0 && f.fetchBuffer == nil && !f.urgent && time.Now().Before(deadline); f.readAll(all, true) {
+		more = f.await(1, deadline)
+	}
 }
 
 func (f *fetching) release() {

@@ -36,9 +36,9 @@ func TestFetchOfAColdPartition(t *testing.T) {
 	b := broker.New(broker.Options{Hasher: hasher, Logger: log}, node)
 	client, server := net.Pipe()
 	go New(b, &cfg, nil, log).Serve(t.Context(), b.NewID(), framePipe{server})
-	ask := func(partitions int32) []kmsg.FetchResponseTopicPartition {
+	ask := func(partitions, wait int32) []kmsg.FetchResponseTopicPartition {
 		q := kmsg.NewPtrFetchRequest()
-		q.Version, q.MinBytes, q.MaxWaitMillis, q.Topics = 4, 1, 60_000, []kmsg.FetchRequestTopic{{Topic: "s.t"}}
+		q.Version, q.MinBytes, q.MaxWaitMillis, q.Topics = 4, 1, wait, []kmsg.FetchRequestTopic{{Topic: "s.t"}}
 		for i := range partitions {
 			q.Topics[0].Partitions = append(q.Topics[0].Partitions, kmsg.FetchRequestTopicPartition{Partition: i, PartitionMaxBytes: 1 << 20})
 		}
@@ -54,11 +54,15 @@ func TestFetchOfAColdPartition(t *testing.T) {
 		}
 		return response.Topics[0].Partitions
 	}
-	if got := ask(2); got[0].ErrorCode != 0 || got[0].HighWatermark != 1 || len(got[0].RecordBatches) > 0 || len(got[1].RecordBatches) == 0 {
+	if got := ask(2, 60_000); got[0].ErrorCode != 0 || got[0].HighWatermark != 1 || len(got[0].RecordBatches) > 0 || len(got[1].RecordBatches) == 0 {
 		t.Errorf("beside a hot partition: %+v", got)
 	}
+	began := time.Now()
+	if got := ask(1, 0); got[0].ErrorCode != 0 || time.Since(began) < fetch.BriefWait {
+		t.Errorf("a consumer that allows no wait can ask again after %v: %+v", time.Since(began), got)
+	}
 	time.AfterFunc(50*time.Millisecond, func() { away.Store(false) })
-	if got := ask(1); len(got[0].RecordBatches) == 0 {
+	if got := ask(1, 60_000); len(got[0].RecordBatches) == 0 {
 		t.Errorf("after the load: %+v", got)
 	}
 }
