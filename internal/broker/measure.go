@@ -34,10 +34,10 @@ func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, ma
 		clock = position.ProducerClock
 	}
 	answers := make([]position.Answer, len(questions))
-	for i := 0; i < len(questions) && code == galgo.CodeOK; i++ {
+	code = q.conn.fetcher.Overlap(q.ctx, len(questions), func(i int) (code galgo.Code) {
 		p, ok := q.view.Partition(t, questions[i].Partition)
 		if !ok {
-			return nil, galgo.CodePartitionNotFound
+			return galgo.CodePartitionNotFound
 		}
 		code = galgo.CodeTransientNotAccepted
 		q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() {
@@ -45,7 +45,8 @@ func (q *Query) Measure(stream, topic galgo.Identifier, questions []Question, ma
 				answers[i], code = answer(q.ctx, &q.conn.fetcher, p, &questions[i], clock)
 			}
 		})
-	}
+		return code
+	})
 	return answers, code
 }
 

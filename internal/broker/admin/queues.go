@@ -172,20 +172,29 @@ func (c queueCall) planSeek(r adminapi.QueueSeek) ([]adminapi.QueueMove, error) 
 		if now == nil {
 			return nil, galgo.Errorf(galgo.CodeTransientNotAccepted, "queue %q has not moved, because %s; try again", c.Name, unavailable([]uint32{p.ID}))
 		}
-		to, err := c.locate(p, r.To, position.Clock(r.Clock))
-		if err != nil {
-			return nil, err
+		moves[i] = adminapi.QueueMove{Partition: p.ID, From: now.StartOffset()}
+	}
+	ends := make([]uint64, len(moves))
+	code := c.Conn().Fetcher().Overlap(c.Context(), len(moves), func(i int) (code galgo.Code) {
+		moves[i].To, ends[i], code = c.locate(sources[i].Partition, r.To, position.Clock(r.Clock))
+		return code
+	})
+	if code != galgo.CodeOK {
+		return nil, broker.ErrorOf(code)
+	}
+	for i, m := range moves {
+		if r.To.Kind == galgo.PollFromOffset && r.To.Value > ends[i] {
+			return nil, galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, r.To.Value, m.Partition, ends[i])
 		}
 		// Even a seek into the past skips delayed messages, because their offsets say when they were sent.
-		if now.StartOffset() < to && !r.Force && !r.DryRun {
-			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, now.StartOffset(), p.ID)
+		if m.From < m.To && !r.Force && !r.DryRun {
+			return nil, galgo.Errorf(metadata.GroupInUse, "queue %q has not moved, because it would skip unfinished messages, which may be delayed ones, from offset %d of partition %d on; seek to that offset, or force the seek", c.Name, m.From, m.Partition)
 		}
-		moves[i] = adminapi.QueueMove{Partition: p.ID, From: now.StartOffset(), To: to}
 	}
 	return moves, nil
 }
 
-func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock position.Clock) (offset uint64, err error) {
+func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock position.Clock) (offset, end uint64, failure galgo.Code) {
 	if clock == position.ProducerClock { // A sample could finish messages that the user wants delivered.
 		clock = position.ExactClock
 	}
@@ -195,11 +204,9 @@ func (c queueCall) locate(p *metadata.Partition, to galgo.PollingStrategy, clock
 		if code == galgo.CodeOK && to.Kind == galgo.PollLast && to.Value > 0 {
 			spot.Offset, _, code = f.CountBack(c.Context(), p, span, span.End, to.Value)
 		}
-		if offset, err = spot.Offset, broker.ErrorOf(code); err == nil && to.Kind == galgo.PollFromOffset && to.Value > span.End {
-			err = galgo.Errorf(galgo.CodeInvalidOffset, "queue %q cannot move to offset %d, because partition %d ends at %d", c.Name, to.Value, p.ID, span.End)
-		}
+		offset, end, failure = spot.Offset, span.End, code
 	})
-	return offset, err
+	return offset, end, failure
 }
 
 func describeMoves(moves []adminapi.QueueMove) string {

@@ -29,6 +29,7 @@ type coldState struct {
 	cachedOnly bool // see TryCached
 	missed     Loads
 	pause      time.Duration
+	worker     *worker // during a job of Overlap
 	// These are given up during a wait.
 	lent  int64
 	pacer *scanner
@@ -106,20 +107,27 @@ func (f *Fetcher) Lend(charge int64) (end func()) {
 }
 
 func (f *Fetcher) awaitLoads(ctx context.Context, loads Loads, deadline time.Time) (arrived bool) {
-	cfg, woken := &f.service.cfg, clock.NewSignal()
-	defer f.WatchLoads(loads, woken.Notify)()
-	defer f.waiter.Waits().Start().Stop()
+	cfg := &f.service.cfg
 	f.waiter.Flush()
 	cfg.Memory.Release(f.cold.lent)
 	pacer := f.endScans()
-	arrived = cfg.Clock.Wait(ctx, woken, deadline)
-	if pacer != nil {
-		f.beginScans(ctx, pacer)
-	}
+	arrived = f.waitForAny(ctx, loads, deadline)
+	defer f.waiter.Waits().Start().Stop()
+	f.beginScans(ctx, pacer)
 	if f.cold.lent > 0 && cfg.Memory.Acquire(ctx, f.cold.lent) != nil {
 		cfg.Memory.Adjust(f.cold.lent) // Its owner is about to release it.
 	}
 	return arrived && ctx.Err() == nil
+}
+
+func (f *Fetcher) waitForAny(ctx context.Context, loads Loads, deadline time.Time) bool {
+	if w := f.cold.worker; w != nil {
+		return w.wait(loads, deadline)
+	}
+	woken := clock.NewSignal()
+	defer f.WatchLoads(loads, woken.Notify)()
+	defer f.waiter.Waits().Start().Stop()
+	return f.service.cfg.Clock.Wait(ctx, woken, deadline)
 }
 
 // WatchLoads calls wake, at most once for each load, when the reads are worth repeating. wake must not block.

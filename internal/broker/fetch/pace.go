@@ -85,7 +85,7 @@ func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
 }
 
 func (f *Fetcher) beginScans(ctx context.Context, s *scanner) {
-	if s.running.Acquire(ctx, 1) == nil {
+	if s != nil && s.running.Acquire(ctx, 1) == nil {
 		f.cold.pacer = s
 	}
 }

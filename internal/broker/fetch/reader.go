@@ -163,11 +163,8 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 		return code
 	}
 	r.cursors = slices.DeleteFunc(r.cursors, func(l *cursor) bool { return !r.survives(view, t, l) })
-	locate := func() galgo.Code { return cmp.Or(r.addCursors(ctx, view, t, from), r.locateStops(ctx)) }
-	if cmp.Or(r.reading.Clock, position.ServerClock) == position.ServerClock { // Each search is one read, so all partitions can wait for the object store together.
-		code, _ = r.fetcher.RetryCold(ctx, await.RetryTimeout, locate)
-	} else {
-		code = locate()
+	if code = r.addCursors(ctx, view, t, from); code == galgo.CodeOK {
+		code = r.locateStops(ctx)
 	}
 	if code == galgo.CodeOK {
 		r.op, r.created = view.Op(), t.CreatedAt
@@ -175,51 +172,45 @@ func (r *Reader) follow(ctx context.Context, view *metadata.View, from galgo.Pol
 	return code
 }
 
-func (r *Reader) addCursors(ctx context.Context, view *metadata.View, t *metadata.Topic, from galgo.PollingStrategy) (failure galgo.Code) {
+func (r *Reader) addCursors(ctx context.Context, view *metadata.View, t *metadata.Topic, from galgo.PollingStrategy) galgo.Code {
 	id, end := uint32(0), t.Partitions
 	if only := r.reading.Partition; only.Present {
 		id, end = only.ID, only.ID+1
 	}
+	var lacking []uint32
 	for i := 0; id < end; id++ {
 		if i < len(r.cursors) && r.cursors[i].Partition == id {
 			i++
-			continue
-		}
-		p, _ := view.Partition(t, id)
-		missed := len(r.fetcher.cold.missed)
-		switch l, code := r.newCursor(ctx, p, from); {
-		case code == galgo.CodeOK:
-			r.cursors, i = slices.Insert(r.cursors, i, l), i+1
-		case len(r.fetcher.cold.missed) > missed:
-			failure = code
-		default:
-			return code
+		} else {
+			lacking = append(lacking, id)
 		}
 	}
-	return failure
+	return r.fetcher.Overlap(ctx, len(lacking), func(i int) galgo.Code {
+		p, _ := view.Partition(t, lacking[i])
+		l, code := r.newCursor(ctx, p, from)
+		if code == galgo.CodeOK {
+			at, _ := slices.BinarySearchFunc(r.cursors, p.ID, func(l *cursor, id uint32) int { return cmp.Compare(l.Partition, id) })
+			r.cursors = slices.Insert(r.cursors, at, l)
+		}
+		return code
+	})
 }
 
-func (r *Reader) locateStops(ctx context.Context) (failure galgo.Code) {
+func (r *Reader) locateStops(ctx context.Context) galgo.Code {
 	if r.reading.Until == (galgo.PollingStrategy{}) {
 		return galgo.CodeOK
 	}
-	for _, l := range r.cursors {
+	return r.fetcher.Overlap(ctx, len(r.cursors), func(i int) galgo.Code {
+		l := r.cursors[i]
 		if l.stop != nil && l.partition.PurgeGeneration <= l.Generation {
-			continue
+			return galgo.CodeOK
 		}
-		missed := len(r.fetcher.cold.missed)
 		spot, _, code := r.fetcher.Locate(ctx, l.partition, justAfter(r.reading.Until), r.reading.Clock)
-		r.sampled = r.sampled || spot.Sampled
-		switch {
-		case code == galgo.CodeOK:
+		if r.sampled = r.sampled || spot.Sampled; code == galgo.CodeOK {
 			l.stop = &spot.Offset
-		case len(r.fetcher.cold.missed) > missed:
-			failure = code
-		default:
-			return code
 		}
-	}
-	return failure
+		return code
+	})
 }
 
 // justAfter returns the end of a range that includes the message at an offset or a time.

@@ -38,10 +38,13 @@ func (c *Consumer) Locate(ctx context.Context, who Caller, request *Fetch) ([]Lo
 		f.fenceTogether(ctx)
 	}
 	all := make([]Location, len(request.Targets))
-	for i := 0; i < len(all) && code == galgo.CodeOK; i++ {
-		all[i], code = f.locateTarget(ctx, i)
+	if code != galgo.CodeOK {
+		return all, code
 	}
-	return all, code
+	return all, c.fetcher.Overlap(ctx, len(all), func(i int) (code galgo.Code) {
+		all[i], code = f.locateTarget(ctx, i)
+		return code
+	})
 }
 
 // fenceTogether lets the fences of all targets share their syncs. locateTarget repeats one that fails, and reports that.

@@ -28,27 +28,32 @@ type Move struct {
 // PlanSeek computes the moves of a group in the given partitions; galgo.PollLast means the end. It changes nothing and
 // checks no permission.
 func (c *Consumer) PlanSeek(ctx context.Context, view *metadata.View, g *metadata.ConsumerGroup, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) ([]Move, galgo.Code) {
-	var moves []Move
-	for _, id := range partitions {
+	moves := make([]Move, len(partitions))
+	code := c.fetcher.Overlap(ctx, len(partitions), func(i int) galgo.Code {
+		id := partitions[i]
 		p, ok := view.PartitionAt(g.Stream, g.Topic, id)
 		if !ok {
-			return nil, galgo.CodePartitionNotFound
+			return galgo.CodePartitionNotFound
 		}
 		from, _, code := c.position(ctx, p, g.ID)
 		if code != galgo.CodeOK {
-			return nil, code
+			return code
 		}
 		stored, span, code := c.fetcher.Peek(ctx, p, to, false)
 		if code != galgo.CodeOK {
-			return nil, code
+			return code
 		}
 		target, span, code := c.fetcher.ByClock(ctx, p, to, clock, stored, span)
 		if code != galgo.CodeOK {
-			return nil, code
+			return code
 		}
 		stats, _ := c.cfg.Backend.Stats(p.Group)
 		repeated, skipped := c.fetcher.Count(ctx, p, &stats, target.Offset, from.Offset), c.fetcher.Count(ctx, p, &stats, from.Offset, target.Offset)
-		moves = append(moves, Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), target.Sampled, g.ID, p.Group, span.Generation})
+		moves[i] = Move{id, from.Offset, target.Offset, repeated, skipped, min(stored.Offset, target.End), target.Sampled, g.ID, p.Group, span.Generation}
+		return galgo.CodeOK
+	})
+	if code != galgo.CodeOK {
+		return nil, code
 	}
 	return moves, galgo.CodeOK
 }

@@ -45,16 +45,23 @@ func searchesByTime(t kmsg.ListOffsetsRequestTopic) bool {
 
 func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 	response := kmsg.NewPtrListOffsetsResponse()
-	for _, t := range q.Topics {
-		topic := kmsg.ListOffsetsResponseTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			at, code := r.listOffset(partitionName{topic: t.Topic, index: p.Partition}, p.Timestamp, q.IsolationLevel != readCommitted)
-			topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsResponseTopicPartition{
-				Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
-			})
+	type place struct{ topic, partition int }
+	var all []place
+	for i, t := range q.Topics {
+		response.Topics = append(response.Topics, kmsg.ListOffsetsResponseTopic{Topic: t.Topic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))})
+		for j := range t.Partitions {
+			all = append(all, place{i, j})
 		}
-		response.Topics = append(response.Topics, topic)
 	}
+	r.conn.Fetcher().Overlap(r.ctx, len(all), func(n int) galgo.Code {
+		i, j := all[n].topic, all[n].partition
+		p := &q.Topics[i].Partitions[j]
+		at, code := r.listOffset(partitionName{topic: q.Topics[i].Topic, index: p.Partition}, p.Timestamp, q.IsolationLevel != readCommitted)
+		response.Topics[i].Partitions[j] = kmsg.ListOffsetsResponseTopicPartition{
+			Partition: p.Partition, ErrorCode: code, Offset: at.offset, Timestamp: at.time, LeaderEpoch: leaderEpoch,
+		}
+		return galgo.CodeOK
+	})
 	if asksForPoint(r, &q.UnknownTags) {
 		addEnds(r, q, response)
 	}
