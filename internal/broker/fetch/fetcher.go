@@ -14,6 +14,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/semaphore"
 
@@ -62,7 +63,8 @@ type Service struct {
 	times       TimeIndex
 	uploadTimes TimeIndex // within uploaded segments; it is not saved
 	keys        keyChecks
-	scanners    sync.Map // user id to *scanner
+	scanners    sync.Map     // user id to *scanner
+	unfinished  atomic.Int64 // bytes; see completeLast
 }
 
 func New(cfg Config) *Service {

@@ -79,6 +79,11 @@ func (f *Fetcher) poll(ctx context.Context, p *metadata.Partition, r Request, aw
 		m.release()
 		return f.poll(ctx, p, asked, int64(size))
 	}
+	if code == galgo.CodeOK && err == nil {
+		if code = f.completeLast(ctx, p, &r, m); code != galgo.CodeOK {
+			f.endPoll(&r.PollRequest, 0, false)
+		}
+	}
 	if code == galgo.CodeOK && !f.endPoll(&r.PollRequest, m.Last, err == nil && m.Count > 0) {
 		code = galgo.CodeConsumerGroupPartitionNotOwned
 	}

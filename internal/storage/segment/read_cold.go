@@ -20,13 +20,13 @@ type coldRead struct {
 	uploaded bool          // see Plan.HasUploads
 	// During a read, block is the last one that it has used. A search and the read after it so need only one load.
 	block ColdBlock
-	// whole is for the last messages, whose reader does not ask for the rest of a short reply.
+	// whole is for the last messages, whose reader would have to hold a short reply while it waits for the rest.
 	whole       bool
 	taken, room int // the bytes of the blocks that the read has used, and their Room
 }
 
 // needsNextBlock reports whether the read fails without its next block. Beyond the room of the source it would fail for ever,
-// so that limits a reply as its size does.
+// so the reply ends there, and the reader continues by offset.
 func (p *Plan) needsNextBlock(r *Reply) bool {
 	return r.Count == 0 || p.cold.whole && p.cold.taken <= p.cold.room && r.Bytes < p.bytes
 }
