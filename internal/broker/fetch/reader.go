@@ -87,6 +87,7 @@ type cursor struct {
 
 	nextTime uint64  // of the next message; 0 if it is not known
 	window   *window // during a round
+	cold     bool    // its last read has lacked messages from the object store
 
 	watched atomic.Bool
 	unwatch func()

@@ -46,7 +46,7 @@ func (w *window) fill(m *Messages, capacity int) {
 	}
 }
 
-// Visit is called with a message, which it must not keep. It returns false to end the round.
+// Visit is called with a message, which it must neither keep nor change. It returns false to end the round.
 type Visit func(partition uint32, m *galgo.Message) bool
 
 // round is one call of Read.
@@ -131,8 +131,7 @@ func (o *round) run(visit Visit) (code galgo.Code) {
 	quota := max(o.capacity/len(o.cursors), windowMin)
 	for _, l := range o.cursors {
 		if l.nextTime == 0 && o.mayHaveMessages(l) {
-			missed := len(o.fetcher.cold.missed)
-			if failure := o.load(l, quota); len(o.fetcher.cold.missed) > missed {
+			if failure := o.load(l, quota); l.cold {
 				code = failure // The loads of the other partitions begin too.
 			} else if failure != galgo.CodeOK {
 				return failure
@@ -196,21 +195,21 @@ func (o *round) visitNext(l *cursor, visit Visit) bool {
 func (o *round) load(l *cursor, bytes int) galgo.Code {
 	l.nextTime = 0
 	f, _ := o.fetcher.backend.Stats(l.Group)
+	count, keep := o.count, l.cold && len(o.cursors) > 1
+	if keep {
+		share := min(o.all.excerpts.share(len(o.cursors)), o.capacity)
+		count, bytes = uint32(int64(share)/(MeanSize(&f)+messageBytes))+1, max(share, windowMin)
+	}
 	// A poll returns the oldest of the messages that it selects. To read backwards, estimate how many
 	// messages fit, and halve that until the poll reaches the mark.
-	back := min(uint64(o.count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
+	back := min(uint64(count), uint64(bytes)/(f.SizeBytes/max(f.Messages, 1)+1)*3/4)
 	for ; ; back /= 2 {
-		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: o.count, Bytes: bytes}
+		request := backend.PollRequest{Strategy: galgo.FromOffset(l.Offset), Count: count, Bytes: bytes}
 		if o.reading.Backward {
 			request.Strategy, request.Below, request.Count = galgo.FromLast(), l.Offset, uint32(min(max(back, 1), o.left(l)))
 		}
-		o.drop(l)
-		w, short := windows.Get().(*window), false
-		e, code := o.fetcher.scan(o.ctx, l.partition, request, 0, func(m *Messages) {
-			w.fill(m, o.capacity)
-			short = o.reading.Backward && m.Count < m.plan.Selected()
-		})
-		l.window, o.held = w, o.held+len(w.records)
+		log := excerptLog{l.Group, l.Generation, f.CleanedBelow}
+		e, short, code := o.readWindow(l, request, o.all.excerpts.find(log, l.Offset, o.reading.Backward))
 		if code != galgo.CodeOK {
 			return code
 		}
@@ -220,6 +219,9 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 		l.arrived = f.Arrived
 		purged := e.Generation > l.Generation
 		o.passGap(l, e, f.IntactFrom(e.First))
+		if keep && !purged && !short && len(l.window.records) > 0 {
+			o.all.excerpts.add(log, l.Offset, l.window)
+		}
 		if o.left(l) == 0 || !purged && !short && o.begins(l) {
 			return galgo.CodeOK
 		}
@@ -227,6 +229,27 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 			return galgo.CodeTransientNotAccepted
 		}
 	}
+}
+
+// readWindow replaces the window of a cursor, from an excerpt unless that is nil. short says that a backward read has not
+// reached the mark.
+func (o *round) readWindow(l *cursor, request backend.PollRequest, kept *excerpt) (span Span, short bool, code galgo.Code) {
+	o.drop(l)
+	w := windows.Get().(*window)
+	code, l.cold = o.fetcher.RetryCold(o.ctx, 0, func() (code galgo.Code) {
+		if kept != nil { // Only the partition knows what has been deleted since.
+			_, span, code = o.fetcher.Peek(o.ctx, l.partition, galgo.FromFirst(), false)
+			w.messages = append(w.messages, kept.next(span, l.Offset, int(min(request.Count, uint32(request.Bytes/messageBytes+1))), o.reading.Backward)...)
+			return code
+		}
+		span, code = o.fetcher.scan(o.ctx, l.partition, request, 0, func(m *Messages) {
+			w.fill(m, o.capacity)
+			short = o.reading.Backward && m.Count < m.plan.Selected()
+		})
+		return code
+	})
+	l.window, o.held = w, o.held+len(w.records)
+	return span, short, code
 }
 
 // passGap moves the mark past deleted messages. Those from intact on were aborted.

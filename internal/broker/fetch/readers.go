@@ -22,8 +22,9 @@ const (
 
 // Readers limits the memory and CPU of all Readers of a node.
 type Readers struct {
-	cfg  *Config
-	pool *limits.MemoryPool
+	cfg      *Config
+	pool     *limits.MemoryPool
+	excerpts *excerpts
 
 	turn   *semaphore.Weighted // one search runs at a time
 	rested time.Time           // when the next search may run; guarded by turn
@@ -34,7 +35,8 @@ type Readers struct {
 // NewReaders must be called only once for a node.
 func (s *Service) NewReaders() *Readers {
 	quota := s.cfg.Limits.NewMemoryPool("http_reader_memory", s.cfg.Memory.Size()/readersFraction)
-	return &Readers{cfg: &s.cfg, pool: quota, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
+	kept := &excerpts{cfg: &s.cfg, byLog: map[excerptLog][]*excerpt{}}
+	return &Readers{cfg: &s.cfg, pool: quota, excerpts: kept, turn: semaphore.NewWeighted(1), users: limits.NewPerUser(1)}
 }
 
 // acquire takes the memory for a round of wanted bytes. When memory is short the capacity is smaller, but never below
