@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 )
 
@@ -142,7 +143,13 @@ func TestSearchByTimePassesOverUploads(t *testing.T) {
 }
 
 // The cache has room for one block, and each partition is one.
-func TestMergeOfColdPartitionsNeedsOneLoadForEachMessage(t *testing.T) {
+func TestMergeOfColdPartitionsLoadsEachBlockOnce(t *testing.T) {
+	testColdMerge(t, fetch.Reading{From: galgo.FromFirst()})
+	testColdMerge(t, fetch.Reading{From: galgo.FromLast(), Backward: true})
+}
+
+func testColdMerge(t *testing.T, reading fetch.Reading) {
+	reading.Stream, reading.Topic, reading.Bytes = "s", "t", 1<<20
 	synctest.Test(t, func(t *testing.T) {
 		const partitions, messages = 8, 80
 		r := newRig(t)
@@ -152,10 +159,16 @@ func TestMergeOfColdPartitionsNeedsOneLoadForEachMessage(t *testing.T) {
 			r.send(s, galgo.ToPartition(i%partitions), 0, "old")
 			time.Sleep(time.Millisecond)
 		}
-		held, reserved, loads, seen := uint64(0), false, 0, 0
+		held, reserved, loads, trimmed := uint64(0), false, 0, uint64(0)
 		r.node.Between(func() {
 			r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
-				if q.Count == 0 || q.Group == held {
+				if q.Count == 0 || q.Strategy == galgo.FromOffset(messages/partitions) {
+					reply := r.node.Read(q)
+					q.Plan.First = trimmed
+					done(reply)
+					return true
+				}
+				if q.Group == held {
 					reserved = false
 					return false
 				}
@@ -168,21 +181,35 @@ func TestMergeOfColdPartitionsNeedsOneLoadForEachMessage(t *testing.T) {
 				return true
 			}
 		})
-		reader, _ := r.broker.NewReaders().Open(t.Context(), r.conn.Fetcher(), s.Actor, fetch.Reading{Stream: "s", Topic: "t", From: galgo.FromFirst(), Bytes: 1 << 20})
-		defer reader.Close()
-		for i, last := 0, uint64(0); i < messages; i++ {
-			r.conn.Begin()
-			reader.Read(t.Context(), messages, func(_ uint32, m *galgo.Message) bool {
-				if m.ServerTimestamp < last {
-					t.Errorf("message %d is out of order", seen)
-				}
-				seen, last = seen+1, m.ServerTimestamp
-				return true
-			})
+		readers := r.broker.NewReaders()
+		readPages := func(reading fetch.Reading, from uint64) {
+			var got, want []uint64
+			for i := from; i < messages; i++ {
+				want = append(want, i)
+				r.conn.Begin()
+				reader, _ := readers.Open(t.Context(), r.conn.Fetcher(), s.Actor, reading)
+				reader.Read(t.Context(), 3, func(p uint32, m *galgo.Message) bool {
+					got = append(got, m.Offset*partitions+uint64(p))
+					return true
+				})
+				reading.Marks, reading.Created = slices.Collect(reader.Marks), reader.Created()
+				reader.Close()
+			}
+			if reading.Backward {
+				slices.Reverse(got)
+			}
+			if !slices.Equal(got, want) || loads > partitions {
+				t.Errorf("backward %t: %d loads give %d", reading.Backward, loads, got)
+			}
 		}
-		if t.Log(loads, "loads"); seen != messages || loads > messages+partitions {
-			t.Errorf("%d messages take %d loads", seen, loads)
+		readPages(reading, 0)
+		r.node.Between(func() { trimmed = 4 })
+		readPages(reading, 4*partitions)
+		pool, began := r.broker.Memory(), time.Now()
+		if pool.Acquire(t.Context(), pool.Size()) != nil || time.Since(began) > time.Second {
+			t.Errorf("the largest request waits for %v", time.Since(began))
 		}
+		pool.Release(pool.Size())
 	})
 }
 
@@ -200,30 +227,97 @@ func TestRequestsLoseOnlyTheMemoryThatColdReadsHaveUsed(t *testing.T) {
 	}
 }
 
-func TestColdPartitionsOfAReaderSeekTogether(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, asked := newRig(t), map[uint64]time.Time{}
-		r.makeTopic(20)
-		s := r.conn.Sessionless(new(r.root()), "")
-		r.node.Between(func() {
-			r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
-				if asked[q.Group].IsZero() {
-					asked[q.Group] = time.Now()
+func TestSeeksOverlapColdPartitions(t *testing.T) {
+	ids, at := []uint32{0, 1, 2, 3, 4, 5, 6, 7}, galgo.FromTimestamp(1)
+	for name, seek := range map[string]func(*rig, *broker.Session) galgo.Code{
+		"reader": func(r *rig, s *broker.Session) galgo.Code {
+			reader, code := r.broker.NewReaders().Open(r.t.Context(), r.conn.Fetcher(), s.Actor, fetch.Reading{Stream: "s", Topic: "t", From: at, Clock: position.ProducerClock})
+			defer reader.Close()
+			if marks := slices.Collect(reader.Marks); code == galgo.CodeOK && !slices.EqualFunc(marks, ids, func(m fetch.Mark, id uint32) bool { return m.Partition == id }) {
+				r.t.Errorf("the marks are %v", marks)
+			}
+			return code
+		},
+		"group": func(r *rig, _ *broker.Session) galgo.Code {
+			p, _ := r.node.View().PartitionOf(1)
+			_, code := r.conn.Consumer().PlanSeek(r.t.Context(), r.node.View(), &metadata.ConsumerGroup{Stream: p.Stream, Topic: p.Topic}, ids, at, position.ExactClock)
+			return code
+		},
+		"locate": func(r *rig, s *broker.Session) galgo.Code {
+			f := fetchOf(first(0, 1))
+			f.Targets = nil
+			for _, id := range ids {
+				f.Targets = append(f.Targets, groups.Target{Partition: id, Strategy: at})
+			}
+			_, code := r.conn.Consumer().Locate(r.t.Context(), s.Caller(1), f)
+			return code
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			r.makeTopic(8)
+			s := r.conn.Sessionless(new(r.root()), "")
+			for _, id := range ids {
+				r.send(s, galgo.ToPartition(id), 0, "old")
+			}
+			for i, want := range []galgo.Code{galgo.CodeTransientNotAccepted, galgo.CodeOK} {
+				r.node.MakeColdUntilAllAsk(len(ids) + 1 - i)
+				r.conn.Begin()
+				began := time.Now()
+				if code := seek(r, s); code != want || time.Since(began) > fetch.ColdWait || r.broker.Memory().Usage().Used != 0 {
+					t.Errorf("%s: %v after %v, with %+v; want %v", name, code, time.Since(began), r.broker.Memory().Usage(), want)
 				}
+			}
+		})
+	}
+}
+
+// Each message is a block, and the cache has only the one that was last missed.
+func TestLastColdMessagesEqualLocalOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		r.makeTopic(1)
+		s := r.conn.Sessionless(new(r.root()), "")
+		for range 12 {
+			r.send(s, galgo.ToPartition(0), 0, "old")
+		}
+		p, _ := r.node.View().PartitionOf(1)
+		poll := func(bytes int) ([]byte, galgo.Code) {
+			r.conn.Begin()
+			m, code := r.conn.Fetcher().Poll(t.Context(), p, fetch.Request{PollRequest: backend.PollRequest{Kind: galgo.ConsumerSingle, Strategy: galgo.FromLast(), Count: 10, Bytes: bytes}})
+			if code != galgo.CodeOK {
+				return nil, code
+			}
+			defer m.Release()
+			return slices.Concat(m.Chunks...), code
+		}
+		all, _ := poll(1 << 20)
+		some, _ := poll(len(all)/2 + 9)
+		stats, _ := r.node.Stats(1)
+		stats.UploadedBytes = 1
+		var held galgo.PollingStrategy
+		awayFrom := uint64(12)
+		r.node.Between(func() {
+			r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return stats, true, true }
+			r.node.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
+				q.Bytes = 1
 				reply := r.node.Read(q)
-				if q.Group%3 > 0 && time.Since(asked[q.Group]) < time.Second {
+				if q.Strategy != held || q.Strategy.Value >= awayFrom {
+					held = q.Strategy
 					q.Plan.Receive(q.Group, partition.Received{Pending: true})
 				}
 				done(reply)
 				return true
 			}
 		})
-		r.conn.Begin()
-		began := time.Now()
-		reader, code := r.broker.NewReaders().Open(t.Context(), r.conn.Fetcher(), s.Actor, fetch.Reading{Stream: "s", Topic: "t", From: galgo.FromTimestamp(1), Clock: position.ServerClock})
-		defer reader.Close()
-		if code != galgo.CodeOK || reader.Partitions() != 20 || time.Since(began) > 2*time.Second {
-			t.Errorf("%d partitions after %v: %v", reader.Partitions(), time.Since(began), code)
+		for _, want := range [][]byte{all, some} {
+			if got, code := poll(len(want) + 9); code != galgo.CodeOK || !slices.Equal(got, want) {
+				t.Errorf("%d of %d bytes, %v", len(got), len(want), code)
+			}
+		}
+		r.node.Between(func() { awayFrom = 7 })
+		if got, code := poll(1 << 20); code != galgo.CodeTransientNotAccepted || r.broker.Memory().Usage().Used != 0 {
+			t.Errorf("without the newest blocks: %d bytes, %v, %+v", len(got), code, r.broker.Memory().Usage())
 		}
 	})
 }

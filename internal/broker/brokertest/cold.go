@@ -31,6 +31,23 @@ func (n *Node) MakeCold(group, below uint64) (away *atomic.Bool) {
 	return away
 }
 
+// MakeColdUntilAllAsk makes all reads wait for the object store until so many partitions have had one.
+func (n *Node) MakeColdUntilAllAsk(partitions int) {
+	asked := map[uint64]bool{}
+	n.Between(func() {
+		n.OnPoll = func(q backend.PollRequest, done func(backend.PollReply)) bool {
+			reply := n.Read(q)
+			if q.Count > 0 {
+				if asked[q.Group] = true; len(asked) < partitions {
+					q.Plan.Receive(q.Group, partition.Received{Pending: true})
+				}
+			}
+			done(reply)
+			return true
+		}
+	})
+}
+
 // AddTopic creates the stream "s" and its topic "t", in which each partition has so many batches of one message.
 func (n *Node) AddTopic(t testing.TB, partitions uint32, batches int) {
 	n.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
