@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"galgo"
@@ -41,11 +42,14 @@ type runner struct {
 
 	watchedFrom uint64
 	stopWatch   func()
+
+	loaded        atomic.Bool // what the last scan lacked has arrived from the object store
+	stopLoadWatch func()
 }
 
 func newRunner(d *dispatcher) *runner {
 	cfg := &d.service.cfg
-	r := &runner{dispatcher: d, ctx: d.service.life, clock: cfg.Clock, usedAt: cfg.Clock.Now(), stopWatch: func() {}}
+	r := &runner{dispatcher: d, ctx: d.service.life, clock: cfg.Clock, usedAt: cfg.Clock.Now(), stopWatch: func() {}, stopLoadWatch: func() {}}
 	r.waiter = await.NewWaiter(cfg.Clock, cfg.Timeout, cfg.Isolated, nil)
 	r.fetcher = cfg.Fetch.NewFetcher(&r.waiter)
 	return r
@@ -53,7 +57,7 @@ func newRunner(d *dispatcher) *runner {
 
 // run sends one op at a time. Only a runner writes the status, so it reads that without the lock.
 func (r *runner) run() {
-	defer func() { r.stopWatch() }()
+	defer func() { r.stopWatch(); r.stopLoadWatch() }()
 	for r.isAlive() {
 		stats := r.stats()
 		op := r.source.newOp(&r.settings)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"galgo"
@@ -49,9 +50,10 @@ func (s *Service) isNeglected(status *queue.Status, period time.Duration) bool {
 // scan reads new messages for an op, if the workers or the keeper want more than the backlog has.
 func (r *runner) scan(op *queue.Op, stats *partition.Snapshot) {
 	s, now := r.service, r.clock.Now()
-	if now.Before(r.scanAfter) && r.scanFailure != galgo.CodeOK || r.failure != galgo.CodeOK {
+	if !r.loaded.Swap(false) && now.Before(r.scanAfter) && r.scanFailure != galgo.CodeOK || r.failure != galgo.CodeOK {
 		return
 	}
+	r.stopLoadWatch()
 	s.mu.Lock()
 	wanted, ahead := r.demand(stats), 0
 	wanted -= min(wanted, r.status.Messages[queue.Backlog])
@@ -87,13 +89,21 @@ func (r *runner) readNew(found *scanner, wanted uint64, stats *partition.Snapsho
 	ctx, cancel := r.untilChangesWait()
 	defer cancel()
 	attempt := func() galgo.Code { return r.readInto(ctx, found, wanted, stats) }
-	code, lacking := r.fetcher.RetryCold(ctx, 0, attempt)
-	if lacking && mayWait && found.To == found.From {
-		wanted = 1
-		code, lacking = r.fetcher.RetryCold(ctx, fetch.BriefWait, attempt)
-	}
-	if lacking && found.To > found.From {
+	loads := r.fetcher.TryCold(func() { code = attempt() })
+	switch {
+	case code != galgo.CodeTransientNotAccepted || len(loads) == 0:
+	case found.To > found.From:
 		return galgo.CodeOK
+	case mayWait:
+		wanted = 1
+		if code, _ = r.fetcher.RetryCold(ctx, fetch.BriefWait, attempt); code == galgo.CodeTransientNotAccepted && found.To > found.From {
+			return galgo.CodeOK
+		}
+	default: // The cache keeps the block until the next scan, and other readers may wait for that memory.
+		r.stopLoadWatch = sync.OnceFunc(r.fetcher.WatchLoads(loads, func() {
+			r.loaded.Store(true)
+			r.signal.Notify()
+		}))
 	}
 	return code
 }

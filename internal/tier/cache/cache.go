@@ -66,7 +66,7 @@ type Cache struct {
 	mu           sync.Mutex
 	entries      map[key]*entry
 	maps, blocks pool
-	unread       map[key]bool // dropped before the reader that had asked for them returned
+	unread       map[key]time.Time // dropped before their reader returned, and since when they were idle
 	replays      []replay
 	pace         pace
 	hits, misses uint64
@@ -79,7 +79,7 @@ type Cache struct {
 
 // New returns an empty cache. It makes no request.
 func New(o Options) *Cache {
-	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]bool{}, pace: pace{restraint: speedUpPart}}
+	c := &Cache{o: o, entries: map[key]*entry{}, unread: map[key]time.Time{}, pace: pace{restraint: speedUpPart}}
 	c.maps.size, c.maps.requestsMax = o.Bytes/mapsFraction, mapRequestsMax
 	c.blocks.size, c.blocks.requestsMax = o.Bytes-c.maps.size, blockRequestsMax
 	c.life, c.end = context.WithCancel(context.Background())
@@ -116,6 +116,7 @@ func (c *Cache) Block(q partition.ColdQuery) (none partition.ColdBlock, _ error)
 	}
 	defer c.startQueued()
 	m := c.mapEntry(q.ColdSegment)
+	returned := m.reservation != nil
 	if err := c.take(m, q.Optional); err != nil {
 		return none, err
 	}
@@ -127,6 +128,9 @@ func (c *Cache) Block(q partition.ColdQuery) (none partition.ColdBlock, _ error)
 	}
 	e := c.blockEntry(m, i)
 	if err := c.take(e, q.Optional); err != nil {
+		if returned && e.state == loading { // Who has come back for the map will come back for the block, and need both.
+			e.asked++
+		}
 		return none, err
 	}
 	c.hits, e.finished = c.hits+1, false
@@ -138,7 +142,9 @@ func (c *Cache) take(e *entry, optional bool) error {
 	switch {
 	case e.state == loaded:
 		e.pin()
-		e.claim()
+		if !optional || e.block != theMap { // An optional read does not go on to load the block.
+			e.claim()
+		}
 		return nil
 	case e.state == unreadable:
 		return e.err
@@ -151,7 +157,7 @@ func (c *Cache) take(e *entry, optional bool) error {
 	if e.asked, e.usedAt = e.asked+1, c.o.Clock.Now(); e.asked == 1 {
 		c.misses++
 	}
-	if c.unread[e.key] { // This reader does return, so the entry is kept for it.
+	if e.usedAt.Sub(c.unread[e.key]).Abs() <= claimTimeout { // This reader returns soon enough that the entry can be kept for it.
 		delete(c.unread, e.key)
 		e.asked++
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -150,6 +151,18 @@ func TestEveryReaderGetsItsBlockUnderPressure(t *testing.T) {
 
 // Queues and other nodes ask again after a pause that is longer than a load.
 func TestReadersThatDoNotWaitGetTheirBlocks(t *testing.T) {
+	withRig(t, 10, 1<<10, func(t *testing.T, r *rig) {
+		var served [10]bool
+		for range 4 * len(served) {
+			for i := range served {
+				served[i] = served[i] || r.read(i*segmentBlocks, 0) == nil
+			}
+			time.Sleep(3 * roundTrip)
+		}
+		if slices.Contains(served[:], false) {
+			t.Errorf("of readers that queue up, served: %v", served)
+		}
+	})
 	withRig(t, 2, 1<<10, func(t *testing.T, r *rig) {
 		var served [2]bool
 		for i := range 40 {
@@ -158,6 +171,20 @@ func TestReadersThatDoNotWaitGetTheirBlocks(t *testing.T) {
 		}
 		if !served[0] || !served[1] {
 			t.Errorf("served: %v", served)
+		}
+	})
+}
+
+func TestReadersThatReturnLateDelayNobody(t *testing.T) {
+	withRig(t, 2, 1<<10, func(t *testing.T, r *rig) {
+		r.must(r.read(2*segmentBlocks-1, 2))
+		for range 3 {
+			time.Sleep(time.Second)
+			r.read(0, 0)
+			began := time.Now()
+			if r.must(r.read(2*segmentBlocks-1, 2)); time.Since(began) > 3*roundTrip {
+				t.Errorf("the other reader waits %v", time.Since(began))
+			}
 		}
 	})
 }

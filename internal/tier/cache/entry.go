@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// claimTimeout is how long a reader may take to ask again. So long its entry keeps its place in the queue, and then in memory.
-	claimTimeout = time.Second
-	// pollTimeout replaces it in memory for a reader that does not wait. It exceeds the pauses of those that poll.
-	pollTimeout = 300 * time.Millisecond
+	// queueTimeout is how long an entry keeps its place in the queue while no reader waits or asks for it.
+	queueTimeout = time.Second
+	// claimTimeout is how long a loaded entry is kept for its reader, while other loads may wait for the memory.
+	claimTimeout = partition.PendingPauseMax + 50*time.Millisecond
 	// claimLinger is how long the entry stays after that, for others that have waited, and for a request that reads twice.
 	claimLinger = 20 * time.Millisecond
 
@@ -136,7 +136,7 @@ func (e *entry) Release() {
 func (e *entry) reserve(waited bool) {
 	left := claimTimeout
 	if !waited {
-		left = max(pollTimeout-e.cache.o.Clock.Now().Sub(e.usedAt).Abs(), 0)
+		left = max(claimTimeout-e.cache.o.Clock.Now().Sub(e.usedAt).Abs(), 0)
 	}
 	e.pin()
 	e.reservation = e.cache.o.Clock.AfterFunc(left, e.Release)

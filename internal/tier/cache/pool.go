@@ -58,7 +58,7 @@ func (p *pool) leastUseful(now time.Time) *entry {
 func (c *Cache) startQueued() {
 	for _, p := range [...]*pool{&c.blocks, &c.maps} { // A block that is given up may release its map.
 		for ; len(p.queue) > 0 && c.life.Err() == nil; p.queue[0], p.queue = nil, p.queue[1:] {
-			if e := p.queue[0]; len(e.watches) == 0 && c.o.Clock.Now().Sub(e.usedAt) > claimTimeout {
+			if e := p.queue[0]; len(e.watches) == 0 && c.o.Clock.Now().Sub(e.usedAt) > queueTimeout {
 				c.remove(e)
 				e.unpin()
 			} else if p.admits(e.bytes) {
@@ -71,11 +71,11 @@ func (c *Cache) startQueued() {
 }
 
 // noteUnread keeps readers that poll from taking each other's memory for ever.
-func (c *Cache) noteUnread(k key) {
+func (c *Cache) noteUnread(e *entry) {
 	if len(c.unread) >= queuedMax {
 		clear(c.unread)
 	}
-	c.unread[k] = true
+	c.unread[e.key] = e.usedAt
 }
 
 func bytesOf(entries []*entry) (bytes int64) {
@@ -94,7 +94,7 @@ func (c *Cache) start(entries ...*entry) {
 		p.used -= old.bytes
 		c.remove(old)
 		if old.asked > 0 && !old.taken {
-			c.noteUnread(old.key)
+			c.noteUnread(old)
 		}
 	}
 	p.used, p.requests = p.used+bytes, p.requests+1
