@@ -82,6 +82,13 @@ func (s *uploadedShelf) recall(node int) {
 	s.await(node, partition.Local)
 }
 
+func (s *uploadedShelf) wantStoreRead(node int, from uint64) {
+	s.t.Helper()
+	if got, err := s.read(node, from); !errors.As(err, new(*partition.Pending)) {
+		s.t.Errorf("node %d reads %d messages from a file that is in doubt: %v", node, len(got), err)
+	}
+}
+
 func TestACorruptFileThatNoPeerHasIsRecalled(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		s := newUploadedShelf(t, nodes)
@@ -89,7 +96,15 @@ func TestACorruptFileThatNoPeerHasIsRecalled(t *testing.T) {
 		s.evict([]int{1, 2}[:nodes-1]...)
 		s.flip(0, 3, 300)
 		s.nodes[0].engine.Tier().Repair(s.group, partition.Position{Pos: uint64(3 * s.size)})
+		for range 2 { // The scrub saves it meanwhile.
+			s.await(0, partition.Damaged)
+		}
+		s.wantRead(0, 4, len(s.sent))
+		s.restart(0)
 		s.await(0, partition.Damaged)
+		s.wantRead(0, 4, len(s.sent))
+		s.nodes[0].engine.Tier().Contest(s.group, s.upload.Start(), 1)
+		s.wantStoreRead(0, 4)
 		s.recall(0)
 		s.wantMended(0, time.Hour)
 		s.wantRead(0, 0, len(s.sent))
@@ -107,6 +122,7 @@ func TestAContestedFileDoesNotWinAgainstColdReplicas(t *testing.T) {
 	}
 	s.restart(0)
 	s.await(0, partition.Damaged)
+	s.wantStoreRead(0, 3)
 	if s.recall(0); !bytes.Equal(s.durable(0), s.right) {
 		t.Error("the wrong batch stays")
 	}

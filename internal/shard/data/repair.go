@@ -98,7 +98,8 @@ type corruptSegment struct {
 	g  *dataGroup
 	at segment.Position
 	corruption.Finding
-	damaged bool // see useUpload
+	damaged     bool // see useUpload
+	salvageable bool // see segment.Tier.SetSalvageable
 }
 
 // Repair starts a repair at the position where a poll has found corruption. It calls done on the event loop, with true
@@ -159,6 +160,7 @@ func (m *repairer) suspectKept(g *dataGroup) {
 // contest is like suspect, for a range in which another replica has different batches than this
 // one.
 func (m *repairer) contest(g *dataGroup, from segment.Position, until uint64) *corruptRange {
+	m.setSalvageable(g, from, false)
 	w := m.suspect(g, from)
 	if w != nil {
 		w.contested, w.until = true, max(w.until, until)
@@ -255,7 +257,7 @@ func (m *repairer) runJob(w *corruptRange, job func(*segment.Scanner) error, the
 			return
 		}
 		if err != nil && !errors.Is(err, partition.ErrStale) && w.attempts > 1 {
-			if m.useUpload(w, x, err.Error()) {
+			if m.useUpload(w, x, &segment.VoteResult{Fault: err.Error()}) {
 				return
 			}
 			m.report(w, x, err.Error(), "; check the device and the permissions of the file")
@@ -302,7 +304,7 @@ func (m *repairer) vote(w *corruptRange, responses []membership.Frame, all bool)
 		return err
 	}, func(x *segment.Scanner) {
 		m.notifyDissenters(w, x, &j)
-		if needsUpload(w, &h, &j) && m.useUpload(w, x, cmp.Or(j.Fault, "it differs from another copy")) {
+		if needsUpload(w, &h, &j) && m.useUpload(w, x, &j) {
 			return
 		}
 		m.applyVote(w, x, &j)

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"slices"
 
 	"galgo/internal/storage/segment"
@@ -13,15 +14,33 @@ func needsUpload(w *corruptRange, h *segment.VoteInput, j *segment.VoteResult) b
 	return j.Undecided != nil || differs && (len(j.Patches) > 0 || len(h.Copies) < max(h.Replicas/2, 1))
 }
 
-// useUpload ends the round, and makes its segment Damaged, if that is uploaded. Polls then read the object store, and the
+// useUpload ends the round, and makes its segment Damaged, if that is uploaded. The
 // finding lasts until the file is recalled or evicted (O8).
-func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, fault string) bool {
-	if !m.damage(w, x, fault) {
+func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) bool {
+	if !m.damage(w, x, cmp.Or(j.Fault, "it differs from another copy")) {
 		return false
 	}
+	m.setSalvageable(w.g, w.from, !m.mayDiffer(w, x, j))
 	m.closeRange(w)
 	m.busy, m.due = false, true
 	return true
+}
+
+// mayDiffer reports whether a batch of the file may be wrong although its checksums are valid. A patch may be for an outvoted
+// one, and is not written to a Damaged file.
+func (m *repairer) mayDiffer(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) bool {
+	contested := slices.ContainsFunc(m.ranges, func(o *corruptRange) bool { return o.contested && o.g == w.g && o.from.SameSegment(w.from) })
+	return contested || j.Disputed || len(j.Dissenters) > 0 || len(j.Patches) > 0 || x.Patched()
+}
+
+// setSalvageable does nothing unless the segment is Damaged.
+func (m *repairer) setSalvageable(g *dataGroup, at segment.Position, salvageable bool) {
+	for i, s := range m.files {
+		if s.g == g && s.at.SameSegment(at) {
+			m.files[i].salvageable = salvageable
+			g.tier().SetSalvageable(at, salvageable)
+		}
+	}
 }
 
 // doubt makes files Damaged that may be wrong, and may also be the last copies.
@@ -38,10 +57,10 @@ func (m *repairer) damage(w *corruptRange, x *segment.Scanner, fault string) boo
 		return false
 	}
 	w.attempts = 0 // so that the advice replaces an earlier one
-	m.report(w, x, fault, "; polls read the object store until this node has recalled the file from there")
+	m.report(w, x, fault, "; polls of the affected messages read the object store until this node has recalled the file from there")
 	i := slices.IndexFunc(m.files, func(s corruptSegment) bool { return s.g == w.g && s.at.SameSegment(w.from) })
 	if i >= 0 {
-		m.files[i].at, m.files[i].damaged = w.from, true
+		m.files[i].at, m.files[i].damaged, m.files[i].salvageable = w.from, true, false
 	}
 	m.ckpt.requestFor(w.g, w.from)
 	return true
@@ -58,6 +77,7 @@ func (m *repairer) keepDamaged(g *dataGroup) {
 	for _, s := range m.files {
 		if s.g == g && s.damaged {
 			g.tier().Damage(s.at)
+			m.setSalvageable(g, s.at, s.salvageable && (g.catchUp == nil || !g.catchUp.distrusts))
 		}
 	}
 }

@@ -160,7 +160,7 @@ func (m *repairer) unresolved() (all []savedRange) {
 	}
 	for _, s := range m.files {
 		if s.damaged && len(all) < rangesMax { // A start would otherwise trust the file, whose checksums may be valid.
-			all = append(all, savedRange{s.g.spec.ID, s.at, true})
+			all = append(all, savedRange{s.g.spec.ID, s.at, !s.salvageable})
 		}
 	}
 	return all

@@ -56,13 +56,14 @@ func (b Beyond) Total() uint64 { return b.Aborted + b.Unstable }
 // span is the part of a segment that a plan reads from the file: records that are committed and
 // written, and that the plan does not take from memory.
 type span struct {
-	seg      *segment
-	end      uint64 // position in the .log file
-	onDisk   uint32 // number of index entries that are only in the file
-	memIndex []indexEntry
-	size     uint64 // average size of a message, in bytes
-	patches  []Patch
-	cold     int // 1 + its index in coldRead.segments, or 0 if it is read from its file
+	seg         *segment
+	end         uint64 // position in the .log file
+	onDisk      uint32 // number of index entries that are only in the file
+	memIndex    []indexEntry
+	size        uint64 // average size of a message, in bytes
+	patches     []Patch
+	cold        int  // 1 + its index in coldRead.segments, or 0 if it is read from its file
+	salvageable bool // It is cold, but its valid batches are read from its file.
 	// unwritten holds the records after end that are only in memory. For a plan, it leaves out those that the tail
 	// serves, so it is empty except shortly after a swap, and in a backSearch.
 	unwritten []tailBatch
@@ -191,7 +192,7 @@ func (p *Plan) takeSpans(st *Store, t *tail) bool {
 			return true
 		}
 		p.spans = append(p.spans, s.span(end, t.hiddenUnwritten(), st.rewriter.tail.unwritten()))
-		p.spans[i].cold = p.cold.add(s)
+		p.spans[i].cold, p.spans[i].salvageable = p.cold.add(s), s.salvageable
 		if len(p.spans) > 1 && s.base >= p.search.below { // the first span may contribute no message, and so may those that are searched
 			hidden := min(s.messages(), p.hidden.count(s.base, s.next()))
 			messages += s.messages() - hidden

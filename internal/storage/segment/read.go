@@ -255,6 +255,9 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 	if i+1 < len(p.spans) && len(p.hidden) > 0 && p.spans[i+1].seg.base <= p.want.offset() {
 		return false, nil
 	}
+	if s.salvageable {
+		return p.readDamaged(s, r)
+	}
 	if s.cold > 0 {
 		return p.readCold(s, r)
 	}

@@ -54,10 +54,13 @@ func (p *Plan) searchBack() error {
 
 // stepBack continues a search down to the offset from. It finds n of the wanted messages, which are those from start on.
 func (p *Plan) stepBack(s *span, search backSearch) (from, start uint64, n int, err error) {
-	if s.cold > 0 {
+	if s.cold > 0 && !s.salvageable {
 		return p.stepBackCold(s, search)
 	}
 	offsets, from, err := p.offsetsBefore(s, search.below)
+	if s.needsUpload(err) {
+		return p.stepBackCold(s, search)
+	}
 	start, n = search.among(offsets)
 	return from, start, n, s.unlessEvicted(err)
 }

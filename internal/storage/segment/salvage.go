@@ -185,6 +185,10 @@ func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 				if full, err = into.add(p, slices.Clone(b), &head); err != nil {
 					return err
 				}
+			case s.salvageable:
+				if !r.skipBefore(p.want) {
+					return err
+				}
 			case p.lenient && into.Count > 0:
 				full = true // the next poll starts at the corrupt batch, and gets the error
 			case !p.lenient || !r.skipBefore(p.want):
@@ -194,6 +198,23 @@ func (p *Plan) salvageSpan(s *span, into *Reply) (full bool, err error) {
 		return nil
 	})
 	return full, err
+}
+
+// readDamaged is readSpan for a salvageable segment. It needs the object store only from the first wanted batch that the file lacks.
+func (p *Plan) readDamaged(s *span, r *Reply) (full bool, err error) {
+	if full, err = p.salvageSpan(s, r); !s.needsUpload(err) {
+		return full, err
+	}
+	if r.Count > 0 {
+		defer func(want target) { p.want = want }(p.want) // The plan may be read again.
+		p.want = target{value: r.Last + 1}
+	}
+	return p.readCold(s, r)
+}
+
+// needsUpload reports whether a read of the file has failed in a way that the upload makes up for.
+func (s *span) needsUpload(err error) bool {
+	return err != nil && s.salvageable && !s.seg.gone.Load() && !errors.Is(err, errUndecodable)
 }
 
 // skipBefore skips a corrupt batch, and reports whether all skipped messages are known to be before

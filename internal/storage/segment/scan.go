@@ -265,7 +265,7 @@ func (x *Scanner) with(mode readMode, at Position, read func(*salvageReader) err
 	if err == nil || errors.Is(err, disk.ErrNotExist) {
 		err = read(x.salvageReader(patched{file, x.patches}, at))
 	}
-	if x.seg.gone.Load() || x.seg.cold.Load() { // the file may have been reused for another segment
+	if x.seg.gone.Load() || x.seg.cold.Load() && !x.salvageable { // the file may have been reused for another segment
 		return ErrStale
 	}
 	return err

@@ -52,11 +52,12 @@ type segment struct {
 	droppedAt       uint64  // op that dropped the segment
 
 	// These belong to the Tier, on the same goroutine.
-	uploadedAt uint64 // op that recorded the upload; 0 if the store was opened with it
-	residence  Residence
-	recalling  bool
-	confirmed  bool // see Tier.Confirm
-	absent     bool // see Tier.NoteAbsent
+	uploadedAt  uint64 // op that recorded the upload; 0 if the store was opened with it
+	residence   Residence
+	recalling   bool
+	confirmed   bool // see Tier.Confirm
+	absent      bool // see Tier.NoteAbsent
+	salvageable bool // see Tier.SetSalvageable
 
 	// gone is set when the segment is dropped or its store is closed. A reader that then fails on
 	// its files reports ErrStale instead of corruption.

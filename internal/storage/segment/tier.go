@@ -125,7 +125,7 @@ func (t *Tier) move(s *segment, to Residence) {
 		t.cold, t.coldLen = t.cold+s.size, t.coldLen+1
 	}
 	s.residence, s.patches, s.newIndex, t.sealed = to, nil, nil, nil
-	s.confirmed, s.absent = false, false
+	s.confirmed, s.absent, s.salvageable = false, false, false
 	s.cold.Store(to != Local)
 	t.movedEnd(s)
 	t.st.usage.cold.Store(t.cold)
@@ -231,6 +231,14 @@ func (t *Tier) Damage(at Position) bool {
 	t.move(s, Damaged)
 	t.st.Evict(0) // A wrong batch may be in memory too.
 	return true
+}
+
+// SetSalvageable says whether polls may take the valid batches of a Damaged segment from its file. They must not if one of
+// those may differ from the upload (O8).
+func (t *Tier) SetSalvageable(at Position, salvageable bool) {
+	if s := t.find(at); s != nil && s.residence == Damaged {
+		s.salvageable = salvageable
+	}
 }
 
 // AwaitsCheckpoint reports whether the files of a segment can be neither removed nor recalled before the next checkpoint.

@@ -284,3 +284,26 @@ func FuzzLeftOut(f *testing.F) {
 		}
 	})
 }
+
+func TestADamagedFileNeedsTheStoreOnlyForItsCorruptBatches(t *testing.T) {
+	r, store := coldRig(t)
+	r.st.Evict(0)
+	r.cfg.Disk.(*memdisk.Disk).FlipBit(r.st.segments[0].logName, int64(store.blocks[1].Position)+batch.HeaderSize+60, 1) // offsets 6 to 8
+	r.st.tier.Damage(Position{})
+	r.st.tier.SetSalvageable(Position{}, true)
+	want := func(q Query, first uint64, count uint32) {
+		t.Helper()
+		if got, _, err := store.poll(r, q); (err != nil) != (count == 0) || err == nil && (got.First != first || got.Count != count) {
+			t.Errorf("%+v: got %+v, %v; want %d from %d", q, got, err, count, first)
+		}
+	}
+	want(Query{From: 7, Count: 2}, 7, 2)
+	want(Query{From: 12, Last: true, Count: 11}, 1, 11)
+	store.err = new(Pending)
+	want(Query{Count: 100}, 0, 6)
+	want(Query{From: 7, Count: 100}, 0, 0)
+	want(Query{From: 9, Count: 100}, 9, 100)
+	want(Query{From: startTime + 40, ByTime: true, Count: 5}, 9, 5)
+	r.st.segments[0].removed = 1 // It makes the read search.
+	want(Query{From: 6, Last: true, Count: 4}, 2, 4)
+}

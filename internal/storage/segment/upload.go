@@ -83,7 +83,7 @@ const (
 	Local   Residence = iota
 	Leaving           // It is evicted, and its files are not removed yet.
 	Cold              // It has no files.
-	Damaged           // Its file is corrupt, and stays until a recall or an eviction.
+	Damaged           // Its file is corrupt, and stays until a recall or an eviction. See Tier.SetSalvageable.
 )
 
 // SealedSegment is a sealed segment as one replica has it.
