@@ -221,7 +221,7 @@ func (f *fetch) plan() {
 		if room.leftOut, room.own, err = segment.LeaveOut(cfg, &local, want, unoffered, room.spare()); err != nil {
 			return err
 		}
-		if t, err = segment.PlanTransfer(cfg, &local, want.Without(room.leftOut), extend); err != nil {
+		if t, err = segment.PlanTransfer(cfg, &local, want.Without(room.leftOut.Union(unoffered)), extend); err != nil {
 			return err
 		}
 		if err := t.Locate(f.ckpt.Without(unoffered)); err != nil {

@@ -184,6 +184,17 @@ func TestAFullReplicaGivesUpNoLastCopy(t *testing.T) {
 	}
 }
 
+// Its intact blocks may be those that the store has lost.
+func TestATransferKeepsATruncatedFileThatItsSourceHasEvicted(t *testing.T) {
+	r, _ := behindAnUpload(t, true)
+	disk := r.cfg.Disk.(*memdisk.Disk)
+	disk.Put(firstLog, disk.Bytes(firstLog)[:1000])
+	if r.fetch(); !r.hasFirst() || len(r.repairer.ranges)+len(r.repairer.files) == 0 {
+		t.Error("the file is removed, or counts as intact")
+	}
+	wantMessages(t, r.Shard, 1, 3)
+}
+
 func TestAnAbandonedFetchLeavesNoLocalSegmentWithoutAFile(t *testing.T) {
 	r, g := behindAnUpload(t, false)
 	r.free = 200

@@ -66,6 +66,15 @@ func (m *Manifest) Without(o LeftOut) *Manifest {
 	return &rest
 }
 
+// Union marks the segments that either marks.
+func (o LeftOut) Union(other LeftOut) LeftOut {
+	both := slices.Clone(o)
+	for i := range both {
+		both[i] = o[i] || other[i]
+	}
+	return both
+}
+
 // DroppedBelow is Manifest.DroppedBelow, but is also past the segments that are left out.
 func (o LeftOut) DroppedBelow(m *Manifest) Position {
 	below := m.DroppedBelow()
@@ -78,7 +87,8 @@ func (o LeftOut) DroppedBelow(m *Manifest) Position {
 }
 
 // LeaveOut decides of which segments of want the replica will have no files, given those that the source does not offer. local is
-// as for PlanTransfer. It never leaves out a whole file of the replica, and returns the indexes of the uploaded ones as own.
+// as for PlanTransfer. It never leaves out a whole file of the replica, nor a truncated one that the source cannot replace, and
+// returns the indexes of the uploaded ones as own.
 //
 // spare is the disk space that uploaded segments may fill, and may be negative. Unless it is nil, LeaveOut also leaves out what the
 // replica has evicted, and the oldest uploaded segments that do not fit.
@@ -94,12 +104,13 @@ func LeaveOut(cfg Config, local, want *Manifest, unoffered LeftOut, spare *int64
 	var optional []int
 	for i, s := range want.Stored() {
 		have, found := local.find(want.Generation, s.Base, s.Edition)
-		whole := found && have.hasBatchesOf(s) && l.logSize(&cfg, want.Generation, s) >= s.Size
+		listed, size := found && have.hasBatchesOf(s), l.logSize(&cfg, want.Generation, s)
+		whole, truncated := listed && size >= s.Size, listed && size > 0 && size < s.Size
 		switch {
 		case !s.Upload.Exists() && whole:
 		case !s.Upload.Exists():
 			needed += int64(s.Size)
-		case whole:
+		case whole, truncated && unoffered[i]:
 			own = append(own, i)
 		case unoffered[i], spare != nil && have.Upload.Exists():
 			out[i] = true
@@ -151,7 +162,7 @@ func (t *Transfer) Locate(offered *Manifest) error {
 	for _, in := range t.Missing {
 		var ok bool
 		if in.At, ok = starts[in.want.Start(0)]; !ok {
-			return fmt.Errorf("segment: group %d: %s was evicted while the transfer was planned", t.cfg.Group, in.seg.logName)
+			return fmt.Errorf("segment: group %d: the source does not offer %s", t.cfg.Group, in.seg.logName)
 		}
 	}
 	return nil
