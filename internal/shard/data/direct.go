@@ -109,7 +109,7 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 	window := &p.dw.window
 	window.proposed = 0
 	if !sync && (prepare.Operation == partition.OpImported || prepare.Operation == partition.OpHistory || belongsToTransaction(prepare) || p.g.belongsToCopy(prepare)) ||
-		!sync && p.g.isFinalForUploads(prepare, p.dw.bodies.cfg.Histories) {
+		!sync && p.g.isFinalForUploads(prepare) {
 		// The metadata is about to record that a restore or a transaction is complete, so a power loss must not take it back.
 		// OpHistory is what shows after a power loss that later batches were not synced. Copied commits rely on what a mirror has imported.
 		p.pending = append(p.pending, &pendingRecord{logRecord: logRecord{replica.PrepareRecord(prepare), true, done}, barrier: true})

@@ -215,16 +215,15 @@ func (t *Tier) run(g *dataGroup, job func() error, done func(error)) {
 
 // isFinalForUploads reports whether an op records an upload, or may drop or replace a segment. Objects are deleted because of
 // such ops, so a power loss must not take them back (O2).
-// Uploads show level 5 too, because a backup may get the op before its metadata has that level.
-func (g *dataGroup) isFinalForUploads(p *vsr.Prepare, hs *Histories) bool {
-	mayBeUploaded := func() bool { return hs.enabled() || g.tier().HasUploads() }
+// That holds at any level, because the first backup of level 5 also shows the ops from just before the raise.
+func (g *dataGroup) isFinalForUploads(p *vsr.Prepare) bool {
 	switch p.Operation {
 	case partition.OpUploaded, partition.OpAdopt:
 		return true
 	case partition.OpTruncate, partition.OpDeleteRecords, partition.OpPurge, partition.OpPurgeMessages:
-		return mayBeUploaded()
+		return true
 	case partition.OpRewritten:
-		return mayBeUploaded() && g.machine.Store().Rewriter().MaySwap(p.Offset, p.Body)
+		return g.machine.Store().Rewriter().MaySwap(p.Offset, p.Body)
 	}
 	return false
 }

@@ -49,12 +49,22 @@ func TestUploadsAndDropsAreSynced(t *testing.T) {
 	if again, _ := reopened(t, disk.Clone().PowerLoss(nil), s); len(again.Tier.States(nil)) != 1 {
 		t.Error("a power loss takes the upload back")
 	}
-	d.cfg.Histories = nil // A backup may not know the level yet.
+
+	disk = memdisk.New(memdisk.Options{})
+	d, exec = newData(t, disk, func(*Config) {}) // The level may be raised just after the drop.
+	d.Create(s)
+	stored(t, d, exec, 1, 10)
+	d.Tier.Seal(1, 0)
+	drive(d, exec)
+	if err := checkpointed(t, d, exec); err != nil {
+		t.Fatal(err)
+	}
+	stored(t, d, exec, 1, 10) // The first op above a checkpoint may be synced anyway.
 	_, bound, _ := d.Oldest(1, 1)
 	d.Truncate(1, 0, bound, func() {})
 	drive(d, exec)
 	again, _ := reopened(t, disk.PowerLoss(nil), s)
-	if again.Machine(1).Store().Len() > 0 {
+	if st := again.Machine(1).Store(); st.Len() > 0 && st.At(0).Base == 0 {
 		t.Error("a power loss brings the segment back")
 	}
 }
