@@ -54,6 +54,8 @@ type GroupConfig struct {
 	Sync bool
 	// Fatal reports whether an error of Storage.Rewrite must stop the node. It may be nil.
 	Fatal func(error) bool
+	// BodyRemoved reports whether an error of reading an op only means that the file with its body was given up. It may be nil.
+	BodyRemoved func(vsr.Op, error) bool
 
 	// Held reports whether the group must not be reconfigured now: a backup has taken its Head, or the metadata is in question.
 	Held func() bool
@@ -79,6 +81,7 @@ type Group[R any] struct {
 	storage     Storage
 	sync        bool
 	fatal       func(error) bool
+	bodyRemoved func(vsr.Op, error) bool
 	wake        func()
 	later       func()
 	resumed     func()
@@ -113,7 +116,7 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 	g := &Group[R]{
 		host: h, id: cfg.ID, incarnation: cfg.Incarnation, self: vsr.Member{Node: uint8(h.cfg.Node), ID: cfg.MemberID}, machine: machine,
 		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake,
-		later: cfg.ResumeLater, resumed: cfg.Resumed, coreTick: h.now,
+		bodyRemoved: cfg.BodyRemoved, later: cfg.ResumeLater, resumed: cfg.Resumed, coreTick: h.now,
 	}
 	g.reporter = viewReporter{members: &g.members, note: h.cfg.Note, limit: &h.reports, events: &h.events}
 	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g, members: &g.members}

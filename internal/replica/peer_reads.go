@@ -23,7 +23,7 @@ func (g *Group[R]) read(r vsr.Read) {
 		found, err = readFor(g.log, g.id, r)
 		return err
 	}, func(err error) {
-		if err != nil {
+		if err != nil && (g.bodyRemoved == nil || !g.bodyRemoved(r.Op, err)) {
 			g.host.cfg.Note("cannot read an op that a peer has requested; the peer must get the op from another replica: check this node's disk", "group", g.id, "op", r.Op, "err", err)
 		}
 		if g.gone {

@@ -43,6 +43,12 @@ func (b *bodyStore) readDirect(h *vsr.Header, p wal.BodyRef) ([]byte, error) {
 	return segment.ReadExtent(b.cfg.machineConfig(shard.GroupSpec{ID: h.Group}).Config, extent(p, h.Size), h.CheckBody)
 }
 
+// isBodyRemoved implements replica.GroupConfig.BodyRemoved. Once a checkpoint covers an op, an eviction, retention or a transfer may
+// remove its segment file, also during the read. The scrub reports a file that should be there.
+func (g *dataGroup) isBodyRemoved(op vsr.Op, err error) bool {
+	return op <= g.synced.head.Op && errors.Is(err, segment.ErrMissing)
+}
+
 // configAbove configures a state machine that starts from a checkpoint. It lists the direct writes
 // after the checkpoint, which must stay in the segment files.
 func (b *bodyStore) configAbove(s shard.GroupSpec, checkpoint vsr.Op) partition.Config {

@@ -40,7 +40,7 @@ func newIdleCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
 }
 
 // createdCluster returns a cluster that has had no turn since its groups were created.
-func createdCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
+func createdCluster(t *testing.T, groups vsr.GroupID, changes ...func(*Config)) *idleCluster {
 	c := &idleCluster{t: t}
 	for i := range c.shards {
 		c.nets[i] = &sent{}
@@ -51,6 +51,9 @@ func createdCluster(t *testing.T, groups vsr.GroupID) *idleCluster {
 				Timing:  vsr.Timing{HeartbeatTicks: idleHeartbeat, ElectionTicks: idleElection, CommitTicks: 1},
 				Pauses:  sched.PauseLimits{Clocks: func() (int64, int64) { return c.now, c.now }, Lag: idleElection / 3, Tick: idleElection / 6},
 				Refused: func(from membership.NodeID, err error) { t.Errorf("a message of replica %d is refused: %v", from, err) },
+			}
+			for _, change := range changes {
+				change(cfg)
 			}
 		})
 		for id := range groups {

@@ -2,6 +2,7 @@ package data
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"galgo/internal/partition"
@@ -274,6 +275,31 @@ func TestTheLogAndAReshardNeedNoEvictedFile(t *testing.T) {
 		again, _ := reopened(t, after, spec(1))
 		if s := again.PartitionStats(1).Snapshot(); s.Messages != 2 || s.ColdBytes == 0 {
 			t.Errorf("reshards %v: %+v", reshards, s)
+		}
+	}
+}
+
+func TestAnOpInARemovedFileIsADiskErrorOnlyAboveTheCheckpoint(t *testing.T) {
+	notes := ""
+	c := createdCluster(t, 1, func(c *Config) { c.DirectFrom, c.Note = bulk, func(msg string, _ ...any) { notes += msg } })
+	c.run(2 * idleElection)
+	d, exec, g := c.shards[1], c.execs[1], c.shards[1].groups.byID[1]
+	d.store(1, 10)
+	c.run(idleHeartbeat)
+	err := checkpointed(t, d, exec) // A direct write needs a durable file.
+	d.store(1, bulk)
+	c.run(idleHeartbeat)
+	if err := errors.Join(err, d.cfg.Disk.Remove(firstLog)); err != nil {
+		t.Fatal(err)
+	}
+	request := vsr.Message{Kind: vsr.MessageRequestPrepares, To: 1, Group: 1, Boot: 1, Rest: &vsr.Rest{Refs: []vsr.Ref{{Op: g.head.Op, Identity: g.head.Identity}}}}
+	for _, covered := range []bool{false, true} {
+		if notes = ""; covered {
+			g.synced.head = g.head // as if the log kept the op for a peer
+		}
+		d.Deliver(membership.Frame{Message: request})
+		if drive(d, exec); strings.Contains(notes, "cannot read an op") == covered {
+			t.Errorf("covered %v: the log has %q", covered, notes)
 		}
 	}
 }
