@@ -116,8 +116,13 @@ func (d managedDisk) Rename(from, to string) error {
 	return d.m.do(essential, 0, func() error { return d.Disk.Rename(from, to) })
 }
 
+// Remove measures the room that a segment leaves, because a node that refuses messages makes no write that would.
 func (d managedDisk) Remove(name string) error {
-	return d.m.do(essential, 0, func() error { return d.Disk.Remove(name) })
+	err := d.m.do(essential, 0, func() error { return d.Disk.Remove(name) })
+	if err == nil && classOf(name) == segment {
+		d.m.measure()
+	}
+	return err
 }
 
 // MkdirAll syncs, so only its caller may repeat it.

@@ -87,6 +87,17 @@ func TestLevels(t *testing.T) {
 	}
 }
 
+func TestARemovedSegmentMakesRoomAtOnce(t *testing.T) {
+	r := newRig(t)
+	r.raw.Put("groups/1/0.log", make([]byte, 1<<16))
+	r.raw.LeaveFree(mark - 1)
+	r.Tend()
+	before := r.Admit(1)
+	if r.must(r.Disk().Remove("groups/1/0.log")); before || !r.Admit(1) {
+		t.Errorf("admitted before: %v; level %d", before, r.Level())
+	}
+}
+
 func TestWhoMayUseTheReserve(t *testing.T) {
 	for _, c := range []struct {
 		name     string
