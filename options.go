@@ -164,7 +164,7 @@ func TopicOptionCatalogue() []TopicOption {
 		{OptionTombstoneRetention, Uint64Value(day), true,
 			"with compaction: microseconds for which a tombstone stays after it has removed its key; a duration, or unlimited"},
 		{OptionSegmentAge, Uint64Value(7 * day), true,
-			"with compaction: age in microseconds at which the open segment is sealed, so that it can be compacted; a duration, or unlimited"},
+			"with compaction or local_retention: age in microseconds at which the open segment is sealed, so that it can be compacted or uploaded; a duration, or unlimited"},
 		{OptionValueSchemaValidation, StringValue(ValidationOff), true,
 			"id: refuse a value that names no schema of the topic's subject; full: also one that does not fit its schema; needs level 5"},
 		{OptionKeySchemaValidation, StringValue(ValidationOff), true,

@@ -116,6 +116,8 @@ func explainByState(err error, options []galgo.Header) error {
 		return fmt.Errorf("%w: %s", err, whyTierIsRefused(options[tier]))
 	case compaction < 0:
 		return err
+	case len(options) == 1 && options[0].Key.String() == galgo.OptionSegmentAge:
+		return fmt.Errorf("%w: %s: want a topic with %s=true or %s; see galgo topic get", err, galgo.OptionSegmentAge, galgo.OptionCompaction, galgo.OptionLocalRetention)
 	case options[compaction].Key.String() == galgo.OptionCompaction && options[compaction].Value.String() == "true":
 		return fmt.Errorf("%w: only a topic without %s can be compacted, so set --local-retention off first. If galgo topic get shows none, its %s is above its %s", err,
 			galgo.OptionLocalRetention, galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)

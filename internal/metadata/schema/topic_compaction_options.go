@@ -34,6 +34,11 @@ var tuningOptions = [...]tuningOption{
 	{galgo.OptionTombstoneRetention, ConfigDeleteRetention, millisecondsFrom(0), showMicroseconds},
 }
 
+// appliesTo reports whether the option has an effect on a topic. Only sealed segments are uploaded, so their age matters there too.
+func (t *tuningOption) appliesTo(compacted, tiered bool) bool {
+	return compacted || tiered && t.key == galgo.OptionSegmentAge
+}
+
 func tuningIndex(key string) int {
 	return slices.IndexFunc(tuningOptions[:], func(t tuningOption) bool { return t.key == key })
 }
@@ -81,10 +86,12 @@ func (c *compactionChange) apply(o, old *TopicOptions) error {
 		case !given:
 		case value == "":
 			delete(configs, t.config)
-		case !compacted:
-			return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q applies only with %s=true", t.key, galgo.OptionCompaction)
-		default:
+		case t.appliesTo(compacted, o.Configs.Tiered()):
 			configs[t.config] = value
+		case t.appliesTo(false, true):
+			return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q applies only with %s=true or %s", t.key, galgo.OptionCompaction, galgo.OptionLocalRetention)
+		default:
+			return galgo.Errorf(galgo.CodeInvalidOptionValue, "option %q applies only with %s=true", t.key, galgo.OptionCompaction)
 		}
 	}
 	// A policy that a Kafka client has chosen stays unless the request concerns it.
@@ -119,7 +126,7 @@ func setPolicy(configs map[string]string, compacted, limited bool) {
 }
 
 // ShownExplicit returns the first options block of a response: the options that clients have set, sorted by key. Only a
-// compacted topic has compaction options there, so the responses about all others have the bytes that earlier releases
+// compacted or tiered topic has tuningOptions there, so the responses about all others have the bytes that earlier releases
 // give them. The state machine caches such responses, and replicas compare their states.
 func (o *TopicOptions) ShownExplicit() codec.Options {
 	block := codec.Options(o.AppendExplicit(nil))
@@ -131,12 +138,11 @@ func (o *TopicOptions) ShownExplicit() codec.Options {
 	if r := o.Configs.LocalRetention(); r.Enabled {
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionLocalRetention), Value: galgo.StringValue(r.String())})
 	}
-	if !o.Configs.Compacted() {
-		return encodeSorted(entries)
+	if o.Configs.Compacted() {
+		entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.BoolValue(true)})
 	}
-	entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.BoolValue(true)})
 	for _, t := range tuningOptions {
-		if o.Configs.Get(t.config) != "" {
+		if o.Configs.Get(t.config) != "" && t.appliesTo(o.Configs.Compacted(), o.Configs.Tiered()) {
 			entries = append(entries, galgo.Header{Key: galgo.StringValue(t.key), Value: t.show(o.Configs, t.config)})
 		}
 	}

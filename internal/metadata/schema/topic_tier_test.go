@@ -58,3 +58,19 @@ func TestLocalRetentionExcludesCompaction(t *testing.T) {
 	tiered.Configs = tiered.Configs.with(noteFollows, "true")
 	refused(tiered.FollowingDefaults("", "cleanup.policy=compact\n", 1))
 }
+
+func TestLocalRetentionTakesASegmentAge(t *testing.T) {
+	tiered, _ := ParseTopicOptions(localRetention("1d"), 1)
+	o, err := tiered.UpdateAtLevel(textOptions("segment_age=1s"), Level5)
+	if err != nil || o.Configs.Get(ConfigSegmentMs) != "1000" {
+		t.Fatalf("got %q, %v", o.Configs, err)
+	}
+	if again, err := ParseTopicOptions(o.ShownExplicit(), 1); err != nil || again != o {
+		t.Errorf("read back as %q, %v", again.Configs, err)
+	}
+	for _, wrong := range []string{"compaction_min_lag=1s", "local_retention=off segment_age=1s"} {
+		if _, err := tiered.UpdateAtLevel(textOptions(wrong), Level5); err == nil {
+			t.Errorf("%s is accepted", wrong)
+		}
+	}
+}
