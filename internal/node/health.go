@@ -79,7 +79,7 @@ func (n *Node) Live(ctx context.Context) httpapi.Status {
 		if diskFull(groups) {
 			s.Warnings = append(s.Warnings, n.fullDisk()+": sends, metadata changes and logins may be refused with code 58 until disk space is freed")
 		} else if n.space.Level() >= space.Full {
-			s.Warnings = append(s.Warnings, n.fullDisk()+", and the node takes no messages: "+space.Remedy)
+			s.Warnings = append(s.Warnings, n.fullDisk()+", and the node takes no messages: "+n.space.Remedy())
 		}
 		if i := slices.IndexFunc(groups, func(g replica.Status) bool { return !g.Verdict.Sound() || g.Holes > 0 }); i >= 0 {
 			s.Warnings = append(s.Warnings, fmt.Sprintf("%s is not served by this node, because its log is corrupt or its state differs from other replicas: see galgo cluster status", n.readiness.groupName(groups[i].Group)))

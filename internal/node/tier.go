@@ -73,6 +73,7 @@ func (t *coldTier) makeService(n *Node) {
 		}}
 	}
 	t.service = tier.New(o)
+	n.space.Advise(t.service.SpaceAdvice)
 	close(t.ready)
 }
 

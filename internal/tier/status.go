@@ -21,6 +21,8 @@ type Status struct {
 	FailingSince time.Time
 	// Lost lists the cold segments that the store lacks or has corrupted, as far as this node has noticed.
 	Lost []LostSegment
+
+	waiting uint64 // see plan; unlike Backlog, it includes what other nodes upload
 }
 
 // LostSegment is a cold segment that cannot be read in full.
@@ -37,9 +39,34 @@ func (s *Service) Status() Status {
 	return s.status
 }
 
+// SpaceAdvice says why the disk is short of space despite local_retention, and what to do. It is "" if no topic has the option.
+// It names no topic, because the health check shows it without a login.
+func (s *Service) SpaceAdvice() string {
+	view := s.o.View()
+	for stream := range view.Streams() {
+		for t := range view.Topics(stream) {
+			if t.Options.Configs.Tiered() {
+				return s.Status().spaceAdvice()
+			}
+		}
+	}
+	return ""
+}
+
+func (s Status) spaceAdvice() string {
+	const meanwhile = ". Meanwhile slow the producers, remove other files or enlarge the disk"
+	switch {
+	case s.Failure != "":
+		return "the cold tier fails, and so may free no space; galgo cluster status says why, and galgo store check tests the store" + meanwhile
+	case s.waiting > 0:
+		return fmt.Sprintf("%d bytes wait for their upload; test the store with galgo store check on each node, and raise store.rate if it is set", s.waiting) + meanwhile
+	}
+	return "the cold tier evicts what it can; if that is too little, lower the retention of the topics that do not use it, remove other files or enlarge the disk"
+}
+
 func (s *Service) publish(p *plan, now time.Time) {
 	status := Status{
-		Backlog: p.backlog, Borrowed: p.borrowed, Recalling: p.recalling,
+		Backlog: p.backlog, Borrowed: p.borrowed, Recalling: p.recalling, waiting: p.waiting,
 		Uploaded: s.moved[upload] + s.moved[copyUpload], Evicted: s.moved[evict], Recalled: s.moved[recall],
 	}
 	if p.withoutRoom == 0 {

@@ -7,6 +7,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/bits"
@@ -66,6 +67,8 @@ type Manager struct {
 	oversized   atomic.Int64 // the size of the last batch that would not have fitted even alone
 	started     atomic.Bool  // Tend has run
 	sparse      atomic.Bool  // see AllowSparseFiles
+
+	advice atomic.Pointer[func() string] // see Advise
 
 	measuring sync.Mutex
 
@@ -272,6 +275,21 @@ func (m *Manager) wrote(n int64, toSegment bool) {
 // Remedy is the next step for the operator of a node that is short of space.
 const Remedy = "delete or purge a topic, lower its retention or set its local_retention, remove other files or enlarge the disk"
 
+// Advise sets a function that knows better than Remedy, unless it returns "". It must be safe for concurrent use.
+func (m *Manager) Advise(advice func() string) {
+	if m != nil {
+		m.advice.Store(&advice)
+	}
+}
+
+// Remedy returns the next step for the operator of this node.
+func (m *Manager) Remedy() string {
+	if advice := m.advice.Load(); advice != nil {
+		return cmp.Or((*advice)(), Remedy)
+	}
+	return Remedy
+}
+
 func (m *Manager) report() {
 	note := func(msg string) {
 		m.o.Note(msg, "free", megabytes(m.free.Load()), "watermark", megabytes(m.watermark()))
@@ -280,18 +298,18 @@ func (m *Manager) report() {
 	switch m.noted = min(m.Level(), Full); {
 	case m.noted == was:
 	case m.noted == Full:
-		note("the disk is full, and the node takes no messages until it has space: " + Remedy)
+		note("the disk is full, and the node takes no messages until it has space: " + m.Remedy())
 	case was == Full:
 		note("the disk has space again, and the node takes messages")
 	case m.noted == Low:
-		note("the disk is nearly full; below the watermark the node takes no messages: " + Remedy)
+		note("the disk is nearly full; below the watermark the node takes no messages: " + m.Remedy())
 	}
 	if !m.notedSparse && m.reserve.useless.Load() {
 		m.notedSparse = true
 		m.o.Note("the filesystem allocates no blocks in advance, so the reserve has no effect; keep other programs from filling the disk, for example with a reservation of ZFS")
 	}
 	if size := m.oversized.Swap(0); size > 0 {
-		m.o.Note("refused a batch that is too large for the free disk space; send smaller ones, or "+Remedy, "batch", megabytes(size), "free", megabytes(m.free.Load()))
+		m.o.Note("refused a batch that is too large for the free disk space; send smaller ones, or make room: "+m.Remedy(), "batch", megabytes(size), "free", megabytes(m.free.Load()))
 	}
 }
 

@@ -98,6 +98,17 @@ func TestARemovedSegmentMakesRoomAtOnce(t *testing.T) {
 	}
 }
 
+func TestAdviceReplacesTheRemedy(t *testing.T) {
+	for advice, want := range map[string]string{"": Remedy, "test the store": "test the store"} {
+		r := newRig(t)
+		r.Advise(func() string { return advice })
+		r.raw.LeaveFree(mark - 1)
+		if r.Tend(); len(r.notes) != 1 || !strings.HasSuffix(r.notes[0], ": "+want) {
+			t.Errorf("got %q, want %q", r.notes, want)
+		}
+	}
+}
+
 func TestWhoMayUseTheReserve(t *testing.T) {
 	for _, c := range []struct {
 		name     string
