@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"galgo"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
 	"galgo/internal/partition"
@@ -64,13 +63,7 @@ func newSnapshot(view *metadata.View) *snapshot {
 
 // describe names a group for the operator.
 func (s *snapshot) describe(group uint64) string {
-	p, ok := s.view.PartitionOf(group)
-	if !ok {
-		return "the metadata"
-	}
-	t, _ := s.view.TopicOf(p)
-	stream, _ := s.view.Stream(galgo.NumericID(p.Stream))
-	return fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
+	return cmp.Or(metadata.PartitionName(s.view, group), "the metadata")
 }
 
 func (s *snapshot) describeSource(group uint64) string {

@@ -3,9 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync"
-	"time"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
@@ -85,16 +83,9 @@ func (t *coldTier) run(ctx context.Context, n *Node) {
 		// This spares the first reader up to three round trips. After an error that reader tries again.
 		jobs.Go(func() { _, _ = t.catalog.Series(ctx, archive.SeriesID(records.Series)) })
 	}
-	if scheduler, replicas := n.backups.scheduler, n.engine.Tier(); scheduler != nil {
-		jobs.Go(func() { scheduler.Announce(ctx, func() bool { return hasUploads(ctx, replicas) }) })
+	if scheduler := n.backups.scheduler; scheduler != nil {
+		jobs.Go(func() { scheduler.Announce(ctx, func() bool { return t.service.Status().HasUploads }) })
 	}
 	t.service.Run(ctx)
 	jobs.Wait()
-}
-
-func hasUploads(ctx context.Context, replicas tier.Replicas) bool {
-	states, _ := clock.Await(ctx, clock.System{}, time.Time{}, replicas.TierStates)
-	return slices.ContainsFunc(states, func(state partition.TierState) bool {
-		return slices.ContainsFunc(state.Sealed, func(s partition.SealedSegment) bool { return s.Upload.Exists() })
-	})
 }

@@ -52,6 +52,7 @@ type plan struct {
 	backlog, borrowed, recalling uint64 // see Status
 	withoutRoom                  uint64 // the part of recalling that does not fit
 	segments, ledUploads         int
+	hasUploads                   bool
 
 	freeing uint64 // bytes that go without any early eviction
 	waiting uint64 // bytes that can go once they are uploaded
@@ -85,6 +86,7 @@ func (p *plan) addReplica(r *replica) {
 	newer := r.Active.Size
 	for i := len(r.Sealed) - 1; i >= 0; i-- {
 		t := task{r, &r.Sealed[i]}
+		p.hasUploads = p.hasUploads || t.Upload.Exists()
 		p.addUpload(t)
 		p.addFile(t, r.rule.Enabled && !t.Needed && (newer >= r.rule.Bytes || p.isOlder(t.Time, r.rule.Age)))
 		newer += t.Size

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -225,12 +224,7 @@ func (s *Service) takeResults() {
 }
 
 func (s *Service) explain(r result) error {
-	view, where := s.o.View(), "a deleted partition"
-	if p, ok := view.PartitionOf(r.task.Group); ok {
-		t, _ := view.TopicOf(p)
-		stream, _ := view.Stream(galgo.NumericID(p.Stream))
-		where = fmt.Sprintf("partition %d of topic %q in stream %q", p.ID, t.Name, stream.Name)
-	}
+	where := cmp.Or(metadata.PartitionName(s.o.View(), r.task.Group), "a deleted partition")
 	return fmt.Errorf("cannot %s the offsets %d to %d of %s: %w", kindSpecs[r.kind].verb, r.task.Base, r.task.Last, where, r.err)
 }
 

@@ -14,6 +14,8 @@ type Status struct {
 	// Backlog is the size in bytes of the sealed segments that this node leads and has yet to upload. Borrowed is that of those
 	// which it has yet to copy from another series, and Recalling that of the files which it has yet to get back.
 	Backlog, Borrowed, Recalling uint64
+	// HasUploads means that a replica of this node has an uploaded segment.
+	HasUploads bool
 	// The bytes of the segments that this process has uploaded, evicted and recalled.
 	Uploaded, Evicted, Recalled uint64
 	// Failure says why the work that has been failing the longest fails, and what to do. It is "" if none does.
@@ -66,7 +68,7 @@ func (s Status) spaceAdvice() string {
 
 func (s *Service) publish(p *plan, now time.Time) {
 	status := Status{
-		Backlog: p.backlog, Borrowed: p.borrowed, Recalling: p.recalling, waiting: p.waiting,
+		Backlog: p.backlog, Borrowed: p.borrowed, Recalling: p.recalling, HasUploads: p.hasUploads, waiting: p.waiting,
 		Uploaded: s.moved[upload] + s.moved[copyUpload], Evicted: s.moved[evict], Recalled: s.moved[recall],
 	}
 	if p.withoutRoom == 0 {
