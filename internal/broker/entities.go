@@ -123,13 +123,8 @@ func (q *Query) streamInfo(s *metadata.Stream) schema.StreamInfo {
 }
 
 func (q *Query) sumOfTopic(t *metadata.Topic) (size, messages uint64, catchingUp bool) {
-	for p := range q.view.Partitions(t) {
-		f := q.StatsOf(p)
-		size += f.SizeBytes
-		messages += f.Messages
-		catchingUp = catchingUp || f.CatchingUp
-	}
-	return size, messages, catchingUp
+	sum := TotalsOf(q, t)
+	return sum.Bytes, sum.Messages, sum.CatchingUp
 }
 
 // Topic describes a topic and its partitions.

@@ -25,19 +25,35 @@ func addToTier(sum *adminapi.TierSizes, f *partition.Snapshot, tiered bool) {
 func (q *Query) Tier(t *metadata.Topic) *adminapi.TierSizes { return q.tierBy(t, q.StatsOf) }
 
 func (q *Query) tierBy(t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) *adminapi.TierSizes {
-	sum, tiered := adminapi.TierSizes{}, t.Options.Configs.Tiered()
-	if !tiered && q.view.Backups().Last == 0 { // Nothing was ever uploaded.
+	if !t.Options.Configs.Tiered() && q.view.Backups().Last == 0 { // Nothing was ever uploaded.
 		return nil
 	}
-	for p := range q.view.Partitions(t) {
-		if f := stats(p); !f.Unknown {
-			addToTier(&sum, &f, tiered)
+	return totalsBy(q.view, t, stats).Tier
+}
+
+// TopicTotals has the results of Query.Size and Query.Tier for a topic.
+type TopicTotals struct {
+	Bytes, Messages uint64
+	CatchingUp      bool
+	Tier            *adminapi.TierSizes
+}
+
+// TotalsOf reads the statistics of each partition once, so that the sizes agree.
+func TotalsOf(q *Query, t *metadata.Topic) TopicTotals { return totalsBy(q.view, t, q.StatsOf) }
+
+func totalsBy(view *metadata.View, t *metadata.Topic, stats func(*metadata.Partition) partition.Snapshot) (sum TopicTotals) {
+	tier, tiered := adminapi.TierSizes{}, t.Options.Configs.Tiered()
+	for p := range view.Partitions(t) {
+		f := stats(p)
+		sum.Bytes, sum.Messages, sum.CatchingUp = sum.Bytes+f.SizeBytes, sum.Messages+f.Messages, sum.CatchingUp || f.CatchingUp
+		if !f.Unknown {
+			addToTier(&tier, &f, tiered)
 		}
 	}
-	if !tiered && sum.Cold == 0 {
-		return nil
+	if tiered || tier.Cold > 0 {
+		sum.Tier = new(tier)
 	}
-	return new(sum)
+	return sum
 }
 
 // TierOfAll is the sum of Tier, but asks other nodes only about topics with the option. It checks no permission.

@@ -88,13 +88,13 @@ type topicCompaction struct {
 }
 
 func topicRow(q *broker.Query, e broker.Entry) topic {
-	size, messages, catchingUp := q.Size(e)
+	sum := broker.TotalsOf(q, e.Topic)
 	restoring, paused := q.Restored(e.Topic)
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
-		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: messages, Size: size, CatchingUp: catchingUp,
+		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: sum.Messages, Size: sum.Bytes, CatchingUp: sum.CatchingUp,
 		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: retentionOf(e.Topic), Restoring: restoring, Paused: paused,
-		Mirror: q.MirrorOf(e.Topic), TopicRetention: broker.TopicRetention{Tier: q.Tier(e.Topic)},
+		Mirror: q.MirrorOf(e.Topic), TopicRetention: broker.TopicRetention{Tier: sum.Tier},
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
 			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),
