@@ -47,8 +47,8 @@ func (v *mover) await(ctx context.Context, call func(done func(bool))) error {
 	return nil
 }
 
-// suggest is await for a call that a replica refuses only for reasons that its state shows.
-func (v *mover) suggest(ctx context.Context, call func(done func(bool))) error {
+// awaitOrPostpone is await for a call that a replica refuses only for reasons that its state shows.
+func (v *mover) awaitOrPostpone(ctx context.Context, call func(done func(bool))) error {
 	switch ok, responded := clock.Await(ctx, v.Clock, v.deadline(), call); {
 	case !responded:
 		return errOutdated
@@ -192,7 +192,7 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	if v.trust.isSuspect(t.Upload) {
 		return errPostponed
 	}
-	return v.suggest(ctx, func(done func(bool)) { v.Replicas.Evict(t.Group, t.id().at, t.Upload, v.short.Load(), done) })
+	return v.awaitOrPostpone(ctx, func(done func(bool)) { v.Replicas.Evict(t.Group, t.id().at, t.Upload, v.short.Load(), done) })
 }
 
 // compare confirms the input of a rewrite, without the store (O8).
@@ -207,7 +207,7 @@ func (v *mover) compare(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	return v.suggest(ctx, func(done func(bool)) { v.Replicas.Confirm(t.Group, t.id().at, t.Upload, done) })
+	return v.awaitOrPostpone(ctx, func(done func(bool)) { v.Replicas.Confirm(t.Group, t.id().at, t.Upload, done) })
 }
 
 // check reads all of an upload, and repairs it if it can. A Damaged file may be intact where the upload is not.
@@ -224,7 +224,7 @@ func (v *mover) checkWith(ctx context.Context, t task, repair func(context.Conte
 		}
 	}
 	if err == nil {
-		v.trust.acquit(t.Upload, reports)
+		v.trust.clearSuspect(t.Upload, reports)
 	}
 	return err
 }

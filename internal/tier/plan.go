@@ -30,9 +30,9 @@ type conditions struct {
 	series      uint64 // of the cluster, or 0
 	free, total uint64 // bytes of the disk; total is 0 if that has no known limit
 	layout      partition.UploadLayout
-	// calm means that the disk has not been short of space for a while. Otherwise a recalled file would soon be evicted again.
-	calm     bool
-	suspects map[partition.Upload]bool
+	// cooldownOver means that the disk has not been short of space for a while. Otherwise a recalled file would soon be evicted again.
+	cooldownOver bool
+	suspects     map[partition.Upload]bool
 	// stuck has the segments whose task keeps failing. Their space must be found elsewhere.
 	stuck map[segmentID]bool
 }
@@ -201,7 +201,7 @@ func (p *plan) addRecalls() {
 		}
 	}
 	for _, t := range p.missing {
-		if p.calm && !isRequired(t) {
+		if p.cooldownOver && !isRequired(t) {
 			take(t, p.mark+space.LowMark(p.total))
 		}
 	}

@@ -67,11 +67,11 @@ func TestPlans(t *testing.T) {
 	off, all, nothing := schema.TopicConfigs("").LocalRetention(), keep(galgo.Never, galgo.Never), keep(galgo.Never, 0)
 	const total, low, mark, ample = 100_000, 10_000, 25_000, 90_000
 	for name, c := range map[string]struct {
-		letters                 string
-		rule                    schema.LocalRetention
-		free, active, wantsFree uint64
-		follows, uneasy, stuck0 bool
-		want                    string
+		letters                     string
+		rule                        schema.LocalRetention
+		free, active, wantsFree     uint64
+		follows, inCooldown, stuck0 bool
+		want                        string
 	}{
 		"only own uploads go":           {letters: "sbunk", rule: nothing, free: ample, want: "evict2 upload0 copy1 compare3"},
 		"a follower only evicts":        {letters: "sbu", rule: nothing, free: ample, follows: true, want: "evict2"},
@@ -89,15 +89,15 @@ func TestPlans(t *testing.T) {
 		"a backlog will do":             {letters: "s", rule: all, free: mark - 1000, active: 5000, want: "upload0"},
 		"or else a seal":                {letters: "s", rule: all, free: mark - 1001, active: 5000, follows: true, want: "seal"},
 		"off evicts nothing":            {letters: "us", rule: off, free: 0, active: 5000},
-		"off recalls what fits":         {letters: "ccc", rule: off, free: low + 2000, uneasy: true, want: "recall2 recall1 no room"},
-		"a rewrite gets its input":      {letters: "cN", rule: nothing, free: ample, uneasy: true, want: "recall1"},
-		"damage":                        {letters: "dd", rule: keep(galgo.Never, 1000), free: ample, uneasy: true, want: "evict0 recall1"},
+		"off recalls what fits":         {letters: "ccc", rule: off, free: low + 2000, inCooldown: true, want: "recall2 recall1 no room"},
+		"a rewrite gets its input":      {letters: "cN", rule: nothing, free: ample, inCooldown: true, want: "recall1"},
+		"damage":                        {letters: "dd", rule: keep(galgo.Never, 1000), free: ample, inCooldown: true, want: "evict0 recall1"},
 		"hot data returns":              {letters: "cc", rule: all, free: mark + low + 1000, want: "recall1"},
-		"but not after a shortage":      {letters: "cc", rule: all, free: ample, uneasy: true},
+		"but not after a shortage":      {letters: "cc", rule: all, free: ample, inCooldown: true},
 	} {
 		r := replicaOf(c.letters, c.rule)
 		r.Leads, r.Active.Size = !c.follows, c.active
-		given := conditions{now: 100, series: 1, free: c.free, total: total, layout: testLayout, calm: !c.uneasy, stuck: map[segmentID]bool{{group: 1}: c.stuck0}}
+		given := conditions{now: 100, series: 1, free: c.free, total: total, layout: testLayout, cooldownOver: !c.inCooldown, stuck: map[segmentID]bool{{group: 1}: c.stuck0}}
 		r.WantsFree, given.suspects = c.wantsFree, map[partition.Upload]bool{{Series: 1, Pieces: 1}: true}
 		if got := newPlan(given, []replica{r}).String(); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)

@@ -22,8 +22,8 @@ const (
 	idleInterval = 2 * time.Second
 	// restPerSegment lies between any two plans, so that a long history costs only a small share of a CPU.
 	restPerSegment = 2 * time.Microsecond
-	// calmAfter is how long after a shortage of space the files within a local retention stay in the store.
-	calmAfter = 10 * time.Minute
+	// recallCooldown is how long after a shortage of space the files within a local retention stay in the store.
+	recallCooldown = 10 * time.Minute
 	// A node reads as many of the uploads that it leads as there are in each scrubPeriod, chosen at random.
 	scrubPeriod = 30 * 24 * time.Hour
 	// warnInterval lies between two warnings in the log, since an outage fails all tasks alike.
@@ -180,7 +180,7 @@ func (s *Service) replicas(view *metadata.View, states []partition.TierState, no
 }
 
 func (s *Service) conditions(view *metadata.View, now time.Time, measure bool) conditions {
-	c := conditions{now: uint64(now.UnixMicro()), layout: s.o.Layout, calm: now.Sub(s.shortAt).Abs() >= calmAfter, stuck: make(map[segmentID]bool)}
+	c := conditions{now: uint64(now.UnixMicro()), layout: s.o.Layout, cooldownOver: now.Sub(s.shortAt).Abs() >= recallCooldown, stuck: make(map[segmentID]bool)}
 	if measure {
 		c.free, c.total = s.o.Free()
 	}

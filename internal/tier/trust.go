@@ -67,8 +67,8 @@ func (x *trust) reports(u partition.Upload) int {
 
 func (x *trust) isSuspect(u partition.Upload) bool { return x.reports(u) > 0 }
 
-// acquit follows a check that began after that many reports. A later one may be about an object that it had read already.
-func (x *trust) acquit(u partition.Upload, reports int) {
+// clearSuspect follows a check that began after that many reports. A later one may be about an object that it had read already.
+func (x *trust) clearSuspect(u partition.Upload, reports int) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.suspects[u] == reports {

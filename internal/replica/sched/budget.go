@@ -14,8 +14,8 @@ const (
 	shareMin = 4
 	// budgetWaitMax is the longest wait in µs for the next step.
 	budgetWaitMax = 2 * budgetPeriod
-	// calmPeriodsMax is the number of periods without a slow write after which the limit ends.
-	calmPeriodsMax = 300
+	// fastPeriodsMax is the number of periods without a slow write after which the limit ends.
+	fastPeriodsMax = 300
 	// The disk counts as overloaded after overloadedFrom periods with slow writes, until overloadedUntil periods have had none.
 	overloadedFrom  = 30
 	overloadedUntil = 10
@@ -34,7 +34,7 @@ type Budget struct {
 	mu          sync.Mutex
 	rate        uint64 // bytes per second; 0 means no limit
 	paidAt      uint64 // the time at which the rate has paid for all that was spent
-	calm        uint64 // periods since the last slow write
+	fastPeriods uint64 // periods since the last slow write
 	slowPeriods uint64 // see overloadedFrom
 
 	// These describe the current period.
@@ -55,11 +55,11 @@ func (b *Budget) NoteSlowWrite() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance()
-	if b.calm >= overloadedUntil {
+	if b.fastPeriods >= overloadedUntil {
 		b.slowPeriods = 0
 	}
-	if b.calm > 0 { // Any slow write keeps a limit, because the work may have used little only for the slowness of the disk.
-		b.calm, b.slowPeriods = 0, b.slowPeriods+1
+	if b.fastPeriods > 0 { // Any slow write keeps a limit, because the work may have used little only for the slowness of the disk.
+		b.fastPeriods, b.slowPeriods = 0, b.slowPeriods+1
 	}
 	if used := max(b.spent, b.spentRate); used > budgetMin && !b.slow { // With less, something else is the cause.
 		if b.rate > 0 {
@@ -77,7 +77,7 @@ func (b *Budget) Overloaded() (rate uint64, overloaded bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance()
-	return b.rate, b.slowPeriods >= overloadedFrom && b.calm < overloadedUntil
+	return b.rate, b.slowPeriods >= overloadedFrom && b.fastPeriods < overloadedUntil
 }
 
 // NoteProduced counts bytes of messages. Background work gets at least as many, because it must keep up with producers that
@@ -129,9 +129,9 @@ func (b *Budget) advance() uint64 {
 	if periods == 0 {
 		return now
 	}
-	b.calm += periods
+	b.fastPeriods += periods
 	b.spentRate, b.producedRate = b.spent/periods, b.produced/periods
-	if b.calm > calmPeriodsMax {
+	if b.fastPeriods > fastPeriodsMax {
 		b.rate = 0
 	} else if b.rate > 0 {
 		if !b.slow && b.spentRate > b.rate/2 {

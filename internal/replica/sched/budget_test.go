@@ -75,7 +75,7 @@ func TestBudgetSurvivesAClockThatGoesBack(t *testing.T) {
 func TestLimitLastsWhileWritesAreSlow(t *testing.T) {
 	d := newBusyDisk()
 	d.run(20, 1, 0)
-	for range 2 * calmPeriodsMax {
+	for range 2 * fastPeriodsMax {
 		d.now += budgetPeriod
 		d.budget.Spend(budgetMin / 8)
 		d.budget.NoteSlowWrite()
@@ -83,7 +83,7 @@ func TestLimitLastsWhileWritesAreSlow(t *testing.T) {
 	if rate, overloaded := d.budget.Overloaded(); rate == 0 || !overloaded {
 		t.Errorf("the rate is %d while writes are slow; overloaded: %t", rate, overloaded)
 	}
-	d.now += (calmPeriodsMax + 1) * budgetPeriod
+	d.now += (fastPeriodsMax + 1) * budgetPeriod
 	if rate, overloaded := d.budget.Overloaded(); rate > 0 || overloaded {
 		t.Errorf("the rate is %d when they are not; overloaded: %t", rate, overloaded)
 	}

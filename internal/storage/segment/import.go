@@ -46,7 +46,7 @@ func (im Importer) append(op Batch, served bool) {
 		seg.sealed, seg.removed = seg.size >= st.cfg.SegmentSize, seg.removed+removed
 		st.tail.push(tailBatch{
 			op: op.Op, sum: op.Sum, imported: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
-			removed: uint32(removed), fleeting: !served || r.base > first,
+			removed: uint32(removed), evictFirst: !served || r.base > first,
 		})
 		st.next, st.time, st.bytes, st.removed = r.end(), r.time, st.bytes+r.length, st.removed+removed
 	}

@@ -15,10 +15,10 @@ type tailBatch struct {
 	seg     *segment
 	pos     uint64 // of the record in its segment
 	direct  bool   // a direct write has already stored it
-	// fleeting means that the batch must not stay as the oldest in memory, because it keeps that of its whole operation.
-	fleeting bool
-	sum      [16]byte // see Batch.Sum
-	op       uint64
+	// evictFirst means that the batch must not stay as the oldest in memory, because it keeps that of its whole operation.
+	evictFirst bool
+	sum        [16]byte // see Batch.Sum
+	op         uint64
 	// imported is the size of the operation that has imported the batch among others, or 0. sum is that of the operation.
 	imported int
 	check    *sharedCheck // nil until the batch is polled, and for a small one
@@ -114,7 +114,7 @@ func (t *tail) markWritten(end uint64) {
 
 // evict drops written batches from the front until at most keep bytes are left, and no hidden one.
 func (t *tail) evict(keep int) {
-	for t.first < t.written && (t.bytes > keep || t.first < t.hidden || t.front().fleeting) {
+	for t.first < t.written && (t.bytes > keep || t.first < t.hidden || t.front().evictFirst) {
 		t.pop()
 	}
 }

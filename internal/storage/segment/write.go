@@ -85,7 +85,7 @@ func (st *Store) WriteDue(force bool) bool {
 		return false
 	}
 	return force ||
-		unwritten[0].fleeting ||
+		unwritten[0].evictFirst ||
 		st.tail.unwrittenMessages >= uint64(st.cfg.MessagesToSave) ||
 		st.tail.unwrittenBytes >= st.cfg.BytesToSave ||
 		unwritten[0].seg.sealed && !st.cfg.short(unwritten[0].seg) ||
