@@ -57,7 +57,7 @@ func (m *repairer) damage(w *corruptRange, x *segment.Scanner, fault string) boo
 		return false
 	}
 	w.attempts = 0 // so that the advice replaces an earlier one
-	m.report(w, x, fault, "; polls of the affected messages read the object store until this node has recalled the file from there")
+	m.report(w, x, fault, "; polls read the object store for the affected messages until this node has recalled the file from there")
 	i := slices.IndexFunc(m.files, func(s corruptSegment) bool { return s.g == w.g && s.at.SameSegment(w.from) })
 	if i >= 0 {
 		m.files[i].at, m.files[i].damaged, m.files[i].salvageable = w.from, true, false
