@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"galgo"
 	"galgo/client"
 	"galgo/internal/storage/objstore"
@@ -76,6 +78,11 @@ func BenchmarkColdReads(b *testing.B) {
 	c.fill(b, coldMegabytes, 4<<20)
 	b.Run("first", c.measureFirst)
 	b.Run("replay", c.measureReplay)
+	b.Run("gigabit", func(b *testing.B) { // Without a limit, the store and the reader compete with the node for its CPUs.
+		c.link.speed.Store(rate.NewLimiter(125e6, 4*linkChunk))
+		defer c.link.speed.Store(nil)
+		c.measureReplay(b)
+	})
 	b.Run("neighbours", c.measureNeighbours)
 }
 
@@ -177,14 +184,14 @@ func (c coldBench) measureNeighbours(b *testing.B) {
 	check(b, err)
 	beside := hotP99(b, k)
 	in.Close()
-	var rate float64
-	_, err = fmt.Fscan(out, &rate)
+	var cold float64
+	_, err = fmt.Fscan(out, &cold)
 	check(b, err)
 	check(b, readers.Wait())
 	alone := (before + hotP99(b, k)) / 2
 	b.ReportMetric(alone, "ms-p99-alone")
 	b.ReportMetric(beside/alone, "x-p99")
-	b.ReportMetric(rate, "MB/s-cold")
+	b.ReportMetric(cold, "MB/s-cold")
 	b.ReportMetric(float64(peakMemory(c.fleet[0].cmd.Process.Pid)>>20), "MiB-peak")
 }
 

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"galgo/internal/storage/objstore/storetest"
 )
 
@@ -51,7 +53,8 @@ func losableSeaweedFS(t testing.TB) losableStore {
 type storeLink struct {
 	storetest.Server
 	broken atomic.Bool
-	delay  atomic.Int64 // of each request, in ns
+	delay  atomic.Int64                 // of each request, in ns
+	speed  atomic.Pointer[rate.Limiter] // in bytes, for the responses of all new connections together
 }
 
 func newStoreLink(t testing.TB, to storetest.Server) *storeLink {
@@ -82,7 +85,7 @@ func (l *storeLink) forward(near net.Conn, address string) {
 	}
 	defer far.Close()
 	go func() {
-		io.Copy(near, far)
+		l.copyResponses(near, far)
 		near.Close()
 	}()
 	for b := make([]byte, 256<<10); ; {
@@ -96,5 +99,21 @@ func (l *storeLink) forward(near net.Conn, address string) {
 		if _, err := far.Write(b[:n]); err != nil {
 			return
 		}
+	}
+}
+
+const linkChunk = 256 << 10
+
+func (l *storeLink) copyResponses(to, from net.Conn) {
+	speed := l.speed.Load()
+	if speed == nil {
+		io.Copy(to, from)
+		return
+	}
+	for {
+		if _, err := io.CopyN(to, from, linkChunk); err != nil {
+			return
+		}
+		time.Sleep(speed.ReserveN(time.Now(), linkChunk).Delay())
 	}
 }
