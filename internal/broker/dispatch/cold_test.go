@@ -94,13 +94,14 @@ func TestPostponementGrowsWithTheOutage(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	for range 10 {
 		now = now.Add(o.pause(now) + stallTimeout)
-		o.extend(now)
+		o.delivered([]queue.Run{{From: 8, To: 9}})
+		o.extend(7, now)
 	}
 	if got := o.pause(now); got != postponementMax {
 		t.Errorf("a long outage pauses the waits for %v", got)
 	}
-	now = now.Add(time.Minute)
-	if o.extend(now); o.pause(now) != postponementMin {
+	o.delivered([]queue.Run{{To: 9}})
+	if o.extend(20, now); o.pause(now) != postponementMin {
 		t.Errorf("the next outage begins with %v", o.pause(now))
 	}
 }

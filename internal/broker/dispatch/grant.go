@@ -127,11 +127,11 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 		if storeAway || g.caller.now().Sub(began) > g.Lease/4 {
 			return g.caller.fetcher.TryCached(g.caller.ctx, attempt)
 		}
-		return g.awaitStore(attempt)
+		return g.awaitStore(rest.Unread, attempt)
 	}
 	var passed []queue.Run
 	postponement := postponementMin
-	for lacking := g.awaitStore(attempt); lacking || isLost(); lacking = again(lacking) {
+	for lacking := g.awaitStore(rest.Unread, attempt); lacking || isLost(); lacking = again(lacking) {
 		if got.hasBegun() {
 			got.Code = galgo.CodeOK
 			break
@@ -151,13 +151,13 @@ func (g *Grant) readRuns(bytes int, use func(*fetch.Messages)) (got Reading) {
 	}
 	g.post(queue.Step{Action: queue.GiveBack, State: queue.Retrying, Time: Millis(postponement)}, passed)
 	if len(got.Found) > 0 && got.Found[0].From < stats.ColdEnd {
-		g.from.outage.end()
+		g.from.outage.delivered(got.Found)
 	}
 	return got
 }
 
 // awaitStore repeats a read that lacks cold messages, for a small part of the lease.
-func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
+func (g *Grant) awaitStore(runs []queue.Run, attempt func() galgo.Code) (lacking bool) {
 	f := g.caller.fetcher
 	if lacking = f.TryCached(g.caller.ctx, attempt); !lacking || g.from.outage.pause(g.caller.now()) > 0 {
 		return lacking
@@ -170,7 +170,7 @@ func (g *Grant) awaitStore(attempt func() galgo.Code) (lacking bool) {
 		return false
 	}
 	if lacking {
-		g.from.outage.extend(g.caller.now())
+		g.from.outage.extend(runs[0].From, g.caller.now())
 	}
 	return lacking
 }

@@ -1,8 +1,11 @@
 package dispatch
 
 import (
+	"slices"
 	"sync"
 	"time"
+
+	"galgo/internal/partition/queue"
 )
 
 // Messages that the object store has not delivered stay out of the takes for 1/postponementPart of the outage so far, within these
@@ -12,27 +15,32 @@ const (
 	postponementPart                 = 2
 )
 
-// storeOutage is a time in which the grants of a source have got no cold message. It is safe for concurrent use.
+// storeOutage is a time in which the grants of a source have waited in vain for cold messages. It is safe for concurrent use.
 type storeOutage struct {
-	mu      sync.Mutex
-	since   time.Time
-	retryAt time.Time // Until then no grant waits for the store.
+	mu              sync.Mutex
+	since, failedAt time.Time
+	offset          uint64    // of the last such wait
+	retryAt         time.Time // Until then no grant waits for the store.
 }
 
-// extend records a wait that was in vain.
-func (o *storeOutage) extend(now time.Time) {
+// extend records a wait for an offset.
+func (o *storeOutage) extend(offset uint64, now time.Time) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if now.Sub(o.retryAt) > postponementMax {
+	if now.Sub(o.failedAt) > 2*postponementMax {
 		o.since = now
 	}
+	o.offset, o.failedAt = offset, now
 	o.retryAt = now.Add(min(max(now.Sub(o.since)/postponementPart, postponementMin), postponementMax))
 }
 
-func (o *storeOutage) end() {
+// delivered lets grants wait again. The outage goes on unless it is about these cold messages, because it may concern one object.
+func (o *storeOutage) delivered(runs []queue.Run) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.retryAt = time.Time{}
+	if o.retryAt = (time.Time{}); slices.ContainsFunc(runs, func(r queue.Run) bool { return r.From <= o.offset && o.offset < r.To }) {
+		o.failedAt = time.Time{}
+	}
 }
 
 // pause returns the time until a grant waits for the store again.
