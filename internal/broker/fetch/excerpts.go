@@ -15,7 +15,8 @@ const (
 	// All excerpts may hold 1/excerptsFraction of the memory budget, and those of one reader half of that.
 	excerptsFraction = 8
 	excerptBytesMax  = 256 << 10
-	// excerptTTL is how long an excerpt waits for the next page of a read.
+	// excerptTTL is how long an excerpt serves the next pages of a read. Use does not extend it, because a compaction removes messages
+	// before its pass ends.
 	excerptTTL = 30 * time.Second
 	// excerptCheckInterval is the longest that a request waits for the memory of excerpts.
 	excerptCheckInterval = 200 * time.Millisecond
@@ -30,13 +31,13 @@ type excerpts struct {
 
 	mu       sync.Mutex
 	byLog    map[excerptLog][]*excerpt
-	byUse    list.List // least recently used first
+	byAge    list.List // oldest first
 	bytes    int64
 	checking bool
 }
 
 // excerptLog changes whenever a partition loses other messages than its first ones.
-type excerptLog struct{ group, generation, cleanedBelow uint64 }
+type excerptLog struct{ group, generation, cleanedAt uint64 }
 
 // excerpt has all committed messages at the offsets [from, to). They never change, and stay valid after its removal.
 type excerpt struct {
@@ -45,8 +46,7 @@ type excerpt struct {
 	messages []galgo.Message
 	bytes    int64
 
-	usedAt time.Time
-	place  *list.Element
+	madeAt time.Time
 }
 
 func (x *excerpts) size() int64 { return x.cfg.Memory.Size() / excerptsFraction }
@@ -73,7 +73,8 @@ func (x *excerpts) add(log excerptLog, mark uint64, w *window) {
 	if e.bytes > x.size() || !x.cfg.Memory.TryAcquire(e.bytes) {
 		return
 	}
-	e.usedAt, e.place = x.cfg.Clock.Now(), x.byUse.PushBack(e)
+	e.madeAt = x.cfg.Clock.Now()
+	x.byAge.PushBack(e)
 	x.byLog[log], x.bytes = append(x.byLog[log], e), x.bytes+e.bytes
 	if !x.checking {
 		x.checking = true
@@ -87,15 +88,13 @@ func (x *excerpts) find(log excerptLog, mark uint64, backward bool) *excerpt {
 	defer x.mu.Unlock()
 	for _, e := range x.byLog[log] {
 		if e.from <= mark && mark <= e.to && (backward && e.index(mark) > 0 || !backward && e.index(mark) < len(e.messages)) {
-			e.usedAt = x.cfg.Clock.Now()
-			x.byUse.MoveToBack(e.place)
 			return e
 		}
 	}
 	return nil
 }
 
-// check removes the unused excerpts, and all while requests wait for memory.
+// check removes the old excerpts, and all while requests wait for memory.
 func (x *excerpts) check() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -103,15 +102,15 @@ func (x *excerpts) check() {
 	if spare {
 		x.cfg.Memory.Release(1)
 	}
-	x.removeWhile(func(e *excerpt) bool { return !spare || x.cfg.Clock.Now().Sub(e.usedAt).Abs() >= excerptTTL })
+	x.removeWhile(func(e *excerpt) bool { return !spare || x.cfg.Clock.Now().Sub(e.madeAt).Abs() >= excerptTTL })
 	if x.checking = x.bytes > 0; x.checking {
 		x.cfg.Clock.AfterFunc(excerptCheckInterval, x.check)
 	}
 }
 
 func (x *excerpts) removeWhile(unwanted func(oldest *excerpt) bool) {
-	for x.byUse.Len() > 0 && unwanted(x.byUse.Front().Value.(*excerpt)) {
-		e := x.byUse.Remove(x.byUse.Front()).(*excerpt)
+	for x.byAge.Len() > 0 && unwanted(x.byAge.Front().Value.(*excerpt)) {
+		e := x.byAge.Remove(x.byAge.Front()).(*excerpt)
 		if x.byLog[e.log] = slices.DeleteFunc(x.byLog[e.log], func(other *excerpt) bool { return other == e }); len(x.byLog[e.log]) == 0 {
 			delete(x.byLog, e.log)
 		}

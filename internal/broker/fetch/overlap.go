@@ -46,13 +46,15 @@ func (f *Fetcher) Overlap(ctx context.Context, n int, job func(i int) galgo.Code
 		o.runJobs()
 		return o.failure
 	}
-	o.woken, o.pacer, o.scanned = clock.NewSignal(), f.endScans(), f.scanned
+	o.woken, o.pacer, o.scanned = clock.NewSignal(), f.cold.pacer, f.scanned
 	outer := f.cold
 	defer func() {
 		o.next = o.n
 		for _, w := range o.workers {
+			f.endScans()
 			w.stop()
 		}
+		outer.pacer = f.cold.pacer
 		f.cold, f.scanned = outer, o.scanned
 		f.beginScans(ctx, o.pacer)
 	}()
@@ -78,11 +80,13 @@ func (o *overlap) step(ctx context.Context) {
 	var w *worker
 	switch {
 	case i >= 0:
+		o.fetcher.endScans()
 		w = o.workers[i]
 		o.workers = slices.Delete(o.workers, i, i+1)
 	case o.next < o.n && len(o.workers) < overlapMax:
 		w = o.newWorker(ctx)
 	default:
+		o.fetcher.endScans()
 		defer o.fetcher.waiter.Waits().Start().Stop()
 		clk.Wait(ctx, o.woken, slices.MinFunc(o.workers, func(a, b *worker) int { return a.deadline.Compare(b.deadline) }).deadline)
 		return
@@ -95,9 +99,8 @@ func (o *overlap) step(ctx context.Context) {
 func (o *overlap) newWorker(ctx context.Context) *worker {
 	f, w := o.fetcher, &worker{of: o}
 	w.resume, w.stop = iter.Pull(func(yield func(time.Time) bool) {
-		w.yield, f.cold, f.scanned = yield, coldState{worker: w}, 0
+		w.yield, f.cold, f.scanned = yield, coldState{worker: w, pacer: f.cold.pacer}, 0 // Jobs that never wait queue for no other turn.
 		f.beginScans(ctx, o.pacer)
-		defer f.endScans()
 		o.runJobs()
 		o.scanned += f.scanned
 	})

@@ -84,8 +84,9 @@ func (f *Fetcher) Paced(ctx context.Context, user uint32, scans func()) {
 	s.charge(f.scanned, cfg.Clock.Now())
 }
 
+// beginScans waits for a place among the scans of a user, unless the fetcher has one.
 func (f *Fetcher) beginScans(ctx context.Context, s *scanner) {
-	if s != nil && s.running.Acquire(ctx, 1) == nil {
+	if s != nil && f.cold.pacer == nil && s.running.Acquire(ctx, 1) == nil {
 		f.cold.pacer = s
 	}
 }

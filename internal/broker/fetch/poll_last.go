@@ -39,7 +39,7 @@ func (f *Fetcher) completeLast(ctx context.Context, p *metadata.Partition, r *Re
 
 // appendNext adds the messages of one more read, as far as they fit. It fails if they are no longer those that were selected.
 func (f *Fetcher) appendNext(ctx context.Context, p *metadata.Partition, r *Request, m *Messages) galgo.Code {
-	next, room := m.Last+1, min(r.Bytes, m.Reserve(r.Bytes))-m.Bytes
+	next, room := m.Last+1, r.Bytes-m.Bytes // The poll was admitted with this size, whoever has taken memory during its waits.
 	defer func() { m.setCharge(int64(m.Bytes) * m.copies) }()
 	if room <= 0 {
 		return galgo.CodeOK

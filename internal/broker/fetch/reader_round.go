@@ -208,7 +208,7 @@ func (o *round) load(l *cursor, bytes int) galgo.Code {
 		if o.reading.Backward {
 			request.Strategy, request.Below, request.Count = galgo.FromLast(), l.Offset, uint32(min(max(back, 1), o.left(l)))
 		}
-		log := excerptLog{l.Group, l.Generation, f.CleanedBelow}
+		log := excerptLog{l.Group, l.Generation, f.CleanedAt}
 		e, short, code := o.readWindow(l, request, o.all.excerpts.find(log, l.Offset, o.reading.Backward))
 		if code != galgo.CodeOK {
 			return code
