@@ -192,6 +192,7 @@ func (in *installer) useCheckpoint(g *dataGroup, machine *partition.Machine) {
 		in.fullScanner.rescan(g)
 	}
 	if g.catchUp != nil {
+		g.repair.keptDistrusted = g.mayHaveWrongFiles()
 		g.catchUp.installed()
 	}
 	in.ended(g)

@@ -56,9 +56,11 @@ type groupRepair struct {
 	failures      int  // consecutive failures to write patches
 	paused        bool // writing patches is paused after a failure
 	fullScan      *fullScan
-	verifiedUntil uint64            // tick until which the last full scan is valid
-	droppedBelow  segment.Position  // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
-	wanted        *segment.Manifest // of that checkpoint; nil if it is not known
+	verifiedUntil uint64 // tick until which the last full scan is valid
+	// keptDistrusted means that files have stayed from a state that may have misplaced batches.
+	keptDistrusted bool
+	droppedBelow   segment.Position  // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
+	wanted         *segment.Manifest // of that checkpoint; nil if it is not known
 }
 
 // isDropped reports whether the segment of a position needs no repair, because a transfer is about to replace it. A

@@ -30,7 +30,11 @@ func (m *repairer) useUpload(w *corruptRange, x *segment.Scanner, j *segment.Vot
 // one, and is not written to a Damaged file.
 func (m *repairer) mayDiffer(w *corruptRange, x *segment.Scanner, j *segment.VoteResult) bool {
 	contested := slices.ContainsFunc(m.ranges, func(o *corruptRange) bool { return o.contested && o.g == w.g && o.from.SameSegment(w.from) })
-	return contested || j.Disputed || len(j.Dissenters) > 0 || len(j.Patches) > 0 || x.Patched()
+	return contested || j.Disputed || len(j.Dissenters) > 0 || len(j.Patches) > 0 || x.Patched() || w.g.mayHaveWrongFiles()
+}
+
+func (g *dataGroup) mayHaveWrongFiles() bool {
+	return g.repair.keptDistrusted || g.catchUp != nil && g.catchUp.distrusts
 }
 
 // setSalvageable does nothing unless the segment is Damaged.
@@ -77,7 +81,7 @@ func (m *repairer) keepDamaged(g *dataGroup) {
 	for _, s := range m.files {
 		if s.g == g && s.damaged {
 			g.tier().Damage(s.at)
-			m.setSalvageable(g, s.at, s.salvageable && (g.catchUp == nil || !g.catchUp.distrusts))
+			m.setSalvageable(g, s.at, s.salvageable && !g.mayHaveWrongFiles())
 		}
 	}
 }
