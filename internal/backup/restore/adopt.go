@@ -65,9 +65,7 @@ func (s *Service) fitTier(p *plan) (warnings []string) {
 	for i := range p.topics {
 		if t := &p.topics[i]; t.hasLocalRetention() {
 			configs := maps.Collect(t.Options.Configs.All)
-			for _, name := range []string{schema.ConfigRemoteStorage, schema.ConfigLocalRetentionMs, schema.ConfigLocalRetentionBytes} {
-				delete(configs, name)
-			}
+			maps.DeleteFunc(configs, func(name, _ string) bool { return schema.IsTierConfig(name) })
 			t.Options.Configs = schema.NewTopicConfigs(configs)
 			warnings = append(warnings, fmt.Sprintf("topic %q in stream %q loses its option local_retention, and keeps all messages on the disks, because %s", t.Name, t.Stream, reason))
 		}
