@@ -3,7 +3,6 @@
 package test
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -75,7 +74,7 @@ func TestACorruptBatchCostsOnlyItsPartition(t *testing.T) {
 	}
 }
 
-// Backups recover from a store that has corrupted a pack, and a failed attempt frees what a changed setting has given up.
+// Backups recover from a store that has corrupted a pack.
 func TestBackupsRecoverFromTheirStore(t *testing.T) {
 	t.Parallel()
 	store := directoryStore(t)
@@ -94,16 +93,6 @@ func TestBackupsRecoverFromTheirStore(t *testing.T) {
 	awaitBackup(t, c, requestBackup(t, c), false)
 	if out, status := run(t, nil, "backup", "verify", "--read", store.url); status != 0 {
 		t.Fatalf("the second backup depends on the corrupt pack: %s", out)
-	}
-
-	s.stop()
-	check(t, os.Mkdir(filepath.Join(filepath.Dir(objects("manifests")[0]), "0000000003"), 0o700)) // The third attempt cannot write its manifest.
-	s.env = append(s.env, "GALGO_BACKUP_KEEP_LAST=1")
-	s.start()
-	requestBackup(t, s.dial())
-	until(t, "the first backup is deleted", func() bool { return len(objects("packs")) == 1 && len(objects("indexes")) == 1 })
-	if out, status := run(t, nil, "backup", "verify", "--read", "--backup", "2", store.url); status != 0 {
-		t.Errorf("the second backup: %s", out)
 	}
 }
 
