@@ -3,6 +3,7 @@ package engine
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -83,4 +84,16 @@ func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
 	change(id, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: ref}}})
 	c.send(g, "own")
 	reaches("a gap", func(s partition.Snapshot) bool { return s.Imported && s.Gap.From == next && s.EndOffset == s.Gap.To+1 })
+}
+
+func TestTheEndOfACopyNeedsLevel5(t *testing.T) {
+	c := newCluster(t, 3, worldConfig())
+	c.begin()
+	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	req := partition.ImportRequest{Group: 1, SourceVersion: 1, End: &partition.ImportEnd{Next: 1, Aborted: partition.Ranges{{To: 1}}}}
+	var refusal error
+	c.nodes[0].engine.Import(req, func(err error) { refusal = err })
+	if !strings.Contains(fmt.Sprint(refusal), "needs feature level 5") {
+		t.Errorf("the result is %v", refusal)
+	}
 }
