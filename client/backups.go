@@ -25,10 +25,16 @@ func (a Admin) InitStore(ctx context.Context) (number uint64, _ error) {
 	return a.initStore(ctx, adminapi.StoreInit{})
 }
 
-// InitStoreWithColdData is InitStore for a cluster with cold data. The cluster copies that from the old series, and cannot
-// read it unless its store still has that series.
+// InitStoreWithColdData is InitStore for a cluster with cold data. The cluster copies that from the old series. It is
+// refused unless the nodes find that series in the store.
 func (a Admin) InitStoreWithColdData(ctx context.Context) (number uint64, _ error) {
 	return a.initStore(ctx, adminapi.StoreInit{WithColdData: true})
+}
+
+// InitStoreAfterLoss is InitStoreWithColdData for a store that has lost the old series, whose cold data stays unreadable. The
+// cluster moves further messages into that store, so a directory must be mounted.
+func (a Admin) InitStoreAfterLoss(ctx context.Context) (number uint64, _ error) {
+	return a.initStore(ctx, adminapi.StoreInit{ColdDataLost: true})
 }
 
 func (a Admin) initStore(ctx context.Context, req adminapi.StoreInit) (number uint64, _ error) {

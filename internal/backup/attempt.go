@@ -41,7 +41,8 @@ type attempt struct {
 	copies   *copyGuard
 	base     base
 	pacer    pacer
-	losses   *losses // nil until it looks for an upload
+	losses   *losses                   // nil until it looks for an upload
+	marked   map[partition.Upload]bool // as suspect, in the store
 
 	loanFailure string // see Scheduler.LoanFailure
 
@@ -265,8 +266,8 @@ func (a *attempt) upload(ctx context.Context, s *snapshot, p *plan) error {
 // shown that it has all of it, because older backups then expire. It reads the marker between each write and the read
 // that confirms it, because a directory that has lost its mount also returns what was written to it.
 func (a *attempt) finish(ctx context.Context, s *snapshot) (*archive.Manifest, error) {
-	if isAdoptingAll(s.view) {
-		return nil, errRestoreBegan
+	if err := refuseEmpty(s.view); err != nil {
+		return nil, err
 	}
 	x, index := *a.base.Index, a.newObject()
 	x.Time, x.State, x.Clients = uint64(max(s.time.UnixMicro(), 1)), s.view.EncodeBackup(), s.view.EncodeClients()

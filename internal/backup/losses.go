@@ -12,7 +12,10 @@ import (
 // These limit the uploads that one attempt reads, and that it reports to the tier. A whole history may have been lost.
 const lossReadsMax, lossReportsMax = 8, 256
 
-var errReportedLost = errors.New("a node finds an object of a cold segment corrupt, which galgo cluster status names")
+var (
+	errReportedLost = errors.New("a node finds an object of a cold segment corrupt, which galgo cluster status names")
+	errMarked       = errors.New("a cold segment is marked as suspect; galgo backup verify --read names it if it is still corrupt")
+)
 
 // Tier is the part of tier.Service that backups need.
 type Tier interface {
@@ -52,10 +55,18 @@ func (a *attempt) shareLosses(ctx context.Context, segments []*partition.Segment
 		a.losses = newLosses(ctx, a.Tier(), a.base.Index)
 	}
 	for _, s := range segments {
+		if a.marked[s.Upload] {
+			a.losses.doubted[s.Upload] = errMarked
+		}
 		if _, doubted := a.losses.doubted[s.Upload]; doubted && a.base.uploads.has(s.Upload) {
 			if a.base.uploads[s.Upload], err = a.losses.judge(ctx, a.series, s); err != nil {
 				clear(a.base.uploads) // Another cut must not rely on the listing alone.
 				return err
+			}
+		}
+		if a.marked[s.Upload] && a.base.uploads.has(s.Upload) {
+			if err := a.series.ClearSuspect(ctx, s.Upload); err != nil {
+				a.Log.Warn("cannot delete the mark of an upload that is sound again; each backup reads the upload until you delete it", "err", err)
 			}
 		}
 		if isCut && !a.base.uploads.has(s.Upload) {

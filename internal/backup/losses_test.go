@@ -3,11 +3,16 @@ package backup
 import (
 	"bytes"
 	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
+	"galgo/internal/storage/objstore/memstore"
 )
 
 type fakeTier struct{ lost, suspects []partition.Upload }
@@ -47,5 +52,40 @@ func TestAMissingUploadIsReportedAndTheRestIsCounted(t *testing.T) {
 	m, err := archive.ReadManifest(t.Context(), n.store, archive.ID{Series: n.series().ID(), Number: n.number})
 	if n.must(err); m.Messages != 2 || !slices.Equal(tier.suspects, []partition.Upload{n.segments[2][0].Upload}) {
 		t.Errorf("the backup has %d messages, and suspects %+v", m.Messages, tier.suspects)
+	}
+}
+
+func TestBackupsLearnWhatACommandFindsCorrupt(t *testing.T) {
+	for command, run := range map[string]func(*archive.Series, *archive.Manifest) error{
+		"verify": func(s *archive.Series, m *archive.Manifest) error {
+			problems, _ := s.Verify(t.Context(), hastyClock{}, m, true, nil)
+			return errors.Join(problems...)
+		},
+		"copy": func(s *archive.Series, m *archive.Manifest) error {
+			_, err := s.Copy(t.Context(), hastyClock{}, m, memstore.New(hastyClock{}, rand.Uint64), nil)
+			return err
+		},
+	} {
+		n := newTierNode(t)
+		u, name, tier := n.upload(2, 0).Upload, slices.Min(n.objects("/segments/2/")), n.restartWithLost()
+		n.mustBackUp(false)
+		m, err := archive.ReadManifest(t.Context(), n.store, archive.ID{Series: n.series().ID(), Number: n.number})
+		n.must(err)
+		sound, _ := n.store.Object(name)
+		flipped := bytes.Clone(sound)
+		flipped[10]++
+		n.store.SetObject(name, flipped)
+		for i, advice := range []string{"move it out of the store", "now marked"} {
+			n.store.SetFaults(memstore.Faults{Full: i == 0})
+			if err := run(n.series(), &m); !strings.Contains(fmt.Sprint(err), advice) {
+				t.Errorf("%s says %v, want %q", command, err, advice)
+			}
+		}
+		n.mustBackUp(true)
+		n.store.SetObject(name, sound)
+		n.mustBackUp(false)
+		if marks := n.objects(".suspect"); len(marks) > 0 || !slices.Contains(tier.suspects, u) {
+			t.Errorf("after %s the marks %q stay, and the replicas check %v", command, marks, tier.suspects)
+		}
 	}
 }

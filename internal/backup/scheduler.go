@@ -156,6 +156,12 @@ func (s *Scheduler) LoanFailure() (reason string) {
 	return reason
 }
 
+// FindSeries returns an error unless a series of the store opens. It is safe for concurrent use.
+func (s *Scheduler) FindSeries(ctx context.Context, id archive.SeriesID) error {
+	_, err := archive.Open(ctx, s.o.Store, id, s.o.Keys)
+	return err
+}
+
 // LeftSeries is a series that the cluster has given up, because another one writes to it.
 type LeftSeries struct {
 	At     time.Time

@@ -76,15 +76,17 @@ func (a *attempt) borrow(ctx context.Context, segments []*partition.SegmentInfo)
 
 func (a *attempt) findUploads(ctx context.Context, wanted []*partition.SegmentInfo) error {
 	if a.base.uploads == nil {
-		a.base.uploads = make(uploadSet, len(wanted))
+		a.base.uploads, a.marked = make(uploadSet, len(wanted)), map[partition.Upload]bool{}
 	}
 	err := a.series.ConfirmAbsence(ctx, func() error {
-		problems, err := a.series.FindUploads(ctx, a.Clock, wanted)
+		problems, marked, err := a.series.FindSuspects(ctx, a.Clock, wanted)
 		if err != nil {
 			return err
 		}
 		for i, info := range wanted {
-			a.base.uploads[info.Upload] = problems[i]
+			if a.base.uploads[info.Upload] = problems[i]; marked[i] {
+				a.marked[info.Upload] = true
+			}
 		}
 		wanted = slices.DeleteFunc(wanted, func(info *partition.SegmentInfo) bool { return a.base.uploads.has(info.Upload) })
 		if len(wanted) > 0 {

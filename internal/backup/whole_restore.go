@@ -22,9 +22,6 @@ func isRestoringAll(view *metadata.View) bool {
 	return r.Running() && r.Whole()
 }
 
-// isAdoptingAll leaves out the other whole restores, during which only an operator requests a backup, and gets it.
-func isAdoptingAll(view *metadata.View) bool { return isRestoringAll(view) && usesTier(view) }
-
 // isUndone reports whether an aborted whole restore has left the cluster without partitions and backups. Nothing then refers to an upload.
 func isUndone(view *metadata.View) bool {
 	r := view.Restore()
@@ -32,17 +29,22 @@ func isUndone(view *metadata.View) bool {
 	return aborted && r.Whole() && view.Counts().Partitions == 0 && len(view.Backups().Kept) == 0
 }
 
-// awaitRestore waits for the end of such a restore. The attempt stays on record, so another primary would make the backup too.
+// awaitRestore waits for the end of a whole restore. The attempt stays on record, so another primary would make the backup too.
 func (a *attempt) awaitRestore(ctx context.Context) error {
-	if !isAdoptingAll(a.Metadata.View()) {
-		return nil
-	}
 	for isRestoringAll(a.Metadata.View()) {
 		if !clock.Sleep(ctx, a.Clock, pollInterval) {
 			return context.Cause(ctx)
 		}
 	}
-	if isUndone(a.Metadata.View()) {
+	return nil
+}
+
+// refuseEmpty goes by the state of the cut alone, because the restore that has requested the attempt may have ended before it began.
+func refuseEmpty(cut *metadata.View) error {
+	switch {
+	case isRestoringAll(cut):
+		return errRestoreBegan
+	case isUndone(cut):
 		return errRestoreUndone
 	}
 	return nil

@@ -65,3 +65,21 @@ func TestALongAttemptEndsWithItsSeries(t *testing.T) {
 		n.mustOwn()
 	})
 }
+
+func TestARestoreThatIsCancelledEarlyLeavesNoEmptyBackup(t *testing.T) {
+	steps := []metadata.RestoreStep{metadata.RestoreBegin, metadata.RestoreAdd, metadata.RestoreAbort, metadata.RestoreRemove}
+	for before := 1; before <= len(steps); before++ {
+		inVirtualTime(t, func(n *tierNode) {
+			n.found(false)
+			n.o.Clock = clock.System{}
+			n.restoreAll(steps[:before]...)
+			n.propose(metadata.BackupOp{Step: metadata.BackupRequest})
+			go n.Run(n.t.Context())
+			time.Sleep(5 * time.Second)
+			n.restoreAll(steps[before:]...)
+			if failure := n.View().Backups().Failure.Reason; len(n.objects("/manifests/")) != 1 || failure != errRestoreUndone.Error() {
+				n.t.Errorf("an attempt after %d steps leaves %q, and the failure %q", before, n.objects("/manifests/"), failure)
+			}
+		})
+	}
+}

@@ -3,7 +3,9 @@ package broker
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"time"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -44,6 +46,27 @@ func (q *Query) BackupSettings() (node string, _ BackupSettings) {
 		}
 	}
 	return cluster.Nodes[cluster.Self].Name, backupSettingsOf(q.Options())
+}
+
+// findSeriesTimeout limits the look of one node at its store.
+const findSeriesTimeout = 3 * time.Second
+
+// FindSeries returns an error unless every reachable node finds a series in its store, since each has its own mount. It checks
+// no permission.
+func (q *Query) FindSeries(series uint64) error {
+	cluster, request := q.conn.Cluster(), &reportRequest{FindSeries: series}
+	for i, response := range q.requestReports(request, cluster, findSeriesTimeout+reportTimeout) {
+		var r report
+		if i == cluster.Self {
+			r = q.conn.broker.report(request)
+		} else if response != nil && (len(response) == 0 || json.Unmarshal(<-response, &r) != nil) {
+			r.SeriesFailure = "it does not respond"
+		}
+		if r.SeriesFailure != "" {
+			return fmt.Errorf("node %s: %s", cluster.Nodes[i].Name, r.SeriesFailure)
+		}
+	}
+	return nil
 }
 
 // ProposeBackup checks no permission.

@@ -41,6 +41,7 @@ type reportRequest struct {
 	Load        bool                         `json:"load,omitempty"`
 	Tolerated   bool                         `json:"tolerated,omitempty"`
 	Backups     bool                         `json:"backups,omitempty"`
+	FindSeries  uint64                       `json:"find_series,omitempty"`
 }
 
 // report is the response, as JSON. A list has one row more than the page, if there are more.
@@ -53,6 +54,7 @@ type report struct {
 	Tolerated     []access.Tolerated   `json:"tolerated,omitempty"`
 	HasTolerated  bool                 `json:"has_tolerated,omitempty"` // an earlier release ignores that request
 	Backups       *BackupSettings      `json:"backups,omitempty"`
+	SeriesFailure string               `json:"series_failure,omitempty"`
 }
 
 // Report serves what another node has sent through Options.RequestReport. It returns nil for a malformed request.
@@ -84,6 +86,11 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	}
 	if r.Load {
 		out.Load = b.reportLoad()
+	}
+	if r.FindSeries != 0 && b.options.FindSeries != nil {
+		if err := b.options.FindSeries(r.FindSeries, findSeriesTimeout); err != nil {
+			out.SeriesFailure = err.Error()
+		}
 	}
 	if r.Backups {
 		out.Backups = new(backupSettingsOf(&b.options))

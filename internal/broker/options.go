@@ -51,6 +51,8 @@ type Options struct {
 	Backups BackupSettings
 	// ExpiryFailure says why this node cannot delete expired backups, or returns ""; may be nil.
 	ExpiryFailure func() string
+	// FindSeries returns an error unless this node finds a series of backups in its store within the timeout; may be nil.
+	FindSeries func(series uint64, timeout time.Duration) error
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
 	// Isolated reports whether this node has no contact with a quorum; nil: never. Requests then fail without waiting.

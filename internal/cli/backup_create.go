@@ -21,9 +21,12 @@ partial. Ctrl-C ends only the wait. Needs manage_servers.`,
 }
 
 func storeInitCommand() *command {
-	var withCold bool
+	var withCold, coldLost bool
 	request := func(a client.Admin, ctx context.Context) (uint64, error) {
-		if withCold {
+		switch {
+		case coldLost:
+			return a.InitStoreAfterLoss(ctx)
+		case withCold:
 			return a.InitStoreWithColdData(ctx)
 		}
 		return a.InitStore(ctx)
@@ -36,7 +39,8 @@ was added or has leaked; galgo backup status says when it is due. The first back
 everything. The earlier backups stay in their store, and no longer expire. The cluster forgets them
 and their pins; galgo backup list shows them, and --backup restores them. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
-			fs.BoolVar(&withCold, "with-cold-data", false, "accept that cold data stays unreadable unless store.url still has the old series")
+			fs.BoolVar(&withCold, "with-cold-data", false, "copy the cold data from the old series, which store.url must still have")
+			fs.BoolVar(&coldLost, "cold-data-lost", false, "confirm that store.url is mounted, and has lost the old series with its cold data")
 		},
 	})
 }

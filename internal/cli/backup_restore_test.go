@@ -187,12 +187,18 @@ func TestInterruptedRestoreGoesOnUntilItIsCancelled(t *testing.T) {
 		t.Errorf("status %d: %s", status, stderr.String())
 	}
 	slow.expect("restore status", ExitOK, "Phase importing")
-	unfinished := strings.TrimSpace(slow.expect("backup create", ExitOK).stdout)
-	slow.expect("backup show "+store+" -o json --backup "+unfinished, ExitOK, `"topics":[]`)
+	slow.expect("backup create", ExitError, "would be empty")
 	slow.expect("restore --topic shop.orders --as b", ExitError, "another restore is running")
 	slow.expect("restore cancel", ExitOK, "Cancelled the restore of everything")
 	slow.expect("stream list -o json", ExitOK, "[]")
-	slow.expect("restore --no-wait --backup "+first, ExitOK, "The restore goes on")
+	slow.expect("backup create", ExitError, "an empty backup would be the newest")
+	slow.expect("restore --no-wait", ExitOK, "The restore goes on")
+	slow.all("restore cancel", "restore --no-wait --stream shop --backup "+first)
+	for !strings.Contains(slow.expect("restore status", ExitOK).stdout, "importing") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	unfinished := strings.TrimSpace(slow.expect("backup create", ExitOK).stdout)
+	slow.expect("backup show "+store+" -o json --backup "+unfinished, ExitOK, `"topics":[]`)
 }
 
 func TestRestoreIsAwaitedAcrossAnOutage(t *testing.T) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -35,8 +36,17 @@ func TestColdDataIsDeletedOnlyByName(t *testing.T) {
 
 func TestANewSeriesLeavesColdDataOnlyByName(t *testing.T) {
 	t.Parallel()
-	s := startWithStore(t, t.TempDir(), func(c *config.Config) { c.Backup.Interval = time.Hour })
+	store := t.TempDir()
+	s := startWithStore(t, store, func(c *config.Config) { c.Backup.Interval = time.Hour })
 	s.all("stream create shop", "topic create shop.orders --set local_retention=7d", "backup create")
 	s.expect("store init", ExitError, "--with-cold-data")
 	s.all("store init --with-cold-data")
+	markers, _ := filepath.Glob(filepath.Join(store, "*", "STORE"))
+	for _, marker := range markers {
+		if err := os.Remove(marker); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.expect("store init --with-cold-data", ExitError, "--cold-data-lost")
+	s.all("store init --cold-data-lost")
 }

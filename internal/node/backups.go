@@ -93,6 +93,16 @@ func (b *backups) expiryFailure() string {
 	return b.scheduler.ExpiryFailure()
 }
 
+// findSeries implements broker.Options.FindSeries. A node without a store evicts nothing.
+func (b *backups) findSeries(series uint64, timeout time.Duration) error {
+	if b.scheduler == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return b.scheduler.FindSeries(ctx, archive.SeriesID(series))
+}
+
 // run makes backups and works on restores until ctx ends.
 func (b *backups) run(ctx context.Context) {
 	var jobs sync.WaitGroup

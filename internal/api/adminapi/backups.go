@@ -89,8 +89,10 @@ type RequestedBackup struct {
 
 // StoreInit starts a new series.
 type StoreInit struct {
-	// WithColdData accepts that cold data stays unreadable unless the store still has the old series.
+	// WithColdData has the cluster copy its cold data from the old series, which the nodes must find in the store.
 	WithColdData bool `json:"with_cold_data,omitempty"`
+	// ColdDataLost accepts that cold data stays unreadable unless the store still has the old series.
+	ColdDataLost bool `json:"cold_data_lost,omitempty"`
 }
 
 // BackupPin exempts a backup from expiry, or ends the exemption.

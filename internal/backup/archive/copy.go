@@ -49,7 +49,7 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	for i, segment := range lacking {
 		group.Go(func() error {
 			defer progress.report(segment.Size, copied)
-			return passDamage(i, s.copyUpload(groupCtx, segment, to))
+			return passDamage(i, s.markIfCorrupt(groupCtx, segment.Upload, s.copyUpload(groupCtx, segment, to)))
 		})
 	}
 	for i, p := range missing {
@@ -72,7 +72,7 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	} else if len(damaged) == 1 {
 		return 0, fmt.Errorf("%w; %w", damaged[0], ErrLeftOut)
 	}
-	if err := cmp.Or(target.CheckPacks(ctx, x), firstProblem(s.findUploadsIn(ctx, c, to, segments))); err != nil {
+	if err := cmp.Or(target.CheckPacks(ctx, x), firstProblem(s.findUploadsIn(ctx, c, to, segments, nil))); err != nil {
 		return 0, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
 	}
 	return copied, target.WriteManifest(ctx, m)
@@ -92,7 +92,7 @@ func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest,
 			return nil, err
 		}
 	}
-	problems, err := s.findUploadsIn(ctx, c, to, segments)
+	problems, err := s.findUploadsIn(ctx, c, to, segments, nil)
 	for i, problem := range problems {
 		if problem != nil {
 			lacking = append(lacking, segments[i])

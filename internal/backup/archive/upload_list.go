@@ -30,7 +30,7 @@ func NameOf(u partition.Upload) SegmentName {
 	return SegmentName{u.Group, u.Generation, u.Base, u.Edition}
 }
 
-// UploadObject is a map or a piece in a listing.
+// UploadObject is a map, a piece or a mark in a listing.
 type UploadObject struct {
 	SegmentName
 	Size uint64
@@ -38,7 +38,7 @@ type UploadObject struct {
 }
 
 // uploadFile matches only the names that galgo gives, so that the files of others are never taken for garbage.
-var uploadFile = regexp.MustCompile(`^(0|[1-9]\d*)-(\d{20})-(0|[1-9]\d*)-[0-9a-f]{32}\.(?:map|0|[1-9]\d*)$`)
+var uploadFile = regexp.MustCompile(`^(0|[1-9]\d*)-(\d{20})-(0|[1-9]\d*)-[0-9a-f]{32}\.(?:map|suspect|0|[1-9]\d*)$`)
 
 func parseUploadFile(group uint64, file string) (name SegmentName, ok bool) {
 	parts := uploadFile.FindStringSubmatch(file)
@@ -117,10 +117,17 @@ func (s *Series) in(store objstore.Store) *Series {
 // FindUploads returns for each segment nil, or why the listing of its upload shows that it cannot be read. The uploads may
 // be in any series of the store.
 func (s *Series) FindUploads(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, _ error) {
-	return s.findUploadsIn(ctx, c, s.store, segments)
+	return s.findUploadsIn(ctx, c, s.store, segments, nil)
 }
 
-func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo) (problems []error, _ error) {
+// FindSuspects is FindUploads, and also says for each segment whether its upload is marked as suspect.
+func (s *Series) FindSuspects(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, marked []bool, err error) {
+	marked = make([]bool, len(segments))
+	problems, err = s.findUploadsIn(ctx, c, s.store, segments, marked)
+	return problems, marked, err
+}
+
+func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo, marked []bool) (problems []error, _ error) {
 	problems = make([]error, len(segments))
 	byDir := make(map[[2]uint64][]int)
 	for i, segment := range segments {
@@ -150,6 +157,9 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 			}
 			for _, i := range byDir[dir] {
 				problems[i] = series.checkListed(segments[i], listed)
+				if marked != nil {
+					_, marked[i] = listed[series.uploadStem(segments[i].Upload)+"."+suspectSuffix]
+				}
 			}
 			return nil
 		})

@@ -23,7 +23,7 @@ func (p Progress) report(n, total uint64) {
 
 // Verify checks that the index of a backup is sound and that the store has all its packs and uploads. With read, it also verifies
 // every batch. problems has an error for each object that is missing, archived or corrupt, and for a partial backup. err means that
-// the check did not finish.
+// the check did not finish. Like Copy, it marks a corrupt upload as suspect.
 func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if IsPermanent(err) {
@@ -78,7 +78,7 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 				progress(pieces[n].Bytes)
 			}
 			if IsPermanent(err) {
-				problems[i], err = err, nil
+				problems[i], err = s.markIfCorrupt(ctx, segment.Upload, err), nil
 			}
 			return err
 		})

@@ -69,13 +69,36 @@ func (c Caller) unreplicatedStatus() adminapi.BackupStatus {
 
 // requestBackup asks for a backup, and does not wait for it. That backup has everything that was acknowledged before the call.
 func (c Caller) requestBackup(adminapi.None) (adminapi.RequestedBackup, error) {
-	return c.requestStep("request backup", metadata.BackupRequest, false)
+	return c.requestStep("request backup", metadata.BackupRequest, func(archive.SeriesID) error {
+		if r := c.View().Restore(); r.Running() && r.Whole() {
+			return galgo.Errorf(galgo.CodeLifecycleBusy, "a whole restore is running, so a backup would be empty; try again when galgo restore status shows its end")
+		}
+		return nil
+	})
 }
 
 // initStore starts a new series with a request for its first backup. The cluster forgets the backups of the old series,
 // which therefore stay in their store.
 func (c Caller) initStore(r adminapi.StoreInit) (adminapi.RequestedBackup, error) {
-	return c.requestStep("init store", metadata.BackupInit, !r.WithColdData)
+	return c.requestStep("init store", metadata.BackupInit, func(old archive.SeriesID) error { return c.checkColdData(r, old) })
+}
+
+// checkColdData takes the old series as the proof that the store is mounted. Otherwise the nodes would evict their files into a
+// directory that the mount is going to hide (O12).
+func (c Caller) checkColdData(r adminapi.StoreInit, old archive.SeriesID) error {
+	if r.ColdDataLost || !c.mayHaveColdData() {
+		return nil
+	}
+	if !r.WithColdData {
+		return galgo.Errorf(galgo.CodeInvalidCommand, "series %v may have the only copy of the cold data of topics that have or had local_retention, "+
+			"or whose partitions do not respond. If the store has moved, mount it or copy that directory into it, which needs no new series. "+
+			"With --with-cold-data the cluster copies that data into the new series", old)
+	}
+	if err := c.FindSeries(uint64(old)); err != nil {
+		return galgo.Errorf(galgo.CodeInvalidCommand, "cannot find series %v, which has the cold data, in store.url: %v. Mount the store, or copy that directory into it. "+
+			"Use --cold-data-lost only if the series is gone for good: the cluster then moves more messages into that place, which a later mount would hide", old, err)
+	}
+	return nil
 }
 
 // mayHaveColdData also counts the topics whose files are all on this node, because each replica evicts by itself.
@@ -97,18 +120,15 @@ func mayHaveUploads(s partition.Snapshot) bool {
 	return s.UploadedBytes > 0 || s.CatchingUp || s.Behind
 }
 
-func (c Caller) requestStep(action string, step metadata.BackupStep, refuseCold bool) (r adminapi.RequestedBackup, _ error) {
+func (c Caller) requestStep(action string, step metadata.BackupStep, check func(archive.SeriesID) error) (r adminapi.RequestedBackup, _ error) {
 	err := c.change(action, nil, func() error {
 		if reason := c.unreplicatedStatus().Unavailable; reason != "" {
 			return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s", reason)
 		}
 		// The view is fresh, so every later attempt has begun after the client's request.
 		records := c.View().Backups()
-		if refuseCold && c.mayHaveColdData() {
-			return galgo.Errorf(galgo.CodeInvalidCommand, "series %v may have the only copy of the cold data of topics that have or had local_retention, "+
-				"or whose partitions do not respond. If the store has moved, "+
-				"mount it or copy that directory into it, which needs no new series. With --with-cold-data the cluster copies what store.url "+
-				"still has of that series, and cannot read the rest", archive.SeriesID(records.Series))
+		if err := check(archive.SeriesID(records.Series)); err != nil {
+			return err
 		}
 		r.Number = records.Last + 1
 		code := c.ProposeBackup(metadata.BackupOp{Step: step, Series: records.Series})
