@@ -361,7 +361,7 @@ type MirroredTopic struct {
 // MirrorStop says why a partition is no longer copied.
 type MirrorStop struct {
 	Partition int32  `json:"partition"` // -1 for the whole topic
-	Reason    string `json:"reason"`    // deleted, recreated, truncated, purged, expired, tombstones or unreadable
+	Reason    string `json:"reason"`    // deleted, recreated, truncated, purged, expired, tombstones, unreadable, unverified or promoted
 	Text      string `json:"text"`      // what has happened, and what to do
 	// Accepted means that the copy has gone on without what was lost.
 	Accepted bool `json:"accepted,omitempty"`

@@ -105,8 +105,9 @@ func sayMirrorState(e *env, m *client.Mirror) {
 	sayOmissions(e, m.Omissions)
 	for _, t := range m.Topics {
 		name := escape.Text(t.Name)
-		sayStops(e, "Stopped: "+name, t.Stops, false)
-		sayStops(e, "Skipped: "+name, t.Stops, true)
+		for _, label := range []string{"Stopped", "Skipped", "Unverified"} {
+			sayStops(e, label+": "+name, slices.DeleteFunc(slices.Clone(t.Stops), func(s client.MirrorStop) bool { return stopLabel(s) != label }))
+		}
 		if t.Stray > 0 {
 			e.say("Warning: %s has got %s at the source since the promotion, which are missing here. Stop its producers there.", name, human.Count(t.Stray, "offset"))
 		}
@@ -116,8 +117,17 @@ func sayMirrorState(e *env, m *client.Mirror) {
 	}
 }
 
-func sayStops(e *env, prefix string, stops []client.MirrorStop, accepted bool) {
-	stops = slices.DeleteFunc(slices.Clone(stops), func(s client.MirrorStop) bool { return s.Accepted != accepted })
+func stopLabel(s client.MirrorStop) string {
+	switch {
+	case !s.Accepted:
+		return "Stopped"
+	case s.Reason == "unverified":
+		return "Unverified"
+	}
+	return "Skipped"
+}
+
+func sayStops(e *env, prefix string, stops []client.MirrorStop) {
 	for _, s := range stops[:min(len(stops), stopsNamed)] {
 		if s.Partition < 0 {
 			e.say("%s: %s", prefix, escape.Text(s.Text))

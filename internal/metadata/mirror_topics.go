@@ -2,6 +2,7 @@ package metadata
 
 import (
 	"cmp"
+	"slices"
 
 	"galgo"
 	"galgo/internal/api/topicname"
@@ -197,5 +198,34 @@ func (s *state) forgetMirrored(t *Topic) {
 	if e, ok := s.mirrors.ReadOnlyAt(t.Stream, t.ID); ok {
 		s.mirrors.RemoveTopic(e)
 		s.mirrors.MarkIncomplete(e.Mirror, s.applied)
+	}
+}
+
+// HasMirrorStop reports whether a partition of a topic that is not open has a stop with a reason.
+func (v *View) HasMirrorStop(e *mirrors.Topic, reason mirrors.Reason) bool {
+	return v.s.hasStop(e, reason)
+}
+
+func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
+	t, _ := s.topicOfMirror(e)
+	for p := range s.catalog.Partitions(t) {
+		if stop, stopped := s.mirrors.StopOf(p.Group); stopped && stop.Reason == reason {
+			return true
+		}
+	}
+	return false
+}
+
+// recoverMirrors also has the compacted copies compared, because a partition may have outlasted its Unverified stop (M24).
+func (s *state) recoverMirrors() {
+	for _, mirror := range slices.Collect(s.mirrors.All()) {
+		s.mirrors.MarkIncomplete(mirror.ID, s.applied)
+	}
+	for e := range s.mirrors.ReadOnly() {
+		if t, _ := s.topicOfMirror(e); isFollowing(e) && t.Options.Configs.Compacted() {
+			for p := range s.catalog.Partitions(t) {
+				s.mirrors.PutStop(mirrors.Stop{Group: p.Group, Reason: mirrors.Unverified, AcceptedAt: s.timestamp})
+			}
+		}
 	}
 }

@@ -169,6 +169,8 @@ func (s *state) checkMirrorDeletion(m *mirrors.Mirror, c mirrors.Delete) error {
 		switch {
 		case e.Phase == mirrors.Closing:
 			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q is being promoted; try again when galgo mirror status %s shows it as promoted", e.Name, m.Name)
+		case isFollowing(e) && s.hasStop(e, mirrors.Promoted):
+			return galgo.Errorf(galgo.CodeLifecycleBusy, "topic %q had been promoted before a recovery, and may have records of its own; run galgo mirror promote %s --topics %[1]s --lost first", e.Name, m.Name)
 		case isFollowing(e) && !c.WithTopics:
 			return galgo.Errorf(galgo.CodeLifecycleBusy, "mirror %q still copies topics, such as %q; run galgo mirror promote %[1]s to keep them, or galgo mirror delete %[1]s --with-topics", m.Name, e.Name)
 		}
@@ -239,6 +241,10 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 			if _, ok := s.followingPartition(m.ID, stop.Group); ok {
 				s.mirrors.PutStop(stop)
 			}
+		}
+	case mirrors.Verdict:
+		if _, ok := s.followingPartition(m.ID, c.Group); ok {
+			s.mirrors.PutVerdict(c)
 		}
 	case mirrors.PutCommits:
 		m.PointAt = c.PointAt

@@ -61,9 +61,7 @@ func (m *Machine) Recover(r *Recovery) (lowered map[uint64]uint64) {
 	s.catalog.nextGroup += uint64(r.Attempt) * groupJump
 	s.raiseGenerations(jump)
 	s.transactions.FenceAll(s)
-	for _, mirror := range slices.Collect(s.mirrors.All()) {
-		s.mirrors.MarkIncomplete(mirror.ID, s.applied)
-	}
+	s.recoverMirrors()
 	for _, k := range r.Known {
 		s.catchUp(k)
 	}

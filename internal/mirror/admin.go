@@ -11,6 +11,7 @@ import (
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/compare"
+	"galgo/internal/sys/clock"
 )
 
 const (
@@ -107,6 +108,14 @@ func (s *Service) Delete(ctx context.Context, r adminapi.MirrorDeletion) error {
 	if err != nil {
 		return err
 	}
+	// Followers apply the end of a copy a little after its promotion.
+	for deadline := s.o.Clock.Now().Add(reportTimeout); ; {
+		if err = s.checkHidden(ctx, m); err == nil {
+			break
+		} else if s.o.Clock.Now().After(deadline) || !clock.Sleep(ctx, s.o.Clock, lookInterval) {
+			return err
+		}
+	}
 	err = s.o.propose(ctx, m.ID, mirrors.Delete{WithTopics: r.WithTopics})
 	if _, exists := s.o.Backend.View().Mirrors().Get(m.ID); !exists {
 		return nil
@@ -125,7 +134,7 @@ func (s *Service) Verify(ctx context.Context, r adminapi.VerifyMirrorRequest) (v
 		return v, err
 	}
 	defer l.source.Close()
-	return compare.Step(ctx, compare.Options{Backend: s.o.Backend, Cold: s.o.Cold, Clock: s.o.Clock, Source: l.source, Memory: &s.compared}, topicsIn(view, m.ID, r.Topics, allPhases...), r.Cursor)
+	return compare.Step(ctx, s.comparison(l.source), topicsIn(view, m.ID, r.Topics, allPhases...), r.Cursor)
 }
 
 // findTopics is find for a request in which each pattern must match a topic.

@@ -2,7 +2,9 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/metadata"
@@ -25,10 +27,7 @@ func (w *worker) closeTopics(ctx context.Context) {
 	for clock.Sleep(ctx, w.Clock, lookInterval) {
 		view := w.Backend.View()
 		closing := topicsIn(view, w.id, nil, mirrors.Closing)
-		if len(closing) == 0 {
-			continue
-		}
-		w.endImports(ctx, view, closing)
+		w.findings.post(jobClose, nil, w.endImports(ctx, view, closing))
 		if w.leadsMetadata() {
 			w.openEnded(ctx, view, closing)
 		}
@@ -64,26 +63,35 @@ func (w *worker) repeatLostCloses(ctx context.Context) {
 // hideAgain ends the copies of topics that are open at the point. Other copies end by themselves, before their next send.
 func (w *worker) hideAgain(ctx context.Context) {
 	view := w.Backend.View()
-	if open := slices.DeleteFunc(topicsIn(view, w.id, nil, mirrors.Open), func(t *mirrors.Topic) bool { return !t.AtPoint }); len(open) > 0 {
-		w.endImports(ctx, view, open)
-	}
+	w.findings.post(jobHideAgain, nil, w.endImports(ctx, view, openAtPoint(view, w.id)))
 }
 
-// closeEnded promotes a topic again if only its partitions have the promotion. These may have sends, and can never follow again.
-// If this node's metadata is merely behind, the op changes nothing.
+// closeEnded handles a topic of which only partitions have the promotion. These may have sends, and can never follow again.
+// The promotion of a galgo source may have had a point, which is lost, so an administrator must accept that. Others are repeated.
+// If this node's metadata is merely behind, the op changes nothing. If it fails, it is tried again.
 func (w *worker) closeEnded(ctx context.Context) {
 	hasEnded := func(p mirrored) bool { return w.Local.Leads(p.here.Group) && w.isImported(p.here.Group) }
 	view, change := w.Backend.View(), mirrors.Close{Lost: true}
+	m, _ := view.Mirrors().Get(w.id)
+	var stops []mirrors.Stop
 	for _, t := range topicsIn(view, w.id, nil, mirrors.Following) {
-		if slices.ContainsFunc(partitionsOf(view, t), hasEnded) {
+		partitions := partitionsOf(view, t)
+		switch i := slices.IndexFunc(partitions, hasEnded); {
+		case i < 0:
+		case !m.IsGalgo:
 			change.Topics = append(change.Topics, mirrors.Closed{Topic: t.Ref()})
+		case !view.HasMirrorStop(t, mirrors.Promoted) && len(stops) < mirrors.BatchMax:
+			stops = append(stops, mirrors.Stop{Group: partitions[i].here.Group, Reason: mirrors.Promoted})
 		}
 	}
-	if len(change.Topics) == 0 || w.propose(ctx, w.id, change) != nil { // It is tried again.
+	if len(stops) > 0 {
+		_ = w.propose(ctx, w.id, mirrors.PutStops{Stops: stops})
+	}
+	if len(change.Topics) == 0 || w.propose(ctx, w.id, change) != nil {
 		return
 	}
-	if t, exists := w.Backend.View().Mirrors().Topic(w.id, change.Topics[0].Topic.Name); exists && t.Lost && !t.AtPoint {
-		w.findings.log.Warn("repeated a promotion that only partitions remembered, as with --lost alone; programs may repeat work, even if it had --consistent", "topics", len(change.Topics))
+	if t, exists := w.Backend.View().Mirrors().Topic(w.id, change.Topics[0].Topic.Name); exists && t.Lost {
+		w.findings.log.Warn("repeated a promotion that only partitions remembered, as with --lost; programs may repeat work", "topics", len(change.Topics))
 	}
 }
 
@@ -92,7 +100,12 @@ func (w *worker) isImported(group uint64) bool {
 	return s.Imported
 }
 
-func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) {
+// endImports returns an error if a copy cannot be read. The status of the cluster shows the other failures.
+func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []*mirrors.Topic) error {
+	if len(closing) == 0 {
+		return nil
+	}
+	var failure atomic.Pointer[error] // One must not cancel the others.
 	sourceEnds := map[uint64]uint64{}
 	if im := w.importer.Load(); im != nil {
 		for p := range im.Progress {
@@ -104,16 +117,22 @@ func (w *worker) endImports(ctx context.Context, view *metadata.View, closing []
 		for _, p := range partitionsOf(view, t) {
 			if id := p.here.Group; w.Local.Leads(id) && !w.isImported(id) {
 				group.Go(func() error {
-					w.endImport(ctx, view, t, id, sourceEnds[id])
+					if err := w.endImport(ctx, view, t, id, sourceEnds[id]); err != nil {
+						failure.Store(new(fmt.Errorf("%v cannot go back to the consistent point: %w", p, err)))
+					}
 					return nil
 				})
 			}
 		}
 	}
 	_ = group.Wait()
+	if err := failure.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
-func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.Topic, group, sourceEnd uint64) {
+func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.Topic, group, sourceEnd uint64) (err error) {
 	deadline := w.Clock.Now().Add(closeTimeout)
 	c, _ := clock.Await(ctx, w.Clock, deadline, func(done func(*partition.Copy)) {
 		w.Local.CopyOf(group, func(c partition.Copy, ok bool) {
@@ -126,11 +145,11 @@ func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.
 	})
 	switch {
 	case c == nil || c.Ended:
-		return
+		return nil
 	case t.Phase == mirrors.Open && c.Source.Version == 0: // It was added or emptied since.
-		return
+		return nil
 	case t.Phase != mirrors.Open && c.Held && w.keepHeldRecords(ctx, t) != nil:
-		return
+		return nil
 	}
 	req := partition.ImportRequest{Group: group, After: c.Next, SourceVersion: c.Source.Version}
 	switch {
@@ -139,12 +158,15 @@ func (w *worker) endImport(ctx context.Context, view *metadata.View, t *mirrors.
 	case t.Lost:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, SourceEnd: max(sourceEnd, c.Source.End)}
 		if t.AtPoint {
-			req.End.Aborted = w.withHolesBefore(ctx, group, hiddenIn(view, group, c.Source.Start, c.Next), deadline)
+			if req.End.Aborted, err = w.withHolesBefore(ctx, group, hiddenIn(view, group, c.Source.Start, c.Next)); err != nil {
+				return err
+			}
 		}
 	default:
 		req.End = &partition.ImportEnd{Next: c.Next, Time: c.Time, Complete: true}
 	}
 	clock.Await(ctx, w.Clock, w.Clock.Now().Add(closeTimeout), func(done func(error)) { w.Local.Import(req, done) })
+	return nil
 }
 
 // keepHeldRecords pauses a retention that would delete records which the source had kept (M4). A live Kafka needs no pause: it

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"maps"
 	"sync"
 	"time"
 
@@ -28,6 +27,9 @@ const (
 	jobWatermarks
 	jobCommits
 	jobOptional
+	jobVerify
+	jobClose
+	jobHideAgain
 	jobCount
 )
 
@@ -36,10 +38,9 @@ type findings struct {
 	clock clock.Clock
 	log   *slog.Logger
 
-	mu         sync.Mutex
-	jobs       [jobCount]outcome
-	stray      map[string]uint64 // by topic
-	unverified map[string]bool   // topics; see importer.Options.Doubt
+	mu    sync.Mutex
+	jobs  [jobCount]outcome
+	stray map[string]uint64 // by topic
 
 	fetched, rate, beforeWindow uint64
 	window                      time.Time
@@ -83,20 +84,6 @@ func (f *findings) postStray(stray map[string]uint64) {
 	f.stray = stray
 }
 
-func (f *findings) postDoubt(topic string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.unverified == nil {
-		f.unverified = map[string]bool{}
-	}
-	if !f.unverified[topic] {
-		f.unverified[topic] = true
-		f.log.Warn("the copy of a compacted topic has been behind; "+verifyAdvice, "topic", topic)
-	}
-}
-
-const verifyAdvice = "if delete.retention.ms was lowered at the source meanwhile, deleted keys may have stayed here, which galgo mirror verify finds"
-
 // clear forgets what this node has found as the metadata primary.
 func (f *findings) clear() {
 	f.mu.Lock()
@@ -119,7 +106,7 @@ func (f *findings) report() report {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	r := report{Fetched: f.fetched, Rate: f.rate, Stray: f.stray, Topics: map[string]topicReport{}}
-	r.KnowsOmissions, r.Unverified = f.jobs[jobRounds].known && f.jobs[jobCommits].known, maps.Clone(f.unverified)
+	r.KnowsOmissions = f.jobs[jobRounds].known && f.jobs[jobCommits].known
 	for _, o := range f.jobs {
 		if r.Omissions = append(r.Omissions, o.omissions...); o.isDelay(f.clock.Now()) {
 			r.Delays = append(r.Delays, textOf(o.err))

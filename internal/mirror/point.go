@@ -2,18 +2,17 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"sort"
 	"time"
 
-	"galgo"
-	"galgo/internal/backend"
-	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
+	"galgo/internal/mirror/compare"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
+	"galgo/internal/vsr/membership"
 )
 
 // pointTimeout is how long commits wait for a round with a point, so that the troubles before a loss do not cost the last one.
@@ -138,30 +137,40 @@ func hiddenIn(view *metadata.View, group, first, next uint64) (hidden partition.
 
 // withHolesBefore extends the last hidden range back to a message that stays, because readers reach the end only over aborted
 // offsets. A skip, a gap or an expired tombstone may precede it.
-func (o *Options) withHolesBefore(ctx context.Context, group uint64, hidden partition.Ranges, deadline time.Time) partition.Ranges {
-	for s, _ := o.Backend.Stats(group); len(hidden) > 0; {
+func (o *Options) withHolesBefore(ctx context.Context, group uint64, hidden partition.Ranges) (partition.Ranges, error) {
+	s, exists := o.Backend.Stats(group)
+	if !exists || s.Unknown {
+		return nil, errors.New("its replica has left this node")
+	}
+	// The steps begin small, so that the search needs no history from the object store.
+	for step := uint64(1); len(hidden) > 0 && step > 0; {
 		to := hidden[len(hidden)-1].From
-		if to <= s.FirstOffset || !o.isHole(ctx, group, to-1, to, deadline) {
+		if to <= s.FirstOffset {
 			break
 		}
-		kept := sort.Search(int(to-1-s.FirstOffset), func(i int) bool { return o.isHole(ctx, group, s.FirstOffset+uint64(i), to, deadline) })
-		hidden = hidden.Union(partition.Ranges{{From: s.FirstOffset + uint64(kept), To: to}})
+		step = min(step, to-s.FirstOffset)
+		switch hole, err := o.isHole(ctx, group, to-step, to); {
+		case err != nil:
+			return nil, err
+		case hole:
+			hidden, step = hidden.Union(partition.Ranges{{From: to - step, To: to}}), 2*step
+		default:
+			step /= 2
+		}
 	}
-	return hidden
+	return hidden, nil
 }
 
-// isHole reports whether a copy has no message between two offsets, but a later one. It is false if the read fails, which must
-// neither hide a message nor hold up a takeover.
-func (o *Options) isHole(ctx context.Context, group, from, to uint64, deadline time.Time) bool {
-	q := backend.PollRequest{Group: group, Kind: galgo.ConsumerSingle, PassThrough: compression.All, Strategy: galgo.FromOffset(from), Count: 1, Bytes: 1, Plan: new(partition.Plan)}
-	planned, ok := clock.Await(ctx, o.Clock, deadline, func(done func(backend.PollReply)) { o.Backend.Poll(q, done) })
-	if !ok || planned.Code != galgo.CodeOK {
-		return false
+// isHole reports whether a copy has no message between two offsets, but a later one. What is corrupt beyond repair counts as a
+// message: readers get its error, and to wait would hold up the takeover for ever.
+func (o *Options) isHole(ctx context.Context, group, from, to uint64) (bool, error) {
+	reader := compare.Options{Backend: o.Backend, Cold: o.Cold, Clock: o.Clock}
+	_, reply, err := reader.ReadCopy(ctx, group, from, 1, 1)
+	if _, corrupt := errors.AsType[*partition.CorruptionError](err); corrupt {
+		o.Log.Error("promoting a copy that is corrupt near its consistent point; its readers may not reach the end", "group", group, "err", err)
+		return false, nil
 	}
-	var reply partition.Reply
-	q.Plan.Decompression, q.Plan.Now = partition.Decompression{PassThrough: compression.All}, o.Clock.Now()
-	suspect, err := q.Plan.ReadOrSuspect(&reply)
-	return err == nil && suspect == nil && reply.Count > 0 && reply.First >= to
+	return err == nil && reply.Count > 0 && reply.First >= to, err
 }
 
 // refusePoint says why topics cannot be promoted at the point (M23).
@@ -169,6 +178,9 @@ func refusePoint(view *metadata.View, m *mirrors.Mirror, topics []*mirrors.Topic
 	const instead = "--lost alone opens the topics as they are, and programs may then repeat work"
 	var newer []string
 	for _, t := range topics {
+		if view.HasMirrorStop(t, mirrors.Promoted) {
+			return conflict("a recovery has taken the promotion of %s, and its consistent point; %s", t.Name, instead)
+		}
 		inPoint := func(p mirrored) bool { _, has := view.Mirrors().EndOf(p.here.Group); return has }
 		if t.Gone != mirrors.Deleted && !slices.ContainsFunc(partitionsOf(view, t), inPoint) {
 			newer = append(newer, t.Name)
@@ -217,4 +229,40 @@ func (o *Options) awaitStats(ctx context.Context, of []mirrored) {
 	for len(left) > 0 && o.Clock.Now().Before(deadline) && clock.Sleep(ctx, o.Clock, lookInterval) {
 		left = slices.DeleteFunc(left, isFresh)
 	}
+}
+
+func openAtPoint(view *metadata.View, mirror uint64) []*mirrors.Topic {
+	return slices.DeleteFunc(topicsIn(view, mirror, nil, mirrors.Open), func(t *mirrors.Topic) bool { return !t.AtPoint })
+}
+
+// endedReplicas returns the partitions that are open at the point, and whose replica on this node is no longer a copy.
+func (o *Options) endedReplicas(mirror uint64) (groups []uint64) {
+	view := o.Backend.View()
+	for _, p := range partitionsOf(view, openAtPoint(view, mirror)...) {
+		if s, exists := o.Backend.Stats(p.here.Group); exists && !s.Remote && (s.Imported || !s.Copying && !s.CatchingUp) {
+			groups = append(groups, p.here.Group)
+		}
+	}
+	return groups
+}
+
+// checkHidden refuses while a recovery could choose a replica that has yet to hide records, for which it needs the mirror (M23).
+func (s *Service) checkHidden(ctx context.Context, m *mirrors.Mirror) error {
+	view := s.o.Backend.View()
+	partitions, ended := partitionsOf(view, openAtPoint(view, m.ID)...), map[uint64]membership.NodeSet{}
+	if len(partitions) == 0 {
+		return nil
+	}
+	for _, r := range s.reports(ctx, m.ID, reportEnded) {
+		for _, group := range r.Ended {
+			ended[group] = ended[group].With(r.Node)
+		}
+	}
+	for _, p := range partitions {
+		if a, _ := view.Assignment(p.here.Group); !a.Recorded.Set().Minus(ended[p.here.Group]).Empty() {
+			return conflict("cannot delete mirror %s yet: a replica of %v has not confirmed the consistent point, and would show the hidden records after a recovery; "+
+				"try again when galgo cluster status shows all nodes as current, or remove a node that is lost", m.Name, p)
+		}
+	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"galgo"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/backend"
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
@@ -27,11 +28,12 @@ const rigTopic = "s.app-repartition"
 type rig struct {
 	*brokertest.Node
 	importer.Local
-	t        *testing.T
-	service  *Service
-	from     *scriptedSource
-	now      time.Time
-	beforeOp func()
+	t          *testing.T
+	service    *Service
+	from       *scriptedSource
+	now        time.Time
+	beforeOp   func()
+	unreadable bool
 }
 
 type scriptedSource struct {
@@ -56,10 +58,12 @@ func (s *scriptedSource) Describe(context.Context, []string) (source.Description
 	return source.Description{Topics: []source.Topic{{Name: rigTopic, Leaders: []source.Leader{{}}}}}, nil
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return newRigOf(t, true) }
+
+func newRigOf(t *testing.T, isGalgo bool) *rig {
 	r := &rig{Node: brokertest.NewNode(t), t: t, from: new(scriptedSource), now: time.Now(), beforeOp: func() {}}
 	r.RaiseToLevel5()
-	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: true, Settings: `{"brokers":["b"]}`})
+	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: isGalgo, Settings: `{"brokers":["b"]}`})
 	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}, Log: slog.New(slog.DiscardHandler)})
 	r.addTopic(rigTopic)
 	return r
@@ -70,6 +74,14 @@ func (r *rig) Leads(uint64) bool { return true }
 func (r *rig) Metadata(req metadata.Request, done func(metadata.Response)) {
 	r.beforeOp()
 	r.Node.Metadata(req, done)
+}
+
+func (r *rig) Poll(req backend.PollRequest, done func(backend.PollReply)) {
+	if r.unreadable {
+		done(backend.PollReply{Code: galgo.CodeTransientNotAccepted})
+	} else {
+		r.Node.Poll(req, done)
+	}
 }
 
 func (r *rig) mirror() *mirrors.Mirror {
@@ -214,7 +226,7 @@ func TestAGapOfTheSourceIsNoStrayWrite(t *testing.T) {
 }
 
 func TestAPromotionThatOnlyAPartitionRemembersIsRepeated(t *testing.T) {
-	r := newRig(t)
+	r := newRigOf(t, false)
 	r.addTopic("s.other")
 	r.beginCopy(0)
 	r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImported, Body: (&partition.ImportEnd{Complete: true}).Append(nil)})
@@ -285,9 +297,21 @@ func TestALostEndHidesAgainUpToTheLastMessageOfThePoint(t *testing.T) {
 	w.Local = c
 	w.hideAgain(t.Context()) // It has never been a copy.
 	c.state = partition.Copy{Source: partition.Source{Version: 1}, Next: 10}
+	r.unreadable = true
+	w.hideAgain(t.Context())
+	r.want(w.findings.jobs[jobHideAgain].err, "cannot go back to the consistent point")
+	r.unreadable = false
 	w.hideAgain(t.Context())
 	r.want(len(c.got), "1")
 	r.want(c.got[0].End.Aborted, "[{3 10}]")
+
+	impatient, cancel := context.WithTimeout(t.Context(), lookInterval/2)
+	defer cancel()
+	if err := r.service.Delete(impatient, adminapi.MirrorDeletion{Name: "m"}); err == nil {
+		t.Fatal("the mirror is deleted while a replica needs its point")
+	}
+	r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImported, Offset: 10, Body: c.got[0].End.Append(nil)})
+	r.want(r.service.Delete(t.Context(), adminapi.MirrorDeletion{Name: "m"}), "<nil>")
 }
 
 func TestAPromotionSaysWhatItCannotKnow(t *testing.T) {
@@ -306,10 +330,20 @@ func TestAPromotionSaysWhatItCannotKnow(t *testing.T) {
 	w.findings.post(jobCommits, nil, nil)
 	w.findings.post(jobRounds, nil, errors.New("the source is gone"))
 	r.want(doubts(), "false")
-	w.findings.postDoubt(rigTopic)
 	w.findings.clear()
 	r.want(doubts(), "true")
-	var p promotion
-	p.adviseVerify([]*mirrors.Topic{r.topic(rigTopic)}, []report{w.findings.report()})
-	r.want(p.Warnings, "galgo mirror verify")
+}
+
+func TestALostPromotionThatMayHaveHadAPointWaitsForAnAdministrator(t *testing.T) {
+	r := newRig(t)
+	r.beginCopy(0)
+	r.ApplyIn(t, 1, partition.Entry{Operation: partition.OpImported, Body: new(partition.ImportEnd).Append(nil)})
+	newWorker(r.service, r.mirror()).closeEnded(t.Context())
+	r.want(statusOf(r.View(), r.mirror(), nil).State, adminapi.MirrorStopped)
+	r.want(r.service.Delete(t.Context(), adminapi.MirrorDeletion{Name: "m", WithTopics: true}), "records of its own")
+	p := promotion{Service: r.service, mirror: r.mirror(), request: adminapi.PromoteRequest{Lost: true, Consistent: true}}
+	r.want(p.closeLost(t.Context()), "a recovery has taken the promotion")
+	p.request.Consistent = false
+	r.want(p.closeLost(t.Context()), "<nil>")
+	r.want(p.Warnings, "may repeat work")
 }

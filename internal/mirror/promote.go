@@ -74,7 +74,9 @@ func (p *promotion) wait(format string, args ...any) {
 }
 
 func (p *promotion) warn(format string, args ...any) {
-	p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...))
+	if text := fmt.Sprintf(format, args...); !slices.Contains(p.Warnings, text) {
+		p.Warnings = append(p.Warnings, text)
+	}
 }
 
 // closeDrained closes the topics if the source is quiet and nothing is left (M12).
@@ -192,14 +194,14 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 		}
 	}
 	reports := p.reports(ctx, p.mirror.ID, reportStatus)
-	p.adviseVerify(r.topics, reports)
+	p.checkVerified(p.o.Backend.View())
 	status := statusOf(p.o.Backend.View(), p.mirror, reports)
 	var behind, lacking []string
 	for _, t := range status.Topics {
 		if t.State != adminapi.MirrorFollowing || !selection(p.request.Topics).has(t.Name) {
 			continue
 		}
-		if len(t.Stops) > 0 {
+		if slices.ContainsFunc(t.Stops, isLoss) {
 			lacking = append(lacking, t.Name)
 		}
 		if t.Measured < t.Partitions || t.Lag > 0 {
@@ -236,16 +238,10 @@ func (p *promotion) close(ctx context.Context, l *link, r *round, knownConflicts
 			p.wait("%s", textOf(errRoundOutdated))
 			return nil
 		}
+		if p.checkVerified(view); len(p.Waits) > 0 {
+			return nil
+		}
 		change.Version = m.Version
 		return change
 	})
-}
-
-func (p *promotion) adviseVerify(topics []*mirrors.Topic, reports []report) {
-	doubted := slices.DeleteFunc(namesOf(topics), func(name string) bool {
-		return !slices.ContainsFunc(reports, func(r report) bool { return r.Unverified[name] })
-	})
-	if len(doubted) > 0 {
-		p.warn("the compacted copies of %s have been behind; %s", listOf(doubted), verifyAdvice)
-	}
 }

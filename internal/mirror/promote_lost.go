@@ -23,6 +23,7 @@ func (p *promotion) closeLost(ctx context.Context) error {
 	p.mirror = m
 	following := p.topics(view, mirrors.Following)
 	p.warnOfLoss(view, following, reports)
+	p.checkVerified(view)
 	switch refusal := refusePoint(view, m, following); {
 	case !p.request.Consistent:
 		p.warn("groups go on from their last copied commits, so they may repeat work, also if they use transactions; the last transactions may be here in part")
@@ -58,9 +59,9 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 		if lag += status.Lag; status.Lag > 0 {
 			behind = append(behind, t.Name)
 		}
-		switch {
-		case len(status.Stops) > 0:
-			stopped = append(stopped, t.Name+" ("+status.Stops[0].Reason+")")
+		switch i := slices.IndexFunc(status.Stops, isLoss); {
+		case i >= 0:
+			stopped = append(stopped, t.Name+" ("+status.Stops[i].Reason+")")
 		case status.Measured < status.Partitions:
 			unmeasured = append(unmeasured, t.Name)
 		case status.LagMillis < uint64(idleLag.Milliseconds()):

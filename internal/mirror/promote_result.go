@@ -15,7 +15,7 @@ func (p *promotion) awaitOpen(ctx context.Context) error {
 	view := p.o.Backend.View()
 	for deadline := p.o.Clock.Now().Add(openTimeout); len(p.topics(view, mirrors.Following, mirrors.Closing)) > 0; view = p.o.Backend.View() {
 		if p.o.Clock.Now().After(deadline) || !clock.Sleep(ctx, p.o.Clock, lookInterval/2) {
-			p.wait("the topics open once each partition has a quorum; galgo cluster status shows what is missing")
+			p.wait("the topics open once each partition has a quorum and can be read; galgo cluster status and galgo mirror status %s show what is missing", p.mirror.Name)
 			return nil
 		}
 	}

@@ -32,15 +32,18 @@ type report struct {
 	Omissions []adminapi.MirrorOmission `json:"omissions,omitempty"`
 	Ends      []confirmedEnd            `json:"ends,omitempty"`
 
-	KnowsOmissions bool            `json:"knows_omissions,omitempty"` // of topics and groups
-	Unverified     map[string]bool `json:"unverified,omitempty"`
+	KnowsOmissions bool `json:"knows_omissions,omitempty"` // of topics and groups
+
+	Node  membership.NodeID `json:"node,omitempty"`
+	Ended []uint64          `json:"ended,omitempty"` // see endedReplicas
 }
 
 type reportKind uint8
 
 const (
-	reportStatus reportKind = iota // all but Ends
+	reportStatus reportKind = iota // all but the following
 	reportEnds
+	reportEnded // with Node
 )
 
 // confirmedEnd is the end of a copy, and how long ago the source still had its history.
@@ -94,6 +97,9 @@ func (t topicReport) with(p *importer.Progress, now time.Time) topicReport {
 }
 
 func (s *Service) ownReport(mirror uint64, kind reportKind) report {
+	if kind == reportEnded {
+		return report{Node: s.o.Peers.Self, Ended: s.o.endedReplicas(mirror)}
+	}
 	w := s.workerOf(mirror)
 	if w == nil {
 		return report{}

@@ -17,7 +17,7 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 	add := func(partition int32, s *mirrors.Stop) {
 		stops = append(stops, adminapi.MirrorStop{Partition: partition, Reason: s.Reason.String(), Text: explainStop(m.Name, t.Name, s), Accepted: s.AcceptedAt != 0})
 	}
-	if t.Gone != 0 {
+	if t.Gone != 0 && !view.HasMirrorStop(t, mirrors.Promoted) {
 		add(-1, &mirrors.Stop{Reason: t.Gone})
 		return stops
 	}
@@ -33,6 +33,8 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 }
 
 func isInForce(s adminapi.MirrorStop) bool { return !s.Accepted }
+
+func isLoss(s adminapi.MirrorStop) bool { return s.Reason != mirrors.Unverified.String() }
 
 // firstStop returns a stop of a topic that is in force.
 func firstStop(view *metadata.View, t *mirrors.Topic) (adminapi.MirrorStop, bool) {
@@ -62,7 +64,15 @@ func explainStop(mirror, topic string, s *mirrors.Stop) string {
 		advice = again + "go on without them with " + goOn
 	case mirrors.Tombstones:
 		cause = fmt.Sprintf("the copy was behind for over half of delete.retention.ms, so tombstones from offset %d on may be gone, and their keys would stay", s.Offset)
+		if s.Detail != "" {
+			cause = "the source has removed tombstones before they were copied: " + s.Detail
+		}
 		advice = again + "go on with " + goOn
+	case mirrors.Unverified:
+		cause = "the source's compaction may have removed tombstones before they were copied; the mirror compares the keys once it has caught up"
+	case mirrors.Promoted:
+		cause = "a recovery has taken the promotion of the topic, and any consistent point, so transactions may be partial and programs may repeat work"
+		advice = "it may have records of its own, so " + keep
 	default:
 		cause = fmt.Sprintf("the batch at offset %d cannot be copied: %s", s.Offset, s.Detail)
 		advice = "when the cause is gone, try again with " + goOn
@@ -87,6 +97,8 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		case stop.Reason == mirrors.Expired || stop.Reason == mirrors.Tombstones:
 			changes = append(changes, *stop)
 			changes[len(changes)-1].AcceptedAt = uint64(s.o.Clock.Now().UnixMicro())
+		case stop.Reason == mirrors.Unreadable && isCompacted(view, p.here): // It may have replaced such a stop.
+			changes = append(changes, mirrors.Stop{Group: stop.Group, Reason: mirrors.Unverified, AcceptedAt: uint64(s.o.Clock.Now().UnixMicro())})
 		case stop.Reason == mirrors.Unreadable:
 			changes = append(changes, mirrors.Stop{Group: stop.Group})
 		}
@@ -100,6 +112,11 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		}
 	}
 	return len(changes), nil
+}
+
+func isCompacted(view *metadata.View, p *metadata.Partition) bool {
+	t, _ := view.TopicOf(p)
+	return t.Options.Configs.Compacted()
 }
 
 func refuseStopped(view *metadata.View, topics []*mirrors.Topic) error {

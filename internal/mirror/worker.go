@@ -64,7 +64,7 @@ func (w *worker) follow(ctx context.Context, m *mirrors.Mirror) {
 	if !l.settings.Paused {
 		im := importer.New(importer.Options{
 			Mirror: m, Source: l.source, Rate: l.settings.Rate, BatchMax: w.BatchMax, Local: w.Local, View: w.Backend.View,
-			Stop: w.recordStops, Count: w.findings.count, Doubt: w.findings.postDoubt, Clock: w.Clock, Random: w.Random,
+			Stop: w.recordStops, Count: w.findings.count, Clock: w.Clock, Random: w.Random,
 		})
 		w.importer.Store(im)
 		tasks = append(tasks, im.Run, func(ctx context.Context) { w.coordinate(ctx, l) })
@@ -88,7 +88,7 @@ func (w *worker) coordinate(ctx context.Context, l *link) {
 	for again := true; again; again = clock.Sleep(ctx, w.Clock, lookInterval) {
 		if w.leadsMetadata() {
 			c := &coordinator{topicCopier: topicCopier{link: l}, service: w.service, findings: w.findings}
-			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.watchSlowly(ctx, l) })
+			w.while(ctx, w.leadsMetadata, c.run, func(ctx context.Context) { w.verifyCopies(ctx, l) }, func(ctx context.Context) { w.watchSlowly(ctx, l) })
 			w.findings.clear()
 		}
 	}

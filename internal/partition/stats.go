@@ -22,7 +22,7 @@ type Stats struct {
 	applied                   atomic.Uint64 // op
 	generation, offsets, held atomic.Uint64
 	offsetsOfUser             atomic.Uint64
-	imported                  atomic.Bool
+	imported, copying         atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
 	gap                       atomic.Pointer[LastGap] // nil until there is one
 	usage                     *segment.Usage          // nil in a zero Stats
@@ -93,6 +93,7 @@ type Snapshot struct {
 	CatchingUp    bool   // see Stats.CatchingUp
 	LacksImport   bool   // see Stats.LacksImport
 	Imported      bool   // a restore or a mirror has filled the partition, and has finished; the offsets and sizes are at least as new
+	Copying       bool   // a mirror's copy has begun here, and not ended; never set with Remote
 	Remote        bool   // the values are a copy from another node; Behind is also set once that is a second old
 	Unknown       bool   // no member has confirmed the copy, so the values mean nothing
 	Primary       Primary
@@ -151,6 +152,7 @@ func (s *Stats) Snapshot() Snapshot {
 		SizeBytes: s.size.Load(), Messages: s.messages.Load(), Segments: s.segments.Load(),
 		CurrentOffset: max(end, 1) - 1, FirstOffset: min(first, end), EndOffset: end, CleanedBelow: s.cleanedBelow.Load(), CleanedAt: s.cleanedAt.Load(),
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
+		Copying:    s.copying.Load(),
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(), OffsetsOfUser: s.offsetsOfUser.Load(),
 	}
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
@@ -214,6 +216,9 @@ func (m *Machine) publish() {
 	if s.cleanedAt.Load() != m.cleaned.time || s.cleanedBelow.Load() != m.cleaned.below {
 		s.cleanedBelow.Store(m.cleaned.below)
 		s.cleanedAt.Store(m.cleaned.time)
+	}
+	if copying := isCopying(m); s.copying.Load() != copying {
+		s.copying.Store(copying)
 	}
 	if m.imports == imported {
 		s.imported.Store(true)

@@ -128,6 +128,10 @@ func (c *mirrorCheck) learnOp(before *metadata.View, change mirrors.Change, by p
 		for _, stop := range change.Stops {
 			c.learnStop(c.w.model.group(vsr.GroupID(stop.Group)).copy, stop)
 		}
+	case mirrors.Verdict:
+		if to := c.w.model.group(vsr.GroupID(change.Group)).copy; change.Difference != "" && !to.of.topic.deleted && !to.mayDiffer() {
+			c.fail("M24", "the sound copy of %v counts as different: %s", to.of, change.Difference)
+		}
 	case mirrors.PutCommits:
 		for _, commit := range change.Commits {
 			g := c.w.model.group(vsr.GroupID(commit.Group))
@@ -165,10 +169,14 @@ func (c *mirrorCheck) learnStop(to *copyModel, stop mirrors.Stop) {
 		} else if t.name == repartitionTopic || to.stopped {
 			to.skips = append(to.skips, offset)
 		}
+	case mirrors.Unverified:
+		caused = stop.AcceptedAt != 0
+	case mirrors.Promoted:
+		offset, caused = 0, to.closed
 	case mirrors.Tombstones:
 		cover.MirrorTombstones++
 		to.accepted = to.accepted || stop.AcceptedAt != 0
-		caused = c.source.now()-to.createdAt > min(t.retention, t.firstRetention)*millisecond/2 &&
+		caused = stop.Detail != "" || c.source.now()-to.createdAt > min(t.retention, t.firstRetention)*millisecond/2 &&
 			slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.compacted && e.offset >= offset })
 	}
 	if !caused && !t.deleted || offset > to.end() {

@@ -34,6 +34,7 @@ const PartitionsMax = 10_000
 //	       11 pause retention  topic
 //	       12 open             list of: topic, and end sum, u64
 //	       13 claim ACLs       list of sums, 16; release, u8
+//	       14 verdict          group and to, u64; the difference, a text
 type Op struct {
 	Mirror uint64
 	Change Change
@@ -83,6 +84,12 @@ type SetGone struct {
 // PutStops replaces stops, or removes those without a reason. Like PutCommits and Trim, it skips the partitions that are gone
 // or no longer Following.
 type PutStops struct{ Stops []Stop }
+
+// Verdict is the result of comparing the keys of a copy that had reached the offset To (M24).
+type Verdict struct {
+	Group, To  uint64
+	Difference string // empty if the keys agree
+}
 
 // PutCommits stores commits of the source. It skips a group in a topic where it is in use here (M11).
 // As for Trim, the mirror must still have the Version.
@@ -151,6 +158,7 @@ func (Complete) kind() uint8       { return 9 }
 func (Close) kind() uint8          { return 10 }
 func (PauseRetention) kind() uint8 { return 11 }
 func (OpenTopics) kind() uint8     { return 12 }
+func (Verdict) kind() uint8        { return 14 }
 
 func (o Op) Append(b []byte) []byte {
 	return o.Change.append(append(le.AppendUint64(append(b, stored.BodyVersion), o.Mirror), o.Change.kind()))
@@ -166,6 +174,10 @@ func (c OpenTopics) append(b []byte) []byte     { return stored.AppendList(b, c.
 func (c Create) append(b []byte) []byte {
 	b = stored.AppendBool(stored.AppendNames(b, c.Name, c.ClusterID), c.IsGalgo)
 	return appendTexts(stored.AppendActor(b, c.Creator), c.Settings, c.Sealed)
+}
+
+func (c Verdict) append(b []byte) []byte {
+	return appendTexts(stored.AppendUint64s(b, c.Group, c.To), c.Difference)
 }
 
 func (c Update) append(b []byte) []byte {
@@ -239,6 +251,8 @@ func readChange(r *stored.Reader) Change {
 		return OpenTopics{stored.ReadList(r, TopicsMax, 1, closed)}
 	case ClaimACLs{}.kind():
 		return ClaimACLs{stored.ReadList(r, BatchMax, 16, r.Array16), r.Bool()}
+	case Verdict{}.kind():
+		return Verdict{r.Uint64(), r.Uint64(), readText(r, DetailMax)}
 	default:
 		r.Fail(stored.ErrVersion, "the change of a mirror has the unknown kind %d", kind)
 		return nil

@@ -58,7 +58,8 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	   2      lost, at point
 //	   4  stops           count; each, ascending by group:
 //	  32    group, offset, to, accepted at
-//	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable
+//	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable;
+//	                      8: unverified; 9: promoted
 //	 4+n    detail
 //	   4  ends            count; each, ascending by group:
 //	  24    group, stable, next
@@ -116,7 +117,7 @@ func appendStop(b []byte, s Stop) []byte {
 }
 
 func readStop(r *stored.Reader) Stop {
-	return Stop{Group: r.Uint64(), Offset: r.Uint64(), To: r.Uint64(), AcceptedAt: r.Uint64(), Reason: readReason(r, Unreadable), Detail: readText(r, DetailMax)}
+	return Stop{Group: r.Uint64(), Offset: r.Uint64(), To: r.Uint64(), AcceptedAt: r.Uint64(), Reason: readReason(r, Promoted), Detail: readText(r, DetailMax)}
 }
 
 func readReason(r *stored.Reader, most Reason) Reason {

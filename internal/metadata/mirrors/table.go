@@ -67,10 +67,14 @@ const (
 	Expired
 	Tombstones
 	Unreadable
+	// Unverified is always accepted. It lasts until the keys of a copy that has reached Stop.To are compared (M24).
+	Unverified
+	// Promoted means that the copy has ended, and a recovery has taken that promotion from the metadata (M13).
+	Promoted
 )
 
 func (r Reason) String() string {
-	return [...]string{"none", "deleted", "recreated", "truncated", "purged", "expired", "tombstones", "unreadable"}[r]
+	return [...]string{"none", "deleted", "recreated", "truncated", "purged", "expired", "tombstones", "unreadable", "unverified", "promoted"}[r]
 }
 
 // Topic is a topic that a mirror has created. If it is deleted here before it is Open, it leaves the table and so is copied again.
@@ -251,12 +255,31 @@ func (t *Table) RemoveTopic(topic *Topic) {
 	}
 }
 
-// PutStop replaces the stop of a partition, or removes it if s has no reason.
+// PutStop replaces the stop of a partition, or removes it if s has no reason. Unverified hides no loss, and nothing hides Promoted.
 func (t *Table) PutStop(s Stop) {
+	if old, had := t.StopOf(s.Group); had {
+		switch {
+		case old.Reason == Promoted, s.Reason == Unverified && old.Reason != Unverified && old.Reason != Unreadable:
+			return
+		case s.Reason == Unverified:
+			s.To = max(s.To, old.To)
+		}
+	}
 	if s.Reason == 0 {
 		cow.Delete(&t.stops, s.Group)
 	} else {
 		cow.Set(&t.stops, s.Group, &s)
+	}
+}
+
+// PutVerdict ends an Unverified stop. If that has been extended since the comparison began, only a difference does.
+func (t *Table) PutVerdict(c Verdict) {
+	switch old, had := t.StopOf(c.Group); {
+	case !had || old.Reason != Unverified:
+	case c.Difference != "":
+		t.PutStop(Stop{Group: c.Group, Reason: Tombstones, Offset: old.Offset, Detail: c.Difference})
+	case old.To == c.To:
+		t.PutStop(Stop{Group: c.Group})
 	}
 }
 

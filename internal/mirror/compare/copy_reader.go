@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -57,43 +56,54 @@ func (r *copyReader) from(ctx context.Context, offset uint64) (_ *records.Fetche
 }
 
 func (r *copyReader) poll(ctx context.Context, offset uint64, count uint32) error {
+	p, base := r.pair, r.pair.here.EpochBase()
+	plan, reply, err := p.ReadCopy(ctx, p.here.Group, max(offset, base)-base, count, max(r.bytes, 1))
+	if err != nil {
+		return err
+	}
+	if plan.Generation != p.here.PurgeGeneration {
+		return errors.New("the copy has just been purged")
+	}
+	r.first, r.end, r.stable = base+plan.First, base+plan.End, base+plan.End+plan.Beyond.Aborted
+	style := records.Style{Base: int64(base), AppendTimeAt: p.topic.Options.Configs.TimestampTypes().IsAppendTime}
+	r.encoded, _ = new(records.Encoder).Append(r.encoded[:0], reply.Chunks, style)
+	r.read += len(r.encoded)
+	r.records.Reset(r.encoded, nil, offset, batchMax)
+	return nil
+}
+
+// ReadCopy reads from a native offset, and waits some time for cold messages. A *partition.CorruptionError means that no
+// repair has helped.
+func (o *Options) ReadCopy(ctx context.Context, group, offset uint64, count uint32, bytes int) (*partition.Plan, *partition.Reply, error) {
 	for waited := time.Duration(0); ; waited += coldPause {
-		err := r.tryPoll(ctx, offset, count)
-		if _, pending := errors.AsType[*partition.Pending](err); !pending || waited >= readTimeout || !clock.Sleep(ctx, r.pair.Clock, coldPause) {
-			return err
+		plan := new(partition.Plan)
+		reply, err := o.tryRead(ctx, backend.PollRequest{
+			Group: group, Kind: galgo.ConsumerSingle, PassThrough: compression.All, Strategy: galgo.FromOffset(offset), Count: count, Bytes: bytes, Plan: plan,
+		})
+		if _, pending := errors.AsType[*partition.Pending](err); !pending || waited >= readTimeout || !clock.Sleep(ctx, o.Clock, coldPause) {
+			return plan, reply, err
 		}
 	}
 }
 
-func (r *copyReader) tryPoll(ctx context.Context, offset uint64, count uint32) (err error) {
-	p, base := r.pair, r.pair.here.EpochBase()
-	request := backend.PollRequest{
-		Group: p.here.Group, Kind: galgo.ConsumerSingle, PassThrough: compression.All,
-		Strategy: galgo.FromOffset(max(offset, base) - base), Count: count, Bytes: max(r.bytes, 1), Plan: new(partition.Plan),
-	}
+func (o *Options) tryRead(ctx context.Context, request backend.PollRequest) (_ *partition.Reply, err error) {
 	for range plansMax {
-		planned, ok := clock.Await(ctx, p.Clock, p.Clock.Now().Add(readTimeout), func(done func(backend.PollReply)) { p.Backend.Poll(request, done) })
+		planned, ok := clock.Await(ctx, o.Clock, o.Clock.Now().Add(readTimeout), func(done func(backend.PollReply)) { o.Backend.Poll(request, done) })
 		if !ok || planned.Code != galgo.CodeOK {
-			return errors.New("the copy cannot be read now; galgo cluster status shows why")
+			return nil, errors.New("the copy cannot be read now; galgo cluster status shows why")
 		}
 		plan, reply := request.Plan, new(partition.Reply)
-		plan.Decompression, plan.Now = partition.Decompression{PassThrough: compression.All}, p.Clock.Now()
-		plan.Cold = p.Cold
-		if request.Suspect, err = plan.ReadOrSuspect(reply); err != nil || request.Suspect != nil {
-			if _, pending := errors.AsType[*partition.Pending](err); pending {
-				break
-			}
-			continue
+		plan.Decompression, plan.Now = partition.Decompression{PassThrough: compression.All}, o.Clock.Now()
+		plan.Cold = o.Cold
+		if request.Suspect, err = plan.ReadOrSuspect(reply); err == nil {
+			return reply, nil
 		}
-		if plan.Generation != p.here.PurgeGeneration {
-			return errors.New("the copy has just been purged")
+		if _, pending := errors.AsType[*partition.Pending](err); pending {
+			break
 		}
-		r.first, r.end, r.stable = base+plan.First, base+plan.End, base+plan.End+plan.Beyond.Aborted
-		style := records.Style{Base: int64(base), AppendTimeAt: p.topic.Options.Configs.TimestampTypes().IsAppendTime}
-		r.encoded, _ = new(records.Encoder).Append(r.encoded[:0], reply.Chunks, style)
-		r.read += len(r.encoded)
-		r.records.Reset(r.encoded, nil, offset, batchMax)
-		return nil
 	}
-	return fmt.Errorf("read the copy: %w", cmp.Or(err, errors.New("it is being repaired")))
+	if request.Suspect != nil {
+		return nil, fmt.Errorf("the copy is being repaired: %v", err)
+	}
+	return nil, fmt.Errorf("read the copy: %w", err)
 }

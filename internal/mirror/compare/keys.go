@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"math"
 
@@ -193,6 +194,7 @@ func (p *pair) reportKeys() {
 	if first.here > first.there {
 		what = "the latest value of its key here, but not at the source, which may have deleted the key"
 	}
-	p.differs("offset %d has %s; keys that differ: at least %d", max(first.there, first.here)-1, what, len(p.keys.doubted))
+	p.keysDiffer = fmt.Sprintf("offset %d has %s; keys that differ: at least %d", max(first.there, first.here)-1, what, len(p.keys.doubted))
+	p.differs("%s", p.keysDiffer)
 	p.keys = nil
 }

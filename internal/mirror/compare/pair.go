@@ -36,8 +36,9 @@ type pair struct {
 
 	promoted, lost, compacted, resumed bool
 
-	keys    *keyCheck // nil while both sides have the same records
-	keysMax int
+	keys       *keyCheck // nil while both sides have the same records
+	keysMax    int
+	keysDiffer string // the finding of the keyCheck
 
 	start     uint64 // of each pass
 	next, end uint64 // what is left of this pass

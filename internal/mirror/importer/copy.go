@@ -86,7 +86,10 @@ func (c *partitionCopy) position() source.Position {
 
 // reset forgets all that the partition has not stored. complete is when the mirror was last complete, or else its creation.
 func (c *partitionCopy) reset(state partition.Copy, complete uint64, now time.Time) {
-	c.Copy, c.stop, c.freshness = state, nil, freshness{at: state.Source.Current, retention: state.Source.TombstoneRetention}
+	if c.stop == nil || c.stop.Reason != mirrors.Unverified || state.Source != c.Source { // Otherwise repeated records of M24 would keep the copy from reaching a goal.
+		c.freshness = freshness{at: state.Source.Current, retention: state.Source.TombstoneRetention}
+	}
+	c.Copy, c.stop = state, nil
 	c.sourceEnd = max(c.sourceEnd, state.Source.End)
 	c.valid.Store(true)
 	c.mu.Lock()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
@@ -162,7 +163,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
 			return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", c.base+run.Next, got.Stable)
 		case run.Holes && !wasEmpty:
-			if err := f.checkTombstones(ctx, c); err != nil || c.stop != nil {
+			if err := f.checkTombstones(ctx, c, got.Stable); err != nil || c.stop != nil {
 				return err
 			}
 		}
@@ -183,7 +184,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 }
 
 // checkTombstones stops a copy if one of the offsets that the source lacks may have been a tombstone that it needs.
-func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy) (err error) {
+func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy, stable uint64) (err error) {
 	retention, known := f.retentions[c.name.Topic]
 	if !known {
 		if retention, err = tombstoneRetentionAt(ctx, f.o.Source, c.name.Topic); err != nil {
@@ -194,15 +195,17 @@ func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy) (err er
 	if c.freshness.observe(retention); c.freshness.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.freshness.at) {
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Tombstones})
 	}
-	if c.freshness.hadOutage(micros(f.o.Clock.Now())) {
-		f.o.Doubt(c.name.Topic)
+	// The retention may have been lower between any two looks at it, so only a comparison can tell (M24).
+	recorded := c.accepted != nil && (c.accepted.Reason != mirrors.Unverified || c.base+c.Next < c.accepted.To)
+	if c.freshness.retention != galgo.Never && !recorded {
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unverified, To: stable, AcceptedAt: micros(f.asked)})
 	}
 	return nil
 }
 
 // excusesLossSince reports whether an administrator has accepted a loss after a time. That holds until the copy has caught up.
 func (c *partitionCopy) excusesLossSince(at uint64) bool {
-	return c.accepted != nil && c.accepted.AcceptedAt > at
+	return c.accepted != nil && c.accepted.Reason != mirrors.Unverified && c.accepted.AcceptedAt > at
 }
 
 func (f *fetcher) noteCurrent(ctx context.Context, c *partitionCopy, got *source.Fetched, stable uint64) error {

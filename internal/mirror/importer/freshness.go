@@ -45,11 +45,3 @@ func (c *freshness) mayMissTombstones(now uint64) bool { return now-min(now, c.a
 func (c *freshness) differsFrom(stored *partition.Source) bool {
 	return c.retention != stored.TombstoneRetention || c.retention != galgo.Never && c.at >= stored.Current+max(c.retention/8, storeIntervalMin)
 }
-
-// outageMin is longer than a failover or a restart.
-const outageMin = uint64(5 * time.Minute / time.Microsecond)
-
-// hadOutage reports whether the source may have had a lower retention than was observed.
-func (c *freshness) hadOutage(now uint64) bool {
-	return c.retention != galgo.Never && now > c.at+outageMin
-}

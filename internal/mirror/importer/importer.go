@@ -59,8 +59,6 @@ type Options struct {
 	Count  func(fetchedBytes int)
 	Clock  clock.Clock
 	Random func() uint64
-	// Doubt gets a compacted topic that lacks offsets from a time in which its delete.retention.ms may have changed unseen.
-	Doubt func(topic string)
 }
 
 // Importer is safe for concurrent use.
@@ -87,6 +85,25 @@ func New(o Options) *Importer {
 	im.directory = newDirectory(&im.o)
 	im.copies.Store(new([]*partitionCopy))
 	return im
+}
+
+// Limit returns a source whose fetches share the rate of the importer.
+func (im *Importer) Limit(from source.Cluster) source.Cluster { return limitedSource{from, im} }
+
+type limitedSource struct {
+	source.Cluster
+	im *Importer
+}
+
+func (s limitedSource) Fetch(ctx context.Context, req source.FetchRequest) ([]source.Fetched, error) {
+	if rate := s.im.o.Rate; rate > 0 {
+		req.Bytes = int(min(uint64(req.Bytes), rate))
+	}
+	fetched, err := s.Cluster.Fetch(ctx, req)
+	for i := 0; err == nil && i < len(fetched); i++ {
+		err = s.im.limiter.Wait(ctx, len(fetched[i].Records))
+	}
+	return fetched, err
 }
 
 // Run copies until ctx ends.

@@ -44,13 +44,15 @@ const topicColumns = [
 /** @type {Column<string[]>[]} */
 const missingColumns = ['What', 'State', 'Why'].map((title, i) => [title, (row) => label(row[i]), 'wraps']);
 
+const acceptedState = (/** @type {string} */ reason) => (reason === 'unverified' ? reason : 'skipped');
+
 /** @param {Mirror} mirror */
 function missing({ topics, omissions = [] }) {
   const stops = (/** @type {boolean} */ accepted) =>
     topics.flatMap(({ name, stops = [] }) =>
       stops
         .filter((s) => Boolean(s.accepted) === accepted)
-        .map((s) => [s.partition < 0 ? name : `${name}, partition ${s.partition}`, accepted ? 'skipped' : 'stopped', s.text]),
+        .map((s) => [s.partition < 0 ? name : `${name}, partition ${s.partition}`, accepted ? acceptedState(s.reason) : 'stopped', s.text]),
     );
   const stray = topics.filter((t) => t.stray).map((t) => [t.name, 'missing', `the source has got ${count(t.stray, 'offset')} since the promotion`]);
   return [...stops(false), ...stray, ...omissions.map((o) => [`${o.kind} ${o.name}`, 'left out', o.reason]), ...stops(true)];
