@@ -25,5 +25,6 @@ func (x *examination) checkTier(n *Node) {
 			}
 		}
 	}
+	t.SpaceAdvice = n.tier.service.SpaceAdvice()
 	x.CheckTier(x.name, &t, time.Now())
 }

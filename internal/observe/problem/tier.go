@@ -1,9 +1,11 @@
 package problem
 
 import (
+	"strings"
 	"time"
 
 	"galgo/internal/api/adminapi"
+	"galgo/internal/storage/space"
 )
 
 // Stores fail single requests all the time, so a failure of the tier is reported when it has lasted this long.
@@ -31,10 +33,16 @@ type Tier struct {
 	Lost                Partitions // counts segments
 	FirstLost           string     // what the node "cannot" do with that of the first example
 	Loan                string     // why another series may delete cold data
+	SpaceAdvice         string     // replaces space.Remedy, which suggests local_retention, unless it is empty
 }
 
 // CheckTier is for every node, also one without a store. It follows the check of the disk, whose advice it may change.
 func (l *List) CheckTier(node string, t *Tier, now time.Time) {
+	for i, p := range *l {
+		if t.SpaceAdvice != "" {
+			(*l)[i].Next = strings.Replace(p.Next, space.Remedy, t.SpaceAdvice, 1)
+		}
+	}
 	needed := t.InUse || t.Cold > 0
 	if !t.HasStore {
 		if needed {

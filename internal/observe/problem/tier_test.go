@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -42,6 +43,16 @@ func TestAFailingTierChangesTheAdviceAboutSpace(t *testing.T) {
 	s.Backlog = 2
 	l.Add(DiskFull, "n1", "full")
 	if l.CheckTier("n1", &s, now); len(l) != 2 || l[0].Next != stalledTierAdvice || l[1].Next != stalledTierAdvice {
+		t.Errorf("got %+v", l)
+	}
+}
+
+func TestTheAdviceAboutSpaceIsThatOfTheTier(t *testing.T) {
+	var l List
+	l.Add(DiskLow, "n1", "low")
+	l.Add(DiskFull, "n1", "full")
+	l.CheckTier("n1", &Tier{InUse: true, HasStore: true, Scheduled: true, SpaceAdvice: "wait"}, time.Now())
+	if l[0].Next != "wait" || !strings.HasPrefix(l[1].Next, "wait; sends") {
 		t.Errorf("got %+v", l)
 	}
 }
