@@ -84,11 +84,7 @@ func (a *attempt) newObject() archive.Object {
 func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	id := archive.SeriesID(a.records.Series)
 	if !a.records.Created {
-		// A store that only takes writes would otherwise gain a marker with every attempt.
-		if _, err := a.Store.List(ctx, ""); err != nil {
-			return err
-		}
-		if err := archive.Create(ctx, a.Store, id, a.Keys, a.fillRandom); err != nil {
+		if err := a.createSeries(ctx, id); err != nil {
 			return err
 		}
 	}

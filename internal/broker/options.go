@@ -53,6 +53,8 @@ type Options struct {
 	ExpiryFailure func() string
 	// FindSeries returns an error unless this node finds a series of backups in its store within the timeout; may be nil.
 	FindSeries func(series uint64, timeout time.Duration) error
+	// ConfirmMount lets a series start in this node's store although that lacks the cold data; may be nil.
+	ConfirmMount func() error
 	// Tracer is called for each request; may be nil.
 	Tracer Tracer
 	// Isolated reports whether this node has no contact with a quorum; nil: never. Requests then fail without waiting.

@@ -48,5 +48,8 @@ func TestANewSeriesLeavesColdDataOnlyByName(t *testing.T) {
 		}
 	}
 	s.expect("store init --with-cold-data", ExitError, "--cold-data-lost")
-	s.all("store init --cold-data-lost")
+	s.all("store init --cold-data-lost", "backup list file://"+store)
+	if _, err := os.Stat(filepath.Join(store, "MOUNTED")); err != nil {
+		t.Error(err)
+	}
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -101,6 +102,17 @@ func (b *backups) findSeries(series uint64, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return b.scheduler.FindSeries(ctx, archive.SeriesID(series))
+}
+
+// confirmMount implements broker.Options.ConfirmMount.
+func (b *backups) confirmMount() error {
+	const timeout = 5 * time.Second // A client waits for it.
+	if b.scheduler == nil {
+		return errors.New("store.url is not set on this node")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	return b.scheduler.ConfirmMount(ctx)
 }
 
 // run makes backups and works on restores until ctx ends.

@@ -83,9 +83,14 @@ func (c Caller) initStore(r adminapi.StoreInit) (adminapi.RequestedBackup, error
 	return c.requestStep("init store", metadata.BackupInit, func(old archive.SeriesID) error { return c.checkColdData(r, old) })
 }
 
-// checkColdData takes the old series as the proof that the store is mounted. Otherwise the nodes would evict their files into a
-// directory that the mount is going to hide (O12).
+// checkColdData takes the old series as the proof that the store is mounted (O12). The attempt would refuse too, but only
+// after the cluster has forgotten its backups.
 func (c Caller) checkColdData(r adminapi.StoreInit, old archive.SeriesID) error {
+	if confirm := c.Options().ConfirmMount; r.ColdDataLost && confirm != nil {
+		if err := confirm(); err != nil {
+			return galgo.Errorf(galgo.CodeInvalidCommand, "cannot record in the store that its cold data is lost: %v; galgo store check tests the store", err)
+		}
+	}
 	if r.ColdDataLost || !c.mayHaveColdData() {
 		return nil
 	}

@@ -1,0 +1,39 @@
+package backup
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
+	"galgo/internal/storage/objstore/memstore"
+	"galgo/internal/sys/clock"
+)
+
+func TestASeriesStartsOnlyBesideTheColdData(t *testing.T) {
+	for _, then := range []string{"mounted", "lost", "closed"} {
+		n, bare := newTierNode(t), memstore.New(clock.System{}, rand.Uint64)
+		old := archive.SeriesID(n.upload(1, 0).Upload.Series)
+		n.must(bare.Put(t.Context(), old.String()+"/packs/late", nil))
+		if then == "closed" {
+			n.closed = 1
+		} else {
+			n.must(archive.Create(t.Context(), bare, old+1, nil, nil))
+		}
+		before := len(bare.Names())
+		n.o.Store = bare
+		n.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: uint64(old)}) // as in a recovery
+		n.backUp(t.Context(), n.View().Backups())
+		if _, err := n.OwnSeries(t.Context()); err == nil || !strings.Contains(err.Error(), "--cold-data-lost") || len(bare.Names()) != before {
+			t.Fatalf("%s: the tier gets %v, and the directory has %q", then, err, bare.Names())
+		}
+		if then == "lost" {
+			n.store = bare
+			n.must(n.ConfirmMount(t.Context()))
+		}
+		n.o.Store = n.store
+		n.mustBackUp(then != "mounted")
+		n.mustOwn()
+	}
+}
