@@ -246,6 +246,9 @@ func (s *state) applyMirror(o mirrors.Op, placed topicPlacement) (changes []Chan
 		if _, ok := s.followingPartition(m.ID, c.Group); ok {
 			s.mirrors.PutVerdict(c)
 		}
+		if c.Difference == "" { // The version stays, or a series of these would keep the commits from being written.
+			return nil, nil
+		}
 	case mirrors.PutCommits:
 		m.PointAt = c.PointAt
 		s.putEnds(m.ID, c.Ends)

@@ -194,7 +194,7 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 		}
 	}
 	reports := p.reports(ctx, p.mirror.ID, reportStatus)
-	p.checkVerified(p.o.Backend.View())
+	unverified := p.checkVerified(p.o.Backend.View())
 	status := statusOf(p.o.Backend.View(), p.mirror, reports)
 	var behind, lacking []string
 	for _, t := range status.Topics {
@@ -209,11 +209,13 @@ func (p *promotion) checkCopies(ctx context.Context, first, r *round) {
 		}
 	}
 	if len(lacking) > 0 {
-		p.warn("the copies of %s have gone on without records that the source had deleted", listOf(lacking))
+		p.warn("the copies of %s have gone on without records that the source had deleted; if those were tombstones, deleted keys have stayed here, which galgo mirror verify %s finds", listOf(lacking), p.mirror.Name)
 	}
 	switch {
 	case len(behind) > 0:
 		p.wait("the copies of %s have not caught up; galgo mirror status %s shows the lag", listOf(behind), p.mirror.Name)
+		p.Waits = append(p.Waits, status.Delays...)
+	case unverified:
 		p.Waits = append(p.Waits, status.Delays...)
 	case len(unequal) > 0 && len(p.Waits) == 0:
 		p.wait("the last records of %s are not known to be copied; an open transaction at the source may hold them until it ends", listOf(slices.Compact(unequal)))

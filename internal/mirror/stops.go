@@ -25,7 +25,7 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 	for p := range view.Partitions(local) {
 		s, stopped := view.Mirrors().StopOf(p.Group)
 		// What Streams had deleted is not missed once the commits that it made before are here (M8).
-		if stopped && !(s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && importer.IsRepartitionTopic(t.Name, local)) {
+		if stopped && !(s.Reason == mirrors.Expired && s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && importer.IsRepartitionTopic(t.Name, local)) {
 			add(int32(p.ID), s)
 		}
 	}
@@ -65,9 +65,9 @@ func explainStop(mirror, topic string, s *mirrors.Stop) string {
 	case mirrors.Tombstones:
 		cause = fmt.Sprintf("the copy was behind for over half of delete.retention.ms, so tombstones from offset %d on may be gone, and their keys would stay", s.Offset)
 		if s.Detail != "" {
-			cause = "the source has removed tombstones before they were copied: " + s.Detail
+			cause = "the keys differ from the source's, as they do if it removes tombstones before they are copied: " + s.Detail
 		}
-		advice = again + "go on with " + goOn
+		advice = again + "keep such keys and go on with " + goOn
 	case mirrors.Unverified:
 		cause = "the source's compaction may have removed tombstones before they were copied; the mirror compares the keys once it has caught up"
 	case mirrors.Promoted:
@@ -97,7 +97,7 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		case stop.Reason == mirrors.Expired || stop.Reason == mirrors.Tombstones:
 			changes = append(changes, *stop)
 			changes[len(changes)-1].AcceptedAt = uint64(s.o.Clock.Now().UnixMicro())
-		case stop.Reason == mirrors.Unreadable && isCompacted(view, p.here): // It may have replaced such a stop.
+		case stop.Reason == mirrors.Unreadable && (stop.To > 0 || isCompacted(view, p.here)): // It may have replaced such a stop.
 			changes = append(changes, mirrors.Stop{Group: stop.Group, Reason: mirrors.Unverified, AcceptedAt: uint64(s.o.Clock.Now().UnixMicro())})
 		case stop.Reason == mirrors.Unreadable:
 			changes = append(changes, mirrors.Stop{Group: stop.Group})

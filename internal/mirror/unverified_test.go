@@ -2,13 +2,16 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/mirror/importer"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
@@ -45,8 +48,10 @@ func (s keyedSource) Fetch(_ context.Context, req source.FetchRequest) ([]source
 }
 
 // addKeys copies a log into s.keys, which has the group 2.
-func (r *rig) addKeys(log string) {
-	topic := metadata.SourceTopic{Name: "s.keys", Firsts: []uint64{0}, Configs: map[string]string{schema.ConfigCleanupPolicy: "compact"}}
+func (r *rig) addKeys(log string) { r.addKeysWith("compact", log) }
+
+func (r *rig) addKeysWith(policy, log string) {
+	topic := metadata.SourceTopic{Name: "s.keys", Firsts: []uint64{0}, Configs: map[string]string{schema.ConfigCleanupPolicy: policy}}
 	c, _, err := r.View().PlanMirroredTopic(r.mirror().ID, topic, metadata.Defaults{CheckConfig: func(_, value string) (string, error) { return value, nil }})
 	r.want(err, "<nil>")
 	r.change(c)
@@ -79,7 +84,7 @@ func TestAnUnverifiedCopyIsCompared(t *testing.T) {
 			r.addKeys("a.b")
 			r.change(unverifiedTo(c.to))
 			r.beforeOp = func() { r.change(unverifiedTo(c.extended)) }
-			r.want(newWorker(r.service, r.mirror()).verifyReached(t.Context(), keyedSource{log: c.there}), "<nil>")
+			r.want(newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: c.there}).verifyReached(t.Context()), "<nil>")
 			status := topicStatus(r.View(), r.topic("s.keys"), nil)
 			r.want(fmt.Sprintln(status.State, status.Stops), c.want)
 		})
@@ -106,4 +111,84 @@ func TestARecoveryLeavesCompactedCopiesUnverified(t *testing.T) {
 	m, err = metadata.Decode(m.View().EncodeState(), m.View().EncodeClients())
 	r.want(err, "<nil>")
 	r.want(namesOf(unverifiedOf(m.View(), liveTopics(m.View(), r.mirror().ID, nil))), "[s.keys]")
+}
+
+// changingSource calls a function before each fetch.
+type changingSource struct {
+	keyedSource
+	before             func(s *changingSource) error
+	described, fetched int
+}
+
+func (s *changingSource) Describe(ctx context.Context, names []string) (source.Description, error) {
+	s.described++
+	return s.keyedSource.Describe(ctx, names)
+}
+
+func (s *changingSource) Fetch(ctx context.Context, req source.FetchRequest) ([]source.Fetched, error) {
+	s.fetched++
+	if err := s.before(s); err != nil {
+		return nil, err
+	} else if req.Wait > 0 && req.Positions[0].Offset == uint64(len(s.log)) {
+		return nil, errors.New("a fetch waits at the end")
+	}
+	return s.keyedSource.Fetch(ctx, req)
+}
+
+func (r *rig) wantVerdict(v *verifier, want string) {
+	r.t.Helper()
+	r.want(v.verifyReached(r.t.Context()), "<nil>")
+	r.want(stopsOf(r.View(), r.topic("s.keys")), want)
+}
+
+func TestAComparisonOutlastsAFailureAndAPassingDifference(t *testing.T) {
+	r := newRig(t)
+	r.addKeys("a.b")
+	r.change(unverifiedTo(3))
+	version := r.mirror().Version
+	from := &changingSource{keyedSource: keyedSource{log: "..b"}, before: func(s *changingSource) error {
+		if s.fetched == 1 {
+			return errors.New("no leader")
+		} else if s.described == 3 {
+			s.log = "a.b"
+		}
+		return nil
+	}}
+	r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(from), "[]")
+	r.want(r.mirror().Version == version, "true")
+}
+
+func TestATopicThatIsNoLongerCompactedGetsAVerdict(t *testing.T) {
+	for there, want := range map[string]string{"..ab": "[]", "...b": "tombstones"} {
+		r := newRig(t)
+		r.addKeysWith("delete", "a.ab")
+		r.change(unverifiedTo(4))
+		r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: there}), want)
+	}
+}
+
+func TestAPartitionRestsOnlyWhileItIsBehind(t *testing.T) {
+	for there, want := range map[string]string{"a.b": "[]", "a.bc": "unverified"} {
+		r := newRig(t)
+		r.addKeys("a.b")
+		r.change(unverifiedTo(3))
+		v := newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: there})
+		v.rests[2] = rest{until: time.Now().Add(time.Hour)}
+		r.wantVerdict(v, want)
+	}
+}
+
+func TestACopyThatEndsInHolesGetsAVerdict(t *testing.T) {
+	r := newRig(t)
+	r.addKeys("a.b")
+	r.ApplyIn(t, 2, partition.Entry{Operation: partition.OpImport, Offset: 3, Body: records.Skip(records.Target{Next: 3, Time: 1 << 20}, 5).Batches})
+	r.change(unverifiedTo(5))
+	r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: "a.b..c"}), "[]")
+}
+
+func TestACompactedTopicIsNoRepartitionTopic(t *testing.T) {
+	r := newRig(t)
+	r.addKeys("a")
+	local, _ := r.View().TopicOfMirror(r.topic("s.keys"))
+	r.want(importer.IsRepartitionTopic(rigTopic, local), "false")
 }

@@ -6,7 +6,6 @@
 package compare
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -89,30 +88,6 @@ func Step(ctx context.Context, o Options, topics []*mirrors.Topic, from string) 
 			return adminapi.MirrorVerification{}, galgo.Errorf(galgo.CodeLifecycleBusy, "cannot compare the mirror: %v; try again, or choose other topics with --topics", err)
 		}
 	}
-}
-
-// Keys compares one partition to its end, and says how the latest values of its keys differ, or returns "". Any other difference
-// is an error, because the keys are then not all compared.
-func Keys(ctx context.Context, o Options, t *mirrors.Topic, index uint32) (difference string, _ error) {
-	s, view := step{Options: o}, o.Backend.View()
-	all, err := o.Source.Describe(ctx, []string{t.Name})
-	if err != nil {
-		return "", err
-	}
-	here, there, err := findTopic(view, &all, t)
-	if err != nil {
-		return "", err
-	} else if index >= min(here.Partitions, uint32(len(there.Leaders))) {
-		return "", errors.New("one side lacks the partition")
-	}
-	p := newPair(&s.Options, view, t, here, there, index)
-	for err = s.begin(ctx, []*pair{p}); err == nil && p.err == nil && !p.isDone(); err = ctx.Err() {
-		s.advance(ctx, p)
-	}
-	if err = cmp.Or(err, p.err); err == nil && p.keysDiffer == "" && len(p.found.Differences) > 0 {
-		err = errors.New(p.found.Differences[0])
-	}
-	return p.keysDiffer, err
 }
 
 func (s *step) isOver() bool {

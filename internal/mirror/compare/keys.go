@@ -129,8 +129,11 @@ func (p *pair) decideKeys(ctx context.Context) error {
 // readTailOfSource also sets the goals of both sides, if the last ones are reached.
 func (p *pair) readTailOfSource(ctx context.Context) error {
 	t := &p.keys.tail
-	from := max(t.there, p.end)
-	all, err := p.fetchFrom(ctx, p.leader.Broker, []source.Position{p.positionAt(from)})
+	from, wait := max(t.there, p.end), fetchWait
+	if from >= t.thereEnd { // Only the end is needed, and an idle source would use all the time.
+		wait = 0
+	}
+	all, err := p.fetchFrom(ctx, p.leader.Broker, []source.Position{p.positionAt(from)}, wait)
 	if err != nil {
 		return err
 	} else if all[0].Err != nil {
@@ -194,7 +197,8 @@ func (p *pair) reportKeys() {
 	if first.here > first.there {
 		what = "the latest value of its key here, but not at the source, which may have deleted the key"
 	}
-	p.keysDiffer = fmt.Sprintf("offset %d has %s; keys that differ: at least %d", max(first.there, first.here)-1, what, len(p.keys.doubted))
+	p.keysDifferAt = max(first.there, first.here) - 1
+	p.keysDiffer = fmt.Sprintf("offset %d has %s; keys that differ: at least %d", p.keysDifferAt, what, len(p.keys.doubted))
 	p.differs("%s", p.keysDiffer)
 	p.keys = nil
 }

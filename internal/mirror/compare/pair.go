@@ -36,9 +36,10 @@ type pair struct {
 
 	promoted, lost, compacted, resumed bool
 
-	keys       *keyCheck // nil while both sides have the same records
-	keysMax    int
-	keysDiffer string // the finding of the keyCheck
+	keys         *keyCheck // nil while both sides have the same records
+	keysMax      int
+	keysDiffer   string // the finding of the keyCheck
+	keysDifferAt uint64 // the offset that it names
 
 	start     uint64 // of each pass
 	next, end uint64 // what is left of this pass

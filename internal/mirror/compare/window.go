@@ -85,7 +85,7 @@ func (s *step) fetch(ctx context.Context, pairs []*pair, sharing int) {
 	for _, p := range pairs {
 		positions, p.keysMax = append(positions, p.positionAt(p.next)), cmp.Or(s.Memory.keysMax, keysMax/sharing)
 	}
-	all, err := s.fetchFrom(ctx, pairs[0].leader.Broker, positions)
+	all, err := s.fetchFrom(ctx, pairs[0].leader.Broker, positions, fetchWait)
 	s.each(ctx, pairs, func(i int, p *pair) error {
 		if err != nil {
 			return err
@@ -98,11 +98,11 @@ func (s *step) fetch(ctx context.Context, pairs []*pair, sharing int) {
 	})
 }
 
-func (o *Options) fetchFrom(ctx context.Context, broker int32, positions []source.Position) ([]source.Fetched, error) {
+func (o *Options) fetchFrom(ctx context.Context, broker int32, positions []source.Position, wait time.Duration) ([]source.Fetched, error) {
 	if broker < 0 {
 		return nil, errors.New("it has no leader at the source")
 	}
-	return o.Source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: positions, Wait: fetchWait, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(positions)})
+	return o.Source.Fetch(ctx, source.FetchRequest{Broker: broker, Positions: positions, Wait: wait, Bytes: fetchBytes, PartitionBytes: fetchBytes / len(positions)})
 }
 
 func errNothingAt(offset uint64, f *source.Fetched) error {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
@@ -34,8 +33,10 @@ type fetcher struct {
 	idle    bool // as Importer.Run has last seen it
 
 	copier     records.Copier
-	asked      time.Time         // when the fetch began
-	retentions map[string]uint64 // of tombstones, by topic, as read after its response
+	asked      time.Time                       // when the fetch began
+	retentions map[string]uint64               // of tombstones, by topic, as read after its response
+	served     []source.Partition              // those with records in the response
+	ends       map[source.Partition]source.End // of these, as read after it
 }
 
 func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*partitionCopy) {
@@ -49,6 +50,12 @@ func (f *fetcher) fetch(ctx context.Context, req source.FetchRequest, copies []*
 	}
 	f.asked, f.retentions = f.o.Clock.Now(), map[string]uint64{}
 	fetched, err := f.o.Source.Fetch(ctx, req)
+	f.served, f.ends = nil, nil
+	for i := range fetched {
+		if len(fetched[i].Records) > 0 {
+			f.served = append(f.served, copies[i].name)
+		}
+	}
 	more := false
 	for i := 0; i < len(copies) && ctx.Err() == nil; i++ {
 		c, got := copies[i], source.Fetched{Err: err}
@@ -157,7 +164,11 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
 			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
 		case err != nil:
-			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
+			stop := mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()}
+			if c.accepted != nil && c.accepted.Reason == mirrors.Unverified { // That one returns when this one is accepted.
+				stop.To = c.accepted.To
+			}
+			return f.halt(ctx, c, stop)
 		case len(run.Batches) == 0:
 			return nil
 		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
@@ -195,12 +206,32 @@ func (f *fetcher) checkTombstones(ctx context.Context, c *partitionCopy, stable 
 	if c.freshness.observe(retention); c.freshness.mayMissTombstones(micros(f.o.Clock.Now())) && !c.excusesLossSince(c.freshness.at) {
 		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Tombstones})
 	}
-	// The retention may have been lower between any two looks at it, so only a comparison can tell (M24).
-	recorded := c.accepted != nil && (c.accepted.Reason != mirrors.Unverified || c.base+c.Next < c.accepted.To)
-	if c.freshness.retention != galgo.Never && !recorded {
-		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unverified, To: stable, AcceptedAt: micros(f.asked)})
+	// Policy and retention may have been different between any two looks at them, so only a comparison can tell (M24).
+	if c.accepted != nil && (c.accepted.Reason != mirrors.Unverified || c.base+c.Next < c.accepted.To) {
+		return nil
 	}
-	return nil
+	if overtaken, err := f.mayBeOvertaken(ctx, c); err != nil || !overtaken {
+		return err
+	}
+	return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unverified, To: stable, AcceptedAt: micros(f.asked)})
+}
+
+// mayBeOvertaken reports whether compaction can explain an absent offset. galgo also leaves out its gaps and aborted records.
+func (f *fetcher) mayBeOvertaken(ctx context.Context, c *partitionCopy) (bool, error) {
+	if !f.o.Mirror.IsGalgo {
+		return true, nil
+	}
+	if f.ends == nil {
+		ends, err := f.o.Source.Ends(ctx, f.served, 0)
+		f.ends = make(map[source.Partition]source.End, len(f.served))
+		for i, p := range f.served {
+			if f.ends[p] = (source.End{Offset: source.Offset{Err: err}}); err == nil {
+				f.ends[p] = ends[i]
+			}
+		}
+	}
+	end := f.ends[c.name]
+	return end.Cleaned > c.base+c.Next, end.Err
 }
 
 // excusesLossSince reports whether an administrator has accepted a loss after a time. That holds until the copy has caught up.
