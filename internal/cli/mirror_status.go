@@ -95,6 +95,9 @@ func sayMirrorState(e *env, m *client.Mirror) {
 		complete := "The copy is not complete yet."
 		if !m.CompleteAt.IsZero() {
 			complete = "Records and commits are complete as of " + human.DateOfTime(m.CompleteAt) + "."
+			if m.State == client.MirrorStopped {
+				complete += " That leaves out what has stopped."
+			}
 		}
 		if !m.ConsistentAt.IsZero() {
 			complete += "\nThe last consistent point is of " + human.DateOfTime(m.ConsistentAt) + "."

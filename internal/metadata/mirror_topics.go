@@ -216,13 +216,14 @@ func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 	return false
 }
 
-// recoverMirrors also has the compacted copies compared, because a partition may have outlasted its Unverified stop (M24).
+// recoverMirrors also has all copies compared, because a partition may have outlasted its Unverified stop, and its source may
+// have been compacted only for a time (M24).
 func (s *state) recoverMirrors() {
 	for _, mirror := range slices.Collect(s.mirrors.All()) {
 		s.mirrors.MarkIncomplete(mirror.ID, s.applied)
 	}
 	for e := range s.mirrors.ReadOnly() {
-		if t, _ := s.topicOfMirror(e); isFollowing(e) && t.Options.Configs.Compacted() {
+		if t, _ := s.topicOfMirror(e); isFollowing(e) {
 			for p := range s.catalog.Partitions(t) {
 				s.mirrors.PutStop(mirrors.Stop{Group: p.Group, Reason: mirrors.Unverified, AcceptedAt: s.timestamp})
 			}

@@ -115,9 +115,9 @@ func (p *promotion) checkVerified(view *metadata.View) (waits bool) {
 	switch names := namesOf(unverifiedOf(view, p.topics(view, mirrors.Following))); {
 	case len(names) == 0:
 	case p.request.Lost || p.request.Force:
-		p.warn("the keys of %s have not been compared since the source's compaction overtook the copy, so deleted keys may have stayed here", listOf(names))
+		p.warn("the keys of %s are not compared yet; if the source's compaction has overtaken the copy, deleted keys may have stayed here", listOf(names))
 	default:
-		p.wait("the mirror compares the keys of %s, because the source's compaction has overtaken the copy; galgo mirror status %s shows what is left, and --force does not wait", listOf(names), p.mirror.Name)
+		p.wait("the mirror compares the keys of %s, because the source's compaction may have overtaken the copy; galgo mirror status %s shows what is left, and --force does not wait", listOf(names), p.mirror.Name)
 		return true
 	}
 	return false

@@ -102,7 +102,7 @@ func TestAnUnverifiedCopyIsNotPromotedSilently(t *testing.T) {
 	r.want(fmt.Sprint(r.service.Promote(t.Context(), lost)), "deleted keys may have stayed")
 }
 
-func TestARecoveryLeavesCompactedCopiesUnverified(t *testing.T) {
+func TestARecoveryLeavesAllCopiesUnverified(t *testing.T) {
 	r := newRig(t)
 	r.addKeys("a.b")
 	m, err := metadata.Decode(r.View().EncodeState(), r.View().EncodeClients())
@@ -110,7 +110,7 @@ func TestARecoveryLeavesCompactedCopiesUnverified(t *testing.T) {
 	m.Recover(&metadata.Recovery{Attempt: 1, Timestamp: 1 << 60})
 	m, err = metadata.Decode(m.View().EncodeState(), m.View().EncodeClients())
 	r.want(err, "<nil>")
-	r.want(namesOf(unverifiedOf(m.View(), liveTopics(m.View(), r.mirror().ID, nil))), "[s.keys]")
+	r.want(len(unverifiedOf(m.View(), liveTopics(m.View(), r.mirror().ID, nil))), "2")
 }
 
 // changingSource calls a function before each fetch.
