@@ -83,6 +83,7 @@ func BenchmarkColdReads(b *testing.B) {
 		defer c.link.speed.Store(nil)
 		c.measureReplay(b)
 	})
+	b.Run("producing", c.measureReplayBesideSends)
 	b.Run("neighbours", c.measureNeighbours)
 }
 
@@ -118,6 +119,15 @@ func (c coldBench) measureReplay(b *testing.B) {
 	}
 	slices.Sort(ratios[:])
 	b.ReportMetric(ratios[1], "x-download")
+}
+
+func (c coldBench) measureReplayBesideSends(b *testing.B) {
+	k := c.restart(b)
+	whileProducing(b, c.dial(0), "replay", func() {
+		began := time.Now()
+		check(b, replayRange(k, 0, coldMegabytes*1000, new(atomic.Int64)))
+		b.ReportMetric(float64(coldMegabytes)/time.Since(began).Seconds(), "MB/s")
+	})
 }
 
 func replayRange(k *client.Client, from, to int, read *atomic.Int64) error {

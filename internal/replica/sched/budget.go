@@ -34,6 +34,7 @@ type Budget struct {
 	mu          sync.Mutex
 	rate        uint64 // bytes per second; 0 means no limit
 	paidAt      uint64 // the time at which the rate has paid for all that was spent
+	producedAt  uint64
 	fastPeriods uint64 // periods since the last slow write
 	slowPeriods uint64 // see overloadedFrom
 
@@ -88,18 +89,20 @@ func (b *Budget) NoteProduced(bytes uint64) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.advance()
+	b.producedAt = b.advance()
 	b.produced += bytes
 }
 
-// Produced returns the bytes of messages per second, or 0 if there have been none for a second or two.
+// Produced returns the bytes of messages per second, or 0 if there have been none for two seconds.
 func (b *Budget) Produced() uint64 {
 	if b == nil {
 		return 0
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.advance()
+	if b.advance()-b.producedAt > 2*budgetPeriod { // The rate is a mean over all periods since the last call.
+		return 0
+	}
 	return max(b.produced, b.producedRate)
 }
 

@@ -104,3 +104,13 @@ func TestJobGetsItsShareBesideWorkThatDoesNotWait(t *testing.T) {
 		t.Errorf("the job waits for %d µs after its share of a second", wait)
 	}
 }
+
+func TestAnOldSendIsNoProduction(t *testing.T) {
+	d := newBusyDisk()
+	if d.budget.NoteProduced(1 << 20); d.budget.Produced() == 0 {
+		t.Error("a send does not count")
+	}
+	if d.now += 60 * budgetPeriod; d.budget.Produced() != 0 {
+		t.Errorf("a minute later, %d bytes a second are produced", d.budget.Produced())
+	}
+}

@@ -14,6 +14,9 @@ const (
 	// Loads always get pacedRateMin bytes per second, and catchUpFactor times what is produced.
 	pacedRateMin  = 32 << 20
 	catchUpFactor = 2
+	// No read-ahead takes a turn that is further off than this. Other readers would wait behind its whole window, which would
+	// also keep its slow pace after the restraint has ended.
+	aheadWaitMax = 200 * time.Millisecond
 )
 
 // pace spaces out the loads of blocks. Cache.mu guards it.
@@ -24,6 +27,8 @@ type pace struct {
 	at   time.Time
 	debt time.Duration
 }
+
+func (p *pace) nextTurn(now time.Time) time.Duration { return max(p.debt-now.Sub(p.at).Abs(), 0) }
 
 // turnOf returns how long the load of a block waits before its request.
 func (c *Cache) turnOf(bytes int64) (wait time.Duration) {
@@ -37,7 +42,7 @@ func (c *Cache) turnOf(bytes int64) (wait time.Duration) {
 	if !p.probing {
 		c.probe()
 	}
-	wait = max(p.debt-now.Sub(p.at).Abs(), 0)
+	wait = p.nextTurn(now)
 	longest := time.Duration(bytes) * time.Second / time.Duration(max(pacedRateMin, catchUpFactor*produced))
 	p.at, p.debt = now, wait+longest*time.Duration(p.restraint)/speedUpPart
 	return wait

@@ -44,3 +44,18 @@ func TestLoadsYieldOnlyToProducersThatLackCPUTime(t *testing.T) {
 		})
 	}
 }
+
+func TestReadAheadTakesNoDistantTurn(t *testing.T) {
+	withRig(t, 1, 512<<10, func(t *testing.T, r *rig) {
+		r.o.Produced = func() uint64 { return 1 }
+		r.must(r.read(0, 2))
+		time.Sleep(time.Second)
+		r.mu.Lock()
+		r.turnOf(pacedRateMin)
+		r.mu.Unlock()
+		before := r.Stats().Bytes
+		if r.must(r.read(1, 0)); r.Stats().Bytes != before {
+			t.Error("the next reader has to wait behind a read-ahead")
+		}
+	})
+}

@@ -88,7 +88,9 @@ func (c *Cache) readBlocksAhead(r replay, m *entry, distance int64) int64 {
 		}
 		endsPiece := i+1 == len(blocks) || blocks[i+1].Piece != blocks[i].Piece
 		if len(run) > 0 && (e.state != absent || endsPiece || bytesOf(run) >= runBytes) {
-			c.startAhead(run...)
+			if c.pace.nextTurn(c.o.Clock.Now()) <= aheadWaitMax {
+				c.startAhead(run...)
+			}
 			run = nil
 		}
 	}
