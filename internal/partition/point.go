@@ -97,6 +97,9 @@ type KeptPoint struct {
 
 // lower applies the point to an offset below which compaction may read, and to the end of the newest message.
 func (k KeptPoint) lower(m *Machine, stable, end uint64) (_, _ uint64) {
+	if k.Next == 0 { // The point has no message, or no longer the topic. The newest one may then be in a cleaned segment.
+		k.Next = end
+	}
 	if k.Kept && isCopying(m) {
 		return min(stable, k.Stable), min(end, k.Next)
 	}

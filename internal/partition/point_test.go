@@ -56,6 +56,9 @@ func TestACopyIsCompactedOnlyBelowItsPoint(t *testing.T) {
 		r.apply(Entry{Operation: OpSeal, Body: AppendSeal(nil, r.m.SealedBelow())})
 	}
 	rule := Retention{Compaction: Compaction{Enabled: true}, Point: KeptPoint{true, 3, 2}}
+	if c, _ := r.m.DueCleaning(Retention{Compaction: rule.Compaction, Point: KeptPoint{Kept: true}}); c.Newest+1 != r.m.NextOffset() {
+		t.Errorf("without a point, offset %d counts as the newest", c.Newest)
+	}
 	if c, _ := r.m.DueCleaning(rule); c.end() != 2 || c.Newest != 1 {
 		t.Errorf("the pass ends at %d, and keeps %d", c.end(), c.Newest)
 	}
