@@ -190,10 +190,10 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 	}
 	group := w.group("s", "t", 0)
 	// No ticks from here on, so that the log is not synced.
-	until := func(what string, there *bool) {
+	until := func(what string, there func() bool) {
 		t.Helper()
 		for range 2000 {
-			if *there {
+			if there() {
 				return
 			}
 			w.step()
@@ -203,18 +203,15 @@ func TestTruncationIsNotOfWhatTookItsPlace(t *testing.T) {
 	for range 9 {
 		sent := false
 		w.engine.Send(partition.SendRequest{Group: group, Batch: batchOf(big("m", 600<<10))}, func(r partition.SendReply) { sent = r.Code == galgo.CodeOK })
-		until("send", &sent)
+		until("send", func() bool { return sent })
 	}
-	deleted := false
 	k.admin.request++
 	w.engine.Metadata(metadata.Request{
 		Operation: schema.OperationDeleteSegments, Client: k.admin.id, Session: k.admin.epoch, Request: k.admin.request,
 		Body: schema.DeleteSegmentsRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Segments: 9}.Append(nil),
-	}, func(metadata.Response) { deleted = true })
-	until("delete segments", &deleted)
-	if f, _ := w.engine.Stats(group); f.FirstOffset != 8 {
-		t.Fatalf("the partition begins at %d, want 8", f.FirstOffset)
-	}
+	}, func(metadata.Response) {})
+	// The partition syncs its log when it drops the segments, so the power goes as soon as the metadata has the request.
+	until("delete segments", func() bool { p, _ := w.engine.View().PartitionOf(group); return p.DeletedBelow == 8 })
 	d = d.PowerLoss(nil)
 	var acknowledged []uint64 // offsets
 	for life := range uint64(2) {
