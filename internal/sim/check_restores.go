@@ -220,6 +220,7 @@ func (c *restoreCheck) fails(v *metadata.View, r *metadata.Restore) {
 	switch _, exists := v.Stream(galgo.NamedID(r.AsStream)); {
 	case !r.Whole() && !exists && strings.Contains(r.Failure, fmt.Sprintf("stream %q was deleted", r.AsStream)):
 	case !r.Whole() && strings.Contains(r.Failure, galgo.CodeTopicNameAlreadyExists.String()): // A client has taken the name since.
+	case !r.Whole() && r.Topic == "" && r.Batches == 0 && strings.Contains(r.Failure, galgo.CodeStreamNameAlreadyExists.String()): // The restore has created none.
 	case c.w.schemas.explains(r.Failure):
 	case !strings.Contains(r.Failure, archive.SeriesID(r.Series).String()+"/"):
 		c.w.fail("restore", "restore %d fails, and names no object: %s", r.Number, r.Failure)
