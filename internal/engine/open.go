@@ -397,7 +397,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // histories returns data.Config.Histories.
 func (o *Options) histories(e *Engine) *data.Histories {
-	h := &data.Histories{Enabled: e.hasLevel5, Cache: o.cache.ID, Gap: partition.GapSize}
+	h := &data.Histories{Enabled: e.hasLevel5, Cache: o.cache.ID, NoteLoss: o.cache.NoteLoss, Gap: partition.GapSize}
 	h.Mirrored = func(id vsr.GroupID) bool { return e.View().IsMirroredGroup(uint64(id)) }
 	h.AtPoint = func(id vsr.GroupID) bool { return isPromotedAtPoint(e.View(), uint64(id)) }
 	if gap := o.Gap; gap > 0 {

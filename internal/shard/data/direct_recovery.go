@@ -73,6 +73,9 @@ func (rc *recovery) dropTorn(id vsr.GroupID, ops []wal.DirectOp) error {
 	if len(ops) == 0 {
 		return nil
 	}
+	if hs := rc.cfg.Histories; hs != nil && hs.NoteLoss != nil {
+		hs.NoteLoss()
+	}
 	last, _ := rc.log.Last(id)
 	rc.note("the last messages of a topic with durability=memory were not synced to disk before the node stopped, and are lost on this node; in a cluster, it fetches those that other replicas still have", "group", id, "from op", ops[0].Op, "to op", last)
 	if err := rc.log.Write([]wal.Record{{Kind: wal.KindTruncate, Group: id, Op: ops[0].Op - 1}}, true); err != nil {

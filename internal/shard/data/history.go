@@ -13,6 +13,8 @@ type Histories struct {
 	Enabled func() bool
 	// Cache returns datadir.PageCache.ID.
 	Cache func() uint64
+	// NoteLoss is datadir.PageCache.NoteLoss. It may be nil.
+	NoteLoss func()
 	// Gap is partition.GapSize outside a simulation.
 	Gap func(since, now uint64) uint64
 	// Mirrored reports whether the metadata has the topic of a partition as mirrored. It may be nil.

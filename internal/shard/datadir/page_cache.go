@@ -26,6 +26,7 @@ type PageCache struct {
 	id, machine uint64
 	unused      uint64 // an id that no process has had
 	begun       bool
+	lost        atomic.Bool // see NoteLoss
 	dirty       atomic.Bool // The file vouches for writes that may not be synced.
 }
 
@@ -65,6 +66,9 @@ func (c *PageCache) ID() uint64 {
 
 // Begin must precede the first write that is acknowledged without a sync.
 func (c *PageCache) Begin() error {
+	if c.lost.Load() {
+		c.id = c.unused
+	}
 	err := c.write(c.machine)
 	if errors.Is(err, disk.ErrNoSpace) { // A full node must start. The next process will not find this id unless End stores it.
 		c.id, err = c.unused, nil
@@ -90,6 +94,15 @@ func (c *PageCache) End() error {
 func (c *PageCache) Distrust() {
 	if c != nil && c.dirty.Swap(false) {
 		_ = c.disk.Remove(layout.PageCache) // The node is stopping for the first error of this disk.
+	}
+}
+
+// NoteLoss makes Begin take a new id. Call it when a recovery finds writes missing, before it removes the evidence: the last
+// process may have died before its Distrust, or its disk may have failed that too. It is safe for concurrent use.
+func (c *PageCache) NoteLoss() {
+	if c != nil {
+		c.lost.Store(true)
+		c.Distrust()
 	}
 }
 

@@ -39,3 +39,17 @@ func TestPageCacheKeepsItsIDUnlessWritesMayBeLost(t *testing.T) {
 		}
 	}
 }
+
+func TestPageCacheChangesItsIDWhenWritesAreFoundMissing(t *testing.T) {
+	d := memdisk.New(memdisk.Options{})
+	if err := ReadPageCache(d, 2, 1).Begin(); err != nil {
+		t.Fatal(err)
+	}
+	next := ReadPageCache(d, 2, 5)
+	if next.NoteLoss(); ReadPageCache(d, 2, 9).ID() == 1 {
+		t.Error("a crash during the recovery keeps the id")
+	}
+	if err := next.Begin(); err != nil || next.ID() == 1 {
+		t.Errorf("the id is %d, %v", next.ID(), err)
+	}
+}
