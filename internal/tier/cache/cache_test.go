@@ -29,10 +29,12 @@ type slowStore struct {
 	*memstore.Store
 	hangs  atomic.Bool // once
 	blocks atomic.Int64
+	gets   atomic.Int64
 }
 
 func (s *slowStore) Get(ctx context.Context, name string, limit int64) ([]byte, error) {
 	time.Sleep(roundTrip)
+	s.gets.Add(1)
 	return s.Store.Get(ctx, name, limit)
 }
 
@@ -118,12 +120,16 @@ func (r *rig) read(offset, waits int) error {
 
 func TestReplayLoadsEachBlockOnceAndAhead(t *testing.T) {
 	withRig(t, 20, 512<<10, func(t *testing.T, r *rig) {
+		r.store.gets.Store(0)
 		began, before := time.Now(), r.store.Counts().Reads
 		if r.must(r.read(0, 2)); time.Since(began) != 3*roundTrip {
 			t.Errorf("the first block takes %v", time.Since(began))
 		}
 		for offset := range r.batches {
 			r.must(r.read(offset, 2))
+		}
+		if got := int(r.store.gets.Load()); got != 1+len(r.segments) {
+			t.Errorf("the marker and %d maps take %d requests", len(r.segments), got)
 		}
 		trips, reads := int(time.Since(began)/roundTrip), r.store.Counts().Reads-before
 		if t.Log(trips, "round trips"); trips > len(r.batches)/24 || reads > len(r.batches)/4 || int(r.store.blocks.Load()) != len(r.batches) {
