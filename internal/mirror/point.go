@@ -87,7 +87,7 @@ func (r *round) checkPoint(ctx context.Context, l *link) error {
 func (r *round) hasPoint(view *metadata.View, mirror uint64) bool {
 	skipped := func(c repartitionedCopy) bool {
 		stop, stopped := view.Mirrors().StopOf(c.group)
-		return stopped && stop.Offset >= c.end
+		return stopped && stop.Reason != mirrors.Unverified && stop.Offset >= c.end
 	}
 	if r.op == 0 || slices.ContainsFunc(r.repartitioned, skipped) {
 		return false

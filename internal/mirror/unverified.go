@@ -98,8 +98,10 @@ func (v *verifier) verify(ctx context.Context, t *mirrors.Topic, p mirrored, sto
 	if err != nil {
 		return err
 	}
-	if now, _ := v.endOf(p.here); end < stop.To && now != end { // It may have passed further holes under the same stop.
-		return nil
+	if end < stop.To { // If the source has grown again, a fetch may pass further holes under the same stop.
+		if now, err := v.with.Offsets(ctx, atSource([]mirrored{p}), source.HighWatermark); err != nil || now[0].Err != nil || now[0].Value != end {
+			return err
+		}
 	}
 	if err = v.propose(ctx, v.id, mirrors.Verdict{Group: stop.Group, To: stop.To, Difference: difference}); err == nil && difference != "" {
 		v.findings.log.Error("a mirrored partition has other keys than its source; galgo mirror status says what to do", "group", stop.Group, "difference", difference)

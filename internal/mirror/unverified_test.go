@@ -158,6 +158,17 @@ func TestAComparisonOutlastsAFailureAndAPassingDifference(t *testing.T) {
 	r.want(r.mirror().Version == version, "true")
 }
 
+func TestAShortenedSourceThatGrowsAgainLeavesTheDoubt(t *testing.T) {
+	r := newRig(t)
+	r.addKeys("a.b")
+	r.change(unverifiedTo(5))
+	from := &changingSource{keyedSource: keyedSource{log: "a.b"}, before: func(s *changingSource) error {
+		s.log = "a.b.c"
+		return nil
+	}}
+	r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(from), "unverified")
+}
+
 func TestATopicThatIsNoLongerCompactedGetsAVerdict(t *testing.T) {
 	for there, want := range map[string]string{"..ab": "[]", "...b": "tombstones"} {
 		r := newRig(t)

@@ -176,7 +176,7 @@ func (c *mirrorCheck) learnStop(to *copyModel, stop mirrors.Stop) {
 	case mirrors.Tombstones:
 		cover.MirrorTombstones++
 		to.accepted = to.accepted || stop.AcceptedAt != 0
-		caused = stop.Detail != "" || c.source.now()-to.createdAt > min(t.retention, t.firstRetention)*millisecond/2 &&
+		caused = stop.Detail != "" && stop.AcceptedAt != 0 || c.source.now()-to.createdAt > min(t.retention, t.firstRetention)*millisecond/2 &&
 			slices.ContainsFunc(p.log, func(e *sourceEntry) bool { return e.compacted && e.offset >= offset })
 	}
 	if !caused && !t.deleted || offset > to.end() {

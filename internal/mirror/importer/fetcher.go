@@ -166,7 +166,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case err != nil:
 			stop := mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()}
 			if c.accepted != nil && c.accepted.Reason == mirrors.Unverified { // That one returns when this one is accepted.
-				stop.To = c.accepted.To
+				stop.To = max(c.accepted.To, 1) // That of a recovery has no offset.
 			}
 			return f.halt(ctx, c, stop)
 		case len(run.Batches) == 0:
