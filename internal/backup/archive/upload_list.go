@@ -200,6 +200,21 @@ func (s *Series) CheckUploads(ctx context.Context, c clock.Clock, segments []*pa
 	return firstProblem(s.FindUploads(ctx, c, segments))
 }
 
+// ConfirmUploads is CheckUploads for work that is too costly to fail by an incomplete listing. It reads the uploads that are not
+// listed, up to the first that is missing.
+func (s *Series) ConfirmUploads(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) error {
+	problems, err := s.FindUploads(ctx, c, segments)
+	for i := 0; i < len(problems) && err == nil; i++ {
+		if errors.Is(problems[i], objstore.ErrNotFound) {
+			problems[i] = s.ReadUpload(ctx, segments[i])
+		}
+		if problems[i] != nil {
+			break
+		}
+	}
+	return firstProblem(problems, err)
+}
+
 func firstProblem(problems []error, err error) error {
 	switch problems = withoutNil(problems); {
 	case err != nil || len(problems) == 0:

@@ -218,5 +218,5 @@ func (p *partitionImport) checkEnd(ctx context.Context) error {
 		return nil
 	}
 	series := p.task.start().Series
-	return series.ConfirmAbsence(ctx, func() error { return series.CheckUploads(ctx, p.Clock, p.task.uploads()) })
+	return series.ConfirmAbsence(ctx, func() error { return series.ConfirmUploads(ctx, p.Clock, p.task.uploads()) })
 }
