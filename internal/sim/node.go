@@ -205,6 +205,7 @@ func (n *node) start() {
 	w.checks.copiesBeforeStart(n)
 	n.tap = &tap{w: w, node: n.id, d: n.disk, begun: map[extent]bool{}}
 	w.nemesis.faultsAtStart(n)
+	n.troubled = n.troubled || n.faulted // A start that cannot read the id of its page cache must assume a loss.
 	w.mark(markNode, uint64(n.id), uint64(n.process))
 	p := &w.plan
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
