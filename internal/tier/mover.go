@@ -174,11 +174,15 @@ func (o objects) completeFromSeries(ctx context.Context, borrowed partition.Uplo
 // evict follows O4.
 func (v *mover) evict(ctx context.Context, t task) error {
 	o, err := v.ownObjects(ctx, t)
+	if err != nil {
+		return err
+	}
+	marked, err := o.series.IsSuspect(ctx, o.upload)
 	switch {
 	case err != nil:
 	case o.upload != t.Upload:
 		err = errOutdated
-	case t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
+	case marked, t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
 		err = v.checkWith(ctx, t, o.repair) // check would ask for the series again, which may be another by now.
 	default:
 		if err = o.find(ctx); isDamage(err) {

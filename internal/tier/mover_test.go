@@ -293,6 +293,19 @@ func TestASuspectIsRepairedBeforeItsFileGoes(t *testing.T) {
 	}
 }
 
+// A command has found the corruption, so no node knows of it before the next backup.
+func TestAMarkedUploadIsRepairedBeforeItsFileGoes(t *testing.T) {
+	for _, follows := range []bool{false, true} {
+		store := newStore(t)
+		n := newNode(t, store, "a")
+		n.do(upload)
+		flip(store, ".1")
+		store.SetObject(strings.TrimSuffix(objectWith(store, ".map"), "map")+"suspect", nil)
+		n.follows = follows
+		n.do(evict, recall)
+	}
+}
+
 func TestARefusedEvictionIsNotReported(t *testing.T) {
 	n, table := newNode(t, newStore(t), "a"), newTaskTable()
 	n.do(upload)

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -96,6 +97,30 @@ func TestACopyGoesOnPastADamagedUpload(t *testing.T) {
 	store.SetObject(name, object)
 	if copied := must(s.Copy(ctx, c, m, target, nil)); copied != segment.Size {
 		t.Errorf("%d bytes were left, want %d", copied, segment.Size)
+	}
+}
+
+func TestACopyReplacesAnUploadThatIsMarkedInItsTarget(t *testing.T) {
+	for _, keys := range []*cipher.Ring{nil, ring(1)} {
+		ctx, c, target := t.Context(), clock.System{}, newStore()
+		store, m, x := writeColdBackup(t, keys)
+		s := must(Open(ctx, store, testSeries, keys))
+		must(s.Copy(ctx, c, m, target, nil))
+		copied, names := must(Open(ctx, target, testSeries, keys)), target.Names()
+		for _, segment := range x.Partitions[1].Segments { // One is borrowed.
+			u := segment.Uploaded.Upload
+			name := must(s.Sibling(ctx, SeriesID(u.Series))).pieceObject(u, 0).name
+			object, _ := target.Object(name)
+			target.SetObject(name, make([]byte, len(object)))
+			for _, read := range []bool{true, false} {
+				if problems := must(copied.Verify(ctx, c, m, read, nil)); len(problems) != 1 || !strings.Contains(problems[0].Error(), "galgo backup copy") {
+					t.Errorf("with read=%v, verify finds %v", read, problems)
+				}
+			}
+			if n := must(s.Copy(ctx, c, m, target, nil)); n != segment.Uploaded.Size || problemOf(target, keys) != nil || !slices.Equal(target.Names(), names) {
+				t.Errorf("after %d bytes the copy has %q: %v", n, target.Names(), problemOf(target, keys))
+			}
+		}
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 // ErrLeftOut means that a copy has all objects of a backup but the damaged ones and the manifest.
 var ErrLeftOut = errors.New("the rest is copied, but is no backup yet")
 
-// Copy copies the objects of a backup that another store lacks, and returns the bytes of the packs and uploads among them. It verifies
-// what it reads. The manifest goes last, so an interrupted copy is no backup, and running it again continues it.
-// It goes on past objects that are missing or corrupt, and then returns an ErrLeftOut.
+// Copy copies the objects of a backup that another store lacks or has marked as suspect, and returns the bytes of the packs and
+// uploads among them. It verifies what it reads. The manifest goes last, so an interrupted copy is no backup, and running it
+// again continues it. It goes on past objects that are missing or corrupt, and then returns an ErrLeftOut.
 func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (copied uint64, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
@@ -78,8 +78,14 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	return copied, target.WriteManifest(ctx, m)
 }
 
+// lackingUpload is a segment whose upload the target of a copy needs.
+type lackingUpload struct {
+	*partition.SegmentInfo
+	marked bool // as suspect, in the target
+}
+
 // prepareUploads gives another store the series from which a backup borrows, and returns the uploads that it lacks.
-func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest, segments []*partition.SegmentInfo, to objstore.Store) (lacking []*partition.SegmentInfo, _ error) {
+func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest, segments []*partition.SegmentInfo, to objstore.Store) (lacking []lackingUpload, _ error) {
 	for _, id := range Lenders(segments, s.id) {
 		lender, err := s.Sibling(ctx, id)
 		if err == nil {
@@ -92,17 +98,18 @@ func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest,
 			return nil, err
 		}
 	}
-	problems, err := s.findUploadsIn(ctx, c, to, segments, nil)
+	marked := make([]bool, len(segments))
+	problems, err := s.findUploadsIn(ctx, c, to, segments, marked)
 	for i, problem := range problems {
-		if problem != nil {
-			lacking = append(lacking, segments[i])
+		if problem != nil || marked[i] {
+			lacking = append(lacking, lackingUpload{segments[i], marked[i]})
 		}
 	}
 	return lacking, err
 }
 
-func (s *Series) copyUpload(ctx context.Context, segment *partition.SegmentInfo, to objstore.Store) error {
-	pieces, err := s.Pieces(ctx, segment)
+func (s *Series) copyUpload(ctx context.Context, segment lackingUpload, to objstore.Store) error {
+	pieces, err := s.Pieces(ctx, segment.SegmentInfo)
 	if err != nil {
 		return err
 	}
@@ -117,7 +124,10 @@ func (s *Series) copyUpload(ctx context.Context, segment *partition.SegmentInfo,
 			return err
 		}
 	}
-	return from.in(to).WriteMap(ctx, u, m)
+	if err := from.in(to).WriteMap(ctx, u, m); err != nil || !segment.marked {
+		return err
+	}
+	return from.in(to).deleteMark(ctx, u)
 }
 
 func (s *Series) copyObject(ctx context.Context, codec blockCodec, limit int64, target *Series) error {

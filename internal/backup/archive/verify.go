@@ -23,7 +23,7 @@ func (p Progress) report(n, total uint64) {
 
 // Verify checks that the index of a backup is sound and that the store has all its packs and uploads. With read, it also verifies
 // every batch. problems has an error for each object that is missing, archived or corrupt, and for a partial backup. err means that
-// the check did not finish. Like Copy, it marks a corrupt upload as suspect.
+// the check did not finish. Like Copy, it marks a corrupt upload as suspect, and it reads a marked one even without read.
 func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if IsPermanent(err) {
@@ -55,7 +55,7 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 // verifyUploads returns the first problem of each upload, and one for each lender without a loan.
 func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, read bool, progress func(uint64)) ([]error, error) {
 	segments, of := x.neededUploads()
-	problems, err := s.FindUploads(ctx, c, segments)
+	problems, marked, err := s.FindSuspects(ctx, c, segments)
 	if err != nil {
 		return nil, err
 	}
@@ -68,14 +68,16 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	}
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for i, segment := range segments {
-		if !read || problems[i] != nil {
+		if !(read || marked[i]) || problems[i] != nil {
 			continue
 		}
 		group.Go(func() error {
 			pieces, err := s.Pieces(ctx, segment)
 			for n := 0; err == nil && n < len(pieces); n++ {
 				_, err = pieces[n].Read(ctx, of[i])
-				progress(pieces[n].Bytes)
+				if read {
+					progress(pieces[n].Bytes)
+				}
 			}
 			if IsPermanent(err) {
 				problems[i], err = s.markIfCorrupt(ctx, segment.Upload, err), nil
