@@ -1,12 +1,14 @@
 package backup
 
 import (
+	"context"
 	"math/rand/v2"
 	"strings"
 	"testing"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
+	"galgo/internal/storage/objstore"
 	"galgo/internal/storage/objstore/memstore"
 	"galgo/internal/sys/clock"
 )
@@ -35,5 +37,27 @@ func TestASeriesStartsOnlyBesideTheColdData(t *testing.T) {
 		n.o.Store = n.store
 		n.mustBackUp(then != "mounted")
 		n.mustOwn()
+	}
+}
+
+// unmounting becomes the directory beneath its mount at the first write.
+type unmounting struct {
+	objstore.Store
+	beneath objstore.Store
+}
+
+func (s *unmounting) Put(ctx context.Context, name string, data []byte) error {
+	s.Store = s.beneath
+	return s.Store.Put(ctx, name, data)
+}
+
+func TestASeriesIsNoProofOfItsOwnMount(t *testing.T) {
+	n := newTierNode(t)
+	old := n.upload(1, 0).Upload.Series
+	n.closed, n.o.Store = 1, &unmounting{n.store, memstore.New(clock.System{}, rand.Uint64)}
+	n.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: old})
+	n.backUp(t.Context(), n.View().Backups())
+	if _, err := n.OwnSeries(t.Context()); err == nil || !strings.Contains(err.Error(), "--cold-data-lost") {
+		t.Errorf("the tier gets %v", err)
 	}
 }

@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"galgo/internal/storage/objstore"
 )
@@ -16,8 +15,8 @@ func ConfirmMount(ctx context.Context, store objstore.Store) error {
 	return named(mountedName, store.Put(ctx, mountedName, nil))
 }
 
-// IsMounted reports whether a store has that word, or one of some series. Without any, every series will do. It needs no key.
-func IsMounted(ctx context.Context, store objstore.Store, series []SeriesID) (bool, error) {
+// IsMounted reports whether a store has that word, or a series that proves it. It needs no key.
+func IsMounted(ctx context.Context, store objstore.Store, proves func(SeriesID) bool) (bool, error) {
 	top, err := store.List(ctx, "")
 	if err != nil {
 		return false, err
@@ -26,7 +25,7 @@ func IsMounted(ctx context.Context, store objstore.Store, series []SeriesID) (bo
 		if e.Name == mountedName {
 			return true, nil
 		}
-		if id, ok := ParseSeriesID(e.Name); ok && e.Dir && (len(series) == 0 || slices.Contains(series, id)) {
+		if id, ok := ParseSeriesID(e.Name); ok && e.Dir && proves(id) {
 			// A write that was under way when the mount went has left a directory, but no marker.
 			switch err := (&Series{store: store, id: id}).CheckMarker(ctx); {
 			case errors.Is(err, objstore.ErrNotFound):
