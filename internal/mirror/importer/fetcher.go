@@ -164,11 +164,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
 			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
 		case err != nil:
-			stop := mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()}
-			if c.accepted != nil && c.accepted.Reason == mirrors.Unverified { // That one returns when this one is accepted.
-				stop.To = max(c.accepted.To, 1) // That of a recovery has no offset.
-			}
-			return f.halt(ctx, c, stop)
+			return f.halt(ctx, c, c.unreadable(err))
 		case len(run.Batches) == 0:
 			return nil
 		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
@@ -192,6 +188,16 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		}
 	}
 	return nil
+}
+
+// unreadable returns the stop for a batch that cannot be copied. If that replaces a doubt or an accepted loss, it has an offset in
+// To, so that the keys are compared once it is accepted (M24).
+func (c *partitionCopy) unreadable(err error) mirrors.Stop {
+	stop := mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()}
+	if c.accepted != nil {
+		stop.To = max(c.accepted.To, 1) // Not every stop has one.
+	}
+	return stop
 }
 
 // checkTombstones stops a copy if one of the offsets that the source lacks may have been a tombstone that it needs.
