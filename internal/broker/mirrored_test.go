@@ -1,12 +1,15 @@
 package broker_test
 
 import (
+	"strings"
 	"testing"
 
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/observe/problem"
+	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
 
@@ -40,4 +43,20 @@ func TestSendToAMirroredTopicIsRefusedOnFreshMetadata(t *testing.T) {
 	want(galgo.CodeOK)
 	r.node.OnFresh = func() { t.Error("an ordinary topic waits for fresh metadata") }
 	want(galgo.CodeOK)
+}
+
+func TestACopyFarBeyondItsRetentionIsAProblem(t *testing.T) {
+	r := newRig(t)
+	r.node.RaiseToLevel5()
+	m := r.node.AddMirror(t, "old", schema.Actor{})
+	put, _, _ := r.node.View().PlanMirroredTopic(m.ID, metadata.SourceTopic{Name: "s.t", Firsts: []uint64{0, 0}}, metadata.Defaults{})
+	r.node.ChangeMirror(t, m.ID, put)
+	var found problem.List
+	if r.broker.CheckMirrorHolds(&found); len(found) != 0 {
+		t.Fatalf("an empty copy has %+v", found)
+	}
+	r.node.OnStats = func(uint64) (partition.Snapshot, bool, bool) { return partition.Snapshot{HeldForSource: 7}, true, true }
+	if r.broker.CheckMirrorHolds(&found); len(found) != 1 || !found[0].Private || !strings.Contains(found[0].Reason, `mirror "old" keeps at least 14 bytes of topic "s.t"`) {
+		t.Errorf("the problems are %+v", found)
+	}
 }

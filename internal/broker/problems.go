@@ -56,6 +56,29 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 	}
 }
 
+// CheckMirrorHolds reports the mirrored topics that are kept far beyond their retention on this node.
+func (b *Broker) CheckMirrorHolds(l *problem.List) {
+	view, topics, reported := b.backend.View(), Listing{Of: LevelTopic}, 0
+	topics.walk(view, func(e Entry) bool {
+		m, mirrored := view.MirrorOf(e.Topic)
+		if !mirrored {
+			return true
+		}
+		var held, example uint64
+		for p := range view.Partitions(e.Topic) {
+			if f, ok := b.ownStats(view, p); ok && f.HeldForSource > 0 {
+				held, example = held+f.HeldForSource, p.Group
+			}
+		}
+		if held > 0 {
+			p := l.Add(problem.MirrorHoldsRetention, "", "mirror %q keeps at least %d bytes of topic %q beyond its retention, because the source had the oldest message when it was last asked", m.Name, held, e.FullName())
+			p.Examples, p.Private = []uint64{example}, true
+			reported++
+		}
+		return reported < heldTopicsMax
+	})
+}
+
 // CheckStrandedClients reports the clients that know no other node. Call it if there are others now.
 func (b *Broker) CheckStrandedClients(l *problem.List, node string) {
 	var addresses []string

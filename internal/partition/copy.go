@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 
 	"galgo/internal/storage/segment"
 )
@@ -145,4 +146,30 @@ func (l *messageLog) expendable(r *Retention) int {
 		return l.store.Find(l.sourceFirst.Load())
 	}
 	return l.store.Len()
+}
+
+// A source deletes whole segments, so it exceeds its limits by one. Kafka's have up to 7 days and 1 GiB by default.
+const (
+	sourceSlackTime  = 8 * 24 * 60 * 60 * 1e6 // µs
+	sourceSlackBytes = 2 << 30
+)
+
+// heldForSource returns the bytes of a copy that exceed its limits by more than the segments of a source explain. A copy keeps
+// all from the source's first offset on, even if that is a single message which a queue has pinned for months.
+func (l *messageLog) heldForSource(r Retention) (bytes uint64) {
+	if !r.Mirrored {
+		return 0
+	}
+	widen := func(limit *uint64, slack uint64) {
+		if *limit > 0 {
+			*limit += min(slack, math.MaxUint64-*limit)
+		}
+	}
+	widen(&r.Expiry, sourceSlackTime)
+	widen(&r.Bytes, sourceSlackBytes)
+	widen(&r.Keep, sourceSlackBytes)
+	for i := range max(l.expired(r), l.oversized(r)) {
+		bytes += l.store.At(i).Size
+	}
+	return bytes
 }

@@ -3,6 +3,7 @@ package partition
 import (
 	"bytes"
 	"encoding/hex"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -200,6 +201,26 @@ func TestRetentionKeepsWhatTheSourceHas(t *testing.T) {
 			if below, _ := r.m.Disposable(rule); below != first/100*100 || CopyOf(r.m, rule).Held != (first < 300) {
 				t.Errorf("with the source at %d, %+v drops below %d: %+v", first, rule, below, CopyOf(r.m, rule))
 			}
+		}
+	}
+}
+
+func TestACopyShowsWhatItKeepsFarBeyondItsRetention(t *testing.T) {
+	r := newCopy(t, 0)
+	r.copies(100) // a segment
+	due := r.segments()[0].Time + 1e6
+	for _, c := range []struct {
+		rule Retention
+		held bool
+	}{
+		{Retention{Mirrored: true, Expiry: 1e6, Now: due + sourceSlackTime}, true},
+		{Retention{Mirrored: true, Expiry: 1e6, Now: due + sourceSlackTime - 1}, false},
+		{Retention{Mirrored: true, Expiry: math.MaxUint64, Now: due + sourceSlackTime}, false},
+		{Retention{Mirrored: true, Bytes: 1, Now: due + sourceSlackTime}, false},
+		{Retention{Expiry: 1e6, Now: due + sourceSlackTime}, false},
+	} {
+		if r.m.MeasureHeld(c.rule); (r.m.Stats().Snapshot().HeldForSource > 0) != c.held {
+			t.Errorf("%+v holds %d bytes", c.rule, r.m.Stats().Snapshot().HeldForSource)
 		}
 	}
 }

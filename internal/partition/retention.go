@@ -145,7 +145,7 @@ func (m *Machine) Consumers(r Retention, others []Consumer) []Consumer {
 }
 
 // MeasureHeld updates Snapshot.Held: the bytes that retention would drop if no consumer held them
-// back.
+// back. For the copy of a mirror it also updates Snapshot.HeldForSource.
 func (m *Machine) MeasureHeld(r Retention) {
 	held := uint64(0)
 	if overdue := m.log.overdue(r); len(overdue) > 0 {
@@ -154,6 +154,7 @@ func (m *Machine) MeasureHeld(r Retention) {
 		}
 	}
 	m.stats.held.Store(held)
+	m.stats.heldForSource.Store(m.log.heldForSource(r))
 }
 
 // HasOverdue reports whether any segment exceeds a limit that consumers can hold back.

@@ -21,6 +21,7 @@ type Stats struct {
 	arrived                   atomic.Uint64
 	applied                   atomic.Uint64 // op
 	generation, offsets, held atomic.Uint64
+	heldForSource             atomic.Uint64
 	offsetsOfUser             atomic.Uint64
 	imported, copying         atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
@@ -122,6 +123,7 @@ type Snapshot struct {
 	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
 	Gap        LastGap    // at least as new as the offsets
 
+	HeldForSource uint64 // see Machine.MeasureHeld; 0 if Remote
 	OffsetsOfUser uint64 // the most offsets that are charged to one user; 0 if Remote
 }
 
@@ -154,6 +156,7 @@ func (s *Stats) Snapshot() Snapshot {
 		Arrived: arrived, Applied: applied, Behind: revalidating || expected > applied, CatchingUp: catchingUp, LacksImport: lacksImport, Imported: finished,
 		Copying:    s.copying.Load(),
 		Generation: s.generation.Load(), Offsets: s.offsets.Load(), Held: s.held.Load(), Purged: s.purged.Load(), OffsetsOfUser: s.offsetsOfUser.Load(),
+		HeldForSource: s.heldForSource.Load(),
 	}
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	stable := snapshot.StableOffset()

@@ -85,11 +85,12 @@ var (
 	RetentionHeld      = advisory("retention_held", "let it catch up, or delete its offset, the group or the queue if nobody needs it; galgo offset list shows all consumers that delay retention")
 
 	// The state of another cluster must not hold up the restarts of this one.
-	MirrorStopped     = advisory("mirror_stopped", "galgo mirror status NAME says why, and what to do")
-	MirrorStrayWrites = advisory("mirror_stray_writes", "move the producers that still use the source, and send those records again; galgo mirror status NAME names the topics")
-	MirrorWaiting     = advisory("mirror_waiting", "galgo mirror status NAME shows the cause; the mirror goes on by itself once that is gone")
-	MirrorBehind      = advisory("mirror_behind", "galgo mirror status NAME shows whether it is paused, stopped or at its rate; an open transaction at the source holds it back too")
-	MirrorOmitsTopics = advisory("mirror_omits_topics", "galgo mirror status NAME says why; remove the cause, or leave them out with galgo mirror update NAME --exclude")
+	MirrorStopped        = advisory("mirror_stopped", "galgo mirror status NAME says why, and what to do")
+	MirrorStrayWrites    = advisory("mirror_stray_writes", "move the producers that still use the source, and send those records again; galgo mirror status NAME names the topics")
+	MirrorWaiting        = advisory("mirror_waiting", "galgo mirror status NAME shows the cause; the mirror goes on by itself once that is gone")
+	MirrorBehind         = advisory("mirror_behind", "galgo mirror status NAME shows whether it is paused, stopped or at its rate; an open transaction at the source holds it back too")
+	MirrorOmitsTopics    = advisory("mirror_omits_topics", "galgo mirror status NAME says why; remove the cause, or leave them out with galgo mirror update NAME --exclude")
+	MirrorHoldsRetention = advisory("mirror_holds_retention", "at the source, discard old dead letters, or let the consumers that delay its retention catch up; if the source is gone, promote the mirror")
 
 	// One user's queue must not hold up the restarts of a cluster.
 	QueueCorrupt    = advisory("queue_corrupt", "it goes on when the file is repaired; galgo cluster status names the file, and what to do")
