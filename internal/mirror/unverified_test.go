@@ -20,7 +20,8 @@ import (
 // keyedSource has the topic s.keys. Each letter of its log is a record with that key, and a dot is a hole.
 type keyedSource struct {
 	source.Cluster
-	log string
+	log     string
+	thinned uint64
 }
 
 func (s keyedSource) from(offset uint64) (b []byte) {
@@ -41,6 +42,10 @@ func (s keyedSource) Offsets(_ context.Context, _ []source.Partition, bound sour
 		return []source.Offset{{}}, nil
 	}
 	return []source.Offset{{Value: uint64(len(s.log))}}, nil
+}
+
+func (s keyedSource) Ends(context.Context, []source.Partition, uint64) ([]source.End, error) {
+	return []source.End{{Thinned: s.thinned}}, nil
 }
 
 func (s keyedSource) Fetch(_ context.Context, req source.FetchRequest) ([]source.Fetched, error) {
@@ -175,6 +180,19 @@ func TestATopicThatIsNoLongerCompactedGetsAVerdict(t *testing.T) {
 		r.addKeysWith("delete", "a.ab")
 		r.change(unverifiedTo(4))
 		r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: there}), want)
+	}
+}
+
+func TestThinningAtTheSourceIsNoMissedTombstone(t *testing.T) {
+	for _, c := range []struct {
+		policy  string
+		thinned uint64
+		want    string
+	}{{"delete", 3, "[]"}, {"compact,delete", 3, "[]"}, {"delete", 2, "offset 2 has"}, {"delete", 0, "offset 1 has"}, {"compact", 3, "offset 1 has"}} {
+		r := newRig(t)
+		r.addKeysWith(c.policy, "abcd")
+		r.change(unverifiedTo(4))
+		r.wantVerdict(newWorker(r.service, r.mirror()).newVerifier(keyedSource{log: "a..d", thinned: c.thinned}), c.want)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 type Point struct {
 	End     uint64
 	Cleaned uint64 // no pass that has removed a message has read beyond this offset
+	Thinned uint64 // below this offset retention may have removed the messages around pinned ones
 
 	// Known says that the replica could tell the following.
 	Known  bool
@@ -47,6 +48,9 @@ func (c *recentCommits) add(offsets Ranges, decided, time uint64) {
 // PointOf returns the point of an op of the metadata. outcome says whether that op had committed a transaction which is still open here.
 func PointOf(m *Machine, op uint64, outcome func(begun uint64) (committed, known bool)) Point {
 	t, p := &m.Transactions, Point{End: m.NextOffset(), Cleaned: m.log.mayBeCleanedBelow()}
+	if m.Queues.Len() > 0 { // Nothing records which passes have thinned.
+		p.Thinned = p.Cleaned
+	}
 	if op == 0 || op < t.recent.forgotten || isCopying(m) {
 		return p
 	}
@@ -97,7 +101,9 @@ type KeptPoint struct {
 
 // lower applies the point to an offset below which compaction may read, and to the end of the newest message.
 func (k KeptPoint) lower(m *Machine, stable, end uint64) (_, _ uint64) {
-	if k.Next == 0 { // The point has no message, or no longer the topic. The newest one may then be in a cleaned segment.
+	// The point may have no message, or no longer the topic, or a recovery may have brought back an earlier one. The newest
+	// message must stay all the same, and may be in a cleaned segment.
+	if k.Next == 0 || end <= m.cleaned.below {
 		k.Next = end
 	}
 	if k.Kept && isCopying(m) {

@@ -49,6 +49,17 @@ func (r *rig) blockAt(offset uint64, count int, time uint64) []byte {
 	return body
 }
 
+// A recovery may bring back a point that compaction has passed since.
+func TestAnOutdatedPointLeavesTheNewestMessage(t *testing.T) {
+	r := newCopy(t, 0)
+	r.copies(4)
+	r.apply(Entry{Operation: OpSeal, Body: AppendSeal(nil, r.m.SealedBelow())})
+	r.mustApply(Entry{Operation: OpCleaned, Timestamp: 1, Body: Cleaned{Below: 4, Tombstones: true}.Append(nil)})
+	if c, _ := r.m.DueCleaning(Retention{Compaction: Compaction{Enabled: true}, Point: KeptPoint{true, 1, 1}}); c.Newest != 3 {
+		t.Errorf("offset %d counts as the newest", c.Newest)
+	}
+}
+
 func TestACopyIsCompactedOnlyBelowItsPoint(t *testing.T) {
 	r := newCopy(t, 0)
 	for range 2 {

@@ -102,6 +102,7 @@ type End struct {
 	Gap       Range
 	GapBefore uint64
 	Cleaned   uint64 // the highest value if the source has not told it
+	Thinned   uint64
 
 	Known        bool // the rest is as of the op
 	Stable, Next uint64
