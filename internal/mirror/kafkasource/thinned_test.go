@@ -1,0 +1,138 @@
+package kafkasource_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"galgo/client"
+	"galgo/internal/config"
+	"galgo/internal/mirror/kafkasource"
+	"galgo/internal/mirror/source"
+	"galgo/internal/protocol/kafka/kafkatest"
+	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/testutil/testenv"
+)
+
+// pinnedSource has the topic orders, whose first message is a dead letter, and a mirror of it on another node.
+type pinnedSource struct {
+	t        *testing.T
+	from, to *kafkatest.Node
+	producer *kgo.Client
+	queue    client.Queue
+	admin    client.Admin // of the mirror
+	reader   source.Cluster
+	orders   source.Partition
+	sent     uint64
+}
+
+func newPinnedSource(t *testing.T, policy string) *pinnedSource {
+	often := func(c *config.Config) { c.DataMaintenance.Messages.Interval = 100 * time.Millisecond }
+	s := &pinnedSource{t: t, from: kafkatest.Start(t, often), to: kafkatest.Start(t, often)}
+	s.orders = source.Partition{Topic: "orders", TopicID: s.from.Topic("orders", 1, "cleanup.policy="+policy, "segment.bytes=1048576")}
+	s.producer, s.queue, s.admin = s.from.Kafka(kgo.ProducerBatchCompression(kgo.NoCompression())), s.from.Client().Queue("orders", "workers"), s.to.Client().Admin()
+	reader, err := kafkasource.Open(source.Config{Brokers: []string{s.from.Addr}})
+	s.check(reader, err)
+	t.Cleanup(reader.Close)
+	s.reader = reader
+	s.check(s.queue.Create(t.Context(), client.Beginning(), client.QueueOptions{}))
+	s.send(client.AckReject)
+	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
+	return s
+}
+
+func (s *pinnedSource) check(_ any, err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *pinnedSource) await(what string, done func() bool) {
+	s.t.Helper()
+	for end := time.Now().Add(30 * time.Second); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(end) {
+			s.t.Fatal("timeout in the wait for", what)
+		}
+	}
+}
+
+// send adds a message with a key of its own, which the queue receives and acknowledges. Eight fill a segment.
+func (s *pinnedSource) send(action client.AckAction) {
+	s.t.Helper()
+	ctx, value := s.t.Context(), make([]byte, 128<<10)
+	s.check(s.producer.ProduceSync(ctx, &kgo.Record{Topic: "orders", Key: fmt.Append(nil, s.sent), Value: value}).First())
+	got, err := s.queue.Receive(ctx, client.ReceiveOptions{Wait: 30 * time.Second})
+	if s.check(got, err); len(got) != 1 {
+		s.t.Fatalf("the queue delivers %d messages after offset %d was sent", len(got), s.sent)
+	}
+	s.check(nil, s.queue.Acknowledge(ctx, client.AckAll(got, action)))
+	s.sent++
+}
+
+func (s *pinnedSource) retainFor(ms string) {
+	s.t.Helper()
+	altered, err := kadm.NewClient(s.producer).AlterTopicConfigs(s.t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &ms}}, "orders")
+	s.check(altered, err)
+	s.check(nil, altered[0].Err)
+}
+
+// isThinned reports whether the source has only its dead letter and its newest message.
+func (s *pinnedSource) isThinned() bool {
+	s.t.Helper()
+	at := source.Position{Partition: s.orders, LeaderEpoch: -1, Offset: 1, Epoch: source.NoEpoch}
+	got, err := s.reader.Fetch(s.t.Context(), source.FetchRequest{Positions: []source.Position{at}, Bytes: 1 << 20, PartitionBytes: 1 << 20})
+	if s.check(got, err); got[0].Err != nil || got[0].First != 0 {
+		s.t.Fatalf("the source begins at offset %d: %v", got[0].First, got[0].Err)
+	}
+	var r records.Reader
+	r.Reset(got[0].Records, got[0].Aborted, at.Offset, 64<<20)
+	next, err := r.Next()
+	s.check(next, err)
+	return next != nil && next.Offset == s.sent-1
+}
+
+func (s *pinnedSource) verify() (equal uint64, differences []string) {
+	s.t.Helper()
+	for step, more := (client.VerifyMirrorRequest{MirrorTopics: client.MirrorTopics{Name: "m"}}), true; more; more = step.Cursor != "" {
+		v, err := s.admin.VerifyMirror(s.t.Context(), step)
+		s.check(v, err)
+		equal, differences, step.Cursor = equal+v.Records, append(differences, v.Differences...), v.Cursor
+	}
+	return equal, differences
+}
+
+func (s *pinnedSource) awaitCopy() {
+	s.t.Helper()
+	here := kadm.NewClient(s.to.Kafka())
+	s.await("the copy", func() bool {
+		ends, _ := here.ListEndOffsets(s.t.Context(), "orders") // The topic may not exist yet.
+		end, ok := ends.Lookup("orders", 0)
+		return ok && end.Offset == int64(s.sent)
+	})
+}
+
+func TestVerifyExcusesWhatTheSourceHasThinned(t *testing.T) {
+	testenv.Long(t)
+	for _, policy := range []string{"delete", "compact,delete"} {
+		t.Run(policy, func(t *testing.T) {
+			t.Parallel()
+			s := newPinnedSource(t, policy)
+			for range 31 {
+				s.send(client.AckAccept)
+			}
+			s.awaitCopy()
+			if equal, differences := s.verify(); equal != s.sent || len(differences) > 0 {
+				t.Fatalf("before the thinning %d of %d records are equal: %q", equal, s.sent, differences)
+			}
+			s.retainFor("1") // Only now, so that retention cannot overtake the copy.
+			s.await("the thinning", s.isThinned)
+			if equal, differences := s.verify(); equal != 2 || len(differences) > 0 {
+				t.Errorf("%d records are equal, want the dead letter and the newest: %q", equal, differences)
+			}
+		})
+	}
+}
