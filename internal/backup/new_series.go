@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata/schema"
@@ -21,18 +20,17 @@ func (a *attempt) createSeries(ctx context.Context, id archive.SeriesID) error {
 	if _, err := a.Store.List(ctx, ""); err != nil {
 		return err
 	}
-	if err := a.findColdData(ctx, id); err != nil {
+	if err := a.findColdData(ctx); err != nil {
 		return err
 	}
 	if err := archive.Create(ctx, a.Store, id, a.Keys, a.fillRandom); err != nil {
 		return err
 	}
-	return a.findColdData(ctx, id) // The mount may have gone meanwhile.
+	return a.findColdData(ctx) // The mount may have gone meanwhile.
 }
 
 // findColdData returns an error if the cluster may refer to uploads, and the store has none of their series.
-// If those are unknown, every series will do but the one that is being created.
-func (a *attempt) findColdData(ctx context.Context, created archive.SeriesID) error {
+func (a *attempt) findColdData(ctx context.Context) error {
 	view := a.Metadata.View()
 	if view.Level() < schema.Level5 || a.records.Last == 1 { // An upload needs an earlier attempt, even an adopted one.
 		return nil
@@ -54,10 +52,7 @@ func (a *attempt) findColdData(ctx context.Context, created archive.SeriesID) er
 	if lacking == "" {
 		return nil
 	}
-	proves := func(id archive.SeriesID) bool {
-		return id != created && (len(lenders) == 0 || slices.Contains(lenders, id))
-	}
-	if mounted, err := archive.IsMounted(ctx, a.Store, proves); mounted || err != nil {
+	if mounted, err := archive.IsMounted(ctx, a.Store, lenders); mounted || err != nil {
 		return err
 	}
 	return fmt.Errorf("cannot start a new series, because %v %s. Check that it is mounted, and the same on every node; "+

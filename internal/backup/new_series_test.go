@@ -56,8 +56,10 @@ func TestASeriesIsNoProofOfItsOwnMount(t *testing.T) {
 	old := n.upload(1, 0).Upload.Series
 	n.closed, n.o.Store = 1, &unmounting{n.store, memstore.New(clock.System{}, rand.Uint64)}
 	n.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: old})
-	n.backUp(t.Context(), n.View().Backups())
-	if _, err := n.OwnSeries(t.Context()); err == nil || !strings.Contains(err.Error(), "--cold-data-lost") {
-		t.Errorf("the tier gets %v", err)
+	for attempt := range 2 { // The first one leaves its marker.
+		n.backUp(t.Context(), n.View().Backups())
+		if _, err := n.OwnSeries(t.Context()); err == nil || !strings.Contains(err.Error(), "--cold-data-lost") {
+			t.Errorf("after attempt %d the tier gets %v", attempt, err)
+		}
 	}
 }

@@ -100,6 +100,10 @@ func TestACopyGoesOnPastADamagedUpload(t *testing.T) {
 	}
 }
 
+type undeletable struct{ objstore.Store }
+
+func (undeletable) Delete(context.Context, string) error { return objstore.ErrRefused }
+
 func TestACopyReplacesAnUploadThatIsMarkedInItsTarget(t *testing.T) {
 	for _, keys := range []*cipher.Ring{nil, ring(1)} {
 		ctx, c, target := t.Context(), clock.System{}, newStore()
@@ -117,6 +121,7 @@ func TestACopyReplacesAnUploadThatIsMarkedInItsTarget(t *testing.T) {
 					t.Errorf("with read=%v, verify finds %v", read, problems)
 				}
 			}
+			must(s.Copy(ctx, c, m, undeletable{target}, nil))
 			if n := must(s.Copy(ctx, c, m, target, nil)); n != segment.Uploaded.Size || problemOf(target, keys) != nil || !slices.Equal(target.Names(), names) {
 				t.Errorf("after %d bytes the copy has %q: %v", n, target.Names(), problemOf(target, keys))
 			}

@@ -127,7 +127,11 @@ func (s *Series) copyUpload(ctx context.Context, segment lackingUpload, to objst
 	if err := from.in(to).WriteMap(ctx, u, m); err != nil || !segment.marked {
 		return err
 	}
-	return from.in(to).deleteMark(ctx, u)
+	// The credentials of a second copy may rightly allow no deletion. A mark that stays only makes each copy write the upload again.
+	if err := from.in(to).deleteMark(ctx, u); !errors.Is(err, objstore.ErrRefused) {
+		return err
+	}
+	return nil
 }
 
 func (s *Series) copyObject(ctx context.Context, codec blockCodec, limit int64, target *Series) error {

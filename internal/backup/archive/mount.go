@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"galgo/internal/storage/objstore"
 )
@@ -15,8 +16,9 @@ func ConfirmMount(ctx context.Context, store objstore.Store) error {
 	return named(mountedName, store.Put(ctx, mountedName, nil))
 }
 
-// IsMounted reports whether a store has that word, or a series that proves it. It needs no key.
-func IsMounted(ctx context.Context, store objstore.Store, proves func(SeriesID) bool) (bool, error) {
+// IsMounted reports whether a store has that word, or one of some series. Without any, every series with an owner will do.
+// It needs no key.
+func IsMounted(ctx context.Context, store objstore.Store, series []SeriesID) (bool, error) {
 	top, err := store.List(ctx, "")
 	if err != nil {
 		return false, err
@@ -25,9 +27,8 @@ func IsMounted(ctx context.Context, store objstore.Store, proves func(SeriesID) 
 		if e.Name == mountedName {
 			return true, nil
 		}
-		if id, ok := ParseSeriesID(e.Name); ok && e.Dir && proves(id) {
-			// A write that was under way when the mount went has left a directory, but no marker.
-			switch err := (&Series{store: store, id: id}).CheckMarker(ctx); {
+		if id, ok := ParseSeriesID(e.Name); ok && e.Dir && (len(series) == 0 || slices.Contains(series, id)) {
+			switch err := (&Series{store: store, id: id}).checkUse(ctx, len(series) == 0); {
 			case errors.Is(err, objstore.ErrNotFound):
 			case err == nil, IsPermanent(err), errors.Is(err, objstore.ErrRefused):
 				return true, nil
@@ -37,4 +38,17 @@ func IsMounted(ctx context.Context, store objstore.Store, proves func(SeriesID) 
 		}
 	}
 	return false, nil
+}
+
+// checkUse returns objstore.ErrNotFound for what was written while the mount was away. A write that was under way leaves a
+// directory without a marker, and an attempt that was then refused leaves a marker without an owner.
+func (s *Series) checkUse(ctx context.Context, needsOwner bool) error {
+	if err := s.CheckMarker(ctx); err != nil || !needsOwner {
+		return err
+	}
+	owners, err := s.List(ctx, Owners)
+	if err == nil && len(owners) == 0 {
+		return objstore.ErrNotFound
+	}
+	return err
 }
