@@ -56,7 +56,7 @@ func (b *Broker) CheckHolds(ctx context.Context, l *problem.List) {
 	}
 }
 
-// CheckMirrorHolds reports the mirrored topics that are kept far beyond their retention on this node.
+// CheckMirrorHolds reports the mirrored topics that are kept far beyond their retention in the partitions that this node leads.
 func (b *Broker) CheckMirrorHolds(l *problem.List) {
 	view, topics, reported := b.backend.View(), Listing{Of: LevelTopic}, 0
 	topics.walk(view, func(e Entry) bool {
@@ -66,7 +66,7 @@ func (b *Broker) CheckMirrorHolds(l *problem.List) {
 		}
 		var held, example uint64
 		for p := range view.Partitions(e.Topic) {
-			if f, ok := b.ownStats(view, p); ok && f.HeldForSource > 0 {
+			if f, ok := b.ownStats(view, p); ok && f.HeldForSource > 0 && f.Primary.Node == b.NodeID() { // Only the primary asks the source.
 				held, example = held+f.HeldForSource, p.Group
 			}
 		}

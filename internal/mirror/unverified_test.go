@@ -44,12 +44,8 @@ func (s keyedSource) Offsets(_ context.Context, _ []source.Partition, bound sour
 	return []source.Offset{{Value: uint64(len(s.log))}}, nil
 }
 
-func (s keyedSource) Ends(context.Context, []source.Partition, uint64) ([]source.End, error) {
-	return []source.End{{Thinned: s.thinned}}, nil
-}
-
 func (s keyedSource) Fetch(_ context.Context, req source.FetchRequest) ([]source.Fetched, error) {
-	return []source.Fetched{{Records: s.from(req.Positions[0].Offset), Stable: uint64(len(s.log))}}, nil
+	return []source.Fetched{{Records: s.from(req.Positions[0].Offset), Stable: uint64(len(s.log)), Thinned: s.thinned}}, nil
 }
 
 // addKeys copies a log into s.keys, which has the group 2.
@@ -188,7 +184,7 @@ func TestThinningAtTheSourceIsNoMissedTombstone(t *testing.T) {
 		policy  string
 		thinned uint64
 		want    string
-	}{{"delete", 3, "[]"}, {"compact,delete", 3, "[]"}, {"delete", 2, "offset 2 has"}, {"delete", 0, "offset 1 has"}, {"compact", 3, "offset 1 has"}} {
+	}{{"delete", 3, "[]"}, {"compact,delete", 3, "[]"}, {"delete", 2, "offset 2 has"}, {"delete", 0, "offset 1 has"}} {
 		r := newRig(t)
 		r.addKeysWith(c.policy, "abcd")
 		r.change(unverifiedTo(4))

@@ -44,7 +44,7 @@ type Checkpoint struct {
 //	  0     4  magic         "GPCK"
 //	  4     4  version       1; 2 if records are deleted; 3 after OpRaise; 4 after compaction; 5 after an import;
 //	                         6 after a transaction; 7 after an operation of level 5; 8 with charged offsets; 9 with queues;
-//	                         10 after OpSource or a gap; 11 with uploads
+//	                         10 after OpSource, a gap or thinning; 11 with uploads
 //	  8     8  length        of the whole checkpoint, bytes
 //	 16     8  group
 //	 24     8  incarnation
@@ -81,7 +81,8 @@ type Checkpoint struct {
 //	           from version 7: the last History, or zeros; u8, 1 if the last purge has kept the producers
 //	           from version 8: for each consumer, its payer or 0, u64
 //	           from version 9: the length of the queues u64, and as queue.DecodeTable says
-//	           from version 10: the last Source, or zeros; the end of the gap before the last, and the start and end of the last, u64 each
+//	           from version 10: the last Source, or zeros; the end of the gap before the last, the start and end of the last,
+//	             and the end of thinning, u64 each
 //	           version 11: for each segment its upload, or zeros, 72 bytes
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
@@ -147,7 +148,7 @@ func (c *Checkpoint) Size() int {
 		n += len(c.Segments) * UploadSize
 		fallthrough
 	case checkpointCopied:
-		n += sourceSize + LastGapSize
+		n += sourceSize + LossesSize
 		fallthrough
 	case checkpointQueues:
 		n += 8 + len(c.queues)
@@ -210,7 +211,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = append(le.AppendUint64(b, uint64(len(c.queues))), c.queues...)
 	}
 	if c.version() >= checkpointCopied {
-		b = c.history.gap.Append(c.history.source.Append(b))
+		b = c.history.losses.Append(c.history.source.Append(b))
 	}
 	if c.version() >= checkpointUploaded {
 		for i := range c.Segments {
@@ -303,7 +304,7 @@ func decodeCheckpoint(b []byte, validate func(*Checkpoint) error) (*Checkpoint, 
 			c.queues = append([]byte(nil), d.Bytes("queues", d.Uint64("queues"))...)
 		}
 		if le.Uint32(b[4:]) >= checkpointCopied {
-			d.sourceAndGap(c)
+			d.sourceAndLosses(c)
 		}
 		if le.Uint32(b[4:]) >= checkpointUploaded {
 			for i := range c.Segments {
@@ -502,7 +503,7 @@ func (c *Checkpoint) version() uint32 {
 	switch {
 	case c.HasUploads():
 		return checkpointUploaded
-	case c.history.source.Version > 0 || c.history.gap.To > 0:
+	case c.history.source.Version > 0 || c.history.losses.Any():
 		return checkpointCopied
 	case len(c.queues) > 0:
 		return checkpointQueues

@@ -21,18 +21,19 @@ import (
 //	 24     8  tombstone retention  the lowest of the source since then, µs
 //	 32     8  start                a copy that has never had a batch moves forward to this offset
 //	 40     8  end                  the highest known of the source
+//	 48     8  thinned              how far the source had thinned when the copy began; see Losses
 type Source struct {
 	Version                     uint64
 	Epoch                       int64
 	Current, TombstoneRetention uint64
-	Start, End                  uint64
+	Start, End, Thinned         uint64
 }
 
-const sourceSize = 48
+const sourceSize = 56
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
 func (s Source) Append(b []byte) []byte {
-	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End} {
+	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End, s.Thinned} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
 	return b
@@ -44,7 +45,7 @@ func DecodeSource(b []byte) (Source, error) {
 	if len(b) != sourceSize || le.Uint64(b[32:]) > importedMax {
 		return Source{}, fmt.Errorf("partition: the source of a copy has %d bytes, want %d, with a start of at most %d", len(b), sourceSize, uint64(importedMax))
 	}
-	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:]), le.Uint64(b[40:])}, nil
+	return Source{le.Uint64(b), int64(le.Uint64(b[8:])), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:]), le.Uint64(b[40:]), le.Uint64(b[48:])}, nil
 }
 
 // Copy is what the next request of a mirror has to continue.
@@ -168,7 +169,7 @@ func (l *messageLog) heldForSource(r Retention) (bytes uint64) {
 	widen(&r.Expiry, sourceSlackTime)
 	widen(&r.Bytes, sourceSlackBytes)
 	widen(&r.Keep, sourceSlackBytes)
-	for i := range max(l.expired(r), l.oversized(r)) {
+	for i, end := l.expendable(&r), max(l.expired(r), l.oversized(r)); i < end; i++ {
 		bytes += l.store.At(i).Size
 	}
 	return bytes

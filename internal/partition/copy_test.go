@@ -168,7 +168,7 @@ func TestOnlyACompleteCopyEndsWithoutAGap(t *testing.T) {
 		got := r.send(1, 8).Base
 		r.must(r.save())
 		r.must(r.reopen(r.cfg.Disk))
-		if gap := r.m.Stats().Snapshot().Gap; got != want || (gap == LastGap{From: 3, To: want}) != (want > 3) {
+		if gap := r.m.Stats().Snapshot().Losses; got != want || (gap == Losses{From: 3, To: want}) != (want > 3) {
 			t.Errorf("after %+v the first send has offset %d and the gap %+v, want %d", end, got, gap, want)
 		}
 	}
@@ -223,6 +223,10 @@ func TestACopyShowsWhatItKeepsFarBeyondItsRetention(t *testing.T) {
 			t.Errorf("%+v holds %d bytes", c.rule, r.m.Stats().Snapshot().HeldForSource)
 		}
 	}
+	r.m.Stats().SourceFirst.Store(100)
+	if r.m.MeasureHeld(Retention{Mirrored: true, Expiry: 1e6, Now: due + sourceSlackTime}); r.m.Stats().Snapshot().HeldForSource > 0 {
+		t.Error("the source is blamed for a segment that it has deleted")
+	}
 }
 
 func TestMarkersAreNoGap(t *testing.T) {
@@ -236,14 +240,14 @@ func TestMarkersAreNoGap(t *testing.T) {
 }
 
 func FuzzDecodeCopy(f *testing.F) {
-	source, end := Source{1, -1, 3, 4, 5, 9}.Append(nil), (&ImportEnd{Next: 6, Time: 3, Complete: true, SourceEnd: 7}).Append(nil)
-	state := historyState{source: Source{1, -1, 3, 4, 5, 9}, gap: LastGap{6, 7, 8}}
+	source, end := Source{1, -1, 3, 4, 5, 9, 2}.Append(nil), (&ImportEnd{Next: 6, Time: 3, Complete: true, SourceEnd: 7}).Append(nil)
+	state := historyState{source: Source{1, -1, 3, 4, 5, 9, 2}, losses: Losses{6, 7, 8, 4}}
 	checkpoint := (&Checkpoint{Group: 1, Manifest: Manifest{Low: 9, Next: 9}, retired: &retiredState{}, imports: imported, history: state}).Append(nil)
-	const goldenSource = "0100000000000000" + "ffffffffffffffff" + "0300000000000000" + "0400000000000000" + "0500000000000000" + "0900000000000000"
+	const goldenSource = "0100000000000000" + "ffffffffffffffff" + "0300000000000000" + "0400000000000000" + "0500000000000000" + "0900000000000000" + "0200000000000000"
 	for want, got := range map[string][]byte{
 		"b4" + goldenSource: append([]byte{OpSource}, source...),
-		"0000000000000000" + "0600000000000000" + "0300000000000000" + "ff01" + "0700000000000000": end,
-		"0a000000" + goldenSource + "0600000000000000" + "0700000000000000" + "0800000000000000":   slices.Concat(checkpoint[4:8], checkpoint[len(checkpoint)-80:][:72]),
+		"0000000000000000" + "0600000000000000" + "0300000000000000" + "ff01" + "0700000000000000":                    end,
+		"0a000000" + goldenSource + "0600000000000000" + "0700000000000000" + "0800000000000000" + "0400000000000000": slices.Concat(checkpoint[4:8], checkpoint[len(checkpoint)-96:][:88]),
 	} {
 		if hex.EncodeToString(got) != want {
 			f.Errorf("%x, want %s", got, want)

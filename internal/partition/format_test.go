@@ -40,8 +40,9 @@ func TestGoldenBytes(t *testing.T) {
 		{"claim", Fence{258, 6}.Append(nil), "020100000600000000000000"},
 		{"purge", AppendPurge(nil, 3), "0300000000000000"},
 		{"truncate", AppendTruncate(nil, 4), "0400000000000000"},
-		{"rewrite", Rewrite{1, 2, []segment.Input{{Last: 3}, {Last: 5, Edition: 258}}}.Append([]byte{OpRewrite}),
+		{"rewrite", Rewrite{1, 2, []segment.Input{{Last: 3}, {Last: 5, Edition: 258}}, false}.Append([]byte{OpRewrite}),
 			"a8 0100000000000000 0200000000000000 0300000000000000 0000000000000000 0500000000000000 0201000000000000"},
+		{"thinning", Rewrite{1, 2, []segment.Input{{Last: 3}}, true}.Append(nil), "0100000000000000 0200000000000000 0300000000000000 0000000000000000 01"},
 		{"review", Cleaned{Generation: 1, Tombstones: true, Review: true}.Append(nil), "0100000000000000 0000000000000000 0000000000000000 03"},
 		{"aborted kept", AbortedRemoved{1, 9, Ranges{{From: 2, To: 4}}}.Append(nil), "0100000000000000 0900000000000000 01000000 0200000000000000 0400000000000000"},
 		{"rewritten", []byte{OpRewritten}, "a9"},
@@ -184,7 +185,8 @@ func FuzzDecodeBodies(f *testing.F) {
 	f.Add(DeleteOffset{2, 2, 4}.Append(nil))
 	f.Add(Fence{2, 4}.Append(nil))
 	f.Add(AppendPurge(nil, 9))
-	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}}.Append(nil))
+	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}, false}.Append(nil))
+	f.Add(Rewrite{1, 2, []segment.Input{{Last: 3, Edition: 4}}, true}.Append(nil))
 	f.Add(Cleaned{1, 3, 2, true, true}.Append(nil))
 	f.Add(AbortedRemoved{1, 9, Ranges{{From: 2, To: 4}}}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -138,7 +138,7 @@ type historyState struct {
 	History              // the last one
 	producersKept bool   // by a purge, so their offsets may be beyond the end
 	source        Source // the last one
-	gap           LastGap
+	losses        Losses
 }
 
 const historyStateSize = historySize + 1
@@ -157,33 +157,43 @@ func (d *decoder) history() historyState {
 	return historyState{History: h, producersKept: kept == 1}
 }
 
-// LastGap is the last gap that a send has left since the last purge, from which a mirror of the partition learns of losses.
-// Previous is the end of the gap before it. The offsets of a gap that does not exist are 0.
-type LastGap struct{ Previous, From, To uint64 }
-
-// LastGapSize is the length of an encoded LastGap.
-const LastGapSize = 24
-
-// Append appends the three offsets, u64 each.
-func (g LastGap) Append(b []byte) []byte {
-	le := binary.LittleEndian
-	return le.AppendUint64(le.AppendUint64(le.AppendUint64(b, g.Previous), g.From), g.To)
+// Losses tells a mirror which offsets of a partition lack their messages since the last purge, above its first offset.
+type Losses struct {
+	// From and To are the last gap that a send has left, and Previous is the end of the gap before it. The offsets of a gap that
+	// does not exist are 0.
+	Previous, From, To uint64
+	// Thinned is the offset below which retention may have removed all messages but those that queues have pinned.
+	Thinned uint64
 }
 
-// ReadLastGap decodes the first LastGapSize bytes of b.
-func ReadLastGap(b []byte) LastGap {
-	le := binary.LittleEndian
-	return LastGap{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:])}
+// LossesSize is the length of encoded Losses.
+const LossesSize = 32
+
+// Any reports whether there is a gap, or thinning has begun.
+func (l Losses) Any() bool { return l.To > 0 || l.Thinned > 0 }
+
+// Append appends the four offsets, u64 each.
+func (l Losses) Append(b []byte) []byte {
+	for _, n := range [...]uint64{l.Previous, l.From, l.To, l.Thinned} {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
 }
 
-// sourceAndGap decodes what version 10 adds to a checkpoint.
-func (d *decoder) sourceAndGap(c *Checkpoint) {
-	if !d.fits(1, sourceSize+LastGapSize) {
+// ReadLosses decodes the first LossesSize bytes of b.
+func ReadLosses(b []byte) Losses {
+	le := binary.LittleEndian
+	return Losses{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), le.Uint64(b[24:])}
+}
+
+// sourceAndLosses decodes what version 10 adds to a checkpoint.
+func (d *decoder) sourceAndLosses(c *Checkpoint) {
+	if !d.fits(1, sourceSize+LossesSize) {
 		return
 	}
 	source, err := DecodeSource(d.Fixed("source", sourceSize))
 	d.FailIf("source", err != nil || source != Source{} && (source.Version == 0 || c.imports == notImported))
-	gap := ReadLastGap(d.Fixed("gap", LastGapSize))
-	d.FailIf("gap", gap.Previous > gap.From || gap.From > gap.To || gap.To > c.Next)
-	c.history.source, c.history.gap = source, gap
+	l := ReadLosses(d.Fixed("losses", LossesSize))
+	d.FailIf("losses", l.Previous > l.From || l.From > l.To || max(l.To, l.Thinned) > c.Next)
+	c.history.source, c.history.losses = source, l
 }

@@ -156,7 +156,8 @@ func (m *Machine) applySend(e *Entry) Result {
 	from := m.NextOffset()
 	m.log.append(e.Batch())
 	if e.Offset > from {
-		m.history.gap = LastGap{Previous: m.history.gap.To, From: from, To: e.Offset}
+		l := &m.history.losses
+		l.Previous, l.From, l.To = l.To, from, e.Offset
 	}
 	if e.Begun > 0 { // The range includes any gap, so that the end for readers stays just after a message.
 		m.Transactions.add(e.Begun, segment.Range{From: from, To: m.NextOffset()})
@@ -247,7 +248,7 @@ func (m *Machine) applyPurge(e *Entry) Result {
 		m.producers.clear()
 	}
 	m.Transactions.purge()
-	m.history.gap = LastGap{}
+	m.history.losses = Losses{}
 	m.cleaned, m.imports = cleanerState{}, m.imports.purged()
 	return Result{}
 }

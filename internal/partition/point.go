@@ -10,7 +10,6 @@ import (
 type Point struct {
 	End     uint64
 	Cleaned uint64 // no pass that has removed a message has read beyond this offset
-	Thinned uint64 // below this offset retention may have removed the messages around pinned ones
 
 	// Known says that the replica could tell the following.
 	Known  bool
@@ -48,9 +47,6 @@ func (c *recentCommits) add(offsets Ranges, decided, time uint64) {
 // PointOf returns the point of an op of the metadata. outcome says whether that op had committed a transaction which is still open here.
 func PointOf(m *Machine, op uint64, outcome func(begun uint64) (committed, known bool)) Point {
 	t, p := &m.Transactions, Point{End: m.NextOffset(), Cleaned: m.log.mayBeCleanedBelow()}
-	if m.Queues.Len() > 0 { // Nothing records which passes have thinned.
-		p.Thinned = p.Cleaned
-	}
 	if op == 0 || op < t.recent.forgotten || isCopying(m) {
 		return p
 	}

@@ -22,9 +22,11 @@ const RewriteInputsMax = 1024
 //	  0     8  generation
 //	  8     8  base        first offset of the first input
 //	 16        inputs, 16 bytes each: last offset u64, edition u64
+//	           only from level 5 on, if retention has released the inputs and the pass thins them: u8, 1
 type Rewrite struct {
 	Generation, Base uint64
 	Inputs           []segment.Input
+	Thins            bool
 }
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
@@ -34,17 +36,24 @@ func (r Rewrite) Append(b []byte) []byte {
 	for _, in := range r.Inputs {
 		b = le.AppendUint64(le.AppendUint64(b, in.Last), in.Edition)
 	}
+	if r.Thins {
+		return append(b, 1)
+	}
 	return b
 }
 
 // DecodeRewrite reads the body of OpRewrite.
 func DecodeRewrite(b []byte) (Rewrite, error) {
 	const unit = 16
+	thins := len(b) > 2*unit && len(b)%unit == 1 && b[len(b)-1] == 1
+	if thins {
+		b = b[:len(b)-1]
+	}
 	if len(b) < unit || len(b)%unit != 0 || len(b) > unit*(1+RewriteInputsMax) {
 		return Rewrite{}, fmt.Errorf("partition: rewrite body has %d bytes, want %d and as many for each of at most %d inputs", len(b), unit, RewriteInputsMax)
 	}
 	le := binary.LittleEndian
-	r := Rewrite{Generation: le.Uint64(b), Base: le.Uint64(b[8:])}
+	r := Rewrite{Generation: le.Uint64(b), Base: le.Uint64(b[8:]), Thins: thins}
 	for b = b[unit:]; len(b) > 0; b = b[unit:] {
 		r.Inputs = append(r.Inputs, segment.Input{Last: le.Uint64(b), Edition: le.Uint64(b[8:])})
 	}
@@ -57,6 +66,8 @@ func (m *Machine) applyRewrite(e *Entry) Result {
 		w.Abandon(e.Op)
 	case !m.raised() || r.Generation != m.Generation() || !w.Begin(e.Op, r.Base, r.Inputs):
 		return Result{Code: CodeOutdated}
+	case r.Thins: // It precedes the swap, so whoever finds the holes can also find this.
+		m.history.losses.Thinned = max(m.history.losses.Thinned, r.Inputs[len(r.Inputs)-1].Last+1)
 	}
 	return Result{}
 }

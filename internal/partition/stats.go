@@ -25,8 +25,8 @@ type Stats struct {
 	offsetsOfUser             atomic.Uint64
 	imported, copying         atomic.Bool
 	purged                    atomic.Pointer[PurgedLog]
-	gap                       atomic.Pointer[LastGap] // nil until there is one
-	usage                     *segment.Usage          // nil in a zero Stats
+	losses                    atomic.Pointer[Losses] // nil until there are any
+	usage                     *segment.Usage         // nil in a zero Stats
 
 	// Expected is a committed op that the machine may not have applied yet. Until it has,
 	// Snapshot.Behind is set. The engine sets Expected.
@@ -121,7 +121,7 @@ type Snapshot struct {
 	Held       uint64     // see Machine.MeasureHeld
 	Shard      ShardUsage // the engine sets it
 	Purged     *PurgedLog // the last purge since Open that deleted any message; nil if none
-	Gap        LastGap    // at least as new as the offsets
+	Losses     Losses     // at least as new as the offsets
 
 	HeldForSource uint64 // see Machine.MeasureHeld; 0 if Remote
 	OffsetsOfUser uint64 // the most offsets that are charged to one user; 0 if Remote
@@ -161,7 +161,7 @@ func (s *Stats) Snapshot() Snapshot {
 	snapshot.Beyond, snapshot.OldestOpen, snapshot.Ranges, snapshot.AbortedBefore = s.beyond(end), s.oldestOpen.Load(), s.ranges.Load(), s.abortedBefore.Load()
 	stable := snapshot.StableOffset()
 	snapshot.EarlyOffsets = min(max(s.earlyStable.Load(), stable)-stable, snapshot.Beyond.Unstable)
-	snapshot.Gap = s.lastGap()
+	snapshot.Losses = s.loadLosses()
 	primary := s.primary.Load()
 	snapshot.Primary = Primary{View: uint32(primary >> 32), Node: membership.NodeID(primary >> 1), Known: primary&1 != 0}
 	snapshot.UploadedBytes, snapshot.BacklogBytes = min(s.uploaded.Load(), snapshot.SizeBytes), s.backlog.Load()
@@ -179,17 +179,17 @@ func (s *Stats) beyond(end uint64) Beyond {
 	return Beyond{Aborted: stable - end, Unstable: max(s.next.Load(), stable) - stable}
 }
 
-func (s *Stats) lastGap() LastGap {
-	if g := s.gap.Load(); g != nil {
-		return *g
+func (s *Stats) loadLosses() Losses {
+	if l := s.losses.Load(); l != nil {
+		return *l
 	}
-	return LastGap{}
+	return Losses{}
 }
 
 func (m *Machine) publish() {
 	s := &m.stats
-	if s.lastGap() != m.history.gap {
-		s.gap.Store(new(m.history.gap))
+	if s.loadLosses() != m.history.losses {
+		s.losses.Store(new(m.history.losses))
 	}
 	s.size.Store(m.log.store.Bytes())
 	if uploaded, _, backlog := m.log.store.Tier().Bytes(); s.uploaded.Load() != uploaded || s.backlog.Load() != backlog {

@@ -85,7 +85,7 @@ const (
 	flagPrimary = 1 << iota
 	flagImported
 	flagRanges
-	flagGap
+	flagLosses
 	flagTier
 
 	flagUncommitted = 1 << 7
@@ -116,7 +116,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	136     8  purged    the generation that the last purge of any messages has ended
 //	144     8  end       of that generation; 0 if the replica knows of no such purge
 //	152     4  length    of the body, which follows
-//	156    24  gap       only with flag 8, and counted in the length: the end of the gap before the last, and the start and end of the last
+//	156    32  losses    only with flag 8, and counted in the length: the end of the gap before the last, the start and end of the last,
+//	                     and the end of thinning
 //	       40  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded;
 //	                     the offsets after the last uploaded and the last cold segment
 //
@@ -131,7 +132,7 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0
-	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Gap.To > 0, flagGap)|bit(sealed, flagTier), byte(s.Primary.Node), 0)
+	b = append(b, byte(r.Outcome), bit(s.Primary.Known, flagPrimary)|bit(s.Imported, flagImported)|bit(s.Ranges > 0, flagRanges)|bit(s.Losses.Any(), flagLosses)|bit(sealed, flagTier), byte(s.Primary.Node), 0)
 	b = le.AppendUint32(b, s.Primary.View)
 	for _, n := range counters(s) {
 		b = le.AppendUint64(b, *n)
@@ -142,8 +143,8 @@ func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks
 	}
 	b = le.AppendUint32(le.AppendUint64(le.AppendUint64(b, purged.Generation), purged.End), 0)
 	body := len(b)
-	if s.Gap.To > 0 {
-		b = s.Gap.Append(b)
+	if s.Losses.Any() {
+		b = s.Losses.Append(b)
 	}
 	if sealed {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, s.UploadedBytes), s.ColdBytes), s.BacklogBytes)
@@ -194,7 +195,7 @@ func appendBody(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [
 
 // cutResult decodes the first result of a response, and returns the rest. The batches of a poll share the memory of b.
 func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []byte, _ error) {
-	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagGap|flagTier) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
+	if len(b) < resultSize || b[0] > byte(backend.ReadServed) || b[1]&^(flagPrimary|flagImported|flagRanges|flagLosses|flagTier) != 0 || b[2] >= membership.NodesMax || b[3] != 0 {
 		return r, nil, errMalformed
 	}
 	s := &r.Stats
@@ -209,11 +210,11 @@ func cutResult(b []byte, what backend.ReadKind) (r backend.ReadResult, rest []by
 		s.Purged = &purged
 	}
 	length, rest := uint64(le.Uint32(b[152:])), b[resultSize:]
-	if b[1]&flagGap != 0 {
-		if min(length, uint64(len(rest))) < partition.LastGapSize || partition.ReadLastGap(rest).To == 0 {
+	if b[1]&flagLosses != 0 {
+		if min(length, uint64(len(rest))) < partition.LossesSize || !partition.ReadLosses(rest).Any() {
 			return backend.ReadResult{}, nil, errMalformed
 		}
-		s.Gap, length, rest = partition.ReadLastGap(rest), length-partition.LastGapSize, rest[partition.LastGapSize:]
+		s.Losses, length, rest = partition.ReadLosses(rest), length-partition.LossesSize, rest[partition.LossesSize:]
 	}
 	if b[1]&flagTier != 0 {
 		if min(length, uint64(len(rest))) < tierSize || le.Uint64(rest)|le.Uint64(rest[16:]) == 0 {

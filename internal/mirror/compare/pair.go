@@ -36,15 +36,12 @@ type pair struct {
 
 	promoted, lost, compacted, resumed bool
 
-	mayThin      bool   // the source may have queues, and its policy lets retention remove records
-	thinned      uint64 // see gaps.End
-	thinnedFresh bool   // it was read after the last response with records
-
 	keys         *keyCheck // nil while both sides have the same records
 	keysMax      int
 	keysDiffer   string // the finding of the keyCheck
 	keysDifferAt uint64 // the offset that it names
 
+	thinned   uint64 // the highest source.Fetched.Thinned
 	start     uint64 // of each pass
 	next, end uint64 // what is left of this pass
 	found     adminapi.MirrorVerification
@@ -58,9 +55,6 @@ func newPair(o *Options, view *metadata.View, t *mirrors.Topic, here *metadata.T
 		leader: there.Leaders[index], promoted: !readOnly, lost: t.Lost, compacted: here.Options.Configs.Compacted(),
 	}
 	p.here, _ = view.Partition(here, index)
-	if m, ok := view.Mirrors().Get(t.Mirror); ok {
-		p.mayThin = m.IsGalgo && !here.Options.Configs.DeletesNothing()
-	}
 	if n := uint32(len(there.Leaders)); index == 0 && (here.Partitions < n || here.Partitions > n && !p.promoted) {
 		p.found.Differences = []string{fmt.Sprintf("topic %q has %d partitions at the source, and %d here", t.Name, n, here.Partitions)}
 	}
@@ -124,9 +118,10 @@ func (p *pair) fitSource(first, end uint64) {
 
 // compare advances by one response of the source.
 func (p *pair) compare(ctx context.Context, f *source.Fetched) error {
-	if p.thinnedFresh = false; f.Err != nil {
+	if f.Err != nil {
 		return f.Err
-	} else if f.First > p.next {
+	}
+	if p.thinned = max(p.thinned, f.Thinned); f.First > p.next {
 		return p.passDeleted(ctx, min(f.First, p.end))
 	}
 	var there records.Reader
@@ -173,8 +168,10 @@ func (p *pair) match(ctx context.Context, want *records.Fetched, here *copyReade
 		return err
 	case min(a, b) >= upTo:
 		p.next = upTo
+	case b < a && b < p.thinned: // Retention has removed it there, like the records below the first offset.
+		p.next = b + 1
 	case b < a:
-		return p.surplus(ctx, got)
+		return p.oneSided(ctx, got, inCopy, "has a record here, but none at the source")
 	case a < b:
 		return p.missing(ctx, want, here.first)
 	default:
@@ -195,25 +192,6 @@ func offsetOf(r *records.Fetched) uint64 {
 		return math.MaxUint64
 	}
 	return r.Offset
-}
-
-// surplus handles a record that only the copy has. While a queue of the source pins an old message, retention there removes the
-// later ones, and the first offset stays.
-func (p *pair) surplus(ctx context.Context, r *records.Fetched) error {
-	if p.mayThin && r.Offset >= p.thinned && !p.thinnedFresh {
-		ends, err := p.Source.Ends(ctx, []source.Partition{p.there}, 0)
-		if err != nil {
-			return err
-		} else if ends[0].Err != nil {
-			return ends[0].Err
-		}
-		p.thinned, p.thinnedFresh = max(p.thinned, ends[0].Thinned), true
-	}
-	if r.Offset < p.thinned {
-		p.next = r.Offset + 1
-		return nil
-	}
-	return p.oneSided(ctx, r, inCopy, "has a record here, but none at the source")
 }
 
 // missing handles a record that only the source has. Retention may have deleted it on both sides since it was fetched.

@@ -114,6 +114,9 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 			return nil
 		}
 	}
+	if !c.hasBegun() { // It does not miss what was gone before it began.
+		c.Source.Thinned = got.Thinned - min(got.Thinned, c.base)
+	}
 	if !c.hasBegun() || c.Next == c.Source.Start { // It has no value whose tombstone it could miss.
 		c.freshness = freshness{at: micros(f.asked), retention: c.rules.Load().tombstoneRetention}
 	}
@@ -169,6 +172,8 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 			return nil
 		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
 			return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", c.base+run.Next, got.Stable)
+		case run.Holes && c.isOvertakenByThinning(got.Thinned):
+			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: got.Thinned})
 		case run.Holes && !wasEmpty:
 			if err := f.checkTombstones(ctx, c, got.Stable); err != nil || c.stop != nil {
 				return err
@@ -188,6 +193,13 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		}
 	}
 	return nil
+}
+
+// isOvertakenByThinning reports whether retention at the source may have removed the next records, and nobody has accepted that.
+// While a queue there pins an old message, the first offset does not show it.
+func (c *partitionCopy) isOvertakenByThinning(thinned uint64) bool {
+	accepted := c.accepted != nil && c.accepted.Reason == mirrors.Expired && c.accepted.To >= thinned
+	return thinned > c.base+max(c.Next, c.Source.Thinned) && !accepted
 }
 
 // unreadable returns the stop for a batch that cannot be copied. If that replaces a doubt or an accepted loss, it has an offset in
@@ -275,6 +287,7 @@ func (f *fetcher) halt(ctx context.Context, c *partitionCopy, stop mirrors.Stop)
 func (f *fetcher) store(ctx context.Context, c *partitionCopy, epoch int64) error {
 	next := partition.Source{
 		Version: c.Source.Version + 1, Epoch: epoch, Current: c.freshness.at, TombstoneRetention: c.freshness.retention, Start: c.Source.Start, End: c.sourceEnd,
+		Thinned: c.Source.Thinned,
 	}
 	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Source: &next}
 	if !c.hasBegun() {

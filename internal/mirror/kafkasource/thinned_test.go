@@ -81,18 +81,30 @@ func (s *pinnedSource) retainFor(ms string) {
 }
 
 // isThinned reports whether the source has only its dead letter and its newest message.
-func (s *pinnedSource) isThinned() bool {
+func (s *pinnedSource) isThinned() bool { return s.second() == s.sent-1 }
+
+// fetchSecond reads the source from offset 1.
+func (s *pinnedSource) fetchSecond() source.Fetched {
 	s.t.Helper()
 	at := source.Position{Partition: s.orders, LeaderEpoch: -1, Offset: 1, Epoch: source.NoEpoch}
 	got, err := s.reader.Fetch(s.t.Context(), source.FetchRequest{Positions: []source.Position{at}, Bytes: 1 << 20, PartitionBytes: 1 << 20})
 	if s.check(got, err); got[0].Err != nil || got[0].First != 0 {
 		s.t.Fatalf("the source begins at offset %d: %v", got[0].First, got[0].Err)
 	}
+	return got[0]
+}
+
+// second returns the offset of the record after the dead letter, or 0.
+func (s *pinnedSource) second() uint64 {
+	s.t.Helper()
+	got := s.fetchSecond()
 	var r records.Reader
-	r.Reset(got[0].Records, got[0].Aborted, at.Offset, 64<<20)
+	r.Reset(got.Records, got.Aborted, 1, 64<<20)
 	next, err := r.Next()
-	s.check(next, err)
-	return next != nil && next.Offset == s.sent-1
+	if s.check(next, err); next == nil {
+		return 0
+	}
+	return next.Offset
 }
 
 func (s *pinnedSource) verify() (equal uint64, differences []string) {
@@ -135,4 +147,57 @@ func TestVerifyExcusesWhatTheSourceHasThinned(t *testing.T) {
 			}
 		})
 	}
+}
+
+func (s *pinnedSource) pause(paused bool) {
+	s.t.Helper()
+	settings := client.MirrorSettings{Brokers: []string{s.from.Addr}, Paused: paused}
+	s.check(s.admin.UpdateMirror(s.t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: settings}))
+}
+
+// stops returns the reasons of the stops that are in force.
+func (s *pinnedSource) stops() (reasons string) {
+	s.t.Helper()
+	m, err := s.admin.Mirror(s.t.Context(), "m")
+	s.check(m, err)
+	for _, topic := range m.Topics {
+		for _, stop := range topic.Stops {
+			if !stop.Accepted {
+				reasons += stop.Reason
+			}
+		}
+	}
+	return reasons
+}
+
+func TestThinningThatOvertakesACopyStopsIt(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := newPinnedSource(t, "delete")
+	s.awaitCopy()
+	s.pause(true)
+	for range 31 { // A fetch that was under way brings at most the first of them.
+		s.send(client.AckAccept)
+	}
+	s.retainFor("1")
+	s.await("the thinning", s.isThinned)
+	s.pause(false)
+	s.await("the stop", func() bool { return s.stops() == "expired" })
+	s.check(s.admin.AcceptMirrorLoss(t.Context(), client.MirrorTopics{Name: "m"}))
+	s.awaitCopy()
+}
+
+func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := newPinnedSource(t, "delete")
+	for i := range 31 {
+		s.send([]client.AckAction{client.AckAccept, client.AckAccept, client.AckReject}[i%3])
+	}
+	s.retainFor("1")
+	s.await("the thinning", func() bool { return s.fetchSecond().Thinned >= 24 && s.second() == 3 })
+	s.retainFor("86400000")
+	s.check(nil, s.admin.DeleteMirror(t.Context(), client.MirrorDeletion{Name: "m", WithTopics: true}))
+	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
+	s.awaitCopy()
 }

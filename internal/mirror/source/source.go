@@ -102,7 +102,6 @@ type End struct {
 	Gap       Range
 	GapBefore uint64
 	Cleaned   uint64 // the highest value if the source has not told it
-	Thinned   uint64
 
 	Known        bool // the rest is as of the op
 	Stable, Next uint64
@@ -175,6 +174,8 @@ type Fetched struct {
 	Err error
 	// First is the first offset. If it is above the position, that is no error, and Records and Stable mean nothing.
 	First, Stable uint64
+	// Thinned is the offset below which retention may have removed records, although First is lower; see gaps.Field.
+	Thinned uint64
 	// Epoch is NoEpoch if the batches have their own.
 	Epoch   int64
 	Records []byte // record batches; the first may begin below the position, and the last may be cut off

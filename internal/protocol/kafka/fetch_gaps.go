@@ -47,25 +47,26 @@ func (f *fetching) findGaps() {
 }
 
 // gapsOf returns nil unless this node has statistics that are as new as the read. A gap comes with a batch, so their ends show that.
+// Thinning moves no end, so a response with records always takes new ones.
 func (f *fetching) gapsOf(p *fetched) *gaps.Field {
 	covers := func(l *partitionLog) bool {
 		return l.Group() == p.log.Group() && l.Base() == p.log.Base() && !l.Stats.Unknown &&
 			l.Stats.Generation == l.Partition().PurgeGeneration && int64(l.Stats.HighWatermark()) >= p.has.high
 	}
 	l := &p.log
-	if !covers(l) {
+	if !covers(l) || p.to > p.from || len(p.shared) > 0 {
 		newer, code := f.openLog(p.partitionName, metadata.RulePoll)
 		if l = &newer; code != 0 || !covers(l) {
 			return nil
 		}
 	}
-	field := lastGapOf(l)
+	field := lossesOf(l)
 	// A mirror gets the same records again after a loss.
 	field.Due = f.link.gaps.cover(p) && !f.conn.View().IsMirroredGroup(l.Group())
 	return &field
 }
 
-func lastGapOf(l *partitionLog) gaps.Field {
-	base, last := l.Base(), l.Stats.Gap
-	return gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To}
+func lossesOf(l *partitionLog) gaps.Field {
+	base, last := l.Base(), l.Stats.Losses
+	return gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Thinned: base + last.Thinned}
 }

@@ -22,25 +22,24 @@ type Range = struct{ From, To uint64 }
 // End describes a partition in the response to such a ListOffsets, in Kafka's offsets. The integers are big-endian.
 //
 //	off  size  field
-//	  0    33  gap      as for Fetch
-//	 33     8  cleaned  compaction has read nothing from this offset on
-//	 41     8  thinned  below this offset retention may have removed records, though queues keep earlier ones
+//	  0    41  gap      as for Fetch
+//	 41     8  cleaned  compaction has read nothing from this offset on
 //	           only if the partition can tell what the op had committed:
 //	 49     8  stable   the first offset of a transaction that it had not, or the high watermark
 //	 57     8  next     the offset after the last record that is neither in such a transaction nor aborted
 //	 65        hidden   their ranges below next, ascending: first and end offset, u64
 type End struct {
-	Gap              Field
-	Cleaned, Thinned uint64
-	Known            bool
-	Stable, Next     uint64
-	Hidden           []Range
+	Gap          Field
+	Cleaned      uint64
+	Known        bool
+	Stable, Next uint64
+	Hidden       []Range
 }
 
 // Append appends the encoded field to b.
 func (e *End) Append(b []byte) []byte {
 	be := binary.BigEndian
-	if b = be.AppendUint64(be.AppendUint64(e.Gap.Append(b), e.Cleaned), e.Thinned); !e.Known {
+	if b = be.AppendUint64(e.Gap.Append(b), e.Cleaned); !e.Known {
 		return b
 	}
 	b = be.AppendUint64(be.AppendUint64(b, e.Stable), e.Next)
@@ -54,13 +53,13 @@ var errEnd = errors.New("the end of a partition has a wrong length, or offsets t
 
 // DecodeEnd reads what Append has written for a partition with a high watermark.
 func DecodeEnd(b []byte, watermark uint64) (e End, err error) {
-	const head, pair = fieldSize + 16, 16
+	const head, pair = fieldSize + 8, 16
 	if len(b) < head || (len(b)-head)%pair != 0 {
 		return e, errEnd
 	}
 	be := binary.BigEndian
 	e.Gap, err = Decode(b[:fieldSize])
-	if e.Cleaned, e.Thinned, b = be.Uint64(b[fieldSize:]), be.Uint64(b[fieldSize+8:]), b[head:]; err != nil || len(b) == 0 {
+	if e.Cleaned, b = be.Uint64(b[fieldSize:]), b[head:]; err != nil || len(b) == 0 {
 		return e, err
 	}
 	e.Known, e.Stable, e.Next = true, be.Uint64(b), be.Uint64(b[8:])

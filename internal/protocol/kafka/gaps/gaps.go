@@ -11,7 +11,7 @@ import (
 // the response that has no error then has a Field under the same tag.
 const Tag uint32 = 0x67617073 // "gaps"
 
-// Field describes the last gap of a partition, in Kafka's offsets. It is at least as new as the records of its response.
+// Field describes the last gap and the thinning of a partition, in Kafka's offsets. It is at least as new as the records of its response.
 // The integers are big-endian.
 //
 //	off  size  field
@@ -20,32 +20,35 @@ const Tag uint32 = 0x67617073 // "gaps"
 //	 16     8  from      the first offset of the last gap
 //	 24     8  to        the offset after it
 //	 32     1  due       1 if the fetched offset is beyond the end, where the next record leaves a gap; else 0
+//	 33     8  thinned   below this offset retention may have removed all records but those that queues have pinned; at least base
 type Field struct {
 	Base, Previous, From, To uint64
 	Due                      bool
+	Thinned                  uint64
 }
 
-const fieldSize = 33
+const fieldSize = 41
 
 // Append appends the encoded field to b.
 func (f Field) Append(b []byte) []byte {
 	for _, n := range [...]uint64{f.Base, f.Previous, f.From, f.To} {
 		b = binary.BigEndian.AppendUint64(b, n)
 	}
+	due := byte(0)
 	if f.Due {
-		return append(b, 1)
+		due = 1
 	}
-	return append(b, 0)
+	return binary.BigEndian.AppendUint64(append(b, due), f.Thinned)
 }
 
 // Decode reads what Append has written.
 func Decode(b []byte) (Field, error) {
 	if len(b) != fieldSize || b[32] > 1 {
-		return Field{}, fmt.Errorf("the gaps of a partition have %d bytes, want %d, of which the last is 0 or 1", len(b), fieldSize)
+		return Field{}, fmt.Errorf("the gaps of a partition have %d bytes, want %d, of which byte 32 is 0 or 1", len(b), fieldSize)
 	}
 	be := binary.BigEndian
-	f := Field{be.Uint64(b), be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint64(b[24:]), b[32] == 1}
-	if f.Base > f.Previous || f.Previous > f.From || f.From > f.To || int64(f.To) < 0 {
+	f := Field{be.Uint64(b), be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint64(b[24:]), b[32] == 1, be.Uint64(b[33:])}
+	if f.Base > f.Previous || f.Previous > f.From || f.From > f.To || f.Base > f.Thinned || int64(f.To|f.Thinned) < 0 {
 		return Field{}, fmt.Errorf("the gaps of a partition have offsets that do not ascend: %+v", f)
 	}
 	return f, nil

@@ -98,7 +98,7 @@ func fetchAcrossARestore(t *testing.T, nodes ...*kafkatest.Node) {
 	mustProduce(t, writer, 0, plainBatch(4))
 	readers = readers[:1] // The others may not know of the purge yet.
 	b := uint64(base)
-	wantGaps(t, readers, base, gaps.Field{Base: b, Previous: b, From: b, To: b})
+	wantGaps(t, readers, base, gaps.Field{Base: b, Previous: b, From: b, To: b, Thinned: b})
 	want(end-1, "p0 error 1")
 	want(end, fmt.Sprintf("p0 1 of %d..%d", base, base+1))
 	want(epochOffset+5, fmt.Sprintf("p0 1 of %d..%d", base, base+1))
