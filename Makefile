@@ -15,12 +15,13 @@ TEST_PACKAGES ?= optional
 PGO ?= cmd/galgo/release.pgo
 PROFILE_ROWS ?= fleet,commits-100,produce,read,latency,iggy
 # Arguments of go test. Packages start in this order, so the slowest come first.
-TESTS ?= ./test ./internal/sim $(filter-out $(LEFT_OUT),$(TESTED))
+TESTS ?= ./test $(filter-out $(LEFT_OUT),$(MODULE)/internal/sim $(TESTED))
 TESTED = $(shell $(GO) list -e -f '{{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}' ./... || echo ./...)
-# Half of a first make test is compiling, so it leaves out the tools of developers, and large packages with few tests of
-# their own, whose features it tests through whole nodes.
-LONG_PACKAGES = $(addprefix $(MODULE)/,test/clients test/gate test/packages test/runner \
-	$(addprefix internal/,tidy sim/mutate broker/groups protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi shard/meta))
+# Half of a first make test is compiling, so it leaves out the tools of developers, and the largest of the packages whose
+# features it tests through whole nodes.
+LONG_PACKAGES = $(addprefix $(MODULE)/,$(addprefix internal/,sim engine metadata shard/data shard/meta backup/restore broker/admin \
+	broker/groups protocol/kafka protocol/httpapi/v1 protocol/httpapi/iggyapi sim/mutate tidy) \
+	test/clients test/gate test/packages test/runner)
 test: LEFT_OUT = $(if $(filter file,$(origin TESTS)),$(LONG_PACKAGES))
 TEST_SEED ?= 1
 # The same KEY chooses the same sample of mutations and clients.
@@ -38,7 +39,8 @@ export RAPID_SEED ?= $(TEST_SEED)
 LESS_GC = GOGC=400
 # Many tests mostly wait, so more packages run at a time than there are CPUs. `make vet` covers what go test would vet.
 # Cached results are not used, because the go command does not see the sources of the servers that tests build.
-GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -vet=off -count 1 -timeout 30m
+# The go command strips only the binaries that it does not keep, and symbols double the time of a link.
+GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -ldflags=-s -vet=off -count 1 -timeout 30m
 # Go links a test again for each run, unless its binary is kept. For that the packages need distinct names, which a pattern may lack.
 keeping_binaries = $(if $(findstring ...,$(1))$(findstring cmd/,$(1)),,-o bin/tests/) $(1)
 SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' -left-out '$(LEFT_OUT)' --

@@ -58,7 +58,7 @@ check_tests() {
 	left_out=$(make -s long-packages)
 	make test-all TESTS="$left_out"
 	mapfile -t shortened <"$work/shortened"
-	run_go_tests -skip "$chart_tests" ./test ./internal/sim "${shortened[@]}"
+	run_go_tests -skip "$chart_tests" ./test "${shortened[@]}"
 }
 
 run_go_tests() {

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk/memdisk"
+	"galgo/internal/testutil/testenv"
 )
 
 const (
@@ -26,6 +27,7 @@ const (
 // TEST_KAFKA_ADDR=127.0.0.1:19492. The test changes its topics, groups, users and ACLs. To record its verdicts, as a
 // new probe or binding requires, also set TEST_KAFKA_RECORD to its version, such as 4.4.0.
 func TestACLVerdictsAreKafkas(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if addr := os.Getenv("TEST_KAFKA_ADDR"); addr != "" {
 		live := newProber(t, addr, "admin", probePassword, 30*time.Second).collect()
