@@ -21,7 +21,7 @@ import (
 //	 24     8  tombstone retention  the lowest of the source since then, µs
 //	 32     8  start                a copy that has never had a batch moves forward to this offset
 //	 40     8  end                  the highest known of the source
-//	 48     8  thinned              how far the source had thinned when the copy began; see Losses
+//	 48     8  thinned              how far the source had thinned when the copy began or a loss was accepted; see Losses
 type Source struct {
 	Version                     uint64
 	Epoch                       int64

@@ -172,9 +172,12 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 			return nil
 		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
 			return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", c.base+run.Next, got.Stable)
-		case run.Holes && c.isOvertakenByThinning(got.Thinned):
-			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: got.Thinned})
-		case run.Holes && !wasEmpty:
+		case run.Holes:
+			if err := f.checkThinning(ctx, c, got.Thinned); err != nil || c.stop != nil {
+				return err
+			}
+		}
+		if run.Holes && !wasEmpty {
 			if err := f.checkTombstones(ctx, c, got.Stable); err != nil || c.stop != nil {
 				return err
 			}
@@ -195,11 +198,18 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 	return nil
 }
 
-// isOvertakenByThinning reports whether retention at the source may have removed the next records, and nobody has accepted that.
-// While a queue there pins an old message, the first offset does not show it.
-func (c *partitionCopy) isOvertakenByThinning(thinned uint64) bool {
-	accepted := c.accepted != nil && c.accepted.Reason == mirrors.Expired && c.accepted.To >= thinned
-	return thinned > c.base+max(c.Next, c.Source.Thinned) && !accepted
+// checkThinning stops a copy whose next records retention may have removed at the source. While a queue there pins an old message,
+// the first offset does not show that.
+func (f *fetcher) checkThinning(ctx context.Context, c *partitionCopy, thinned uint64) error {
+	if thinned <= c.base+max(c.Next, c.Source.Thinned) {
+		return nil
+	}
+	// As with deleted offsets, the acceptance covers what the source has removed since the stop, or no administrator would be quick enough.
+	if a := c.accepted; a == nil || a.Reason != mirrors.Expired || a.Offset != c.base+c.Next && a.To < thinned {
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: thinned})
+	}
+	c.Source.Thinned = thinned - c.base
+	return f.store(ctx, c, c.position().Epoch)
 }
 
 // unreadable returns the stop for a batch that cannot be copied. If that replaces a doubt or an accepted loss, it has an offset in

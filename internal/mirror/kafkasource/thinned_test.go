@@ -183,6 +183,10 @@ func TestThinningThatOvertakesACopyStopsIt(t *testing.T) {
 	s.await("the thinning", s.isThinned)
 	s.pause(false)
 	s.await("the stop", func() bool { return s.stops() == "expired" })
+	for range 16 { // The source goes on while the administrator decides.
+		s.send(client.AckAccept)
+	}
+	s.await("the next thinning", func() bool { return s.fetchSecond().Thinned == s.sent })
 	s.check(s.admin.AcceptMirrorLoss(t.Context(), client.MirrorTopics{Name: "m"}))
 	s.awaitCopy()
 }
@@ -195,7 +199,7 @@ func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
 		s.send([]client.AckAction{client.AckAccept, client.AckAccept, client.AckReject}[i%3])
 	}
 	s.retainFor("1")
-	s.await("the thinning", func() bool { return s.fetchSecond().Thinned >= 24 && s.second() == 3 })
+	s.await("the thinning", func() bool { return s.fetchSecond().Thinned == s.sent && s.second() == 3 })
 	s.retainFor("86400000")
 	s.check(nil, s.admin.DeleteMirror(t.Context(), client.MirrorDeletion{Name: "m", WithTopics: true}))
 	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
