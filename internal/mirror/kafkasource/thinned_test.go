@@ -24,6 +24,7 @@ type pinnedSource struct {
 	producer *kgo.Client
 	queue    client.Queue
 	admin    client.Admin // of the mirror
+	here     *kadm.Client
 	reader   source.Cluster
 	orders   source.Partition
 	sent     uint64
@@ -37,7 +38,7 @@ func newPinnedSource(t *testing.T, policy string) *pinnedSource {
 	reader, err := kafkasource.Open(source.Config{Brokers: []string{s.from.Addr}})
 	s.check(reader, err)
 	t.Cleanup(reader.Close)
-	s.reader = reader
+	s.reader, s.here = reader, kadm.NewClient(s.to.Kafka())
 	s.check(s.queue.Create(t.Context(), client.Beginning(), client.QueueOptions{}))
 	s.send(client.AckReject)
 	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
@@ -117,14 +118,24 @@ func (s *pinnedSource) verify() (equal uint64, differences []string) {
 	return equal, differences
 }
 
+// copied returns the end of the copy, or 0 if its topic does not exist yet.
+func (s *pinnedSource) copied() uint64 {
+	ends, _ := s.here.ListEndOffsets(s.t.Context(), "orders")
+	end, _ := ends.Lookup("orders", 0)
+	return uint64(max(end.Offset, 0))
+}
+
 func (s *pinnedSource) awaitCopy() {
 	s.t.Helper()
-	here := kadm.NewClient(s.to.Kafka())
-	s.await("the copy", func() bool {
-		ends, _ := here.ListEndOffsets(s.t.Context(), "orders") // The topic may not exist yet.
-		end, ok := ends.Lookup("orders", 0)
-		return ok && end.Offset == int64(s.sent)
-	})
+	s.await("the copy", func() bool { return s.copied() == s.sent })
+}
+
+// thin lets retention release all that was sent, and nothing that is sent later. The last segment must have several messages.
+func (s *pinnedSource) thin() {
+	s.t.Helper()
+	s.retainFor("1")
+	s.await("the thinning", func() bool { return s.fetchSecond().Thinned == s.sent && s.second() > 1 })
+	s.retainFor("86400000")
 }
 
 func TestVerifyExcusesWhatTheSourceHasThinned(t *testing.T) {
@@ -176,17 +187,16 @@ func TestThinningThatOvertakesACopyStopsIt(t *testing.T) {
 	s := newPinnedSource(t, "delete")
 	s.awaitCopy()
 	s.pause(true)
-	for range 31 { // A fetch that was under way brings at most the first of them.
+	for s.sent < s.copied()+24 || s.sent%8 != 0 { // The pause takes effect a little later.
 		s.send(client.AckAccept)
 	}
-	s.retainFor("1")
-	s.await("the thinning", s.isThinned)
+	s.thin()
 	s.pause(false)
 	s.await("the stop", func() bool { return s.stops() == "expired" })
-	for range 16 { // The source goes on while the administrator decides.
+	for range 12 { // The source goes on while the administrator decides.
 		s.send(client.AckAccept)
 	}
-	s.await("the next thinning", func() bool { return s.fetchSecond().Thinned == s.sent })
+	s.thin()
 	s.check(s.admin.AcceptMirrorLoss(t.Context(), client.MirrorTopics{Name: "m"}))
 	s.awaitCopy()
 }
@@ -198,9 +208,7 @@ func TestACopyThatBeginsAfterTheThinningLosesNothing(t *testing.T) {
 	for i := range 31 {
 		s.send([]client.AckAction{client.AckAccept, client.AckAccept, client.AckReject}[i%3])
 	}
-	s.retainFor("1")
-	s.await("the thinning", func() bool { return s.fetchSecond().Thinned == s.sent && s.second() == 3 })
-	s.retainFor("86400000")
+	s.thin()
 	s.check(nil, s.admin.DeleteMirror(t.Context(), client.MirrorDeletion{Name: "m", WithTopics: true}))
 	s.check(s.admin.CreateMirror(t.Context(), client.MirrorRequest{Name: "m", MirrorSettings: client.MirrorSettings{Brokers: []string{s.from.Addr}}}))
 	s.awaitCopy()
