@@ -56,9 +56,11 @@ check_tests() {
 	RAPID_CHECKS=500 RAPID_STEPS=60 TEST_SHORTENED=$work/shortened make test
 	local shortened left_out
 	left_out=$(make -s long-packages)
-	make test-all TESTS="$left_out"
-	mapfile -t shortened <"$work/shortened"
-	run_go_tests -skip "$chart_tests" ./test "${shortened[@]}"
+	read -ra left_out <<<"$left_out"
+	# The tests of real processes mostly wait and the others compute, so they share one run, although that repeats the short ones.
+	run_go_tests -skip "$chart_tests" ./test "${left_out[@]}"
+	mapfile -t shortened < <(grep -v '^[^-].*/test$' "$work/shortened")
+	run_go_tests "${shortened[@]}"
 }
 
 run_go_tests() {
