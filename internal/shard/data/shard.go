@@ -219,6 +219,8 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 		d.Eraser.noteDropped(g)
 	case partition.OpRewrite, partition.OpRewritten:
 		d.Eraser.noteDropped(g)
+	case partition.OpUploaded: // An evicted file that is not removed yet must now wait for a checkpoint with this upload.
+		d.ckpt.noteDropped(g)
 	}
 	return result
 }

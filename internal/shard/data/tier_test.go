@@ -115,6 +115,22 @@ func TestFetchLeavesOutWhatHasNoRoom(t *testing.T) {
 	}
 }
 
+// Without that checkpoint the file could be neither removed nor recalled until the next pass of retention.
+func TestACopiedUploadOfAnEvictedFilePlansACheckpoint(t *testing.T) {
+	d, exec := newData(t, memdisk.New(memdisk.Options{}), withUploads)
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	uploadFirst(t, d, exec)
+	d.Tier.Evict(1, segment.Position{}, firstUpload, false)
+	d.ckpt.dueIn = 0 // as when the checkpoint for the eviction has begun
+	copied := firstUpload
+	copied.Series++
+	d.Tier.RecordUpload(partition.Uploaded{Upload: copied, Size: d.Machine(1).Store().At(0).Size, Replaces: firstUpload.Series}, func(bool) {})
+	if drive(d, exec); d.Tier.States(nil)[0].Sealed[0].Upload != copied || d.ckpt.dueIn == 0 {
+		t.Errorf("a checkpoint is due in %d ticks for %+v", d.ckpt.dueIn, d.Tier.States(nil)[0].Sealed)
+	}
+}
+
 func TestAPassRecallsItsInputs(t *testing.T) {
 	s := newCompactedShard(t)
 	s.setPolicy(false)
