@@ -83,7 +83,9 @@ func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
 	change(id, mirrors.Close{Topics: []mirrors.Closed{{Topic: ref}}, Lost: true})
 	change(id, mirrors.OpenTopics{Topics: []mirrors.Closed{{Topic: ref}}})
 	c.send(g, "own")
-	reaches("a gap", func(s partition.Snapshot) bool { return s.Imported && s.Losses.From == next && s.EndOffset == s.Losses.To+1 })
+	reaches("a gap", func(s partition.Snapshot) bool {
+		return s.Imported && s.Losses.From == next && s.EndOffset == s.Losses.To+1
+	})
 }
 
 func TestTheEndOfACopyNeedsLevel5(t *testing.T) {
