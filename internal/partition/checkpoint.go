@@ -82,7 +82,7 @@ type Checkpoint struct {
 //	           from version 8: for each consumer, its payer or 0, u64
 //	           from version 9: the length of the queues u64, and as queue.DecodeTable says
 //	           from version 10: the last Source, or zeros; the end of the gap before the last, the start and end of the last,
-//	             and the end of thinning, u64 each
+//	             the end of thinning and its last time, u64 each; u8, 1 if the last rewrite thins and has not swapped
 //	           version 11: for each segment its upload, or zeros, 72 bytes
 //	end-8   8  checksum      XXH3-64 of all preceding bytes
 const (
@@ -148,7 +148,7 @@ func (c *Checkpoint) Size() int {
 		n += len(c.Segments) * UploadSize
 		fallthrough
 	case checkpointCopied:
-		n += sourceSize + LossesSize
+		n += sourceAndLossesSize
 		fallthrough
 	case checkpointQueues:
 		n += 8 + len(c.queues)
@@ -211,7 +211,7 @@ func (c *Checkpoint) Append(b []byte) []byte {
 		b = append(le.AppendUint64(b, uint64(len(c.queues))), c.queues...)
 	}
 	if c.version() >= checkpointCopied {
-		b = c.history.losses.Append(c.history.source.Append(b))
+		b = c.history.appendSourceAndLosses(b)
 	}
 	if c.version() >= checkpointUploaded {
 		for i := range c.Segments {
@@ -503,7 +503,7 @@ func (c *Checkpoint) version() uint32 {
 	switch {
 	case c.HasUploads():
 		return checkpointUploaded
-	case c.history.source.Version > 0 || c.history.losses.Any():
+	case c.history.source.Version > 0 || c.history.losses.Any() || c.history.thins:
 		return checkpointCopied
 	case len(c.queues) > 0:
 		return checkpointQueues

@@ -21,19 +21,19 @@ import (
 //	 24     8  tombstone retention  the lowest of the source since then, µs
 //	 32     8  start                a copy that has never had a batch moves forward to this offset
 //	 40     8  end                  the highest known of the source
-//	 48     8  thinned              how far the source had thinned when the copy began or a loss was accepted; see Losses
+//	 48     8  thinned at           of the source, when the copy began or a loss was accepted; see Losses
 type Source struct {
 	Version                     uint64
 	Epoch                       int64
 	Current, TombstoneRetention uint64
-	Start, End, Thinned         uint64
+	Start, End, ThinnedAt       uint64
 }
 
 const sourceSize = 56
 
 // Append encodes the operation as the body of a log entry, and appends it to b.
 func (s Source) Append(b []byte) []byte {
-	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End, s.Thinned} {
+	for _, n := range [...]uint64{s.Version, uint64(s.Epoch), s.Current, s.TombstoneRetention, s.Start, s.End, s.ThinnedAt} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
 	return b

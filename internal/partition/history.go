@@ -139,6 +139,7 @@ type historyState struct {
 	producersKept bool   // by a purge, so their offsets may be beyond the end
 	source        Source // the last one
 	losses        Losses
+	thins         bool // the last rewrite to begin does, and has not swapped
 }
 
 const historyStateSize = historySize + 1
@@ -164,17 +165,20 @@ type Losses struct {
 	Previous, From, To uint64
 	// Thinned is the offset below which retention may have removed all messages but those that queues have pinned.
 	Thinned uint64
+	// ThinnedAt is the time of the last swap that has thinned, in µs, and rises with each. One below Thinned, after pins have ended,
+	// shows only here. A count would repeat its values after a recovery.
+	ThinnedAt uint64
 }
 
 // LossesSize is the length of encoded Losses.
-const LossesSize = 32
+const LossesSize = 40
 
-// Any reports whether there is a gap, or thinning has begun.
+// Any reports whether there is a gap, or a segment was thinned.
 func (l Losses) Any() bool { return l.To > 0 || l.Thinned > 0 }
 
-// Append appends the four offsets, u64 each.
+// Append appends the fields, u64 each.
 func (l Losses) Append(b []byte) []byte {
-	for _, n := range [...]uint64{l.Previous, l.From, l.To, l.Thinned} {
+	for _, n := range [...]uint64{l.Previous, l.From, l.To, l.Thinned, l.ThinnedAt} {
 		b = binary.LittleEndian.AppendUint64(b, n)
 	}
 	return b
@@ -183,17 +187,25 @@ func (l Losses) Append(b []byte) []byte {
 // ReadLosses decodes the first LossesSize bytes of b.
 func ReadLosses(b []byte) Losses {
 	le := binary.LittleEndian
-	return Losses{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), le.Uint64(b[24:])}
+	return Losses{le.Uint64(b), le.Uint64(b[8:]), le.Uint64(b[16:]), le.Uint64(b[24:]), le.Uint64(b[32:])}
+}
+
+const sourceAndLossesSize = sourceSize + LossesSize + 1
+
+func (s historyState) appendSourceAndLosses(b []byte) []byte {
+	return append(s.losses.Append(s.source.Append(b)), boolByte(s.thins))
 }
 
 // sourceAndLosses decodes what version 10 adds to a checkpoint.
 func (d *decoder) sourceAndLosses(c *Checkpoint) {
-	if !d.fits(1, sourceSize+LossesSize) {
+	if !d.fits(1, sourceAndLossesSize) {
 		return
 	}
 	source, err := DecodeSource(d.Fixed("source", sourceSize))
 	d.FailIf("source", err != nil || source != Source{} && (source.Version == 0 || c.imports == notImported))
 	l := ReadLosses(d.Fixed("losses", LossesSize))
-	d.FailIf("losses", l.Previous > l.From || l.From > l.To || max(l.To, l.Thinned) > c.Next)
-	c.history.source, c.history.losses = source, l
+	d.FailIf("losses", l.Previous > l.From || l.From > l.To || max(l.To, l.Thinned) > c.Next || (l.Thinned > 0) != (l.ThinnedAt > 0))
+	thins := d.Uint8("thins")
+	d.FailIf("thins", thins > 1)
+	c.history.source, c.history.losses, c.history.thins = source, l, thins == 1
 }

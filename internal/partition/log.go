@@ -31,7 +31,7 @@ func (l *messageLog) append(b segment.Batch) {
 }
 
 // appendRewritten is segment.Rewriter.Append. A replacement gets the age of its newest input.
-func (l *messageLog) appendRewritten(edition uint64, b segment.Batch) (ok bool) {
+func (l *messageLog) appendRewritten(edition uint64, b segment.Batch) (swapped, ok bool) {
 	var newest agedSegment
 	if i := l.store.Find(batch.Batch(b.Body).BaseOffset() + uint64(batch.Batch(b.Body).MessageCount()) - 1); i < l.store.Len() {
 		newest = l.at(i)
@@ -45,7 +45,7 @@ func (l *messageLog) appendRewritten(edition uint64, b segment.Batch) (ok bool) 
 		}
 		l.ages = slices.Replace(l.ages, swap.From, swap.To, a)
 	}
-	return ok
+	return swap.To > 0, ok
 }
 
 // splits reports whether an offset that is not deleted yet is inside segment i, and compaction has written that segment.

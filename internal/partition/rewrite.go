@@ -22,7 +22,7 @@ const RewriteInputsMax = 1024
 //	  0     8  generation
 //	  8     8  base        first offset of the first input
 //	 16        inputs, 16 bytes each: last offset u64, edition u64
-//	           only from level 5 on, if retention has released the inputs and the pass thins them: u8, 1
+//	           only from level 5 on, if retention has released the inputs and the run thins them: u8, 1
 type Rewrite struct {
 	Generation, Base uint64
 	Inputs           []segment.Input
@@ -61,14 +61,14 @@ func DecodeRewrite(b []byte) (Rewrite, error) {
 }
 
 func (m *Machine) applyRewrite(e *Entry) Result {
-	switch r, w := decoded(m, e, DecodeRewrite), m.log.store.Rewriter(); {
+	r, w := decoded(m, e, DecodeRewrite), m.log.store.Rewriter()
+	switch {
 	case len(r.Inputs) == 0:
 		w.Abandon(e.Op)
 	case !m.raised() || r.Generation != m.Generation() || !w.Begin(e.Op, r.Base, r.Inputs):
 		return Result{Code: CodeOutdated}
-	case r.Thins: // It precedes the swap, so whoever finds the holes can also find this.
-		m.history.losses.Thinned = max(m.history.losses.Thinned, r.Inputs[len(r.Inputs)-1].Last+1)
 	}
+	m.history.thins = r.Thins
 	return Result{}
 }
 
@@ -78,8 +78,13 @@ func (m *Machine) applyRewritten(e *Entry) Result {
 	if len(b) < batch.HeaderSize || b.Length() != uint64(len(b)) || b.MessageCount() == 0 || b.Messages() > b.MessageCount() || b.PartitionID() != uint64(m.partition) {
 		panic(fmt.Sprintf("partition: group %d: op %d: a body of %d bytes is not a record of this partition", m.group, e.Op, len(b)))
 	}
-	if !m.log.appendRewritten(e.Offset, e.Batch()) {
+	switch swapped, ok := m.log.appendRewritten(e.Offset, e.Batch()); {
+	case !ok:
 		return Result{Code: CodeOutdated}
+	case swapped && m.history.thins:
+		l := &m.history.losses
+		l.Thinned = max(l.Thinned, b.BaseOffset()+uint64(b.MessageCount()))
+		l.ThinnedAt, m.history.thins = max(l.ThinnedAt+1, e.Timestamp), false
 	}
 	return Result{}
 }

@@ -273,3 +273,32 @@ func TestCompactedCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyItsSwapRecordsAThinning(t *testing.T) {
+	r := rewriteRig(t, newDisk())
+	begin := func(thins bool, base uint64, in segment.Input) uint64 {
+		return r.mustApply(Entry{Operation: OpRewrite, Body: Rewrite{Base: base, Inputs: []segment.Input{in}, Thins: thins}.Append(nil)})
+	}
+	want := func(when string, l Losses) {
+		t.Helper()
+		if got := r.m.Stats().Snapshot().Losses; got != l {
+			t.Fatalf("%s the losses are %+v, want %+v", when, got, l)
+		}
+	}
+	begin(true, 8, segment.Input{Last: 11})
+	r.mustApply(r.rewritten(begin(false, 8, segment.Input{Last: 11}), 8, 12))
+	want("after compaction has replaced an abandoned thinning", Losses{})
+
+	edition := begin(true, 4, segment.Input{Last: 7})
+	r.mustApply(r.rewritten(edition, 4, 6))
+	r.must(r.save())
+	r.must(r.reopen(r.cfg.Disk))
+	want("before the swap", Losses{})
+	swap := r.rewritten(edition, 6, 8)
+	swap.Timestamp = r.time
+	r.mustApply(swap)
+	want("after a swap that has outlasted a restart", Losses{Thinned: 8, ThinnedAt: swap.Timestamp})
+
+	r.mustApply(r.rewritten(begin(true, 0, segment.Input{Last: 3}), 0, 4))
+	want("after a swap below that, without a later time,", Losses{Thinned: 8, ThinnedAt: swap.Timestamp + 1})
+}

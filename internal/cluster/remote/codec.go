@@ -116,8 +116,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	136     8  purged    the generation that the last purge of any messages has ended
 //	144     8  end       of that generation; 0 if the replica knows of no such purge
 //	152     4  length    of the body, which follows
-//	156    32  losses    only with flag 8, and counted in the length: the end of the gap before the last, the start and end of the last,
-//	                     and the end of thinning
+//	156    40  losses    only with flag 8, and counted in the length: the end of the gap before the last, the start and end of the last,
+//	                     the end of thinning, and its last time
 //	       40  tier      only with flag 16, and counted in the length: the bytes that are uploaded, cold, and sealed but not uploaded;
 //	                     the offsets after the last uploaded and the last cold segment
 //

@@ -105,11 +105,11 @@ func TestGoldenResults(t *testing.T) {
 	}
 }
 
-var goldenGap = "02 0f" + goldenStats[5:] + "28000000 0100000000000000 0200000000000000 0300000000000000 0500000000000000 0400000000000000"
+var goldenGap = "02 0f" + goldenStats[5:] + "30000000 0100000000000000 0200000000000000 0300000000000000 0500000000000000 0600000000000000 0400000000000000"
 
 func TestGoldenGap(t *testing.T) {
 	r, _, err := cutResult(unhex(t, goldenGap), backend.ReadOffset)
-	if err != nil || r.Stats.Losses != (partition.Losses{Previous: 1, From: 2, To: 3, Thinned: 5}) || r.Stored != 4 {
+	if err != nil || r.Stats.Losses != (partition.Losses{Previous: 1, From: 2, To: 3, Thinned: 5, ThinnedAt: 6}) || r.Stored != 4 {
 		t.Errorf("decoded as %+v, %v", r, err)
 	}
 }

@@ -114,8 +114,10 @@ func (f *fetcher) take(ctx context.Context, c *partitionCopy, got *source.Fetche
 			return nil
 		}
 	}
-	if !c.hasBegun() { // It does not miss what was gone before it began.
-		c.Source.Thinned = got.Thinned - min(got.Thinned, c.base)
+	if !c.hasBegun() && c.Source.ThinnedAt != got.ThinnedAt { // It does not miss what was gone before it began.
+		if c.Source.ThinnedAt = got.ThinnedAt; got.Thinned > end { // These records may be older than that time, and the next are not.
+			return nil
+		}
 	}
 	if !c.hasBegun() || c.Next == c.Source.Start { // It has no value whose tombstone it could miss.
 		c.freshness = freshness{at: micros(f.asked), retention: c.rules.Load().tombstoneRetention}
@@ -132,7 +134,7 @@ func (f *fetcher) passDeleted(ctx context.Context, c *partitionCopy, first uint6
 	case !c.hasBegun():
 		c.Next = first - c.base
 		return nil
-	case c.accepted == nil || c.accepted.Reason != mirrors.Expired || c.accepted.Offset != c.base+c.Next:
+	case !c.mayPassExpired(first):
 		stop := mirrors.Stop{Reason: mirrors.Expired, To: first}
 		if c.rules.Load().repartition {
 			stop.AcceptedAt = micros(f.asked)
@@ -170,15 +172,8 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 			return f.halt(ctx, c, c.unreadable(err))
 		case len(run.Batches) == 0:
 			return nil
-		case run.Holes && c.base+run.Next > got.Stable: // No checksum covers the offset of a batch.
-			return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", c.base+run.Next, got.Stable)
 		case run.Holes:
-			if err := f.checkThinning(ctx, c, got.Thinned); err != nil || c.stop != nil {
-				return err
-			}
-		}
-		if run.Holes && !wasEmpty {
-			if err := f.checkTombstones(ctx, c, got.Stable); err != nil || c.stop != nil {
+			if err := f.checkHoles(ctx, c, got, c.base+run.Next, wasEmpty); err != nil || c.stop != nil {
 				return err
 			}
 		}
@@ -198,18 +193,35 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 	return nil
 }
 
+// checkHoles stops a copy that must not pass the absent offsets between its end and another.
+func (f *fetcher) checkHoles(ctx context.Context, c *partitionCopy, got *source.Fetched, to uint64, wasEmpty bool) error {
+	if to > got.Stable { // No checksum covers the offset of a batch.
+		return fmt.Errorf("the source has sent a batch that ends at offset %d, beyond its own end at %d; if that lasts, check its disk", to, got.Stable)
+	}
+	if err := f.checkThinning(ctx, c, got); err != nil || c.stop != nil || wasEmpty {
+		return err
+	}
+	return f.checkTombstones(ctx, c, got.Stable)
+}
+
 // checkThinning stops a copy whose next records retention may have removed at the source. While a queue there pins an old message,
 // the first offset does not show that.
-func (f *fetcher) checkThinning(ctx context.Context, c *partitionCopy, thinned uint64) error {
-	if thinned <= c.base+max(c.Next, c.Source.Thinned) {
+func (f *fetcher) checkThinning(ctx context.Context, c *partitionCopy, got *source.Fetched) error {
+	if got.Thinned <= c.base+c.Next || got.ThinnedAt <= c.Source.ThinnedAt {
 		return nil
 	}
-	// As with deleted offsets, the acceptance covers what the source has removed since the stop, or no administrator would be quick enough.
-	if a := c.accepted; a == nil || a.Reason != mirrors.Expired || a.Offset != c.base+c.Next && a.To < thinned {
-		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: thinned})
+	if !c.mayPassExpired(got.Thinned) {
+		return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Expired, To: got.Thinned})
 	}
-	c.Source.Thinned = thinned - c.base
+	c.Source.ThinnedAt = got.ThinnedAt
 	return f.store(ctx, c, c.position().Epoch)
+}
+
+// mayPassExpired reports whether an administrator has accepted the loss of the records from the end of the copy up to an offset.
+// While the copy has not moved, that covers what the source has removed since the stop, or nobody would be quick enough.
+func (c *partitionCopy) mayPassExpired(to uint64) bool {
+	a := c.accepted
+	return a != nil && a.Reason == mirrors.Expired && (a.Offset == c.base+c.Next || to <= a.To)
 }
 
 // unreadable returns the stop for a batch that cannot be copied. If that replaces a doubt or an accepted loss, it has an offset in
@@ -297,7 +309,7 @@ func (f *fetcher) halt(ctx context.Context, c *partitionCopy, stop mirrors.Stop)
 func (f *fetcher) store(ctx context.Context, c *partitionCopy, epoch int64) error {
 	next := partition.Source{
 		Version: c.Source.Version + 1, Epoch: epoch, Current: c.freshness.at, TombstoneRetention: c.freshness.retention, Start: c.Source.Start, End: c.sourceEnd,
-		Thinned: c.Source.Thinned,
+		ThinnedAt: c.Source.ThinnedAt,
 	}
 	req := partition.ImportRequest{Group: c.group, After: c.Next, SourceVersion: c.Source.Version, Source: &next}
 	if !c.hasBegun() {

@@ -9,6 +9,7 @@ import (
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition"
+	"galgo/internal/protocol/kafka/records"
 	"galgo/internal/sys/clock"
 )
 
@@ -65,6 +66,41 @@ func TestAnUnreadableBatchErasesNoDoubt(t *testing.T) {
 		c := partitionCopy{accepted: accepted}
 		if stop := c.unreadable(context.Canceled); (stop.To > 0) != (accepted != nil) {
 			t.Errorf("after %+v the stop is %+v", accepted, stop)
+		}
+	}
+}
+
+type holdingEngine struct{ acceptingEngine }
+
+func (holdingEngine) HoldFrom(_, _ uint64) {}
+
+func TestACopyStopsForEachThinningAfterItsFirstRecords(t *testing.T) {
+	type response struct{ record, thinned, at uint64 }
+	for name, test := range map[string]struct {
+		responses []response
+		next      uint64
+		stops     bool
+	}{
+		"before the copy":              {[]response{{2, 8, 1}, {2, 8, 1}, {5, 8, 1}}, 6, false},
+		"again, after pins have gone":  {[]response{{2, 8, 1}, {2, 8, 1}, {7, 8, 2}}, 3, true},
+		"between a read and its time":  {[]response{{2, 8, 2}, {7, 8, 2}, {7, 8, 2}}, 8, false},
+		"unknown to a lagging replica": {[]response{{2, 8, 2}, {2, 8, 2}, {5, 8, 1}}, 6, false},
+		"only behind the copy":         {[]response{{2, 0, 0}, {5, 3, 1}}, 6, false},
+		"ahead of the copy":            {[]response{{2, 0, 0}, {5, 4, 1}}, 3, true},
+	} {
+		o := Options{Mirror: new(mirrors.Mirror), Clock: clock.System{}, Local: holdingEngine{}, Random: func() uint64 { return 1 }, Count: func(int) {}, BatchMax: 1 << 20}
+		f := fetcher{Importer: New(o), asked: time.Now(), retentions: map[string]uint64{"": galgo.Never}}
+		c := partitionCopy{accepted: &mirrors.Stop{Reason: mirrors.Unverified, To: 9}}
+		c.rules.Store(&topicRules{tombstoneRetention: galgo.Never})
+		c.valid.Store(true)
+		for i, r := range test.responses {
+			got := source.Fetched{Stable: 9, Thinned: r.thinned, ThinnedAt: r.at, Records: records.AppendPlain(nil, int64(r.record), []records.Plain{{Value: []byte("v"), Time: 5}})}
+			if err := f.take(t.Context(), &c, &got, nil); err != nil || i == 0 && c.hasBegun() != (r.at == 0) {
+				t.Errorf("%s: after response %d the copy has the version %d: %v", name, i, c.Source.Version, err)
+			}
+		}
+		if c.Next != test.next || (c.stop != nil) != test.stops || test.stops && c.stop.Reason != mirrors.Expired {
+			t.Errorf("%s: the copy ends at offset %d with the stop %+v", name, c.Next, c.stop)
 		}
 	}
 }

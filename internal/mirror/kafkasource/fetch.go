@@ -160,7 +160,7 @@ func (p *part) compareGaps(tags *kmsg.Tags) (epoch int64, _ error) {
 	if !ok {
 		return 0, fmt.Errorf("%w: a restore, a recovery or a crash has left a gap that the copy up to offset %d does not have", source.ErrTruncated, p.Offset)
 	}
-	p.fetched.Thinned = field.Thinned
+	p.fetched.Thinned, p.fetched.ThinnedAt = field.Thinned, field.ThinnedAt
 	return epoch, nil
 }
 

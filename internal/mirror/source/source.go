@@ -174,8 +174,9 @@ type Fetched struct {
 	Err error
 	// First is the first offset. If it is above the position, that is no error, and Records and Stable mean nothing.
 	First, Stable uint64
-	// Thinned is the offset below which retention may have removed records, although First is lower; see gaps.Field.
-	Thinned uint64
+	// Thinned is the offset below which retention may have removed records, although First is lower. ThinnedAt rises each time
+	// that it does. Both may be newer than Records; see gaps.Field.
+	Thinned, ThinnedAt uint64
 	// Epoch is NoEpoch if the batches have their own.
 	Epoch   int64
 	Records []byte // record batches; the first may begin below the position, and the last may be cut off

@@ -83,7 +83,7 @@ func (m *Marker) joinable(segments []input) (n int, size uint64) {
 
 // Begin returns the operation that starts the run.
 func (r *Run) Begin() partition.Rewrite {
-	begin := partition.Rewrite{Generation: r.reader.generation, Base: r.inputs[0].Base, Thins: r.marker.work.Thins}
+	begin := partition.Rewrite{Generation: r.reader.generation, Base: r.inputs[0].Base, Thins: r.marker.work.Thins && r.Removed() > 0}
 	for _, in := range r.inputs {
 		begin.Inputs = append(begin.Inputs, segment.Input{Last: in.Last, Edition: in.Edition})
 	}

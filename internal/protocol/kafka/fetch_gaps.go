@@ -47,10 +47,10 @@ func (f *fetching) findGaps() {
 }
 
 // gapsOf returns nil unless this node has statistics that are as new as the read. A gap comes with a batch, so their ends show that.
-// Thinning moves no end, so a response with records always takes new ones.
+// Thinning moves no end, so a response with records always takes new ones, from where it has read the records.
 func (f *fetching) gapsOf(p *fetched) *gaps.Field {
 	covers := func(l *partitionLog) bool {
-		return l.Group() == p.log.Group() && l.Base() == p.log.Base() && !l.Stats.Unknown &&
+		return l.Group() == p.log.Group() && l.Base() == p.log.Base() && !l.Stats.Unknown && l.Stats.Remote == p.log.Stats.Remote &&
 			l.Stats.Generation == l.Partition().PurgeGeneration && int64(l.Stats.HighWatermark()) >= p.has.high
 	}
 	l := &p.log
@@ -60,13 +60,15 @@ func (f *fetching) gapsOf(p *fetched) *gaps.Field {
 			return nil
 		}
 	}
-	field := lossesOf(l)
+	field := gapsFieldOf(l)
 	// A mirror gets the same records again after a loss.
 	field.Due = f.link.gaps.cover(p) && !f.conn.View().IsMirroredGroup(l.Group())
 	return &field
 }
 
-func lossesOf(l *partitionLog) gaps.Field {
+func gapsFieldOf(l *partitionLog) gaps.Field {
 	base, last := l.Base(), l.Stats.Losses
-	return gaps.Field{Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Thinned: base + last.Thinned}
+	return gaps.Field{
+		Base: base, Previous: base + last.Previous, From: base + last.From, To: base + last.To, Thinned: base + last.Thinned, ThinnedAt: last.ThinnedAt,
+	}
 }

@@ -118,7 +118,7 @@ func addEnd(r *request, name partitionName, op uint64, to *kmsg.ListOffsetsRespo
 	if p == nil || l.Stats.Generation != l.Partition().PurgeGeneration {
 		return 0
 	}
-	end := gaps.End{Gap: lossesOf(&l), Cleaned: base + p.Cleaned, Known: p.Known, Stable: base + p.Stable, Next: base + p.Next}
+	end := gaps.End{Gap: gapsFieldOf(&l), Cleaned: base + p.Cleaned, Known: p.Known, Stable: base + p.Stable, Next: base + p.Next}
 	for _, h := range p.Hidden {
 		end.Hidden = append(end.Hidden, gaps.Range{From: base + h.From, To: base + h.To})
 	}

@@ -22,12 +22,12 @@ type Range = struct{ From, To uint64 }
 // End describes a partition in the response to such a ListOffsets, in Kafka's offsets. The integers are big-endian.
 //
 //	off  size  field
-//	  0    41  gap      as for Fetch
-//	 41     8  cleaned  compaction has read nothing from this offset on
+//	  0    49  gap      as for Fetch
+//	 49     8  cleaned  compaction has read nothing from this offset on
 //	           only if the partition can tell what the op had committed:
-//	 49     8  stable   the first offset of a transaction that it had not, or the high watermark
-//	 57     8  next     the offset after the last record that is neither in such a transaction nor aborted
-//	 65        hidden   their ranges below next, ascending: first and end offset, u64
+//	 57     8  stable   the first offset of a transaction that it had not, or the high watermark
+//	 65     8  next     the offset after the last record that is neither in such a transaction nor aborted
+//	 73        hidden   their ranges below next, ascending: first and end offset, u64
 type End struct {
 	Gap          Field
 	Cleaned      uint64

@@ -7,8 +7,8 @@ import (
 )
 
 func FuzzEnd(f *testing.F) {
-	e := End{Field{1, 2, 3, 4, false, 3}, 5, true, 6, 9, []Range{{7, 8}}}
-	golden := fmt.Sprintf("%016x%016x%016x%016x00%016x%016x%016x%016x%016x%016x", 1, 2, 3, 4, 3, 5, 6, 9, 7, 8)
+	e := End{Field{1, 2, 3, 4, false, 3, 1}, 5, true, 6, 9, []Range{{7, 8}}}
+	golden := fmt.Sprintf("%016x%016x%016x%016x00%016x%016x%016x%016x%016x%016x%016x", 1, 2, 3, 4, 3, 1, 5, 6, 9, 7, 8)
 	if _, err := DecodeEnd(e.Append(nil), 9); err != nil || fmt.Sprintf("%x", e.Append(nil)) != golden {
 		f.Fatalf("%x, %v; want %s", e.Append(nil), err, golden)
 	}

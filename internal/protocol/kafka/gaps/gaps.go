@@ -21,13 +21,14 @@ const Tag uint32 = 0x67617073 // "gaps"
 //	 24     8  to        the offset after it
 //	 32     1  due       1 if the fetched offset is beyond the end, where the next record leaves a gap; else 0
 //	 33     8  thinned   below this offset retention may have removed all records but those that queues have pinned; at least base
+//	 41     8  at        when it last did, in µs, or 0. It may do so again below that offset, when pins have ended
 type Field struct {
 	Base, Previous, From, To uint64
 	Due                      bool
-	Thinned                  uint64
+	Thinned, ThinnedAt       uint64
 }
 
-const fieldSize = 41
+const fieldSize = 49
 
 // Append appends the encoded field to b.
 func (f Field) Append(b []byte) []byte {
@@ -38,7 +39,7 @@ func (f Field) Append(b []byte) []byte {
 	if f.Due {
 		due = 1
 	}
-	return binary.BigEndian.AppendUint64(append(b, due), f.Thinned)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, due), f.Thinned), f.ThinnedAt)
 }
 
 // Decode reads what Append has written.
@@ -47,7 +48,7 @@ func Decode(b []byte) (Field, error) {
 		return Field{}, fmt.Errorf("the gaps of a partition have %d bytes, want %d, of which byte 32 is 0 or 1", len(b), fieldSize)
 	}
 	be := binary.BigEndian
-	f := Field{be.Uint64(b), be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint64(b[24:]), b[32] == 1, be.Uint64(b[33:])}
+	f := Field{be.Uint64(b), be.Uint64(b[8:]), be.Uint64(b[16:]), be.Uint64(b[24:]), b[32] == 1, be.Uint64(b[33:]), be.Uint64(b[41:])}
 	if f.Base > f.Previous || f.Previous > f.From || f.From > f.To || f.Base > f.Thinned || int64(f.To|f.Thinned) < 0 {
 		return Field{}, fmt.Errorf("the gaps of a partition have offsets that do not ascend: %+v", f)
 	}

@@ -24,7 +24,7 @@ func TestACopyContinuesOnlyItsOwnHistory(t *testing.T) {
 		{"two gaps", two, 11, 0, false},
 		{"a lost gap", Field{From: 10, To: 150}, 160, 100, false},
 		{"an empty copy", two, 0, -1, true},
-		{"a purge", Field{1000, 1100, 1110, 1200, false, 1000}, 105, 100, true},
+		{"a purge", Field{1000, 1100, 1110, 1200, false, 1000, 0}, 105, 100, true},
 	} {
 		if epoch, ok := c.field.Continues(c.offset, c.epoch); ok != c.want || epoch != int64(c.field.To) {
 			t.Errorf("%s: epoch %d, %t", c.name, epoch, ok)
@@ -33,8 +33,8 @@ func TestACopyContinuesOnlyItsOwnHistory(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	golden := Field{1, 2, 3, 4, true, 5}.Append(nil)
-	if got := hex.EncodeToString(golden); got != "0000000000000001"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"01"+"0000000000000005" {
+	golden := Field{1, 2, 3, 4, true, 5, 6}.Append(nil)
+	if got := hex.EncodeToString(golden); got != "0000000000000001"+"0000000000000002"+"0000000000000003"+"0000000000000004"+"01"+"0000000000000005"+"0000000000000006" {
 		f.Error(got)
 	}
 	f.Add(golden)
