@@ -177,12 +177,16 @@ func (v *mover) evict(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	marked, err := o.series.IsSuspect(ctx, o.upload)
+	if o.upload != t.Upload {
+		return errOutdated
+	}
+	doubted := t.Residence == partition.Damaged || v.trust.needsRead(t.Upload, t.Leads)
+	if !doubted {
+		doubted, err = o.series.IsSuspect(ctx, o.upload)
+	}
 	switch {
 	case err != nil:
-	case o.upload != t.Upload:
-		err = errOutdated
-	case marked, t.Residence == partition.Damaged, v.trust.needsRead(t.Upload, t.Leads):
+	case doubted:
 		err = v.checkWith(ctx, t, o.repair) // check would ask for the series again, which may be another by now.
 	default:
 		if err = o.find(ctx); isDamage(err) {
