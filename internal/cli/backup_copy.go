@@ -62,10 +62,10 @@ cold data of topics with local_retention.` + storeSettingsHelp,
 			copies, damaged := []copiedBackup{}, []error(nil)
 			t := table{{"Backup", inBytes("Copied")}}
 			for _, m := range chosen {
-				c := copiedBackup{Backup: m.ID}
+				var copied archive.Copied
 				series, err := b.series(ctx, &m, allowUnencrypted)
 				if err == nil {
-					c.Bytes, err = series.Copy(ctx, clock.System{}, &m, withRetries(target), byteProgress(e, "Copying", m.ID))
+					copied, err = series.Copy(ctx, clock.System{}, &m, withRetries(target), byteProgress(e, "Copying", m.ID))
 				}
 				if err != nil {
 					err = fmt.Errorf("copy backup %v from %v to %v: %w", m.ID, b.store, target, err)
@@ -78,8 +78,11 @@ cold data of topics with local_retention.` + storeSettingsHelp,
 					damaged = append(damaged, err)
 					continue
 				}
-				copies = append(copies, c)
-				t.add(c.Backup, sizeCell(c.Bytes))
+				for _, mark := range copied.Marks {
+					e.say("Warning: the upload is replaced, but %v does not allow deleting its mark %s. Delete that, or each copy writes the upload again, and verify reports it.", target, mark)
+				}
+				copies = append(copies, copiedBackup{m.ID, copied.Bytes})
+				t.add(m.ID, sizeCell(copied.Bytes))
 			}
 			return errors.Join(append(damaged, e.print(copies, t))...)
 		},

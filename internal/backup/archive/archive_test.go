@@ -110,7 +110,7 @@ func TestACopyIsABackupAndASecondOneCopiesNoPack(t *testing.T) {
 	store, m, x := writeBackup(t, keys)
 	s := must(Open(ctx, store, testSeries, keys))
 	for _, want := range []uint64{x.Packs()[0].Size, 0} {
-		if copied := must(s.Copy(ctx, clock.System{}, m, target, nil)); copied != want {
+		if copied := must(s.Copy(ctx, clock.System{}, m, target, nil)).Bytes; copied != want {
 			t.Errorf("copied %d bytes, want %d", copied, want)
 		}
 	}

@@ -56,7 +56,7 @@ func TestVerifyAndCopyCoverUploads(t *testing.T) {
 		store, m, x := writeColdBackup(t, keys)
 		s := must(Open(ctx, store, testSeries, keys))
 		for _, want := range []uint64{x.Packs()[0].Size + x.Partitions[1].Bytes(), 0} {
-			if copied := must(s.Copy(ctx, c, m, target, nil)); copied != want {
+			if copied := must(s.Copy(ctx, c, m, target, nil)).Bytes; copied != want {
 				t.Errorf("copied %d bytes, want %d", copied, want)
 			}
 		}
@@ -95,7 +95,7 @@ func TestACopyGoesOnPastADamagedUpload(t *testing.T) {
 		t.Fatalf("the copy has %q: %v", target.Names(), err)
 	}
 	store.SetObject(name, object)
-	if copied := must(s.Copy(ctx, c, m, target, nil)); copied != segment.Size {
+	if copied := must(s.Copy(ctx, c, m, target, nil)).Bytes; copied != segment.Size {
 		t.Errorf("%d bytes were left, want %d", copied, segment.Size)
 	}
 }
@@ -121,8 +121,10 @@ func TestACopyReplacesAnUploadThatIsMarkedInItsTarget(t *testing.T) {
 					t.Errorf("with read=%v, verify finds %v", read, problems)
 				}
 			}
-			must(s.Copy(ctx, c, m, undeletable{target}, nil))
-			if n := must(s.Copy(ctx, c, m, target, nil)); n != segment.Uploaded.Size || problemOf(target, keys) != nil || !slices.Equal(target.Names(), names) {
+			if marks := must(s.Copy(ctx, c, m, undeletable{target}, nil)).Marks; len(marks) != 1 || !slices.Contains(target.Names(), marks[0]) {
+				t.Errorf("a copy that may not delete reports the marks %q", marks)
+			}
+			if n := must(s.Copy(ctx, c, m, target, nil)).Bytes; n != segment.Uploaded.Size || problemOf(target, keys) != nil || !slices.Equal(target.Names(), names) {
 				t.Errorf("after %d bytes the copy has %q: %v", n, target.Names(), problemOf(target, keys))
 			}
 		}

@@ -14,18 +14,26 @@ import (
 // ErrLeftOut means that a copy has all objects of a backup but the damaged ones and the manifest.
 var ErrLeftOut = errors.New("the rest is copied, but is no backup yet")
 
-// Copy copies the objects of a backup that another store lacks or has marked as suspect, and returns the bytes of the packs and
-// uploads among them. It verifies what it reads. The manifest goes last, so an interrupted copy is no backup, and running it
-// again continues it. It goes on past objects that are missing or corrupt, and then returns an ErrLeftOut.
-func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (copied uint64, err error) {
+// Copied is the result of a copy that is complete.
+type Copied struct {
+	Bytes uint64 // of the packs and uploads
+	// Marks names those of replaced uploads that the target did not let it delete. Each copy replaces these uploads again.
+	Marks []string
+}
+
+// Copy copies the objects of a backup that another store lacks or has marked as suspect. It verifies what it reads. The manifest
+// goes last, so an interrupted copy is no backup, and running it again continues it. It goes on past objects that are missing or
+// corrupt, and then returns an ErrLeftOut.
+func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (Copied, error) {
+	var copied uint64
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	target := s.in(to)
 	missing, _, err := target.missingPacks(ctx, x)
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	for _, p := range missing {
 		copied += p.Size
@@ -33,7 +41,7 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	segments, _ := x.neededUploads()
 	lacking, err := s.prepareUploads(ctx, c, m, segments, to)
 	if err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	for _, segment := range lacking {
 		copied += segment.Size
@@ -49,7 +57,7 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	for i, segment := range lacking {
 		group.Go(func() error {
 			defer progress.report(segment.Size, copied)
-			return passDamage(i, s.markIfCorrupt(groupCtx, segment.Upload, s.copyUpload(groupCtx, segment, to)))
+			return passDamage(i, s.markIfCorrupt(groupCtx, segment.Upload, s.copyUpload(groupCtx, &lacking[i], to)))
 		})
 	}
 	for i, p := range missing {
@@ -59,29 +67,39 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 		})
 	}
 	if err := group.Wait(); err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	if err := s.copyObject(ctx, s.blocks(Indexes, m.IndexObject()), indexMax, target); err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	if err := s.copyMarker(ctx, target); err != nil {
-		return 0, err
+		return Copied{}, err
 	}
 	if damaged = withoutNil(damaged); len(damaged) > 1 {
-		return 0, fmt.Errorf("%w, and %d more, which galgo backup verify --read names; %w", damaged[0], len(damaged)-1, ErrLeftOut)
+		return Copied{}, fmt.Errorf("%w, and %d more, which galgo backup verify --read names; %w", damaged[0], len(damaged)-1, ErrLeftOut)
 	} else if len(damaged) == 1 {
-		return 0, fmt.Errorf("%w; %w", damaged[0], ErrLeftOut)
+		return Copied{}, fmt.Errorf("%w; %w", damaged[0], ErrLeftOut)
 	}
-	if err := cmp.Or(target.CheckPacks(ctx, x), firstProblem(s.findUploadsIn(ctx, c, to, segments, nil))); err != nil {
-		return 0, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
+	if err := cmp.Or(target.CheckPacks(ctx, x), s.checkUploadsIn(ctx, c, to, segments)); err != nil {
+		return Copied{}, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
 	}
-	return copied, target.WriteManifest(ctx, m)
+	return Copied{copied, keptMarks(lacking)}, target.WriteManifest(ctx, m)
 }
 
 // lackingUpload is a segment whose upload the target of a copy needs.
 type lackingUpload struct {
 	*partition.SegmentInfo
-	marked bool // as suspect, in the target
+	marked   bool   // as suspect, in the target
+	keptMark string // the name of that mark, if the target refuses to delete it
+}
+
+func keptMarks(uploads []lackingUpload) (names []string) {
+	for _, u := range uploads {
+		if u.keptMark != "" {
+			names = append(names, u.keptMark)
+		}
+	}
+	return names
 }
 
 // prepareUploads gives another store the series from which a backup borrows, and returns the uploads that it lacks.
@@ -98,17 +116,16 @@ func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest,
 			return nil, err
 		}
 	}
-	marked := make([]bool, len(segments))
-	problems, err := s.findUploadsIn(ctx, c, to, segments, marked)
+	problems, marked, err := s.findUploadsIn(ctx, c, to, segments)
 	for i, problem := range problems {
 		if problem != nil || marked[i] {
-			lacking = append(lacking, lackingUpload{segments[i], marked[i]})
+			lacking = append(lacking, lackingUpload{SegmentInfo: segments[i], marked: marked[i]})
 		}
 	}
 	return lacking, err
 }
 
-func (s *Series) copyUpload(ctx context.Context, segment lackingUpload, to objstore.Store) error {
+func (s *Series) copyUpload(ctx context.Context, segment *lackingUpload, to objstore.Store) error {
 	pieces, err := s.Pieces(ctx, segment.SegmentInfo)
 	if err != nil {
 		return err
@@ -127,10 +144,11 @@ func (s *Series) copyUpload(ctx context.Context, segment lackingUpload, to objst
 	if err := from.in(to).WriteMap(ctx, u, m); err != nil || !segment.marked {
 		return err
 	}
-	// The credentials of a second copy may rightly allow no deletion. A mark that stays only makes each copy write the upload again.
+	// The credentials of a second copy may rightly allow no deletion.
 	if err := from.in(to).deleteMark(ctx, u); !errors.Is(err, objstore.ErrRefused) {
 		return err
 	}
+	segment.keptMark = from.suspectName(u)
 	return nil
 }
 

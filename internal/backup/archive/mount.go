@@ -28,7 +28,12 @@ func IsMounted(ctx context.Context, store objstore.Store, series []SeriesID) (bo
 			return true, nil
 		}
 		if id, ok := ParseSeriesID(e.Name); ok && e.Dir && (len(series) == 0 || slices.Contains(series, id)) {
-			switch err := (&Series{store: store, id: id}).checkUse(ctx, len(series) == 0); {
+			s := Series{store: store, id: id}
+			err := s.CheckMarker(ctx) // A write that was under way when the mount went leaves a directory without one.
+			if err == nil && len(series) == 0 {
+				err = s.findOwner(ctx)
+			}
+			switch {
 			case errors.Is(err, objstore.ErrNotFound):
 			case err == nil, IsPermanent(err), errors.Is(err, objstore.ErrRefused):
 				return true, nil
@@ -40,12 +45,8 @@ func IsMounted(ctx context.Context, store objstore.Store, series []SeriesID) (bo
 	return false, nil
 }
 
-// checkUse returns objstore.ErrNotFound for what was written while the mount was away. A write that was under way leaves a
-// directory without a marker, and an attempt that was then refused leaves a marker without an owner.
-func (s *Series) checkUse(ctx context.Context, needsOwner bool) error {
-	if err := s.CheckMarker(ctx); err != nil || !needsOwner {
-		return err
-	}
+// findOwner returns objstore.ErrNotFound for a series without one, as an attempt leaves it that was refused while the mount was away.
+func (s *Series) findOwner(ctx context.Context) error {
 	owners, err := s.List(ctx, Owners)
 	if err == nil && len(owners) == 0 {
 		return objstore.ErrNotFound

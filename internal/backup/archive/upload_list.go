@@ -117,18 +117,17 @@ func (s *Series) in(store objstore.Store) *Series {
 // FindUploads returns for each segment nil, or why the listing of its upload shows that it cannot be read. The uploads may
 // be in any series of the store.
 func (s *Series) FindUploads(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, _ error) {
-	return s.findUploadsIn(ctx, c, s.store, segments, nil)
+	problems, _, err := s.FindSuspects(ctx, c, segments)
+	return problems, err
 }
 
 // FindSuspects is FindUploads, and also says for each segment whether its upload is marked as suspect.
 func (s *Series) FindSuspects(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, marked []bool, err error) {
-	marked = make([]bool, len(segments))
-	problems, err = s.findUploadsIn(ctx, c, s.store, segments, marked)
-	return problems, marked, err
+	return s.findUploadsIn(ctx, c, s.store, segments)
 }
 
-func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo, marked []bool) (problems []error, _ error) {
-	problems = make([]error, len(segments))
+func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo) (problems []error, marked []bool, _ error) {
+	problems, marked = make([]error, len(segments)), make([]bool, len(segments))
 	byDir := make(map[[2]uint64][]int)
 	for i, segment := range segments {
 		dir := [2]uint64{segment.Upload.Series, segment.Upload.Group}
@@ -157,14 +156,12 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 			}
 			for _, i := range byDir[dir] {
 				problems[i] = series.checkListed(segments[i], listed)
-				if marked != nil {
-					_, marked[i] = listed[series.uploadStem(segments[i].Upload)+"."+suspectSuffix]
-				}
+				_, marked[i] = listed[series.uploadStem(segments[i].Upload)+"."+suspectSuffix]
 			}
 			return nil
 		})
 	}
-	return problems, lists.Wait()
+	return problems, marked, lists.Wait()
 }
 
 // checkListed needs no map, because its size gives the number of blocks, and so the size of all pieces.
@@ -197,7 +194,12 @@ func (s *Series) checkListed(segment *partition.SegmentInfo, listed map[string]o
 
 // CheckUploads returns the first problem of FindUploads.
 func (s *Series) CheckUploads(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) error {
-	return firstProblem(s.FindUploads(ctx, c, segments))
+	return s.checkUploadsIn(ctx, c, s.store, segments)
+}
+
+func (s *Series) checkUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo) error {
+	problems, _, err := s.findUploadsIn(ctx, c, store, segments)
+	return firstProblem(problems, err)
 }
 
 // ConfirmUploads is CheckUploads for work that is too costly to fail by an incomplete listing. It reads the uploads that are not

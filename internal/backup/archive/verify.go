@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"galgo/internal/storage/objstore"
@@ -89,6 +90,14 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	return slices.CompactFunc(withoutNil(problems), func(a, b error) bool { return a.Error() == b.Error() }), err
 }
 
+// adviseOnPack adds what the operator has to do about a corrupt pack, because a listing shows no changed byte.
+func adviseOnPack(problem error) error {
+	if !errors.Is(problem, ErrCorrupt) {
+		return problem
+	}
+	return fmt.Errorf("%w; later backups rely on it too, so move it out of the store and run galgo backup create. If this store is a copy, run galgo backup copy instead", problem)
+}
+
 // readPacks reads all extents but those in the missing packs, and returns the first problem of each pack.
 func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing []Pack, progress func(uint64)) (problems []error, err error) {
 	type located struct {
@@ -111,7 +120,7 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing
 		group.Go(func() error {
 			for _, e := range byPack[p] {
 				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
-					found[i] = err
+					found[i] = adviseOnPack(err)
 					break
 				} else if err != nil {
 					return err
