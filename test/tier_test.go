@@ -179,3 +179,28 @@ func TestASingleNodeRepairsFromTheStore(t *testing.T) {
 		v.wantMarks("t", marks)
 	})
 }
+
+func TestEachNodeUploadsWhatItLeads(t *testing.T) {
+	t.Parallel()
+	withTiered(t, 3, false, func(v *tiered) {
+		const partitions = 6
+		t, ctx := v.t, v.t.Context()
+		_, err := v.own.CreateStream(ctx, "s")
+		check(t, err)
+		_, err = v.own.CreateTopic(ctx, loadStream, client.TopicSpec{Name: "t", Partitions: partitions, Options: []galgo.Header{
+			client.TopicOption(galgo.OptionLocalRetention, galgo.StringValue("1s")),
+		}})
+		check(t, err)
+		sealAfter(t, v.kafka(), "s.t", time.Second)
+		for p := range uint32(partitions) {
+			_, err := v.own.SendMessages(ctx, loadStream, loadTopic, galgo.ToPartition(p), messagesOf(1))
+			check(t, err)
+		}
+		v.awaitSizes("t", "all is cold", func(s client.TierSizes) bool { return s.Cold > 0 && s.Local == 0 })
+		status, err := v.own.Admin().Backups(ctx)
+		check(t, err)
+		if len(status.Requests) != len(v.nodes) || slices.ContainsFunc(status.Requests, func(r client.StoreRequests) bool { return r.Puts == 0 || r.Failed > 0 }) {
+			t.Errorf("the requests to the store are %+v, want uploads of each node", status.Requests)
+		}
+	})
+}

@@ -48,6 +48,26 @@ func (q *Query) BackupSettings() (node string, _ BackupSettings) {
 	return cluster.Nodes[cluster.Self].Name, backupSettingsOf(q.Options())
 }
 
+// storeRequestsTimeout is short, because galgo cluster status waits for it, and is needed most when a node hangs.
+const storeRequestsTimeout = 250 * time.Millisecond
+
+// StoreRequests returns the counts of the nodes that respond. It checks no permission.
+func (q *Query) StoreRequests() (all []adminapi.StoreRequests) {
+	cluster, request := q.conn.Cluster(), &reportRequest{Requests: true}
+	for i, response := range q.requestReports(request, cluster, storeRequestsTimeout) {
+		var r report
+		if i == cluster.Self {
+			r = q.conn.broker.report(request)
+		} else if len(response) == 0 || json.Unmarshal(<-response, &r) != nil {
+			continue
+		}
+		if r.Requests != nil {
+			all = append(all, *r.Requests)
+		}
+	}
+	return all
+}
+
 // findSeriesTimeout limits the look of one node at its store.
 const findSeriesTimeout = 3 * time.Second
 

@@ -42,19 +42,21 @@ type reportRequest struct {
 	Tolerated   bool                         `json:"tolerated,omitempty"`
 	Backups     bool                         `json:"backups,omitempty"`
 	FindSeries  uint64                       `json:"find_series,omitempty"`
+	Requests    bool                         `json:"store_requests,omitempty"`
 }
 
 // report is the response, as JSON. A list has one row more than the page, if there are more.
 type report struct {
-	Connections   []reportedConnection `json:"connections,omitempty"`
-	Audit         []reportedRecord     `json:"audit,omitempty"`
-	AuditDisabled bool                 `json:"audit_disabled,omitempty"`
-	AuditSince    uint64               `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
-	Load          *Load                `json:"load,omitempty"`
-	Tolerated     []access.Tolerated   `json:"tolerated,omitempty"`
-	HasTolerated  bool                 `json:"has_tolerated,omitempty"` // an earlier release ignores that request
-	Backups       *BackupSettings      `json:"backups,omitempty"`
-	SeriesFailure string               `json:"series_failure,omitempty"`
+	Connections   []reportedConnection    `json:"connections,omitempty"`
+	Audit         []reportedRecord        `json:"audit,omitempty"`
+	AuditDisabled bool                    `json:"audit_disabled,omitempty"`
+	AuditSince    uint64                  `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
+	Load          *Load                   `json:"load,omitempty"`
+	Tolerated     []access.Tolerated      `json:"tolerated,omitempty"`
+	HasTolerated  bool                    `json:"has_tolerated,omitempty"` // an earlier release ignores that request
+	Backups       *BackupSettings         `json:"backups,omitempty"`
+	SeriesFailure string                  `json:"series_failure,omitempty"`
+	Requests      *adminapi.StoreRequests `json:"store_requests,omitempty"`
 }
 
 // Report serves what another node has sent through Options.RequestReport. It returns nil for a malformed request.
@@ -94,6 +96,10 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	}
 	if r.Backups {
 		out.Backups = new(backupSettingsOf(&b.options))
+	}
+	if r.Requests && b.options.StoreRequests != nil {
+		out.Requests = new(b.options.StoreRequests())
+		out.Requests.Node = node
 	}
 	return out
 }

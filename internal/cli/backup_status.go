@@ -74,6 +74,9 @@ func backupStatusTable(s *client.BackupStatus) table {
 		t.add(inBytes("Size"), sizeCell(newest.Bytes))
 	}
 	addTier(&t, s.Tier)
+	for _, r := range s.Requests {
+		t.add("Requests of "+r.Node, fmt.Sprintf("%d get, %d put, %d list and %d delete since its start; %d failed", r.Gets, r.Puts, r.Lists, r.Deletes, r.Failed))
+	}
 	if r := s.Running; r != nil {
 		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, human.DateOfTime(r.StartedAt), human.Progress(r.BytesDone, r.BytesTotal)))
 	}

@@ -48,6 +48,7 @@ func TestLocalRetentionInBothSpellings(t *testing.T) {
 	r.expect("topic create shop.years --local-retention 9y,1GB", ExitOK)
 	r.expect("topic get shop.years --output words", ExitOK, "local_retention 9y,1GB")
 	r.expect("backup create", ExitOK)
+	r.expect("backup status", ExitOK, "Requests of ", "delete since its start; 0 failed", "one copy")
 	r.expect("stream delete shop --yes", ExitOK)
 	r.expect("backup status", ExitOK, "Create any topic")
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
 	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
@@ -46,6 +47,15 @@ func newColdTier(n *Node) (_ *coldTier, err error) {
 		Produced: n.engine.Replicas().Background().Produced,
 	})
 	return t, nil
+}
+
+func (t *coldTier) countRequests() adminapi.StoreRequests {
+	c := t.requests
+	r := adminapi.StoreRequests{Gets: c.Get.Requests.Load(), Puts: c.Put.Requests.Load(), Lists: c.List.Requests.Load(), Deletes: c.Delete.Requests.Load()}
+	for _, counter := range c.All() {
+		r.Failed += counter.Errors.Load()
+	}
+	return r
 }
 
 func (t *coldTier) suspect(u partition.Upload, _ error) {

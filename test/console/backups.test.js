@@ -57,3 +57,15 @@ test('a backup is made and pinned, a restore is cancelled, and another one waits
   await tab.click('Cancel the restore');
   await tab.sees('state cancelled');
 });
+
+test('the cold tier shows its sizes, its single copy and the requests to the store', async (t) => {
+  const at = await startServer();
+  t.after(() => at.kill());
+  await at.kill();
+  await at.start(`store.url = "file://${at.directory}/backups"`);
+  await at.topic('shop', 'history', 1, { local_retention: '7d' });
+  const tab = await visit(t, '#/streams/shop/topics/history', { at });
+  await tab.sees('Cold data has one copy');
+  await tab.follow('Backups');
+  await tab.sees(/cold 0 B .*one copy.* Requests since the start of Get Put List Delete Failed \S+ \d/i);
+});

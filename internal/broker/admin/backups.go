@@ -34,7 +34,9 @@ func (c Caller) getBackups(adminapi.None) (adminapi.BackupStatus, error) {
 			Bytes: k.Bytes, Uploaded: k.Uploaded, Pinned: k.Pinned, Partial: k.Partial,
 		}
 	}
-	s.Tier = c.TierOfAll()
+	if s.Tier = c.TierOfAll(); s.Tier != nil {
+		s.Requests = c.StoreRequests()
+	}
 	if records.Running {
 		s.Running = &adminapi.BackupAttempt{Number: records.Last, StartedAt: adminapi.TimeOf(records.Started), BytesDone: records.Done, BytesTotal: records.Total}
 	}

@@ -124,7 +124,10 @@ export {};
  * @property {{number: number, started_at: string, bytes_done: number, bytes_total: number}} [running]
  * @property {{number: number, time: string, reason: string}} [failure]
  * @property {Backup[]} backups
+ * @property {{local_bytes: number, cold_bytes: number, backlog_bytes: number}} [tier]
+ * @property {StoreRequests[]} [requests]
  */
+/** @typedef {{node: string, gets: number, puts: number, lists: number, deletes: number, failed: number}} StoreRequests */
 /**
  * @typedef {object} Restore
  * @property {'creating' | 'importing' | 'done' | 'removing' | 'failed' | 'cancelled'} phase

@@ -1,6 +1,6 @@
 // @ts-check
 // The backups that the cluster keeps, and its running or last restore.
-/** @import {Backup, Backups, Column, PageProps, Restore, Restores} from '../api/types.js' */
+/** @import {Backup, Backups, Column, PageProps, Restore, Restores, StoreRequests} from '../api/types.js' */
 import { backupStatus, restoreStatus } from '../api/backups.js';
 import { useData, useTicks } from '../api/changes.js';
 import { CancelRestore, CreateBackup, PinBackup, ResumeRetention } from '../dialogs/backups.js';
@@ -12,6 +12,7 @@ import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Facts, Figure, Heading } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
+import { Tier } from '../ui/tier.js';
 
 const kinds = ['metadata', 'tick'];
 const right = 'manage_servers';
@@ -58,6 +59,16 @@ function Trouble({ data: { unavailable, failure } }) {
   if (!failure) return undefined;
   return html`<${Notice} tone="critical" title="Backup ${failure.number} failed at ${toSeconds(failure.time)}">${sentence(failure.reason)}<//>`;
 }
+
+/** @type {Column<StoreRequests>[]} */
+const requestColumns = [
+  ['Requests since the start of', (r) => label(r.node)],
+  ['Get', (r) => number(r.gets), 'num'],
+  ['Put', (r) => number(r.puts), 'num'],
+  ['List', (r) => number(r.lists), 'num wide'],
+  ['Delete', (r) => number(r.deletes), 'num wide'],
+  ['Failed', (r) => number(r.failed), 'num'],
+];
 
 /** @param {Restore} restore */
 function selection({ stream, topic, as_stream, as_topic }) {
@@ -112,6 +123,7 @@ function Status({ may }) {
     <${Trouble} data=${data} />
     ${data.store && html`<${Summary} data=${data} />`}
     <${Loaded} result=${restores}>${restoring}<//>
+    <${Tier} sizes=${data.tier}><${Table} columns=${requestColumns} rows=${data.requests ?? []} /><//>
     <${Card} title="Kept backups" tools=${html`<${ShowCommand} action=${backupStatus} />`}>
       <${Table} columns=${columns(may)} rows=${[...data.backups].reverse()} empty="There is no backup yet." />
     <//>`;

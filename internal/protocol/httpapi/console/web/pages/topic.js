@@ -14,6 +14,7 @@ import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Facts, Heading, Links } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { RowLink, Table } from '../ui/table.js';
+import { Tier } from '../ui/tier.js';
 import { GroupList } from './groups.js';
 import { SchemasOfTopic } from './schemas.js';
 
@@ -47,22 +48,6 @@ function Compaction({ topic: { compaction, partitions = [] } }) {
     <${Card} title="Compaction">
       <div class="padded"><${Facts} pairs=${facts} /></div>
       ${partitions.length > 1 && html`<${Table} columns=${columns} rows=${partitions} />`}
-    <//>`;
-}
-
-function Tier({ topic: { tier } }) {
-  if (!tier) return null;
-  const facts = [
-    ['local', size(tier.local_bytes)],
-    ['cold', size(tier.cold_bytes)],
-    ['waiting for upload', size(tier.backlog_bytes)],
-  ];
-  return html`
-    <${Card} title="Cold tier">
-      <div class="padded">
-        <${Facts} pairs=${facts} />
-        <p class="dim">Cold data has one copy, which the backups share. For a second, run <code>galgo backup copy</code>.</p>
-      </div>
     <//>`;
 }
 
@@ -106,7 +91,7 @@ function Details({ topic }) {
           <${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." />
         <//>
         <${Compaction} topic=${topic} />
-        <${Tier} topic=${topic} />
+        <${Tier} sizes=${topic.tier} />
       </div>
       <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />${change('Change…', ChangeOptions)}`}>
         <div class="padded"><${Facts} pairs=${facts} /></div>
