@@ -43,7 +43,7 @@ LESS_GC = GOGC=400
 GO_TEST = $(GO) test -json -p $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2) -ldflags=-s -vet=off -count 1 -timeout 30m
 # Go links a test again for each run, unless its binary is kept. For that the packages need distinct names, which a pattern may lack.
 keeping_binaries = $(if $(findstring ...,$(1))$(findstring cmd/,$(1)),,-o bin/tests/) $(1)
-SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -shortened '$(TEST_SHORTENED)' -left-out '$(LEFT_OUT)' --
+SUMMARIZE = $(LESS_GC) $(GO) run ./test/runner -skips '$(TEST_SKIPS)' -left-out '$(LEFT_OUT)' --
 
 # Prints nothing in a copy without history, even if the copy is inside another repository.
 git = $(if $(wildcard .git),$(shell TZ=UTC git -c log.showSignature=false $(1) 2>/dev/null))
@@ -63,7 +63,8 @@ STAMP = -X $(MODULE)/internal/cli.Version=$(VERSION) -X $(MODULE)/internal/cli.C
 TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) $(GO)
 
-# The race detector runs on all packages but these. They are single-threaded, or start whole clusters and would be too slow.
+RACE_PACKAGES ?= ./client/... ./internal/...
+# The race detector runs on all of them but these. They are single-threaded, or start whole clusters and would be too slow.
 NO_RACE := sim engine vsr metadata partition$$ verify batch codec config tidy wire classic records coordinator \
 	wal segment snapshot superblock layout cipher
 # The tests of these run on one goroutine too, or nearly. RACE_FLAGS=-short leaves them out.
@@ -129,7 +130,7 @@ test-bench: ## tests of the module bench
 # The race detector needs cgo; the binary does not.
 .PHONY: race
 race: ## tests of the concurrent packages and the commands under the race detector
-	set -e; packages=$$($(GO) list ./client/... ./internal/...); \
+	set -e; packages=$$($(GO) list $(RACE_PACKAGES)); \
 		$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race $(RACE_FLAGS) $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
 	$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race -run BesideWrites ./internal/storage/wal
 

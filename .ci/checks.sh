@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # What .ci/run checks. The check NAME is the function check_NAME. Those that are cheap or often fail come first.
 
-expensive=(bench openapi console chart upgrade kafka-clients iggy-clients packages mutations)
-gate_checks=(format build lint tests race "${expensive[@]}")
+expensive=(long race bench openapi console chart upgrade kafka-clients iggy-clients packages mutations)
+gate_checks=(format build lint tests "${expensive[@]}")
 all_checks=("${gate_checks[@]}" chaos ports)
 # --key runs a part of each of these.
 sampled=(kafka-clients iggy-clients mutations)
@@ -10,6 +10,8 @@ sampled=(kafka-clients iggy-clients mutations)
 # The inputs of the expensive checks, as pathspecs of git: their own files, and the code that only they test from outside.
 # A change further down could fail them too. The tests cover that code in each run, and --all runs everything.
 declare -A inputs=(
+	[long]='*.go client cmd internal test/clients test/gate test/packages test/runner'
+	[race]='client internal'
 	[bench]='bench client/*.go'
 	[openapi]='test/openapi internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
 	[console]='test/console internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
@@ -46,21 +48,38 @@ check_lint() { make vet staticcheck api console-lint console-types; }
 # These tests start Kubernetes' API server, or pods.
 chart_tests='^Test(Chart|Pods)'
 
-# The README's command, and then in full the tests that it has left out, skipped or shortened.
+# A change anywhere can fail the tests of these, so each run has them in full. The first mostly waits, and the second computes.
+whole_system=(./test ./internal/sim)
+
+# The README's command, and the short tests of the packages that it leaves out. With --all, check_long has those tests.
 check_tests() {
-	if $all; then
-		run_go_tests -skip "$chart_tests" ./test ./internal/sim ./...
-		return
+	if ! $all; then
+		local left_out
+		left_out=$(make -s long-packages | tr ' ' '\n' | without_whole_system)
+		# With -short, rapid runs a fifth of its 100 checks and half of its 30 steps, and does not say so.
+		RAPID_CHECKS=500 RAPID_STEPS=60 make test
+		RAPID_CHECKS=500 RAPID_STEPS=60 make test TESTS="${left_out//$'\n'/ }"
 	fi
-	# With -short, rapid runs a fifth of its 100 checks and half of its 30 steps, and does not say so.
-	RAPID_CHECKS=500 RAPID_STEPS=60 TEST_SHORTENED=$work/shortened make test
-	local shortened left_out
-	left_out=$(make -s long-packages)
-	read -ra left_out <<<"$left_out"
-	# The tests of real processes mostly wait and the others compute, so they share one run, although that repeats the short ones.
-	run_go_tests -skip "$chart_tests" ./test "${left_out[@]}"
-	mapfile -t shortened < <(grep -v '^[^-].*/test$' "$work/shortened")
-	run_go_tests "${shortened[@]}"
+	run_go_tests -skip "$chart_tests" "${whole_system[@]}"
+}
+
+without_whole_system() { grep -Fvx "$(go list -find "${whole_system[@]}")" || [ $? = 1 ]; }
+
+# Prints patterns for the areas, such as internal/broker, in which the inputs of a check have changed. Fails if all must run.
+changed_areas() {
+	local changed area
+	! $all && [ ${#named[@]} = 0 ] && changed=$(changed_own_inputs "$1") || return
+	sed -E 's#^[^/]*$#.#; s#^(internal/[^/]+|test/[^/]+|[^/]+)/.*#./\1/...#' <<<"$changed" | sort -u | while read -r area; do
+		if [ -d "${area%/...}" ]; then echo "$area"; fi
+	done
+}
+
+check_long() {
+	local areas packages
+	areas=$(changed_areas long) || areas=./...
+	mapfile -t areas <<<"${areas:-.}"
+	packages=$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "${areas[@]}" | without_whole_system)
+	if [ -n "$packages" ]; then make test-all TESTS="${packages//$'\n'/ }"; fi
 }
 
 run_go_tests() {
@@ -68,7 +87,17 @@ run_go_tests() {
 	make test-all TESTS="${quoted//\$/\$\$}"
 }
 
-check_race() { if $all; then make race; else make race RACE_FLAGS=-short; fi; }
+# Most races show only in a whole node, so the tests of Kafka's protocol run after a change in any area.
+check_race() {
+	local areas
+	if $all; then
+		make race
+	elif areas=$(changed_areas race); then
+		make race RACE_FLAGS=-short RACE_PACKAGES="./internal/protocol/kafka/integration ${areas//$'\n'/ }"
+	else
+		make race RACE_FLAGS=-short
+	fi
+}
 
 check_bench() { make staticcheck-bench test-bench; }
 

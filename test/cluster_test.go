@@ -153,7 +153,7 @@ func TestPrimaryKilledAgainAndAgain(t *testing.T) {
 	f, admin, l := underLoad(t, 3)
 	creator := f.dial(1)
 	l.wg.Go(func() { l.createStreams(creator) })
-	for range max(2, testenv.Rounds(t, 8)) {
+	for range max(2, testenv.Rounds(8)) {
 		l.awaitMore(100)
 		at := -1
 		until(t, "somebody leads", func() bool { at = leader(t, admin); return at >= 0 })

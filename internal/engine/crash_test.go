@@ -30,7 +30,7 @@ const mixtures = 3
 //   - a start purges the partitions whose purge had reached only the log of the metadata
 func TestPowerLossAtEachDiskCall(t *testing.T) {
 	want := expected(t, healthy)
-	for k := 1; ; k += stride * testenv.Stride(t) {
+	for k := 1; ; k += stride * testenv.Stride() {
 		d := memdisk.New(memdisk.Options{CrashAt: k, Rand: rand.New(rand.NewPCG(uint64(k), 2))})
 		acknowledged := life(t, d)
 		for mixture := range mixtures {
@@ -53,7 +53,7 @@ func TestPowerLossAtEachDiskCall(t *testing.T) {
 //     part
 func TestKillAtEachDiskCall(t *testing.T) {
 	want := expected(t, healthy)
-	for k := 1; ; k += stride * testenv.Stride(t) {
+	for k := 1; ; k += stride * testenv.Stride() {
 		d := memdisk.New(memdisk.Options{CrashAt: k, Rand: rand.New(rand.NewPCG(uint64(k), 3))})
 		acknowledged := life(t, d)
 		survives(t, d.Kill(), want, acknowledged, k)

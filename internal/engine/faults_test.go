@@ -178,7 +178,7 @@ func TestReportedFaultsAreSurvived(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			for k := 1; ; k += testenv.Stride(t) {
+			for k := 1; ; k += testenv.Stride() {
 				d := healthy()
 				d.Inject(memdisk.Fault{Class: class, At: k, Keep: 512, KeepCache: k%2 == 0})
 				acknowledged := lifeWithFaults(t, d)

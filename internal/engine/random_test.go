@@ -29,7 +29,7 @@ var (
 // exactly one answer, unless its node was killed. go test -run TestRandomLives -seeds 5000 runs
 // many.
 func TestRandomLives(t *testing.T) {
-	from, to := testenv.Seed(), testenv.Seed()+testenv.Rounds(t, uint64(*seedsFlag))-1
+	from, to := testenv.Seed(), testenv.Seed()+testenv.Rounds(uint64(*seedsFlag))-1
 	if *seedFlag != 0 {
 		from, to = *seedFlag, *seedFlag
 	}

@@ -13,7 +13,6 @@ import (
 	"galgo/internal/message/record"
 	"galgo/internal/metadata/queues"
 	leases "galgo/internal/partition/queue"
-	"galgo/internal/testutil/testenv"
 )
 
 // The time is virtual. A worker that nothing wakes gets its message too, but seconds later.
@@ -45,7 +44,7 @@ func TestAWaitingWorkerIsWokenAtAnyNode(t *testing.T) {
 
 func TestOneTakePassesAGapInTheBacklog(t *testing.T) {
 	batches := 1000
-	if testenv.Short(t) {
+	if testing.Short() {
 		batches = 2
 	}
 	watch(t, 1, func(w *watched) {

@@ -574,7 +574,7 @@ func TestInterruptedRecovery(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range 2 {
 		expected, _ := d.inventory(i, whole[i])
-		for call := 1; ; call += testenv.Stride(t) {
+		for call := 1; ; call += testenv.Stride() {
 			disks := d.survivors()
 			disks[i] = memdisk.CrashAt(call, rng)
 			for name, b := range d.disks[i].Files() {

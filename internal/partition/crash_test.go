@@ -66,7 +66,7 @@ func sendAndWrite(r *rig, n, size int) error {
 //   - a rest that is shorter than a header is no record
 func TestCrashAtEveryCall(t *testing.T) {
 	mixtures := 2
-	if testenv.Short(t) {
+	if testing.Short() {
 		mixtures = 1
 	}
 	for _, preallocate := range []bool{false, true} {

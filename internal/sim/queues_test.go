@@ -9,7 +9,7 @@ import (
 // TestQueues plays each seed twice, because package dispatch is not written for the simulator alone.
 func TestQueues(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Rounds(t, uint64(4)) {
+	for seed := range testenv.Rounds(uint64(4)) {
 		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{queuesName, "crash", "client", "clock"}}
 		if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.QueueAccepted == 0 {
 			t.Errorf("seed %d: hash %x, then %x; %d messages were accepted", seed, a.Hash, b.Hash, a.Coverage.QueueAccepted)

@@ -70,7 +70,8 @@ const aimedRunsMax = 200
 
 // firstSeeds has the seeds that last reached a counter, as go test -v shows them. They only save time.
 var firstSeeds = map[string]uint64{
-	"Ambushes/install": 123, "Ambushes/overwrite": 118, "Ambushes/staged": 110, "FailoverKills": 102, "MoveScenarios/disk lost": 106, "MoveScenarios/returned": 102,
+	"Ambushes/install": 123, "Ambushes/overwrite": 118, "Ambushes/staged": 110, "FailoverKills": 102, "MoveScenarios/disk lost": 115, "MoveScenarios/returned": 102,
+	"MirrorHidden": 105, "MirrorPoints": 104, "QueueThinned": 109, "TierForged": 112, "TierLateDropped": 105, "TierLatePurged": 104, "TierPowerInRecall": 116,
 }
 
 // aimedAt yields the runs for a counter.
@@ -205,7 +206,7 @@ func TestPendingAreCounters(t *testing.T) {
 // TestSameSeedSameRun plays seeds twice: a run follows from its seed and nothing else.
 func TestSameSeedSameRun(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Rounds(t, uint64(12)) {
+	for seed := range testenv.Rounds(uint64(12)) {
 		o := Options{Seed: seed, Steps: 6000}
 		a, b := run(t, o), run(t, o)
 		if a.Hash != b.Hash || a.Steps != b.Steps || a.Time != b.Time {
@@ -231,7 +232,7 @@ func TestOneFaultAtATime(t *testing.T) {
 // TestShuffledMembers plays clusters in which the replica index of a node differs from its id, and from group to group.
 func TestShuffledMembers(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Rounds(t, uint64(8)) {
+	for seed := range testenv.Rounds(uint64(8)) {
 		run(t, Options{Seed: seed, Replicas: 3 + 2*int(seed%2), Steps: 12000, Shuffle: true})
 	}
 }
@@ -240,7 +241,7 @@ func TestShuffledMembers(t *testing.T) {
 func TestSpreadPartitions(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for seed, f := range []string{"none", "none", "backup", "restore"}[:testenv.Rounds(t, 4)] {
+	for seed, f := range []string{"none", "none", "backup", "restore"}[:testenv.Rounds(4)] {
 		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})
 	}
 }
@@ -257,7 +258,7 @@ func TestGrowingClusters(t *testing.T) {
 // TestKafkaGroups plays each seed twice, because the handlers of Kafka's protocol are not written for the simulator alone.
 func TestKafkaGroups(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Rounds(t, uint64(4)) {
+	for seed := range testenv.Rounds(uint64(4)) {
 		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{rebalanceName, "crash", "client"}}
 		if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.RebalancesSettled == 0 {
 			t.Errorf("seed %d: hash %x, then %x; %d groups have settled", seed, a.Hash, b.Hash, a.Coverage.RebalancesSettled)

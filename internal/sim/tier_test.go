@@ -9,7 +9,7 @@ import (
 // TestTier plays each seed twice, because package tier is not written for the simulator alone.
 func TestTier(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Rounds(t, uint64(4)) {
+	for seed := range testenv.Rounds(uint64(4)) {
 		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{tierName, "power", "restore"}}
 		if a, b := run(t, o), run(t, o); a.Hash != b.Hash {
 			t.Errorf("seed %d: hash %x, then %x", seed, a.Hash, b.Hash)

@@ -1,7 +1,7 @@
 // Command runner runs go test, and ends with what passed, what failed and what was skipped, which go test does not show.
 // With a list of allowed skips it fails on any other. `make test` uses it.
 //
-//	runner [-skips FILE] [-shortened FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS
+//	runner [-skips FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS
 package main
 
 import (
@@ -11,7 +11,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 
 	"galgo/internal/testutil/testenv"
@@ -19,18 +18,17 @@ import (
 
 func main() {
 	skips := flag.String("skips", "", "fail on a skip that matches none of the regular expressions in this file, one on each line")
-	shortened := flag.String("shortened", "", "write to this file the arguments of go test that select the tests which -short has skipped or shortened")
 	leftOut := flag.String("left-out", "", "list these packages, which the command leaves out, as skipped")
 	flag.Parse()
-	if err := run(os.Stdout, *skips, *shortened, strings.Fields(*leftOut), flag.Args()); err != nil {
+	if err := run(os.Stdout, *skips, strings.Fields(*leftOut), flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "runner:", err)
 		os.Exit(1)
 	}
 }
 
-func run(out io.Writer, skipsFile, shortenedFile string, leftOut, command []string) error {
+func run(out io.Writer, skipsFile string, leftOut, command []string) error {
 	if len(command) == 0 {
-		return errors.New("usage: runner [-skips FILE] [-shortened FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS")
+		return errors.New("usage: runner [-skips FILE] [-left-out PACKAGES] -- go test -json ARGUMENTS")
 	}
 	allowed, err := readAllowedSkips(skipsFile)
 	if err != nil {
@@ -53,21 +51,5 @@ func run(out io.Writer, skipsFile, shortenedFile string, leftOut, command []stri
 	if verdict := r.summarize(); verdict != nil {
 		return verdict
 	}
-	if err != nil || shortenedFile == "" {
-		return err
-	}
-	return os.WriteFile(shortenedFile, []byte(argumentsFor(r.shortened)), 0o644)
-}
-
-// argumentsFor returns the arguments with which go test runs these tests with all their subtests, one on each line.
-func argumentsFor(tests []testID) string {
-	var names, packages []string
-	for _, t := range tests {
-		name, _, _ := strings.Cut(t.Test, "/")
-		if names = append(names, name); !slices.Contains(packages, t.Package) {
-			packages = append(packages, t.Package)
-		}
-	}
-	slices.Sort(names)
-	return fmt.Sprintf("-run=^(%s)$\n%s\n", strings.Join(slices.Compact(names), "|"), strings.Join(packages, "\n"))
+	return err
 }

@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"galgo/internal/testutil/testenv"
 )
 
 // testID names a test, or without Test a package.
@@ -27,7 +25,6 @@ type event struct {
 	testID
 	Action  string
 	Output  string
-	Key     string  // of an attribute
 	Elapsed float64 // seconds
 }
 
@@ -37,11 +34,10 @@ type report struct {
 	allowed allowedSkips
 	began   time.Time
 
-	running   map[testID][]string // what each has printed
-	passed    []event
-	failed    []testID
-	shortened []testID
-	skipped   map[string][]testID // by reason
+	running map[testID][]string // what each has printed
+	passed  []event
+	failed  []testID
+	skipped map[string][]testID // by reason
 }
 
 func newReport(out io.Writer, allowed allowedSkips) *report {
@@ -69,10 +65,6 @@ func (r *report) add(e event) {
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
-	case "attr":
-		if e.Key == testenv.ShortenedAttr {
-			r.shortened = append(r.shortened, e.testID)
-		}
 	case "output":
 		r.running[e.testID] = append(r.running[e.testID], e.Output)
 	case "pass", "fail", "skip":

@@ -15,7 +15,7 @@ func TestMain(m *testing.M) { if m.Run(); os.Getenv("LEAK") != "" { println("a l
 func TestWaitsItsTurn(t *testing.T) { t.Parallel() }
 func TestPasses(t *testing.T) { t.Log("chatter") }
 func TestFails(t *testing.T) { t.Error("got 1, want 2") }
-func TestSkips(t *testing.T) { t.Run("part", func(t *testing.T) { t.Attr("shortened", "true"); t.Log("chatter"); t.Skip("no helm") }) }
+func TestSkips(t *testing.T) { t.Run("part", func(t *testing.T) { t.Log("chatter"); t.Skip("no helm") }) }
 func TestCrashes(t *testing.T) { go panic("boom"); time.Sleep(time.Hour) }
 `
 
@@ -50,7 +50,7 @@ func TestVerdictsOfRealRuns(t *testing.T) {
 	} {
 		t.Setenv("LEAK", c.leak)
 		var out strings.Builder
-		err := run(&out, c.skips, "shortened", strings.Fields(c.leftOut), strings.Fields("go test -json -vet=off -count=1 "+c.args))
+		err := run(&out, c.skips, strings.Fields(c.leftOut), strings.Fields("go test -json -vet=off -count=1 "+c.args))
 		ok := (err == nil) == c.passes && !strings.Contains(out.String(), "chatter")
 		for _, text := range c.want {
 			ok = ok && strings.Contains(out.String(), text)
@@ -58,8 +58,5 @@ func TestVerdictsOfRealRuns(t *testing.T) {
 		if !ok {
 			t.Errorf("%+v: %v\n%s", c, err, &out)
 		}
-	}
-	if got, err := os.ReadFile("shortened"); string(got) != "-run=^(TestSkips)$\nsample\n" {
-		t.Errorf("the shortened tests of the last run that passed: %q, %v", got, err)
 	}
 }

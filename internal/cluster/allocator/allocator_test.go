@@ -359,7 +359,7 @@ func BenchmarkDecide100000Partitions(b *testing.B) {
 
 // Whatever has happened, the cluster comes to rest once its nodes are up, and every request has kept the guards.
 func TestRandomHistories(t *testing.T) {
-	for seed := range testenv.Rounds(t, uint64(60)) {
+	for seed := range testenv.Rounds(uint64(60)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			zone := func() string { return fmt.Sprint(rng.Uint64N(1 + seed%4)) }

@@ -391,7 +391,7 @@ func (w *link) step(c *lossy) bool {
 // It fails without this: this node, too, refuses the writes that follow a refused one in the
 // same attempt.
 func TestOrderOverLinksThatLose(t *testing.T) {
-	for seed := range testenv.Rounds(t, uint64(300)) {
+	for seed := range testenv.Rounds(uint64(300)) {
 		synctest.Test(t, func(t *testing.T) {
 			c := &lossy{rng: rand.New(rand.NewPCG(seed, 1)), leader: int(seed % 3), known: map[uint64]bool{}}
 			for i := range c.nodes {

@@ -214,7 +214,7 @@ func (r *rig) step(rng *rand.Rand) {
 // snapshot.
 func TestStateAndRecordsGiveTheLaterState(t *testing.T) {
 	seen := map[string]bool{}
-	for seed := range testenv.Rounds(t, uint64(20)) {
+	for seed := range testenv.Rounds(uint64(20)) {
 		rng, r := rand.New(rand.NewPCG(seed, 0)), newRig(t, roomy)
 		for range 200 {
 			r.step(rng)

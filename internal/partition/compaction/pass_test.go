@@ -27,7 +27,7 @@ func stopAfter(n int) func() error {
 
 // Passes remove exactly what a naive model removes, wherever they are interrupted. No value is lost or comes back.
 func TestPassesAgreeWithAModel(t *testing.T) {
-	for seed := range testenv.Rounds(t, uint64(12)) {
+	for seed := range testenv.Rounds(uint64(12)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := newRig(t, seed, []uint64{4 << 10, 32 << 10}[seed%2], []int{1 << 20, 40 * entrySize}[seed/2%2])
 			keys := []int{3, 40, 200}[seed%3]

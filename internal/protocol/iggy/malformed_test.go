@@ -386,7 +386,7 @@ func TestRandomFrames(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	connections := 0
 	var p *peer
-	for range testenv.Rounds(t, 10_000) {
+	for range testenv.Rounds(10_000) {
 		if p == nil {
 			p = r.signedIn()
 			connections++

@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
-	"galgo/internal/testutil/testenv"
 )
 
 // workload makes every kind of disk call of a log: files end, and are made,
@@ -84,7 +83,7 @@ func workload(d *memdisk.Disk, h *history) error {
 //     durably gone
 func TestCrashAtEachCall(t *testing.T) {
 	mixtures := 24
-	if testenv.Short(t) {
+	if testing.Short() {
 		mixtures = 4
 	}
 	for call := 1; ; call++ {

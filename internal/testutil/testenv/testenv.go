@@ -24,17 +24,6 @@ func Seed() uint64 {
 	return seed
 }
 
-// ShortenedAttr is the attribute of a test that has done less because of -short. The gate runs those again in full.
-const ShortenedAttr = "shortened"
-
-// Short is testing.Short for a test that then does less.
-func Short(t testing.TB) bool {
-	if testing.Short() {
-		t.Attr(ShortenedAttr, "true")
-	}
-	return testing.Short()
-}
-
 // LongReason is the reason for which make test leaves out a test or a package.
 const LongReason = "long; make test-all runs it"
 
@@ -42,7 +31,7 @@ const LongReason = "long; make test-all runs it"
 // test covers too.
 func Long(t testing.TB) {
 	t.Helper()
-	if Short(t) {
+	if testing.Short() {
 		t.Skip(LongReason)
 	}
 }
@@ -52,11 +41,11 @@ func Long(t testing.TB) {
 const shortStride = 11
 
 // Rounds returns how many of its seeds or repetitions a test runs.
-func Rounds[N int | uint64](t testing.TB, all N) N { return 1 + (all-1)/N(Stride(t)) }
+func Rounds[N int | uint64](all N) N { return 1 + (all-1)/N(Stride()) }
 
 // Stride returns the step of a test that tries a fault at each of many points.
-func Stride(t testing.TB) int {
-	if Short(t) {
+func Stride() int {
+	if testing.Short() {
 		return shortStride
 	}
 	return 1

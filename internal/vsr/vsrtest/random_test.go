@@ -65,7 +65,7 @@ func playSeeds(t *testing.T, draw func(seed uint64) *schedule, count func(*sched
 		}
 		return 1
 	}
-	n := cmp.Or(*seeds, testenv.Rounds(t, seedsUsual))
+	n := cmp.Or(*seeds, testenv.Rounds(seedsUsual))
 	for i := *first; i < *first+n; i++ {
 		s := draw(uint64(i))
 		if err := s.play(*steps); err != nil {

@@ -53,7 +53,7 @@ func play[P player](r *rig, rng *rand.Rand, players []P, check func()) {
 }
 
 func eachSeed(t *testing.T, run func(*rig, *rand.Rand)) {
-	for seed := range testenv.Rounds(t, uint64(100)) {
+	for seed := range testenv.Rounds(uint64(100)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { run(newRig(t), rand.New(rand.NewPCG(seed, 0))) })
 	}
 }
