@@ -10,8 +10,8 @@ sampled=(kafka-clients iggy-clients mutations)
 # The inputs of the expensive checks, as pathspecs of git: their own files, and the code that only they test from outside.
 # A change further down could fail them too. The tests cover that code in each run, and --all runs everything.
 declare -A inputs=(
-	[long]='*.go client cmd internal test/clients test/gate test/packages test/runner'
-	[race]='client internal'
+	[long]='*.go client cmd dist/monitoring internal test/clients test/gate test/packages test/runner'
+	[race]='*.go client internal'
 	[bench]='bench client/*.go'
 	[openapi]='test/openapi internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/v1'
 	[console]='test/console internal/api/adminapi internal/protocol/httpapi/*.go internal/protocol/httpapi/console internal/protocol/httpapi/v1'
@@ -74,9 +74,25 @@ changed_areas() {
 	done
 }
 
+# Adds to the areas on its input the packages elsewhere whose long tests guard them.
+with_guards() {
+	local area
+	while read -r area; do
+		echo "$area"
+		case ${area%/...} in
+		./internal/backend | ./internal/partition | ./internal/replica | ./internal/shard | ./internal/storage | ./internal/verify | ./internal/vsr)
+			echo ./internal/engine # a fault at each call of the disk
+			;;
+		./internal/broker | ./internal/metadata) echo ./internal/protocol/kafka/integration ;; # who may do what
+		./internal/testutil) echo ./... ;;
+		./dist) echo ./internal/observe/... ;;
+		esac
+	done
+}
+
 check_long() {
 	local areas packages
-	areas=$(changed_areas long) || areas=./...
+	areas=$(changed_areas long | with_guards) || areas=./...
 	mapfile -t areas <<<"${areas:-.}"
 	packages=$(go list -find -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "${areas[@]}" | without_whole_system)
 	if [ -n "$packages" ]; then make test-all TESTS="${packages//$'\n'/ }"; fi

@@ -125,13 +125,13 @@ func TestInputsExist(t *testing.T) {
 func TestWhichAreasRunInFull(t *testing.T) {
 	sh := shell(t)
 	for changed, want := range map[string]string{
-		"internal/broker/fetch/a.go internal/broker/testdata/b internal/vsr/c.go": "./internal/broker/... ./internal/vsr/...",
+		"internal/broker/fetch/a.go internal/broker/testdata/b internal/vsr/c.go": "./internal/broker/... ./internal/protocol/kafka/integration ./internal/vsr/... ./internal/engine",
 		"galgo.go client/galgotest/a.go test/gate/b.go internal/gone/c.go":        ". ./client/... ./test/gate/...",
 		"": "all",
 	} {
 		out, err := sh(`cd "$REAL"; source .ci/checks.sh; all=false named=(); files='` + changed + `'
 			changed_own_inputs() { [ -n "$files" ] && printf '%s\n' $files; }
-			changed_areas long || echo all`)
+			set -o pipefail; changed_areas long | with_guards || echo all`)
 		if got := strings.Join(strings.Fields(out), " "); err != nil || got != want {
 			t.Errorf("after a change of %q: %q, %v; want %q", changed, got, err, want)
 		}
