@@ -65,6 +65,7 @@ test('the cold tier shows its sizes, its single copy and the requests to the sto
   await at.start(`store.url = "file://${at.directory}/backups"`);
   await at.topic('shop', 'history', 1, { local_retention: '7d' });
   const tab = await visit(t, '#/streams/shop/topics/history', { at });
+  await tab.follow('Details');
   await tab.sees('Cold data has one copy');
   await tab.follow('Backups');
   await tab.sees(/cold 0 B .*one copy.* Requests since the start of Get Put List Delete Failed \S+ \d/i);
