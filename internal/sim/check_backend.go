@@ -59,6 +59,10 @@ func (b *checkedBackend) send(req partition.SendRequest, done func(partition.Sen
 // Poll implements backend.Backend.
 func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	served := b.n.beginRead(vsr.GroupID(req.Group))
+	planned := new(*pollCheck)
+	if t := b.n.w.tier; t != nil && req.Key == historyConsumer {
+		planned = t.reads.planned
+	}
 	b.Backend.Poll(req, func(r backend.PollReply) {
 		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
 			q := pollCheck{
@@ -66,9 +70,7 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted, shadows: true,
 			}
 			q.op, q.remote = served()
-			if t := b.n.w.tier; t != nil && req.Key == historyConsumer {
-				t.reads.planned = &q
-			}
+			*planned = &q
 			if !q.remote || req.PassThrough == 0 { // Otherwise the other node has left batches compressed.
 				q.read()
 			}

@@ -25,7 +25,7 @@ type coldReads struct {
 
 	unreadable bool             // A cache has had a reason to take an upload for missing or corrupt.
 	polling    replicaInProcess // where pollHistory has a request
-	planned    *pollCheck       // the last read of that request
+	planned    **pollCheck      // gets the last read of that request. Each has its own, because a read may outlast its request.
 }
 
 // foundUnreadable checks that an outage does not look like a loss. A second loss of the mount can hide an object from both reads.
@@ -104,12 +104,13 @@ func (c *coldReads) pollHistory(p *metadata.Partition) {
 	poll := groups.Poll{Count: 1 + c.rng.Uint32N(50), Strategy: pick(c.rng, galgo.FromOffset(from.base), galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: from.time})}
 	poll.Consumer, poll.Stream, poll.Topic, poll.Partition = member{group: &metadata.ConsumerGroup{Stream: p.Stream, Topic: p.Topic}, partition: p}.names()
 	poll.Consumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(historyConsumer)}
-	c.polling, c.planned = replicaInProcess{n, n.process}, nil
+	var planned *pollCheck
+	c.polling, c.planned = replicaInProcess{n, n.process}, &planned
 	n.tasks.Go(func() {
 		conn := n.broker.NewRequestConn(broker.TransportTCP, "")
 		conn.Begin()
 		messages, code := conn.Consumer().Poll(context.Background(), groups.Caller{Actor: root.actor, Login: root, Client: root.id}, &poll)
-		if q := c.planned; code == galgo.CodeOK && q != nil && !n.faulted && !n.tap.dead && c.isCurrent(q) {
+		if q := planned; code == galgo.CodeOK && q != nil && !n.faulted && !n.tap.dead && c.isCurrent(q) {
 			w.cover.TierHistoryPolls++
 			if want := q.offsets(); len(want) > 0 && (messages == nil || messages.Count == 0 || messages.First != want[0]) {
 				w.fail("cold", "a poll of group %d through the broker of %v succeeds without offset %d", q.group, n, want[0])
