@@ -142,10 +142,17 @@ func (d *queueDrain) dismiss() {
 }
 
 // checkIdle lets a crowd of workers wait at all nodes, and sends one message. Stalls of disks would cause retries, so they end.
+// So would a node that is isolated, as it can be until a connection that was cut times out.
 func (d *queueDrain) checkIdle() {
 	w, source, crowd := d.w, d.sources[0], d.w.plan.work.queues.crowd
 	defer func(stall int) { w.plan.nodes.stall = stall }(w.plan.nodes.stall)
 	w.plan.nodes.stall = 0
+	connected := func() bool {
+		return !slices.ContainsFunc(w.nodes, func(n *node) bool { return n.engine != nil && n.cluster != nil && n.cluster.Monitor.Isolated() })
+	}
+	if !connected() && !w.runUntil(convergeTimeout, connected) {
+		w.fail("liveness", "a node is still isolated after the end of all faults")
+	}
 	g := w.model.group(vsr.GroupID(source.Partition.Group))
 	q := g.queues.find(source.Queue.ID)
 	if q == nil {
