@@ -116,26 +116,16 @@ func TestRoutesFollowThePrimary(t *testing.T) {
 	t.Parallel()
 	f := startWithTopic(t, 3, 1)
 	first := loginShared(f[0])
-	var route wire.Route
-	var backup *sharedConn
-	var send []byte
-	served := uint64(0) // On a busy machine a view change may come between the route and the send.
-	until(t, "a backup redirects", func() bool {
-		route = first.route()
-		backup = first.bind(f[(route.Primary+1)%3])
-		if at := backup.route(); at.Incarnation != route.Incarnation || at.View == route.View && at.Primary != route.Primary {
-			t.Fatalf("the routes differ: %+v and %+v", route, at)
-		}
-		send = backup.sendFrame(route, batch.Producer{}, textMessage("a"))
-		_, _, code := backup.exchange(send)
-		if code == galgo.CodeOK {
-			served++
-		} else if code != galgo.CodeNotPrimary {
-			t.Fatalf("a backup responds %v", code)
-		}
-		return code == galgo.CodeNotPrimary
-	})
-	backup.storedAt(served, send) // Any node serves a client that insists.
+	route := first.route()
+	backup := first.bind(f[(route.Primary+1)%3])
+	if at := backup.route(); at.Primary != route.Primary || at.Incarnation != route.Incarnation {
+		t.Fatalf("the routes differ: %+v and %+v", route, at)
+	}
+	send := backup.sendFrame(route, batch.Producer{}, textMessage("a"))
+	if _, _, code := backup.exchange(send); code != galgo.CodeNotPrimary {
+		t.Errorf("a backup responds %v, and does not redirect", code)
+	}
+	backup.storedAt(0, send) // Any node serves a client that insists.
 
 	f[route.Primary].kill()
 	until(t, "the route names another node", func() bool { return backup.route().Primary != route.Primary })
@@ -143,7 +133,7 @@ func TestRoutesFollowThePrimary(t *testing.T) {
 	if next.View <= route.View || next.Incarnation != route.Incarnation {
 		t.Errorf("route %+v follows %+v", next, route)
 	}
-	first.bind(f[next.Primary]).storedAt(served, send)
+	first.bind(f[next.Primary]).storedAt(0, send)
 }
 
 // The server dies together with one of two members. The other one binds again and keeps its membership.
