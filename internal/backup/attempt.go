@@ -144,7 +144,7 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	})
 	switch {
 	case errors.Is(err, errBaseLacksPack):
-		a.Log.Warn("objects of the previous backup are missing or archived; uploading their messages again. " +
+		a.Log.Warn("objects of the previous backup are missing or archived, or marked as suspect; uploading their messages again. " +
 			"Remove any lifecycle rule of the store; galgo backup verify --all shows the backups that need them")
 	case a.base.Index == nil && archive.IsPermanent(err):
 		a.Log.Warn("cannot read the index of the previous backup; uploading everything again", "err", err)

@@ -73,10 +73,17 @@ func (c collector) keeps(kind archive.Kind) func(archive.Object) bool {
 }
 
 func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) error {
-	dead, err := c.listEnded(ctx, archive.Packs)
+	listed, err := c.series.ListPacks(ctx)
 	if err != nil {
 		return err
 	}
+	dead := listed.Packs
+	for _, o := range listed.Marked { // The operator may have removed the pack.
+		if !slices.Contains(dead, o) {
+			dead = append(dead, o)
+		}
+	}
+	dead = c.ended(dead)
 	var unreadable error
 	for _, index := range indexes {
 		mayNeed := func(pack archive.Object) bool { return pack.Number <= index.Number }
@@ -97,18 +104,26 @@ func (c collector) collectPacks(ctx context.Context, indexes []archive.Object) e
 		}
 		dead = slices.DeleteFunc(dead, func(o archive.Object) bool { return needed[o] })
 	}
-	return cmp.Or(c.delete(ctx, archive.Packs, dead), unreadable)
-}
-
-// listEnded lists the objects of the attempts that are over.
-func (c collector) listEnded(ctx context.Context, kind archive.Kind) (ended []archive.Object, err error) {
-	all, err := c.series.List(ctx, kind)
-	for _, o := range all {
-		if o.Number <= c.records.Last {
-			ended = append(ended, o.Object)
+	err = c.delete(ctx, archive.Packs, dead)
+	for _, o := range listed.Marked {
+		if err == nil && slices.Contains(dead, o) {
+			err = c.series.DeletePackMark(ctx, o)
 		}
 	}
-	return ended, err
+	return cmp.Or(err, unreadable)
+}
+
+// ended keeps the objects of the attempts that are over.
+func (c collector) ended(objects []archive.Object) []archive.Object {
+	return slices.DeleteFunc(objects, func(o archive.Object) bool { return o.Number > c.records.Last })
+}
+
+func (c collector) listEnded(ctx context.Context, kind archive.Kind) (objects []archive.Object, err error) {
+	listed, err := c.series.List(ctx, kind)
+	for _, o := range listed {
+		objects = append(objects, o.Object)
+	}
+	return c.ended(objects), err
 }
 
 func (c collector) deleteUnless(ctx context.Context, kind archive.Kind, needed func(archive.Object) bool) error {

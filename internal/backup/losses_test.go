@@ -55,17 +55,51 @@ func TestAMissingUploadIsReportedAndTheRestIsCounted(t *testing.T) {
 	}
 }
 
-func TestBackupsLearnWhatACommandFindsCorrupt(t *testing.T) {
-	for command, run := range map[string]func(*archive.Series, *archive.Manifest) error{
+// readingCommands returns what galgo backup verify --read and galgo backup copy do.
+func readingCommands(t *testing.T) map[string]func(*archive.Series, *archive.Manifest) error {
+	return map[string]func(*archive.Series, *archive.Manifest) error{
 		"verify": func(s *archive.Series, m *archive.Manifest) error {
-			problems, _ := s.Verify(t.Context(), hastyClock{}, m, true, nil)
-			return errors.Join(problems...)
+			problems, err := s.Verify(t.Context(), hastyClock{}, m, true, nil)
+			return errors.Join(append(problems, err)...)
 		},
 		"copy": func(s *archive.Series, m *archive.Manifest) error {
 			_, err := s.Copy(t.Context(), hastyClock{}, m, memstore.New(hastyClock{}, rand.Uint64), nil)
 			return err
 		},
-	} {
+	}
+}
+
+func TestNoBackupBuildsOnAPackThatACommandFindsCorrupt(t *testing.T) {
+	for command, run := range readingCommands(t) {
+		for _, removed := range []bool{false, true} {
+			n := newTierNode(t)
+			newest := func() error {
+				m, err := archive.ReadManifest(t.Context(), n.store, archive.ID{Series: n.series().ID(), Number: n.number})
+				n.must(err)
+				return run(n.series(), &m)
+			}
+			for group := range uint64(2) { // Each gets a pack of its own.
+				n.local, n.segments[group+1] = true, []partition.SegmentInfo{{Size: batchAt(0).Length(), Time: 1, Entries: 1, Sealed: true}}
+				n.mustBackUp(false)
+			}
+			name := n.objects("/packs/")[0]
+			sound, _ := n.store.Object(name)
+			n.store.SetObject(name, make([]byte, len(sound)))
+			if err := newest(); !strings.Contains(fmt.Sprint(err), "now marked") {
+				t.Fatalf("%s says %v", command, err)
+			}
+			if removed {
+				n.store.Remove(name)
+			}
+			if n.mustBackUp(false); len(n.objects(name)) > 0 {
+				t.Errorf("after %s, %q stay", command, n.objects(name))
+			}
+		}
+	}
+}
+
+func TestBackupsLearnWhatACommandFindsCorrupt(t *testing.T) {
+	for command, run := range readingCommands(t) {
 		n := newTierNode(t)
 		u, name, tier := n.upload(2, 0).Upload, slices.Min(n.objects("/segments/2/")), n.restartWithLost()
 		n.mustBackUp(false)

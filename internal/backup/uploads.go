@@ -79,12 +79,12 @@ func (a *attempt) findUploads(ctx context.Context, wanted []*partition.SegmentIn
 		a.base.uploads, a.marked = make(uploadSet, len(wanted)), map[partition.Upload]bool{}
 	}
 	err := a.series.ConfirmAbsence(ctx, func() error {
-		problems, marked, err := a.series.FindSuspects(ctx, a.Clock, wanted)
+		problems, marks, err := a.series.FindSuspects(ctx, a.Clock, wanted)
 		if err != nil {
 			return err
 		}
 		for i, info := range wanted {
-			if a.base.uploads[info.Upload] = problems[i]; marked[i] {
+			if a.base.uploads[info.Upload] = problems[i]; marks[i] != "" {
 				a.marked[info.Upload] = true
 			}
 		}

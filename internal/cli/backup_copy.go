@@ -79,7 +79,7 @@ cold data of topics with local_retention.` + storeSettingsHelp,
 					continue
 				}
 				for _, mark := range copied.Marks {
-					e.say("Warning: the upload is replaced, but %v does not allow deleting its mark %s. Delete that, or each copy writes the upload again, and verify reports it.", target, mark)
+					e.say("Warning: the object is replaced, but %v does not allow deleting its mark %s. Delete that, or each copy writes the object again.", target, mark)
 				}
 				copies = append(copies, copiedBackup{m.ID, copied.Bytes})
 				t.add(m.ID, sizeCell(copied.Bytes))

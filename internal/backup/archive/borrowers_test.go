@@ -131,6 +131,35 @@ func TestACopyReplacesAnUploadThatIsMarkedInItsTarget(t *testing.T) {
 	}
 }
 
+func TestACopyReplacesAPackThatIsMarkedInItsTarget(t *testing.T) {
+	ctx, c, target := t.Context(), clock.System{}, newStore()
+	store, m, x := writeBackup(t, nil)
+	s, pack := must(Open(ctx, store, testSeries, nil)), x.Packs()[0]
+	must(s.Copy(ctx, c, m, target, nil))
+	copied, names := must(Open(ctx, target, testSeries, nil)), target.Names()
+	corrupt := func() {
+		target.SetObject(testSeries.path(Packs, pack.Object), make([]byte, pack.Size))
+		for _, read := range []bool{true, false} {
+			if problems := must(copied.Verify(ctx, c, m, read, nil)); len(problems) != 1 || !strings.Contains(problems[0].Error(), "galgo backup copy") {
+				t.Errorf("with read=%v, verify finds %v", read, problems)
+			}
+		}
+	}
+	if corrupt(); must(copied.StoredPacks(ctx))[pack] {
+		t.Error("a backup may build on the marked pack")
+	}
+	if marks := must(s.Copy(ctx, c, m, undeletable{target}, nil)).Marks; len(marks) != 1 || !slices.Contains(target.Names(), marks[0]) {
+		t.Errorf("a copy that may not delete reports the marks %q", marks)
+	}
+	if n := must(s.Copy(ctx, c, m, target, nil)).Bytes; n != pack.Size || problemOf(target, nil) != nil || !slices.Equal(target.Names(), names) {
+		t.Errorf("after %d bytes the copy has %q: %v", n, target.Names(), problemOf(target, nil))
+	}
+	corrupt()
+	if err := DeleteSeries(ctx, c, target, testSeries, false); err != nil || len(target.Names()) > 0 {
+		t.Errorf("the deletion leaves %q: %v", target.Names(), err)
+	}
+}
+
 // borrowedLate gains a borrower with the first deletion.
 type borrowedLate struct{ objstore.Store }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
@@ -17,56 +18,37 @@ var ErrLeftOut = errors.New("the rest is copied, but is no backup yet")
 // Copied is the result of a copy that is complete.
 type Copied struct {
 	Bytes uint64 // of the packs and uploads
-	// Marks names those of replaced uploads that the target did not let it delete. Each copy replaces these uploads again.
+	// Marks names those of replaced objects that the target did not let it delete. Each copy replaces these objects again.
 	Marks []string
+}
+
+// copyTask writes a pack or an upload that the target of a copy needs.
+type copyTask struct {
+	size uint64
+	mark string // its name, if the target has marked the object as suspect
+	run  func(context.Context) error
 }
 
 // Copy copies the objects of a backup that another store lacks or has marked as suspect. It verifies what it reads. The manifest
 // goes last, so an interrupted copy is no backup, and running it again continues it. It goes on past objects that are missing or
 // corrupt, and then returns an ErrLeftOut.
 func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objstore.Store, progress Progress) (Copied, error) {
-	var copied uint64
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if err != nil {
 		return Copied{}, err
 	}
 	target := s.in(to)
-	missing, _, err := target.missingPacks(ctx, x)
+	packs, err := s.preparePacks(ctx, x, target)
 	if err != nil {
 		return Copied{}, err
-	}
-	for _, p := range missing {
-		copied += p.Size
 	}
 	segments, _ := x.neededUploads()
-	lacking, err := s.prepareUploads(ctx, c, m, segments, to)
+	uploads, err := s.prepareUploads(ctx, c, m, segments, to)
 	if err != nil {
 		return Copied{}, err
 	}
-	for _, segment := range lacking {
-		copied += segment.Size
-	}
-	group, groupCtx := clock.NewGroup(ctx, c, readers)
-	damaged := make([]error, len(lacking)+len(missing))
-	passDamage := func(i int, err error) error {
-		if IsPermanent(err) {
-			damaged[i], err = err, nil
-		}
-		return err
-	}
-	for i, segment := range lacking {
-		group.Go(func() error {
-			defer progress.report(segment.Size, copied)
-			return passDamage(i, s.markIfCorrupt(groupCtx, segment.Upload, s.copyUpload(groupCtx, &lacking[i], to)))
-		})
-	}
-	for i, p := range missing {
-		group.Go(func() error {
-			defer progress.report(p.Size, copied)
-			return passDamage(len(lacking)+i, s.copyObject(groupCtx, s.blocks(Packs, p.Object), int64(p.Size), target))
-		})
-	}
-	if err := group.Wait(); err != nil {
+	copied, damaged, err := target.runCopies(ctx, c, append(uploads, packs...), progress)
+	if err != nil {
 		return Copied{}, err
 	}
 	if err := s.copyObject(ctx, s.blocks(Indexes, m.IndexObject()), indexMax, target); err != nil {
@@ -75,7 +57,7 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	if err := s.copyMarker(ctx, target); err != nil {
 		return Copied{}, err
 	}
-	if damaged = withoutNil(damaged); len(damaged) > 1 {
+	if len(damaged) > 1 {
 		return Copied{}, fmt.Errorf("%w, and %d more, which galgo backup verify --read names; %w", damaged[0], len(damaged)-1, ErrLeftOut)
 	} else if len(damaged) == 1 {
 		return Copied{}, fmt.Errorf("%w; %w", damaged[0], ErrLeftOut)
@@ -83,27 +65,59 @@ func (s *Series) Copy(ctx context.Context, c clock.Clock, m *Manifest, to objsto
 	if err := cmp.Or(target.CheckPacks(ctx, x), s.checkUploadsIn(ctx, c, to, segments)); err != nil {
 		return Copied{}, fmt.Errorf("the copy in %v is incomplete: %w", to, err)
 	}
-	return Copied{copied, keptMarks(lacking)}, target.WriteManifest(ctx, m)
+	return copied, target.WriteManifest(ctx, m)
 }
 
-// lackingUpload is a segment whose upload the target of a copy needs.
-type lackingUpload struct {
-	*partition.SegmentInfo
-	marked   bool   // as suspect, in the target
-	keptMark string // the name of that mark, if the target refuses to delete it
+// runCopies is called on the target. damaged has an error for each object that is missing or corrupt in the source.
+func (s *Series) runCopies(ctx context.Context, c clock.Clock, tasks []copyTask, progress Progress) (copied Copied, damaged []error, _ error) {
+	for _, task := range tasks {
+		copied.Bytes += task.size
+	}
+	damaged, kept := make([]error, len(tasks)), make([]string, len(tasks))
+	group, ctx := clock.NewGroup(ctx, c, readers)
+	for i, task := range tasks {
+		group.Go(func() error {
+			defer progress.report(task.size, copied.Bytes)
+			if err := task.run(ctx); IsPermanent(err) {
+				damaged[i] = err
+				return nil
+			} else if err != nil || task.mark == "" {
+				return err
+			}
+			// The credentials of a second copy may rightly allow no deletion.
+			if err := s.deleteMark(ctx, task.mark); !errors.Is(err, objstore.ErrRefused) {
+				return err
+			}
+			kept[i] = task.mark
+			return nil
+		})
+	}
+	err := group.Wait()
+	copied.Marks = slices.DeleteFunc(kept, func(mark string) bool { return mark == "" })
+	return copied, withoutNil(damaged), err
 }
 
-func keptMarks(uploads []lackingUpload) (names []string) {
-	for _, u := range uploads {
-		if u.keptMark != "" {
-			names = append(names, u.keptMark)
+func (s *Series) preparePacks(ctx context.Context, x *Index, target *Series) (tasks []copyTask, _ error) {
+	listed, err := target.ListPacks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range x.Packs() {
+		task := copyTask{size: p.Size, run: func(ctx context.Context) error {
+			return s.markPackIfCorrupt(ctx, p.Object, s.copyObject(ctx, s.blocks(Packs, p.Object), int64(p.Size), target))
+		}}
+		if listed.isMarked(p) {
+			task.mark = s.packMarkName(p.Object)
+		}
+		if listed.problem(p) != nil || task.mark != "" {
+			tasks = append(tasks, task)
 		}
 	}
-	return names
+	return tasks, nil
 }
 
-// prepareUploads gives another store the series from which a backup borrows, and returns the uploads that it lacks.
-func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest, segments []*partition.SegmentInfo, to objstore.Store) (lacking []lackingUpload, _ error) {
+// prepareUploads gives another store the series from which a backup borrows, and returns a task for each upload that it needs.
+func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest, segments []*partition.SegmentInfo, to objstore.Store) (tasks []copyTask, _ error) {
 	for _, id := range Lenders(segments, s.id) {
 		lender, err := s.Sibling(ctx, id)
 		if err == nil {
@@ -116,17 +130,19 @@ func (s *Series) prepareUploads(ctx context.Context, c clock.Clock, m *Manifest,
 			return nil, err
 		}
 	}
-	problems, marked, err := s.findUploadsIn(ctx, c, to, segments)
-	for i, problem := range problems {
-		if problem != nil || marked[i] {
-			lacking = append(lacking, lackingUpload{SegmentInfo: segments[i], marked: marked[i]})
+	problems, marks, err := s.findUploadsIn(ctx, c, to, segments)
+	for i, segment := range segments {
+		if problems[i] != nil || marks[i] != "" {
+			tasks = append(tasks, copyTask{segment.Size, marks[i], func(ctx context.Context) error {
+				return s.markUploadIfCorrupt(ctx, segment.Upload, s.copyUpload(ctx, segment, to))
+			}})
 		}
 	}
-	return lacking, err
+	return tasks, err
 }
 
-func (s *Series) copyUpload(ctx context.Context, segment *lackingUpload, to objstore.Store) error {
-	pieces, err := s.Pieces(ctx, segment.SegmentInfo)
+func (s *Series) copyUpload(ctx context.Context, segment *partition.SegmentInfo, to objstore.Store) error {
+	pieces, err := s.Pieces(ctx, segment)
 	if err != nil {
 		return err
 	}
@@ -141,15 +157,7 @@ func (s *Series) copyUpload(ctx context.Context, segment *lackingUpload, to objs
 			return err
 		}
 	}
-	if err := from.in(to).WriteMap(ctx, u, m); err != nil || !segment.marked {
-		return err
-	}
-	// The credentials of a second copy may rightly allow no deletion.
-	if err := from.in(to).deleteMark(ctx, u); !errors.Is(err, objstore.ErrRefused) {
-		return err
-	}
-	segment.keptMark = from.suspectName(u)
-	return nil
+	return from.in(to).WriteMap(ctx, u, m)
 }
 
 func (s *Series) copyObject(ctx context.Context, codec blockCodec, limit int64, target *Series) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
@@ -111,7 +112,7 @@ func (s *Series) deleteAll(ctx context.Context, c clock.Clock, kind Kind) error 
 	}
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for _, e := range entries {
-		if _, ours := parseObject(kind, e.Name); !e.Dir && (ours || kind == keysDir) {
+		if _, ours := parseObject(kind, strings.TrimSuffix(e.Name, suspectSuffix)); !e.Dir && (ours || kind == keysDir) {
 			name := dir + "/" + e.Name
 			group.Go(func() error { return named(name, s.store.Delete(ctx, name)) })
 		}

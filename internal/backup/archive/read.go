@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"galgo/internal/message/batch"
-	"galgo/internal/storage/objstore"
 )
 
 // ReadIndex reads an index. See Manifest.IndexObject.
@@ -104,34 +103,4 @@ func (e *Extent) add(b batch.Batch) {
 // IDOf returns the identity of a stored batch.
 func IDOf(b batch.Batch) BatchID {
 	return BatchID{Base: b.BaseOffset(), Length: b.Length(), Time: b.BaseTimestamp(), Checksum: b.Checksum()}
-}
-
-// CheckPacks returns an error that names the first pack of an index which the store lacks, has archived, or has with another size.
-func (s *Series) CheckPacks(ctx context.Context, x *Index) error {
-	missing, reasons, err := s.missingPacks(ctx, x)
-	switch {
-	case err != nil || len(missing) == 0:
-		return err
-	case len(missing) > 1:
-		return fmt.Errorf("%w, and %d more packs", reasons[0], len(missing)-1)
-	}
-	return reasons[0]
-}
-
-// missingPacks returns the packs of an index that cannot be read, and the reason for each.
-func (s *Series) missingPacks(ctx context.Context, x *Index) (missing []Pack, reasons []error, err error) {
-	tiers, err := s.listPacks(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	for _, p := range x.Packs() {
-		reason := objstore.ErrNotFound
-		if tier, listed := tiers[p]; tier == objstore.Archived {
-			reason = objstore.ErrArchived
-		} else if listed {
-			continue
-		}
-		missing, reasons = append(missing, p), append(reasons, fmt.Errorf("%s of %d bytes: %w", s.id.path(Packs, p.Object), p.Size, reason))
-	}
-	return missing, reasons, nil
 }

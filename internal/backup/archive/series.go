@@ -190,29 +190,3 @@ func ListObjects(ctx context.Context, store objstore.Store, id SeriesID, kind Ki
 	}
 	return objects, err
 }
-
-// StoredPacks returns the set of the packs on which a new backup can build. The restored copy of an archived one expires.
-func (s *Series) StoredPacks(ctx context.Context) (map[Pack]bool, error) {
-	tiers, err := s.listPacks(ctx)
-	stored := make(map[Pack]bool, len(tiers))
-	for p, tier := range tiers { // order-free: it fills a set
-		if tier == objstore.Online {
-			stored[p] = true
-		}
-	}
-	return stored, err
-}
-
-// packTiers has the packs in the store.
-type packTiers map[Pack]objstore.Tier
-
-func (s *Series) listPacks(ctx context.Context) (packTiers, error) {
-	entries, err := s.store.List(ctx, s.path(string(Packs)))
-	tiers := make(packTiers, len(entries))
-	for _, e := range entries {
-		if o, ok := parseObject(Packs, e.Name); ok && !e.Dir {
-			tiers[Pack{o, uint64(e.Size)}] = e.Tier
-		}
-	}
-	return tiers, err
-}

@@ -121,13 +121,13 @@ func (s *Series) FindUploads(ctx context.Context, c clock.Clock, segments []*par
 	return problems, err
 }
 
-// FindSuspects is FindUploads, and also says for each segment whether its upload is marked as suspect.
-func (s *Series) FindSuspects(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, marked []bool, err error) {
+// FindSuspects is FindUploads, and also returns for each segment the name of the mark that makes its upload suspect, or "".
+func (s *Series) FindSuspects(ctx context.Context, c clock.Clock, segments []*partition.SegmentInfo) (problems []error, marks []string, err error) {
 	return s.findUploadsIn(ctx, c, s.store, segments)
 }
 
-func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo) (problems []error, marked []bool, _ error) {
-	problems, marked = make([]error, len(segments)), make([]bool, len(segments))
+func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstore.Store, segments []*partition.SegmentInfo) (problems []error, marks []string, _ error) {
+	problems, marks = make([]error, len(segments)), make([]string, len(segments))
 	byDir := make(map[[2]uint64][]int)
 	for i, segment := range segments {
 		dir := [2]uint64{segment.Upload.Series, segment.Upload.Group}
@@ -155,19 +155,22 @@ func (s *Series) findUploadsIn(ctx context.Context, c clock.Clock, store objstor
 				listed[e.Name] = e
 			}
 			for _, i := range byDir[dir] {
-				problems[i] = series.checkListed(segments[i], listed)
-				_, marked[i] = listed[series.uploadStem(segments[i].Upload)+"."+suspectSuffix]
+				stem := series.uploadStem(segments[i].Upload)
+				problems[i] = series.checkListed(segments[i], stem, listed)
+				if mark, ok := listed[stem+suspectSuffix]; ok {
+					marks[i] = series.uploadDir(dir[1]) + "/" + mark.Name
+				}
 			}
 			return nil
 		})
 	}
-	return problems, marked, lists.Wait()
+	return problems, marks, lists.Wait()
 }
 
 // checkListed needs no map, because its size gives the number of blocks, and so the size of all pieces.
-func (s *Series) checkListed(segment *partition.SegmentInfo, listed map[string]objstore.Entry) error {
+func (s *Series) checkListed(segment *partition.SegmentInfo, stem string, listed map[string]objstore.Entry) error {
 	u := segment.Upload
-	stem := s.uploadStem(u) + "."
+	stem += "."
 	sizeOf := func(suffix string) (uint64, error) {
 		e, ok := listed[stem+suffix]
 		switch {

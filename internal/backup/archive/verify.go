@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"galgo/internal/storage/objstore"
@@ -24,7 +23,7 @@ func (p Progress) report(n, total uint64) {
 
 // Verify checks that the index of a backup is sound and that the store has all its packs and uploads. With read, it also verifies
 // every batch. problems has an error for each object that is missing, archived or corrupt, and for a partial backup. err means that
-// the check did not finish. Like Copy, it marks a corrupt upload as suspect, and it reads a marked one even without read.
+// the check did not finish. Like Copy, it marks a corrupt pack or upload as suspect, and it reads a marked one even without read.
 func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bool, progress Progress) (problems []error, err error) {
 	x, err := s.ReadIndex(ctx, m.IndexObject())
 	if IsPermanent(err) {
@@ -32,7 +31,10 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	} else if err != nil {
 		return nil, err
 	}
-	missing, problems, err := s.missingPacks(ctx, x)
+	packs, err := s.ListPacks(ctx)
+	if err == nil {
+		problems = packs.problems(x)
+	}
 	if slices.ContainsFunc(x.Partitions, func(p Partition) bool { return p.Partial }) {
 		problems = append(problems, errors.New("it is partial; galgo backup show lists the topics that lack messages"))
 	}
@@ -44,19 +46,23 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	if err != nil {
 		return problems, err
 	}
+	if !read {
+		progress = nil
+	}
 	report := func(n uint64) { progress.report(n, m.Bytes) }
 	lost, err := s.verifyUploads(ctx, c, x, read, report)
-	if problems = append(problems, lost...); err != nil || !read {
+	if problems = append(problems, lost...); err != nil {
 		return problems, err
 	}
-	corrupt, err := s.readPacks(ctx, c, x, missing, report)
+	toRead := slices.DeleteFunc(x.Packs(), func(p Pack) bool { return packs.problem(p) != nil || !read && !packs.isMarked(p) })
+	corrupt, err := s.readPacks(ctx, c, x, toRead, report)
 	return append(problems, corrupt...), err
 }
 
 // verifyUploads returns the first problem of each upload, and one for each lender without a loan.
 func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, read bool, progress func(uint64)) ([]error, error) {
 	segments, of := x.neededUploads()
-	problems, marked, err := s.FindSuspects(ctx, c, segments)
+	problems, marks, err := s.FindSuspects(ctx, c, segments)
 	if err != nil {
 		return nil, err
 	}
@@ -69,19 +75,17 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	}
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for i, segment := range segments {
-		if !(read || marked[i]) || problems[i] != nil {
+		if !read && marks[i] == "" || problems[i] != nil {
 			continue
 		}
 		group.Go(func() error {
 			pieces, err := s.Pieces(ctx, segment)
 			for n := 0; err == nil && n < len(pieces); n++ {
 				_, err = pieces[n].Read(ctx, of[i])
-				if read {
-					progress(pieces[n].Bytes)
-				}
+				progress(pieces[n].Bytes)
 			}
 			if IsPermanent(err) {
-				problems[i], err = s.markIfCorrupt(ctx, segment.Upload, err), nil
+				problems[i], err = s.markUploadIfCorrupt(ctx, segment.Upload, err), nil
 			}
 			return err
 		})
@@ -90,16 +94,8 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	return slices.CompactFunc(withoutNil(problems), func(a, b error) bool { return a.Error() == b.Error() }), err
 }
 
-// adviseOnPack adds what the operator has to do about a corrupt pack, because a listing shows no changed byte.
-func adviseOnPack(problem error) error {
-	if !errors.Is(problem, ErrCorrupt) {
-		return problem
-	}
-	return fmt.Errorf("%w; later backups rely on it too, so move it out of the store and run galgo backup create. If this store is a copy, run galgo backup copy instead", problem)
-}
-
-// readPacks reads all extents but those in the missing packs, and returns the first problem of each pack.
-func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing []Pack, progress func(uint64)) (problems []error, err error) {
+// readPacks reads the extents of an index in some packs, and returns the first problem of each pack.
+func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, packs []Pack, progress func(uint64)) ([]error, error) {
 	type located struct {
 		*Partition
 		*Extent
@@ -110,17 +106,13 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing
 			byPack[e.Pack] = append(byPack[e.Pack], located{&x.Partitions[i], e})
 		}
 	}
-	for _, p := range missing {
-		delete(byPack, p)
-	}
-	packs := x.Packs()
 	found := make([]error, len(packs))
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for i, p := range packs {
 		group.Go(func() error {
 			for _, e := range byPack[p] {
 				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
-					found[i] = adviseOnPack(err)
+					found[i] = s.markPackIfCorrupt(ctx, p.Object, err)
 					break
 				} else if err != nil {
 					return err
@@ -130,11 +122,6 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, missing
 			return nil
 		})
 	}
-	err = group.Wait()
-	for _, problem := range found {
-		if problem != nil {
-			problems = append(problems, problem)
-		}
-	}
-	return problems, err
+	err := group.Wait()
+	return withoutNil(found), err
 }

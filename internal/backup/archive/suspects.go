@@ -1,0 +1,78 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"galgo/internal/partition"
+	"galgo/internal/storage/objstore"
+)
+
+// suspectSuffix names the empty object that marks a pack or an upload as suspect. A listing shows no changed byte, so this is how a
+// command without a cluster tells evictions, backups and copies not to trust it (O4, O13).
+const suspectSuffix = ".suspect"
+
+func (s *Series) packMarkName(pack Object) string { return s.id.path(Packs, pack) + suspectSuffix }
+
+func (s *Series) uploadMarkName(u partition.Upload) string {
+	return s.uploadDir(u.Group) + "/" + s.uploadStem(u) + suspectSuffix
+}
+
+// markPackIfCorrupt takes the result of reading a pack, and adds to it what the operator has to do.
+func (s *Series) markPackIfCorrupt(ctx context.Context, pack Object, problem error) error {
+	if !errors.Is(problem, ErrCorrupt) {
+		return problem
+	}
+	return adviseOnMark(problem, s.put(ctx, s.packMarkName(pack), nil))
+}
+
+// markUploadIfCorrupt is markPackIfCorrupt for an upload.
+func (s *Series) markUploadIfCorrupt(ctx context.Context, u partition.Upload, problem error) error {
+	if !errors.Is(problem, ErrCorrupt) {
+		return problem
+	}
+	owner, err := s.Sibling(ctx, SeriesID(u.Series))
+	if err == nil {
+		err = owner.put(ctx, owner.uploadMarkName(u), nil)
+	}
+	return adviseOnMark(problem, err)
+}
+
+func adviseOnMark(problem, markFailure error) error {
+	if markFailure != nil {
+		return fmt.Errorf("%w; it cannot be marked as suspect (%v), so later backups count as complete until you move it out of the store and run galgo backup create", problem, markFailure)
+	}
+	return fmt.Errorf("%w; it is now marked as suspect, so the next backup into this store has it uploaded again or is partial; galgo backup create starts one. "+
+		"If this store is a copy, galgo backup copy replaces it", problem)
+}
+
+// IsSuspect reports whether an upload of this series is marked.
+func (s *Series) IsSuspect(ctx context.Context, u partition.Upload) (bool, error) {
+	switch _, err := s.store.Get(ctx, s.uploadMarkName(u), 0); {
+	case errors.Is(err, objstore.ErrNotFound):
+		return false, nil
+	case err == nil, errors.Is(err, objstore.ErrTooLarge), errors.Is(err, objstore.ErrArchived):
+		return true, nil
+	default:
+		return false, named(s.uploadMarkName(u), err)
+	}
+}
+
+// ClearSuspect removes the mark of an upload that has been read whole.
+func (s *Series) ClearSuspect(ctx context.Context, u partition.Upload) error {
+	owner, err := s.Sibling(ctx, SeriesID(u.Series))
+	if err != nil {
+		return err
+	}
+	return owner.deleteMark(ctx, owner.uploadMarkName(u))
+}
+
+// DeletePackMark is for a pack that no backup needs. A mark stays as long as its pack, and no later backup builds on that.
+func (s *Series) DeletePackMark(ctx context.Context, pack Object) error {
+	return s.deleteMark(ctx, s.packMarkName(pack))
+}
+
+func (s *Series) deleteMark(ctx context.Context, name string) error {
+	return named(name, s.store.Delete(ctx, name))
+}
