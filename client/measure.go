@@ -62,30 +62,43 @@ func (a Admin) boundCounts(ctx context.Context, stream, topic galgo.Identifier, 
 // LocateRelative returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
 // partition. An older server responds with CodeInvalidCommand or CodeFeatureUnavailable.
 func (a Admin) LocateRelative(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
-	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
-}
-
-// LocateRecordTime returns the offset of [AtRecordTime] in a partition. An older server responds as to [Admin.LocateRelative].
-func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, partition uint32, t time.Time) (uint64, error) {
-	return a.findOffset(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
-}
-
-// EstimateRecordTime is LocateRecordTime without the long first search of a large partition. If it has only sampled the older
-// records, it may have passed some whose producer's clock was more than 10 s ahead.
-func (a Admin) EstimateRecordTime(ctx context.Context, stream, topic galgo.Identifier, partition uint32, t time.Time) (offset uint64, sampled bool, _ error) {
-	answers, err := a.measure(ctx, stream, topic, true, wire.MeasureTarget{Partition: partition, From: AtTime(t).strategy()})
-	if err != nil {
-		return 0, false, err
-	}
-	return answers[0].Offset, answers[0].Sampled, nil
-}
-
-func (a Admin) findOffset(ctx context.Context, stream, topic galgo.Identifier, target wire.MeasureTarget) (uint64, error) {
-	answers, err := a.measure(ctx, stream, topic, false, target)
+	answers, err := a.measure(ctx, stream, topic, false, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
 	if err != nil {
 		return 0, err
 	}
 	return answers[0].Offset, nil
+}
+
+// TimeOffset is the offset of a record time in a partition.
+type TimeOffset struct {
+	Offset uint64
+	// Sampled means that only samples of the older records were read. So some may lie before Offset whose producer's clock was
+	// more than 10 s ahead.
+	Sampled bool
+}
+
+// LocateRecordTime returns the offset of [AtRecordTime] in each partition. An older server responds as to [Admin.LocateRelative].
+func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, t time.Time, partitions ...uint32) ([]TimeOffset, error) {
+	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), false, partitions)
+}
+
+// EstimateRecordTime is LocateRecordTime without the long first search of a large partition, which it may sample.
+func (a Admin) EstimateRecordTime(ctx context.Context, stream, topic galgo.Identifier, t time.Time, partitions ...uint32) ([]TimeOffset, error) {
+	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), true, partitions)
+}
+
+func (a Admin) searchTime(ctx context.Context, stream, topic galgo.Identifier, from galgo.PollingStrategy, maySample bool, partitions []uint32) ([]TimeOffset, error) {
+	return searchTogether(partitions, func(some []uint32) (found []TimeOffset, _ error) {
+		targets := make([]wire.MeasureTarget, len(some))
+		for i, id := range some {
+			targets[i] = wire.MeasureTarget{Partition: id, From: from}
+		}
+		answers, err := a.measure(ctx, stream, topic, maySample, targets...)
+		for _, answer := range answers {
+			found = append(found, TimeOffset{answer.Offset, answer.Sampled})
+		}
+		return found, err
+	})
 }
 
 func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, maySample bool, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"galgo"
-	positions "galgo/internal/api/position"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -17,16 +16,13 @@ func AtRecordTime(t time.Time) Position { return Position{atRecordTime, AtTime(t
 
 func (p Position) isTime() bool { return p.kind == atTime || p.kind == atRecordTime }
 
-// offsetsAt finds a record time with a request for each partition, because each may need all the time of one.
-func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) (offsets []uint64, err error) {
+// offsetsAt finds a record time.
+func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) ([]uint64, error) {
 	offsets, from := make([]uint64, len(ids)), galgo.FromTimestamp(µs)
-	for i := 0; i < len(ids) && err == nil; i++ {
-		var answers []positions.Answer
-		answers, err = t.client.Admin().measure(ctx, t.key.stream, t.key.topic, t.cfg.OnSampled != nil, wire.MeasureTarget{Partition: ids[i], From: from})
-		for _, a := range answers {
-			if offsets[i] = a.Offset; a.Sampled && t.cfg.OnSampled != nil {
-				t.cfg.OnSampled()
-			}
+	answers, err := t.client.Admin().searchTime(ctx, t.key.stream, t.key.topic, from, t.cfg.OnSampled != nil, ids)
+	for i, a := range answers {
+		if offsets[i] = a.Offset; a.Sampled && t.cfg.OnSampled != nil {
+			t.cfg.OnSampled()
 		}
 	}
 	if !isUnsupported(err) {

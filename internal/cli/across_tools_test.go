@@ -275,8 +275,8 @@ func TestALargeTopicIsSearchedInFull(t *testing.T) {
 	ahead := time.Now().Add(30 * time.Minute)
 	noError(t, w.Write(t.Context(), slices.Repeat([]galgo.Record{{Partition: id, Key: key, Value: make([]byte, 1<<19), Time: ahead}}, 540)...))
 	noError(t, w.Write(t.Context(), galgo.Record{Partition: id, Key: stray}))
-	if offset, _, err := r.Client().Admin().EstimateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), id, ahead); offset != 0 || err != nil {
-		t.Errorf("the time of the first message has offset %d, %v", offset, err)
+	if found, err := r.Client().Admin().EstimateRecordTime(t.Context(), galgo.NamedID("s"), galgo.NamedID("t"), ahead, id); err != nil || found[0].Offset != 0 {
+		t.Errorf("the time of the first message is at %+v, %v", found, err)
 	}
 	r.Do("POST"+toolsTopic+"/messages", fmt.Sprintf(`{"messages":[{"key":%q,"tombstone":true}]}`, stray)).Want(200, `"offset":541`, "could not be searched")
 }

@@ -63,13 +63,49 @@ like a new group, and retention does not wait for it.`,
 	}
 }
 
-// seekTo sets the target of a step that has its partition and its current offset.
-type seekTo func(context.Context, *seekStep) error
+// seekTo sets the targets of the steps in one topic, which have their partitions and their current offsets.
+type seekTo func(_ context.Context, topic partitionRef, steps []seekStep) error
+
+func seekEach(locate func(context.Context, *seekStep) (position.Spot, error)) seekTo {
+	return func(ctx context.Context, _ partitionRef, steps []seekStep) error {
+		for i := range steps {
+			to, err := locate(ctx, &steps[i])
+			if err != nil {
+				return err
+			}
+			steps[i].To = to.Offset
+		}
+		return nil
+	}
+}
+
+func seekToTime(µs uint64, clock position.Clock) seekTo {
+	return func(ctx context.Context, topic partitionRef, steps []seekStep) error {
+		var ids []uint32
+		for _, s := range steps {
+			ids = append(ids, s.Partition)
+		}
+		stored, err := topic.locateAll(ctx, ids, galgo.FromTimestamp(µs))
+		if err != nil {
+			return err
+		}
+		own, err := topic.searchOwnTimes(ctx, ids, µs, clock)
+		for i := range steps {
+			s := &steps[i]
+			if s.To = stored[i].Offset; own == nil {
+				s.byServerOnly = clock != position.ServerClock
+			} else if s.Sampled = own[i].Sampled; min(own[i].Offset, stored[i].End) != s.To {
+				s.To, s.Other = own[i].Offset, &stored[i].Offset
+			}
+		}
+		return err
+	}
+}
 
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(to galgo.PollingStrategy) {
-		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aim(s.at.locate(ctx, to)) })
+		given = append(given, seekEach(func(ctx context.Context, s *seekStep) (position.Spot, error) { return s.at.locate(ctx, to) }))
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
@@ -101,14 +137,14 @@ func (f *seekFlags) target() (seekTo, error) {
 		if err != nil {
 			return nil, err
 		}
-		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aimAtTime(ctx, µs, f.clock) })
+		given = append(given, seekToTime(µs, f.clock))
 	}
 	if f.by != "" {
 		n, err := strconv.ParseInt(human.WithoutCommas(f.by), 10, 64)
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
-		given = append(given, func(ctx context.Context, s *seekStep) error { return s.aim(s.at.skip(ctx, s.From, n)) })
+		given = append(given, seekEach(func(ctx context.Context, s *seekStep) (position.Spot, error) { return s.at.skip(ctx, s.From, n) }))
 	}
 	if len(given) != 1 {
 		return nil, usagef("want exactly one of --to, --first, --end, --offset, --timestamp and --by")
@@ -140,24 +176,6 @@ type seekStep struct {
 
 	at    partitionRef
 	group galgo.Identifier
-}
-
-func (s *seekStep) aim(to position.Spot, err error) error {
-	s.To = to.Offset
-	return err
-}
-
-func (s *seekStep) aimAtTime(ctx context.Context, µs uint64, clock position.Clock) error {
-	stored, err := s.at.locate(ctx, galgo.FromTimestamp(µs))
-	if err != nil {
-		return err
-	}
-	to, err := s.at.estimate(ctx, µs, clock, &s.Sampled)
-	s.byServerOnly = to.Kind == galgo.PollFromTimestamp && clock != position.ServerClock
-	if s.To = stored.Offset; to.Kind == galgo.PollFromOffset && min(to.Value, stored.End) != stored.Offset {
-		s.To, s.Other = to.Value, &stored.Offset
-	}
-	return err
 }
 
 // place names the partition of a step.
@@ -316,7 +334,7 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 			return nil, p.noPartition(d.PartitionsCount)
 		}
 	}
-	steps, ranges := []seekStep{}, []client.OffsetRange(nil)
+	steps := []seekStep{}
 	for _, p.partition = range all {
 		if len(only) > 0 && !slices.Contains(only, p.partition) {
 			continue
@@ -330,11 +348,14 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		if err != nil {
 			return nil, err
 		}
-		s := seekStep{Partition: p.partition, From: from.Offset, at: p, group: group}
-		if err := target(ctx, &s); err != nil {
-			return nil, err
-		}
-		steps, ranges = append(steps, s), append(ranges, client.OffsetRange{Partition: s.Partition, From: min(s.From, s.To), To: max(s.From, s.To)})
+		steps = append(steps, seekStep{Partition: p.partition, From: from.Offset, at: p, group: group})
+	}
+	if err := target(ctx, p, steps); err != nil {
+		return nil, err
+	}
+	var ranges []client.OffsetRange
+	for _, s := range steps {
+		ranges = append(ranges, client.OffsetRange{Partition: s.Partition, From: min(s.From, s.To), To: max(s.From, s.To)})
 	}
 	counts, err := p.count(ctx, ranges...)
 	for i, n := range counts {

@@ -114,25 +114,37 @@ func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (position.
 	return p.locate(ctx, galgo.FromOffset(offset))
 }
 
-// since returns where the messages from a time on begin. An older server knows only its own clock.
-func (p partitionRef) since(ctx context.Context, µs uint64, clock position.Clock) (galgo.PollingStrategy, error) {
-	if clock == position.ServerClock {
-		return galgo.FromTimestamp(µs), nil
+// locateAll is locate for some partitions of the topic.
+func (p partitionRef) locateAll(ctx context.Context, ids []uint32, from galgo.PollingStrategy) ([]position.Spot, error) {
+	spots := make([]position.Spot, len(ids))
+	ranges, err := p.client.Admin().LocateAll(ctx, p.stream, p.topic, ids, from)
+	for i, r := range ranges {
+		spots[i] = position.Spot{Offset: r.From, End: r.To}
 	}
-	offset, err := p.client.Admin().LocateRecordTime(ctx, p.stream, p.topic, p.partition, timeOfMicros(µs))
-	if isTooOld(err) {
-		return galgo.FromTimestamp(µs), nil
+	if !isTooOld(err) {
+		return spots, err
 	}
-	return galgo.FromOffset(offset), err
-}
-
-// estimate is since, but lets the server sample with position.ProducerClock, and then sets sampled.
-func (p partitionRef) estimate(ctx context.Context, µs uint64, clock position.Clock, sampled *bool) (galgo.PollingStrategy, error) {
-	if clock == position.ProducerClock {
-		offset, is, err := p.client.Admin().EstimateRecordTime(ctx, p.stream, p.topic, p.partition, timeOfMicros(µs))
-		if *sampled = *sampled || is; !isTooOld(err) {
-			return galgo.FromOffset(offset), err
+	for i, id := range ids {
+		if spots[i], err = p.withPartition(id).locate(ctx, from); err != nil {
+			return nil, err
 		}
 	}
-	return p.since(ctx, µs, clock)
+	return spots, nil
+}
+
+// searchOwnTimes returns where the messages from a time on begin in some partitions of the topic, by their own times. It lets the
+// server sample with position.ProducerClock. It returns nil for position.ServerClock, and at an older server, which knows only that.
+func (p partitionRef) searchOwnTimes(ctx context.Context, ids []uint32, µs uint64, clock position.Clock) ([]client.TimeOffset, error) {
+	search := p.client.Admin().LocateRecordTime
+	switch clock {
+	case position.ServerClock:
+		return nil, nil
+	case position.ProducerClock:
+		search = p.client.Admin().EstimateRecordTime
+	}
+	found, err := search(ctx, p.stream, p.topic, timeOfMicros(µs), ids...)
+	if isTooOld(err) {
+		return nil, nil
+	}
+	return found, err
 }

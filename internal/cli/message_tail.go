@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"galgo"
@@ -95,17 +96,8 @@ func tail(ctx context.Context, e *env, f *tailFlags, args []string) (err error) 
 func (f *tailFlags) follow(ctx context.Context, e *env, topic partitionRef, since uint64, out *tailPrinter) (err error) {
 	m := merger{partitionRef: topic}
 	switch {
-	case f.since != "" && timeOfMicros(since).Before(time.Now()):
-		sampled := false
-		err = m.open(ctx, func(p partitionRef) (galgo.PollingStrategy, error) { return p.estimate(ctx, since, f.clock, &sampled) })
-		if sampled {
-			noteSampled(e)
-		}
-		if err == nil && f.clock != position.ServerClock {
-			noteClocks(ctx, e, topic, uint32(len(m.partitions)), since)
-		}
-	case f.since != "": // No offset has that time yet.
-		err = m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
+	case f.since != "":
+		err = m.openSince(ctx, e, since, f.clock)
 	default:
 		err = m.openLast(ctx, uint64(f.last), out)
 	}
@@ -204,6 +196,30 @@ func (m *merger) follow(ctx context.Context, out *tailPrinter) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// openSince positions each partition at a time.
+func (m *merger) openSince(ctx context.Context, e *env, since uint64, clock position.Clock) error {
+	err := m.open(ctx, func(partitionRef) (galgo.PollingStrategy, error) { return galgo.FromTimestamp(since), nil })
+	if err != nil || clock == position.ServerClock || !timeOfMicros(since).Before(time.Now()) { // No offset has a future time yet.
+		return err
+	}
+	var ids []uint32
+	for _, p := range m.partitions {
+		ids = append(ids, p.partition)
+	}
+	own, err := m.searchOwnTimes(ctx, ids, since, clock)
+	if err != nil {
+		return err
+	}
+	for i, found := range own {
+		m.partitions[i].from = galgo.FromOffset(found.Offset)
+	}
+	if slices.ContainsFunc(own, func(found client.TimeOffset) bool { return found.Sampled }) {
+		noteSampled(e)
+	}
+	noteClocks(ctx, e, m.partitionRef, uint32(len(ids)), since)
+	return nil
 }
 
 // openLast positions each partition at its current end, and prints the last messages before that

@@ -210,16 +210,23 @@ func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock po
 	if t.partitions != nil && slices.Max(t.partitions) >= ref.Partitions {
 		return nil, errNoPartition(ref, slices.Max(t.partitions))
 	}
+	topic, ids := partitionRef{client: c, stream: galgo.NamedID(ref.Stream), topic: galgo.NamedID(ref.Topic)}, []uint32(nil)
 	for id := range ref.Partitions {
-		if t.partitions != nil && !slices.Contains(t.partitions, id) {
-			continue
+		if t.partitions == nil || slices.Contains(t.partitions, id) {
+			ids = append(ids, id)
 		}
+	}
+	to, err := t.resolveTime(ctx, topic, ids, clock)
+	if err != nil {
+		return nil, err
+	}
+	for i, id := range ids {
 		s := trimStep{Topic: ref.Name, Partition: id, First: client.TrimAll, ref: ref}
 		if t.to.Kind == galgo.PollFromOffset {
 			s.First = int64(t.to.Value)
 		}
 		// A user may be allowed to delete what it may not read.
-		err := s.locate(ctx, partitionRef{c, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic), id}, t.to, clock)
+		err := s.locate(ctx, topic.withPartition(id), to[i])
 		if err != nil && (!isDenied(err) || t.to.Kind == galgo.PollFromTimestamp) {
 			return nil, err
 		}
@@ -228,13 +235,31 @@ func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock po
 	return steps, nil
 }
 
-// locate fixes the offset, so that messages which arrive during the confirmation stay.
-func (s *trimStep) locate(ctx context.Context, p partitionRef, to galgo.PollingStrategy, clock position.Clock) (err error) {
-	if to.Kind == galgo.PollFromTimestamp {
-		if to, err = p.since(ctx, to.Value, clock); err != nil {
-			return err
-		}
+// resolveTime returns the target in each partition, with an offset in place of a time.
+func (t trimTarget) resolveTime(ctx context.Context, topic partitionRef, ids []uint32, clock position.Clock) ([]galgo.PollingStrategy, error) {
+	to := slices.Repeat([]galgo.PollingStrategy{t.to}, len(ids))
+	if t.to.Kind != galgo.PollFromTimestamp {
+		return to, nil
 	}
+	if clock == position.ProducerClock { // A sample could delete messages that the user wants kept.
+		clock = position.ExactClock
+	}
+	own, err := topic.searchOwnTimes(ctx, ids, t.to.Value, clock)
+	for i, found := range own {
+		to[i] = galgo.FromOffset(found.Offset)
+	}
+	if own != nil || err != nil {
+		return to, err
+	}
+	stored, err := topic.locateAll(ctx, ids, t.to)
+	for i, found := range stored {
+		to[i] = galgo.FromOffset(found.Offset)
+	}
+	return to, err
+}
+
+// locate fixes the offset, so that messages which arrive during the confirmation stay.
+func (s *trimStep) locate(ctx context.Context, p partitionRef, to galgo.PollingStrategy) error {
 	switch at, err := p.locate(ctx, to); {
 	case err != nil:
 		return err
