@@ -180,27 +180,99 @@ func TestASingleNodeRepairsFromTheStore(t *testing.T) {
 	})
 }
 
+// createWide creates the topic s.t, whose segments leave the disks after a second.
+func (v *tiered) createWide(partitions uint32) {
+	_, err := v.own.CreateStream(v.t.Context(), "s")
+	check(v.t, err)
+	_, err = v.own.CreateTopic(v.t.Context(), loadStream, client.TopicSpec{Name: "t", Partitions: partitions, Options: []galgo.Header{
+		client.TopicOption(galgo.OptionLocalRetention, galgo.StringValue("1s")),
+	}})
+	check(v.t, err)
+	sealAfter(v.t, v.kafka(), "s.t", time.Second)
+}
+
+// sendCold gives each partition a cold segment with two messages, and returns a time between those.
+func (v *tiered) sendCold(partitions uint32) (between time.Time) {
+	for range 2 {
+		time.Sleep(time.Millisecond)
+		between = time.Now()
+		for p := range partitions {
+			_, err := v.own.SendMessages(v.t.Context(), loadStream, loadTopic, galgo.ToPartition(p), messagesOf(1))
+			check(v.t, err)
+		}
+	}
+	v.awaitSizes("t", "all is cold", func(s client.TierSizes) bool { return s.Cold > 0 && s.Local == 0 })
+	return between
+}
+
 func TestEachNodeUploadsWhatItLeads(t *testing.T) {
 	t.Parallel()
 	withTiered(t, 3, false, func(v *tiered) {
-		const partitions = 6
-		t, ctx := v.t, v.t.Context()
-		_, err := v.own.CreateStream(ctx, "s")
+		const partitions, objectsOfAnUpload = 6, 2
+		t := v.t
+		v.createWide(partitions)
+		awaitBackup(t, v.own, requestBackup(t, v.own), false)
+		time.Sleep(time.Second) // Each node records its place in the series.
+		before, err := v.own.Admin().Backups(t.Context())
 		check(t, err)
-		_, err = v.own.CreateTopic(ctx, loadStream, client.TopicSpec{Name: "t", Partitions: partitions, Options: []galgo.Header{
-			client.TopicOption(galgo.OptionLocalRetention, galgo.StringValue("1s")),
-		}})
+		v.sendCold(partitions)
+		after, err := v.own.Admin().Backups(t.Context())
 		check(t, err)
-		sealAfter(t, v.kafka(), "s.t", time.Second)
-		for p := range uint32(partitions) {
-			_, err := v.own.SendMessages(ctx, loadStream, loadTopic, galgo.ToPartition(p), messagesOf(1))
-			check(t, err)
+		if len(after.Requests) != len(v.nodes) || len(after.Backups) != len(before.Backups) || after.Running != nil {
+			t.Fatalf("want the requests of all nodes, and none of another backup: %+v", after)
 		}
-		v.awaitSizes("t", "all is cold", func(s client.TierSizes) bool { return s.Cold > 0 && s.Local == 0 })
-		status, err := v.own.Admin().Backups(ctx)
-		check(t, err)
-		if len(status.Requests) != len(v.nodes) || slices.ContainsFunc(status.Requests, func(r client.StoreRequests) bool { return r.Puts == 0 || r.Failed > 0 }) {
-			t.Errorf("the requests to the store are %+v, want uploads of each node", status.Requests)
+		for i, r := range after.Requests {
+			if !r.Answered || r.Failed > 0 || r.Puts < before.Requests[i].Puts+objectsOfAnUpload {
+				t.Errorf("the requests went from %+v to %+v, want an upload", before.Requests[i], r)
+			}
 		}
+		v.leave(2)
+		until(t, "the status says which counts are unknown", func() bool {
+			s, err := v.own.Admin().Backups(t.Context())
+			return err == nil && len(s.Requests) == len(v.nodes) && s.Requests[0].Answered && !s.Requests[2].Answered
+		})
+		v.start(2)
 	})
+}
+
+// One partition after the other would wait for the store twice each, half of delayMax on average. The time is virtual.
+func TestSearchesByTimeWaitForTheStoreTogether(t *testing.T) {
+	t.Parallel()
+	const partitions, delayMax = 40, 200 * time.Millisecond
+	var ids []uint32
+	for id := range uint32(partitions) {
+		ids = append(ids, id)
+	}
+	for name, search := range map[string]func(*tiered, time.Time) (offsets []uint64, _ error){
+		"server": func(v *tiered, at time.Time) (offsets []uint64, _ error) {
+			found, err := v.own.Admin().LocateAll(v.t.Context(), loadStream, loadTopic, ids, galgo.FromTimestamp(uint64(at.UnixMicro())))
+			for _, r := range found {
+				offsets = append(offsets, r.From)
+			}
+			return offsets, err
+		},
+		"record": func(v *tiered, at time.Time) (offsets []uint64, _ error) {
+			found, err := v.own.Admin().LocateRecordTime(v.t.Context(), loadStream, loadTopic, at, ids...)
+			for _, r := range found {
+				offsets = append(offsets, r.Offset)
+			}
+			return offsets, err
+		},
+	} {
+		withTiered(t, 1, false, func(v *tiered) {
+			v.createWide(partitions)
+			at := v.sendCold(partitions)
+			v.leave(0) // The newest messages are still in memory.
+			v.start(0)
+			v.serves(0)
+			v.awaitSizes("t", "the client is connected again", func(client.TierSizes) bool { return true })
+			v.store.SetFaults(memstore.Faults{DelayMax: delayMax})
+			began, before := time.Now(), v.store.Counts().Reads
+			offsets, err := search(v, at)
+			took, reads := time.Since(began), v.store.Counts().Reads-before
+			if err != nil || !slices.Equal(offsets, slices.Repeat([]uint64{1}, partitions)) || reads < partitions || took > partitions*delayMax/4 {
+				v.t.Errorf("by the %s time: %v and %v, after %d reads and %v", name, offsets, err, reads, took)
+			}
+		})
+	}
 }

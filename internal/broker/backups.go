@@ -1,8 +1,8 @@
 package broker
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
@@ -39,9 +39,7 @@ func (q *Query) BackupSettings() (node string, _ BackupSettings) {
 	cluster := q.conn.Cluster()
 	if i := slices.IndexFunc(cluster.Nodes, func(n backend.Node) bool { return n.Role == backend.RoleLeader }); i >= 0 && i != cluster.Self {
 		primary := backend.Membership{Nodes: cluster.Nodes[i : i+1], Self: -1}
-		response := q.requestReports(&reportRequest{Backups: true}, primary, reportTimeout)[0]
-		var r report
-		if len(response) > 0 && json.Unmarshal(<-response, &r) == nil && r.Backups != nil {
+		if r := q.reports(&reportRequest{Backups: true}, primary, reportTimeout)[0]; r.Backups != nil {
 			return cluster.Nodes[i].Name, *r.Backups
 		}
 	}
@@ -51,19 +49,13 @@ func (q *Query) BackupSettings() (node string, _ BackupSettings) {
 // storeRequestsTimeout is short, because galgo cluster status waits for it, and is needed most when a node hangs.
 const storeRequestsTimeout = 250 * time.Millisecond
 
-// StoreRequests returns the counts of the nodes that respond. It checks no permission.
+// StoreRequests returns the counts of each node. It checks no permission.
 func (q *Query) StoreRequests() (all []adminapi.StoreRequests) {
-	cluster, request := q.conn.Cluster(), &reportRequest{Requests: true}
-	for i, response := range q.requestReports(request, cluster, storeRequestsTimeout) {
-		var r report
-		if i == cluster.Self {
-			r = q.conn.broker.report(request)
-		} else if len(response) == 0 || json.Unmarshal(<-response, &r) != nil {
-			continue
-		}
-		if r.Requests != nil {
-			all = append(all, *r.Requests)
-		}
+	cluster := q.conn.Cluster()
+	for i, r := range q.reports(&reportRequest{Requests: true}, cluster, storeRequestsTimeout) {
+		counts := *cmp.Or(r.Requests, &adminapi.StoreRequests{})
+		counts.Node, counts.Answered = cluster.Nodes[i].Name, r.Requests != nil
+		all = append(all, counts)
 	}
 	return all
 }
@@ -74,12 +66,9 @@ const findSeriesTimeout = 3 * time.Second
 // FindSeries returns an error unless every reachable node finds a series in its store, since each has its own mount. It checks
 // no permission.
 func (q *Query) FindSeries(series uint64) error {
-	cluster, request := q.conn.Cluster(), &reportRequest{FindSeries: series}
-	for i, response := range q.requestReports(request, cluster, findSeriesTimeout+reportTimeout) {
-		var r report
-		if i == cluster.Self {
-			r = q.conn.broker.report(request)
-		} else if response != nil && (len(response) == 0 || json.Unmarshal(<-response, &r) != nil) {
+	cluster := q.conn.Cluster()
+	for i, r := range q.reports(&reportRequest{FindSeries: series}, cluster, findSeriesTimeout+reportTimeout) {
+		if r.asked && !r.answered {
 			r.SeriesFailure = "it does not respond"
 		}
 		if r.SeriesFailure != "" {

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"encoding/json"
 	"time"
 
 	"galgo"
@@ -50,12 +49,8 @@ func (q *Query) Loads(m backend.Membership) ([]*Load, galgo.Code) {
 
 func (q *Query) loads(m backend.Membership) []*Load {
 	loads := make([]*Load, len(m.Nodes))
-	for i, response := range q.requestReports(&reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
-		var one report
-		if len(response) > 0 && json.Unmarshal(<-response, &one) == nil {
-			loads[i] = one.Load
-		}
+	for i, one := range q.reports(&reportRequest{By: q.by.Actor, Load: true}, m, loadTimeout) {
+		loads[i] = one.Load
 	}
-	loads[m.Self] = q.conn.broker.reportLoad()
 	return loads
 }

@@ -99,7 +99,6 @@ func (b *Broker) report(r *reportRequest) (out report) {
 	}
 	if r.Requests && b.options.StoreRequests != nil {
 		out.Requests = new(b.options.StoreRequests())
-		out.Requests.Node = node
 	}
 	return out
 }
@@ -109,32 +108,44 @@ func (b *Broker) report(r *reportRequest) (out report) {
 func (q *Query) gather(r reportRequest, others bool) (all report, nodes []adminapi.ReportingNode, _ galgo.Code) {
 	r.By, r.Address = q.by.Actor, q.conn.Address
 	cluster := q.conn.Cluster()
-	responses := make([]chan []byte, len(cluster.Nodes))
-	if b := q.conn.broker; others {
+	if b := q.conn.broker; !others {
+		cluster = backend.Membership{Nodes: cluster.Nodes[cluster.Self : cluster.Self+1]}
+	} else {
 		q.conn.link.Flush()
 		if !b.clock.Wait(q.ctx, b.gathers, b.clock.Now().Add(2*reportTimeout)) {
 			return all, nil, galgo.CodeTransientNotAccepted
 		}
 		defer func() { b.gathers <- struct{}{} }()
-		responses = q.requestReports(&r, cluster, reportTimeout)
 	}
-	for i, n := range cluster.Nodes {
-		var one report
-		answered := i == cluster.Self
-		switch {
-		case answered:
-			one = q.conn.broker.report(&r)
-		case !others:
-			continue
-		case len(responses[i]) > 0:
-			answered = json.Unmarshal(<-responses[i], &one) == nil && one.HasTolerated == r.Tolerated // An earlier release responds with no bytes.
-		}
+	for i, one := range q.reports(&r, cluster, reportTimeout) {
+		answered := one.answered && one.HasTolerated == r.Tolerated
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		all.AuditSince = max(all.AuditSince, one.AuditSince)
 		all.Tolerated = append(all.Tolerated, one.Tolerated...)
-		nodes = append(nodes, adminapi.ReportingNode{Name: n.Name, Answered: answered, Disabled: one.AuditDisabled})
+		nodes = append(nodes, adminapi.ReportingNode{Name: cluster.Nodes[i].Name, Answered: answered, Disabled: one.AuditDisabled})
 	}
 	return all, nodes, galgo.CodeOK
+}
+
+// nodeReport is empty unless the node has answered.
+type nodeReport struct {
+	report
+	asked, answered bool // An unreachable node is not asked.
+}
+
+// reports returns that of each node of a membership, and waits up to timeout for the other nodes.
+func (q *Query) reports(r *reportRequest, cluster backend.Membership, timeout time.Duration) []nodeReport {
+	all := make([]nodeReport, len(cluster.Nodes))
+	for i, response := range q.requestReports(r, cluster, timeout) {
+		switch one := &all[i]; {
+		case i == cluster.Self:
+			*one = nodeReport{q.conn.broker.report(r), true, true}
+		case response != nil:
+			one.asked = true
+			one.answered = len(response) > 0 && json.Unmarshal(<-response, &one.report) == nil // An earlier release responds with no bytes.
+		}
+	}
+	return all
 }
 
 // requestReports sends a request to the other nodes that are reachable, and waits for them. The channel of a node then holds

@@ -75,7 +75,11 @@ func backupStatusTable(s *client.BackupStatus) table {
 	}
 	addTier(&t, s.Tier)
 	for _, r := range s.Requests {
-		t.add("Requests of "+r.Node, fmt.Sprintf("%d get, %d put, %d list and %d delete since its start; %d failed", r.Gets, r.Puts, r.Lists, r.Deletes, r.Failed))
+		counts := "unknown; it has not responded in time"
+		if r.Answered {
+			counts = fmt.Sprintf("%d get, %d put, %d list and %d delete since its start; %d failed", r.Gets, r.Puts, r.Lists, r.Deletes, r.Failed)
+		}
+		t.add("Requests of "+r.Node, counts)
 	}
 	if r := s.Running; r != nil {
 		t.add("Running", fmt.Sprintf("backup %d since %s: %s", r.Number, human.DateOfTime(r.StartedAt), human.Progress(r.BytesDone, r.BytesTotal)))

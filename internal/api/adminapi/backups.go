@@ -47,7 +47,7 @@ type BackupStatus struct {
 
 	// Tier is nil unless a topic has local_retention or cold segments. It leaves out partitions whose nodes do not respond.
 	Tier *TierSizes `json:"tier,omitempty"`
-	// Requests has those of each node that responds, unless Tier is nil.
+	// Requests has those of each node, unless Tier is nil.
 	Requests []StoreRequests `json:"requests,omitempty"`
 }
 
@@ -55,12 +55,13 @@ type BackupStatus struct {
 //
 //client:copy
 type StoreRequests struct {
-	Node    string `json:"node"`
-	Gets    uint64 `json:"gets"`
-	Puts    uint64 `json:"puts"`
-	Lists   uint64 `json:"lists"`
-	Deletes uint64 `json:"deletes"`
-	Failed  uint64 `json:"failed"` // of all these
+	Node     string `json:"node"`
+	Answered bool   `json:"answered"` // in time; otherwise the counts are unknown
+	Gets     uint64 `json:"gets"`
+	Puts     uint64 `json:"puts"`
+	Lists    uint64 `json:"lists"`
+	Deletes  uint64 `json:"deletes"`
+	Failed   uint64 `json:"failed"` // of all these
 }
 
 // Backup describes a backup.

@@ -127,7 +127,7 @@ export {};
  * @property {{local_bytes: number, cold_bytes: number, backlog_bytes: number}} [tier]
  * @property {StoreRequests[]} [requests]
  */
-/** @typedef {{node: string, gets: number, puts: number, lists: number, deletes: number, failed: number}} StoreRequests */
+/** @typedef {{node: string, answered: boolean, gets: number, puts: number, lists: number, deletes: number, failed: number}} StoreRequests */
 /**
  * @typedef {object} Restore
  * @property {'creating' | 'importing' | 'done' | 'removing' | 'failed' | 'cancelled'} phase

@@ -63,12 +63,20 @@ function Trouble({ data: { unavailable, failure } }) {
 /** @type {Column<StoreRequests>[]} */
 const requestColumns = [
   ['Requests since the start of', (r) => label(r.node)],
-  ['Get', (r) => number(r.gets), 'num'],
-  ['Put', (r) => number(r.puts), 'num'],
-  ['List', (r) => number(r.lists), 'num wide'],
-  ['Delete', (r) => number(r.deletes), 'num wide'],
-  ['Failed', (r) => number(r.failed), 'num'],
+  ['Get', (r) => requestCount(r, r.gets), 'num'],
+  ['Put', (r) => requestCount(r, r.puts), 'num'],
+  ['List', (r) => requestCount(r, r.lists), 'num wide'],
+  ['Delete', (r) => requestCount(r, r.deletes), 'num wide'],
+  ['Failed', (r) => requestCount(r, r.failed), 'num'],
 ];
+
+/**
+ * @param {StoreRequests} node
+ * @param {number} n
+ */
+function requestCount(node, n) {
+  return node.answered ? number(n) : 'unknown';
+}
 
 /** @param {Restore} restore */
 function selection({ stream, topic, as_stream, as_topic }) {
