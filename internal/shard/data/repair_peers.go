@@ -26,6 +26,8 @@ const servingMax = 32
 // rangeRequest is a request to all other replicas for a copy or a hash of a segment range.
 type rangeRequest struct {
 	id        uint64
+	kind      vsr.MessageKind
+	asked     vsr.Range
 	g         *dataGroup
 	wanted    vsr.MessageKind
 	hurried   func() bool        // for copies only: reports whether a poll is waiting
@@ -34,6 +36,7 @@ type rangeRequest struct {
 	responses []membership.Frame
 	useful    bool // a complete copy has arrived, so the request can end early
 	ticks     int  // until the timeout
+	age       int  // in ticks
 	done      func(responses []membership.Frame, all bool)
 }
 
@@ -44,6 +47,7 @@ type rangeClient struct {
 	self    membership.NodeID
 	boot    uint64
 	timeout int // of a request, in ticks
+	resend  int // ticks after which a request for a copy is sent again
 
 	open   []*rangeRequest
 	sent   uint32
@@ -80,12 +84,17 @@ func (s *rangeClient) request(kind vsr.MessageKind, r vsr.Range, q *rangeRequest
 	q.ticks = s.timeout
 	q.id = s.boot<<32 | uint64(s.sent)
 	r.Question = q.id
+	q.kind, q.asked = kind, r
 	q.missing = q.g.replica.Peers().Minus(q.except)
-	for to := range q.missing.Nodes() {
-		s.sendRange(q.g, to, kind, r)
-	}
+	s.askMissing(q)
 	s.open = append(s.open, q)
 	s.review(q)
+}
+
+func (s *rangeClient) askMissing(q *rangeRequest) {
+	for to := range q.missing.Nodes() {
+		s.sendRange(q.g, to, q.kind, q.asked)
+	}
 }
 
 // review completes a request that has all responses or has timed out, and otherwise may shorten its
@@ -119,7 +128,11 @@ func (s *rangeClient) heard(m *membership.Frame) {
 
 func (s *rangeClient) tick() {
 	for _, q := range slices.Clone(s.open) {
-		q.ticks--
+		// A peer that is starting ignores the request, and its response is dropped until it has dialed its bulk channel. The
+		// timeout would then fail the polls that wait, and report that no intact copy exists.
+		if q.ticks, q.age = q.ticks-1, q.age+1; q.kind == vsr.MessageRequestCopy && q.ticks > 0 && q.age%s.resend == 0 {
+			s.askMissing(q)
+		}
 		s.review(q)
 	}
 }

@@ -29,6 +29,22 @@ func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 	}
 }
 
+// A peer that has just started may lose the request or its response.
+func TestASilentReplicaIsAskedAgainForACopy(t *testing.T) {
+	const timeout, resend = 500, 100
+	for kind, want := range map[vsr.MessageKind]int{vsr.MessageRequestCopy: timeout/resend - 1, vsr.MessageRequestSum: 0} {
+		net := &sent{}
+		s := rangeClient{network: net, resend: resend}
+		s.open = []*rangeRequest{{g: &dataGroup{}, kind: kind, asked: vsr.Range{Question: 7}, missing: membership.SetOf(2), ticks: timeout, done: func([]membership.Frame, bool) {}}}
+		for len(s.open) > 0 {
+			s.tick()
+		}
+		if len(net.messages) != want || want > 0 && (net.messages[0].To != 2 || net.messages[0].Kind != kind || net.messages[0].Range.Question != 7) {
+			t.Errorf("%v is repeated as %+v, want %d times", kind, net.messages, want)
+		}
+	}
+}
+
 func TestNoWaiterForAFullScanIsDropped(t *testing.T) {
 	g, refused := &dataGroup{repair: groupRepair{fullScan: &fullScan{}}}, 0
 	for range 100 {
