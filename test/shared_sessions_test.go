@@ -112,9 +112,11 @@ func TestIdempotentProducerOutlivesItsSession(t *testing.T) {
 	})
 }
 
+// A backup that has not heard from the primary for a timeout serves the send itself, so no stall of this machine may be that long.
+// A killed primary is replaced without a timeout.
 func TestRoutesFollowThePrimary(t *testing.T) {
 	t.Parallel()
-	f := startWithTopic(t, 3, 1)
+	f := startWithTopic(t, 3, 1, "GALGO_CLUSTER_HEARTBEAT_TIMEOUT=30s")
 	first := loginShared(f[0])
 	route := first.route()
 	backup := first.bind(f[(route.Primary+1)%3])
