@@ -503,7 +503,7 @@ func (c *Checkpoint) version() uint32 {
 	switch {
 	case c.HasUploads():
 		return checkpointUploaded
-	case c.history.source.Version > 0 || c.history.losses.Any() || c.history.thins:
+	case c.history.source.Version > 0 || c.history.losses.Any() || c.history.thinningBegun:
 		return checkpointCopied
 	case len(c.queues) > 0:
 		return checkpointQueues

@@ -241,7 +241,7 @@ func TestMarkersAreNoGap(t *testing.T) {
 
 func FuzzDecodeCopy(f *testing.F) {
 	source, end := Source{1, -1, 3, 4, 5, 9, 2}.Append(nil), (&ImportEnd{Next: 6, Time: 3, Complete: true, SourceEnd: 7}).Append(nil)
-	state := historyState{source: Source{1, -1, 3, 4, 5, 9, 2}, losses: Losses{6, 7, 8, 4, 3}, thins: true}
+	state := historyState{source: Source{1, -1, 3, 4, 5, 9, 2}, losses: Losses{6, 7, 8, 4, 3}, thinningBegun: true}
 	checkpoint := (&Checkpoint{Group: 1, Manifest: Manifest{Low: 9, Next: 9}, retired: &retiredState{}, imports: imported, history: state}).Append(nil)
 	const goldenSource = "0100000000000000" + "ffffffffffffffff" + "0300000000000000" + "0400000000000000" + "0500000000000000" + "0900000000000000" + "0200000000000000"
 	for want, got := range map[string][]byte{

@@ -139,7 +139,7 @@ type historyState struct {
 	producersKept bool   // by a purge, so their offsets may be beyond the end
 	source        Source // the last one
 	losses        Losses
-	thins         bool // the last rewrite to begin does, and has not swapped
+	thinningBegun bool // The last rewrite to begin thins its inputs, and has not swapped.
 }
 
 const historyStateSize = historySize + 1
@@ -193,7 +193,7 @@ func ReadLosses(b []byte) Losses {
 const sourceAndLossesSize = sourceSize + LossesSize + 1
 
 func (s historyState) appendSourceAndLosses(b []byte) []byte {
-	return append(s.losses.Append(s.source.Append(b)), boolByte(s.thins))
+	return append(s.losses.Append(s.source.Append(b)), boolByte(s.thinningBegun))
 }
 
 // sourceAndLosses decodes what version 10 adds to a checkpoint.
@@ -207,5 +207,5 @@ func (d *decoder) sourceAndLosses(c *Checkpoint) {
 	d.FailIf("losses", l.Previous > l.From || l.From > l.To || max(l.To, l.Thinned) > c.Next || (l.Thinned > 0) != (l.ThinnedAt > 0))
 	thins := d.Uint8("thins")
 	d.FailIf("thins", thins > 1)
-	c.history.source, c.history.losses, c.history.thins = source, l, thins == 1
+	c.history.source, c.history.losses, c.history.thinningBegun = source, l, thins == 1
 }

@@ -68,7 +68,7 @@ func (m *Machine) applyRewrite(e *Entry) Result {
 	case !m.raised() || r.Generation != m.Generation() || !w.Begin(e.Op, r.Base, r.Inputs):
 		return Result{Code: CodeOutdated}
 	}
-	m.history.thins = r.Thins
+	m.history.thinningBegun = r.Thins
 	return Result{}
 }
 
@@ -81,10 +81,10 @@ func (m *Machine) applyRewritten(e *Entry) Result {
 	switch swapped, ok := m.log.appendRewritten(e.Offset, e.Batch()); {
 	case !ok:
 		return Result{Code: CodeOutdated}
-	case swapped && m.history.thins:
+	case swapped && m.history.thinningBegun:
 		l := &m.history.losses
 		l.Thinned = max(l.Thinned, b.BaseOffset()+uint64(b.MessageCount()))
-		l.ThinnedAt, m.history.thins = max(l.ThinnedAt+1, e.Timestamp), false
+		l.ThinnedAt, m.history.thinningBegun = max(l.ThinnedAt+1, e.Timestamp), false
 	}
 	return Result{}
 }
