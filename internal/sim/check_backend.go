@@ -59,9 +59,9 @@ func (b *checkedBackend) send(req partition.SendRequest, done func(partition.Sen
 // Poll implements backend.Backend.
 func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollReply)) {
 	served := b.n.beginRead(vsr.GroupID(req.Group))
-	planned := new(*pollCheck)
+	var history *historyPoll
 	if t := b.n.w.tier; t != nil && req.Key == historyConsumer {
-		planned = t.reads.planned
+		history = t.reads.polling
 	}
 	b.Backend.Poll(req, func(r backend.PollReply) {
 		if r.Code == galgo.CodeOK && req.Count > 0 && req.Suspect == nil && b.n.process == b.process {
@@ -70,7 +70,9 @@ func (b *checkedBackend) Poll(req backend.PollRequest, done func(backend.PollRep
 				strategy: req.Strategy, count: req.Count, bytes: req.Bytes, plan: req.Plan, uncommitted: req.Uncommitted, shadows: true,
 			}
 			q.op, q.remote = served()
-			*planned = &q
+			if history != nil {
+				history.lastRead = &q
+			}
 			if !q.remote || req.PassThrough == 0 { // Otherwise the other node has left batches compressed.
 				q.read()
 			}

@@ -23,9 +23,14 @@ type coldReads struct {
 	w   *world
 	rng *rand.Rand
 
-	unreadable bool             // A cache has had a reason to take an upload for missing or corrupt.
-	polling    replicaInProcess // where pollHistory has a request
-	planned    **pollCheck      // gets the last read of that request. Each has its own, because a read may outlast its request.
+	unreadable bool         // A cache has had a reason to take an upload for missing or corrupt.
+	polling    *historyPoll // nil between requests
+}
+
+// historyPoll is one request of pollHistory. A read may outlast its request, so it notes itself in the one that began it.
+type historyPoll struct {
+	replicaInProcess
+	lastRead *pollCheck
 }
 
 // foundUnreadable checks that an outage does not look like a loss. A second loss of the mount can hide an object from both reads.
@@ -97,20 +102,20 @@ func (q *pollCheck) readPatiently(tries int) {
 func (c *coldReads) pollHistory(p *metadata.Partition) {
 	w, n, g := c.w, pick(c.rng, c.w.nodes...), c.w.model.group(vsr.GroupID(p.Group))
 	sends, _ := g.at(g.head())
-	if n.engine == nil || len(sends) == 0 || len(g.uploads) == 0 || c.polling.n != nil && c.polling.n.process == c.polling.process {
+	if n.engine == nil || len(sends) == 0 || len(g.uploads) == 0 || c.polling != nil && c.polling.n.process == c.polling.process {
 		return
 	}
 	from, root := pick(c.rng, sends...), w.clientSet.clients[0]
 	poll := groups.Poll{Count: 1 + c.rng.Uint32N(50), Strategy: pick(c.rng, galgo.FromOffset(from.base), galgo.PollingStrategy{Kind: galgo.PollFromTimestamp, Value: from.time})}
 	poll.Consumer, poll.Stream, poll.Topic, poll.Partition = member{group: &metadata.ConsumerGroup{Stream: p.Stream, Topic: p.Topic}, partition: p}.names()
 	poll.Consumer = galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(historyConsumer)}
-	var planned *pollCheck
-	c.polling, c.planned = replicaInProcess{n, n.process}, &planned
+	request := &historyPoll{replicaInProcess: replicaInProcess{n, n.process}}
+	c.polling = request
 	n.tasks.Go(func() {
 		conn := n.broker.NewRequestConn(broker.TransportTCP, "")
 		conn.Begin()
 		messages, code := conn.Consumer().Poll(context.Background(), groups.Caller{Actor: root.actor, Login: root, Client: root.id}, &poll)
-		if q := planned; code == galgo.CodeOK && q != nil && !n.faulted && !n.tap.dead && c.isCurrent(q) {
+		if q := request.lastRead; code == galgo.CodeOK && q != nil && !n.faulted && !n.tap.dead && c.isCurrent(q) {
 			w.cover.TierHistoryPolls++
 			if want := q.offsets(); len(want) > 0 && (messages == nil || messages.Count == 0 || messages.First != want[0]) {
 				w.fail("cold", "a poll of group %d through the broker of %v succeeds without offset %d", q.group, n, want[0])
@@ -121,7 +126,7 @@ func (c *coldReads) pollHistory(p *metadata.Partition) {
 		}
 		conn.Done()
 		conn.Fetcher().DropReadAhead()
-		c.polling = replicaInProcess{}
+		c.polling = nil
 	})
 }
 
