@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -126,10 +127,12 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	if a.base.Index == nil && a.records.Base == (metadata.BackupObject{}) {
 		a.base.Index = &archive.Index{}
 	}
+	var marked []archive.Object
 	err := a.series.ConfirmAbsence(ctx, func() error {
-		listed, err := a.series.StoredPacks(ctx)
-		maps.Copy(listed, a.base.stored) // The mount may have been gone during either list.
-		if a.base.stored = listed; err == nil && a.base.Index == nil {
+		listed, err := a.series.ListPacks(ctx)
+		stored := listed.Stored()
+		maps.Copy(stored, a.base.stored) // The mount may have been gone during either list.
+		if a.base.stored, marked = stored, append(marked, listed.Marked...); err == nil && a.base.Index == nil {
 			a.base.Index, err = a.series.ReadIndex(ctx, archive.Object(a.records.Base))
 		}
 		if err != nil {
@@ -144,15 +147,31 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	})
 	switch {
 	case errors.Is(err, errBaseLacksPack):
-		a.Log.Warn("objects of the previous backup are missing or archived, or marked as suspect; uploading their messages again. " +
+		a.Log.Warn("objects of the previous backup are missing or archived; uploading their messages again. " +
 			"Remove any lifecycle rule of the store; galgo backup verify --all shows the backups that need them")
 	case a.base.Index == nil && archive.IsPermanent(err):
 		a.Log.Warn("cannot read the index of the previous backup; uploading everything again", "err", err)
 		a.base.Index = &archive.Index{}
-	default:
+	case err != nil:
 		return err
 	}
-	return nil
+	return a.dropCorruptPacks(ctx, marked)
+}
+
+// dropCorruptPacks takes those of the marked packs out of the base that are still corrupt.
+func (a *attempt) dropCorruptPacks(ctx context.Context, marked []archive.Object) error {
+	if len(marked) == 0 {
+		return nil
+	}
+	packs := slices.DeleteFunc(a.base.Packs(), func(p archive.Pack) bool { return !a.base.stored[p] || !slices.Contains(marked, p.Object) })
+	problems, err := a.series.RecheckPacks(ctx, a.Clock, a.base.Index, packs)
+	for i, problem := range problems {
+		if err == nil && problem != nil {
+			a.Log.Error(unreadablePack, "err", problem)
+			delete(a.base.stored, packs[i])
+		}
+	}
+	return err
 }
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.

@@ -71,28 +71,36 @@ func readingCommands(t *testing.T) map[string]func(*archive.Series, *archive.Man
 
 func TestNoBackupBuildsOnAPackThatACommandFindsCorrupt(t *testing.T) {
 	for command, run := range readingCommands(t) {
-		for _, removed := range []bool{false, true} {
+		for _, then := range []string{"left", "removed", "put back"} {
 			n := newTierNode(t)
 			newest := func() error {
 				m, err := archive.ReadManifest(t.Context(), n.store, archive.ID{Series: n.series().ID(), Number: n.number})
 				n.must(err)
 				return run(n.series(), &m)
 			}
-			for group := range uint64(2) { // Each gets a pack of its own.
-				n.local, n.segments[group+1] = true, []partition.SegmentInfo{{Size: batchAt(0).Length(), Time: 1, Entries: 1, Sealed: true}}
+			for base := range uint64(2) { // Each segment gets a pack of its own.
+				segment := partition.SegmentInfo{Base: base, Last: base, Size: batchAt(base).Length(), Time: base + 1, Entries: 1, Sealed: true}
+				n.local, n.segments[1] = true, append(n.segments[1], segment)
 				n.mustBackUp(false)
 			}
+			n.must(newest())
+			n.scrubber.cursor = n.index.Packs()[1].Random // The scrub reads only the second.
 			name := n.objects("/packs/")[0]
 			sound, _ := n.store.Object(name)
 			n.store.SetObject(name, make([]byte, len(sound)))
 			if err := newest(); !strings.Contains(fmt.Sprint(err), "now marked") {
 				t.Fatalf("%s says %v", command, err)
 			}
-			if removed {
+			var want []string
+			switch then {
+			case "removed":
 				n.store.Remove(name)
+			case "put back": // It is the only copy.
+				n.store.SetObject(name, sound)
+				n.local, want = false, []string{name}
 			}
-			if n.mustBackUp(false); len(n.objects(name)) > 0 {
-				t.Errorf("after %s, %q stay", command, n.objects(name))
+			if n.mustBackUp(false); !slices.Equal(n.objects(name), want) {
+				t.Errorf("after %s, with the pack %s, %q stay", command, then, n.objects(name))
 			}
 		}
 	}

@@ -12,6 +12,8 @@ import (
 // scrubPeriod is about the number of attempts that read all packs once, at most. By default they take a month.
 const scrubPeriod = 3000
 
+const unreadablePack = "cannot read an object of the backups; uploading its messages again. galgo backup verify --all --read shows the backups that need it"
+
 // scrubber reads a few packs of the base in each attempt. One that cannot be read is uploaded again, or else all later
 // backups would depend on it.
 type scrubber struct {
@@ -39,7 +41,7 @@ func (s *scrubber) scrub(ctx context.Context, series *archive.Series, from base,
 		}
 		err := series.ReadPack(ctx, pack)
 		if err != nil && ctx.Err() == nil {
-			log.Error("cannot read an object of the backups; uploading its messages again. galgo backup verify --all --read shows the backups that need it", "err", err)
+			log.Error(unreadablePack, "err", err)
 			s.unreadable = append(s.unreadable, pack)
 		}
 		if err != nil && !archive.IsPermanent(err) { // The store may be away.

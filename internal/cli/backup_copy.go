@@ -10,7 +10,8 @@ import (
 )
 
 const hintLeftOut = "Put the object back from another copy or from the store's older versions, and copy again. " +
-	"Or move it out of the store, run galgo backup create, and copy that backup with --backup. It is partial unless a node still has those messages."
+	"Or run galgo backup create, and copy that backup with --backup. It is partial unless a node still has those messages. " +
+	"A server of an earlier release ignores marks; for that, move the object out of the store first."
 
 type copiedBackup struct {
 	Backup archive.ID `json:"backup"`

@@ -26,7 +26,7 @@ func backupVerifyCommand() *command {
 		use: "verify [URL]", short: "Verify a backup", args: between(0, 1),
 		long: `Verify that the index of a backup is sound, and that the store has all its objects with the right
 sizes. With --read it also reads and checks every message. The exit status is 1 if an object is
-missing, archived or corrupt. It changes nothing, except that it marks a corrupt object in the
+missing, archived or corrupt. It changes nothing, except that it marks corrupt messages in the
 store, so that the cluster learns of it with its next backup.` + storeSettingsHelp,
 		example: "  galgo backup verify --all\n  galgo backup verify file:///mnt/backups --read",
 		flags: func(fs *flagSet) {

@@ -145,9 +145,12 @@ func TestACopyReplacesAPackThatIsMarkedInItsTarget(t *testing.T) {
 			}
 		}
 	}
-	if corrupt(); must(copied.StoredPacks(ctx))[pack] {
-		t.Error("a backup may build on the marked pack")
+	corrupt()
+	target.SetFaults(memstore.Faults{Full: true})
+	if problems := must(copied.Verify(ctx, c, m, true, nil)); len(problems) != 1 || !strings.Contains(problems[0].Error(), "now marked") {
+		t.Errorf("without the right to write, verify finds %v", problems)
 	}
+	target.SetFaults(memstore.Faults{})
 	if marks := must(s.Copy(ctx, c, m, undeletable{target}, nil)).Marks; len(marks) != 1 || !slices.Contains(target.Names(), marks[0]) {
 		t.Errorf("a copy that may not delete reports the marks %q", marks)
 	}

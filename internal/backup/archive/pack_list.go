@@ -55,16 +55,15 @@ func (l PackListing) problems(x *Index) (problems []error) {
 	return withoutNil(problems)
 }
 
-// StoredPacks returns the set of the packs on which a new backup can build. The restored copy of an archived one expires.
-func (s *Series) StoredPacks(ctx context.Context) (map[Pack]bool, error) {
-	l, err := s.ListPacks(ctx)
+// Stored returns the set of the packs on which a new backup can build. The restored copy of an archived one expires.
+func (l PackListing) Stored() map[Pack]bool {
 	stored := make(map[Pack]bool, len(l.tiers))
 	for p, tier := range l.tiers { // order-free: it fills a set
-		if tier == objstore.Online && !l.isMarked(p) {
+		if tier == objstore.Online {
 			stored[p] = true
 		}
 	}
-	return stored, err
+	return stored
 }
 
 // CheckPacks returns an error that names the first pack of an index which the store lacks, has archived, or has with another size.

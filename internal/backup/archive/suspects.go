@@ -7,6 +7,7 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
+	"galgo/internal/sys/clock"
 )
 
 // suspectSuffix names the empty object that marks a pack or an upload as suspect. A listing shows no changed byte, so this is how a
@@ -24,7 +25,7 @@ func (s *Series) markPackIfCorrupt(ctx context.Context, pack Object, problem err
 	if !errors.Is(problem, ErrCorrupt) {
 		return problem
 	}
-	return adviseOnMark(problem, s.put(ctx, s.packMarkName(pack), nil))
+	return adviseOnMark(problem, s.mark(ctx, s.packMarkName(pack)))
 }
 
 // markUploadIfCorrupt is markPackIfCorrupt for an upload.
@@ -34,7 +35,7 @@ func (s *Series) markUploadIfCorrupt(ctx context.Context, u partition.Upload, pr
 	}
 	owner, err := s.Sibling(ctx, SeriesID(u.Series))
 	if err == nil {
-		err = owner.put(ctx, owner.uploadMarkName(u), nil)
+		err = owner.mark(ctx, owner.uploadMarkName(u))
 	}
 	return adviseOnMark(problem, err)
 }
@@ -47,16 +48,46 @@ func adviseOnMark(problem, markFailure error) error {
 		"If this store is a copy, galgo backup copy replaces it", problem)
 }
 
+// mark also succeeds for one who may only read the store, if another has made the mark.
+func (s *Series) mark(ctx context.Context, name string) error {
+	if marked, _ := s.hasMark(ctx, name); marked {
+		return nil
+	}
+	return s.put(ctx, name, nil)
+}
+
 // IsSuspect reports whether an upload of this series is marked.
 func (s *Series) IsSuspect(ctx context.Context, u partition.Upload) (bool, error) {
-	switch _, err := s.store.Get(ctx, s.uploadMarkName(u), 0); {
+	return s.hasMark(ctx, s.uploadMarkName(u))
+}
+
+func (s *Series) hasMark(ctx context.Context, name string) (bool, error) {
+	switch _, err := s.store.Get(ctx, name, 0); {
 	case errors.Is(err, objstore.ErrNotFound):
 		return false, nil
 	case err == nil, errors.Is(err, objstore.ErrTooLarge), errors.Is(err, objstore.ErrArchived):
 		return true, nil
 	default:
-		return false, named(s.uploadMarkName(u), err)
+		return false, named(name, err)
 	}
+}
+
+// RecheckPacks reads marked packs of an index, because the operator may have put them back. It returns for each nil, or why it
+// cannot be read, and removes the marks of the sound ones if the store allows that.
+func (s *Series) RecheckPacks(ctx context.Context, c clock.Clock, x *Index, packs []Pack) (problems []error, err error) {
+	problems, err = s.readPacks(ctx, c, x, packs, func(uint64) {})
+	for i := 0; i < len(packs) && err == nil; i++ {
+		if problems[i] == nil {
+			problems[i] = s.ReadPack(ctx, packs[i]) // Older backups may need the rest.
+		}
+		switch {
+		case problems[i] == nil:
+			_ = s.DeletePackMark(ctx, packs[i].Object) // Otherwise the next backup reads the pack again.
+		case !IsPermanent(problems[i]), errors.Is(problems[i], objstore.ErrNotFound): // It was listed a moment ago, so the mount may be gone.
+			err = problems[i]
+		}
+	}
+	return problems, err
 }
 
 // ClearSuspect removes the mark of an upload that has been read whole.
@@ -68,7 +99,7 @@ func (s *Series) ClearSuspect(ctx context.Context, u partition.Upload) error {
 	return owner.deleteMark(ctx, owner.uploadMarkName(u))
 }
 
-// DeletePackMark is for a pack that no backup needs. A mark stays as long as its pack, and no later backup builds on that.
+// DeletePackMark is for a pack that is sound, or that no backup needs.
 func (s *Series) DeletePackMark(ctx context.Context, pack Object) error {
 	return s.deleteMark(ctx, s.packMarkName(pack))
 }

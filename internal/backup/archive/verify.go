@@ -56,7 +56,10 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	}
 	toRead := slices.DeleteFunc(x.Packs(), func(p Pack) bool { return packs.problem(p) != nil || !read && !packs.isMarked(p) })
 	corrupt, err := s.readPacks(ctx, c, x, toRead, report)
-	return append(problems, corrupt...), err
+	for i, p := range toRead {
+		corrupt[i] = s.markPackIfCorrupt(ctx, p.Object, corrupt[i])
+	}
+	return append(problems, withoutNil(corrupt)...), err
 }
 
 // verifyUploads returns the first problem of each upload, and one for each lender without a loan.
@@ -94,7 +97,7 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	return slices.CompactFunc(withoutNil(problems), func(a, b error) bool { return a.Error() == b.Error() }), err
 }
 
-// readPacks reads the extents of an index in some packs, and returns the first problem of each pack.
+// readPacks reads the extents of an index in some packs, and returns for each pack nil or its first problem.
 func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, packs []Pack, progress func(uint64)) ([]error, error) {
 	type located struct {
 		*Partition
@@ -112,7 +115,7 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, packs [
 		group.Go(func() error {
 			for _, e := range byPack[p] {
 				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
-					found[i] = s.markPackIfCorrupt(ctx, p.Object, err)
+					found[i] = err
 					break
 				} else if err != nil {
 					return err
@@ -122,6 +125,5 @@ func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, packs [
 			return nil
 		})
 	}
-	err := group.Wait()
-	return withoutNil(found), err
+	return found, group.Wait()
 }
