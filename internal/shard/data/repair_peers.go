@@ -18,7 +18,10 @@ const (
 
 // rangeTimeout returns the ticks after which a range request ends without all responses. A response may wait
 // behind others for the peer's disk and for the bulk channel, so a short election timeout is too little.
-func rangeTimeout(t vsr.Timing) int { return max(t.Election(), 5*t.Repair()) }
+func rangeTimeout(t vsr.Timing) int { return max(t.Election(), copyRequestsMax*t.Repair()) }
+
+// copyRequestsMax is how often a peer is asked for a copy within the timeout. It serves each request that arrives.
+const copyRequestsMax = 5
 
 // servingMax limits the range requests of peers that wait for this disk.
 const servingMax = 32
@@ -47,7 +50,6 @@ type rangeClient struct {
 	self    membership.NodeID
 	boot    uint64
 	timeout int // of a request, in ticks
-	resend  int // ticks after which a request for a copy is sent again
 
 	open   []*rangeRequest
 	sent   uint32
@@ -130,7 +132,7 @@ func (s *rangeClient) tick() {
 	for _, q := range slices.Clone(s.open) {
 		// A peer that is starting ignores the request, and its response is dropped until it has dialed its bulk channel. The
 		// timeout would then fail the polls that wait, and report that no intact copy exists.
-		if q.ticks, q.age = q.ticks-1, q.age+1; q.kind == vsr.MessageRequestCopy && q.ticks > 0 && q.age%s.resend == 0 {
+		if q.ticks, q.age = q.ticks-1, q.age+1; q.kind == vsr.MessageRequestCopy && q.ticks > 0 && q.age%(s.timeout/copyRequestsMax) == 0 {
 			s.askMissing(q)
 		}
 		s.review(q)

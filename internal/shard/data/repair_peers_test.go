@@ -31,10 +31,10 @@ func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 
 // A peer that has just started may lose the request or its response.
 func TestASilentReplicaIsAskedAgainForACopy(t *testing.T) {
-	const timeout, resend = 500, 100
-	for kind, want := range map[vsr.MessageKind]int{vsr.MessageRequestCopy: timeout/resend - 1, vsr.MessageRequestSum: 0} {
+	const timeout = 500
+	for kind, want := range map[vsr.MessageKind]int{vsr.MessageRequestCopy: copyRequestsMax - 1, vsr.MessageRequestSum: 0} {
 		net := &sent{}
-		s := rangeClient{network: net, resend: resend}
+		s := rangeClient{network: net, timeout: timeout}
 		s.open = []*rangeRequest{{g: &dataGroup{}, kind: kind, asked: vsr.Range{Question: 7}, missing: membership.SetOf(2), ticks: timeout, done: func([]membership.Frame, bool) {}}}
 		for len(s.open) > 0 {
 			s.tick()

@@ -104,7 +104,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.queueMemory = &queueMemory{cfg: cfg, groups: e.groups, retention: d.retention}
 	d.queueOps = &queueOps{cfg: cfg, memory: d.queueMemory}
 
-	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing), resend: cfg.Timing.Repair()}
+	d.peers = &rangeClient{network: cfg.Network, self: cfg.Node, boot: cfg.Boot, timeout: rangeTimeout(cfg.Timing)}
 	d.repairer = &repairer{env: e, ckpt: d.ckpt, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
