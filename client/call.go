@@ -58,8 +58,10 @@ type call struct {
 	hasTurn bool
 	// waits marks a call that waits at the server. It does not count towards WithMaxInFlight.
 	waits bool
-	route route
-	first [1]uint32 // the memory of a route with one partition
+	// splittable leaves a refusal to the caller, who can ask for less at a time.
+	splittable bool
+	route      route
+	first      [1]uint32 // the memory of a route with one partition
 	// staysAtMain keeps a call with a route on the main connection.
 	staysAtMain bool
 	// side is the connection of the current attempt, or nil for the main one. Only the caller uses it.

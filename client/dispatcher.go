@@ -246,7 +246,7 @@ func (d *dispatcher) shouldRetry(k *call, a response) bool {
 		d.pending.markMaybeApplied(k)
 		return true
 	case code == galgo.CodeTransientNotAccepted:
-		return true
+		return !k.splittable
 	case code == galgo.CodeUnauthenticated || code == galgo.CodeStaleClient:
 		// The server does not have the session, so it has applied nothing. Log in again.
 		if !d.canLogin {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -14,58 +15,69 @@ import (
 // It needs the permission to poll. A server without the commands for readers responds with CodeInvalidCommand or
 // CodeFeatureUnavailable.
 func (a Admin) Locate(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from galgo.PollingStrategy) (offset, end uint64, err error) {
-	found, err := a.locate(ctx, describe("locate in", stream, "/", topic, "/", partition), stream, topic, []uint32{partition}, from)
+	found, err := a.locate(ctx, describe("locate in", stream, "/", topic, "/", partition), stream, topic, []PollStart{{partition, from}})
 	if err != nil {
 		return 0, 0, err
 	}
 	return found[0].From, found[0].To, nil
 }
 
-// LocateAll is Locate for several partitions, and returns the range from each offset to the end. A time in cold data is found
-// much sooner this way, because the searches wait for the store together.
-func (a Admin) LocateAll(ctx context.Context, stream, topic galgo.Identifier, partitions []uint32, from galgo.PollingStrategy) ([]OffsetRange, error) {
-	return searchTogether(partitions, func(some []uint32) ([]OffsetRange, error) {
-		return a.locate(ctx, describe("locate in", stream, "/", topic), stream, topic, some, from)
-	})
+// PollStart is where a poll of a partition begins.
+type PollStart struct {
+	Partition uint32
+	From      galgo.PollingStrategy
 }
 
-func (a Admin) locate(ctx context.Context, call string, stream, topic galgo.Identifier, partitions []uint32, from galgo.PollingStrategy) ([]OffsetRange, error) {
+// LocateAll is Locate for several partitions, and returns the range from each offset to the end. Cold data is searched much
+// sooner this way, because the searches wait for the store together.
+func (a Admin) LocateAll(ctx context.Context, stream, topic galgo.Identifier, starts ...PollStart) ([]OffsetRange, error) {
+	return a.locate(ctx, describe("locate in", stream, "/", topic), stream, topic, starts)
+}
+
+func (a Admin) locate(ctx context.Context, call string, stream, topic galgo.Identifier, starts []PollStart) ([]OffsetRange, error) {
 	if err := checkTarget(call, stream, topic); err != nil {
 		return nil, err
 	}
-	if from.Kind == galgo.PollFirst { // Only the search for an offset passes the gaps of compaction.
-		from = galgo.FromOffset(0)
+	targets := make([]wire.LocateTarget, len(starts))
+	for i, s := range starts {
+		if targets[i] = (wire.LocateTarget{Partition: s.Partition, Strategy: s.From}); s.From.Kind == galgo.PollFirst {
+			targets[i].Strategy = galgo.FromOffset(0) // Only the search for an offset passes the gaps of compaction.
+		}
 	}
-	body := wire.LocateRequest{Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: stream, Topic: topic, Targets: targetsAt(partitions, from)}
-	found, err := query(ctx, a.c, call, wire.CommandLocate, body, wire.DecodeLocations)
-	switch {
-	case err != nil:
-		return nil, err
-	case len(found) != len(partitions):
-		return nil, &Error{Call: call, Err: fmt.Errorf("%w: %d locations for %d partitions", ErrProtocol, len(found), len(partitions))}
-	}
-	ranges := make([]OffsetRange, len(found))
+	found, err := searchTogether(ctx, a.c, call, wire.CommandLocate, targets, wire.DecodeLocations, func(some []wire.LocateTarget) schema.Body {
+		return wire.LocateRequest{Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: stream, Topic: topic, Targets: some}
+	})
+	var ranges []OffsetRange
 	for i, l := range found {
-		ranges[i] = OffsetRange{partitions[i], l.Offset, l.End}
+		ranges = append(ranges, OffsetRange{starts[i].Partition, l.Offset, l.End})
 	}
-	return ranges, nil
+	return ranges, err
 }
 
 // searchesMax is how many searches of one request a server lets wait for its store at a time.
 const searchesMax = 32
 
-// searchTogether returns a result for each partition. The first search of a large partition may need all the time of a
-// request, so once a request has run out of it, each further one has a single partition. The server keeps its progress.
-func searchTogether[T any](partitions []uint32, search func([]uint32) ([]T, error)) (all []T, _ error) {
-	for size := searchesMax; len(partitions) > 0; {
-		n := min(size, len(partitions))
-		switch found, err := search(partitions[:n]); {
-		case n > 1 && errors.Is(err, ErrRetryBudget):
-			size = 1
+// searchTogether returns a result for each target. The first search of a large partition may need all the time of a request,
+// so the targets of one that the server refuses are asked for one by one. The server keeps its progress.
+func searchTogether[Target, Result any](
+	ctx context.Context, c *Client, name string, command wire.Command, targets []Target, decode func([]byte) ([]Result, error), body func([]Target) schema.Body,
+) (all []Result, _ error) {
+	for aloneUntil := 0; len(all) < len(targets); {
+		some := targets[len(all):min(len(all)+searchesMax, len(targets))]
+		if len(all) < aloneUntil {
+			some = some[:1]
+		}
+		k := c.calls.newCall(name, command, body(some))
+		k.splittable = len(some) > 1
+		switch found, err := runQuery(ctx, c, k, command, decode); {
+		case k.splittable && (refused(err, galgo.CodeTransientNotAccepted) || errors.Is(err, ErrRetryBudget)):
+			aloneUntil = len(all) + len(some)
 		case err != nil:
 			return nil, err
+		case len(found) != len(some):
+			return nil, &Error{Call: name, Err: fmt.Errorf("%w: %d results for %d partitions", ErrProtocol, len(found), len(some))}
 		default:
-			all, partitions = append(all, found...), partitions[n:]
+			all = append(all, found...)
 		}
 	}
 	return all, nil

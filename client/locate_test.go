@@ -1,35 +1,46 @@
 package client
 
 import (
-	"errors"
 	"slices"
 	"testing"
+
+	"galgo"
+	"galgo/client/clienttest"
+	"galgo/internal/protocol/iggy/wire"
 )
 
-func TestSearchesThatRunOutOfTimeTogetherGoOnAlone(t *testing.T) {
-	var partitions []uint32
+func TestSearchesThatAreRefusedTogetherGoOnAlone(t *testing.T) {
+	var starts []PollStart
 	for id := range uint32(searchesMax + 3) {
-		partitions = append(partitions, id)
+		starts = append(starts, PollStart{id, galgo.FromFirst()})
 	}
+	found := func(n int) clienttest.Answer {
+		return clienttest.OK(wire.AppendLocations(nil, make([]wire.Location, n)))
+	}
+	late, one := clienttest.Deny(galgo.CodeTransientNotAccepted), found(1)
 	for name, c := range map[string]struct {
-		fails func(some []uint32) error
-		sizes []int
-		err   error
+		script []clienttest.Answer
+		sizes  []int
+		fails  bool
 	}{
-		"quick": {func([]uint32) error { return nil }, []int{searchesMax, 3}, nil},
-		"the last are slow": {func(some []uint32) error {
-			return map[bool]error{true: ErrRetryBudget}[len(some) == 3]
-		}, []int{searchesMax, 3, 1, 1, 1}, nil},
-		"away":    {func([]uint32) error { return ErrRetryBudget }, []int{searchesMax, 1}, ErrRetryBudget},
-		"refused": {func([]uint32) error { return ErrProtocol }, []int{searchesMax}, ErrProtocol},
+		"quick":              {[]clienttest.Answer{found(searchesMax), found(3)}, []int{searchesMax, 3}, false},
+		"the last are slow":  {[]clienttest.Answer{found(searchesMax), late, one, late, one, one}, []int{searchesMax, 3, 1, 1, 1, 1}, false},
+		"the first are slow": {slices.Concat([]clienttest.Answer{late}, slices.Repeat([]clienttest.Answer{one}, searchesMax), []clienttest.Answer{found(3)}), slices.Concat([]int{searchesMax}, slices.Repeat([]int{1}, searchesMax), []int{3}), false},
+		"no response":        {[]clienttest.Answer{found(searchesMax), clienttest.Silence(), one, one, one}, []int{searchesMax, 3, 1, 1, 1}, false},
+		"not allowed":        {[]clienttest.Answer{clienttest.Deny(galgo.CodeUnauthorized)}, []int{searchesMax}, true},
+		"too few results":    {[]clienttest.Answer{one}, []int{searchesMax}, true},
 	} {
-		var sizes []int
-		found, err := searchTogether(partitions, func(some []uint32) ([]uint32, error) {
-			sizes = append(sizes, len(some))
-			return some, c.fails(some)
+		bubble(t, func(t *testing.T, s *clienttest.Server, client *Client) {
+			s.Script(wire.CommandLocate, c.script...)
+			ranges, err := client.Admin().LocateAll(t.Context(), orders, events, starts...)
+			var sizes []int
+			for _, r := range s.Requests(wire.CommandLocate) {
+				asked, _ := wire.DecodeLocateRequest(r.Body)
+				sizes = append(sizes, len(asked.Targets))
+			}
+			if (err != nil) != c.fails || !slices.Equal(sizes, c.sizes) || err == nil && len(ranges) != len(starts) {
+				t.Errorf("%s: requests of %v partitions find %d, %v", name, sizes, len(ranges), err)
+			}
 		})
-		if !errors.Is(err, c.err) || !slices.Equal(sizes, c.sizes) || err == nil && !slices.Equal(found, partitions) {
-			t.Errorf("%s: requests of %v partitions find %v, %v", name, sizes, found, err)
-		}
 	}
 }

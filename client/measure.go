@@ -8,6 +8,7 @@ import (
 
 	"galgo"
 	positions "galgo/internal/api/position"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -32,7 +33,7 @@ func (a Admin) Count(ctx context.Context, stream, topic galgo.Identifier, ranges
 	for _, r := range ranges {
 		targets = append(targets, wire.MeasureTarget{Partition: r.Partition, From: galgo.FromOffset(r.From), CountTo: r.To})
 	}
-	answers, err := a.measure(ctx, stream, topic, false, targets...)
+	answers, err := a.measure(ctx, stream, topic, targets...)
 	if isUnsupported(err) {
 		return a.boundCounts(ctx, stream, topic, ranges), nil
 	}
@@ -62,7 +63,7 @@ func (a Admin) boundCounts(ctx context.Context, stream, topic galgo.Identifier, 
 // LocateRelative returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
 // partition. An older server responds with CodeInvalidCommand or CodeFeatureUnavailable.
 func (a Admin) LocateRelative(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
-	answers, err := a.measure(ctx, stream, topic, false, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
+	answers, err := a.measure(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
 	if err != nil {
 		return 0, err
 	}
@@ -88,26 +89,31 @@ func (a Admin) EstimateRecordTime(ctx context.Context, stream, topic galgo.Ident
 }
 
 func (a Admin) searchTime(ctx context.Context, stream, topic galgo.Identifier, from galgo.PollingStrategy, maySample bool, partitions []uint32) ([]TimeOffset, error) {
-	return searchTogether(partitions, func(some []uint32) (found []TimeOffset, _ error) {
-		targets := make([]wire.MeasureTarget, len(some))
-		for i, id := range some {
-			targets[i] = wire.MeasureTarget{Partition: id, From: from}
-		}
-		answers, err := a.measure(ctx, stream, topic, maySample, targets...)
-		for _, answer := range answers {
-			found = append(found, TimeOffset{answer.Offset, answer.Sampled})
-		}
-		return found, err
+	call := describe("find offsets in", stream, "/", topic)
+	if err := checkTarget(call, stream, topic); err != nil {
+		return nil, err
+	}
+	targets := make([]wire.MeasureTarget, len(partitions))
+	for i, id := range partitions {
+		targets[i] = wire.MeasureTarget{Partition: id, From: from}
+	}
+	answers, err := searchTogether(ctx, a.c, call, wire.CommandMeasure, targets, decodeJSON[[]positions.Answer], func(some []wire.MeasureTarget) schema.Body {
+		return wire.MeasureRequest{Stream: stream, Topic: topic, Targets: some, MaySample: maySample}
 	})
+	var found []TimeOffset
+	for _, answer := range answers {
+		found = append(found, TimeOffset{answer.Offset, answer.Sampled})
+	}
+	return found, err
 }
 
-func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, maySample bool, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {
+func (a Admin) measure(ctx context.Context, stream, topic galgo.Identifier, targets ...wire.MeasureTarget) (all []positions.Answer, _ error) {
 	call := describe("find offsets in", stream, "/", topic)
 	if err := checkTarget(call, stream, topic); err != nil {
 		return nil, err
 	}
 	for chunk := range slices.Chunk(targets, wire.FetchTargetsMax) {
-		answers, err := query(ctx, a.c, call, wire.CommandMeasure, wire.MeasureRequest{Stream: stream, Topic: topic, Targets: chunk, MaySample: maySample}, decodeJSON[[]positions.Answer])
+		answers, err := query(ctx, a.c, call, wire.CommandMeasure, wire.MeasureRequest{Stream: stream, Topic: topic, Targets: chunk}, decodeJSON[[]positions.Answer])
 		switch {
 		case err != nil:
 			return nil, err

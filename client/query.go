@@ -14,14 +14,18 @@ import (
 
 // query runs a command and decodes its response.
 func query[T any](ctx context.Context, c *Client, name string, command wire.Command, body schema.Body, decode func([]byte) (T, error)) (T, error) {
+	return runQuery(ctx, c, c.calls.newCall(name, command, body), command, decode)
+}
+
+func runQuery[T any](ctx context.Context, c *Client, k *call, command wire.Command, decode func([]byte) (T, error)) (T, error) {
 	var none T
-	a, err := c.do(ctx, c.calls.newCall(name, command, body))
+	a, err := c.do(ctx, k)
 	if err != nil {
 		return none, err
 	}
 	v, err := decode(a.payload)
 	if err != nil {
-		return none, undecodable(name, command, err)
+		return none, undecodable(k.name, command, err)
 	}
 	return v, nil
 }

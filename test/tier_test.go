@@ -245,7 +245,11 @@ func TestSearchesByTimeWaitForTheStoreTogether(t *testing.T) {
 	}
 	for name, search := range map[string]func(*tiered, time.Time) (offsets []uint64, _ error){
 		"server": func(v *tiered, at time.Time) (offsets []uint64, _ error) {
-			found, err := v.own.Admin().LocateAll(v.t.Context(), loadStream, loadTopic, ids, galgo.FromTimestamp(uint64(at.UnixMicro())))
+			var starts []client.PollStart
+			for _, id := range ids {
+				starts = append(starts, client.PollStart{Partition: id, From: galgo.FromTimestamp(uint64(at.UnixMicro()))})
+			}
+			found, err := v.own.Admin().LocateAll(v.t.Context(), loadStream, loadTopic, starts...)
 			for _, r := range found {
 				offsets = append(offsets, r.From)
 			}
@@ -262,16 +266,26 @@ func TestSearchesByTimeWaitForTheStoreTogether(t *testing.T) {
 		withTiered(t, 1, false, func(v *tiered) {
 			v.createWide(partitions)
 			at := v.sendCold(partitions)
-			v.leave(0) // The newest messages are still in memory.
-			v.start(0)
-			v.serves(0)
-			v.awaitSizes("t", "the client is connected again", func(client.TierSizes) bool { return true })
+			forget := func() { // what is in memory
+				v.leave(0)
+				v.start(0)
+				v.serves(0)
+				v.awaitSizes("t", "the client is connected again", func(client.TierSizes) bool { return true })
+			}
+			forget()
 			v.store.SetFaults(memstore.Faults{DelayMax: delayMax})
 			began, before := time.Now(), v.store.Counts().Reads
 			offsets, err := search(v, at)
 			took, reads := time.Since(began), v.store.Counts().Reads-before
 			if err != nil || !slices.Equal(offsets, slices.Repeat([]uint64{1}, partitions)) || reads < partitions || took > partitions*delayMax/4 {
 				v.t.Errorf("by the %s time: %v and %v, after %d reads and %v", name, offsets, err, reads, took)
+			}
+			// The server refuses the first request, whose partitions are then searched one by one.
+			forget()
+			v.store.SetFaults(memstore.Faults{Away: true})
+			time.AfterFunc(15*time.Second, func() { v.store.SetFaults(memstore.Faults{}) })
+			if again, err := search(v, at); err != nil || !slices.Equal(again, offsets) {
+				v.t.Errorf("by the %s time, across an outage of the store: %v and %v", name, again, err)
 			}
 		})
 	}

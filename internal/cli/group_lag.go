@@ -316,6 +316,22 @@ func (g *groupRef) isUnusedCopy(ctx context.Context, c *client.Client) bool {
 	})
 }
 
+// lagsAtATime is how many partitions wait for the object store together. The smallest cache of a server still has their
+// cold messages when their times are read.
+const lagsAtATime = 8
+
+// findAge reads the next message, because only that has its time.
+func (v *lagView) findAge(ctx context.Context, p partitionRef, next position.Spot, now time.Time) error {
+	if next.Unread() == 0 {
+		return nil
+	}
+	next, err := p.find(ctx, galgo.FromOffset(next.Offset))
+	if err == nil && next.Unread() > 0 && next.Time > 0 {
+		v.Oldest, v.Age = when.Timestamp(next.Time), new(position.Age(next.Time, now))
+	}
+	return err
+}
+
 // lag returns the lag of the group in each partition, and the total.
 func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (all []lagView, total lagTotal, err error) {
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(g.group.ID)}
@@ -325,29 +341,29 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 		return nil, total, err
 	}
 	var unread []client.OffsetRange
+	var ids []uint32
 	for _, partition := range g.topic.Partitions {
-		p := topic.withPartition(partition.ID)
-		next, _, stored, err := p.next(ctx, group)
+		ids = append(ids, partition.ID)
+	}
+	for some := range slices.Chunk(ids, lagsAtATime) {
+		spots, stored, err := topic.nextAll(ctx, group, some)
 		if err != nil {
 			return nil, total, err
 		}
-		v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: partition.ID}
-		if _, listed := slices.BinarySearch(uncommitted, partition.ID); listed && !stored {
-			v.NoCommit, v.End, v.Unknown = true, new(next.End), !assigned[partition.ID]
-		}
-		if v.Unknown {
-			next.Offset = next.End
-		}
-		unread = append(unread, client.OffsetRange{Partition: partition.ID, From: next.Offset, To: next.End})
-		if next.Unread() > 0 { // Only the message has its time.
-			if next, err = p.find(ctx, galgo.FromOffset(next.Offset)); err != nil {
+		for i, next := range spots {
+			v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: some[i]}
+			if _, listed := slices.BinarySearch(uncommitted, v.Partition); listed && !stored[i] {
+				v.NoCommit, v.End, v.Unknown = true, new(next.End), !assigned[v.Partition]
+			}
+			if v.Unknown {
+				next.Offset = next.End
+			}
+			unread = append(unread, client.OffsetRange{Partition: v.Partition, From: next.Offset, To: next.End})
+			if err := v.findAge(ctx, topic.withPartition(v.Partition), next, now); err != nil {
 				return nil, total, err
 			}
+			all = append(all, v)
 		}
-		if next.Unread() > 0 && next.Time > 0 {
-			v.Oldest, v.Age = when.Timestamp(next.Time), new(position.Age(next.Time, now))
-		}
-		all = append(all, v)
 	}
 	counts, err := topic.count(ctx, unread...)
 	for i, n := range counts {

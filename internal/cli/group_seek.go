@@ -66,16 +66,20 @@ like a new group, and retention does not wait for it.`,
 // seekTo sets the targets of the steps in one topic, which have their partitions and their current offsets.
 type seekTo func(_ context.Context, topic partitionRef, steps []seekStep) error
 
-func seekEach(locate func(context.Context, *seekStep) (position.Spot, error)) seekTo {
-	return func(ctx context.Context, _ partitionRef, steps []seekStep) error {
+func seekEach(target func(context.Context, *seekStep) (galgo.PollingStrategy, error)) seekTo {
+	return func(ctx context.Context, topic partitionRef, steps []seekStep) (err error) {
+		starts := make([]client.PollStart, len(steps))
 		for i := range steps {
-			to, err := locate(ctx, &steps[i])
-			if err != nil {
+			starts[i].Partition = steps[i].Partition
+			if starts[i].From, err = target(ctx, &steps[i]); err != nil {
 				return err
 			}
+		}
+		found, err := topic.locateAll(ctx, starts)
+		for i, to := range found {
 			steps[i].To = to.Offset
 		}
-		return nil
+		return err
 	}
 }
 
@@ -85,7 +89,7 @@ func seekToTime(µs uint64, clock position.Clock) seekTo {
 		for _, s := range steps {
 			ids = append(ids, s.Partition)
 		}
-		stored, err := topic.locateAll(ctx, ids, galgo.FromTimestamp(µs))
+		stored, err := topic.locateAll(ctx, startsAt(ids, galgo.FromTimestamp(µs)))
 		if err != nil {
 			return err
 		}
@@ -105,7 +109,7 @@ func seekToTime(µs uint64, clock position.Clock) seekTo {
 func (f *seekFlags) target() (seekTo, error) {
 	var given []seekTo
 	at := func(to galgo.PollingStrategy) {
-		given = append(given, seekEach(func(ctx context.Context, s *seekStep) (position.Spot, error) { return s.at.locate(ctx, to) }))
+		given = append(given, seekEach(func(context.Context, *seekStep) (galgo.PollingStrategy, error) { return to, nil }))
 	}
 	if f.to != "" {
 		meant, err := parseSeekTo(f.to)
@@ -144,7 +148,9 @@ func (f *seekFlags) target() (seekTo, error) {
 		if err != nil {
 			return nil, usagef("--by %q: want a number of messages, such as -100 or 100", f.by)
 		}
-		given = append(given, seekEach(func(ctx context.Context, s *seekStep) (position.Spot, error) { return s.at.skip(ctx, s.From, n) }))
+		given = append(given, seekEach(func(ctx context.Context, s *seekStep) (galgo.PollingStrategy, error) {
+			return s.at.skip(ctx, s.From, n)
+		}))
 	}
 	if len(given) != 1 {
 		return nil, usagef("want exactly one of --to, --first, --end, --offset, --timestamp and --by")
@@ -334,21 +340,10 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 			return nil, p.noPartition(d.PartitionsCount)
 		}
 	}
-	steps := []seekStep{}
-	for _, p.partition = range all {
-		if len(only) > 0 && !slices.Contains(only, p.partition) {
-			continue
-		}
-		var from position.Spot
-		if group == noGroup {
-			from, err = p.locate(ctx, galgo.FromFirst())
-		} else {
-			from, _, _, err = p.next(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group})
-		}
-		if err != nil {
-			return nil, err
-		}
-		steps = append(steps, seekStep{Partition: p.partition, From: from.Offset, at: p, group: group})
+	all = slices.DeleteFunc(all, func(id uint32) bool { return len(only) > 0 && !slices.Contains(only, id) })
+	steps, err := stepsFromOffsets(ctx, p, group, all)
+	if err != nil {
+		return nil, err
 	}
 	if err := target(ctx, p, steps); err != nil {
 		return nil, err
@@ -364,6 +359,21 @@ func planSeek(ctx context.Context, p partitionRef, group galgo.Identifier, only 
 		} else {
 			s.Passed, s.AtMost = n.Messages, n.AtMost
 		}
+	}
+	return steps, err
+}
+
+// stepsFromOffsets returns a step for each partition, from the first message that the group has not read there.
+func stepsFromOffsets(ctx context.Context, topic partitionRef, group galgo.Identifier, ids []uint32) (_ []seekStep, err error) {
+	var found []position.Spot
+	if group == noGroup {
+		found, err = topic.locateAll(ctx, startsAt(ids, galgo.FromFirst()))
+	} else {
+		found, _, err = topic.nextAll(ctx, galgo.Consumer{Kind: galgo.ConsumerGroup, ID: group}, ids)
+	}
+	steps := make([]seekStep, len(found))
+	for i, from := range found {
+		steps[i] = seekStep{Partition: ids[i], From: from.Offset, at: topic.withPartition(ids[i]), group: group}
 	}
 	return steps, err
 }

@@ -98,38 +98,57 @@ func (p partitionRef) next(ctx context.Context, consumer galgo.Consumer) (s posi
 	return s, o, stored, err
 }
 
+// nextAll is next for some partitions of the topic.
+func (p partitionRef) nextAll(ctx context.Context, consumer galgo.Consumer, ids []uint32) (spots []position.Spot, stored []bool, _ error) {
+	starts, stored := make([]client.PollStart, len(ids)), make([]bool, len(ids))
+	for i, id := range ids {
+		o, found, err := p.client.Offset(ctx, consumer, p.stream, p.topic, id)
+		if err != nil {
+			return nil, nil, err
+		}
+		starts[i], stored[i] = client.PollStart{Partition: id, From: position.After(o.Stored, found)}, found
+	}
+	spots, err := p.locateAll(ctx, starts)
+	return spots, stored, err
+}
+
 // count counts the messages in ranges of any partitions of the topic.
 func (p partitionRef) count(ctx context.Context, ranges ...client.OffsetRange) ([]client.MessageCount, error) {
 	return p.client.Admin().Count(ctx, p.stream, p.topic, ranges...)
 }
 
-// skip returns the position n messages after an offset, or before it. At an older server it counts offsets.
-func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (position.Spot, error) {
+// skip returns the offset n messages after another, or before it. At an older server it counts offsets.
+func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (galgo.PollingStrategy, error) {
 	offset, err := p.client.Admin().LocateRelative(ctx, p.stream, p.topic, p.partition, from, n)
 	if isTooOld(err) {
-		offset = moved(from, n)
-	} else if err != nil {
-		return position.Spot{}, err
+		offset, err = moved(from, n), nil
 	}
-	return p.locate(ctx, galgo.FromOffset(offset))
+	return galgo.FromOffset(offset), err
 }
 
 // locateAll is locate for some partitions of the topic.
-func (p partitionRef) locateAll(ctx context.Context, ids []uint32, from galgo.PollingStrategy) ([]position.Spot, error) {
-	spots := make([]position.Spot, len(ids))
-	ranges, err := p.client.Admin().LocateAll(ctx, p.stream, p.topic, ids, from)
+func (p partitionRef) locateAll(ctx context.Context, starts []client.PollStart) ([]position.Spot, error) {
+	spots := make([]position.Spot, len(starts))
+	ranges, err := p.client.Admin().LocateAll(ctx, p.stream, p.topic, starts...)
 	for i, r := range ranges {
 		spots[i] = position.Spot{Offset: r.From, End: r.To}
 	}
 	if !isTooOld(err) {
 		return spots, err
 	}
-	for i, id := range ids {
-		if spots[i], err = p.withPartition(id).locate(ctx, from); err != nil {
+	for i, s := range starts {
+		if spots[i], err = p.withPartition(s.Partition).locate(ctx, s.From); err != nil {
 			return nil, err
 		}
 	}
 	return spots, nil
+}
+
+func startsAt(ids []uint32, from galgo.PollingStrategy) (starts []client.PollStart) {
+	for _, id := range ids {
+		starts = append(starts, client.PollStart{Partition: id, From: from})
+	}
+	return starts
 }
 
 // searchOwnTimes returns where the messages from a time on begin in some partitions of the topic, by their own times. It lets the

@@ -216,61 +216,57 @@ func (t trimTarget) plan(ctx context.Context, e *env, c *client.Client, clock po
 			ids = append(ids, id)
 		}
 	}
-	to, err := t.resolveTime(ctx, topic, ids, clock)
-	if err != nil {
-		return nil, err
-	}
-	for i, id := range ids {
+	for _, id := range ids {
 		s := trimStep{Topic: ref.Name, Partition: id, First: client.TrimAll, ref: ref}
 		if t.to.Kind == galgo.PollFromOffset {
 			s.First = int64(t.to.Value)
 		}
-		// A user may be allowed to delete what it may not read.
-		err := s.locate(ctx, topic.withPartition(id), to[i])
-		if err != nil && (!isDenied(err) || t.to.Kind == galgo.PollFromTimestamp) {
-			return nil, err
-		}
 		steps = append(steps, s)
+	}
+	// A user may be allowed to delete what it may not read.
+	found, err := t.locate(ctx, topic, ids, clock)
+	if err == nil {
+		err = fixOffsets(ctx, topic, steps, found)
+	}
+	if err != nil && (!isDenied(err) || t.to.Kind == galgo.PollFromTimestamp) {
+		return nil, err
 	}
 	return steps, nil
 }
 
-// resolveTime returns the target in each partition, with an offset in place of a time.
-func (t trimTarget) resolveTime(ctx context.Context, topic partitionRef, ids []uint32, clock position.Clock) ([]galgo.PollingStrategy, error) {
-	to := slices.Repeat([]galgo.PollingStrategy{t.to}, len(ids))
-	if t.to.Kind != galgo.PollFromTimestamp {
-		return to, nil
+func (t trimTarget) locate(ctx context.Context, topic partitionRef, ids []uint32, clock position.Clock) ([]position.Spot, error) {
+	starts := startsAt(ids, t.to)
+	if t.to.Kind == galgo.PollFromTimestamp {
+		if clock == position.ProducerClock { // A sample could delete messages that the user wants kept.
+			clock = position.ExactClock
+		}
+		own, err := topic.searchOwnTimes(ctx, ids, t.to.Value, clock)
+		if err != nil {
+			return nil, err
+		}
+		for i, found := range own {
+			starts[i].From = galgo.FromOffset(found.Offset)
+		}
 	}
-	if clock == position.ProducerClock { // A sample could delete messages that the user wants kept.
-		clock = position.ExactClock
-	}
-	own, err := topic.searchOwnTimes(ctx, ids, t.to.Value, clock)
-	for i, found := range own {
-		to[i] = galgo.FromOffset(found.Offset)
-	}
-	if own != nil || err != nil {
-		return to, err
-	}
-	stored, err := topic.locateAll(ctx, ids, t.to)
-	for i, found := range stored {
-		to[i] = galgo.FromOffset(found.Offset)
-	}
-	return to, err
+	return topic.locateAll(ctx, starts)
 }
 
-// locate fixes the offset, so that messages which arrive during the confirmation stay.
-func (s *trimStep) locate(ctx context.Context, p partitionRef, to galgo.PollingStrategy) error {
-	switch at, err := p.locate(ctx, to); {
-	case err != nil:
-		return err
-	case s.First > int64(at.End):
-		return fmt.Errorf("partition %d of %s ends at offset %d, before %d; choose others with --partition, or give --offset end", s.Partition, s.Topic, at.End, s.First)
-	case s.First == client.TrimAll:
-		s.First = int64(at.Offset)
+// fixOffsets gives each step an offset, so that messages which arrive during the confirmation stay, and counts what it deletes.
+func fixOffsets(ctx context.Context, topic partitionRef, steps []trimStep, found []position.Spot) error {
+	ranges := make([]client.OffsetRange, len(steps))
+	for i, at := range found {
+		s := &steps[i]
+		switch {
+		case s.First > int64(at.End):
+			return fmt.Errorf("partition %d of %s ends at offset %d, before %d; choose others with --partition, or give --offset end", s.Partition, s.Topic, at.End, s.First)
+		case s.First == client.TrimAll:
+			s.First = int64(at.Offset)
+		}
+		ranges[i] = client.OffsetRange{Partition: s.Partition, To: uint64(s.First)}
 	}
-	counts, err := p.count(ctx, client.OffsetRange{Partition: p.partition, To: uint64(s.First)})
-	for _, n := range counts {
-		s.Deleted, s.AtMost = &n.Messages, n.AtMost
+	counts, err := topic.count(ctx, ranges...)
+	for i, n := range counts {
+		steps[i].Deleted, steps[i].AtMost = &n.Messages, n.AtMost
 	}
 	return err
 }
