@@ -158,13 +158,13 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	return a.dropCorruptPacks(ctx, marked)
 }
 
-// dropCorruptPacks takes those of the marked packs out of the base that are still corrupt.
+// dropCorruptPacks takes those of the marked packs out of the base that still cannot be read.
 func (a *attempt) dropCorruptPacks(ctx context.Context, marked []archive.Object) error {
 	if len(marked) == 0 {
 		return nil
 	}
 	packs := slices.DeleteFunc(a.base.Packs(), func(p archive.Pack) bool { return !a.base.stored[p] || !slices.Contains(marked, p.Object) })
-	problems, err := a.series.RecheckPacks(ctx, a.Clock, a.base.Index, packs)
+	problems, err := a.series.RecheckPacks(ctx, a.base.Index, packs)
 	for i, problem := range problems {
 		if err == nil && problem != nil {
 			a.Log.Error(unreadablePack, "err", problem)

@@ -163,6 +163,28 @@ func TestACopyReplacesAPackThatIsMarkedInItsTarget(t *testing.T) {
 	}
 }
 
+// unreadablePacks refuses to read a pack, as a directory does with a file of another user.
+type unreadablePacks struct{ objstore.Store }
+
+func (unreadablePacks) ReadAt(context.Context, string, int64, ...[]byte) error {
+	return objstore.ErrRefused
+}
+
+func TestOnlyAnOutageFailsTheRecheckOfAPack(t *testing.T) {
+	store, _, x := writeBackup(t, nil)
+	s := must(Open(t.Context(), unreadablePacks{store}, testSeries, nil))
+	if problems, err := s.RecheckPacks(t.Context(), x, x.Packs()); err != nil || !errors.Is(problems[0], objstore.ErrRefused) {
+		t.Errorf("a pack that is refused gives %v and %v", problems, err)
+	}
+	s = must(Open(t.Context(), store, testSeries, nil))
+	for _, outage := range []memstore.Faults{{Away: true}, {Empty: true}} {
+		store.SetFaults(outage)
+		if problems, err := s.RecheckPacks(t.Context(), x, x.Packs()); err == nil {
+			t.Errorf("%+v gives only the problems %v", outage, problems)
+		}
+	}
+}
+
 // borrowedLate gains a borrower with the first deletion.
 type borrowedLate struct{ objstore.Store }
 

@@ -7,7 +7,6 @@ import (
 
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
-	"galgo/internal/sys/clock"
 )
 
 // suspectSuffix names the empty object that marks a pack or an upload as suspect. A listing shows no changed byte, so this is how a
@@ -72,22 +71,24 @@ func (s *Series) hasMark(ctx context.Context, name string) (bool, error) {
 	}
 }
 
-// RecheckPacks reads marked packs of an index, because the operator may have put them back. It returns for each nil, or why it
-// cannot be read, and removes the marks of the sound ones if the store allows that.
-func (s *Series) RecheckPacks(ctx context.Context, c clock.Clock, x *Index, packs []Pack) (problems []error, err error) {
-	problems, err = s.readPacks(ctx, c, x, packs, func(uint64) {})
-	for i := 0; i < len(packs) && err == nil; i++ {
-		if problems[i] == nil {
-			problems[i] = s.ReadPack(ctx, packs[i]) // Older backups may need the rest.
+// RecheckPacks reads what an index has in marked packs, because the operator may have put them back. It returns for each nil, or
+// why it cannot be read, and removes the marks of those that are sound throughout. An outage is an error, and no problem of a pack.
+func (s *Series) RecheckPacks(ctx context.Context, x *Index, packs []Pack) (problems []error, _ error) {
+	byPack := x.extentsByPack()
+	for _, p := range packs {
+		problem := s.readExtents(ctx, byPack[p], func(uint64) {})
+		if problem != nil && !errors.Is(problem, ErrCorrupt) {
+			if err := s.CheckMarker(ctx); err != nil {
+				return nil, err
+			}
+			problem = s.readExtents(ctx, byPack[p], func(uint64) {})
 		}
-		switch {
-		case problems[i] == nil:
-			_ = s.DeletePackMark(ctx, packs[i].Object) // Otherwise the next backup reads the pack again.
-		case !IsPermanent(problems[i]), errors.Is(problems[i], objstore.ErrNotFound): // It was listed a moment ago, so the mount may be gone.
-			err = problems[i]
+		if problem == nil && s.ReadPack(ctx, p) == nil { // Older backups may need the rest.
+			_ = s.DeletePackMark(ctx, p.Object) // Otherwise the next backup reads the pack again.
 		}
+		problems = append(problems, problem)
 	}
-	return problems, err
+	return problems, context.Cause(ctx)
 }
 
 // ClearSuspect removes the mark of an upload that has been read whole.

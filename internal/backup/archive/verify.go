@@ -56,10 +56,7 @@ func (s *Series) Verify(ctx context.Context, c clock.Clock, m *Manifest, read bo
 	}
 	toRead := slices.DeleteFunc(x.Packs(), func(p Pack) bool { return packs.problem(p) != nil || !read && !packs.isMarked(p) })
 	corrupt, err := s.readPacks(ctx, c, x, toRead, report)
-	for i, p := range toRead {
-		corrupt[i] = s.markPackIfCorrupt(ctx, p.Object, corrupt[i])
-	}
-	return append(problems, withoutNil(corrupt)...), err
+	return append(problems, corrupt...), err
 }
 
 // verifyUploads returns the first problem of each upload, and one for each lender without a loan.
@@ -97,33 +94,44 @@ func (s *Series) verifyUploads(ctx context.Context, c clock.Clock, x *Index, rea
 	return slices.CompactFunc(withoutNil(problems), func(a, b error) bool { return a.Error() == b.Error() }), err
 }
 
-// readPacks reads the extents of an index in some packs, and returns for each pack nil or its first problem.
+// readPacks reads the extents of an index in some packs, and returns the first problem of each pack.
 func (s *Series) readPacks(ctx context.Context, c clock.Clock, x *Index, packs []Pack, progress func(uint64)) ([]error, error) {
-	type located struct {
-		*Partition
-		*Extent
-	}
-	byPack := make(map[Pack][]located)
-	for i := range x.Partitions {
-		for e := range x.Partitions[i].Extents() {
-			byPack[e.Pack] = append(byPack[e.Pack], located{&x.Partitions[i], e})
-		}
-	}
-	found := make([]error, len(packs))
+	byPack, problems := x.extentsByPack(), make([]error, len(packs))
 	group, ctx := clock.NewGroup(ctx, c, readers)
 	for i, p := range packs {
 		group.Go(func() error {
-			for _, e := range byPack[p] {
-				if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); IsPermanent(err) {
-					found[i] = err
-					break
-				} else if err != nil {
-					return err
-				}
-				progress(e.Extent.Bytes)
+			err := s.readExtents(ctx, byPack[p], progress)
+			if IsPermanent(err) {
+				problems[i], err = s.markPackIfCorrupt(ctx, p.Object, err), nil
 			}
-			return nil
+			return err
 		})
 	}
-	return found, group.Wait()
+	err := group.Wait()
+	return withoutNil(problems), err
+}
+
+type locatedExtent struct {
+	*Partition
+	*Extent
+}
+
+func (x *Index) extentsByPack() map[Pack][]locatedExtent {
+	byPack := make(map[Pack][]locatedExtent)
+	for i := range x.Partitions {
+		for e := range x.Partitions[i].Extents() {
+			byPack[e.Pack] = append(byPack[e.Pack], locatedExtent{&x.Partitions[i], e})
+		}
+	}
+	return byPack
+}
+
+func (s *Series) readExtents(ctx context.Context, extents []locatedExtent, progress func(uint64)) error {
+	for _, e := range extents {
+		if _, err := s.ReadExtent(ctx, e.Partition, e.Extent); err != nil {
+			return err
+		}
+		progress(e.Extent.Bytes)
+	}
+	return nil
 }
