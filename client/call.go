@@ -58,7 +58,7 @@ type call struct {
 	hasTurn bool
 	// waits marks a call that waits at the server. It does not count towards WithMaxInFlight.
 	waits bool
-	// splittable leaves a refusal to the caller, who can ask for less at a time.
+	// splittable leaves a refusal to the caller, who can ask for less at a time. It then says nothing about the node.
 	splittable bool
 	route      route
 	first      [1]uint32 // the memory of a route with one partition

@@ -171,7 +171,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			}
 			continue
 		}
-		if isRefusedRead(k, a.err) && !throttled {
+		if isRefusedRead(k, a.err) && !throttled && !k.splittable {
 			if refusedSince.IsZero() {
 				refusedSince = time.Now()
 			}

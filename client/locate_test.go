@@ -9,37 +9,65 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
+// scriptedSearch is a request for n partitions from first on, and its refusal if it has one.
+type scriptedSearch struct {
+	first, n uint32
+	refusal  *clienttest.Answer
+}
+
+// answer has the number of each partition as its offset.
+func (s scriptedSearch) answer() clienttest.Answer {
+	if s.refusal != nil {
+		return *s.refusal
+	}
+	var found []wire.Location
+	for i := range s.n {
+		found = append(found, wire.Location{Offset: uint64(s.first + i), End: 100})
+	}
+	return clienttest.OK(wire.AppendLocations(nil, found))
+}
+
+func searchesAlone(first, n uint32) (all []scriptedSearch) {
+	for i := range n {
+		all = append(all, scriptedSearch{first + i, 1, nil})
+	}
+	return all
+}
+
 func TestSearchesThatAreRefusedTogetherGoOnAlone(t *testing.T) {
+	const most = searchesMax
 	var starts []PollStart
-	for id := range uint32(searchesMax + 3) {
-		starts = append(starts, PollStart{id, galgo.FromFirst()})
+	var want []OffsetRange
+	for id := range uint32(most + 3) {
+		starts, want = append(starts, PollStart{id, galgo.FromFirst()}), append(want, OffsetRange{id, uint64(id), 100})
 	}
-	found := func(n int) clienttest.Answer {
-		return clienttest.OK(wire.AppendLocations(nil, make([]wire.Location, n)))
-	}
-	late, one := clienttest.Deny(galgo.CodeTransientNotAccepted), found(1)
+	late, first, rest := new(clienttest.Deny(galgo.CodeTransientNotAccepted)), scriptedSearch{0, most, nil}, scriptedSearch{most, 3, nil}
 	for name, c := range map[string]struct {
-		script []clienttest.Answer
-		sizes  []int
+		script []scriptedSearch
 		fails  bool
 	}{
-		"quick":              {[]clienttest.Answer{found(searchesMax), found(3)}, []int{searchesMax, 3}, false},
-		"the last are slow":  {[]clienttest.Answer{found(searchesMax), late, one, late, one, one}, []int{searchesMax, 3, 1, 1, 1, 1}, false},
-		"the first are slow": {slices.Concat([]clienttest.Answer{late}, slices.Repeat([]clienttest.Answer{one}, searchesMax), []clienttest.Answer{found(3)}), slices.Concat([]int{searchesMax}, slices.Repeat([]int{1}, searchesMax), []int{3}), false},
-		"no response":        {[]clienttest.Answer{found(searchesMax), clienttest.Silence(), one, one, one}, []int{searchesMax, 3, 1, 1, 1}, false},
-		"not allowed":        {[]clienttest.Answer{clienttest.Deny(galgo.CodeUnauthorized)}, []int{searchesMax}, true},
-		"too few results":    {[]clienttest.Answer{one}, []int{searchesMax}, true},
+		"quick":              {script: []scriptedSearch{first, rest}},
+		"the first are slow": {script: slices.Concat([]scriptedSearch{{0, most, late}}, searchesAlone(0, most), []scriptedSearch{rest})},
+		"one is slow":        {script: append([]scriptedSearch{first, {most, 3, late}, {most, 1, late}}, searchesAlone(most, 3)...)},
+		"no response":        {script: append([]scriptedSearch{first, {most, 3, new(clienttest.Silence())}}, searchesAlone(most, 3)...)},
+		"not allowed":        {[]scriptedSearch{{0, most, new(clienttest.Deny(galgo.CodeUnauthorized))}}, true},
+		"too few results":    {[]scriptedSearch{{0, most, new(rest.answer())}}, true},
 	} {
 		bubble(t, func(t *testing.T, s *clienttest.Server, client *Client) {
-			s.Script(wire.CommandLocate, c.script...)
-			ranges, err := client.Admin().LocateAll(t.Context(), orders, events, starts...)
-			var sizes []int
-			for _, r := range s.Requests(wire.CommandLocate) {
-				asked, _ := wire.DecodeLocateRequest(r.Body)
-				sizes = append(sizes, len(asked.Targets))
+			var answers []clienttest.Answer
+			for _, search := range c.script {
+				answers = append(answers, search.answer())
 			}
-			if (err != nil) != c.fails || !slices.Equal(sizes, c.sizes) || err == nil && len(ranges) != len(starts) {
-				t.Errorf("%s: requests of %v partitions find %d, %v", name, sizes, len(ranges), err)
+			s.Script(wire.CommandLocate, answers...)
+			got, err := client.Admin().LocateAll(t.Context(), orders, events, starts...)
+			if (err != nil) != c.fails || err == nil && !slices.Equal(got, want) {
+				t.Errorf("%s: got %v, %v", name, got, err)
+			}
+			if !slices.EqualFunc(s.Requests(wire.CommandLocate), c.script, func(r clienttest.Request, search scriptedSearch) bool {
+				asked, err := wire.DecodeLocateRequest(r.Body)
+				return err == nil && len(asked.Targets) == int(search.n) && asked.Targets[0].Partition == search.first
+			}) {
+				t.Errorf("%s: the requests are not %+v", name, c.script)
 			}
 		})
 	}

@@ -280,7 +280,7 @@ func TestSearchesByTimeWaitForTheStoreTogether(t *testing.T) {
 			if err != nil || !slices.Equal(offsets, slices.Repeat([]uint64{1}, partitions)) || reads < partitions || took > partitions*delayMax/4 {
 				v.t.Errorf("by the %s time: %v and %v, after %d reads and %v", name, offsets, err, reads, took)
 			}
-			// The server refuses the first request, whose partitions are then searched one by one.
+			// The server refuses the first request, and the search must outlast that.
 			forget()
 			v.store.SetFaults(memstore.Faults{Away: true})
 			time.AfterFunc(15*time.Second, func() { v.store.SetFaults(memstore.Faults{}) })

@@ -253,7 +253,6 @@ func (t trimTarget) locate(ctx context.Context, topic partitionRef, ids []uint32
 
 // fixOffsets gives each step an offset, so that messages which arrive during the confirmation stay, and counts what it deletes.
 func fixOffsets(ctx context.Context, topic partitionRef, steps []trimStep, found []position.Spot) error {
-	ranges := make([]client.OffsetRange, len(steps))
 	for i, at := range found {
 		s := &steps[i]
 		switch {
@@ -262,11 +261,12 @@ func fixOffsets(ctx context.Context, topic partitionRef, steps []trimStep, found
 		case s.First == client.TrimAll:
 			s.First = int64(at.Offset)
 		}
-		ranges[i] = client.OffsetRange{Partition: s.Partition, To: uint64(s.First)}
+		// A request for each partition, because the server limits the time of one, and then gives only a bound.
+		counts, err := topic.count(ctx, client.OffsetRange{Partition: s.Partition, To: uint64(s.First)})
+		if err != nil {
+			return err
+		}
+		s.Deleted, s.AtMost = &counts[0].Messages, counts[0].AtMost
 	}
-	counts, err := topic.count(ctx, ranges...)
-	for i, n := range counts {
-		steps[i].Deleted, steps[i].AtMost = &n.Messages, n.AtMost
-	}
-	return err
+	return nil
 }
