@@ -132,7 +132,7 @@ func (s *rangeClient) tick() {
 	for _, q := range slices.Clone(s.open) {
 		// A peer that is starting ignores the request, and its response is dropped until it has dialed its bulk channel. The
 		// timeout would then fail the polls that wait, and report that no intact copy exists.
-		if q.ticks, q.age = q.ticks-1, q.age+1; q.kind == vsr.MessageRequestCopy && q.ticks > 0 && q.age%(s.timeout/copyRequestsMax) == 0 {
+		if q.ticks, q.age = q.ticks-1, q.age+1; q.kind == vsr.MessageRequestCopy && q.ticks > 0 && q.age%(s.timeout/copyRequestsMax+1) == 0 {
 			s.askMissing(q)
 		}
 		s.review(q)
