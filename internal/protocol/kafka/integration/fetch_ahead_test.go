@@ -48,7 +48,10 @@ func (f countedFile) ReadAt(b []byte, at int64) (int, error) {
 
 func TestBacklogIsReadAhead(t *testing.T) {
 	d := &batchReads{Disk: memdisk.New(memdisk.Options{})}
-	n := withTopic(kafkatest.StartOn(t, d, func(c *config.Config) { c.Partition.TailBytes = 64 << 10 }), 1)
+	n := withTopic(kafkatest.StartOn(t, d, func(c *config.Config) {
+		c.Partition.TailBytes = 64 << 10
+		c.DataMaintenance.Scrub.Enabled = false // It begins after a second, and its reads would count too.
+	}), 1)
 	admin, c := newCrew(t, n), n.Dial()
 	for range 12 {
 		mustProduce(t, c, 0, batchOf(kmsg.Record{Value: make([]byte, backlogBatch)}))
