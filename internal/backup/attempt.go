@@ -158,20 +158,26 @@ func (a *attempt) loadBase(ctx context.Context) error {
 	return a.dropCorruptPacks(ctx, marked)
 }
 
-// dropCorruptPacks takes those of the marked packs out of the base that still cannot be read.
+// dropCorruptPacks keeps the attempt from building on those of the marked packs that still cannot be read.
 func (a *attempt) dropCorruptPacks(ctx context.Context, marked []archive.Object) error {
 	if len(marked) == 0 {
 		return nil
 	}
 	packs := slices.DeleteFunc(a.base.Packs(), func(p archive.Pack) bool { return !a.base.stored[p] || !slices.Contains(marked, p.Object) })
-	problems, err := a.series.RecheckPacks(ctx, a.base.Index, packs)
-	for i, problem := range problems {
-		if err == nil && problem != nil {
-			a.Log.Error(unreadablePack, "err", problem)
-			delete(a.base.stored, packs[i])
+	bad, err := a.series.RecheckPacks(ctx, a.base.Index, packs)
+	if err != nil {
+		return err
+	}
+	a.base.flawed = make(map[archive.Pack]bool)
+	for _, b := range bad {
+		a.Log.Error(unreadablePack, "err", b.Problem)
+		if b.HasExtents {
+			a.base.flawed[b.Pack] = true
+		} else {
+			delete(a.base.stored, b.Pack)
 		}
 	}
-	return err
+	return nil
 }
 
 // uploadAhead uploads from the current states until little is left, or until producers write as fast as it uploads.

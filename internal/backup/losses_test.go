@@ -106,6 +106,38 @@ func TestNoBackupBuildsOnAPackThatACommandFindsCorrupt(t *testing.T) {
 	}
 }
 
+func TestAPackThatIsCorruptOutsideItsExtentsIsReplacedIfPossible(t *testing.T) {
+	for _, local := range []bool{true, false} {
+		n := newTierNode(t)
+		segment := func(base uint64) partition.SegmentInfo {
+			return partition.SegmentInfo{Base: base, Last: base, Size: batchAt(base).Length(), Time: base + 1, Entries: 1, Sealed: true}
+		}
+		copyNewest := func() error {
+			m, err := archive.ReadManifest(t.Context(), n.store, archive.ID{Series: n.series().ID(), Number: n.number})
+			n.must(err)
+			return readingCommands(t)["copy"](n.series(), &m)
+		}
+		n.local, n.segments[1] = true, []partition.SegmentInfo{segment(0), segment(1)}
+		n.mustBackUp(false)
+		n.segments[1] = []partition.SegmentInfo{segment(1), segment(2)}
+		n.mustBackUp(false)
+		n.scrubber.cursor = n.index.Packs()[1].Random // The scrub reads only the second.
+		name := n.objects("/packs/")[0]
+		object, _ := n.store.Object(name)
+		object = bytes.Clone(object)
+		object[10]++
+		n.store.SetObject(name, object)
+		if err := copyNewest(); !strings.Contains(fmt.Sprint(err), "now marked") {
+			t.Fatalf("the copy says %v", err)
+		}
+		n.local = local
+		n.mustBackUp(false)
+		if err := copyNewest(); (err == nil) != local {
+			t.Errorf("if the node has the messages (%t), the copy of the next backup says %v", local, err)
+		}
+	}
+}
+
 func TestBackupsLearnWhatACommandFindsCorrupt(t *testing.T) {
 	for command, run := range readingCommands(t) {
 		n := newTierNode(t)

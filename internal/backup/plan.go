@@ -46,7 +46,9 @@ type segmentRange struct {
 // base is the index from which extents are taken over.
 type base struct {
 	*archive.Index
-	stored  map[archive.Pack]bool
+	stored map[archive.Pack]bool
+	// flawed are stored packs that are corrupt outside the extents. Like a sparse one, each stays only for what no replica has.
+	flawed  map[archive.Pack]bool
 	uploads uploadSet
 	// local means that this process has read the extents from its replicas, or has compared them with those, except in
 	// partial partitions. Offsets are given out again only after a restart.
@@ -97,7 +99,7 @@ func newPlan(s *snapshot, from base) *plan {
 	for _, segment := range segments {
 		var n uint64
 		segment.ranges, n = segment.divide(withoutSmallEnd(segment.segment.Extents), func(pack archive.Pack) bool {
-			return from.stored[pack] && needed[pack]*sparsePack >= pack.Size
+			return from.stored[pack] && !from.flawed[pack] && needed[pack]*sparsePack >= pack.Size
 		})
 		if n > 0 {
 			p.segments, p.bytes = append(p.segments, segment), p.bytes+n

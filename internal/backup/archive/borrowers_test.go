@@ -170,12 +170,29 @@ func (unreadablePacks) ReadAt(context.Context, string, int64, ...[]byte) error {
 	return objstore.ErrRefused
 }
 
+// flapping has lost its mount at each read of a pack, and gets it back only after the first.
+type flapping struct {
+	*memstore.Store
+	reads int
+}
+
+func (f *flapping) ReadAt(context.Context, string, int64, ...[]byte) error {
+	f.reads++
+	f.SetFaults(memstore.Faults{Empty: f.reads > 1})
+	return objstore.ErrNotFound
+}
+
 func TestOnlyAnOutageFailsTheRecheckOfAPack(t *testing.T) {
 	store, _, x := writeBackup(t, nil)
 	s := must(Open(t.Context(), unreadablePacks{store}, testSeries, nil))
-	if problems, err := s.RecheckPacks(t.Context(), x, x.Packs()); err != nil || !errors.Is(problems[0], objstore.ErrRefused) {
-		t.Errorf("a pack that is refused gives %v and %v", problems, err)
+	if bad, err := s.RecheckPacks(t.Context(), x, x.Packs()); err != nil || !errors.Is(bad[0].Problem, objstore.ErrRefused) || bad[0].HasExtents {
+		t.Errorf("a pack that is refused gives %v and %v", bad, err)
 	}
+	s = must(Open(t.Context(), &flapping{Store: store}, testSeries, nil))
+	if bad, err := s.RecheckPacks(t.Context(), x, x.Packs()[:1]); err == nil {
+		t.Errorf("a mount that is back only for a moment gives the problems %v", bad)
+	}
+	store.SetFaults(memstore.Faults{})
 	s = must(Open(t.Context(), store, testSeries, nil))
 	for _, outage := range []memstore.Faults{{Away: true}, {Empty: true}} {
 		store.SetFaults(outage)

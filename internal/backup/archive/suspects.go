@@ -71,24 +71,45 @@ func (s *Series) hasMark(ctx context.Context, name string) (bool, error) {
 	}
 }
 
-// RecheckPacks reads what an index has in marked packs, because the operator may have put them back. It returns for each nil, or
-// why it cannot be read, and removes the marks of those that are sound throughout. An outage is an error, and no problem of a pack.
-func (s *Series) RecheckPacks(ctx context.Context, x *Index, packs []Pack) (problems []error, _ error) {
+// BadPack is a marked pack that still cannot be read whole.
+type BadPack struct {
+	Pack    Pack
+	Problem error
+	// HasExtents means that what the index has in it is sound. It must be replaced all the same, because a copy takes whole packs.
+	HasExtents bool
+}
+
+// RecheckPacks reads marked packs of an index, because the operator may have put them back. It removes the marks of the sound ones,
+// and returns the others. An outage is an error, and no problem of a pack.
+func (s *Series) RecheckPacks(ctx context.Context, x *Index, packs []Pack) (bad []BadPack, _ error) {
 	byPack := x.extentsByPack()
 	for _, p := range packs {
-		problem := s.readExtents(ctx, byPack[p], func(uint64) {})
-		if problem != nil && !errors.Is(problem, ErrCorrupt) {
-			if err := s.CheckMarker(ctx); err != nil {
-				return nil, err
-			}
-			problem = s.readExtents(ctx, byPack[p], func(uint64) {})
+		problem, outage := s.confirmProblem(ctx, func() error { return s.readExtents(ctx, byPack[p], func(uint64) {}) })
+		if outage != nil {
+			return nil, outage
 		}
-		if problem == nil && s.ReadPack(ctx, p) == nil { // Older backups may need the rest.
+		if problem != nil {
+			bad = append(bad, BadPack{Pack: p, Problem: problem})
+		} else if problem = s.ReadPack(ctx, p); problem != nil {
+			bad = append(bad, BadPack{Pack: p, Problem: problem, HasExtents: true})
+		} else {
 			_ = s.DeletePackMark(ctx, p.Object) // Otherwise the next backup reads the pack again.
 		}
-		problems = append(problems, problem)
 	}
-	return problems, context.Cause(ctx)
+	return bad, context.Cause(ctx)
+}
+
+// confirmProblem returns the error of read if it is corruption, or if it comes twice, with the store's marker there after each.
+func (s *Series) confirmProblem(ctx context.Context, read func() error) (problem, outage error) {
+	for range 2 {
+		if problem = read(); problem == nil || errors.Is(problem, ErrCorrupt) {
+			break
+		}
+		if err := s.CheckMarker(ctx); err != nil {
+			return nil, err
+		}
+	}
+	return problem, nil
 }
 
 // ClearSuspect removes the mark of an upload that has been read whole.
