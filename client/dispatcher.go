@@ -153,7 +153,6 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 	budget := time.NewTimer(d.retryBudget)
 	defer budget.Stop()
 	var backoff clock.Backoff
-	var refusedSince time.Time
 	for {
 		a, err := d.await(ctx, k, budget.C)
 		if err != nil { // the call stays pending, and keeps its slot, until its response arrives
@@ -171,14 +170,14 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			}
 			continue
 		}
-		if isRefusedRead(k, a.err) && !throttled && !k.splittable {
-			if refusedSince.IsZero() {
-				refusedSince = time.Now()
+		if isRefusedRead(k, a.err) && !throttled {
+			if k.refusedSince.IsZero() {
+				k.refusedSince = time.Now()
 			}
-			if d.refusals.expired(refusedSince) {
+			if !k.splittable && d.refusals.expired(k.refusedSince) {
 				d.pending.reportReadRefused()
 			}
-		} else if a.err == nil && !refusedSince.IsZero() {
+		} else if a.err == nil && !k.refusedSince.IsZero() {
 			d.refusals.reset()
 		}
 		if a.err == nil || a.final || !d.shouldRetry(k, a) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -62,16 +63,17 @@ const searchesMax = 32
 func searchTogether[Target, Result any](
 	ctx context.Context, c *Client, name string, command wire.Command, targets []Target, decode func([]byte) ([]Result, error), body func([]Target) schema.Body,
 ) (all []Result, _ error) {
+	var refusedSince time.Time
 	for aloneUntil := 0; len(all) < len(targets); {
 		some := targets[len(all):min(len(all)+searchesMax, len(targets))]
 		if len(all) < aloneUntil {
 			some = some[:1]
 		}
 		k := c.calls.newCall(name, command, body(some))
-		k.splittable = len(some) > 1
+		k.splittable, k.refusedSince, refusedSince = len(some) > 1, refusedSince, time.Time{}
 		switch found, err := runQuery(ctx, c, k, command, decode); {
 		case k.splittable && (refused(err, galgo.CodeTransientNotAccepted) || errors.Is(err, ErrRetryBudget)):
-			aloneUntil = len(all) + len(some)
+			aloneUntil, refusedSince = len(all)+len(some), k.refusedSince
 		case err != nil:
 			return nil, err
 		case len(found) != len(some):

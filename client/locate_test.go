@@ -1,8 +1,10 @@
 package client
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"galgo"
 	"galgo/client/clienttest"
@@ -69,6 +71,46 @@ func TestSearchesThatAreRefusedTogetherGoOnAlone(t *testing.T) {
 			}) {
 				t.Errorf("%s: the requests are not %+v", name, c.script)
 			}
+		})
+	}
+}
+
+// A node refuses a search only after seconds, so a client that needed one refusal more would miss the deadline of a command.
+func TestASearchLeavesOnlyANodeThatRefusesItAloneToo(t *testing.T) {
+	const refusalTime = 10 * time.Second
+	var starts []PollStart
+	for id := range uint32(2 * searchesMax) {
+		starts = append(starts, PollStart{id, galgo.FromFirst()})
+	}
+	refusing := func(atLeast int) clienttest.Handler {
+		return func(r *clienttest.Request) clienttest.Answer {
+			asked, _ := wire.DecodeLocateRequest(r.Body)
+			if len(asked.Targets) < atLeast {
+				return scriptedSearch{asked.Targets[0].Partition, uint32(len(asked.Targets)), nil}.answer()
+			}
+			late := make(chan struct{})
+			time.AfterFunc(refusalTime, func() { close(late) })
+			return clienttest.Deny(galgo.CodeTransientNotAccepted).After(late)
+		}
+	}
+	for atLeast, logins := range map[int][]string{1: {"a", "b"}, 2: {"a"}} {
+		withThreeServers(t, func(t *testing.T, servers threeServers) {
+			servers["a"].Handle(wire.CommandLocate, refusing(atLeast))
+			servers["b"].Handle(wire.CommandLocate, refusing(searchesMax+1))
+			c := servers.dial(t, WithAddresses("b", "c"))
+			defer c.Close()
+			if atLeast > 1 { // A refusal of another read must not add up with that of many searches.
+				servers["a"].Script(wire.CommandGetStreams, clienttest.Deny(galgo.CodeTransientNotAccepted))
+				ctx, cancel := context.WithTimeout(t.Context(), moveAfter/4)
+				_, _ = c.Streams(ctx)
+				cancel()
+			}
+			began := time.Now()
+			got, err := c.Admin().LocateAll(t.Context(), orders, events, starts...)
+			if took := time.Since(began); err != nil || len(got) != len(starts) || took >= 3*refusalTime || !slices.Equal(servers.loggedIn(c), logins) {
+				t.Errorf("if %d searches are refused: %d results and %v after %v, with logins at %v", atLeast, len(got), err, took, servers.loggedIn(c))
+			}
+			time.Sleep(refusalTime) // for the last refusal
 		})
 	}
 }
