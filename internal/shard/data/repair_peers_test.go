@@ -31,9 +31,11 @@ func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 
 // A peer that has just started may lose the request or its response.
 func TestASilentReplicaIsAskedAgainForACopy(t *testing.T) {
-	const timeout = 500
-	for kind, want := range map[vsr.MessageKind]int{vsr.MessageRequestCopy: copyRequestsMax - 1, vsr.MessageRequestSum: 0} {
-		net := &sent{}
+	for _, c := range []struct {
+		kind          vsr.MessageKind
+		timeout, want int
+	}{{vsr.MessageRequestCopy, 500, copyRequestsMax - 1}, {vsr.MessageRequestCopy, 12, 3}, {vsr.MessageRequestSum, 500, 0}} {
+		kind, timeout, want, net := c.kind, c.timeout, c.want, &sent{}
 		s := rangeClient{network: net, timeout: timeout}
 		s.open = []*rangeRequest{{g: &dataGroup{}, kind: kind, asked: vsr.Range{Question: 7}, missing: membership.SetOf(2), ticks: timeout, done: func([]membership.Frame, bool) {}}}
 		for len(s.open) > 0 {
