@@ -139,6 +139,29 @@ func TestCompactionNeedsAMajorityOfSums(t *testing.T) {
 	s.wantCompacted(0, 19)
 }
 
+func TestAPassOutlastsOnlyAFewLostSums(t *testing.T) {
+	for lostRounds, failures := range []uint64{0, 0, 0, 1} {
+		s := newCompactedShelf(t, schema.Level3)
+		primary, left := s.leader(s.group), 2*lostRounds
+		s.lost = func(m vsr.Message) bool {
+			if m.Kind == vsr.MessageSum && int(m.To) == primary {
+				left--
+				return left >= 0
+			}
+			return false
+		}
+		s.wantCompacted(0, 19)
+		e := s.nodes[primary].engine
+		var got uint64
+		for loop := range e.Drivers() {
+			got += e.ShardStats(loop).Cleaner.Failures
+		}
+		if got != failures {
+			t.Errorf("after %d rounds of lost sums, %d passes have failed, want %d", lostRounds, got, failures)
+		}
+	}
+}
+
 func TestCompactionWaitsForANodeThatIsBehind(t *testing.T) {
 	s := newCompactedShelf(t, schema.Level3)
 	behind := uint8(s.leader(s.group)+1) % 3

@@ -37,9 +37,10 @@ type cleaning struct {
 	removed uint64             // messages
 
 	restarted bool // see beginRewrites
+	timeouts  int  // of the range that is being compared
 
 	share  sched.Share
-	parked func() // the next step, while it waits for the share
+	parked func() // the next step, while it waits for the share or for a retry
 	size   uint64 // of the partition when the pass began
 }
 
@@ -157,6 +158,15 @@ func (p *cleaning) yieldsToSlowReplica() bool {
 // three times, so within the budget it may fall behind the producers. It must not let them fill the disk.
 func (p *cleaning) awaitsBudget() bool {
 	return !p.share.Ready() && p.check() == nil && p.machine.Store().Bytes() < 2*p.size && p.cfg.Space.Level() == space.Ample
+}
+
+// pauseUntil calls next when the pass has that age in ticks, or as soon as it must end.
+func (p *cleaning) pauseUntil(ticks int, next func()) {
+	if p.ticks < ticks && p.check() == nil {
+		p.parked = func() { p.pauseUntil(ticks, next) }
+		return
+	}
+	next()
 }
 
 func (p *cleaning) tick() {

@@ -39,14 +39,22 @@ func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next
 	}, func() {
 		p.peers.request(vsr.MessageRequestSum, rangeOf(at, found.Next.Pos), &rangeRequest{
 			g: p.g, wanted: vsr.MessageSum,
-			done: func(responses []membership.Frame, _ bool) {
+			done: func(responses []membership.Frame, all bool) {
 				if at.Base < p.low() { // and so are the older segments
 					next()
-				} else if err := p.judge(at, found.Sums, responses); err != nil {
+					return
+				}
+				timeouts := p.timeouts
+				p.timeouts = 0
+				switch err := p.judge(at, found.Sums, responses); {
+				case errors.Is(err, errNoMajority) && !all && timeouts < compareRetries:
+					p.timeouts = timeouts + 1
+					p.pauseUntil(p.ticks+p.peers.timeout, func() { p.compare(segments, &at, next) })
+				case err != nil:
 					p.end(err)
-				} else if found.Next.Pos < s.Size {
+				case found.Next.Pos < s.Size:
 					p.compare(segments, &found.Next, next)
-				} else {
+				default:
 					p.compare(segments[:len(segments)-1], nil, next)
 				}
 			},
@@ -54,9 +62,14 @@ func (p *cleaning) compare(segments []segment.Info, from *segment.Position, next
 	}, next)
 }
 
+// compareRetries is how often a range is requested again after a timeout. A large partition has thousands of ranges, so its passes
+// might never finish if one lost or late response ended them. The pause before a retry lets a busy replica catch up, and be heard
+// again, so that it gets the full timeout.
+const compareRetries = 2
+
 var (
 	errPeerBehind = errors.New("another node is catching up, and would have to fetch the compacted segments again; compaction waits for it, for an hour at most")
-	errNoMajority = errors.New("too few nodes have its segments to confirm them; start all nodes")
+	errNoMajority = errors.New("too few nodes have confirmed its segments; start all nodes, or if they run, look for one with a slow disk or network")
 )
 
 // judge returns an error unless the responses allow the pass to use a range.
