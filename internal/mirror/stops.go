@@ -97,8 +97,6 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		case stop.Reason == mirrors.Expired || stop.Reason == mirrors.Tombstones:
 			changes = append(changes, *stop)
 			changes[len(changes)-1].AcceptedAt = uint64(s.o.Clock.Now().UnixMicro())
-		case stop.Reason == mirrors.Unreadable && (stop.To > 0 || isCompacted(view, p.here)): // It may have replaced such a stop.
-			changes = append(changes, mirrors.Stop{Group: stop.Group, Reason: mirrors.Unverified, AcceptedAt: uint64(s.o.Clock.Now().UnixMicro())})
 		case stop.Reason == mirrors.Unreadable:
 			changes = append(changes, mirrors.Stop{Group: stop.Group})
 		}
@@ -112,11 +110,6 @@ func (s *Service) Accept(ctx context.Context, r adminapi.MirrorTopics) (accepted
 		}
 	}
 	return len(changes), nil
-}
-
-func isCompacted(view *metadata.View, p *metadata.Partition) bool {
-	t, _ := view.TopicOf(p)
-	return t.Options.Configs.Compacted()
 }
 
 func refuseStopped(view *metadata.View, topics []*mirrors.Topic) error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -101,6 +102,23 @@ func TestAnUnverifiedCopyIsNotPromotedSilently(t *testing.T) {
 	r.want(p.Waits, "compares the keys of s.keys")
 	lost := adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, DryRun: true}
 	r.want(fmt.Sprint(r.service.Promote(t.Context(), lost)), "deleted keys may have stayed")
+}
+
+func TestAnUnreadableBatchErasesNoLossOrDoubt(t *testing.T) {
+	for _, earlier := range []mirrors.Reason{0, mirrors.Unverified, mirrors.Tombstones, mirrors.Expired} {
+		r := newRig(t)
+		r.addKeys("a.b")
+		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: earlier, Offset: 1, To: 2, AcceptedAt: 1}}})
+		want := stopsOf(r.View(), r.topic("s.keys"))
+		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: mirrors.Unreadable, Offset: 3}}})
+		r.want(topicStatus(r.View(), r.topic("s.keys"), nil).State, "stopped")
+		_, err := r.service.Accept(t.Context(), adminapi.MirrorTopics{Name: "m"})
+		r.want(err, "<nil>")
+		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2}}}) // Another administrator has done the same.
+		if got := stopsOf(r.View(), r.topic("s.keys")); !slices.Equal(got, want) || (len(want) == 0) != (earlier == 0) {
+			t.Errorf("the stops are %v, want %v", got, want)
+		}
+	}
 }
 
 func TestARecoveryLeavesAllCopiesUnverified(t *testing.T) {

@@ -81,7 +81,7 @@ type SetGone struct {
 	Reason Reason
 }
 
-// PutStops replaces stops, or removes those without a reason. Like PutCommits and Trim, it skips the partitions that are gone
+// PutStops replaces stops. One without a reason ends an Unreadable one. Like PutCommits and Trim, it skips the partitions that are gone
 // or no longer Following.
 type PutStops struct{ Stops []Stop }
 

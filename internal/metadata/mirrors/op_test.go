@@ -81,8 +81,33 @@ func TestGoldenSection(t *testing.T) {
 	}
 }
 
+func TestASnapshotKeepsWhatAnUnreadableBatchCovers(t *testing.T) {
+	b := sectionWith(Stop{Group: 2, Reason: Unreadable}, Stop{1, Expired, 2, 3, "d", 4}, Stop{Group: 1, Reason: Unreadable})
+	const zeros = "0000000000000000"
+	const unreadable = zeros + zeros + zeros + "07" + "00000000"
+	if got, want := hex.EncodeToString(b), "00000000"+"03000000"+goldenStop+"0100000000000000"+unreadable+"0200000000000000"+unreadable+"00000000"; got != want {
+		t.Fatalf("got %s, want %s", got, want)
+	}
+	table, r := New(), stored.NewReader("section", b)
+	table.DecodeSection(r, func(uint64) bool { return true })
+	covering, _ := table.StopOf(1)
+	table.PutStop(Stop{Group: 1})
+	if covered, _ := table.StopOf(1); r.End() != nil || covering.Reason != Unreadable || covered.Reason != Expired {
+		t.Errorf("%+v covers %+v: %v", covering, covered, r.End())
+	}
+}
+
+func sectionWith(stops ...Stop) []byte {
+	t := New()
+	for _, s := range stops {
+		t.PutStop(s)
+	}
+	return t.AppendSection(nil)
+}
+
 func FuzzSection(f *testing.F) {
 	f.Add(sampleSection())
+	f.Add(sectionWith(Stop{Group: 1, Reason: Promoted}, Stop{Group: 1, Reason: Unreadable}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		table, r := New(), stored.NewReader("section", b)
 		table.DecodeSection(r, func(uint64) bool { return true })

@@ -1,6 +1,7 @@
 package mirrors
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 	"slices"
@@ -14,7 +15,7 @@ var le = binary.LittleEndian
 
 // Size returns the bytes that AppendSection appends.
 func (t *Table) Size() int {
-	return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes + 4 + t.ends.Bytes
+	return 4 + t.mirrors.Bytes + t.topics.Bytes + 4 + t.stops.Bytes + t.unreadable.Bytes + 4 + t.ends.Bytes
 }
 
 func (m *Mirror) size() int {
@@ -31,7 +32,9 @@ func (t *Table) AppendSection(b []byte) []byte {
 		b = Create{m.Name, m.ClusterID, m.IsGalgo, m.Creator, m.Settings, m.Sealed}.append(b)
 		return stored.AppendList(appendSums(b, m.ACLs), slices.Collect(t.Topics(m.ID)), appendTopic)
 	})
-	b = stored.AppendList(b, slices.Collect(cow.From(t.stops, 0)), func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
+	stops := slices.AppendSeq(slices.Collect(cow.From(t.stops, 0)), cow.From(t.unreadable, 0))
+	slices.SortFunc(stops, compareStops)
+	b = stored.AppendList(b, stops, func(b []byte, s *Stop) []byte { return appendStop(b, *s) })
 	return stored.AppendList(b, slices.Collect(cow.From(t.ends, 0)), func(b []byte, e *End) []byte { return appendEnd(b, *e) })
 }
 
@@ -56,7 +59,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	   1      phase       0: following; 1: closing; 2: open
 //	   1      gone        0, or the reason 1 or 2
 //	   2      lost, at point
-//	   4  stops           count; each, ascending by group:
+//	   4  stops           count; each, ascending by group. An unreadable one may follow another of its group:
 //	  32    group, offset, to, accepted at
 //	   1    reason        1: deleted; 2: recreated; 3: truncated; 4: purged; 5: expired; 6: tombstones; 7: unreadable;
 //	                      8: unverified; 9: promoted
@@ -65,7 +68,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 //	  24    group, stable, next
 //	 4+n    hidden        count; first and end offset of each range, u64
 func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) bool) {
-	var id, group uint64
+	var id uint64
 	for range r.Count(MirrorsMax, 1) {
 		m := Mirror{ID: r.Uint64(), Version: r.Uint64(), CreatedAt: r.Uint64(), CompleteAt: r.Uint64(), PointAt: r.Uint64(), Promoted: r.Bool()}
 		readCreate(r).Fill(&m)
@@ -78,13 +81,14 @@ func (t *Table) DecodeSection(r *stored.Reader, hasPartition func(group uint64) 
 		t.Put(m)
 		t.decodeTopics(r, id)
 	}
+	before := Stop{Reason: Unreadable} // All stops follow it, because no partition has the group 0.
 	for range r.Count(math.MaxUint32, 1) {
 		s := readStop(r)
-		if s.Group <= group || s.Reason == 0 || !hasPartition(s.Group) {
+		if compareStops(&before, &s) >= 0 || s.Reason == 0 || !hasPartition(s.Group) {
 			r.Fail(stored.ErrCorrupt, "the stop of group %d is out of order, or lacks its reason or its partition", s.Group)
 			return
 		}
-		group = s.Group
+		before = s
 		t.PutStop(s)
 	}
 	t.decodeEnds(r, hasPartition)
@@ -110,6 +114,17 @@ func (t *Table) decodeTopics(r *stored.Reader, mirror uint64) {
 		before = e.Name
 		t.PutTopic(e)
 	}
+}
+
+// compareStops gives the order in a snapshot. In that order, no stop that is put replaces another.
+func compareStops(a, b *Stop) int {
+	rank := func(s *Stop) int {
+		if s.Reason == Unreadable {
+			return 1
+		}
+		return 0
+	}
+	return cmp.Or(cmp.Compare(a.Group, b.Group), rank(a)-rank(b))
 }
 
 func appendStop(b []byte, s Stop) []byte {

@@ -115,10 +115,12 @@ type Stop struct {
 type View struct {
 	mirrors  cow.Map[uint64, *Mirror]
 	topics   cow.Map[string, *Topic] // by keyOf
-	stops    cow.Map[uint64, *Stop]
+	stops    cow.Map[uint64, *Stop]  // except for those in unreadable
 	readOnly cow.Map[uint64, *Topic] // those that are not Open, by placeOf
 	counts   cow.Map[uint64, int]    // of topics, by mirror
 	ends     cow.Map[uint64, *End]
+	// unreadable has the stops with that reason. They can end without a loss, so they must not replace an earlier loss or doubt.
+	unreadable cow.Map[uint64, *Stop]
 }
 
 func keyOf(mirror uint64, name string) string {
@@ -195,8 +197,14 @@ func (v *View) ReadOnlyIn(stream uint32) (*Topic, bool) {
 	return t, ok && t.Stream == stream
 }
 
-// StopOf finds the stop of a partition by its consensus group.
-func (v *View) StopOf(group uint64) (*Stop, bool) { return cow.Get(v.stops, group) }
+// StopOf finds the stop of a partition by its consensus group. An unreadable batch covers an accepted stop while it lasts.
+func (v *View) StopOf(group uint64) (*Stop, bool) {
+	s, ok := cow.Get(v.stops, group)
+	if covering, covered := cow.Get(v.unreadable, group); covered && (!ok || s.AcceptedAt != 0) {
+		return covering, true
+	}
+	return s, ok
+}
 
 // Table is a View with the methods that change and store it. Only the state machine has one.
 type Table struct{ View }
@@ -205,13 +213,15 @@ type Table struct{ View }
 func New() Table {
 	return Table{View{
 		cow.NewSized[uint64]((*Mirror).size), cow.NewSized[string]((*Topic).size), cow.NewSized[uint64]((*Stop).size),
-		cow.New[uint64, *Topic](), cow.New[uint64, int](), cow.NewSized[uint64]((*End).size),
+		cow.New[uint64, *Topic](), cow.New[uint64, int](), cow.NewSized[uint64]((*End).size), cow.NewSized[uint64]((*Stop).size),
 	}}
 }
 
 // Clone copies the table in O(1); see cow.Clone.
 func (t *Table) Clone() Table {
-	return Table{View{cow.Clone(t.mirrors), cow.Clone(t.topics), cow.Clone(t.stops), cow.Clone(t.readOnly), cow.Clone(t.counts), cow.Clone(t.ends)}}
+	return Table{View{
+		cow.Clone(t.mirrors), cow.Clone(t.topics), cow.Clone(t.stops), cow.Clone(t.readOnly), cow.Clone(t.counts), cow.Clone(t.ends), cow.Clone(t.unreadable),
+	}}
 }
 
 // Put adds or replaces a mirror.
@@ -255,21 +265,21 @@ func (t *Table) RemoveTopic(topic *Topic) {
 	}
 }
 
-// PutStop replaces the stop of a partition, or removes it if s has no reason. Unverified hides no loss, and nothing hides Promoted.
+// PutStop replaces the stop of a partition. Without a reason it only has an unreadable batch tried again, as any other reason does too.
+// Unreadable and Unverified replace no loss, and nothing replaces Promoted.
 func (t *Table) PutStop(s Stop) {
-	if old, had := t.StopOf(s.Group); had {
-		switch {
-		case old.Reason == Promoted, s.Reason == Unverified && old.Reason != Unverified && old.Reason != Unreadable:
-			return
-		case s.Reason == Unverified:
-			s.To = max(s.To, old.To)
-		}
+	if s.Reason == Unreadable {
+		cow.Set(&t.unreadable, s.Group, &s)
+		return
 	}
-	if s.Reason == 0 {
-		cow.Delete(&t.stops, s.Group)
-	} else {
-		cow.Set(&t.stops, s.Group, &s)
+	cow.Delete(&t.unreadable, s.Group)
+	switch old, had := t.StopOf(s.Group); {
+	case s.Reason == 0, had && old.Reason == Promoted, had && s.Reason == Unverified && old.Reason != Unverified:
+		return
+	case had && s.Reason == Unverified:
+		s.To = max(s.To, old.To)
 	}
+	cow.Set(&t.stops, s.Group, &s)
 }
 
 // PutVerdict ends an Unverified stop. If that has been extended since the comparison began, only a difference does.
@@ -279,12 +289,13 @@ func (t *Table) PutVerdict(c Verdict) {
 	case c.Difference != "":
 		t.PutStop(Stop{Group: c.Group, Reason: Tombstones, Offset: old.Offset, Detail: c.Difference})
 	case old.To == c.To:
-		t.PutStop(Stop{Group: c.Group})
+		cow.Delete(&t.stops, c.Group)
 	}
 }
 
 // RemovePartition removes the stop and the end of a partition.
 func (t *Table) RemovePartition(group uint64) {
 	cow.Delete(&t.stops, group)
+	cow.Delete(&t.unreadable, group)
 	t.RemoveEnd(group)
 }

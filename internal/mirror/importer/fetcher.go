@@ -169,7 +169,7 @@ func (f *fetcher) importRecords(ctx context.Context, c *partitionCopy, got *sour
 		case errors.Is(err, records.ErrCorrupt): // The next response may be whole.
 			return fmt.Errorf("at offset %d: %w", c.base+c.Next, err)
 		case err != nil:
-			return f.halt(ctx, c, c.unreadable(err))
+			return f.halt(ctx, c, mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()})
 		case len(run.Batches) == 0:
 			return nil
 		case run.Holes:
@@ -222,16 +222,6 @@ func (f *fetcher) checkThinning(ctx context.Context, c *partitionCopy, got *sour
 func (c *partitionCopy) mayPassExpired(to uint64) bool {
 	a := c.accepted
 	return a != nil && a.Reason == mirrors.Expired && (a.Offset == c.base+c.Next || to <= a.To)
-}
-
-// unreadable returns the stop for a batch that cannot be copied. If that replaces a doubt or an accepted loss, it has an offset in
-// To, so that the keys are compared once it is accepted (M24).
-func (c *partitionCopy) unreadable(err error) mirrors.Stop {
-	stop := mirrors.Stop{Reason: mirrors.Unreadable, Detail: err.Error()}
-	if c.accepted != nil {
-		stop.To = max(c.accepted.To, 1) // Not every stop has one.
-	}
-	return stop
 }
 
 // checkTombstones stops a copy if one of the offsets that the source lacks may have been a tombstone that it needs.

@@ -61,15 +61,6 @@ func TestAHoleBeyondTheCleanerOfGalgoNeedsNoComparison(t *testing.T) {
 	}
 }
 
-func TestAnUnreadableBatchErasesNoDoubt(t *testing.T) {
-	for _, accepted := range []*mirrors.Stop{nil, {Reason: mirrors.Unverified}, {Reason: mirrors.Tombstones}, {Reason: mirrors.Expired, To: 7}} {
-		c := partitionCopy{accepted: accepted}
-		if stop := c.unreadable(context.Canceled); (stop.To > 0) != (accepted != nil) {
-			t.Errorf("after %+v the stop is %+v", accepted, stop)
-		}
-	}
-}
-
 type holdingEngine struct{ acceptingEngine }
 
 func (holdingEngine) HoldFrom(_, _ uint64) {}
