@@ -135,6 +135,8 @@ func TestAPackThatIsCorruptOutsideItsExtentsIsReplacedIfPossible(t *testing.T) {
 		if err := copyNewest(); (err == nil) != local {
 			t.Errorf("if the node has the messages (%t), the copy of the next backup says %v", local, err)
 		}
+		n.scrubber.cursor = n.index.Packs()[0].Random // The scrub must not drop the only copy either.
+		n.mustBackUp(false)
 	}
 }
 

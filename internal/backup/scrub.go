@@ -28,7 +28,7 @@ func (s *scrubber) scrub(ctx context.Context, series *archive.Series, from base,
 	s.unreadable = slices.DeleteFunc(s.unreadable, func(p archive.Pack) bool { return !slices.Contains(packs, p) })
 	slices.SortStableFunc(packs, func(a, b archive.Pack) int { return cmp.Compare(a.Random-s.cursor, b.Random-s.cursor) })
 	for _, pack := range packs[:(len(packs)+scrubPeriod-1)/scrubPeriod] {
-		if s.cursor = pack.Random + 1; !from.stored[pack] || slices.Contains(s.unreadable, pack) {
+		if s.cursor = pack.Random + 1; !from.stored[pack] || from.flawed[pack] || slices.Contains(s.unreadable, pack) {
 			continue
 		}
 		if series.ReadPack(ctx, pack) == nil {

@@ -85,14 +85,16 @@ func (s *Series) RecheckPacks(ctx context.Context, x *Index, packs []Pack) (bad 
 	byPack := x.extentsByPack()
 	for _, p := range packs {
 		problem, outage := s.confirmProblem(ctx, func() error { return s.readExtents(ctx, byPack[p], func(uint64) {}) })
-		if outage != nil {
-			return nil, outage
+		hasExtents := problem == nil && outage == nil
+		if hasExtents {
+			problem, outage = s.confirmProblem(ctx, func() error { return s.ReadPack(ctx, p) })
 		}
-		if problem != nil {
-			bad = append(bad, BadPack{Pack: p, Problem: problem})
-		} else if problem = s.ReadPack(ctx, p); problem != nil {
-			bad = append(bad, BadPack{Pack: p, Problem: problem, HasExtents: true})
-		} else {
+		switch {
+		case outage != nil:
+			return nil, outage
+		case problem != nil:
+			bad = append(bad, BadPack{p, problem, hasExtents})
+		default:
 			_ = s.DeletePackMark(ctx, p.Object) // Otherwise the next backup reads the pack again.
 		}
 	}
