@@ -68,9 +68,11 @@ func searchTogether[Target, Result any](
 		some := targets[len(all):min(len(all)+searchesMax, len(targets))]
 		if len(all) < aloneUntil {
 			some = some[:1]
+		} else {
+			refusedSince = time.Time{}
 		}
 		k := c.calls.newCall(name, command, body(some))
-		k.splittable, k.refusedSince, refusedSince = len(some) > 1, refusedSince, time.Time{}
+		k.splittable, k.refusedSince = len(some) > 1, refusedSince
 		switch found, err := runQuery(ctx, c, k, command, decode); {
 		case k.splittable && (refused(err, galgo.CodeTransientNotAccepted) || errors.Is(err, ErrRetryBudget)):
 			aloneUntil, refusedSince = len(all)+len(some), k.refusedSince

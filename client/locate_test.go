@@ -85,7 +85,7 @@ func TestASearchLeavesOnlyANodeThatRefusesItAloneToo(t *testing.T) {
 	refusing := func(atLeast int) clienttest.Handler {
 		return func(r *clienttest.Request) clienttest.Answer {
 			asked, _ := wire.DecodeLocateRequest(r.Body)
-			if len(asked.Targets) < atLeast {
+			if n := len(asked.Targets); n < atLeast || n == 1 && asked.Targets[0].Partition == 0 { // A node that catches up serves some.
 				return scriptedSearch{asked.Targets[0].Partition, uint32(len(asked.Targets)), nil}.answer()
 			}
 			late := make(chan struct{})
