@@ -209,8 +209,10 @@ func (v *View) HasMirrorStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 func (s *state) hasStop(e *mirrors.Topic, reason mirrors.Reason) bool {
 	t, _ := s.topicOfMirror(e)
 	for p := range s.catalog.Partitions(t) {
-		if stop, stopped := s.mirrors.StopOf(p.Group); stopped && stop.Reason == reason {
-			return true
+		for stop := range s.mirrors.StopsOf(p.Group) {
+			if stop.Reason == reason {
+				return true
+			}
 		}
 	}
 	return false

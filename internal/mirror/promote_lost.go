@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"galgo/internal/metadata"
@@ -59,9 +60,9 @@ func (p *promotion) warnOfLoss(view *metadata.View, following []*mirrors.Topic, 
 		if lag += status.Lag; status.Lag > 0 {
 			behind = append(behind, t.Name)
 		}
-		switch i := slices.IndexFunc(status.Stops, isLoss); {
-		case i >= 0:
-			stopped = append(stopped, t.Name+" ("+status.Stops[i].Reason+")")
+		switch reasons := lossReasons(status.Stops); {
+		case len(reasons) > 0:
+			stopped = append(stopped, t.Name+" ("+strings.Join(reasons, ", ")+")")
 		case status.Measured < status.Partitions:
 			unmeasured = append(unmeasured, t.Name)
 		case status.LagMillis < uint64(idleLag.Milliseconds()):

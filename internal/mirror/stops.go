@@ -23,10 +23,11 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 	}
 	local, _ := view.TopicOfMirror(t)
 	for p := range view.Partitions(local) {
-		s, stopped := view.Mirrors().StopOf(p.Group)
-		// What Streams had deleted is not missed once the commits that it made before are here (M8).
-		if stopped && !(s.Reason == mirrors.Expired && s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && importer.IsRepartitionTopic(t.Name, local)) {
-			add(int32(p.ID), s)
+		for s := range view.Mirrors().StopsOf(p.Group) {
+			// What Streams had deleted is not missed once the commits that it made before are here (M8).
+			if !(s.Reason == mirrors.Expired && s.AcceptedAt != 0 && m.CompleteAt > s.AcceptedAt && importer.IsRepartitionTopic(t.Name, local)) {
+				add(int32(p.ID), s)
+			}
 		}
 	}
 	return stops
@@ -35,6 +36,16 @@ func stopsOf(view *metadata.View, t *mirrors.Topic) (stops []adminapi.MirrorStop
 func isInForce(s adminapi.MirrorStop) bool { return !s.Accepted }
 
 func isLoss(s adminapi.MirrorStop) bool { return s.Reason != mirrors.Unverified.String() }
+
+// lossReasons returns the distinct reasons of those stops that are losses.
+func lossReasons(stops []adminapi.MirrorStop) (reasons []string) {
+	for _, s := range stops {
+		if isLoss(s) && !slices.Contains(reasons, s.Reason) {
+			reasons = append(reasons, s.Reason)
+		}
+	}
+	return reasons
+}
 
 // firstStop returns a stop of a topic that is in force.
 func firstStop(view *metadata.View, t *mirrors.Topic) (adminapi.MirrorStop, bool) {

@@ -105,13 +105,16 @@ func TestAnUnverifiedCopyIsNotPromotedSilently(t *testing.T) {
 }
 
 func TestAnUnreadableBatchErasesNoLossOrDoubt(t *testing.T) {
-	for _, earlier := range []mirrors.Reason{0, mirrors.Unverified, mirrors.Tombstones, mirrors.Expired} {
+	for earlier, warning := range map[mirrors.Reason]string{
+		0: "(unreadable)", mirrors.Unverified: "deleted keys may have stayed", mirrors.Tombstones: "(unreadable, tombstones)", mirrors.Expired: "(unreadable, expired)",
+	} {
 		r := newRig(t)
 		r.addKeys("a.b")
 		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: earlier, Offset: 1, To: 2, AcceptedAt: 1}}})
 		want := stopsOf(r.View(), r.topic("s.keys"))
 		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2, Reason: mirrors.Unreadable, Offset: 3}}})
 		r.want(topicStatus(r.View(), r.topic("s.keys"), nil).State, "stopped")
+		r.want(fmt.Sprint(r.service.Promote(t.Context(), adminapi.PromoteRequest{MirrorTopics: adminapi.MirrorTopics{Name: "m"}, Lost: true, DryRun: true})), warning)
 		_, err := r.service.Accept(t.Context(), adminapi.MirrorTopics{Name: "m"})
 		r.want(err, "<nil>")
 		r.change(mirrors.PutStops{Stops: []mirrors.Stop{{Group: 2}}}) // Another administrator has done the same.

@@ -206,6 +206,17 @@ func (v *View) StopOf(group uint64) (*Stop, bool) {
 	return s, ok
 }
 
+// StopsOf yields what StopOf finds, and then the accepted stop that it covers.
+func (v *View) StopsOf(group uint64) iter.Seq[*Stop] {
+	return func(yield func(*Stop) bool) {
+		if first, ok := v.StopOf(group); ok && yield(first) {
+			if covered, ok := cow.Get(v.stops, group); ok && covered != first {
+				yield(covered)
+			}
+		}
+	}
+}
+
 // Table is a View with the methods that change and store it. Only the state machine has one.
 type Table struct{ View }
 
