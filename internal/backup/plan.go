@@ -56,7 +56,7 @@ type base struct {
 }
 
 // newPlan decides what must be uploaded so that the store has all batches of a snapshot.
-func newPlan(s *snapshot, from base) *plan {
+func newPlan(s *snapshot, from base, packSize int) *plan {
 	p := &plan{index: &archive.Index{Partitions: make([]archive.Partition, 0, len(s.groups))}}
 	var segments []segmentPlan
 	for i, group := range s.groups {
@@ -98,7 +98,7 @@ func newPlan(s *snapshot, from base) *plan {
 	}
 	for _, segment := range segments {
 		var n uint64
-		segment.ranges, n = segment.divide(withoutSmallEnd(segment.segment.Extents), func(pack archive.Pack) bool {
+		segment.ranges, n = segment.divide(withoutSmallEnd(segment.segment.Extents, packSize), func(pack archive.Pack) bool {
 			return from.stored[pack] && !from.flawed[pack] && needed[pack]*sparsePack >= pack.Size
 		})
 		if n > 0 {
@@ -189,10 +189,11 @@ func hasBatch(state *partition.Export, i int, end uint64, want archive.BatchID) 
 	return err == nil && found
 }
 
-// withoutSmallEnd leaves out the small extents at the end, if there are so many that they should become one.
-func withoutSmallEnd(extents []archive.Extent) []archive.Extent {
-	small := 0
-	for small < len(extents) && extents[len(extents)-1-small].Bytes < smallExtent {
+// withoutSmallEnd leaves out the small extents at the end, if there are so many that they should become one. An extent ends
+// with its pack, so those that are large for a pack would come out the same, and be uploaded again for ever.
+func withoutSmallEnd(extents []archive.Extent, packSize int) []archive.Extent {
+	small, limit := 0, uint64(min(smallExtent, packSize/4))
+	for small < len(extents) && extents[len(extents)-1-small].Bytes < limit {
 		small++
 	}
 	if small >= smallExtentsMax {

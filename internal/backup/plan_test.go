@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"testing"
 
 	"galgo"
@@ -61,5 +62,24 @@ func TestAPartitionWithoutAStateKeepsWhatTheStoreHas(t *testing.T) {
 	}
 	if from.stored = nil; len(from.carryOver(known).Segments) > 0 {
 		t.Error("an extent of a lost pack is carried over")
+	}
+}
+
+func TestExtentsAreUploadedAgainOnlyToBecomeFewer(t *testing.T) {
+	for _, c := range []struct {
+		extents  int
+		bytes    uint64
+		packSize int
+		kept     int
+	}{
+		{smallExtentsMax, smallExtent - 1, defaultPackSize, 0},
+		{smallExtentsMax - 1, 1, defaultPackSize, smallExtentsMax - 1},
+		{smallExtentsMax, smallExtent, defaultPackSize, smallExtentsMax},
+		{smallExtentsMax, 100, 1 << 10, 0},
+		{smallExtentsMax, 1 << 10, 1 << 10, smallExtentsMax},
+	} {
+		if kept := len(withoutSmallEnd(slices.Repeat([]archive.Extent{{Bytes: c.bytes}}, c.extents), c.packSize)); kept != c.kept {
+			t.Errorf("%+v: %d extents are kept", c, kept)
+		}
 	}
 }

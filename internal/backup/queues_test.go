@@ -69,10 +69,10 @@ func TestACutLeavesOutOnlyTheLargestQueues(t *testing.T) {
 		s.states = append(s.states, partition.NewRemoteExport(partition.Manifest{}, 0, nil, nil))
 	}
 	before := base{Index: &archive.Index{Partitions: []archive.Partition{{Group: 3, Queues: []byte("older")}}}}
-	before.Index = newPlan(s, before).index // An upload precedes the cut.
+	before.Index = newPlan(s, before, defaultPackSize).index // An upload precedes the cut.
 	s.time, s.states[3].Queues = clock.System{}.Now(), []byte("local")
 	c.addQueues(t.Context(), s, 7, uint64(2*len(large)))
-	for i, p := range newPlan(s, before).index.Partitions {
+	for i, p := range newPlan(s, before, defaultPackSize).index.Partitions {
 		if want := [][]byte{nil, large[1:], []byte("older"), []byte("local")}[i]; !bytes.Equal(p.Queues, want) || s.lacking[p.Group] != (i == 2) {
 			t.Errorf("partition %d has %d bytes of queues, want %d; it is partial: %t", i, len(p.Queues), len(want), s.lacking[p.Group])
 		}

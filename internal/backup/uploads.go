@@ -40,7 +40,7 @@ func (a *attempt) planFor(ctx context.Context, s *snapshot) (*plan, error) {
 			return nil, err
 		}
 	}
-	return newPlan(s, a.base), nil
+	return newPlan(s, a.base, a.PackSize), nil
 }
 
 // uploadsIn returns the uploaded segments of a snapshot, with those that are carried over.

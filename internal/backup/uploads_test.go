@@ -62,7 +62,7 @@ func TestAnIndexFromBeforeTheCutGainsNoUpload(t *testing.T) {
 	stale := n.upload(2, 0)
 	s, err := cutter{Holder: n.o.Holder}.current(t.Context(), n.View())
 	n.must(err)
-	p := newPlan(s, base{Index: n.index, uploads: uploadSet{known.Upload: nil, stale.Upload: nil}})
+	p := newPlan(s, base{Index: n.index, uploads: uploadSet{known.Upload: nil, stale.Upload: nil}}, defaultPackSize)
 	if p.bytes > 0 || turnover(n.index, p.index) > 0 || turnover(nil, p.index) != known.Size {
 		t.Errorf("the plan has %d bytes, and %+v", p.bytes, p.index.Partitions)
 	}
