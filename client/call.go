@@ -60,10 +60,11 @@ type call struct {
 	waits bool
 	// splittable leaves a refusal to the caller, who can ask for less at a time. It then says nothing about the node.
 	splittable bool
-	// refusedSince is when the node first refused this read, or the larger one of which it is a part.
-	refusedSince time.Time
-	route        route
-	first        [1]uint32 // the memory of a route with one partition
+	// refusedSince is when the node first refused this read, and wholeRefused when it refused the larger one of which it is a part.
+	refusedSince, wholeRefused time.Time
+
+	route route
+	first [1]uint32 // the memory of a route with one partition
 	// staysAtMain keeps a call with a route on the main connection.
 	staysAtMain bool
 	// side is the connection of the current attempt, or nil for the main one. Only the caller uses it.

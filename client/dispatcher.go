@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -174,7 +175,7 @@ func (d *dispatcher) finish(ctx context.Context, k *call) (response, error) {
 			if k.refusedSince.IsZero() {
 				k.refusedSince = time.Now()
 			}
-			if !k.splittable && d.refusals.expired(k.refusedSince) {
+			if !k.splittable && d.refusals.expired(cmp.Or(k.wholeRefused, k.refusedSince)) {
 				d.pending.reportReadRefused()
 			}
 		} else if a.err == nil && !k.refusedSince.IsZero() {

@@ -63,25 +63,27 @@ const searchesMax = 32
 func searchTogether[Target, Result any](
 	ctx context.Context, c *Client, name string, command wire.Command, targets []Target, decode func([]byte) ([]Result, error), body func([]Target) schema.Body,
 ) (all []Result, _ error) {
-	var refusedSince time.Time
+	var wholeRefused time.Time
 	for aloneUntil := 0; len(all) < len(targets); {
 		some := targets[len(all):min(len(all)+searchesMax, len(targets))]
 		if len(all) < aloneUntil {
 			some = some[:1]
 		} else {
-			refusedSince = time.Time{}
+			wholeRefused = time.Time{}
 		}
 		k := c.calls.newCall(name, command, body(some))
-		k.splittable, k.refusedSince = len(some) > 1, refusedSince
+		k.splittable, k.wholeRefused = len(some) > 1, wholeRefused
 		switch found, err := runQuery(ctx, c, k, command, decode); {
 		case k.splittable && (refused(err, galgo.CodeTransientNotAccepted) || errors.Is(err, ErrRetryBudget)):
-			aloneUntil, refusedSince = len(all)+len(some), k.refusedSince
+			aloneUntil, wholeRefused = len(all)+len(some), k.refusedSince
 		case err != nil:
 			return nil, err
 		case len(found) != len(some):
 			return nil, &Error{Call: name, Err: fmt.Errorf("%w: %d results for %d partitions", ErrProtocol, len(found), len(some))}
 		default:
-			all = append(all, found...)
+			if all = append(all, found...); !k.refusedSince.IsZero() { // It has counted once, and the node may be another by now.
+				wholeRefused = time.Time{}
+			}
 		}
 	}
 	return all, nil

@@ -75,6 +75,12 @@ func TestSearchesThatAreRefusedTogetherGoOnAlone(t *testing.T) {
 	}
 }
 
+func refusalAfter(delay time.Duration) clienttest.Answer {
+	late := make(chan struct{})
+	time.AfterFunc(delay, func() { close(late) })
+	return clienttest.Deny(galgo.CodeTransientNotAccepted).After(late)
+}
+
 // A node refuses a search only after seconds, so a client that needed one refusal more would miss the deadline of a command.
 func TestASearchLeavesOnlyANodeThatRefusesItAloneToo(t *testing.T) {
 	const refusalTime = 10 * time.Second
@@ -88,9 +94,7 @@ func TestASearchLeavesOnlyANodeThatRefusesItAloneToo(t *testing.T) {
 			if n := len(asked.Targets); n < atLeast || n == 1 && asked.Targets[0].Partition == 0 { // A node that catches up serves some.
 				return scriptedSearch{asked.Targets[0].Partition, uint32(len(asked.Targets)), nil}.answer()
 			}
-			late := make(chan struct{})
-			time.AfterFunc(refusalTime, func() { close(late) })
-			return clienttest.Deny(galgo.CodeTransientNotAccepted).After(late)
+			return refusalAfter(refusalTime)
 		}
 	}
 	for atLeast, logins := range map[int][]string{1: {"a", "b"}, 2: {"a"}} {
@@ -113,4 +117,18 @@ func TestASearchLeavesOnlyANodeThatRefusesItAloneToo(t *testing.T) {
 			time.Sleep(refusalTime) // for the last refusal
 		})
 	}
+}
+
+func TestARefusalOfManySearchesCausesOneMoveAtMost(t *testing.T) {
+	withThreeServers(t, func(t *testing.T, servers threeServers) {
+		refusal := clienttest.Deny(galgo.CodeTransientNotAccepted)
+		servers["a"].Script(wire.CommandLocate, refusal, refusalAfter(5*moveAfter), refusal)
+		servers["b"].Script(wire.CommandLocate, scriptedSearch{0, 1, nil}.answer(), refusalAfter(10*moveAfter), scriptedSearch{1, 1, nil}.answer())
+		c := servers.dial(t, WithAddresses("b", "c"))
+		defer c.Close()
+		_, err := c.Admin().LocateAll(t.Context(), orders, events, PollStart{0, galgo.FromFirst()}, PollStart{1, galgo.FromFirst()})
+		if time.Sleep(moveAfter); err != nil || !slices.Equal(servers.loggedIn(c), []string{"a", "b"}) {
+			t.Errorf("got %v after logins at %v", err, servers.loggedIn(c))
+		}
+	})
 }
