@@ -263,7 +263,12 @@ func TestExitStatus(t *testing.T) {
 				args = append(args, "--timeout", "3s")
 				t.Parallel()
 			}
-			if r := run(args, environ, ""); r.status != int(tc.want) {
+			r := run(args, environ, "")
+			// If the timeout happens to fall between a retry and its refusal, the outcome is indeed unknown.
+			for tries := 1; tc.name == "never accepted" && r.status == int(ExitUnknown) && tries < 3; tries++ {
+				r = run(args, environ, "")
+			}
+			if r.status != int(tc.want) {
 				t.Fatalf("exit %d, want %d: %s", r.status, tc.want, r.stderr)
 			}
 		})
