@@ -153,6 +153,7 @@ func (k *checkpointer) start(done func(error)) {
 	}
 	k.running, k.err, k.began, k.wanted, k.dueIn = true, nil, k.bytes, false, 0
 	for _, g := range k.groups.sorted {
+		g.due = g.head.Op
 		if (g.synced.head.Op < g.head.Op || g.unsynced > 0) && !g.install.active { // quiescing changes files without an op
 			if k.mayInclude(g) {
 				k.todo = append(k.todo, g)
@@ -369,14 +370,17 @@ func (k *checkpointer) finish(err error) {
 		if sched.ShouldLog(k.backoff.Failures()) {
 			k.note("checkpoint failed; no data is lost, and the write-ahead log grows until a retry succeeds: check the disk", "shard", k.shard, "attempt", k.backoff.Failures(), "err", err)
 		}
-		for _, g := range k.groups.sorted {
-			k.noteDropped(g)
-		}
 		if giveUp {
 			k.fail(fmt.Errorf("%w: %w", shard.ErrCheckpointsFailing, err))
 		}
 	} else {
 		k.backoff.Reset()
+	}
+	for _, g := range k.groups.sorted {
+		// A group that was saved needs no further checkpoint, even if its files stay for a peer.
+		if err != nil || g.saved.head.Op < g.due {
+			k.noteDropped(g)
+		}
 	}
 	done := k.done
 	k.done = nil

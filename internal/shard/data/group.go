@@ -51,6 +51,7 @@ type dataGroup struct {
 	membership *vsr.Membership // at head; nil in epoch 0
 	synced     groupCheckpoint // newest checkpoint, which goes into the next checkpoint table
 	saved      groupCheckpoint // checkpoint in the current checkpoint table
+	due        vsr.Op          // head when the last checkpoint began; saved stays below it if that left the group out
 
 	ledTerm  vsr.Term // last view in which takeOver ran
 	copyRead bool     // Importer.CopyOf was called in that view

@@ -106,7 +106,7 @@ func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 	rt.findUnread(g, &r)
 	g.limits.awaitsScans = g.machine.AwaitScans(r)
 	g.machine.MeasureHeld(r)
-	rt.ckpt.noteDropped(g) // an earlier checkpoint may have left this group out
+	rt.ckpt.noteDropped(g) // A start or an abandoned transfer may have left such files.
 	if rt.mayRetain(g) {
 		rt.dropSegments(g, r)
 		rt.sealEarly(g, r)

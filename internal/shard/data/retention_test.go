@@ -86,6 +86,22 @@ func TestExpiredFilesGoAfterAFailedCheckpoint(t *testing.T) {
 	}
 }
 
+func TestDroppedFilesGoAfterACheckpointThatLeftTheirGroupOut(t *testing.T) {
+	p := newDirectShard(t, spec(1))
+	p.store(1, 10)
+	p.Purge(1, 1, func() {})
+	p.drive()
+	g := p.groups.byID[1]
+	g.install.active = true // A state in question is left out likewise.
+	p.Checkpoint(func(error) {})
+	p.drive()
+	g.install.active = false
+	waited := slices.ContainsFunc(p.disk.Names(), isSegment)
+	if p.ticks(2 * dropCheckpointTicks); !waited || slices.ContainsFunc(p.disk.Names(), isSegment) {
+		t.Errorf("the files have waited: %t; now there are %v", waited, p.disk.Names())
+	}
+}
+
 func TestDropsShareACheckpoint(t *testing.T) {
 	p := newDirectShard(t, spec(1))
 	before := p.ckpt.number
