@@ -56,6 +56,14 @@ func (c *compactionModel) editionAt(op vsr.Op, generation, offset uint64) uint64
 	return 0
 }
 
+// isCompacted reports whether the topic of a partition is compacted. A copy has the configs of its source.
+func (m *model) isCompacted(g *groupModel) bool {
+	if g.copy != nil {
+		return g.copy.of.topic.name == tableTopic
+	}
+	return m.w.plan.work.compaction.keys > 0
+}
+
 // isRewritten reports whether compaction may have written the batch at an offset, as of an op.
 func (g *groupModel) isRewritten(op vsr.Op, offset uint64) bool {
 	generation := g.generationAt(op)
@@ -222,9 +230,16 @@ func (m *model) checkRewritten(g *groupModel, op vsr.Op, b batch.Batch) (rewritt
 		m.w.cover.Compacted++
 		record.omitted = append(record.omitted, message.offset)
 	}
-	for offset := b.BaseOffset(); offset < min(record.end, g.lowAt(op)); offset++ { // These are deleted in any case.
-		if !kept[offset] && g.has(op, offset) {
+	for _, offset := range record.omitted {
+		kept[offset] = true
+	}
+	for offset := b.BaseOffset(); offset < record.end; offset++ {
+		switch {
+		case kept[offset] || !g.has(op, offset):
+		case offset < g.lowAt(op): // It is deleted in any case.
 			record.omitted = append(record.omitted, offset)
+		default:
+			m.w.fail("compaction", "op %d of group %d removes offset %d, which has no key, is not aborted and has not expired", op, g.id, offset)
 		}
 	}
 	return record, err

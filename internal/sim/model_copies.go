@@ -206,13 +206,13 @@ func (c *mirrorCheck) checkSend(g *groupModel, p *vsr.Prepare) {
 func (c *mirrorCheck) checkDropped(g *groupModel, op vsr.Op, below uint64) {
 	of, t := g.copy.of, c.topic(g.copy.of.topic.name)
 	sends, _ := g.at(op)
-	expiry := min(of.topic.retention, of.topic.firstRetention) * millisecond // The promotion has kept one between them.
+	expiry := c.w.model.expiryOf(g)
 	for offset := max(g.lowAt(op), of.first, g.copy.deletedBelow); offset < below && c.w.model.exists(g.id); offset++ {
 		if !g.has(op, offset) {
 			continue
 		}
 		c.w.model.checkNotPaused(g, op)
-		if t != nil && t.Phase != mirrors.Open || of.topic.configs()["retention.ms"] == "-1" {
+		if t != nil && t.Phase != mirrors.Open || expiry == 0 {
 			c.fail("M4", "op %d of group %d drops offset %d, but %v begins at %d", op, g.id, offset, of, of.first)
 		}
 		if s, _ := sendAt(sends, offset); s != nil {

@@ -75,7 +75,7 @@ func (a *appliedOp) checkSpared() {
 		for offset, m := range a.queues[i].all() {
 			switch kept := a.g.has(a.p.Op, offset); {
 			case m.state == queue.Exported || !a.g.has(a.p.Op-1, offset):
-			case !kept && (m.state != queue.Backlog || a.w.plan.work.compaction.keys == 0 && !a.g.isAborted(a.p.Op, offset)):
+			case !kept && (m.state != queue.Backlog || !a.w.model.isCompacted(a.g) && !a.g.isAborted(a.p.Op, offset)):
 				a.fail("Q10", "a rewrite removes offset %d of queue %d, which is %+v", offset, a.queues[i].id, *m)
 			case m.state != queue.Backlog && a.g.compaction.editionAt(a.p.Op, a.g.generation(), offset) != a.g.compaction.editionAt(a.p.Op-1, a.g.generation(), offset):
 				a.w.cover.QueueSpared++
@@ -90,7 +90,7 @@ func (m *model) thinned(g *groupModel, op vsr.Op, from, to uint64, kept map[uint
 		return nil
 	}
 	sends, _ := g.at(op)
-	expiry := int64(m.w.plan.work.expiry)
+	expiry := m.expiryOf(g)
 	for offset := max(from, g.lowAt(op)); offset < to; offset++ {
 		if at, _ := sendAt(sends, offset); at != nil && !kept[offset] && g.has(op, offset) && (expiry > 0 && m.w.now-at.taken >= expiry || m.keepsItsQuota(g, op, offset)) {
 			omitted = append(omitted, offset)

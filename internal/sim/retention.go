@@ -54,13 +54,25 @@ func (m *model) checkExpired(g *groupModel, op vsr.Op, upTo uint64) {
 	if upTo+1 == g.next {
 		m.w.cover.AllExpired++
 	}
-	expiry := int64(m.w.plan.work.expiry)
+	expiry := m.expiryOf(g)
 	sends, _ := g.at(op)
 	for _, s := range sends {
 		if s.base <= upTo && s.base+uint64(s.send.count) > g.lowAt(op) {
 			m.checkAge(g, op, &s, expiry)
 		}
 	}
+}
+
+// expiryOf returns the least age in µs at which retention may drop a message of a partition, or 0 if it may not.
+func (m *model) expiryOf(g *groupModel) int64 {
+	if g.copy == nil {
+		return int64(m.w.plan.work.expiry)
+	}
+	source := g.copy.of.topic
+	if source.configs()["retention.ms"] == "-1" {
+		return 0
+	}
+	return min(source.retention, source.firstRetention) * millisecond // The promotion has kept one between them.
 }
 
 // checkAge fails the run unless a send that retention drops has expired.

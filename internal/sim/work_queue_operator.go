@@ -26,7 +26,7 @@ type queueOperator struct {
 // operate creates a queue that is missing, or does something to one that exists.
 func (k *queueWorker) operate() {
 	view, p := k.node.engine.View(), k.anyGroup()
-	if p == nil || view.Level() < schema.Level5 {
+	if p == nil || view.Level() < schema.Level5 || !view.Bootstrapped() {
 		return
 	}
 	o := queueOperator{workerConn: k.open(nil), source: dispatch.Source{Partition: p}}
