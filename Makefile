@@ -24,8 +24,6 @@ LONG_PACKAGES = $(addprefix $(MODULE)/,$(addprefix internal/,sim engine metadata
 	test/clients test/gate test/packages test/runner)
 test: LEFT_OUT = $(if $(filter file,$(origin TESTS)),$(LONG_PACKAGES))
 TEST_SEED ?= 1
-# The same KEY chooses the same sample of mutations and clients.
-sample-clients sample-mutations: export KEY ?= $(or $(call git,rev-parse HEAD),none)
 
 # Every target compiles with the same flags, because Go's cache shares a package only then. Debug information takes time
 # to write, and stack traces and profiles do not need it.
@@ -62,26 +60,22 @@ STAMP = -X $(MODULE)/internal/cli.Version=$(VERSION) -X $(MODULE)/internal/cli.C
 # Packages are built with exactly the Go that go.mod names; the go command fetches it.
 TOOLCHAIN := $(shell awk '$$1 == "go" { v = "go" $$2 } $$1 == "toolchain" { v = $$2 } END { print v }' go.mod)
 RELEASE_GO = GOTOOLCHAIN=$(TOOLCHAIN) $(GO)
+RELEASE_BUILD = GOOS=linux $(LESS_GC) $(RELEASE_GO) build -buildvcs=false -pgo=$(PGO) -ldflags '-s -w $(STAMP)'
 
 RACE_PACKAGES ?= ./client/... ./internal/...
+# With SHARE=2/4, make race takes every fourth of them, from the second on.
+SHARE ?= 1/1
 # The race detector runs on all of them but these. They are single-threaded, or start whole clusters and would be too slow.
 NO_RACE := sim engine vsr metadata partition$$ verify batch codec config tidy wire classic records coordinator \
 	wal segment snapshot superblock layout cipher
-# The tests of these run on one goroutine too, or nearly. RACE_FLAGS=-short leaves them out.
-NO_RACE += $(if $(filter -short,$(RACE_FLAGS)),allocator compaction shard/data overlay)
 
 .PHONY: help
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-# These print a value for scripts.
-.PHONY: toolchain earlier long-packages
-long-packages:
-	@echo $(LONG_PACKAGES)
-toolchain:
-	@echo $(TOOLCHAIN)
-earlier:
-	@echo $(lastword $(EARLIER))
+# Prints a variable, for scripts.
+print/%:
+	@echo $(or $($*),$(error the Makefile has no variable $*))
 
 .PHONY: build
 build: ## one static binary: bin/galgo
@@ -93,13 +87,16 @@ packages: ## binaries, archives, deb, rpm, images, SBOMs and checksums for ARCHE
 		{ echo 'packages cannot have the version "$(VERSION)": give one like VERSION=1.2.3 or VERSION=1.2.3-rc.1' >&2; exit 1; }
 	rm -rf bin/packages bin/manual
 	set -e; for arch in $(ARCHES); do \
-		GOOS=linux GOARCH=$$arch $(LESS_GC) $(RELEASE_GO) build -buildvcs=false -pgo=$(PGO) -ldflags '-s -w $(STAMP)' \
-			-o bin/packages/galgo_$(VERSION)_linux_$$arch ./cmd/galgo; \
+		GOARCH=$$arch $(RELEASE_BUILD) -o bin/packages/galgo_$(VERSION)_linux_$$arch ./cmd/galgo; \
 	done
 	$(RELEASE_GO) run ./internal/cli/manual -dir bin/manual -time $(SOURCE_DATE_EPOCH)
 	$(RELEASE_GO) -C tools/pack run . -root ../.. -dir bin/packages -manual bin/manual \
 		-version $(VERSION) -commit '$(COMMIT)' -time $(SOURCE_DATE_EPOCH) -maintainer "$(MAINTAINER)" $(ARCHES)
 	@ls bin/packages/*
+
+# Leaves in Go's cache what make packages compiles for an architecture, which is most of its time.
+compile/%:
+	GOARCH=$* $(RELEASE_BUILD) -o /dev/null ./cmd/galgo
 
 # A profile has the path of its binary, so that is built outside the clone.
 .PHONY: profile
@@ -111,9 +108,8 @@ profile: ## renew the CPU profile with which packages are optimised
 
 .PHONY: test-packages
 test-packages: packages ## install and run the packages in containers (needs root), and use the client from another module
-	$(RELEASE_GO) -C tools/pack vet .
 	TEST_PACKAGES=$(TEST_PACKAGES) TEST_VERSION=$(VERSION) TEST_COMMIT=$(COMMIT) TEST_ARCHES='$(ARCHES)' \
-		GOTOOLCHAIN=$(TOOLCHAIN) $(SUMMARIZE) $(GO_TEST) -skip '^$(SKIP)$$' ./test/packages
+		GOTOOLCHAIN=$(TOOLCHAIN) $(SUMMARIZE) $(GO_TEST) ./test/packages
 
 .PHONY: test
 test: ## tests of every feature, without the long ones; TESTS=./internal/vsr selects some
@@ -131,30 +127,30 @@ test-bench: ## tests of the module bench
 .PHONY: race
 race: ## tests of the concurrent packages and the commands under the race detector
 	set -e; packages=$$($(GO) list $(RACE_PACKAGES)); \
-		$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race $(RACE_FLAGS) $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)'))
-	$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race -run BesideWrites ./internal/storage/wal
+		$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race $$(echo "$$packages" | grep -Ev $(NO_RACE:%=-e '/%(/|$$)') | \
+			awk '(NR - 1) % $(notdir $(SHARE)) + 1 == $(subst /,,$(dir $(SHARE)))')
+	$(if $(filter 1/%,$(SHARE)),$(SUMMARIZE) env CGO_ENABLED=1 $(GO_TEST) -race -run BesideWrites ./internal/storage/wal)
 
 .PHONY: lint
-lint: fmt vet staticcheck staticcheck-bench ## all static checks
+lint: fmt vet staticcheck ## all static checks
 
 .PHONY: fmt
 fmt: ## fail if gofmt would change a file
 	@unformatted="$$(gofmt -l .)" || exit; \
 	if [ -n "$$unformatted" ]; then echo "run gofmt -w on:" $$unformatted >&2; exit 1; fi
 
-# bench is a separate module, so ./... does not include it. It builds only for Linux.
+# bench and tools/pack are separate modules, so ./... does not include them. bench builds only for Linux.
 .PHONY: vet
 vet: ## go vet
 	$(LESS_GC) $(GO) vet ./...
 	GOOS=linux $(LESS_GC) $(GO) -C bench vet ./...
+	$(LESS_GC) $(GO) -C tools/pack vet ./...
 
 .PHONY: staticcheck
 staticcheck: ## staticcheck, at the version of tools/go.mod
 	$(LESS_GC) $(GO) tool -modfile=tools/go.mod staticcheck ./...
-
-.PHONY: staticcheck-bench
-staticcheck-bench: ## staticcheck of the module bench
-	staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)" && cd bench && GOOS=linux $(LESS_GC) "$$staticcheck" ./...
+	set -e; staticcheck="$$($(GO) tool -modfile=tools/go.mod -n staticcheck)"; \
+		for module in bench tools/pack; do (cd $$module && GOOS=linux $(LESS_GC) "$$staticcheck" ./...); done
 
 .PHONY: api
 api: ## fail if the exported API is incompatible with a release
@@ -231,10 +227,6 @@ kafka-programs: ## Kafka's compaction tester, Streams, Connect, MirrorMaker and 
 kafka-compare: ## the same calls on galgo and on Apache Kafka 4.4; needs Maven. RECORD=1 records the answers
 	@TEST_KAFKA_RECORD=$(RECORD) $(GO) run ./test/clients -programs compare
 
-.PHONY: sample-clients
-sample-clients: ## one published client for each protocol, with one transport and cluster size, chosen by KEY (the commit)
-	@$(GO) run ./test/clients -sample "$$KEY"
-
 test/console/node_modules/.package-lock.json: test/console/package-lock.json
 	cd test/console && npm ci --ignore-scripts --no-audit --no-fund
 
@@ -247,7 +239,7 @@ console-lint: test/console/node_modules/.package-lock.json ## lint the web conso
 	cd test/console && npm run lint
 
 .PHONY: console
-console: build console-lint ## lint the web console and test it in Chromium; needs Node
+console: build test/console/node_modules/.package-lock.json ## test the web console in Chromium; needs Node
 	cd test/console && npm test
 
 .PHONY: bench
@@ -278,9 +270,5 @@ bin/kafka-%:
 
 # With MUTATE=-record, commit the hints that it writes: they speed up later runs.
 .PHONY: mutations
-mutations: ## remove one rule at a time from galgo; the simulator must detect each
+mutations: ## remove one rule at a time from galgo; the simulator or a test must detect each
 	$(GO) run ./internal/sim/mutate $(MUTATE)
-
-.PHONY: sample-mutations
-sample-mutations: ## four mutations, chosen by KEY (the commit)
-	$(GO) run ./internal/sim/mutate -sample 4 -key "$$KEY"

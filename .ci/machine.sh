@@ -1,108 +1,123 @@
 # shellcheck shell=bash
-# Prepares the machine for the checks. .ci/run sources this file.
+# Gives the machine what the chosen parts need. .ci/run sources this file.
 
-# The directories of conda-forge's programs, and their packages.
-declare -A from_conda=(
-	[kubernetes-1.34]='kubernetes-helm=4 kubernetes-client=1.34 kubernetes-server=1.34 etcd'
-	[seaweedfs-4]='seaweedfs=4 rclone'
+# For each program from conda-forge, its directory in the cache, and for each directory its packages. These take the place
+# of the machine's own programs, because the versions matter.
+declare -A conda_directory=(
+	[shellcheck]=linters-1 [actionlint]=linters-1 [helm]=helm-4 [weed]=seaweedfs-4 [rclone]=rclone-1
+	[kubectl]=kubernetes-1.34 [kube-apiserver]=kubernetes-1.34 [etcd]=kubernetes-1.34
+)
+declare -A conda_packages=(
 	[linters-1]='actionlint=1.7.12 shellcheck=0.11.0'
+	[helm-4]=kubernetes-helm=4
+	[kubernetes-1.34]='kubernetes-client=1.34 kubernetes-server=1.34 etcd'
+	[seaweedfs-4]=seaweedfs=4
+	[rclone-1]=rclone=1
+	[rust-1]=rust=1
 )
-export PATH="$cache/linters-1/bin:$cache/kubernetes-1.34/bin:$PATH:$cache/promtool/usr/bin:$cache/seaweedfs-4/bin:/usr/sbin"
+PATH=$cache/linters-1/bin:$cache/helm-4/bin:$cache/kubernetes-1.34/bin:$PATH
+PATH+=:$cache/promtool/usr/bin:$cache/rclone-1/bin:$cache/seaweedfs-4/bin:$cache/rust-1/bin:/usr/sbin
 
-# PROGRAM:PACKAGE. Only missing programs are installed. Docker, for example, has its own runc, and installing Debian's
-# would remove it.
-browser=${TEST_CHROMIUM:-chromium}
-from_debian=(
-	gcc:gcc gcc:libc6-dev ip:iproute2 curl:curl jq:jq openssl:openssl kcat:kcat
-	mkfs.ext4:e2fsprogs mkfs.xfs:xfsprogs mkfs.btrfs:btrfs-progs
-	runc:runc mmdebstrap:mmdebstrap skopeo:skopeo umoci:umoci qemu-aarch64-static:qemu-user-static
-	"$browser:chromium" "$browser:fonts-inter" "$browser:fonts-jetbrains-mono"
-	python3:python3 npm:npm javac:default-jdk-headless mvn:maven
+# Debian's packages for each program. Only missing programs are installed. Docker, for example, has its own runc, and
+# installing Debian's would remove it.
+declare -A debian_packages=(
+	[gcc]='gcc libc6-dev' [ip]=iproute2 [curl]=curl [jq]=jq [openssl]=openssl [kcat]=kcat
+	[mkfs.ext4]=e2fsprogs [mkfs.xfs]=xfsprogs [mkfs.btrfs]=btrfs-progs
+	[runc]=runc [mmdebstrap]='mmdebstrap debian-archive-keyring' [skopeo]=skopeo [umoci]=umoci [qemu-aarch64-static]=qemu-user-static
+	[chromium]='chromium fonts-inter fonts-jetbrains-mono'
+	[venv]=python3-venv [npm]=npm [javac]=default-jdk-headless [mvn]=maven
 )
 
-has() { type "$@" >/dev/null 2>&1; }
+# What the kernel or the user's rights must allow, and no installation can provide. The function allows_NAME tries it.
+declare -A features=(
+	[network]='cut links between nodes'
+	[filesystems]='mount images of XFS and btrfs'
+	[cgroup]='limit the memory of a server'
+	[packages]='run containers'
+)
+allows_network() { unshare --net true; }
+allows_filesystems() { is_root && losetup --find && knows_filesystem xfs && knows_filesystem btrfs; }
+knows_filesystem() { grep -w "$1" /proc/filesystems || modprobe --dry-run "$1"; }
+allows_cgroup() { [ -w /sys/fs/cgroup/memory ] || { [ -w /sys/fs/cgroup ] && grep -w memory /sys/fs/cgroup/cgroup.subtree_control; }; }
+allows_packages() { is_root && unshare --mount --net --pid --cgroup --fork true; }
+
 is_root() { [ "$(id -u)" = 0 ]; }
 
+has() {
+	case $1 in
+	venv) python3 -c 'import ensurepip' ;;
+	chromium) type "${TEST_CHROMIUM:-chromium}" ;;
+	*) type "$1" ;;
+	esac >/dev/null 2>&1
+}
+
+# Prints those of its arguments that the machine lacks.
+missing() {
+	local program
+	for program; do has "$program" || echo "$program"; done
+}
+
 install_from_debian() {
-	local pair missing=()
-	for pair in "${from_debian[@]}"; do
-		has "${pair%:*}" || missing+=("${pair#*:}")
+	local program packages=() wants_promtool=false
+	for program in $(missing "$@"); do
+		read -ra packages <<<"${packages[*]} ${debian_packages[$program]:-}"
+		if [ "$program" = promtool ]; then wants_promtool=true; fi
 	done
-	python3 -c 'import ensurepip' 2>/dev/null || missing+=(python3-venv)
-	if [ ${#missing[@]} = 0 ] && has promtool; then return; fi
+	if [ ${#packages[@]} = 0 ] && ! $wants_promtool; then return; fi
 	apt-get update -qq || echo "== not all package lists could be updated"
-	DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends --no-remove debian-archive-keyring "${missing[@]}" >/dev/null
-	if ! has promtool; then # its package is only unpacked: installing it would start a server
+	DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends --no-remove "${packages[@]}" >/dev/null
+	if $wants_promtool; then # its package is only unpacked: installing it would start a server
 		mkdir -p "$cache/promtool"
 		(cd "$cache/promtool" && { apt-get download -qq promtool 2>/dev/null || apt-get download -qq prometheus; } && dpkg -x ./*.deb .)
 	fi
 }
 
 install_from_conda() {
-	local dir packages
-	for dir in "${!from_conda[@]}"; do
-		if [ -e "$cache/$dir/complete" ]; then continue; fi
-		read -ra packages <<<"${from_conda[$dir]}"
+	local program dir packages
+	has cargo || conda_directory[cargo]=rust-1 # Any recent Rust will do.
+	for program; do
+		dir=${conda_directory[$program]:-}
+		if [ -z "$dir" ] || [ -e "$cache/$dir/complete" ]; then continue; fi
+		read -ra packages <<<"${conda_packages[$dir]}"
 		rm -rf "${cache:?}/$dir"
 		micromamba create -y -q -p "$cache/$dir" -c conda-forge "${packages[@]}"
 		touch "$cache/$dir/complete"
 	done
 }
 
-needed_programs() {
-	local check
-	for check in "${checks[@]}"; do
-		echo "${needs_only[$check]-${from_debian[*]%:*} promtool helm kubectl kube-apiserver etcd weed rclone}"
-		if $all && [ "$check" = iggy-clients ]; then echo cargo; fi
-	done | tr ' ' '\n' | sort -u
-}
-
-require_programs() {
-	local program missing=()
-	for program in go $(needed_programs); do has "$program" || missing+=("$program"); done
-	if [ ${#missing[@]} != 0 ]; then
-		echo "The checks need ${missing[*]}. Put them on the PATH, or run this as root on Debian with micromamba, which installs them." >&2
+provide_programs() {
+	local absent
+	if is_root && has apt-get; then install_from_debian "$@"; fi
+	if has micromamba; then install_from_conda "$@"; fi
+	absent=$(missing go "$@")
+	if [ -n "$absent" ]; then
+		echo "These parts need ${absent//$'\n'/ }. Put them on the PATH, or run this as root on Debian with micromamba, which installs them." >&2
 		return 1
 	fi
 	export TEST_KUBERNETES=required TEST_S3=required TEST_PROMTOOL=required TEST_PAGES=required
 }
 
-can_cut_links() { unshare --net true; }
-can_mount_images() { is_root && losetup --find && knows_filesystem xfs && knows_filesystem btrfs; }
-knows_filesystem() { grep -w "$1" /proc/filesystems || modprobe --dry-run "$1"; }
-can_limit_memory() { [ -w /sys/fs/cgroup/memory ] || { [ -w /sys/fs/cgroup ] && grep -w memory /sys/fs/cgroup/cgroup.subtree_control; }; }
-can_run_containers() { is_root && unshare --mount --net --pid --cgroup --fork true; }
+allow_skips() { sed -n "s/^$1  *//p" .ci/skips.txt >>"$TEST_SKIPS"; }
 
-# What the kernel or the user's rights do not allow, and no installation can provide.
-lacking=()
-
-# Takes the name of a feature, its description, and a command that succeeds if the machine has it. With TEST_NAME=required,
-# tests fail where they would skip, or do with less.
+# With TEST_NAME=required, tests fail where they would skip, or do with less.
 probe() {
-	if "$3" >/dev/null 2>&1; then
+	if "allows_$1" >/dev/null 2>&1; then
 		export "TEST_${1^^}=required"
+	elif $all; then
+		echo "--all must ${features[$1]}, which needs root and a kernel that allows it." >&2
+		return 1
 	else
-		lacking+=("$1")
-		notes+=("Skipped: the tests that $2, which needs root and a kernel that allows it.")
+		allow_skips "no-$1"
+		notes+=("Skipped: the tests that ${features[$1]}, which needs root and a kernel that allows it.")
 	fi
 }
 
 prepare_machine() {
-	if $all && ! has cargo; then from_conda[rust-1]=rust=1 PATH+=:$cache/rust-1/bin; fi
-	if is_root && has apt-get; then install_from_debian; fi
-	if has micromamba; then install_from_conda; fi
-	require_programs
-	probe network "cut links between nodes" can_cut_links
-	probe filesystems "mount images of XFS and btrfs" can_mount_images
-	probe cgroup "limit the memory of a server" can_limit_memory
-	probe packages "run containers" can_run_containers
-	if $all && [ ${#lacking[@]} != 0 ]; then
-		echo "--all must run the tests that the summary lists as skipped, so it cannot pass on this machine." >&2
-		return 1
-	fi
-	local condition
-	for condition in always "${lacking[@]/#/no-}"; do sed -n "s/^$condition  *//p" .ci/skips.txt; done >"$TEST_SKIPS"
+	local part need programs=()
+	allow_skips always
+	for need in $(for part in "${parts[@]}"; do echo "${needs[${part%%/*}]:-}"; done | tr ' ' '\n' | sort -u); do
+		if [ -n "${features[$need]:-}" ]; then probe "$need"; else programs+=("$need"); fi
+	done
+	provide_programs "${programs[@]}"
 	go mod download
-	go mod verify
-	go mod download -modfile=tools/go.mod
 }

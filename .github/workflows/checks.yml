@@ -20,7 +20,7 @@ permissions:
 jobs:
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    timeout-minutes: ${{ inputs.all && 360 || 60 }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -33,11 +33,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # The records of passed checks let a run leave out the expensive ones whose inputs are unchanged.
       - uses: actions/cache@v4
         with:
           path: |
-            ~/.cache/galgo/passed
             ~/.cache/go-build
             ~/.cache/staticcheck
             ~/go/pkg/mod/cache/download

@@ -119,6 +119,8 @@ func (p *published) isCalled(name string) bool {
 	return strings.HasPrefix(p.folder(), name)
 }
 
+func (p *published) speaks012() bool { return p.folder() == "rust-0.11.1-edge.9" }
+
 // name returns, for example, "Python 0.9.0".
 func (p *published) name() string { return p.language + " " + p.version }
 

@@ -4,8 +4,6 @@ package main
 
 import (
 	"fmt"
-	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -30,37 +28,6 @@ func TestChoose(t *testing.T) {
 		}
 		if got.String() != tt.want && (err == nil || !strings.HasPrefix(err.Error(), tt.want)) {
 			t.Errorf("%q over %q: got %q, %v, want %q", tt.names, tt.transports, &got, err, tt.want)
-		}
-	}
-}
-
-// Each sample has one client of each protocol, and the samples together cover every transport and cluster size.
-func TestSample(t *testing.T) {
-	all := func() []*published {
-		clients := catalog()
-		for _, c := range clients {
-			c.sizes = []int{1, 3}
-		}
-		return clients
-	}
-	seen := map[string]bool{}
-	for i := range 2000 {
-		key := strconv.Itoa(i)
-		chosen := sample(all(), key)
-		if len(chosen) != 3 || !reflect.DeepEqual(chosen, sample(all(), key)) {
-			t.Fatalf("key %s chooses %d clients, or others the second time", key, len(chosen))
-		}
-		for _, c := range chosen {
-			seen[fmt.Sprint(c.folder(), c.transports, c.sizes)] = true
-		}
-	}
-	for _, c := range all() {
-		for transport := range strings.FieldsSeq(c.transports) {
-			for _, size := range c.sizes {
-				if got := seen[fmt.Sprint(c.folder(), transport, []int{size})]; got != c.canBeSampled() {
-					t.Errorf("%s over %s on %d nodes: sampled is %v", c.name(), transport, size, got)
-				}
-			}
 		}
 	}
 }

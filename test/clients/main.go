@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,7 +33,6 @@ func main() {
 	clients := flag.String("clients", "", "only clients whose names begin like this: python,java-0.8; or all-kafka, or all-iggy; a minus leaves some out: all-iggy,-rust")
 	transports := flag.String("transports", "tcp,tls,ws,wss,quic,http,sasl,sasl-tls", "only these transports")
 	sizes := flag.String("nodes", "1,3", "on how many nodes")
-	key := flag.String("sample", "", "test one client for each protocol, chosen by this text, such as a commit hash")
 	keep := flag.String("keep", "", "directory for data and logs, which stay there")
 	programs := flag.String("programs", "", "instead of clients, run these scenarios with Apache Kafka's programs: all, or some like streams,connect")
 	flag.Parse()
@@ -43,7 +41,7 @@ func main() {
 	if *programs != "" {
 		err = runPrograms(ctx, list(*programs), *keep)
 	} else {
-		err = run(ctx, list(*clients), list(*transports), list(*sizes), *key, *keep)
+		err = run(ctx, list(*clients), list(*transports), list(*sizes), *keep)
 	}
 	stop()
 	if err != nil {
@@ -60,8 +58,8 @@ func list(text string) []string {
 // say reports progress on standard error. Only the table goes to standard output.
 func say(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
-func run(ctx context.Context, clients, transports, sizes []string, key, keep string) error {
-	chosen, err := plan(clients, transports, sizes, key)
+func run(ctx context.Context, clients, transports, sizes []string, keep string) error {
+	chosen, err := plan(clients, transports, sizes)
 	if err != nil {
 		return err
 	}
@@ -76,7 +74,7 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 		if err := c.install(ctx, r.cache); err != nil {
 			say("%v", err)
 			r.tableOf(c).remark(c.name(), "not installed", remark{text: firstLine(err)})
-			if clients[0] != "" || key != "" { // only a run of all clients may skip one
+			if clients[0] != "" { // only a run of all clients may skip one
 				r.failures = append(r.failures, fmt.Errorf("%s is not installed: %s", c.name(), firstLine(err)))
 			}
 			continue
@@ -96,7 +94,7 @@ func run(ctx context.Context, clients, transports, sizes []string, key, keep str
 }
 
 // plan returns the clients that the flags select, each with the transports and cluster sizes to test.
-func plan(clients, transports, sizes []string, key string) ([]*published, error) {
+func plan(clients, transports, sizes []string) ([]*published, error) {
 	chosen, err := choose(clients, transports)
 	if err != nil {
 		return nil, err
@@ -109,16 +107,6 @@ func plan(clients, transports, sizes []string, key string) ([]*published, error)
 		for _, c := range chosen {
 			c.sizes = append(c.sizes, size)
 		}
-	}
-	if key == "" {
-		return chosen, nil
-	}
-	chosen = sample(slices.DeleteFunc(chosen, lacksToolchain), key)
-	if len(chosen) == 0 {
-		return nil, errors.New("-sample: none of the selected clients can be sampled on this machine")
-	}
-	for _, c := range chosen {
-		say("sampled: go run ./test/clients -clients %s -transports %s -nodes %d", c.folder(), c.transports, c.sizes[0])
 	}
 	return chosen, nil
 }

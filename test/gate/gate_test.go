@@ -9,31 +9,48 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"galgo/internal/testutil/testenv"
 )
 
-const setup = `
-mkdir .ci src; cp "$REAL/.ci/run" "$REAL/.ci/inputs.sh" .ci
-echo 'lacking=(${LACKS:-}); prepare_machine() { :; }' >.ci/machine.sh
-cat >.ci/checks.sh <<'END'
-gate_checks=(cheap dear) all_checks=(cheap dear rare) common_inputs=Makefile
-declare -A inputs=([dear]='src
-	*.txt')
+const stubParts = `
+mkdir .ci; cp "$REAL/.ci/run" .ci; echo 'print/TOOLCHAIN:' >Makefile
+echo 'prepare_machine() { :; }' >.ci/machine.sh
+cat >.ci/parts.sh <<'END'
+gate_parts=(cheap short) all_parts=(cheap dear/1 dear/2 dearest)
 act() { echo "ran $1"; eval "${DURING:-}"; [ "${FAILS:-}" != $1 ]; echo "a later command"; }
-check_cheap() { act cheap; }
-check_dear() { act dear; }
-sampled=(dear)
-check_sample() { act "sample_$key"; }
-check_rare() { act rare; }
+part_cheap() { act cheap; }
+part_short() { act short; }
+part_dear() { act "dear/$1"; }
+part_dearest() { act dearest; }
 END
-echo 'toolchain:' >Makefile; echo 1 >src/a; echo '*.tmp' >.gitignore
-git init -q; git add .; git -c user.name=test -c user.email=test commit -qm first
+`
+
+// stubMachine has the real machine.sh. Its installers only say what they were asked for, and then have the programs.
+const stubMachine = `
+cp "$REAL/.ci/machine.sh" "$REAL/.ci/skips.txt" .ci
+cat >>.ci/parts.sh <<'END'
+declare -A needs=([cheap]='shellcheck actionlint' [short]='jq network' [dear]='jq kcat helm network')
+END
+cat >>.ci/machine.sh <<'END'
+has() { [[ " go apt-get micromamba ${HAS:-} " == *" $1 "* ]]; }
+is_root() { [ -z "${GUEST:-}" ]; }
+allows_network() { is_root; }
+go() { :; }
+apt-get() { if [ $1 = install ]; then HAS+=" ${*:5}"; printf 'ran apt:%s\n' "${@:5}" >&3; fi; }
+micromamba() { mkdir -p "$5"; echo "ran conda:${5##*/}"; }
+HAS+=" shellcheck actionlint helm"
+END
+`
+
+// stubMake has the real parts, and prints how they call make.
+const stubMake = `
+cd "$REAL"; source .ci/parts.sh; seed=1 cache=cache
+make() { if [ "$1" = -s ]; then command make "$@"; else echo "make $*"; fi; }
 `
 
 func shell(t *testing.T) func(line string) (string, error) {
-	for _, program := range []string{"bash", "git", "make"} {
-		if _, err := exec.LookPath(program); err != nil {
+	for _, program := range []string{"bash", "make"} {
+		_, err := exec.LookPath(program)
+		if err != nil {
 			t.Skip(err)
 		}
 	}
@@ -41,99 +58,90 @@ func shell(t *testing.T) func(line string) (string, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir, home := t.TempDir(), t.TempDir()
+	dir, cache := t.TempDir(), t.TempDir()
 	return func(line string) (string, error) {
 		cmd := exec.Command("bash", "-ec", line)
-		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + home, "REAL=" + root}
+		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "XDG_CACHE_HOME=" + cache, "REAL=" + root}
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
 }
 
-func TestWhichChecksRun(t *testing.T) {
-	testenv.Long(t)
-	sh := shell(t)
-	for _, c := range []struct{ line, want string }{
-		{setup, ""},
-		{".ci/run --since HEAD", "cheap"},
-		{"FAILS=cheap .ci/run", "cheap FAIL"},
-		{"FAILS=dear .ci/run", "cheap dear FAIL"},
-		{"LACKS=network .ci/run; .ci/run --since HEAD", "cheap dear cheap dear"},
-		{".ci/run --since HEAD", "cheap"},
-		{"LACKS=network .ci/run", "cheap dear"},
-		{".ci/run", "cheap dear"},
-		{"touch other src/x.tmp src/a; .ci/run", "cheap"},
-		{`git clone -q . ~/clone; ~/clone/.ci/run`, "cheap"},
-		{"FAILS=dear .ci/run dear", "dear FAIL"},
-		{"~/clone/.ci/run --since HEAD; ~/clone/.ci/run; .ci/run", "cheap dear cheap dear cheap dear"},
-		{"rm other; FAILS=dear .ci/run --all dear || ~/clone/.ci/run --all --resume dear; .ci/run --all --resume dear", "dear dear dear"},
-		{`GOFLAGS=-short DURING='[[ $GOFLAGS != *short* ]]' .ci/run`, "cheap"},
-		{"XDG_CACHE_HOME=$PWD/Makefile .ci/run", "FAIL"},
-		{"echo 2 >src/a; .ci/run", "cheap dear"},
-		{".ci/run --since=HEAD", "cheap dear"},
-		{"touch 'new ä.txt'; .ci/run", "cheap dear"},
-		{"rm src/a; .ci/run", "cheap dear"},
-		{"echo >>Makefile; .ci/run", "cheap dear"},
-		{"echo 3 >src/a; DURING='echo 4 >src/a' .ci/run dear; echo 3 >src/a; .ci/run", "dear cheap dear"},
+// A step is a line for the shell, and what it runs, with FAIL at the end if it fails.
+type step struct{ line, want string }
 
-		{"echo 5 >src/a; FAILS=rare .ci/run --all", "cheap dear rare FAIL"},
-		{".ci/run", "cheap"},
-		{".ci/run --all --resume", "rare"},
-		{".ci/run --all", "cheap dear rare"},
-		{"echo >>other; .ci/run --all dear; .ci/run --all --resume", "dear cheap rare"},
-		{`DURING='[ $TEST_SEED = 1 ]' .ci/run`, "cheap"},
-		{`DURING='[ $TEST_SEED -gt 1 ]' .ci/run --all rare`, "rare"},
-		{`DURING='[ $TEST_SEED = 7 ]' .ci/run --all --seed 7 rare`, "rare"},
-		{`DURING='[ $TEST_SEED = 7 ]' .ci/run --all --resume`, "cheap dear"},
-		{".ci/run --all --resume --seed 8 rare", "rare"},
-		{"FAILS=dear .ci/run --since HEAD dear || .ci/run", "dear cheap dear"},
-		{"chmod +x src/a; .ci/run", "cheap dear"},
-		{`DURING='kill $$' .ci/run dear || .ci/run`, "dear cheap"},
-		{`echo 6 >src/a; DURING='[ "$(changed_own_inputs dear)" = src/a ]' .ci/run dear`, "dear"},
-		{`echo >>Makefile; DURING='changed_own_inputs dear || echo ran whole' .ci/run dear`, "dear whole"},
-		{".ci/run --key a; .ci/run --key b cheap; .ci/run --key=c sample", "cheap sample_a cheap sample_b sample_c"},
-		{"FAILS=sample_a .ci/run --key a || .ci/run", "cheap sample_a cheap dear"},
-
-		{".ci/run rare", "FAIL"},
-		{".ci/run --all --key a", "FAIL"},
-		{".ci/run --since nothing", "FAIL"},
-		{".ci/run --all --seed", "FAIL"},
-		{".ci/run --resume", "FAIL"},
-		{"rm -rf .git; .ci/run; .ci/run", "cheap dear cheap dear"},
-	} {
-		out, err := sh(c.line)
+func play(t *testing.T, steps []step) {
+	sh, ran := shell(t), regexp.MustCompile(`(?m)^ran (\S+)`)
+	for _, s := range steps {
+		out, err := sh(s.line)
 		var got []string
-		for _, ran := range regexp.MustCompile(`(?m)^ran (\w+)`).FindAllStringSubmatch(out, -1) {
-			got = append(got, ran[1])
+		for _, found := range ran.FindAllStringSubmatch(out, -1) {
+			got = append(got, found[1])
 		}
 		if err != nil {
 			got = append(got, "FAIL")
 		}
-		if strings.Join(got, " ") != c.want {
-			t.Fatalf("%s: got %q, want %q\n%s", c.line, got, c.want, out)
+		if strings.Join(got, " ") != s.want {
+			t.Fatalf("%s: got %q, want %q\n%s", s.line, got, s.want, out)
 		}
 	}
 }
 
-// After a directory has moved, a check would otherwise never run again for it.
-func TestInputsExist(t *testing.T) {
-	if out, err := shell(t)(`cd "$REAL"; source .ci/checks.sh; ls -d ${inputs[*]} $common_inputs >/dev/null`); err != nil {
-		t.Errorf("%v; correct the inputs in .ci/checks.sh\n%s", err, out)
-	}
+func TestWhichPartsRun(t *testing.T) {
+	play(t, []step{
+		{stubParts, ""},
+		{".ci/run; .ci/run", "cheap short cheap short"},
+		{"FAILS=cheap .ci/run", "cheap FAIL"},
+		{".ci/run short", "short"},
+		{`GOFLAGS=-short TESTS=x DURING='[[ $GOFLAGS != *short* && -z ${TESTS:-} ]]' .ci/run cheap`, "cheap"},
+		{`DURING='[ $TEST_SEED = 1 ]' .ci/run cheap`, "cheap"},
+
+		{"FAILS=dear/2 .ci/run --all --resume", "cheap dear/1 dear/2 FAIL"},
+		{".ci/run", "cheap short"},
+		{".ci/run --all --resume dear", "dear/2"},
+		{".ci/run --all --resume", "dearest"},
+		{".ci/run --all --resume >out; cat out; grep -x 'All 4 parts have passed.' out", ""},
+		{"FAILS=dear/1 .ci/run --all dear/1 || .ci/run --all --resume", "dear/1 dear/1"},
+		{`DURING='kill $$' .ci/run --all cheap || .ci/run --all --resume`, "cheap cheap"},
+		{".ci/run --all dear/2 dear", "dear/2 dear/1"},
+		{`DURING='[ $TEST_SEED -gt 1 ]' .ci/run --all`, "cheap dear/1 dear/2 dearest"},
+		{`DURING='[ $TEST_SEED = 7 ]' .ci/run --all --seed 7 dear`, "dear/1 dear/2"},
+		{`DURING='[ $TEST_SEED = 7 ]' .ci/run --all cheap`, "cheap"},
+		{`DURING='[ $TEST_SEED = 7 ]' .ci/run --all --resume`, "dearest"},
+		{".ci/run --all --resume --seed=8 cheap >out; cat out; grep -x 'Left .*: dear/1 dear/2 dearest' out", "cheap"},
+
+		{".ci/run dearest", "FAIL"},
+		{".ci/run --all dea", "FAIL"},
+		{".ci/run --all dear/3", "FAIL"},
+		{".ci/run --all ''", "FAIL"},
+		{".ci/run --all --seed", "FAIL"},
+		{".ci/run --resume", "FAIL"},
+		{"rm -r bin; touch bin; .ci/run --all", "FAIL"},
+	})
 }
 
-func TestWhichAreasRunInFull(t *testing.T) {
-	sh := shell(t)
-	for changed, want := range map[string]string{
-		"internal/broker/fetch/a.go internal/broker/testdata/b internal/vsr/c.go": "./internal/broker/... ./internal/protocol/kafka/integration ./internal/vsr/... ./internal/engine",
-		"galgo.go client/galgotest/a.go test/gate/b.go internal/gone/c.go":        ". ./client/... ./test/gate/...",
-		"": "all",
-	} {
-		out, err := sh(`cd "$REAL"; source .ci/checks.sh; all=false named=(); files='` + changed + `'
-			changed_own_inputs() { [ -n "$files" ] && printf '%s\n' $files; }
-			set -o pipefail; changed_areas long | with_guards || echo all`)
-		if got := strings.Join(strings.Fields(out), " "); err != nil || got != want {
-			t.Errorf("after a change of %q: %q, %v; want %q", changed, got, err, want)
-		}
+func TestWhatIsInstalled(t *testing.T) {
+	play(t, []step{
+		{stubParts + stubMachine, ""},
+		{".ci/run --all dearest", "dearest"},
+		{".ci/run cheap; .ci/run cheap", "conda:linters-1 cheap cheap"},
+		{`DURING='[ $TEST_NETWORK = required ] && ! grep namespaces $TEST_SKIPS' .ci/run short`, "apt:jq short"},
+		{"HAS=jq .ci/run --all dear/1", "apt:kcat conda:helm-4 dear/1"},
+		{"GUEST=yes .ci/run short", "FAIL"},
+		{`GUEST=yes HAS=jq DURING='grep namespaces $TEST_SKIPS' .ci/run short`, "short"},
+		{"GUEST=yes HAS='jq kcat' .ci/run --all dear/1", "FAIL"},
+	})
+}
+
+// A misspelt argument would match no case of its function, and the part would pass.
+func TestEachPartDoesSomething(t *testing.T) {
+	out, err := shell(t)(stubMake + `
+		go() { echo galgo/test; }; npm() { :; }; shellcheck() { :; }; actionlint() { :; }; bin/galgo() { :; }
+		for part in "${gate_parts[@]}" "${all_parts[@]}"; do
+			[[ $("part_${part%%/*}" "${part#*/}") == *make* ]] || { echo "$part calls no target"; exit 1; }
+		done
+		for name in "${!needs[@]}"; do type "part_$name" >/dev/null; done`)
+	if err != nil {
+		t.Errorf("%v; correct .ci/parts.sh\n%s", err, out)
 	}
 }

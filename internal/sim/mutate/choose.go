@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bytes"
-	"crypto/sha256"
+	"cmp"
 	"fmt"
-	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,58 +10,34 @@ import (
 
 // Directories, from the root of the repository.
 const (
-	simulatorDir = "internal/sim"
 	ownDir       = "internal/sim/mutate"
 	coreDir      = "internal/vsr"
 	schedulesDir = "internal/vsr/vsrtest"
 )
 
-// choose returns the mutants that -only, -sample and -changed select.
-func choose(all []mutation, sources *tree, o options) ([]mutant, error) {
-	wanted, err := regexp.Compile(o.only)
+// choose returns the mutants whose names match a regular expression.
+func choose(all []mutation, sources *tree, only string) ([]mutant, error) {
+	wanted, err := regexp.Compile(only)
 	if err != nil {
 		return nil, fmt.Errorf("-only: %w", err)
 	}
 	list := slices.DeleteFunc(slices.Clone(all), func(m mutation) bool { return !wanted.MatchString(m.name) })
 	if len(list) == 0 {
-		return nil, fmt.Errorf("-only %q matches no mutation", o.only)
+		return nil, fmt.Errorf("-only %q matches no mutation", only)
 	}
-	if o.sample > 0 {
-		list = sample(list, o.sample, o.key)
-	}
-	mutants, err := sources.mutants(list)
-	if err != nil || o.changed == "" {
-		return mutants, err
-	}
-	text, err := os.ReadFile(o.changed)
-	if err != nil {
-		return nil, fmt.Errorf("-changed: %w", err)
-	}
-	changed := strings.Fields(string(text))
-	return slices.DeleteFunc(mutants, func(m mutant) bool { return !slices.ContainsFunc(changed, m.dependsOn) }), nil
+	return sources.mutants(list)
 }
 
-// sample returns the n mutations that a key chooses.
-func sample(all []mutation, n int, key string) []mutation {
-	rank := func(m mutation) []byte {
-		sum := sha256.Sum256([]byte(key + "\x00" + m.name))
-		return sum[:]
+// shareOf returns the Kth of N equal shares, for the text "K/N". It keeps together the mutants with the same test binary
+// or the same faults, so that few binaries and controls are needed in two shares.
+func shareOf(list []mutant, share string) ([]mutant, error) {
+	var k, n int
+	_, err := fmt.Sscanf(share+"\n", "%d/%d\n", &k, &n)
+	if err != nil || k < 1 || k > n || n > len(list) {
+		return nil, fmt.Errorf("-share %q: want K/N, with K from 1 to N, and N at most %d", share, len(list))
 	}
-	ranked := slices.SortedFunc(slices.Values(all), func(a, b mutation) int { return bytes.Compare(rank(a), rank(b)) })
-	return ranked[:min(n, len(ranked))]
-}
-
-// dependsOn reports whether a file has the rule that a mutant breaks, its definition, or the checks that must detect it.
-func (m mutant) dependsOn(file string) bool {
-	_, mutated := m.files[file]
-	dir, isTest := path.Dir(file), strings.HasSuffix(file, "_test.go")
-	switch {
-	case mutated, file == m.list, file == "go.mod", dir == ownDir && path.Ext(file) == ".go" && !isTest:
-		return true
-	case dir == schedulesDir && m.edits[0].dir == coreDir:
-		return true
-	case m.test != "":
-		return isTest && strings.HasPrefix(m.test, "./"+dir+" ")
-	}
-	return dir == simulatorDir && !isTest
+	sorted := slices.SortedStableFunc(slices.Values(list), func(a, b mutant) int {
+		return cmp.Or(strings.Compare(a.test, b.test), strings.Compare(a.faults, b.faults))
+	})
+	return sorted[(k-1)*len(list)/n : k*len(list)/n], nil
 }

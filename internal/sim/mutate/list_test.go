@@ -1,11 +1,10 @@
 package main
 
 import (
+	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
-	"reflect"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -49,39 +48,45 @@ func TestInvalidListsAreRejected(t *testing.T) {
 	}
 }
 
-func TestChangedFilesChooseTheMutations(t *testing.T) {
+func TestNamesChooseTheMutations(t *testing.T) {
 	edits := []edit{{".", "f", "a()\n", ""}}
-	all := []mutation{
-		{name: "simulated", list: "one.txt", edits: edits},
-		{name: "tested", list: "two.txt", test: "./internal/node TestNode", edits: edits},
+	all, sources := []mutation{{name: "one", edits: edits}, {name: "two", edits: edits}}, treeWith(t, "func f() {\na()\n}")
+	chosen, err := choose(all, sources, "^t")
+	if err != nil || len(chosen) != 1 || chosen[0].name != "two" {
+		t.Errorf("chose %v, %v; want two", chosen, err)
 	}
-	sources := treeWith(t, "func f() {\na()\n}")
-	for changed, want := range map[string]string{
-		"":                                "",
-		"other.go\ninternal/node/node.go": "",
-		"internal/sim/sim_test.go":        "",
-		hintsFile:                         "",
-		"other.go\np.go":                  "simulated tested ",
-		"internal/sim/mutate/trial.go":    "simulated tested ",
-		"internal/sim/checks.go":          "simulated ",
-		"two.txt":                         "tested ",
-		"internal/node/rig_test.go":       "tested ",
-	} {
-		file := filepath.Join(t.TempDir(), "changed")
-		if err := os.WriteFile(file, []byte(changed), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		chosen, err := choose(all, sources, options{changed: file})
-		got := ""
-		for _, m := range chosen {
-			got += m.name + " "
-		}
-		if err != nil || got != want {
-			t.Errorf("%q chose %q, %v; want %q", changed, got, err, want)
-		}
-	}
-	if _, err := choose(all, sources, options{only: "^$"}); err == nil {
+	_, err = choose(all, sources, "^$")
+	if err == nil {
 		t.Error("a pattern that matches nothing was accepted")
+	}
+}
+
+func TestSharesHaveEachMutationOnce(t *testing.T) {
+	var list []mutant
+	for i, test := range []string{"./b T", "", "./a T", "./b T", "", "./a T", "./c T"} {
+		list = append(list, mutant{mutation: mutation{name: fmt.Sprint(i), test: test}})
+	}
+	for n := 1; n <= len(list); n++ {
+		var got []string
+		for k := 1; k <= n; k++ {
+			share, err := shareOf(list, fmt.Sprintf("%d/%d", k, n))
+			if err != nil || len(share) < len(list)/n {
+				t.Fatalf("share %d/%d has %d mutations, %v", k, n, len(share), err)
+			}
+			for _, m := range share {
+				got = append(got, m.name)
+			}
+		}
+		want := strings.Fields("1 4 2 5 0 3 6")
+		if !slices.Equal(got, want) {
+			t.Errorf("%d shares have %v, want %v", n, got, want)
+		}
+	}
+	for _, share := range []string{"", "1", "0/2", "3/2", "1/8", "1/2x"} {
+		_, err := shareOf(list, share)
+		if err == nil {
+			t.Errorf("the share %q was accepted", share)
+		}
 	}
 }
 
@@ -97,25 +102,5 @@ func TestHintsRoundTrip(t *testing.T) {
 	delete(known, "removed")
 	if got, err := readHints(path); err != nil || !maps.Equal(got, known) {
 		t.Fatalf("read %v, %v; want %v", got, err, known)
-	}
-}
-
-func TestSampleDependsOnlyOnTheKey(t *testing.T) {
-	all, err := allMutations()
-	if err != nil {
-		t.Fatal(err)
-	}
-	seen := map[string]bool{}
-	for key := range len(all) / 5 {
-		first, second := sample(all, 100, strconv.Itoa(key)), sample(all, 100, strconv.Itoa(key))
-		if len(first) != 100 || !reflect.DeepEqual(first, second) {
-			t.Fatalf("key %d chose %v and then %v", key, first, second)
-		}
-		for _, m := range first {
-			seen[m.name] = true
-		}
-	}
-	if len(seen) != len(all) {
-		t.Errorf("the samples cover %d of %d mutations", len(seen), len(all))
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 )
@@ -18,9 +19,7 @@ import (
 // options are the flags of a run.
 type options struct {
 	only      string
-	changed   string
-	sample    int
-	key       string
+	share     string
 	seeds     int
 	jobs      int
 	out       string
@@ -31,9 +30,7 @@ type options struct {
 func main() {
 	var o options
 	flag.StringVar(&o.only, "only", "", "run the mutations whose name matches this regular expression")
-	flag.StringVar(&o.changed, "changed", "", "a file with one path on each line: run the mutations whose rule, definition or checks are in those files")
-	flag.IntVar(&o.sample, "sample", 0, "run only this many mutations, chosen by -key; 0 runs all")
-	flag.StringVar(&o.key, "key", "", "any text, such as a commit hash; the same text chooses the same sample")
+	flag.StringVar(&o.share, "share", "1/1", "K/N: run only the Kth of N equal shares of them")
 	flag.IntVar(&o.seeds, "seeds", 400, "the most seeds to run for each mutation")
 	flag.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "how many processes run at a time")
 	flag.StringVar(&o.out, "out", "", "also write the table to this file, row by row")
@@ -61,7 +58,11 @@ func run(o options) error {
 		return err
 	}
 	originals := newTree(".")
-	list, err := choose(all, originals, o)
+	chosen, err := choose(all, originals, o.only)
+	if err != nil {
+		return err
+	}
+	list, err := shareOf(chosen, o.share)
 	if err != nil {
 		return err
 	}
@@ -69,8 +70,10 @@ func run(o options) error {
 	if err != nil {
 		return err
 	}
-	sources, numbers := combine(originals, list)
-	fmt.Printf("%d of %d mutations, of which %d need their own build\n", len(list), len(all), len(list)-len(numbers))
+	// Every share combines the same mutations, so the later ones find their packages in Go's cache.
+	sources, numbers := combine(originals, chosen)
+	alone := slices.DeleteFunc(slices.Clone(list), func(m mutant) bool { return numbers[m.name] != 0 })
+	fmt.Printf("%d of %d mutations, of which %d need their own build\n", len(list), len(all), len(alone))
 	shared, err := newOverlay(sources)
 	if err != nil {
 		return err
