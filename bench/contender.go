@@ -31,7 +31,8 @@ func (b *bench) contenders(p protocol, nodes int) (all []*contender) {
 		}
 	}
 	add(true, contender{name: "galgo", start: galgoStarter(b.galgo, p)})
-	add((p == kafkaProtocol || p == queueProtocol) && b.kafka != "", contender{name: "Kafka", start: startKafka, jvm: true})
+	add((p == kafkaProtocol || p == queueProtocol) && b.kafka != "", contender{name: "Kafka", start: kafkaStarter(""), jvm: true})
+	add(p == kafkaProtocol && b.kafka != "", contender{name: "Kafka with syncs", start: kafkaStarter(kafkaSyncs), jvm: true})
 	add(p == mirrorProtocol && b.mirrorMaker != "", contender{name: "MirrorMaker", start: galgoStarter(b.galgo, p), jvm: true})
 	add(p == queueProtocol && b.nats != "", contender{name: "NATS", start: startNATS})
 	add(p == iggyProtocol && b.iggy != "", contender{name: "Iggy", start: startIggy})
@@ -41,7 +42,8 @@ func (b *bench) contenders(p protocol, nodes int) (all []*contender) {
 }
 
 const (
-	usualTurn = 2 * time.Second
+	// usualTurn is long because short turns favour galgo: a JVM is slow at the start of each, and needs long ones to get warm.
+	usualTurn = 8 * time.Second
 	// turnTimeout is how much longer than its load a turn may take, with the start of the cluster and its topics.
 	turnTimeout = 10 * time.Minute
 	// keptBytesMax is the size of all replicas above which topics are replaced after a turn, so that the disk does not fill.
@@ -136,7 +138,7 @@ func (c *contender) warmUp(ctx context.Context, r row) (warm bool, _ error) {
 		}
 		turns = append(turns, s)
 		c.say(r, fmt.Sprint("warm-up ", len(turns)), s)
-		warm = level(turns) || !c.jvm && len(turns) == 2
+		warm = level(turns) || !c.jvm
 	}
 	return warm, nil
 }

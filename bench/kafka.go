@@ -22,6 +22,9 @@ log.segment.delete.delay.ms=200
 log.initial.task.delay.ms=200
 `
 
+// kafkaSyncs makes Kafka sync each append before it responds, which is what galgo promises.
+const kafkaSyncs = "log.flush.interval.messages=1\n"
+
 // javaArguments has the flags of kafka-run-class.sh, without those for JMX and log files.
 func (o *options) javaArguments(more ...string) []string {
 	return append([]string{
@@ -30,8 +33,13 @@ func (o *options) javaArguments(more ...string) []string {
 	}, more...)
 }
 
+// kafkaStarter starts Kafka with more lines of settings.
+func kafkaStarter(more string) starter {
+	return func(ctx context.Context, c *cluster) error { return startKafka(ctx, c, more) }
+}
+
 // startKafka starts nodes that are both broker and controller, with the heap of kafka-server-start.sh.
-func startKafka(ctx context.Context, c *cluster) error {
+func startKafka(ctx context.Context, c *cluster, more string) error {
 	controllers, err := freeAddresses(len(c.addresses))
 	if err != nil {
 		return err
@@ -43,7 +51,7 @@ func startKafka(ctx context.Context, c *cluster) error {
 	file := func(node int) string { return c.nodeDir(node) + ".properties" }
 	for i, address := range c.addresses {
 		settings := fmt.Appendf(nil, kafkaSettings, i, address, controllers[i], strings.Join(voters, ","), c.nodeDir(i), len(c.addresses))
-		if err := os.WriteFile(file(i), settings, 0o600); err != nil {
+		if err := os.WriteFile(file(i), append(settings, more...), 0o600); err != nil {
 			return err
 		}
 		format := c.javaArguments("-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "-t", "Z2FsZ28tYmVuY2gta2Fma2", "-c", file(i))

@@ -37,7 +37,7 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.galgo, "galgo", "", "the galgo binary to measure")
 	fs.StringVar(&o.before, "before", "", "compare with this other galgo binary")
-	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, whose jars are in this directory")
+	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, at its defaults and with syncs, whose jars are in this directory")
 	fs.StringVar(&o.iggy, "iggy", "", "compare with Apache Iggy, whose iggy-server and iggy-bench are in this directory")
 	fs.StringVar(&o.nats, "nats", "", "compare queues with NATS JetStream, whose nats-server is this binary")
 	fs.StringVar(&o.mirrorMaker, "mirrormaker", "", "compare mirrors with MirrorMaker 2, whose jars are in this directory")
@@ -48,7 +48,7 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.nodes, "nodes", "1,3", "sizes of the clusters: 1, 3 or 1,3")
 	fs.IntVar(&o.pairs, "pairs", 5, "measured turns of each contender in a row")
 	fs.DurationVar(&o.duration, "duration", usualTurn, "length of a turn")
-	fs.DurationVar(&o.warm, "warm", 40*time.Second, "time after which the warm-up of a contender for a row ends, even if its CPU time is not level")
+	fs.DurationVar(&o.warm, "warm", 90*time.Second, "time after which the warm-up of a contender for a row ends, even if its CPU time is not level")
 	fs.BoolVar(&o.limitDisk, "limit-disk", false, "limit each node to "+diskLimitText)
 	fs.StringVar(&o.cgroup, "cgroup", "", "directory of the control group in which -limit-disk makes its own (default: that of this program)")
 	fs.StringVar(&o.perf, "perf", "", "directory for a profile of the whole machine during galgo's last turn of each row, made with perf record")

@@ -30,7 +30,7 @@ func (b *bench) runMirrorRows(ctx context.Context, rows []row) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	source, err := startCluster(ctx, &b.options, 1, startKafka)
+	source, err := startCluster(ctx, &b.options, 1, kafkaStarter(""))
 	if err != nil {
 		return err
 	}
