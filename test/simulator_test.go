@@ -26,8 +26,11 @@ func TestSimulatorCommand(t *testing.T) {
 	if first, again, other := hashOf("7"), hashOf("7"), hashOf("8"); first != again || first == other {
 		t.Errorf("seed 7 has %q and %q, and seed 8 %q", first, again, other)
 	}
-	if out := sim(0, "--seeds 1..3"); !strings.Contains(out, "3 seeds, 0 failed") {
-		t.Errorf("three seeds print:\n%s", out)
+	summary := sim(0, "--seeds 1..3 --replicas 1 --faults queues,crash")
+	for _, want := range []string{"3 seeds, 0 failed", "level 5: 3,", "one node: 3,", "queues: 3, mirrors: 0,"} {
+		if !strings.Contains(summary, want) {
+			t.Errorf("three seeds do not print %q:\n%s", want, summary)
+		}
 	}
 	if out := sim(2, "--faults flood"); !strings.Contains(out, `unknown fault "flood"`) {
 		t.Errorf("a wrong fault prints:\n%s", out)

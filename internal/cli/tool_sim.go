@@ -171,6 +171,7 @@ type simTotal struct {
 	steps         uint64
 	time          int64 // µs of virtual time
 	coverage      sim.Coverage
+	traits        map[string]int // how many seeds had each
 }
 
 func (t *simTotal) add(r *sim.Result) {
@@ -178,6 +179,12 @@ func (t *simTotal) add(r *sim.Result) {
 	t.steps += uint64(r.Steps)
 	t.time += r.Time
 	t.coverage.Add(&r.Coverage)
+	if t.traits == nil {
+		t.traits = map[string]int{}
+	}
+	for _, trait := range r.Traits {
+		t.traits[trait]++
+	}
 	if r.Failure != nil {
 		t.failed++
 	}
@@ -185,6 +192,17 @@ func (t *simTotal) add(r *sim.Result) {
 
 func (t *simTotal) String() string {
 	return fmt.Sprintf("%d seeds, %d failed, %d steps, %.2f simulated hours", t.seeds, t.failed, t.steps, float64(t.time)/3.6e9)
+}
+
+// printTraits shows how many seeds had each level and feature, and so what a range has not tested.
+func (t *simTotal) printTraits(out io.Writer) {
+	for _, line := range sim.TraitNames() {
+		var counts []string
+		for _, trait := range line {
+			counts = append(counts, fmt.Sprint(trait, ": ", t.traits[trait]))
+		}
+		fmt.Fprintln(out, "seeds with", strings.Join(counts, ", "))
+	}
 }
 
 func (t *simTotal) err() error {

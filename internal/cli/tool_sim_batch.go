@@ -40,6 +40,7 @@ func (f *simFlags) many(ctx context.Context, p Program, from, to uint64) error {
 	wg.Wait()
 	b.progress.end()
 	b.total.coverage.Print(p.Stdout)
+	b.total.printTraits(p.Stdout)
 	fmt.Fprintln(p.Stdout, b.total.String())
 	return errors.Join(b.broken, b.total.err())
 }

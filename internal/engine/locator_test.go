@@ -6,7 +6,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
-	"galgo/internal/vsr/membership"
 )
 
 // silentRemote is a backend.Remote whose members have not responded yet.
@@ -27,7 +26,7 @@ func TestReadsStayMonotonicWhenAReplicaMoves(t *testing.T) {
 
 	e := c.nodes[2].engine
 	l, d, id := &e.Locator, e.data[e.shardOf(group)], vsr.GroupID(group)
-	e.disk.FoundersOf = func(vsr.GroupID) membership.List { return membership.All(3) }
+	e.disk.MemberID = 1 // A node that has joined may lack replicas at any level.
 	l.Connect(silentRemote{})
 	read, _ := e.Stats(group)
 	expectRemote := func(when string) {

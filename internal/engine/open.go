@@ -92,9 +92,6 @@ type Options struct {
 	Peers func() membership.NodeSet
 	// RecordTimeout is how long the end of a reassignment waits for the last of the new members.
 	RecordTimeout time.Duration
-	// MembershipOf, if set, overrides the membership of every group below schema.Level4, which is otherwise membership.All. A node that is
-	// not in the result has no replica of the group. The metadata group must have all nodes, and no result may change.
-	MembershipOf func(vsr.GroupID) membership.List
 	// Members tracks the members of consumer groups. Open requires it.
 	Members backend.Members
 	// Boot is the boot number of this replica (see vsr.Config). In a cluster it is not 0.
@@ -219,7 +216,7 @@ func openShards(d disk.Disk, o Options) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.disk, o.vault = shard.Disk{Identity: identity, FoundersOf: o.MembershipOf}, o.Keys.Vault(identity.Node)
+	e.disk, o.vault = shard.Disk{Identity: identity}, o.Keys.Vault(identity.Node)
 	e.cache, e.Locator.single = o.cache, !o.inCluster()
 	if err := e.openMetadata(d, cluster, o); err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -37,7 +36,7 @@ func newBackups(n *Node) *backups {
 	c, system, keys := &n.cfg, clock.System{}, n.tier.keys
 	var peers backup.Cluster
 	if n.cluster != nil {
-		peers = backup.Cluster{Self: n.cluster.self, Replicas: membership.NodesMax, Call: n.cluster.links.Call, Responsive: n.cluster.services.Load().Monitor.Responsive, Locator: &n.engine.Locator}
+		peers = n.cluster.services.Load().BackupPeers()
 	}
 	self, _ := c.Cluster.Self()
 	b := &backups{holder: backup.NewHolder(n.engine.Cutter(), system)}
@@ -113,15 +112,4 @@ func (b *backups) confirmMount() error {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	return b.scheduler.ConfirmMount(ctx)
-}
-
-// run makes backups and works on restores until ctx ends.
-func (b *backups) run(ctx context.Context) {
-	var jobs sync.WaitGroup
-	if b.scheduler != nil {
-		jobs.Go(func() { b.scheduler.Run(ctx) })
-		jobs.Go(func() { b.scheduler.Watch(ctx) })
-	}
-	b.restore.Run(ctx)
-	jobs.Wait()
 }

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"galgo/internal/backup"
 	"galgo/internal/broker"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
@@ -20,11 +19,9 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
-	"galgo/internal/mirror"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
-	"galgo/internal/tier"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -52,13 +49,10 @@ type cluster struct {
 	running   sync.WaitGroup
 	invalid   invalidMessages
 	removal   sync.Once
-	revoking  chan struct{} // Wakes services.Services.HandOver.
+	revoking  chan struct{} // See services.Options.Revoking.
 
 	engine   atomic.Pointer[engine.Engine]
 	broker   atomic.Pointer[broker.Broker]
-	holder   atomic.Pointer[backup.Holder]
-	mirrors  atomic.Pointer[mirror.Service]
-	tier     atomic.Pointer[tier.Service]
 	services atomic.Pointer[services.Services]
 
 	addresses   addressChanges
@@ -250,7 +244,7 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 	s := services.New(services.Options{
 		Self: c.self, Engine: e, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64, Note: c.node.note, Timeout: cfg.Timing.HeartbeatTimeout,
 		Balancer: balancer.Options{Enabled: cfg.Rebalance.Enabled, MovesPerMinute: cfg.Rebalance.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Rebalance.Settled)},
-		Resize:   c.resizeOptions(), Cold: c.node.tier.cache,
+		Resize:   c.resizeOptions(), Cold: c.node.tier.cache, Revoking: c.revoking, Revoked: c.node.members.NewScanner(),
 
 		LinkVersion: func(id membership.NodeID) uint16 { return c.links.Status(id).Version },
 	})
@@ -274,17 +268,12 @@ func (c *cluster) Deliver(m membership.Frame, done func()) {
 
 // HandleCall implements peer.Handler.
 func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []byte, answer func([]byte)) {
-	switch s, holder, mirrors := c.services.Load(), c.holder.Load(), c.mirrors.Load(); {
+	s := c.services.Load()
+	switch {
 	case subject == peer.SubjectReport:
 		c.serveReport(question, answer)
 	case subject == peer.SubjectSurvey:
 		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
-	case subject == peer.SubjectBackup && holder != nil:
-		holder.HandleCall(question, answer)
-	case subject == peer.SubjectMirror && mirrors != nil:
-		mirrors.HandleCall(question, answer)
-	case subject == peer.SubjectTier && c.tier.Load() != nil:
-		c.tier.Load().HandleCall(question, answer)
 	case s != nil:
 		s.HandleCall(from, subject, question, answer)
 	case subject == peer.SubjectProbe:

@@ -11,7 +11,6 @@ import (
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/sys/clock"
-	"galgo/internal/vsr/membership"
 )
 
 // newMirrors needs the backend. The broker must exist before the service is used.
@@ -26,16 +25,8 @@ func newMirrors(n *Node) *mirror.Service {
 		},
 		Clock: clock.System{}, Random: randomUint64, Log: n.log, Cold: n.tier.cache,
 	}
-	if c := n.cluster; c != nil {
-		o.Peers = mirror.Peers{Self: c.self, Call: c.links.Call, Others: func() (others membership.NodeSet) {
-			all, _ := n.engine.Replicas().Nodes()
-			for id := range all.Nodes() {
-				if id != c.self && c.services.Load().Monitor.Responsive(id) {
-					others = others.With(id)
-				}
-			}
-			return others
-		}}
+	if n.cluster != nil {
+		o.Peers = n.cluster.services.Load().MirrorPeers()
 	}
 	return mirror.New(o)
 }

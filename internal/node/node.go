@@ -18,6 +18,7 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/services"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/mirror"
@@ -118,6 +119,7 @@ type Node struct {
 	certificates certificateWatch
 	metrics      metrics.Metrics
 	tracer       broker.Tracer
+	parts        services.Parts
 
 	root   *rootUser // root user that this node tries to create, if any
 	health health
@@ -245,16 +247,15 @@ func (n *Node) start(work context.Context) *sync.WaitGroup {
 	running.Go(func() { n.applyRetention(work, func() { n.retain(work) }) })
 	running.Go(func() { retainShortLived(work, n.cfg.DataMaintenance, n.engine, n.clock.uptime) })
 	if c := n.cluster; c != nil {
-		running.Go(func() { c.services.Load().Watch(work) })
 		running.Go(func() { c.watchEarlierDisks(work) })
-		running.Go(func() { c.services.Load().HandOver(work, c.revoking, n.members.NewScanner()) })
 	}
 	running.Go(func() { n.cluster.followNodes(work) })
 	running.Go(func() { n.scrub(work) })
 	n.broker.SampleRates()
 	running.Go(func() { every(work, broker.RateInterval, n.broker.SampleRates) })
-	running.Go(func() { n.broker.Transactions().Run(work) })
-	running.Go(func() { n.broker.Dispatch().Run(work) })
+	for _, job := range n.parts.EngineJobs() {
+		running.Go(func() { job(work) })
+	}
 	running.Go(func() { n.certificates.run(work) })
 	return running
 }
@@ -302,17 +303,18 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	jobs.Go(func() { n.readiness.awaitSettled(ctx) })
 	jobs.Go(func() { n.sweepTokens(ctx) })
 	jobs.Go(func() { n.keepRaisingLevel(ctx) })
-	jobs.Go(func() { n.backups.run(ctx) })
-	jobs.Go(func() { n.tier.run(ctx, n) })
-	jobs.Go(func() { n.mirrors.Run(ctx) })
+	for _, job := range append(n.parts.ServingJobs(), n.parts.BackupJobs()...) {
+		jobs.Go(func() { job(ctx) })
+	}
+	jobs.Go(func() { n.tier.readSeries(ctx, n.engine.View().Backups()) })
 	if n.cluster != nil {
-		jobs.Go(func() { n.cluster.services.Load().Resize.Run(ctx) })
 		jobs.Go(func() { n.retireMirrorKey(ctx) })
 	}
 	jobs.Go(func() { n.watchBackupDisks(ctx) })
 	err = n.serveAll(ctx, listeners)
 	stop()
 	jobs.Wait()
+	n.tier.cache.Close()
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
+	"galgo/internal/cluster/services"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
@@ -108,12 +109,18 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	n.backups = newBackups(n)
 	n.tier.makeService(n)
 	n.sealer = newMirrorKeys(n, d)
-	if n.mirrors = newMirrors(n); n.cluster != nil {
-		n.cluster.holder.Store(n.backups.holder)
-		n.cluster.mirrors.Store(n.mirrors)
-		n.cluster.tier.Store(n.tier.service)
+	n.mirrors = newMirrors(n)
+	if err := n.makeBroker(); err != nil {
+		return err
 	}
-	return n.makeBroker()
+	n.parts = services.Parts{
+		Broker: n.broker, Mirrors: n.mirrors, Backups: n.backups.scheduler, Holder: n.backups.holder, Restores: n.backups.restore, Tier: n.tier.service,
+	}
+	if n.cluster != nil {
+		n.parts.Cluster = n.cluster.services.Load()
+		n.parts.Cluster.Attach(&n.parts)
+	}
+	return nil
 }
 
 // repair replaces corrupt files with their second copies, before begin reads FORMAT and LIFE.

@@ -3,17 +3,16 @@ package node
 import (
 	"context"
 	"fmt"
-	"sync"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/backup/archive"
+	"galgo/internal/metadata"
 	"galgo/internal/partition"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/sys/clock"
 	"galgo/internal/tier"
 	"galgo/internal/tier/cache"
-	"galgo/internal/vsr/membership"
 )
 
 // coldTier is this node's part in the cold tier, and the store that it shares with the backups.
@@ -75,27 +74,17 @@ func (t *coldTier) makeService(n *Node) {
 	if t.store != nil {
 		o.Catalog, o.OwnSeries = archive.NewCatalog(t.store, t.keys), n.backups.scheduler.OwnSeries
 	}
-	if c := n.cluster; c != nil {
-		o.Peers = tier.Peers{Self: c.self, Call: c.links.Call, Responsive: c.services.Load().Monitor.Responsive, MembersOf: func(group uint64) membership.NodeSet {
-			return n.engine.Locator.MembersOf(n.engine.View(), group).Set()
-		}}
+	if n.cluster != nil {
+		o.Peers = n.cluster.services.Load().TierPeers()
 	}
 	t.service = tier.New(o)
 	n.space.Advise(t.service.SpaceAdvice)
 	close(t.ready)
 }
 
-// run moves segments until ctx ends.
-func (t *coldTier) run(ctx context.Context, n *Node) {
-	defer t.cache.Close()
-	var jobs sync.WaitGroup
-	if records := n.engine.View().Backups(); t.catalog != nil && records.Created {
-		// This spares the first reader up to three round trips. After an error that reader tries again.
-		jobs.Go(func() { _, _ = t.catalog.Series(ctx, archive.SeriesID(records.Series)) })
+// readSeries spares the first cold reader up to three round trips. After an error that reader tries again.
+func (t *coldTier) readSeries(ctx context.Context, records metadata.Backups) {
+	if t.catalog != nil && records.Created {
+		_, _ = t.catalog.Series(ctx, archive.SeriesID(records.Series))
 	}
-	if scheduler := n.backups.scheduler; scheduler != nil {
-		jobs.Go(func() { scheduler.Announce(ctx, func() bool { return t.service.Status().HasUploads }) })
-	}
-	t.service.Run(ctx)
-	jobs.Wait()
 }

@@ -16,19 +16,13 @@ var ErrDiskUnknown = errors.New("the cluster does not know this data directory; 
 // Disk is a node's data directory as a part of its cluster. It decides which replicas the metadata puts there.
 type Disk struct {
 	superblock.Identity
-	// FoundersOf, if set, overrides the members of the groups below schema.Level4, which are otherwise all founders in the
-	// order of their ids.
-	FoundersOf func(vsr.GroupID) membership.List
 }
 
 // Assignment returns that of a group, which is empty if there is no such group.
 func (d *Disk) Assignment(v *metadata.View, group vsr.GroupID) membership.Assignment {
-	switch {
-	case v.Level() >= schema.Level4:
+	if v.Level() >= schema.Level4 {
 		a, _ := v.Assignment(uint64(group))
 		return a.Assignment
-	case d.FoundersOf != nil:
-		return membership.Assignment{Recorded: d.FoundersOf(group)}
 	}
 	return membership.Assignment{Recorded: membership.All(int(d.ReplicaCount))}
 }

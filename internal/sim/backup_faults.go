@@ -101,14 +101,14 @@ func (f *backupFaults) beforeHold(n *node) {
 }
 
 // deliver passes a request of a backup to a node.
-func (f *backupFaults) deliver(n *node, request []byte, respond func([]byte)) {
+func (f *backupFaults) deliver(n *node, handle func()) {
 	if f.slowHolds>>n.id&1 == 0 {
-		n.holder.HandleCall(request, respond)
+		handle()
 		return
 	}
 	f.slowHolds &^= 1 << n.id
 	f.w.cover.HoldsLate++
-	n.after(between(f.rng, 0, 400*millisecond)/int64(f.w.backups.speed), func() { n.holder.HandleCall(request, respond) })
+	n.after(between(f.rng, 0, 400*millisecond)/int64(f.w.backups.speed), handle)
 }
 
 // duringImport may take the frames of a partition from one replica. A primary is then replaced, and a backup is still

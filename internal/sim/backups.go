@@ -77,27 +77,27 @@ func (b *backups) begin() {
 	}
 }
 
-// start runs the scheduler of a node's new process.
-func (b *backups) start(n *node) {
+// addParts gives a node's new process the services that need a store.
+func (b *backups) addParts(n *node) {
 	timers := fastTimers{n.tasks, b.speed}
-	n.holder = backup.NewHolder(b.cuts.replicasOf(n), timers)
+	n.parts.Holder = backup.NewHolder(b.cuts.replicasOf(n), timers)
 	o := b.options
-	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.holder, timers
+	o.Store, o.Metadata, o.Holder, o.Clock = objstore.Retrying(storeClient{b.store, n}, timers, b.rng.Uint64), n.engine, n.parts.Holder, timers
 	o.Spend, o.Forwarder = n.engine.Replicas().Background().Spend, n.backend
 	o.Log = slog.New(traceHandler{slog.DiscardHandler, n})
 	if n.cluster != nil {
-		o.Cluster = backup.Cluster{Self: n.id, Replicas: len(b.w.nodes), Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, Locator: &n.engine.Locator}
+		o.Cluster = n.cluster.BackupPeers()
 	}
 	if b.w.tier != nil {
-		o.Tier = func() backup.Tier { return n.tier.service }
+		o.Tier = func() backup.Tier { return n.parts.Tier }
 	}
 	scheduler := backup.NewScheduler(o)
-	n.tasks.Go(func() { scheduler.Run(b.ctx) })
+	n.parts.Backups = scheduler
 	if b.w.tier != nil {
-		b.w.tier.start(n, o.Store, scheduler)
+		n.parts.Tier = b.w.tier.newService(n, o.Store, scheduler)
 	}
 	if b.restores != nil {
-		b.restores.start(n, timers, scheduler)
+		n.parts.Restores = b.restores.newService(n, timers, scheduler)
 	}
 }
 

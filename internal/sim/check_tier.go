@@ -134,7 +134,7 @@ func (t *coldTier) waitsFor(n *node) string {
 		for _, s := range slices.Backward(state.Sealed) {
 			name := segmentAt(state.Group, s.Start(state.Generation))
 			if left := t.misplaced(n, name, &s, rule.Enabled, newer >= rule.Bytes || rule.Age != galgo.Never && !t.w.plan.faults[faultClock]); left != "" {
-				return fmt.Sprintf("%+v at %v %s: %+v, %+v", name, n, left, s, n.tier.service.Status())
+				return fmt.Sprintf("%+v at %v %s: %+v, %+v", name, n, left, s, n.parts.Tier.Status())
 			}
 			newer += s.Size
 		}

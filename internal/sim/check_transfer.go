@@ -34,6 +34,7 @@ type transferCheck struct {
 	batches []committedBatch // of the whole run
 	stored  int64            // their total size
 
+	away            *node // nil unless the check keeps it down
 	n               *node // nil unless it is catching up
 	unlimited       bool  // it has suspended its rate limit, because another node was silent
 	staged, written int64 // bytes of batches that it has written to staged files, and to those or segments
@@ -209,6 +210,7 @@ func (t *transferCheck) run() {
 	work := w.plan.work
 	defer func() { w.plan.work, t.n = work, nil }()
 	w.logf("%v goes away under load; its disk is lost: %v", n, replace)
+	t.away = n
 	w.guard(func() {
 		if n.crash(endKill); replace {
 			n.replace()
@@ -219,9 +221,16 @@ func (t *transferCheck) run() {
 	}
 	w.plan.work.payloadMax = pick(t.rng, min(work.payloadMax, 256), 2<<10)
 	t.checkpointOthers(n)
-	if w.runFor(3 * progressInterval) {
+	admitted := func() string {
+		if n.admission.pending {
+			return fmt.Sprintf("the new disk of %v is not admitted", n)
+		}
+		return ""
+	}
+	if w.runFor(2*progressInterval) && w.awaitUnderLoad(admitted) {
 		w.guard(n.start)
 	}
+	t.away = nil
 	if w.failure == nil {
 		t.catchUp(n, replace)
 	}

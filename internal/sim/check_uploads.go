@@ -242,6 +242,12 @@ func segmentOfObject(name string) archive.SegmentName {
 	return s
 }
 
+func segmentOfFile(file string) archive.SegmentName {
+	group, _ := strconv.ParseUint(path.Base(path.Dir(file)), 10, 64)
+	parsed, _ := segment.ParseName(path.Base(file))
+	return archive.SegmentName{Group: group, Generation: parsed.Generation, Base: parsed.Base, Edition: parsed.Edition}
+}
+
 // garbage describes an upload or a loan of the current series that no kept backup refers to, or returns "". An abandoned upload
 // stays as long as its segment.
 func (c *uploadCheck) garbage() string {
@@ -369,13 +375,11 @@ func (r *checkedTier) removes(file string) {
 	if r == nil || !isSegment(file) {
 		return
 	}
-	group, _ := strconv.ParseUint(path.Base(path.Dir(file)), 10, 64)
-	parsed, _ := segment.ParseName(path.Base(file))
-	w, name := r.n.w, archive.SegmentName{Group: group, Generation: parsed.Generation, Base: parsed.Base, Edition: parsed.Edition}
+	w, name := r.n.w, segmentOfFile(file)
 	member, evicted := r.evicted[name]
 	delete(r.evicted, name)
 	s := w.model.uploaded(name)
-	status, has := r.n.status(vsr.GroupID(group))
+	status, has := r.n.status(vsr.GroupID(name.Group))
 	if !evicted || !has || status.MemberID != member || status.Transferring || !w.model.hasSegment(s) {
 		return
 	}

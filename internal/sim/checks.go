@@ -169,7 +169,7 @@ func (k *checks) statusChanged(n *node, loop int, s *replica.Status) {
 	}
 	was := *last
 	*last = *s
-	if !ok && !k.w.plan.grows && !n.isMember(s.Group) {
+	if !ok && !k.w.growth.mayHaveMoved() && !n.isMember(s.Group) {
 		k.w.fail("remote", "%v has a replica of group %d, but is no member", n, s.Group)
 	}
 	if !ok {

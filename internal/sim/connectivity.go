@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"math/rand/v2"
 	"slices"
 
@@ -11,43 +10,24 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
-	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
 // startCluster connects the engine of a node to the others.
-func (n *node) startCluster(members *groups.Members, rng *rand.Rand) {
-	w, e, ctx := n.w, n.engine, context.Background()
+func (n *node) startCluster(members *groups.Members, revoking <-chan struct{}, rng *rand.Rand) {
+	w, e := n.w, n.engine
 	n.remote.shown, n.remote.lags = map[vsr.GroupID]vsr.Op{}, new(groups.LagMeter)
-	n.tasks.Go(func() { n.cluster.Watch(ctx) })
-	s := services.New(services.Options{
+	n.cluster = services.New(services.Options{
 		Self: n.id, Engine: e, Peers: n.rpc, Clock: n.tasks, Cold: n.cold, Random: rng.Uint64, Timeout: duration(w.plan.electionTimeout()),
 		Note:     func(msg string, args ...any) { w.logf("n%d notes: %s %v", n.id, msg, args) },
 		Balancer: balancer.Options{Nodes: w.plan.replicas, Enabled: true, Periods: w.plan.balancerPeriods()}, Resize: n.resizeOptions(),
+		Revoking: revoking, Revoked: members.NewScanner(),
 		Taps: services.Taps{
 			Replicas: releasedReplicas{e.Replicas(), n}, Locator: checkedLocator{&e.Locator, n}, Resizes: n.submitForResize,
 			Reads:    func(r backend.Remote) backend.Remote { return checkedRemote{r, n} },
 			Balances: func() bool { return !n.isReleased() },
 		},
-	})
-	n.cluster = s
-	n.reportHandOvers(members.NewScanner())
-	if w.plan.grows {
-		n.tasks.Go(func() { s.Resize.Run(ctx) })
-	}
-}
-
-// reportHandOvers stands in for services.Services.HandOver.
-func (n *node) reportHandOvers(scan func() []metadata.Completion) {
-	n.after(50*millisecond, func() {
-		if leader, known := n.engine.MetadataLeader(); known && leader != n.id {
-			for _, c := range scan() {
-				n.cluster.Router.Metadata(metadata.Request{Operation: schema.OperationCompleteGroupRevocation, Body: c.Encode()}, func(metadata.Response) {})
-			}
-		}
-		n.reportHandOvers(scan)
 	})
 }
 
@@ -106,12 +86,8 @@ func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte,
 	switch {
 	case subject == peer.SubjectProbe && n.isReleased():
 		n.cluster.Router.HandleCall(from, subject, request, respond)
-	case subject == peer.SubjectMirror:
-		n.mirrors.HandleCall(request, respond)
-	case subject == peer.SubjectTier:
-		n.tier.service.HandleCall(request, respond)
 	case subject == peer.SubjectBackup:
-		n.w.backups.faults.deliver(n, request, respond)
+		n.w.backups.faults.deliver(n, func() { n.cluster.HandleCall(from, subject, request, respond) })
 	default:
 		n.cluster.HandleCall(from, subject, request, respond)
 	}

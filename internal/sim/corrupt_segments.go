@@ -168,12 +168,16 @@ func (a *segmentAtlas) forge() {
 		a.moveForged(s)
 		return
 	}
-	other := w.membersOf(s.group)[0]
+	other, forged := w.membersOf(s.group)[0], s.read(n, n.disk)
 	a.apart = func(m *membership.Frame) bool {
 		return m.Kind.AboutRange() && (m.From() != n.id && m.From() != other.id)
 	}
 	w.runUntil(3*second, func() bool { return false })
-	if w.retains(s.storedBatch, n.commitMin(s.group)) && (s.repaired(n.disk) || !bytes.Equal(s.read(other, other.disk), s.right)) {
+	adopted := s.repaired(n.disk) || !bytes.Equal(s.read(other, other.disk), s.right)
+	if w.model.uploaded(segmentOfFile(s.file)) != nil { // The upload outranks both files, so either may be recalled.
+		adopted = bytes.Equal(s.read(other, other.disk), forged)
+	}
+	if adopted && w.retains(s.storedBatch, n.commitMin(s.group)) {
 		w.fail("mending", "%v and %v differ in %s at byte %d, and one adopts the other's copy without a majority", n, other, s.file, s.Pos)
 	}
 	a.apart, a.ranges = nil, append(a.ranges, s)

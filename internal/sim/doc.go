@@ -11,15 +11,15 @@
 // network (replica.Network and router.Peers), and time (clock.Clock). The goroutines of the broker
 // and the router run as coroutines, one at a time, in an order that follows from the seed.
 //
-// The simulator runs Kafka's handlers for the members of groups.
-// It does not run the rest of the protocols, package peer, the Go client, password hashing or the
+// A node starts the jobs of services.Parts, as a server does. The simulator also runs Kafka's handlers for
+// the members of groups. It does not run the rest of the protocols, package peer, the Go client, password hashing or the
 // periodic jobs of package node. A protocol for groups of one member stands in for Kafka's
 // rebalance protocol.
 //
 // # A run
 //
-// The seed determines a plan: the size of the cluster, its settings, the workload and a subset of
-// the faults. Three kinds of clients produce the workload:
+// The seed determines a plan: the size and level of the cluster, its settings, its features, the
+// workload and a subset of the faults. Three kinds of clients produce the workload:
 //
 //   - Clients that call the engine directly, so that the checks know the exact op behind each
 //     response. They use the broker only for consumer groups.

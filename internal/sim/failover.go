@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -23,7 +24,7 @@ type failoverPlan struct {
 func (p *plan) drawFailover(o Options) {
 	rng := stream(o.Seed, partFailover)
 	p.failover.released = pick(rng, 0, 0, rng.Uint32(), ^uint32(0))
-	if p.faults[faultFull] { // A release without the failure detector has no watermark either.
+	if p.faults[faultFull] || p.cluster.level > schema.Level3 { // A release without the failure detector has no watermark, and no such level.
 		p.failover.released = 0
 	}
 	if len(o.Faults) == 0 {

@@ -3,36 +3,17 @@ package sim
 import (
 	"slices"
 
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
-	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
 )
 
 // gapOffsets replaces partition.GapSize, because the checks visit every offset.
 const gapOffsets = 40
 
-// reachesLevel5 reports whether the run raises the cluster to schema.Level5. Three in four do among single nodes
-// and clusters that grow. The others keep the rules of existing clusters under test.
-func (w *world) reachesLevel5() bool {
-	return (w.plan.grows || w.plan.replicas == 1) && (w.seed%4 != 0 || w.plan.schemas || w.plan.mirrors || w.plan.tiered || w.plan.work.queues.workers > 0)
-}
-
-// highestRaise returns the raise that a client proposes. A cluster that grows goes on from there; see growth.raise.
-func (w *world) highestRaise(id metadata.ClusterID) metadata.RaiseLevel {
-	n := w.nodes[0]
-	disk, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
-	if w.plan.replicas > 1 || !w.reachesLevel5() || err != nil {
-		return metadata.RaiseLevel{Level: schema.LevelMax, ID: id}
-	}
-	return metadata.RaiseLevel{Level: schema.Level5, ID: id, Founders: []topology.NodeInfo{{Name: n.String(), Disk: disk.Node}}}
-}
-
 // machineBoot returns engine.Options.MachineBoot. Only a single node has topics that do not sync.
 func (n *node) machineBoot() uint64 {
-	if n.w.plan.replicas > 1 || !n.w.reachesLevel5() {
+	if n.w.plan.replicas > 1 || n.w.plan.cluster.level < schema.Level5 {
 		return 0
 	}
 	return 1 + uint64(n.w.cover.PowerLosses)

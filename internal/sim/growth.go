@@ -16,9 +16,6 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// growName in Options.Faults makes nodes join and leave, and groups move among them. Like spreadName, it is no fault.
-const growName = "grow"
-
 // growthPlan describes how a cluster changes.
 type growthPlan struct {
 	// allocates leaves the placement of new partitions, the repairs and the draining to the allocator. The operator's random
@@ -34,14 +31,9 @@ func (p growthPlan) zoneOf(id membership.NodeID) string {
 	return fmt.Sprint("z", int(id)%p.zones)
 }
 
-// drawGrowth lets the cluster change in one seed of six, or if the options ask for that. It returns them without growName.
-func (p *plan) drawGrowth(o Options) Options {
-	drawn := oneIn(stream(o.Seed, partGrowth+2), 6) && o.Replicas == 0 && len(o.Faults) == 0 && !o.Shuffle && !p.isSpread()
-	rng, named := stream(o.Seed, partGrowth), o.takeFault(growName)
-	if p.founders = p.replicas; !named && !drawn {
-		return o
-	}
-	p.grows, p.shuffle, p.spread = true, 0, spreadPlan{sizes: []int{3, 3, 3, 5}}
+func (p *plan) drawGrowth(o Options) {
+	rng := stream(o.Seed, partGrowth)
+	p.spread = spreadPlan{sizes: []int{3, 3, 3, 5}}
 	if nodes := pick(rng, 3, 4, 4, 5, 5, 6, 7, 9); o.Replicas == 0 {
 		p.replicas = nodes
 	}
@@ -54,7 +46,6 @@ func (p *plan) drawGrowth(o Options) Options {
 	case !p.growth.allocates && (p.founders == 1 || oneIn(rng, 3)):
 		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.SetOf(0)
 	}
-	return o
 }
 
 // fitGrowth raises the level early.
@@ -74,7 +65,8 @@ type admission struct {
 	memberID uint64
 }
 
-// growth plays the operator of a cluster that changes all the time: it admits and removes nodes, and moves groups at random.
+// growth plays the operator of a cluster from level 4 on. It admits new disks, and gives their groups new members on them. If
+// the cluster grows, it also admits and removes nodes all the time, and moves groups at random.
 // It reads the model's metadata, so its requests are outdated only by their own delays.
 type growth struct {
 	w   *world
@@ -91,6 +83,7 @@ type growth struct {
 	steered    vsr.GroupID
 	wish       wish // for that group; nil if there is none
 	replicated int  // consecutive steps in which no group had a single member, and none was to be expected
+	shrunk     bool // A group of a cluster that does not grow was asked to drop a member.
 	settled    bool // The faults have ended, and all changes have once.
 
 	faults moveFaults
@@ -125,8 +118,13 @@ func (g *growth) emptied(n *node) {
 	}
 }
 
+// isNeeded reports whether the cluster has, or is to have, members that only the metadata can replace.
+func (g *growth) isNeeded() bool {
+	return g.w.plan.replicas > 1 && g.w.plan.cluster.level >= schema.Level4
+}
+
 func (g *growth) begin() {
-	if !g.w.plan.grows {
+	if !g.isNeeded() {
 		return
 	}
 	most := 100 * millisecond
@@ -143,10 +141,7 @@ func (g *growth) begin() {
 }
 
 func (g *growth) step() {
-	if level := g.view().Level(); level < schema.Level4 {
-		if level == schema.Level3 {
-			g.raise()
-		}
+	if g.view().Level() < schema.Level4 {
 		return
 	}
 	g.changeNodes()
@@ -158,7 +153,8 @@ func (g *growth) step() {
 		rarity = 30
 	}
 	for a := range g.view().Assignments() {
-		switch random := !g.w.faultsEnded; {
+		random := g.w.plan.grows && !g.w.faultsEnded
+		switch {
 		case a.Reassigning():
 			if !a.Cancelled && random && oneIn(g.rng, 40) {
 				cancels = append(cancels, a.Entry())
@@ -169,6 +165,8 @@ func (g *growth) step() {
 			} else {
 				g.wish = nil
 			}
+		case !g.w.plan.grows && g.mustMove(a):
+			requests = append(requests, a.Entry(g.sameNodes(a.Recorded)...))
 		case !allocates && g.mustMove(a) || random && oneIn(g.rng, rarity):
 			requests = append(requests, a.Entry(g.choose(g.view(), none, none)...))
 		}
@@ -176,6 +174,22 @@ func (g *growth) step() {
 	g.reassign(topology.ReassignRequest, requests)
 	g.reassign(topology.ReassignCancel, cancels)
 }
+
+// sameNodes returns the nodes of a group for a reassignment. That needs an odd number of at most five, and a group of all
+// founders may have more.
+func (g *growth) sameNodes(members membership.List) (nodes []membership.NodeID) {
+	for m := range members.All() {
+		nodes = append(nodes, membership.NodeID(m.Node))
+	}
+	for len(nodes)%2 == 0 || len(nodes) > schema.TopicReplicasMax {
+		dropped := g.rng.IntN(len(nodes))
+		nodes, g.shrunk = slices.Delete(nodes, dropped, dropped+1), true
+	}
+	return nodes
+}
+
+// mayHaveMoved reports whether a node may have a replica of a group of which it is no member.
+func (g *growth) mayHaveMoved() bool { return g.w.plan.grows || g.shrunk }
 
 // releaseKeepers lets all disks be lost once the allocator has given every group three members. That must have held for
 // a while, because the primary may have chosen the nodes of a partition that is not committed yet.
@@ -208,24 +222,20 @@ func (g *growth) underReplicated() string {
 	return ""
 }
 
-// raise names the disks of the founders, unless one is recovering.
-func (g *growth) raise() {
-	o := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
-	if g.w.reachesLevel5() {
-		o.Level = schema.Level5
-	}
+// nameFounders returns the disks for a raise to level 4 or above. It returns nil while one is not formatted, or is recovering.
+func (g *growth) nameFounders() (founders []topology.NodeInfo) {
 	for _, n := range g.w.nodes[:g.w.plan.founders] {
 		id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))
 		if err != nil || n.replaced && !g.raising {
-			return
+			return nil
 		}
 		if n.replaced { // It is refused later, and replaced again.
 			id.Node[0]++
 		}
-		o.Founders = append(o.Founders, topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node})
+		founders = append(founders, topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node})
 	}
 	g.raising = true
-	g.submit(schema.OperationRaiseLevel, o.Encode())
+	return founders
 }
 
 // changeNodes admits the disks that wait for that, and now and then removes a node.
@@ -240,7 +250,7 @@ func (g *growth) changeNodes() {
 		}
 	}
 	keepers := g.w.plan.spread.keepers
-	if n := pick(g.rng, g.w.nodes...); g.changing == nil && !g.w.faultsEnded && oneIn(g.rng, 10) && !keepers.Has(n.id) && (len(g.w.nodes) > 3 || !keepers.Empty()) {
+	if n := pick(g.rng, g.w.nodes...); g.w.plan.grows && g.changing == nil && !g.w.faultsEnded && oneIn(g.rng, 10) && !keepers.Has(n.id) && (len(g.w.nodes) > 3 || !keepers.Empty()) {
 		g.w.logf("%v is to leave", n)
 		g.changing, g.leaves = n, true
 	}
@@ -263,7 +273,12 @@ func (g *growth) nodesChanged() {
 		for n := range g.view().Nodes() {
 			g.founders = append(g.founders, n.Disk)
 		}
-		g.w.plan.steps += g.w.steps + g.w.plan.steps/2
+		if g.w.plan.grows {
+			g.w.plan.steps += g.w.plan.steps / 2
+		}
+		if g.w.plan.grows || g.w.plan.cluster.isNew {
+			g.w.plan.steps += g.w.steps
+		}
 	}
 	for _, n := range g.w.nodes {
 		node, known := g.view().Node(n.id)
@@ -275,7 +290,9 @@ func (g *growth) nodesChanged() {
 			if g.changing == n && !g.leaves {
 				g.changing = nil
 			}
-			g.w.nemesis.revive(n)
+			if n != g.w.transfers.away {
+				g.w.nemesis.revive(n)
+			}
 		case !known && g.changing == n && g.leaves:
 			g.w.after(between(g.rng, 1, second), func() {
 				// It may have lost its disk meanwhile, and then has nothing that makes it stop by itself.
@@ -387,7 +404,7 @@ func (g *growth) missing(n *node) string {
 // waitsFor describes a change of the cluster that has not ended, or returns "".
 func (g *growth) waitsFor() string {
 	switch {
-	case !g.w.plan.grows:
+	case !g.isNeeded():
 		return ""
 	case g.view().Level() < schema.Level4:
 		return "the level is not raised"
@@ -406,8 +423,13 @@ func (g *growth) waitsFor() string {
 		}
 		return detail
 	}
-	if i := slices.IndexFunc(g.w.nodes, func(n *node) bool { return n.engine == nil || n.replaced }); i >= 0 {
-		return fmt.Sprintf("%v is down or has not recovered", g.w.nodes[i])
+	for _, n := range g.w.nodes {
+		if n.engine == nil {
+			return fmt.Sprintf("%v is down", n)
+		}
+		if n.replaced {
+			return fmt.Sprintf("%v has not recovered: %s", n, n.missing())
+		}
 	}
 	if left := g.underReplicated(); left != "" && g.w.plan.growth.allocates {
 		return left
@@ -418,7 +440,7 @@ func (g *growth) waitsFor() string {
 
 // ends checks that all changes end while the load goes on.
 func (g *growth) ends() {
-	if g.w.plan.grows {
+	if g.isNeeded() {
 		g.w.awaitUnderLoad(g.waitsFor)
 	}
 }

@@ -75,7 +75,7 @@ func (f *moveFaults) playing() bool { return f.w.now < f.until && !f.w.faultsEnd
 // reached may begin a scenario. It is called in the middle of a node's turn, so the faults must be events of their own.
 func (f *moveFaults) reached(stage moveStage, a topology.Assignment, primary *node, op vsr.Op) {
 	w := f.w
-	if !w.plan.faults[faultFork] || w.faultsEnded || f.playing() || primary == nil && !oneIn(f.rng, 10) || oneIn(f.rng, 2) {
+	if !w.plan.grows || !w.plan.faults[faultFork] || w.faultsEnded || f.playing() || primary == nil && !oneIn(f.rng, 10) || oneIn(f.rng, 2) {
 		return
 	}
 	s := pick(f.rng, slices.DeleteFunc(moveScenarios(), func(s moveScenario) bool { return s.stages&stage == 0 })...)

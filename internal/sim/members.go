@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -23,17 +24,26 @@ type spreadPlan struct {
 	keepers membership.NodeSet
 }
 
-// spreadName in Options.Faults spreads the partitions. It is no fault: "all" leaves it out, and it replaces no drawn fault.
-const spreadName = "spread"
-
-// drawSpread spreads the partitions in one seed of eight, and then replaces the size of the cluster. It returns the
-// options without spreadName.
-func (p *plan) drawSpread(o Options) Options {
-	rng := stream(o.Seed, partSpread)
-	drawn := oneIn(rng, 8) && o.Replicas == 0 && len(o.Faults) == 0
-	if named := o.takeFault(spreadName); !drawn && !named || o.Replicas == 1 || o.Replicas == 2 {
-		return o
+// drawMembers decides which nodes have each partition. Spreading them, or growing, replaces the size of the cluster.
+func (p *plan) drawMembers(o Options) {
+	rng := stream(o.Seed, partMembers)
+	switch {
+	case p.grows:
+		p.drawGrowth(o)
+		return
+	case p.features[featureSpread] && o.Replicas != 1 && o.Replicas != 2:
+		p.drawSpread(o)
+	case p.cluster.level < schema.Level4:
+	case p.replicas > 2 && p.replicas%2 == 0: // From that level on, a new partition has an odd number of members.
+		p.shuffle, p.spread.sizes = rng.Uint64()|1, []int{3, p.replicas - 1}
+	case o.Shuffle || oneIn(rng, 4):
+		p.shuffle = rng.Uint64() | 1
 	}
+	p.founders = p.replicas
+}
+
+func (p *plan) drawSpread(o Options) {
+	rng := stream(o.Seed, partSpread)
 	p.replicas = cmp.Or(o.Replicas, pick(rng, 4, 4, 4, 5, 5, 5, 6, 7, 8, 9))
 	p.shuffle, p.spread.sizes = rng.Uint64()|1, []int{3, 3}
 	p.steps = p.steps * p.replicas / 3 // More nodes need more steps for the same work.
@@ -43,7 +53,6 @@ func (p *plan) drawSpread(o Options) Options {
 	if oneIn(rng, 2) {
 		p.spread.sizes, p.spread.keepers = append(p.spread.sizes, 1), membership.SetOfBits(uint64(1+rng.IntN(3)), 0)
 	}
-	return o
 }
 
 // isSpread reports whether nodes may lack partitions.
@@ -64,39 +73,23 @@ func (w *world) firstMembersOf(group vsr.GroupID) membership.List {
 	if epochs := w.model.epochs[group]; len(epochs) > 0 {
 		return epochs[0]
 	}
-	if w.plan.shuffle == 0 {
-		return membership.All(w.plan.founders)
-	}
-	list, ok := w.memberships[group]
-	if !ok {
-		list = w.plan.drawMembership(group)
-		w.memberships[group] = list
-	}
-	return list
+	return membership.All(w.plan.founders)
 }
 
-func (p *plan) drawMembership(group vsr.GroupID) membership.List {
-	rng := rand.New(rand.NewPCG(p.shuffle, uint64(group)))
-	var nodes []membership.NodeID
-	for _, id := range rng.Perm(p.replicas) {
-		nodes = append(nodes, membership.NodeID(id))
+// drawNodes returns the nodes of a new partition in a cluster with fixed members.
+func (p *plan) drawNodes(group uint64) []membership.NodeID {
+	rng, nodes := rand.New(rand.NewPCG(p.shuffle, group)), slices.Collect(membership.All(p.replicas).Set().Nodes())
+	if p.shuffle != 0 {
+		rng.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 	}
-	if !p.isSpread() || group == vsr.MetadataGroup {
-		return membership.NewList(nodes...)
+	if !p.isSpread() {
+		return nodes
 	}
 	size := pick(rng, p.spread.sizes...)
 	if size == 1 {
-		return membership.NewList(pick(rng, slices.Collect(p.spread.keepers.Nodes())...))
+		return []membership.NodeID{pick(rng, slices.Collect(p.spread.keepers.Nodes())...)}
 	}
-	return membership.NewList(nodes[:min(size, len(nodes))]...)
-}
-
-// membershipSeam returns engine.Options.MembershipOf. It is nil for the memberships of production.
-func (w *world) membershipSeam() func(vsr.GroupID) membership.List {
-	if w.plan.shuffle == 0 {
-		return nil
-	}
-	return w.membershipOf
+	return nodes[:min(size, len(nodes))]
 }
 
 // membersOf returns the nodes that have a group, by id.

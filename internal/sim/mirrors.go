@@ -4,27 +4,14 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"galgo/internal/mirror"
 	"galgo/internal/mirror/source"
 	"galgo/internal/sys/clock"
-	"galgo/internal/vsr/membership"
 )
 
-// mirrorsName in Options.Faults has the cluster follow a source. No seed draws it.
-const mirrorsName = "mirrors"
-
 const partMirrors part = 1 << 38
-
-// takeMirrors prefers small clusters, in which the same steps give the source more time.
-func (o *Options) takeMirrors() bool {
-	if o.Replicas == 0 && slices.Contains(o.Faults, mirrorsName) {
-		o.Replicas = pick(stream(o.Seed, partMirrors), 1, 1, 3, 4)
-	}
-	return o.takeLevel5(mirrorsName, partMirrors)
-}
 
 // favorMirrors leaves most steps of a run to the mirror. Two clients remain, which read the copies and try to send to them.
 func (p *plan) favorMirrors(o Options) {
@@ -35,10 +22,10 @@ func (p *plan) favorMirrors(o Options) {
 		p.faults[faultFork], p.faults[faultFailover], p.faults[faultSlowDisk] = false, false, false
 		p.faults[faultFull] = oneIn(stream(o.Seed, partMirrors+2), 10)
 	}
-	p.faults[faultRestore], p.failover.released = false, 0
+	p.faults[faultRestore] = false // The model of a restored partition knows no copied records.
 	w := &p.work
 	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big, w.window = 2, 0, 0, 0, 0, 1
-	w.compaction, w.transactions, w.rebalances = compactionPlan{}, transactionPlan{}, rebalancePlan{} // The source has the configs.
+	w.compaction = compactionPlan{} // It would replace the configs of the source.
 	w.streams, w.topics, w.partitions, w.think = 1, 1, 1, max(w.think, 40*millisecond)
 	w.weights = [works]int{workSend: 4, workSendIdempotent: 4, workPoll: 20, workStore: 1, workOffset: 2, workCreate: 1, workRetain: 8}
 	w.timeout, p.every = min(w.timeout, second), max(p.every, 1500*millisecond)
@@ -63,7 +50,7 @@ func (c mirrorClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 	return fastTimers{c.scheduler, mirrorSpeed}.AfterFunc(d, f)
 }
 
-func (n *node) startMirrors(rng *rand.Rand) {
+func (n *node) newMirrors(rng *rand.Rand) *mirror.Service {
 	c := mirrorClock{n.tasks}
 	o := mirror.Options{
 		Backend: n.backend, Local: n.engine, Cold: n.cold, BatchMax: 1 << 20, Clock: c, Random: rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
@@ -71,18 +58,9 @@ func (n *node) startMirrors(rng *rand.Rand) {
 		OptionalCopiers: func() []mirror.OptionalCopier { return nil },
 	}
 	if n.cluster != nil {
-		o.Peers = mirror.Peers{Self: n.id, Call: n.rpc.Call, Others: func() (others membership.NodeSet) {
-			all, _ := n.engine.Replicas().Nodes()
-			for id := range all.Nodes() {
-				if id != n.id && n.cluster.Monitor.Responsive(id) {
-					others = others.With(id)
-				}
-			}
-			return others
-		}}
+		o.Peers = n.cluster.MirrorPeers()
 	}
-	n.mirrors = mirror.New(o)
-	n.tasks.Go(func() { n.mirrors.Run(context.Background()) })
+	return mirror.New(o)
 }
 
 // mirrorCompletes checks that the administrator gets to the end once the faults have ended, and that each partition then takes a send.

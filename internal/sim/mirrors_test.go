@@ -10,7 +10,7 @@ import (
 // TestMirrors plays a seed twice, because package mirror is not written for the simulator alone.
 func TestMirrors(t *testing.T) {
 	t.Parallel()
-	o := Options{Seed: 1, Replicas: 3, Steps: 15000, Faults: []string{mirrorsName, "crash", "partition"}}
+	o := Options{Seed: 1, Replicas: 3, Steps: 15000, Faults: []string{"mirrors", "crash", "partition"}}
 	if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.MirrorCopied == 0 {
 		t.Errorf("hash %x, then %x; %d records were copied", a.Hash, b.Hash, a.Coverage.MirrorCopied)
 	}
@@ -40,6 +40,6 @@ func TestMirrorsWithOtherFeatures(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for seed, faults := range [][]string{{}, {"backup", "crash"}, {"full", "power"}, {recoverName}} {
-		run(t, Options{Seed: uint64(seed + 1), Faults: append(faults, mirrorsName)})
+		run(t, Options{Seed: uint64(seed + 1), Faults: append(faults, "mirrors")})
 	}
 }

@@ -209,10 +209,17 @@ func (n *node) start() {
 	w.mark(markNode, uint64(n.id), uint64(n.process))
 	p := &w.plan
 	members := groups.NewMembers(n.home(), p.config.ConsumerGroup.RebalancingTimeout)
+	revoking := make(chan struct{}, 1)
 	d, eraseAfter := n.manageSpace()
 	e, err := engine.Open(d, engine.Options{
 		Members: members, MachineBoot: n.machineBoot(), Gap: gapOffsets,
-		Keys: n.keys, Config: w.reshards.configOf(n, fresh), Node: n.id, Nodes: p.founders, MembershipOf: w.membershipSeam(), Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
+		Revoking: func() {
+			select {
+			case revoking <- struct{}{}:
+			default:
+			}
+		},
+		Keys: n.keys, Config: w.reshards.configOf(n, fresh), Node: n.id, Nodes: p.founders, Boot: n.boots, Replace: n.replaced && fresh && n.admission.memberID == 0, Network: n.networkSeam(), Timing: p.timing,
 		Clock: n, Clocks: n.clocks, Random: n.rngs[nodeEngine].Uint64, Tails: p.tails, SegmentFiles: p.files, UnsyncedSegments: p.unsynced, SyncApart: p.apart, Gather: p.gather, ResumedMax: w.net.quiescence.resumedMax, SegmentSize: p.segments, Producers: p.work.producers, Ranges: p.work.transactions.ranges, CompactionConfigs: p.work.compaction.configs,
 		Loop: func() engine.Loop {
 			l := &loop{node: n, index: len(n.loops)}
@@ -220,7 +227,7 @@ func (n *node) start() {
 			return l
 		},
 		Refused: w.net.refused, Space: n.space, EraseAfter: eraseAfter,
-		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooser(), RecordTimeout: 4 * duration(p.electionTimeout()),
+		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooseNodes, RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
 			w.model.applies(n, p)
@@ -242,7 +249,7 @@ func (n *node) start() {
 	}
 	w.cover.Starts++
 	n.engine = e
-	n.startServices(members)
+	n.startServices(members, revoking)
 	w.logf("n%d starts, process %d", n.id, n.process)
 	w.checks.started(n)
 	w.checks.copiesAfterStart(n)

@@ -1,15 +1,12 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
-	"galgo"
 	"galgo/internal/config"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -19,6 +16,8 @@ import (
 // of the faults, with its own rates and settings (swarm testing). With all faults at once, the
 // frequent ones would hide the rare ones.
 type plan struct {
+	cluster    clusterPlan
+	features   map[feature]bool
 	gather     *data.GatherConfig // nil unless the run forces it
 	replicas   int                // nodes
 	founders   int                // the first of them; the others join later
@@ -37,7 +36,7 @@ type plan struct {
 	apart      int    // WAL writes of at least this many bytes are synced by a separate call
 	segments   uint64 // the segment size in bytes; 0: the topic's
 	encrypted  int    // number of nodes, from the first on, whose disks are encrypted
-	shuffle    uint64 // seeds the order of the members of each group; 0: by node id
+	shuffle    uint64 // seeds the members of each partition and their order; 0: all nodes, by id
 	spread     spreadPlan
 	growth     growthPlan
 
@@ -131,7 +130,10 @@ func FaultNames() []string {
 	for i, f := range allFaults {
 		names[i] = string(f)
 	}
-	return append(names, spreadName, growName, transactionsName, recoverName, gatherName, rebalanceName, schemasName, queuesName, mirrorsName, tierName)
+	for _, f := range features {
+		names = append(names, string(f.name))
+	}
+	return append(names, recoverName, oldName, upgradedName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -141,24 +143,12 @@ func (o *Options) takeFault(name string) bool {
 	return named
 }
 
-// takeLevel5 is takeFault for a feature that needs level 5, which only a single node and a cluster that grows reach.
-func (o *Options) takeLevel5(name string, p part) (named bool) {
-	if !o.takeFault(name) {
-		return false
-	}
-	if o.Replicas = cmp.Or(o.Replicas, pick(stream(o.Seed, p), 1, 3, 3, 4, 5)); o.Replicas > 1 {
-		o.Faults = append(o.Faults, growName)
-	}
-	return true
-}
-
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
-	unnamed := len(o.Faults) == 0
-	tiered := o.takeTier()
-	rebalances, schemas, queues := o.takeFault(rebalanceName), o.takeLevel5(schemasName, partSchemas), o.takeLevel5(queuesName, partQueues)
-	rng, transacts, gathers := stream(o.Seed, partPlan), o.takeFault(transactionsName), o.takeFault(gatherName)
+	cluster, has := o.takeCluster()
+	o.preferSmall(has)
+	rng := stream(o.Seed, partPlan)
 	p := plan{
 		replicas: pick(rng, 1, 1, 1, 3, 3, 3, 3, 3, 5, 5, 2, 4, 6),
 		clients:  2 + rng.IntN(6),
@@ -168,32 +158,19 @@ func draw(o Options) (plan, error) {
 		files:    2 + rng.IntN(30),
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
-		schemas:  schemas,
-		tiered:   tiered,
-		mirrors:  o.takeMirrors(),
-	}
-	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
-	for _, f := range allFaults {
-		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && !slices.Contains(drawnSeparately, f) {
-			p.faults[f] = rng.IntN(10) < tenths
-		}
+		cluster:  cluster,
+		features: has,
+		grows:    has[featureGrow],
+		schemas:  has[featureSchemas],
+		tiered:   has[featureTier],
+		mirrors:  has[featureMirrors],
 	}
 	aim := stream(o.Seed, partTargets)
-	for _, f := range targeted {
-		p.faults[f] = !oneIn(aim, 3)
-	}
-	damage := stream(o.Seed, partDamage)
-	for _, f := range damages {
-		p.faults[f] = oneIn(damage, 3)
-	}
-	p.drawSingleFaults(o.Seed)
+	p.drawFaults(o.Seed, rng, aim)
 	if o.Replicas > 0 {
 		p.replicas = o.Replicas
 	}
-	if members := stream(o.Seed, partMembers); oneIn(members, 4) || o.Shuffle {
-		p.shuffle = members.Uint64() | 1
-	}
-	o = p.drawGrowth(p.drawSpread(o))
+	p.drawMembers(o)
 	if p.replicas > 1 {
 		p.steps *= 3 // most steps are then messages between nodes
 	}
@@ -203,7 +180,7 @@ func draw(o Options) (plan, error) {
 	if err := p.only(o.Faults); err != nil {
 		return p, err
 	}
-	if transacts && len(o.Faults) == 0 { // A scenario would take most of the steps.
+	if has[featureTransactions] && len(o.Faults) == 0 { // A scenario would take most of the steps.
 		p.faults[faultFork] = false
 	}
 	if p.replicas == 1 {
@@ -243,24 +220,19 @@ func draw(o Options) (plan, error) {
 	}
 	p.drawApps(o.Seed)
 	p.work.compression = oneIn(stream(o.Seed, partCompression), 5)
-	p.drawLevel(o.Seed)
+	p.drawRaise(o.Seed)
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
-	p.drawTransactions(o, transacts)
-	p.drawGathering(o.Seed, gathers)
-	p.drawRebalances(o, unnamed, rebalances)
-	p.fitFeatures(o, queues)
-	return p, nil
-}
-
-// fitFeatures adapts the plan to what needs feature level 4 or 5.
-func (p *plan) fitFeatures(o Options, queues bool) {
+	p.drawTransactions(o)
+	p.drawGathering(o.Seed)
+	p.drawRebalances(o)
 	p.favorSchemas()
-	p.drawQueues(o, queues)
+	p.drawQueues(o)
 	p.favorMirrors(o)
 	p.favorTier(o)
 	p.fitGrowth()
+	return p, nil
 }
 
 func (p *plan) drawApps(seed uint64) {
@@ -269,18 +241,21 @@ func (p *plan) drawApps(seed uint64) {
 	p.work.replyTimeout = between(apps, 100*millisecond, second)
 }
 
-// drawLevel draws when the feature level is raised, and the limits that depend on it.
-func (p *plan) drawLevel(seed uint64) {
-	level := stream(seed, partLevel)
-	p.work.raiseAt = pick(level, 0, 0, level.IntN(p.steps), level.IntN(p.steps), math.MaxInt)
-	p.work.maxSize = pick[uint64](level, 0, galgo.SegmentSizeMin)
-	if p.work.raiseAt == 0 && !p.faults[faultFork] { // Scenarios send before the level is raised.
-		p.work.producers = pick(level, 0, 1, 2)
+// drawFaults draws the faults that have no parameters.
+func (p *plan) drawFaults(seed uint64, rng, aim *rand.Rand) {
+	tenths := pick(rng, 0, 2, 5, 5, 8) // the fraction of faults to enable
+	for _, f := range allFaults {
+		if !slices.Contains(targeted, f) && !slices.Contains(damages, f) && !slices.Contains(drawnSeparately, f) {
+			p.faults[f] = rng.IntN(10) < tenths
+		}
 	}
-}
-
-// drawSingleFaults draws the faults that have a random stream of their own, and no parameters.
-func (p *plan) drawSingleFaults(seed uint64) {
+	for _, f := range targeted {
+		p.faults[f] = !oneIn(aim, 3)
+	}
+	damage := stream(seed, partDamage)
+	for _, f := range damages {
+		p.faults[f] = oneIn(damage, 3)
+	}
 	p.faults[faultDoubt] = !oneIn(stream(seed, partDoubt), 3)
 	p.faults[faultMute] = oneIn(stream(seed, partQuiescence+1), 3)
 	p.faults[faultRevoke] = oneIn(stream(seed, partQuiescence+2), 16)
@@ -413,7 +388,7 @@ func (p *plan) String() string {
 		on[len(on)-1] += fmt.Sprintf(" with the allocator and %d zones", p.growth.zones)
 	}
 	c := &p.config
-	return fmt.Sprintf("%d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",
-		p.replicas, p.encrypted, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
+	return fmt.Sprintf("%v; %d replicas, %d of them encrypted, %d clients, %d shards, %d steps; log files %v, limit %v; slots %d, pipelines %d and %d, sessions %d; tails %v of %d bytes; direct writes from %v; faults every %s s: %s",
+		p.cluster, p.replicas, p.encrypted, p.clients, c.System.Shards, p.steps, c.WAL.FileSize, c.WAL.Limit, c.Metadata.JournalSlots, c.Metadata.PrepareQueueDepth,
 		c.Partition.PrepareQueueDepth, c.Metadata.ClientsTableMax, c.Partition.TailBytes, p.tails, c.Partition.WriteOnceFrom, seconds(p.every), strings.Join(on, " "))
 }

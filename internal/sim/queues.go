@@ -5,9 +5,6 @@ import (
 	"time"
 )
 
-// queuesName in Options.Faults adds queues to a run. No seed draws it, and it replaces no drawn fault.
-const queuesName = "queues"
-
 const partQueues part = 1 << 36
 
 // queuePlan describes the queues of a run.
@@ -20,9 +17,9 @@ type queuePlan struct {
 	crowd       int    // the workers that wait for the last message
 }
 
-// drawQueues leaves most steps of a run to queues. Unless faults are named, it also makes common what they must work with.
-func (p *plan) drawQueues(o Options, named bool) {
-	if !named {
+// drawQueues leaves most steps of a run to queues.
+func (p *plan) drawQueues(o Options) {
+	if !p.features[featureQueues] {
 		return
 	}
 	rng, w := stream(o.Seed, partQueues+1), &p.work
@@ -31,15 +28,9 @@ func (p *plan) drawQueues(o Options, named bool) {
 		scheduled: pick[uint64](rng, 2, 8, 50), distant: oneIn(rng, 4), crowd: pick(rng, 10, 10, 10, 10, 10, 30, 30, 1000),
 	}
 	if len(o.Faults) == 0 {
-		restores := p.faults[faultRestore]
-		if oneIn(rng, 4) && w.transactions.producers == 0 {
-			p.drawTransactions(Options{Seed: o.Seed, Steps: p.steps}, true)
-		}
-		p.faults[faultRestore] = restores
 		p.faults[faultFork] = oneIn(rng, 5) && p.faults[faultFork] // Clients rest during most of a scenario.
 		p.faults[faultFull] = oneIn(rng, 12) || p.faults[faultFull]
 	}
-	p.failover.released = 0 // No release without the failure detector has queues.
 	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big = 2, min(w.apps, 1), 0, 0, 0
 	w.streams, w.topics, w.partitions, w.think = 1, min(w.topics, 2), min(w.partitions, 2), max(w.think, 10*millisecond)
 	for _, rare := range []work{workRemove, workShrink, workPurge, workGrow} {

@@ -10,7 +10,7 @@ import (
 func TestQueues(t *testing.T) {
 	t.Parallel()
 	for seed := range testenv.Rounds(uint64(4)) {
-		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{queuesName, "crash", "client", "clock"}}
+		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{"queues", "crash", "client", "clock"}}
 		if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.QueueAccepted == 0 {
 			t.Errorf("seed %d: hash %x, then %x; %d messages were accepted", seed, a.Hash, b.Hash, a.Coverage.QueueAccepted)
 		}
@@ -20,7 +20,7 @@ func TestQueues(t *testing.T) {
 func TestQueuesWithOtherFeatures(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	for seed, faults := range [][]string{{}, {transactionsName, "restore", "crash"}, {"full", "power"}, {recoverName}} {
-		run(t, Options{Seed: uint64(seed + 1), Faults: append(faults, queuesName)})
+	for seed, faults := range [][]string{{}, {"transactions", "restore", "crash"}, {"full", "power"}, {recoverName}} {
+		run(t, Options{Seed: uint64(seed + 1), Faults: append(faults, "queues")})
 	}
 }

@@ -31,6 +31,8 @@ const (
 	partLevel
 	partCompression
 	partCompaction
+	partCluster
+	partFeatures
 )
 
 // partKeys is the random stream that decides which nodes encrypt their disks, and their nonces. Its
@@ -48,7 +50,7 @@ const (
 	partShared   part = 1 << 45
 	partFailover part = 1 << 47
 	partBackups  part = 1 << 49
-	partContact  part = 1<<60 + 229276836 // Any stream would do. With this one, the seeds of the rarest hints draw no first contact.
+	partContact  part = 1 << 60
 )
 
 // partBackupPlan decides which runs make backups.

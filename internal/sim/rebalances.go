@@ -11,12 +11,9 @@ import (
 	"galgo/internal/vsr"
 )
 
-// partRebalances is the random stream that decides which runs have Kafka groups. Any stream would do; this one spares the
-// seeds of most hints. The next one times the failovers, and those above it belong to the members.
-const partRebalances part = 1<<61 + 8
-
-// rebalanceName, among the faults, gives every run Kafka groups.
-const rebalanceName = "rebalance"
+// partRebalances is the random stream of the plan for Kafka groups. The next one times the failovers, and those above it
+// belong to the members.
+const partRebalances part = 1 << 61
 
 // rebalancePlan adds the members of Kafka groups to a run. Kafka's coordinator then takes the place of singleMember.
 type rebalancePlan struct {
@@ -27,11 +24,11 @@ type rebalancePlan struct {
 	churn        int // a member stalls or restarts in one turn of this many
 }
 
-func (p *plan) drawRebalances(o Options, mayDraw, named bool) {
-	rng, w := stream(o.Seed, partRebalances), &p.work
-	if drawn := oneIn(rng, 10) && mayDraw; !drawn && !named {
+func (p *plan) drawRebalances(o Options) {
+	if !p.features[featureRebalance] {
 		return
 	}
+	rng, w := stream(o.Seed, partRebalances), &p.work
 	w.rebalances = rebalancePlan{
 		groups: 1 + rng.IntN(2), members: 2 + rng.IntN(3), session: between(rng, second, 2*second),
 		initialDelay: pick(rng, 0, 100*time.Millisecond), churn: pick(rng, 15, 30, 60),

@@ -28,12 +28,13 @@ var beforeRecovery = []fault{faultCrash, faultPower, faultDoom, faultPause, faul
 
 // playRecovery is play for a run with recoverName, which has been taken from its options.
 func playRecovery(o Options, traced bool) (*world, error) {
-	features := slices.DeleteFunc([]string{schemasName, queuesName, mirrorsName, tierName}, func(name string) bool { return !o.takeFault(name) })
+	named := []string{string(featureSchemas), string(featureQueues), string(featureMirrors), string(featureTier), upgradedName}
+	named = slices.DeleteFunc(named, func(name string) bool { return !o.takeFault(name) })
 	if len(o.Faults) > 0 {
 		return nil, fmt.Errorf("%s chooses its own faults; leave out %s", recoverName, strings.Join(o.Faults, ", "))
 	}
 	rng := stream(o.Seed, partLostMajority)
-	o.Faults = append(features, growName, "none")
+	o.Faults = append(named, string(featureGrow), "none")
 	for _, f := range beforeRecovery {
 		if oneIn(rng, 2) {
 			o.Faults = append(o.Faults, string(f))

@@ -16,9 +16,6 @@ import (
 
 // resizeOptions has periods that are as short as the other timeouts of a run.
 func (n *node) resizeOptions() resize.Options {
-	if !n.w.plan.grows {
-		return resize.Options{}
-	}
 	p, limits := &n.w.plan, allocator.DefaultLimits()
 	timeout := duration(p.electionTimeout())
 	limits.Up, limits.Down, limits.Stall, limits.Rest = timeout/2, 4*timeout, 4*timeout, 4*timeout
@@ -44,25 +41,20 @@ func (n *node) submitForResize(req metadata.Request, done func(metadata.Response
 	n.cluster.Router.Metadata(req, done)
 }
 
-// chooser returns engine.Options.ChooseNodes.
-func (n *node) chooser() metadata.ChooseNodes {
-	g := n.w.growth
-	if !n.w.plan.grows && !n.w.reachesLevel5() {
-		return nil
+// chooseNodes implements engine.Options.ChooseNodes.
+func (n *node) chooseNodes(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
+	p := &n.w.plan
+	if p.growth.allocates {
+		return n.cluster.Resize.ChooseNodes(v, topics)
 	}
-	return func(v *metadata.View, topics []metadata.NewPartitions) (chosen [][]membership.NodeID) {
-		if n.w.plan.growth.allocates {
-			return n.cluster.Resize.ChooseNodes(v, topics)
-		}
-		for _, t := range topics {
-			for range t.Count {
-				nodes := []membership.NodeID{n.id}
-				if n.w.plan.grows {
-					nodes = g.choose(v, membership.NodeSet{}, membership.NodeSet{})
-				}
-				chosen = append(chosen, nodes)
+	for _, t := range topics {
+		for range t.Count {
+			if p.grows {
+				chosen = append(chosen, n.w.growth.choose(v, membership.NodeSet{}, membership.NodeSet{}))
+			} else {
+				chosen = append(chosen, p.drawNodes(v.GroupsIssued()+uint64(len(chosen))))
 			}
 		}
-		return chosen
 	}
+	return chosen
 }

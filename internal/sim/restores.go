@@ -46,10 +46,9 @@ func newRestores(w *world) *restores {
 	return &restores{w: w, rng: stream(w.seed, partBackups+3), check: &restoreCheck{w: w}}
 }
 
-// start runs the service of a node's new process.
-func (r *restores) start(n *node, timers fastTimers, scheduler *backup.Scheduler) {
+func (r *restores) newService(n *node, timers fastTimers, scheduler *backup.Scheduler) *restore.Service {
 	b, e := r.w.backups, n.engine
-	n.restore = restore.NewService(restore.Options{
+	return restore.NewService(restore.Options{
 		Node: n.String(), URL: b.store.String(), OpenStore: func(string) (objstore.Store, error) { return b.store, nil }, Keys: b.options.Keys,
 		OwnSeries: scheduler.OwnSeries, Metadata: n.backend, Local: e, Clock: timers, Random: r.rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
 		LeadsMetadata: func() bool {
@@ -60,7 +59,6 @@ func (r *restores) start(n *node, timers fastTimers, scheduler *backup.Scheduler
 			return n.cluster != nil && slices.ContainsFunc(r.w.nodes, func(other *node) bool { return other.String() == name && n.cluster.Monitor.Responsive(other.id) })
 		},
 	})
-	n.tasks.Go(func() { n.restore.Run(b.ctx) })
 }
 
 func (r *restores) view() *metadata.View { return r.w.model.metadata.View() }
@@ -98,7 +96,7 @@ func (r *restores) call(what string, f func(context.Context, *restore.Service) e
 		ctx, cancel := context.WithCancel(r.w.backups.ctx)
 		defer cancel()
 		defer n.tasks.AfterFunc(5*time.Second, cancel).Stop()
-		err := f(ctx, n.restore)
+		err := f(ctx, n.parts.Restores)
 		r.busy = replicaInProcess{}
 		r.w.logf("restore at %v: %s: %v", n, what, err)
 	})
@@ -205,7 +203,7 @@ func (r *restores) playSecondCluster(o Options, traced bool) {
 	}
 	p, _ := draw(o)                                             // It has accepted these options before.
 	p.faults[faultFork], p.faults[faultFailover] = false, false // Scenarios create streams.
-	p.steps, p.work.raiseAt = p.steps/3, 0
+	p.steps, p.cluster, p.work.raiseAt, p.failover.released = p.steps/3, newCluster, 0, 0
 
 	w := &world{seed: mix(first.seed), plan: p, now: first.now, latestWall: first.latestWall, trace: first.trace}
 	w.trace.on = traced

@@ -3,7 +3,6 @@ package sim
 import (
 	"io"
 
-	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
 
@@ -23,6 +22,7 @@ type Result struct {
 	Seed     uint64   `json:"seed"`
 	Replicas int      `json:"replicas"`
 	Plan     string   `json:"plan"`
+	Traits   []string `json:"traits"` // see TraitNames
 	Steps    int      `json:"steps"`
 	Time     int64    `json:"time"` // µs of virtual time
 	Hash     uint64   `json:"hash"`
@@ -55,7 +55,7 @@ func Run(o Options) (Result, error) {
 
 func (w *world) result(o Options) Result {
 	return Result{
-		Seed: o.Seed, Replicas: w.plan.replicas, Plan: w.plan.String(), Steps: w.steps, Time: w.now, Hash: w.trace.hash,
+		Seed: o.Seed, Replicas: w.plan.replicas, Plan: w.plan.String(), Traits: w.traits(), Steps: w.steps, Time: w.now, Hash: w.trace.hash,
 		Coverage: w.cover, Failure: w.failure, Events: nil,
 	}
 }
@@ -87,7 +87,6 @@ func newWorld(o Options, p plan, traced bool) *world {
 
 // assemble creates the parts of a world from its plan.
 func (w *world) assemble() {
-	w.memberships = map[vsr.GroupID]membership.List{}
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
 	w.rebalances, w.schemas, w.queues, w.mirrors = newRebalances(w), newSchemaCheck(w), newQueueCheck(w), newMirrorCheck(w)
 	w.reshards = reshards{w, stream(w.seed, partReshards+1)}
@@ -110,9 +109,8 @@ func (w *world) begin() {
 		}
 		first := w.clientSet.clients[0]
 		first.bootstrap()
-		if w.plan.faults[faultRestore] && w.backups.restores.whole != nil {
-			first.raiseLevelWhenDue()
-		} else {
+		first.raiseLevelWhenDue()
+		if !w.plan.faults[faultRestore] || w.backups.restores.whole == nil {
 			w.beginLoad()
 		}
 		w.nemesis.begin()

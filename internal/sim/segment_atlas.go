@@ -288,6 +288,6 @@ func (a *segmentAtlas) mayFail(q *pollCheck, err error) bool {
 // explains reports whether injected corruption explains the code of a poll that another node has read.
 func (a *segmentAtlas) explains(group vsr.GroupID, code galgo.Code) bool {
 	return code == galgo.CodeCannotReadMessage && slices.ContainsFunc(a.w.nodes, func(n *node) bool {
-		return (a.w.plan.grows || n.isMember(group)) && (a.mayBeCorrupt(n) || n.faulted || a.w.tier != nil && a.w.tier.reads.unreadable)
+		return (a.w.growth.mayHaveMoved() || n.isMember(group)) && (a.mayBeCorrupt(n) || n.faulted || a.w.tier != nil && a.w.tier.reads.unreadable)
 	})
 }

@@ -9,15 +9,12 @@ import (
 	"time"
 
 	"galgo/internal/backend"
-	"galgo/internal/backup"
-	"galgo/internal/backup/restore"
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/services"
 	"galgo/internal/engine"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/mirror"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/vsr/membership"
@@ -30,9 +27,7 @@ type serving struct {
 	backend     *checkedBackend
 	cluster     *services.Services // Nil on a single node.
 	remote      remoteReads
-	holder      *backup.Holder       // Nil unless the run makes backups.
-	restore     *restore.Service     // The same.
-	mirrors     *mirror.Service      // Nil unless the run has a mirror.
+	parts       services.Parts
 	cold        partition.ColdSource // Nil unless the run has the tier.
 	tier        nodeTier
 	broker      *broker.Broker
@@ -41,7 +36,7 @@ type serving struct {
 }
 
 // startServices runs when the engine of the node has opened.
-func (n *node) startServices(members *groups.Members) {
+func (n *node) startServices(members *groups.Members, revoking <-chan struct{}) {
 	w, rng := n.w, stream(n.w.seed, partServices+part(n.id)<<20+part(n.process))
 	n.tasks = &scheduler{n: n, rng: rng}
 	n.rpc = &rpc{from: n, conns: map[membership.NodeID]*rpcConn{}}
@@ -51,7 +46,7 @@ func (n *node) startServices(members *groups.Members) {
 	var b backend.Backend = e
 	var isolated, cannotServe func() bool
 	if w.plan.replicas > 1 {
-		n.startCluster(members, rng)
+		n.startCluster(members, revoking, rng)
 		b, isolated, cannotServe = n.cluster.Router, n.cluster.Monitor.Isolated, n.cluster.Monitor.CannotServe
 	}
 	n.backend = &checkedBackend{Backend: b, n: n, process: n.process, rng: rng}
@@ -67,17 +62,20 @@ func (n *node) startServices(members *groups.Members) {
 		n.coordinator = groups.NewCoordinator(n.broker.Groups(), restoreSingleMember)
 		n.coordinator.Start()
 	}
-	if w.plan.work.transactions.producers > 0 { // Its timers would only change the schedules of other runs.
-		n.tasks.Go(func() { n.broker.Transactions().Run(context.Background()) })
-	}
-	if w.queues != nil {
-		n.tasks.Go(func() { n.broker.Dispatch().Run(context.Background()) })
-	}
-	if w.mirrors != nil {
-		n.startMirrors(rng)
-	}
+	n.parts = services.Parts{Cluster: n.cluster, Broker: n.broker, Mirrors: n.newMirrors(rng)}
 	if w.backups != nil {
-		w.backups.start(n)
+		w.backups.addParts(n)
+		n.runJobs(w.backups.ctx, n.parts.BackupJobs())
+	}
+	if n.cluster != nil {
+		n.cluster.Attach(&n.parts)
+	}
+	n.runJobs(context.Background(), append(n.parts.EngineJobs(), n.parts.ServingJobs()...))
+}
+
+func (n *node) runJobs(ctx context.Context, jobs []services.Job) {
+	for _, job := range jobs {
+		n.tasks.Go(func() { job(ctx) })
 	}
 }
 

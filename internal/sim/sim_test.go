@@ -45,7 +45,7 @@ var aims = []aim{
 	{"^QueueClock", "queues,clock", 1, nil},
 	{"^QueueOpsForgotten|^QueueCopiedAgain|^QueueFailovers|^QueueTakerDied", "queues,power,crash", 1, nil},
 	{"^QueueOpsRepeated", "queues,client,partition", 3, nil},
-	{"^Queue", queuesName, 0, nil},
+	{"^Queue", "queues", 0, nil},
 	{"^Ambushes/overwrite", "fork,ambush,cut,partition", 3, func(p *plan) bool { return p.config.Partition.WriteOnceFrom == 1 }},
 	{"^Ambushes/", "fork,ambush,cut,partition,checkpoint", 3, nil},
 	{"^Deeds/slow-disk", "slow-disk", 3, nil},
@@ -99,13 +99,6 @@ func TestChosenSeeds(t *testing.T) {
 	for i := range uint64(6) {
 		run(t, Options{Seed: first + i})
 	}
-}
-
-// In this seed a restarted replica gets old start_view messages for over a second, which end below its checkpoint.
-func TestOldStartViewsContradictNothing(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	run(t, Options{Seed: 973})
 }
 
 func run(t *testing.T, o Options) Result {
@@ -242,7 +235,7 @@ func TestSpreadPartitions(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for seed, f := range []string{"none", "none", "backup", "restore"}[:testenv.Rounds(4)] {
-		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{spreadName, f}})
+		run(t, Options{Seed: uint64(seed), Replicas: 4, Steps: 20000, Faults: []string{"spread", f}})
 	}
 }
 
@@ -251,7 +244,7 @@ func TestGrowingClusters(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for seed, f := range []string{"none", "none", "backup", "restore"} {
-		run(t, Options{Seed: uint64(seed), Replicas: 3, Steps: 20000, Faults: []string{growName, f}})
+		run(t, Options{Seed: uint64(seed), Replicas: 3, Steps: 20000, Faults: []string{"grow", f}})
 	}
 }
 
@@ -259,7 +252,7 @@ func TestGrowingClusters(t *testing.T) {
 func TestKafkaGroups(t *testing.T) {
 	t.Parallel()
 	for seed := range testenv.Rounds(uint64(4)) {
-		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{rebalanceName, "crash", "client"}}
+		o := Options{Seed: seed, Replicas: 3, Steps: 15000, Faults: []string{"rebalance", "crash", "client"}}
 		if a, b := run(t, o), run(t, o); a.Hash != b.Hash || a.Coverage.RebalancesSettled == 0 {
 			t.Errorf("seed %d: hash %x, then %x; %d groups have settled", seed, a.Hash, b.Hash, a.Coverage.RebalancesSettled)
 		}
@@ -275,5 +268,5 @@ func TestOptionsThatAreRefused(t *testing.T) {
 func TestTransactionsInScenarios(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	run(t, Options{Seed: 1, Replicas: 3, Steps: 20000, Faults: []string{transactionsName, "fork"}})
+	run(t, Options{Seed: 1, Replicas: 3, Steps: 20000, Faults: []string{"transactions", "fork"}})
 }

@@ -59,7 +59,7 @@ func (s *survivor) observe(p *vsr.Prepare) {
 func (s *survivor) run(all []*survivor) (err error) {
 	var loops []*calmLoop
 	o := s.options()
-	o.Boot, o.Network, o.ChooseNodes, s.others = s.boots+1, s, s.chooser(), all
+	o.Boot, o.Network, o.ChooseNodes, s.others = s.boots+1, s, s.chooseNodes, all
 	o.Fail = func(err error) { s.w.fail("recovery", "%v stops: %v", s, err) }
 	o.Note = func(msg string, args ...any) { s.w.logf("%v notes: %s %v", s, msg, args) }
 	o.Loop = func() engine.Loop {

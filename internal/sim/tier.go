@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -19,21 +18,9 @@ import (
 	"galgo/internal/tier"
 	"galgo/internal/tier/cache"
 	"galgo/internal/vsr"
-	"galgo/internal/vsr/membership"
 )
 
-// tierName in Options.Faults gives the topics local_retention, and adds backups. No seed draws it.
-const tierName = "tier"
-
 const partTier part = 1 << 35
-
-// takeTier prefers small clusters, in which the same steps move more segments.
-func (o *Options) takeTier() bool {
-	if o.Replicas == 0 && slices.Contains(o.Faults, tierName) {
-		o.Replicas = pick(stream(o.Seed, partTier), 1, 1, 1, 1, 3, 3, 3, 4)
-	}
-	return o.takeLevel5(tierName, partTier)
-}
 
 // favorTier leaves most steps of a run to a few partitions with small segments. Unless faults are named, it also makes
 // common what the tier must work with.
@@ -43,17 +30,13 @@ func (p *plan) favorTier(o Options) {
 	}
 	rng, w := stream(o.Seed, partTier+1), &p.work
 	if len(o.Faults) == 0 {
-		if oneIn(rng, 6) && w.transactions.producers == 0 && !p.mirrors {
-			p.drawTransactions(o, true)
-		}
-		p.drawQueues(o, oneIn(rng, 8) && !p.mirrors)
 		p.faults[faultFork], p.faults[faultFailover], p.faults[faultSlowDisk] = false, false, false
 		p.faults[faultAmbush], p.faults[faultDoubt] = oneIn(rng, 3) && p.faults[faultAmbush], oneIn(rng, 3) && p.faults[faultDoubt]
 		p.faults[faultPower] = oneIn(rng, 3) || p.faults[faultPower]
 		p.faults[faultReplace] = oneIn(rng, 2) && p.replicas > 1
 		p.faults[faultRestore] = oneIn(rng, 3) && !p.mirrors
 	}
-	p.faults[faultBackup], p.failover.released = true, 0
+	p.faults[faultBackup] = true
 	p.steps = cmp.Or(o.Steps, min(p.replicas, 2)*int(between(rng, 6_000, 11_000)))
 	p.uploadsMax = cmp.Or(o.Steps, 60)
 	p.segments, p.tails = pick[uint64](rng, 2<<10, 4<<10, 8<<10), min(p.tails, pick[int64](rng, 4<<10, 4<<10, 1<<20))
@@ -91,7 +74,6 @@ type coldTier struct {
 // nodeTier is the tier of one process.
 type nodeTier struct {
 	cache    *cache.Cache
-	service  *tier.Service
 	replicas *checkedTier
 }
 
@@ -119,14 +101,14 @@ func (t *coldTier) openCache(n *node) partition.ColdSource {
 		Catalog: archive.NewCatalog(b.store, b.options.Keys), Clock: n.tasks, Bytes: t.cacheBytes, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
 		Unreadable: func(u partition.Upload, err error) {
 			t.reads.foundUnreadable(n, u, err)
-			n.tier.service.Suspect(u)
+			n.parts.Tier.Suspect(u)
 		},
 	})
 	return n.tier.cache
 }
 
-// start runs the service of a new process. Its layout may differ from that of other nodes, as after an upgrade.
-func (t *coldTier) start(n *node, store objstore.Store, scheduler *backup.Scheduler) {
+// newService returns the service of a new process. Its layout may differ from that of other nodes, as after an upgrade.
+func (t *coldTier) newService(n *node, store objstore.Store, scheduler *backup.Scheduler) *tier.Service {
 	b, e := t.w.backups, n.engine
 	n.tier.replicas = &checkedTier{Replicas: e.Tier(), n: n, evicted: map[archive.SegmentName]uint64{}}
 	o := tier.Options{
@@ -136,13 +118,9 @@ func (t *coldTier) start(n *node, store objstore.Store, scheduler *backup.Schedu
 		View: e.View, Replicas: n.tier.replicas, Clock: fastTimers{n.tasks, t.speed}, Random: t.rng.Uint64, Log: slog.New(traceHandler{slog.DiscardHandler, n}),
 	}
 	if n.cluster != nil {
-		o.Peers = tier.Peers{Self: n.id, Call: n.rpc.Call, Responsive: n.cluster.Monitor.Responsive, MembersOf: func(group uint64) membership.NodeSet {
-			return e.Locator.MembersOf(e.View(), group).Set()
-		}}
+		o.Peers = n.cluster.TierPeers()
 	}
-	n.tier.service = tier.New(o)
-	n.tasks.Go(func() { n.tier.service.Run(context.Background()) })
-	n.tasks.Go(func() { scheduler.Watch(b.ctx) })
+	return tier.New(o)
 }
 
 func (t *coldTier) view() *metadata.View { return t.w.model.metadata.View() }

@@ -68,18 +68,18 @@ func (a *mirrorAdmin) act(ctx context.Context) {
 	}
 	if _, exists := a.w.model.metadata.View().Mirrors().Named(mirrorName); !exists {
 		if a.finished = a.caughtUp; !a.finished {
-			plan, err := a.node.mirrors.Create(ctx, schema.Actor{}, a.request(false))
+			plan, err := a.node.parts.Mirrors.Create(ctx, schema.Actor{}, a.request(false))
 			a.note("create", plan, err)
 		}
 		return
 	}
 	clock.Sleep(ctx, mirrorClock{a.node.tasks}, duration(between(a.rng, 1, second)))
 	var err error
-	switch a.status, err = a.node.mirrors.Status(ctx, mirrorName); {
+	switch a.status, err = a.node.parts.Mirrors.Status(ctx, mirrorName); {
 	case err != nil:
 		a.note("status", nil, err)
 	case a.status.Settings.Paused && (a.w.faultsEnded || oneIn(a.rng, 3)), !a.w.faultsEnded && oneIn(a.rng, 30):
-		_, err = a.node.mirrors.Update(ctx, a.request(!a.status.Settings.Paused))
+		_, err = a.node.parts.Mirrors.Update(ctx, a.request(!a.status.Settings.Paused))
 		a.note("pause", !a.status.Settings.Paused, err)
 	case a.w.faultsEnded:
 		a.finish(ctx)
@@ -101,7 +101,7 @@ func (a *mirrorAdmin) finish(ctx context.Context) {
 	switch s := a.source; {
 	case a.status.State == adminapi.MirrorPromoted:
 		a.caughtUp = true
-		a.note("delete", nil, a.node.mirrors.Delete(ctx, adminapi.MirrorDeletion{Name: mirrorName}))
+		a.note("delete", nil, a.node.parts.Mirrors.Delete(ctx, adminapi.MirrorDeletion{Name: mirrorName}))
 	case a.caughtUp && a.losesSource:
 		s.downUntil = math.MaxInt64
 		a.promote(ctx, adminapi.PromoteRequest{MirrorTopics: mirrorTopics(), Lost: true})
@@ -121,7 +121,7 @@ func (a *mirrorAdmin) endStops(ctx context.Context) {
 		if t.State != adminapi.MirrorStopped {
 			continue
 		}
-		accepted, err := a.node.mirrors.Accept(ctx, mirrorTopics(t.Name))
+		accepted, err := a.node.parts.Mirrors.Accept(ctx, mirrorTopics(t.Name))
 		switch a.note("accept", accepted, err); {
 		case err == nil:
 		case oneIn(a.rng, 5):
@@ -186,7 +186,7 @@ func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
 	a.attempt = promotionAttempt{a.source.now(), r.Force, r.Topics}
 	defer func() { a.attempt = promotionAttempt{} }()
 	r.Consistent = r.Lost && a.source.isGalgo && !oneIn(a.rng, 4)
-	result, err := a.node.mirrors.Promote(ctx, r)
+	result, err := a.node.parts.Mirrors.Promote(ctx, r)
 	a.note(fmt.Sprintf("promote %+v", r), result, err)
 	if a.source.now()-a.attempt.began > 15*second { // The attempt may still run, and must not be taken for the next one.
 		clock.Sleep(ctx, mirrorClock{a.node.tasks}, duration(6*second))
@@ -202,7 +202,7 @@ func (a *mirrorAdmin) promote(ctx context.Context, r adminapi.PromoteRequest) {
 func (a *mirrorAdmin) verify(ctx context.Context) {
 	there := pick(a.rng, a.source.all...)
 	before := a.check.topic(there.name)
-	result, err := a.node.mirrors.Verify(ctx, adminapi.VerifyMirrorRequest{MirrorTopics: mirrorTopics(there.name)})
+	result, err := a.node.parts.Mirrors.Verify(ctx, adminapi.VerifyMirrorRequest{MirrorTopics: mirrorTopics(there.name)})
 	a.note("verify", result, err)
 	a.w.cover.MirrorVerified += int(result.Records)
 	// learnStop has checked the causes of stops.

@@ -11,9 +11,6 @@ import (
 	"galgo/internal/metadata/subjects"
 )
 
-// schemasName in Options.Faults adds clients of the schema registry to a run. No seed draws it.
-const schemasName = "schemas"
-
 const partSchemas part = 1 << 37
 
 // schemaClients compete for few subjects. Only the first deletes, so that the check knows whose deletion an op is.

@@ -15,7 +15,7 @@ type session struct {
 	request uint64 // number of the newest metadata operation
 }
 
-// bootstrap creates the root user, as a node does at its first start.
+// bootstrap creates the root user, as a node does at its first start. A new cluster raises its level first.
 func (c *client) bootstrap() {
 	c.begun()
 	c.tryBootstrap()
@@ -24,6 +24,10 @@ func (c *client) bootstrap() {
 func (c *client) tryBootstrap() {
 	if c.w.model.metadata.View().Bootstrapped() {
 		c.done()
+		return
+	}
+	if c.w.plan.cluster.isNew && !c.w.hasLevel() {
+		c.w.after(c.backoff(), c.tryBootstrap)
 		return
 	}
 	body, err := metadata.Bootstrap{

@@ -17,11 +17,8 @@ import (
 	"galgo/internal/vsr"
 )
 
-// partTransactions is the random stream that decides which runs have transactions. The streams above it belong to their producers.
+// partTransactions is the random stream of the plan for transactions. The streams above it belong to their producers.
 const partTransactions part = 1 << 52
-
-// transactionsName is the name among the faults that gives every run transactions.
-const transactionsName = "transactions"
 
 // transactionPlan adds transactional producers to a run.
 type transactionPlan struct {
@@ -31,12 +28,11 @@ type transactionPlan struct {
 	ranges    partition.RangeLimits
 }
 
-func (p *plan) drawTransactions(o Options, named bool) {
-	rng := stream(o.Seed, partTransactions)
-	if drawn := oneIn(rng, 2) && !p.faults[faultFork] && !p.faults[faultRestore]; !drawn && !named {
+func (p *plan) drawTransactions(o Options) {
+	if !p.features[featureTransactions] {
 		return
 	}
-	p.faults[faultRestore] = p.faults[faultRestore] && len(o.Faults) > 0
+	rng := stream(o.Seed, partTransactions)
 	t := transactionPlan{producers: 1 + rng.IntN(4), timeout: pick(rng, 300*time.Millisecond, 2*time.Second, 10*time.Second)}
 	if t.ids = pick(rng, t.producers, t.producers, max(t.producers-1, 1)); p.work.compaction.keys > 0 {
 		t.ranges = partition.RangeLimits{Transaction: 3, Partition: 24, Shard: 48, Aborted: 4, Few: 4}

@@ -4,9 +4,6 @@ import (
 	"fmt"
 	"runtime/debug"
 	"strings"
-
-	"galgo/internal/vsr"
-	"galgo/internal/vsr/membership"
 )
 
 // Durations in µs of virtual time.
@@ -64,7 +61,6 @@ type world struct {
 	tier         *coldTier    // nil unless the run has one
 	growth       *growth
 	history      history
-	memberships  map[vsr.GroupID]membership.List // see membershipOf
 
 	cover       Coverage
 	trace       trace

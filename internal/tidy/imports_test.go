@@ -146,7 +146,7 @@ var table = map[string]row{
 		why: "it carries out what the allocator decides, and knows neither clients nor settings"},
 	"internal/cluster/recovery": {internal: own(". cluster/peer cluster/resize message/codec engine vsr/membership metadata/... replica shard storage/... api/topicname vsr"), external: []string{xxh3},
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
-	"internal/cluster/services":  {internal: own("backend sys/clock cluster/... engine vsr/membership metadata/..."), why: "the simulator runs it as the server does"},
+	"internal/cluster/services":  {internal: own("backend backup/... broker mirror tier sys/clock cluster/... engine vsr/membership metadata/..."), why: "it lists the services of a node, for the server and the simulator alike"},
 	"internal/cluster/formation": {why: "it decides from plain values, so that seeds reach every rule"},
 	"internal/cluster/peer": {internal: own("sys/atomicvalue sys/clock message/codec cluster/formation vsr/membership sys/socket vsr"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},

@@ -13,6 +13,7 @@ var layers = [][]string{
 	{"internal/cli"},
 	{"internal/node", "internal/sim"},
 	{"internal/protocol"},
+	{"internal/cluster/services"}, // It is the part of the assembly that node and sim share.
 	{"internal/broker"},
 	{"internal/backup"},
 	{"internal/cluster"},

@@ -14,13 +14,13 @@ import (
 // there are none.
 const handOverInterval = 50 * time.Millisecond
 
-// HandOver reports those finished revocations to the metadata primary, until ctx ends. If this node is the primary, the
-// metadata group finds them itself. revoking has the signals of engine.Options.Revoking.
-func (s *Services) HandOver(ctx context.Context, revoking <-chan struct{}, finished func() []metadata.Completion) {
-	for e := s.o.Engine; s.o.Clock.Wait(ctx, revoking, time.Time{}); {
+// handOver reports those finished revocations to the metadata primary, until ctx ends. If this node is the primary, the
+// metadata group finds them itself.
+func (s *Services) handOver(ctx context.Context) {
+	for e := s.o.Engine; s.o.Clock.Wait(ctx, s.o.Revoking, time.Time{}); {
 		for e.View().IsRevoking() && clock.Sleep(ctx, s.o.Clock, handOverInterval) {
 			if leader, known := e.MetadataLeader(); known && leader != s.o.Self {
-				s.complete(ctx, finished())
+				s.complete(ctx, s.o.Revoked())
 			}
 		}
 	}

@@ -1,16 +1,17 @@
 // Package services connects the engine of a node to the other nodes: the failure detector, the balancer, the router, remote
-// reads and reassignments. The server and the simulator both use it, so seeds test the wiring that ships.
+// reads and reassignments. It also lists the background jobs of a node, and the handlers for requests of its peers. The server
+// and the simulator both use it, so seeds test the wiring that ships.
 package services
 
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 	"time"
 
 	"galgo/internal/backend"
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/connectivity"
-	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/remote"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/cluster/router"
@@ -39,6 +40,10 @@ type Options struct {
 
 	LinkVersion func(membership.NodeID) uint16 // see router.Options
 
+	// Revoking has the signals of engine.Options.Revoking. Revoked returns the revocations that this node's members have finished.
+	Revoking <-chan struct{}
+	Revoked  func() []metadata.Completion
+
 	Timeout time.Duration // of elections
 	// Balancer and Resize need only their settings. New adds the connections to the other services.
 	Balancer balancer.Options
@@ -63,12 +68,14 @@ type Services struct {
 	Router  *router.Router
 	Resize  *resize.Service
 
-	o Options
+	o     Options
+	parts atomic.Pointer[Parts]
 }
 
-// New starts nothing. The caller runs Watch, HandOver and Resize.Run.
+// New starts nothing. The caller runs the jobs of Parts.
 func New(o Options) *Services {
 	s, e := &Services{o: o}, o.Engine
+	s.Attach(new(Parts))
 	s.Monitor = connectivity.New(connectivity.Options{
 		Self: o.Self, Nodes: e.Replicas().Nodes, Timeout: o.Timeout, Peers: o.Peers, Clock: o.Clock, Note: o.Note,
 		Local: cmp.Or[connectivity.Local](o.Taps.Replicas, e.Replicas()),
@@ -93,8 +100,8 @@ func New(o Options) *Services {
 	return s
 }
 
-// Watch runs the failure detector and the balancer until ctx ends.
-func (s *Services) Watch(ctx context.Context) {
+// watch runs the failure detector and the balancer until ctx ends.
+func (s *Services) watch(ctx context.Context) {
 	o := s.o.Balancer
 	o.Nodes, o.Local, o.Interval, o.Self, o.Draining = cmp.Or(o.Nodes, membership.NodesMax), s.o.Engine.Replicas(), s.Monitor.Interval(), s.o.Self, s.draining
 	b := balancer.New(o)
@@ -112,25 +119,6 @@ func (s *Services) draining() (nodes membership.NodeSet) {
 		}
 	}
 	return nodes
-}
-
-// HandleCall serves a request of another node. The router responds to subjects that nobody knows.
-func (s *Services) HandleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
-	switch subject {
-	case peer.SubjectProbe:
-		respond(s.Monitor.HandleProbe(from))
-	case peer.SubjectUsage:
-		s.Resize.HandleCall(respond)
-	case peer.SubjectList:
-		s.Resize.HandleList(request, respond)
-	case peer.SubjectElect:
-		s.Resize.HandleElect(request)
-		respond(nil)
-	case peer.SubjectReads:
-		s.Remote.HandleCall(from, request, respond)
-	default:
-		s.Router.HandleCall(from, subject, request, respond)
-	}
 }
 
 // LinkDown reports that the connection to a node broke.
