@@ -23,12 +23,9 @@ type Backend interface {
 	Feed() *feed.Snapshot
 	// Current reports whether View is up to date, as far as this node can know.
 	Current() bool
-	// Fresh calls done once View includes everything that any node had acknowledged before the
-	// call. ok is false after a timeout.
+	// Fresh calls done once View includes everything that any node had acknowledged or applied before the call. In a cluster
+	// that takes a round trip, which concurrent callers share. ok is false without a quorum, and after a timeout.
 	Fresh(done func(ok bool))
-	// FreshSchemas is Fresh for View.Registry alone, and cheap enough for each request. Unlike Fresh, it is not misled by a
-	// primary that has been replaced and does not know that yet.
-	FreshSchemas(done func(ok bool))
 	// Stats returns the statistics of a partition. ok is false if it is deleted, or so new that it is known to be empty.
 	// Those of a partition on other nodes are a copy, which may be Unknown.
 	Stats(group uint64) (_ partition.Snapshot, ok bool)

@@ -95,7 +95,7 @@ func (a *attempt) claimSeries(ctx context.Context) (err error) {
 	if err := a.copies.enter(ctx, a.series); err != nil {
 		return err
 	}
-	if _, err := checkOwners(ctx, a.series, a.records, a.log.freshView); err != nil {
+	if _, err := checkOwners(ctx, a.series, a.records, a.freshView); err != nil {
 		return err
 	}
 	if err := a.pins.sync(ctx, a.series); err != nil {

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -77,11 +76,15 @@ func (l metadataLog) propose(ctx context.Context, op metadata.BackupOp) error {
 	return err
 }
 
-// freshView commits an op without an effect, the progress of an attempt that does not exist, because a primary may have been
-// replaced without knowing it.
-func (l metadataLog) freshView(ctx context.Context) (*metadata.View, error) {
-	if err := l.propose(ctx, metadata.BackupOp{Step: metadata.BackupProgress}); !errors.Is(err, errReplaced) {
-		return nil, cmp.Or[error](err, ErrNoQuorum)
+// freshView implements the type of that name. It tries for as long as Propose does.
+func (o *Options) freshView(ctx context.Context) (*metadata.View, error) {
+	for deadline := o.Clock.Now().Add(proposeTimeout); o.Clock.Now().Before(deadline); {
+		if fresh, _ := clock.Await(ctx, o.Clock, deadline, o.Forwarder.Fresh); fresh {
+			return o.Forwarder.View(), nil
+		}
+		if !clock.Sleep(ctx, o.Clock, proposePause) {
+			return nil, context.Cause(ctx)
+		}
 	}
-	return l.View(), nil
+	return nil, ErrNoQuorum
 }

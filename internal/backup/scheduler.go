@@ -51,7 +51,7 @@ type Options struct {
 	Tier func() Tier // It may be nil. It is a function because the tier is made after the scheduler.
 
 	Metadata  Metadata
-	Forwarder Forwarder // for OwnSeries
+	Forwarder Forwarder // for OwnSeries and for fresh views
 	Holder    *Holder
 	Cluster   Cluster
 	Clock     clock.Clock
@@ -292,7 +292,7 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records
 		return
 	}
 	packs = packs || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
-	c := collector{s.o.Clock, series, records, s.log.freshView}
+	c := collector{s.o.Clock, series, records, s.o.freshView}
 	err := c.collect(ctx, packs)
 	if err == nil && packs && s.o.Metadata.View().Level() >= schema.Level5 && s.leads() {
 		err = c.collectUploads(ctx, s.o.Store)

@@ -170,10 +170,3 @@ func (g *signer) sign(ctx context.Context, series *archive.Series) error {
 func (g *signer) propose(ctx context.Context, op metadata.BackupOp) error {
 	return Propose(ctx, g.Clock, g.Forwarder, schema.OperationBackup, op.Encode())
 }
-
-func (g *signer) freshView(ctx context.Context) (*metadata.View, error) {
-	if ok, _ := clock.Await(ctx, g.Clock, g.Clock.Now().Add(proposeTimeout), g.Forwarder.Fresh); !ok {
-		return nil, ErrNoQuorum
-	}
-	return g.Forwarder.View(), nil
-}

@@ -33,7 +33,7 @@ func TestSignaturesDisturbNoAttempt(t *testing.T) {
 		n.restart()
 		n.mustOwn()
 	}
-	if _, err := checkOwners(t.Context(), n.series(), before, n.log.freshView); err != nil {
+	if _, err := checkOwners(t.Context(), n.series(), before, n.o.freshView); err != nil {
 		t.Error(err)
 	}
 	if r := n.View().Backups(); !r.Running || r.Requested || r.Last != 2 {

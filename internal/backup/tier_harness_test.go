@@ -216,5 +216,5 @@ func (n *tierNode) withGarbage() (partition.SegmentInfo, collector) {
 	n.mustBackUp(false)
 	dead := n.upload(1, 0)
 	n.upload(1, 1)
-	return dead, collector{hastyClock{}, n.series(), n.View().Backups(), n.log.freshView}
+	return dead, collector{hastyClock{}, n.series(), n.View().Backups(), n.o.freshView}
 }

@@ -38,7 +38,7 @@ func (s *Scheduler) Watch(ctx context.Context) {
 			}
 			series = opened
 		}
-		if _, err := checkOwners(ctx, series, records, s.log.freshView); errors.Is(err, errShared) && s.closeSeries(ctx, series) {
+		if _, err := checkOwners(ctx, series, records, s.o.freshView); errors.Is(err, errShared) && s.closeSeries(ctx, series) {
 			s.closed.Store(records.Series)
 			s.left.Store(&LeftSeries{s.o.Clock.Now(), err.Error()})
 			s.o.Log.Warn("the next backup starts a new series; give any copy of this cluster its own store.url", "store", s.o.Store.String(), "reason", err)

@@ -74,10 +74,10 @@ func (s *Scheduler) releaseLoans(ctx context.Context, records metadata.Backups) 
 	if err != nil {
 		return err
 	}
-	if _, err := checkOwners(ctx, series, records, s.log.freshView); err != nil {
+	if _, err := checkOwners(ctx, series, records, s.o.freshView); err != nil {
 		return err
 	}
-	view, err := s.log.freshView(ctx)
+	view, err := s.o.freshView(ctx)
 	if err != nil || !isUndone(view) || view.Backups().Running || view.Backups().Series != records.Series {
 		return err
 	}

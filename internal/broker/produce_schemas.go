@@ -92,7 +92,7 @@ func (c *Conn) findMismatch(ctx context.Context, s *Session, b *Batch) (*validat
 				c.Warn("a batch fails the schema validation of its topic", slog.String("topic", rules.Topic), slog.Any("reason", mismatch))
 			}
 			return mismatch, galgo.CodeSchemaMismatch
-		case !refreshRegistry(ctx, c): // Another node may just have given out the id. Only this connection waits.
+		case !c.Refresh(ctx): // Another node may just have given out the id. Only this connection waits.
 			return nil, galgo.CodeTransientNotAccepted
 		}
 	}

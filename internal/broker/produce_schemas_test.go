@@ -130,12 +130,12 @@ func TestSchemaValidationReadsWholeValues(t *testing.T) {
 
 func TestSchemaOfAnotherNodeIsAwaited(t *testing.T) {
 	r := newSchemaRig(t, "id")
-	r.node.OnFreshSchemas = func() {
-		r.node.OnFreshSchemas = nil
+	r.node.OnFresh = func() {
+		r.node.OnFresh = nil
 		r.register("s.t-value", subjects.Avro, orderSchema)
 	}
 	r.want("", "\x00\x00\x00\x00\x01")
-	r.node.OnFreshSchemas = func() { r.node.Stale.Store(true) }
+	r.node.OnFresh = func() { r.node.Stale.Store(true) }
 	if got := r.send(r.session, galgo.Balanced(), 0, "\x00\x00\x00\x00\x02").Code; got != galgo.CodeTransientNotAccepted {
 		t.Errorf("without fresh metadata: got %v, want a code for a retry", got)
 	}

@@ -24,13 +24,6 @@ type registryConn struct {
 	who *authn.Identity
 }
 
-func (c registryConn) Refresh(ctx context.Context) bool { return refreshRegistry(ctx, c.Conn) }
-
-// refreshRegistry waits for the schemas, and for the topics and rights that decide on their use.
-func refreshRegistry(ctx context.Context, c *Conn) bool {
-	return RefreshSchemas(ctx, c) && c.Refresh(ctx)
-}
-
 func (c registryConn) Propose(ctx context.Context, change subjects.Change) ([]byte, galgo.Code) {
 	return proposeAs(ctx, c.Conn, c.who, ChangeOf(schema.OperationAlterSubject, change))
 }

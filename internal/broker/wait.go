@@ -26,11 +26,6 @@ func (c *Conn) Refresh(ctx context.Context) bool {
 	return await.True(ctx, &c.waiter, c.broker.backend.Fresh)
 }
 
-// RefreshSchemas is Conn.Refresh for the schemas alone.
-func RefreshSchemas(ctx context.Context, c *Conn) bool {
-	return await.True(ctx, &c.waiter, c.broker.backend.FreshSchemas)
-}
-
 // Reach waits until this node has applied a metadata op that a client has seen, possibly at another node.
 func (c *Conn) Reach(ctx context.Context, op uint64) bool {
 	return c.broker.AppliedOp() >= op || c.Refresh(ctx) && c.broker.AppliedOp() >= op

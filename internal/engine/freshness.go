@@ -35,19 +35,19 @@ func (e *Engine) Current() bool {
 
 // Fresh implements backend.Backend for a single node, which has every acknowledged write. In a
 // cluster the router queries the primary instead.
-//
-// Followers may apply an op before a primary with a slow disk does. They then give the id of a new schema to whoever
-// registers it too, so that op counts as acknowledged once it is committed.
-func (e *Engine) Fresh(done func(ok bool)) {
-	if e.meta.LastSchemaOp() <= e.View().Op() {
-		done(e.Current())
-	} else if !e.metaLoop.Post(func() { e.meta.WhenCaughtUp(func(applied bool) { done(applied && e.Current()) }) }) {
-		done(false)
-	}
+func (e *Engine) Fresh(done func(ok bool)) { done(e.Current()) }
+
+// FollowedPrimary implements router.Local.
+func (e *Engine) FollowedPrimary() (node membership.NodeID, follows bool) {
+	return e.meta.FollowedPrimary()
 }
 
-// FreshSchemas implements backend.Backend for a single node.
-func (e *Engine) FreshSchemas(done func(ok bool)) { e.Fresh(done) }
+// CommitPoint implements router.Local.
+func (e *Engine) CommitPoint(done func(op uint64, leads bool)) {
+	if !e.metaLoop.Post(func() { done(e.meta.CommitPoint()) }) {
+		done(0, false)
+	}
+}
 
 // setLeader is called by the metadata group to report its primary, and whether the local metadata
 // may be read.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/broker"
 	"galgo/internal/broker/schemas"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -64,7 +63,7 @@ func (s *schemaClient) connect() {
 // refresh does what a send to /v1 does before it concludes that its topic has no schema.
 func (s *schemaClient) refresh(a *appConn) {
 	all := s.check.acknowledged
-	if len(all) == 0 || !oneIn(s.rng, 3) || !broker.RefreshSchemas(a.ctx, a.conn) {
+	if len(all) == 0 || !oneIn(s.rng, 3) || !a.conn.Refresh(a.ctx) {
 		return
 	}
 	want := all[len(all)-1]

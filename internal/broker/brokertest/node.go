@@ -50,10 +50,9 @@ type Node struct {
 	OnOffset   func(func(partition.OffsetReply)) bool
 	OnStats    func(group uint64) (f partition.Snapshot, ok, taken bool)
 
-	OnPolled       func(backend.PollRequest, bool) bool
-	OnFresh        func()
-	OnFreshSchemas func()
-	OnAwaitStats   func() bool
+	OnPolled     func(backend.PollRequest, bool) bool
+	OnFresh      func()
+	OnAwaitStats func() bool
 
 	Proposed []metadata.Request // all, in order
 	Polls    int                // calls of Polled
@@ -229,13 +228,6 @@ func (n *Node) Current() bool { return !n.Stale.Load() }
 func (n *Node) Fresh(done func(bool)) {
 	if n.OnFresh != nil {
 		n.OnFresh()
-	}
-	done(!n.Stale.Load())
-}
-
-func (n *Node) FreshSchemas(done func(bool)) {
-	if n.OnFreshSchemas != nil {
-		n.OnFreshSchemas()
 	}
 	done(!n.Stale.Load())
 }

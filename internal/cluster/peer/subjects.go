@@ -14,7 +14,7 @@ const (
 	SubjectReadBarrier    uint8 = 17
 	SubjectEndTransaction uint8 = 18 // needs feature level 3
 	SubjectQueue          uint8 = 19 // needs feature level 5
-	SubjectFreshSchemas   uint8 = 20 // from VersionSchemas on
+	SubjectFreshSchemas   uint8 = 20 // only 0.4.0 sends it; served as SubjectFresh
 	SubjectFollowed       uint8 = 21 // from VersionSchemas on
 	SubjectApplied        uint8 = 32 // responds once a given metadata op is applied
 

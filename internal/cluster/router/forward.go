@@ -40,9 +40,6 @@ func (req *request[T]) forward(to membership.NodeID, attempt uint64) {
 	f := &forwarded[T]{req: req, to: to}
 	head, body := req.encode(attempt)
 	cancel := req.router.peers.Call(to, req.channel, req.subject, head, body, func(response []byte, err error) {
-		if err == nil && len(response) == 0 && req.defaultResponse != nil {
-			response = req.defaultResponse(to)
-		}
 		if f.end() {
 			req.onResponse(response, err)
 		}

@@ -3,6 +3,7 @@ package router
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/metadata"
@@ -46,27 +47,28 @@ func TestFreshIsAsFarAsWhoDecides(t *testing.T) {
 // A node that does not apply in time what the leader had is not fresh.
 func TestFreshThatShowsTooLateIsNotFresh(t *testing.T) {
 	here := &fakeNode{leader: []int{1}, slow: true}
-	r, _ := twoNodes(here, &fakeNode{leader: []int{1}})
+	r, _ := twoNodes(here, &fakeNode{leader: []int{1}, view: viewWithRoot(t)})
 	if r.askFresh() {
 		t.Error("fresh without what the other node has")
 	}
 }
 
-// The leader of the metadata is fresh without asking. It is not when it has not heard from the
-// others for so long that another may lead by now.
+// The only voter is fresh without asking, unless its metadata is not current.
 func TestFreshOfWhoDecides(t *testing.T) {
-	here := &fakeNode{leader: []int{0}}
-	r, p := twoNodes(here, &fakeNode{})
-	if !r.askFresh() {
-		t.Error("not fresh")
-	}
-	here.stale = true
-	if r.askFresh() {
-		t.Error("fresh, and of the past")
-	}
-	if len(p.asked) > 0 {
-		t.Errorf("asked %v", p.asked)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		here := &fakeNode{leader: []int{0}}
+		r, p := twoNodes(here, &fakeNode{})
+		if !r.askFresh() {
+			t.Error("not fresh")
+		}
+		here.stale = true
+		if r.askFresh() {
+			t.Error("fresh, and of the past")
+		}
+		if len(p.asked) > 0 {
+			t.Errorf("asked %v", p.asked)
+		}
+	})
 }
 
 // slowDisk applies an op only after some timeouts.
@@ -81,7 +83,7 @@ func (d *slowDisk) Reached(_ uint64, done func(bool)) {
 }
 
 func TestFreshWaitsForASlowDisk(t *testing.T) {
-	r, p := twoNodes(&fakeNode{leader: []int{1}}, &fakeNode{leader: []int{1}})
+	r, p := twoNodes(&fakeNode{leader: []int{1}}, &fakeNode{leader: []int{1}, view: viewWithRoot(t)})
 	r.Local = &slowDisk{r.Local, 3}
 	if fresh := r.askFresh(); !fresh || len(p.asked) != 1 {
 		t.Errorf("fresh: %t, after asking %v", fresh, p.asked)

@@ -27,8 +27,8 @@ type request[T any] struct {
 	failure        func(galgo.Code) T         // Makes a response from an error code.
 	beforeResponse func(v T, respond func(T)) // Handles the response of another node before the client gets it.
 	done           func(T)
-	// defaultResponse, if set, replaces an empty response, such as that of a node that does not know the subject.
-	defaultResponse func(from membership.NodeID) []byte
+	// undecided, if set, reports whether this node has refused a request that it should try again, even as the primary.
+	undecided func(*T) bool
 	// An idempotent request is deduplicated by the log, so it is retried if its response is lost.
 	idempotent bool
 	// A direct request goes to the primary that the group's statistics name. Any other is first tried on this node, which is
@@ -81,6 +81,10 @@ func (req *request[T]) fail() {
 }
 
 func (req *request[T]) onLocalResponse(v T) {
+	if req.undecided != nil && req.undecided(&v) {
+		req.queue.finished(req, outcomeLost)
+		return
+	}
 	if req.refused(&v) {
 		req.queue.finished(req, outcomeRefusedHere)
 		return

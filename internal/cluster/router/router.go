@@ -51,8 +51,11 @@ const (
 // Local is what the router needs from the engine of this node.
 type Local interface {
 	backend.Backend
-	// MetadataLeader returns the primary of the metadata group.
-	MetadataLeader() (node membership.NodeID, known bool)
+	// FollowedPrimary returns the primary of the metadata group, if this node is sure to have voted for no later one.
+	FollowedPrimary() (node membership.NodeID, follows bool)
+	// CommitPoint calls done with the last metadata op that this node knows to be committed. leads is false unless it takes
+	// itself for the primary, and may serve reads.
+	CommitPoint(done func(op uint64, leads bool))
 	// Reached calls done when this node has applied a metadata op, or after a timeout.
 	Reached(op uint64, done func(there bool))
 	// Acknowledged records that a client has received the response to an op. Reads of the group then wait until
@@ -103,7 +106,8 @@ type Router struct {
 	attempts atomic.Uint64 // The number of the last attempt of any queue.
 	queues   [queueShards]queueShard
 	remote   remoteOrder
-	schemas  sharedBarrier
+
+	readIndexes sharedBarrier
 }
 
 // Options connect a router to its environment.
@@ -124,7 +128,7 @@ type Options struct {
 func New(local Local, o Options) *Router {
 	r := &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
 	r.voters, r.linkVersion = o.Voters, o.LinkVersion
-	r.schemas.clock, r.schemas.run = o.Clock, r.refreshSchemas
+	r.readIndexes.clock, r.readIndexes.run = o.Clock, r.requestReadIndex
 	return r
 }
 

@@ -45,7 +45,7 @@ func (n *fakeNode) Stats(uint64) (partition.Snapshot, bool) { return n.stats, tr
 
 func (n *fakeNode) Current() bool { return !n.stale }
 
-func (n *fakeNode) Fresh(done func(bool)) { done(n.Current()) }
+func (n *fakeNode) CommitPoint(done func(uint64, bool)) { done(n.View().Op(), n.Current()) }
 
 func (n *fakeNode) View() *metadata.View {
 	if n.view == nil {
@@ -103,7 +103,7 @@ func (n *fakeNode) Leader(_ uint64, done func(membership.NodeID, bool)) {
 	done(membership.NodeID(max(l, 0)), l >= 0)
 }
 
-func (n *fakeNode) MetadataLeader() (membership.NodeID, bool) {
+func (n *fakeNode) FollowedPrimary() (membership.NodeID, bool) {
 	return membership.NodeID(max(n.leader[0], 0)), n.leader[0] >= 0
 }
 
@@ -413,5 +413,6 @@ func TestKindsOfSendsTravel(t *testing.T) {
 func (*fakeNode) AnnounceCommit() {}
 
 func newRouter(local Local, self membership.NodeID, peers Peers) *Router {
-	return New(local, Options{Self: self, Peers: peers, Connectivity: new(fakeConnectivity), Clock: clock.System{}, Random: rand.Uint64})
+	voters := func() membership.NodeSet { return membership.SetOf(self) }
+	return New(local, Options{Self: self, Peers: peers, Connectivity: new(fakeConnectivity), Clock: clock.System{}, Random: rand.Uint64, Voters: voters})
 }

@@ -30,14 +30,11 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 		r.serveApplied(body, respond)
 		return
 	case peer.SubjectFollowed:
-		respond(r.encodePrimary())
+		respond(r.encodeFollowed())
 		return
-	case peer.SubjectFreshSchemas:
-		r.serveFreshSchemas(from, body, respond)
-		return
-	case peer.SubjectFresh:
-		if len(body) == 0 {
-			r.localFreshness(func(v freshness) {
+	case peer.SubjectFresh, peer.SubjectFreshSchemas:
+		if len(body) == 0 || subject == peer.SubjectFreshSchemas && len(body) == 1 {
+			r.readIndex(func(v freshness) {
 				r.AnnounceCommit()
 				respond(appendFreshness(nil, &v))
 			})

@@ -23,14 +23,7 @@ func BeginEncodedSend(r *Request) (EncodedSend, error) {
 }
 
 // AwaitSchemas waits until this node has every schema whose registration any node has acknowledged.
-func (e EncodedSend) AwaitSchemas() error {
-	return e.r.Refusal(e.r.Try(func() galgo.Code {
-		if !broker.RefreshSchemas(e.r.Context(), e.r.Conn) {
-			return galgo.CodeTransientNotAccepted
-		}
-		return galgo.CodeOK
-	}))
-}
+func (e EncodedSend) AwaitSchemas() error { return e.r.CatchUp() }
 
 // Earlier returns the encoding of an earlier try at this node.
 func (e EncodedSend) Earlier() (_ Encoding, exists bool) {

@@ -36,12 +36,32 @@ func (m *Shard) When(op vsr.Op, f func(applied bool)) {
 	m.readers.Add(op, f)
 }
 
-// WhenCaughtUp is When for the last op that is known to be committed.
-func (m *Shard) WhenCaughtUp(f func(applied bool)) { m.When(m.group.Core().CommitMax(), f) }
+// CommitPoint returns the last op that is known to be committed, and whether this replica is a primary that may serve reads.
+// The last applied op would not do for a fresh read, because followers can apply an op before a primary with a slow disk does.
+// For the same reason they can enter the next epoch first, whose members may replace this primary without its voters.
+func (m *Shard) CommitPoint() (op uint64, leads bool) {
+	core := m.group.Core()
+	epochIsOver := core.EndsEpoch() && core.CommitMax() >= core.Head()
+	leads = core.IsPrimary() && !epochIsOver && m.Readable() && !m.Revalidating()
+	return uint64(core.CommitMax()), leads
+}
 
-// LastSchemaOp returns the op of the last change of the schema registry that this node has proposed, or 0. It is safe for
-// concurrent use.
-func (m *Shard) LastSchemaOp() uint64 { return m.lastSchemaOp.Load() }
+// FollowedPrimary returns the primary that this replica can confirm for a fresh read. It is safe for concurrent use.
+func (m *Shard) FollowedPrimary() (node membership.NodeID, follows bool) {
+	followed := m.followed.Load()
+	return membership.NodeID(followed - 1), followed > 0
+}
+
+// publishFollowed leaves out a replica with a new disk, whether it is a member or a learner. It may hear a former primary, and
+// does not know that the old disk has voted for a later one.
+func (m *Shard) publishFollowed() {
+	core, followed := m.group.Core(), int32(0)
+	primary, known := m.Primary()
+	if known && core.Status() != vsr.StatusLearner && core.View().Doubt != vsr.DoubtAll {
+		followed = int32(primary) + 1
+	}
+	m.followed.Store(followed)
+}
 
 // Voters returns the members of this replica's epoch, which the metadata records only later. It is safe for concurrent use.
 func (m *Shard) Voters() membership.NodeSet { return m.voters.Load() }

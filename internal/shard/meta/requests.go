@@ -230,8 +230,6 @@ func (m *Shard) propose() {
 		})
 		if err != nil {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
-		} else if call.req.Operation == schema.OperationAlterSubject {
-			m.lastSchemaOp.Store(uint64(m.group.Core().Head()))
 		}
 	}
 }

@@ -119,9 +119,9 @@ type Shard struct {
 	handOversPending int // proposed and not yet committed
 	liveness         liveness
 	readers          replica.Readers
-	lastSchemaOp     atomic.Uint64
 	voters           atomicvalue.Of[membership.NodeSet]
-	unsound          atomic.Bool // see Sound
+	followed         atomic.Int32 // see FollowedPrimary: the node plus 1, or 0
+	unsound          atomic.Bool  // see Sound
 }
 
 // Turn does the work that has become due since the last turn. The event loop calls it after each
@@ -145,6 +145,7 @@ func (m *Shard) Turn() {
 	m.unsound.Store(!m.group.Verdict().Sound())
 	m.readers.RunApplied(m.group.Core().CommitMin())
 	m.voters.Store(m.group.Members().Set())
+	m.publishFollowed()
 	if m.cfg.OnPrimary != nil {
 		primary, known := m.Primary()
 		m.cfg.OnPrimary(primary, known, m.Readable())

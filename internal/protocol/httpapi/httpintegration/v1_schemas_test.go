@@ -190,9 +190,11 @@ func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
 		r.signIn()                                    // The cluster has got an id, which tokens must have.
 		for _, name := range []string{"s.t", "s.u"} { // The registry is unused, and then used.
 			path := "/v1/topics/" + name
-			r.node.OnFresh = func() { r.Error("a send to a topic without a schema waits for all of the metadata") }
+			refreshes := 0
+			r.node.OnFresh = func() { refreshes++ }
 			r.do("POST "+path+"/payloads", "1")
 			r.node.OnFresh = nil
+			equal(r.T, "fresh reads for a send to a topic without a schema", refreshes, 1)
 			r.node.Stale.Store(true)
 			refused := r.open("POST "+path+"/payloads", "2")
 			refused.Body.Close()
@@ -213,8 +215,8 @@ func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
 	inRig(t, false, func(r *rig) {
 		r.node.RaiseToLevel5()
 		r.signIn()
-		r.node.OnFreshSchemas = func() {
-			r.node.OnFreshSchemas = nil
+		r.node.OnFresh = func() {
+			r.node.OnFresh = nil
 			r.do("POST /v1/subjects/s.t-value/versions", `{"schema":"\"int\""}`)
 		}
 		r.do("POST /v1/topics/s.t/payloads", "3")
@@ -235,8 +237,8 @@ func TestARecreatedTopicWithALongNameIsEncodedByItsOwnSubject(t *testing.T) {
 			r.do("POST /v1/subjects/"+full+"-value/versions", `{"schema":"\"`+avroType+`\""}`)
 		}
 		create("int")
-		r.node.OnFreshSchemas = func() {
-			r.node.OnFreshSchemas = nil
+		r.node.OnFresh = func() {
+			r.node.OnFresh = nil
 			r.do("DELETE "+path, "")
 			create("long")
 		}
