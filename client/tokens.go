@@ -75,7 +75,8 @@ func ceilMicros(d time.Duration) uint64 {
 }
 
 // DeleteToken removes one of the logged-in user's access tokens. If no token has that name, the
-// error has CodeResourceNotFound.
+// error has CodeResourceNotFound. The tokens that it has made end too, so to replace a token,
+// delete it with a client that has logged in with the new one.
 func (c *Client) DeleteToken(ctx context.Context, name string) error {
 	call := describe("delete token", name)
 	if err := checkName(call, name); err != nil {

@@ -20,6 +20,7 @@ type sessionCredential struct {
 	tokenOp   uint64          // 0 without an access token
 	token     *metadata.Token // nil if it was gone when the connection joined the session
 	expiresAt uint64          // µs, of the token or certificate; 0: never
+	claimsID  string          // see authn.Identity
 	deletions atomic.Int32    // of the token by the session, which are in progress or have succeeded
 	swept     atomic.Bool     // the cleaner has removed the token, which the metadata remembers only for a while
 }
@@ -36,7 +37,9 @@ func newSessionCredential(view *metadata.View, user uint32, tokenOp, expiresAt u
 }
 
 func credentialOf(view *metadata.View, who *authn.Identity) *sessionCredential {
-	return newSessionCredential(view, who.Actor.User, who.TokenOp(), cmp.Or(who.ExpiresAt, who.CertifiedUntil))
+	c := newSessionCredential(view, who.Actor.User, who.TokenOp(), cmp.Or(who.ExpiresAt, who.CertifiedUntil))
+	c.claimsID = who.ClaimsID
+	return c
 }
 
 // currentToken returns the access token as a view has it, or nil.
@@ -105,10 +108,7 @@ func (s *Session) beginTokenDeletion(ctx context.Context, conn *Conn, change *Ch
 	switch change.Operation {
 	case schema.OperationDeleteToken:
 		if req, err := schema.DecodeDeleteTokenRequest(change.Body); err == nil {
-			d := metadata.TokenDeletion{Name: req.Name}
-			if own != nil && view.Level() >= schema.Level5 {
-				d.By = own.Op
-			}
+			d := metadata.TokenDeletion{Name: req.Name, By: conn.broker.heldToken(view, s, req.Name)}
 			name, change.Body = d.Name, d.Append(nil) // This also drops any By that a client has appended.
 		}
 	case schema.OperationDeleteUserToken:

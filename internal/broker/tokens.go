@@ -54,6 +54,9 @@ func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewTo
 	if a.Outcome != metadata.OutcomeReply || a.Operation != op || !bytes.Equal(a.Body, schema.AppendResultOK(ok[:0])) {
 		return a, ""
 	}
+	if stored.Origin.Maker == metadata.MadeByToken {
+		c.broker.authn.NoteToken(s.loginKey(), a.Op)
+	}
 	return a, token
 }
 

@@ -81,7 +81,7 @@ func (ut *userTable) withdrawTokens(u *User, matches func(*Token) bool) map[uint
 //	   8  by    from level 5, and only if it is not 0
 type TokenDeletion struct {
 	Name string
-	// By is the op that made the token with which the caller has signed in.
+	// By is the op that made a token which the caller is known to hold; see SuccessorOf.
 	By uint64
 }
 
@@ -109,8 +109,9 @@ func (v *View) admitTokenDeletion(d TokenDeletion) ([]byte, error) {
 	return canonical(d)
 }
 
-// SuccessorOf returns the token that takes the place of a deleted one, or nil. by is the op of the deleter's token.
-// So a program can replace its token: it makes a new one, and deletes the old one with either of the two.
+// SuccessorOf returns the token that takes the place of a deleted one, or nil. That is the one of the op by, if the deleted
+// one has made it, so a program can replace its token. Only 0.4.0 writes the op of the deleted token itself. That selects the
+// newest which it has made, even a thief's, and stays so that those logs replay alike.
 func (ut *userTable) SuccessorOf(u *User, old *Token, by uint64) *Token {
 	for _, t := range slices.Backward(ut.TokensByAge(u)) {
 		if t.Origin.Maker == MadeByToken && t.Origin.Parent == old.Hash && (by == old.Op || by == t.Op) {

@@ -46,7 +46,9 @@ type Identity struct {
 	ExpiresAt uint64
 	// CertifiedUntil is the same for a certificate. It ends no login, because clients keep their connections when they renew one.
 	CertifiedUntil uint64
-	credential     metadata.Credential
+	// ClaimsID is Claims.ID, if the request has the claims of a login with an access token.
+	ClaimsID   string
+	credential metadata.Credential
 }
 
 // TokenOp returns the op that made the access token of the login, or 0.
@@ -106,12 +108,14 @@ type Service struct {
 	throttle  *throttle
 	wrong     *wrongPasswords
 	witnesses *witnesses
+	made      *madeTokens
 }
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
 	marks := &witnesses{byUser: recent[schema.Actor, witness]{max: witnessesMax}}
-	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), marks}
+	made := &madeTokens{byLogin: recent[LoginKey, uint64]{max: tokenMakersMax}}
+	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), marks, made}
 }
 
 const limitPasswordHashes = "password_hashes"

@@ -56,6 +56,7 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	token, valid := view.TokenAt(u.ID, c.TokenOp)
 	if valid {
 		who = tokenIdentity(u, token)
+		who.ClaimsID = c.ID
 	} else {
 		who.ExpiresAt, valid = c.TokenExpiresAt, c.ID != "" && a.isMarked(ctx, c.tokenExemption())
 	}

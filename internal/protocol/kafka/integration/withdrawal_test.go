@@ -60,8 +60,11 @@ func withdrawals(c *securedCluster) []withdrawal {
 		{"own-token-deleted", func(_ string, all map[string]credential) {
 			c.do(all["password"], "DELETE /personal-access-tokens/of granted", "")
 		}, "granted>token", "granted>token"},
-		{"token-replaced", func(_ string, all map[string]credential) {
+		{"token-deletes-itself", func(_ string, all map[string]credential) {
 			c.do(all["granted"], "DELETE /personal-access-tokens/granted", "")
+		}, "granted", "granted"},
+		{"token-replaced", func(_ string, all map[string]credential) {
+			c.do(all["granted>token"], "DELETE /personal-access-tokens/granted", "")
 		}, "granted$ granted>login", "granted$ granted>login"},
 		{"logged-out", func(_ string, all map[string]credential) { c.do(all["password>login"], "DELETE /users/logout", "") }, "password>login", ""},
 		{"scram-deleted", func(user string, _ map[string]credential) {
