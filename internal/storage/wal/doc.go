@@ -47,7 +47,8 @@
 //
 // The log also cannot detect that its newest files were removed. The caller must compare the recovered
 // ops with its own checkpoint. Open refuses a gap between the last records and a spare, because it could
-// be such a loss, although a failed directory fsync can also cause it. It accepts a gap between spares.
+// be such a loss, although a failed directory fsync can also cause it, and names the spares whose removal
+// accepts that. It accepts a gap between spares.
 //
 // # After a crash
 //

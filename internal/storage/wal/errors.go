@@ -38,6 +38,8 @@ func Full(err error) bool { return errors.Is(err, disk.ErrNoSpace) && !errors.Is
 // Advice to the operator, for Error.Next.
 const (
 	nextRestore = "nothing was changed; restore the file from a copy, or rebuild this replica from its peers"
+	nextSpares  = "nothing was changed; only empty spare files follow. Restore the missing files from a copy, or rebuild this replica from its peers. " +
+		"If neither is possible, remove %s and start again: that loses only the records of the missing files, which had none if a start on a full disk has removed them"
 	nextForeign = "nothing was changed; put back the data directory that belongs to this node"
 	nextUpgrade = "nothing was changed; start the version of galgo that wrote it, or a later one"
 )

@@ -63,7 +63,7 @@ func Inspect(d disk.Disk, dir string, vault *cipher.Vault, visit func(Item) erro
 		return err
 	}
 	if len(left) > 0 && len(in.problems) > 0 {
-		in.problems = append([]error{in.l.gap(left[len(left)-1], kept[0])}, in.problems...)
+		in.problems = append([]error{names.gap(d, dir, left[len(left)-1], kept)}, in.problems...)
 	}
 	return errors.Join(in.problems...)
 }

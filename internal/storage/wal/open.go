@@ -68,7 +68,7 @@ func Open(d disk.Disk, dir string, o Options) (*Log, *Recovered, error) {
 	names.sequences, names.temps = kept, append(names.temps, l.fileNames(left)...)
 	if err := l.recover(names, rec); err != nil {
 		if _, refused := errors.AsType[*Error](err); refused && len(left) > 0 { // the missing files are needed after all
-			err = l.gap(left[len(left)-1], kept[0])
+			err = names.gap(d, dir, left[len(left)-1], kept)
 		}
 		l.heads.close()
 		for _, f := range append(l.files, l.spares...) {
@@ -235,11 +235,6 @@ func (l *Log) fileNames(sequences []uint64) (names []string) {
 		names = append(names, l.fileName(sequence, fileSuffix))
 	}
 	return names
-}
-
-// gap returns the error for the missing files between two others.
-func (l *Log) gap(before, after uint64) *Error {
-	return l.missing(before+1, after-1, fmt.Sprintf("file %d is there", after))
 }
 
 // openFiles opens every file and checks its size, its owner and its name.

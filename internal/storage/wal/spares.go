@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"galgo/internal/storage/disk"
 )
@@ -61,19 +62,37 @@ func (l *Log) spareSize(names *dirNames, sequence uint64) (int64, error) {
 // order, so the missing ones never had a record. A power loss brings a removed spare back if the sync of that removal has failed.
 func (names *dirNames) markLeftoverSpares(d disk.Disk, dir string) {
 	l := &Log{d: d, dir: dir}
-	mayHaveRecords := func(sequence uint64) bool {
-		size, _ := l.spareSize(names, sequence) // The gap then stays, and is judged as any other.
-		return size == 0
-	}
 	for len(names.sequences) > 0 {
 		before, after := splitAtGap(names.sequences)
 		if len(before) < 2 { // The first file is no spare, and may have been left while it was empty.
 			return
 		}
 		spares := names.sequences[len(before)-1:]
-		if len(names.heads) > 0 && slices.Max(names.heads) >= spares[0] || slices.ContainsFunc(spares, mayHaveRecords) {
+		if names.showRecords(l, spares[0], spares) {
 			return
 		}
 		names.sequences, names.temps = before, append(names.temps, l.fileNames(after)...)
 	}
+}
+
+// showRecords reports whether one of some files may have records, or a heads file shows that any from a sequence on has had some.
+func (names *dirNames) showRecords(l *Log, from uint64, files []uint64) bool {
+	mayHaveRecords := func(sequence uint64) bool {
+		size, _ := l.spareSize(names, sequence) // A file that cannot be read may have some.
+		return size == 0
+	}
+	return len(names.heads) > 0 && slices.Max(names.heads) >= from || slices.ContainsFunc(files, mayHaveRecords)
+}
+
+// gap returns the error for the missing files between one and some later ones.
+//
+// If only spares follow, the missing files may have been spares too. But they may as well have held the newest acknowledged
+// records, of which those spares are the only evidence. So the operator decides, and is told how.
+func (names *dirNames) gap(d disk.Disk, dir string, before uint64, after []uint64) *Error {
+	l := &Log{d: d, dir: dir}
+	err := l.missing(before+1, after[0]-1, fmt.Sprintf("file %d is there", after[0]))
+	if !names.showRecords(l, before+1, after) {
+		err.Next = fmt.Sprintf(nextSpares, strings.Join(l.fileNames(after), ", "))
+	}
+	return err
 }

@@ -2,6 +2,7 @@ package wal
 
 import (
 	"errors"
+	"strings"
 	"testing"
 
 	"galgo/internal/storage/disk/memdisk"
@@ -74,5 +75,41 @@ func TestHeadsShowALossBetweenSpares(t *testing.T) {
 	d.Put(l.fileName(3, headsSuffix), nil)
 	if _, rec, err := Open(d, testDir, l.o); !errors.Is(err, ErrMissing) {
 		t.Errorf("recovered %+v, %v; want %v", rec, err, ErrMissing)
+	}
+}
+
+func TestAGapBeforeSparesNamesTheWayOut(t *testing.T) {
+	for evidence, wantAdvice := range map[string]bool{"none": true, "heads": false, "records": false} {
+		d, p := memdisk.New(memdisk.Options{}), newPrepares()
+		l, _ := mustOpen(t, d)
+		must(t, l.Write([]Record{p.next(1, 10)}, true))
+		if evidence == "records" {
+			must(t, l.Leave(1))
+			must(t, l.Write([]Record{p.next(1, 10)}, true))
+			must(t, l.Leave(2))
+			must(t, l.Write([]Record{p.next(1, 10)}, true))
+		}
+		must(t, l.EnsureSpare(3))
+		d = d.Kill()
+		d.Delete(l.fileName(2, fileSuffix))
+		if evidence == "heads" {
+			d.Put(l.fileName(2, headsSuffix), nil)
+		}
+		spares := l.fileNames([]uint64{3, 4})
+		_, _, opened := Open(d, testDir, l.o)
+		for _, err := range []error{opened, Inspect(d, testDir, nil, func(Item) error { return nil })} {
+			if !errors.Is(err, ErrMissing) || strings.Contains(err.Error(), "remove "+strings.Join(spares, ", ")) != wantAdvice {
+				t.Fatalf("with the evidence %s: %v", evidence, err)
+			}
+		}
+		if !wantAdvice {
+			continue
+		}
+		for _, name := range spares {
+			d.Delete(name)
+		}
+		if _, rec := mustOpen(t, d); rec.Groups[0].Last != 1 {
+			t.Errorf("recovered %+v", rec.Groups)
+		}
 	}
 }
