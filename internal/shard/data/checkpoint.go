@@ -216,6 +216,9 @@ func (k *checkpointer) unsaved() bool {
 }
 
 func (k *checkpointer) syncGroup(g *dataGroup) bool {
+	if g.install.emptying > 0 {
+		return false
+	}
 	g.tier().Enabled = g.spec.Tiered
 	j := g.machine.BeginCheckpoint()
 	if j == nil {

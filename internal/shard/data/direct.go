@@ -187,7 +187,7 @@ func (p *directWriter) wantsOwnWrite(prepare *vsr.Prepare) bool {
 // batch goes through the WAL.
 func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWriteJob {
 	g := p.g
-	if g.install.active {
+	if g.install.ownsFiles() {
 		return nil
 	}
 	if !g.replica.Verdict().Sound() { // a wrong state may give a wrong position in the segment

@@ -3,7 +3,6 @@ package data
 import (
 	"errors"
 	"slices"
-	"sync"
 
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
@@ -32,7 +31,6 @@ type fetch struct {
 	offer       vsr.Offer
 	checkpoints int // that it has waited for; see fetcher.enqueueWhenSaved
 	ended       bool
-	ending      sync.Mutex // see unlessEnded
 
 	table    []byte // as far as it has arrived
 	ckpt     peerCheckpoint
@@ -208,6 +206,9 @@ func (f *fetch) plan() {
 	if full && g.saved.head.Op < g.head.Op { // Only the segments of a checkpoint are removed.
 		fr.ckpt.request()
 	}
+	if room.emptiesActive {
+		g.install.emptying++
+	}
 	g.stage(fr.env, func() (err error) {
 		if invalid = f.ckpt.Validate(); invalid != nil { // The event loop has only skimmed it.
 			return nil
@@ -233,6 +234,9 @@ func (f *fetch) plan() {
 		}
 		return errors.Join(err, fr.cfg.checkSpace(f.use, needed))
 	}, func(err error) {
+		if room.emptiesActive {
+			g.install.emptying--
+		}
 		room.apply(extend)
 		switch {
 		case f.ended:
@@ -242,17 +246,6 @@ func (f *fetch) plan() {
 			f.planned(t, err)
 		}
 	})
-}
-
-// unlessEnded runs a short step of a job that is safe only while the replica appends nothing. The end of the fetch waits for it,
-// even on the event loop, because the VSR core may end a fetch by itself and then append at once. Only a full disk has such a step.
-func (f *fetch) unlessEnded(step func() error) error {
-	f.ending.Lock()
-	defer f.ending.Unlock()
-	if f.ended {
-		return nil
-	}
-	return step()
 }
 
 func (f *fetch) planned(t *segment.Transfer, err error) {

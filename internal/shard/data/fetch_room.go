@@ -54,7 +54,7 @@ func (r *fetchRoom) remove() error {
 	want := r.f.ckpt.Without(r.leftOut)
 	n, err := segment.RemoveDropped(r.cfg, r.local, want)
 	if r.removed += n; err == nil && r.emptiesActive {
-		err = r.f.unlessEnded(func() error { return segment.EmptyDroppedActive(r.cfg, r.local, want) })
+		err = segment.EmptyDroppedActive(r.cfg, r.local, want)
 	}
 	return err
 }

@@ -263,9 +263,7 @@ func (fr *fetcher) sourceLost(source membership.NodeID) {
 
 // stop ends the work of a fetch, and leaves the VSR core waiting. What it has staged stays.
 func (fr *fetcher) stop(f *fetch) {
-	f.ending.Lock()
 	f.ended, f.g.catchUp.fetch = true, nil
-	f.ending.Unlock()
 	fr.running = slices.DeleteFunc(fr.running, func(o *fetch) bool { return o == f })
 	fr.buffered, fr.due = fr.buffered-f.buffered, true
 	if t := f.transfer; t != nil {

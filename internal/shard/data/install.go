@@ -32,9 +32,15 @@ type groupInstall struct {
 	// caught up.
 	leftovers bool
 	jobs      int // queued or running on the group's staging queue
+	// emptying counts the jobs that may empty the active segment. The VSR core can end their fetch and append at once, so
+	// the group changes no segment until they have returned. Its batches wait in the WAL and the tail.
+	emptying int
 	// transfer is that of the last fetch, until it is closed. A node that stops does not run the queued job that would close it.
 	transfer *segment.Transfer
 }
+
+// ownsFiles reports whether a transfer has the group's segment files to itself.
+func (i *groupInstall) ownsFiles() bool { return i.active || i.emptying > 0 }
 
 type installation struct {
 	offer  vsr.Offer

@@ -34,7 +34,7 @@ func (sw *segmentWriter) noteFailure(err error) { sw.diskFull = errors.Is(err, d
 // startDue starts the removal and the write that are due for a group. The removal comes first,
 // because it frees disk space and a busy group always has a write due.
 func (sw *segmentWriter) startDue(g *dataGroup, force bool) {
-	if g.gone || g.pause > 0 || g.install.active {
+	if g.gone || g.pause > 0 || g.install.ownsFiles() {
 		return
 	}
 	if j := g.machine.Store().NextRemove(); j != nil {
@@ -48,6 +48,9 @@ const unsyncedFactor = 2
 
 // write starts the next segment write of a group if one is due or forced.
 func (sw *segmentWriter) write(g *dataGroup, force bool) {
+	if g.install.emptying > 0 {
+		return
+	}
 	if g.replica.Verdict().NeedsReplacement() || !g.machine.Store().WriteDue(force) { // a wrong state may give wrong positions in the segment
 		return
 	}

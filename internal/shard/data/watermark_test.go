@@ -194,6 +194,45 @@ func TestFullReplicaEmptiesAPurgedSegmentForItsTransfer(t *testing.T) {
 	}
 }
 
+// The end of a fetch does not wait for its job, and the group goes on without its segments until that has returned.
+func TestNoSegmentIsWrittenWhileAFetchMayEmptyIt(t *testing.T) {
+	const large = 512 << 10
+	raw := memdisk.New(memdisk.Options{})
+	d, exec := newData(t, raw, func(c *Config) { c.TailsBytes = large })
+	d.Create(spec(1))
+	stored(t, d, exec, 1, 10)
+	if err := checkpointed(t, d, exec); err != nil {
+		t.Fatal(err)
+	}
+	g, before := d.groups.byID[1], bytesInSegments(raw)
+
+	// The job of the plan is kept from running. It will find enough space, and so remove nothing.
+	g.catchUp = new(catchUp)
+	f := &fetch{fr: d.fetcher, g: g, ckpt: peerCheckpoint{Checkpoint: new(partition.Checkpoint)}}
+	ample := d.fetcher.cfg.Space
+	d.fetcher.cfg.Space = spaceAtLevel(t, space.Full)
+	f.plan()
+	job := exec.jobs[len(exec.jobs)-1]
+	exec.jobs = exec.jobs[:len(exec.jobs)-1]
+	d.fetcher.stop(f)
+	d.fetcher.cfg.Space, g.catchUp = ample, nil
+
+	for range 2 {
+		stored(t, d, exec, 1, large)
+	}
+	saved := false
+	d.Checkpoint(func(err error) { saved = err == nil })
+	drive(d, exec)
+	if now := bytesInSegments(raw); now != before || saved {
+		t.Fatalf("during the job, the segments grow from %d to %d bytes; checkpointed: %t", before, now, saved)
+	}
+	job()
+	drive(d, exec)
+	if now := bytesInSegments(raw); now < before+2*large || !saved {
+		t.Errorf("after the job, the segments have %d bytes; checkpointed: %t", now, saved)
+	}
+}
+
 // If the primary is full too, compaction may be what frees all disks.
 func TestPassStopsOnlyIfTheQuorumIsFullerThanThePrimary(t *testing.T) {
 	for own, want := range map[space.Level]bool{space.Ample: false, space.Full: true} {
