@@ -5,7 +5,9 @@ CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= $(if $(filter aged,$(CHAOSMODE)),2,8)
 CHAOSMODE ?= fixed
 # The releases from which a cluster can be upgraded node by node.
-EARLIER ?= 752f789 6c9edd1
+EARLIER ?= 752f789 6c9edd1 918296be
+# The highest level of each. Another commit is taken to have the levels of this one.
+level_of = $(if $(filter 752f789%,$(1)),2)$(if $(filter 6c9edd1%,$(1)),4)$(if $(filter 918296b%,$(1)),5)
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
@@ -204,7 +206,7 @@ upgrade-from/%:
 	rm -rf bin/earlier/$* && mkdir -p bin/earlier/$*
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -x -C "$$source"; \
 		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/$*/galgo" ./cmd/galgo
-	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" TEST_EARLIER_LEVEL=$(if $(filter 752f789%,$*),2) \
+	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" TEST_EARLIER_LEVEL=$(call level_of,$*) \
 		$(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
 
 .PHONY: failover

@@ -17,8 +17,6 @@ var updateManifests = flag.Bool("update-manifests", false, "write dist/kubernete
 
 const (
 	chartDir       = "../dist/helm/galgo"
-	fixedSizeChart = "testdata/chart-752f789.tgz"
-	releasedChart  = "testdata/chart-6c9edd1.tgz"
 	plainManifests = "../dist/kubernetes/galgo.yaml"
 	manifestsHead  = "# Three nodes: the chart in dist/helm/galgo with its defaults. They need a Secret; see docs/operate/kubernetes.md.\n" +
 		"# Written by: go test ./test -run 'TestChart$' -update-manifests\n"
@@ -29,6 +27,9 @@ const (
 	addedValues = " --set serviceAccountName=backups,podLabels.team=shop,extraVolumes[0].name=ca,extraVolumes[0].configMap.name=store-ca" +
 		",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/run/galgo/ca"
 )
+
+// releasedCharts has the chart of each release, by its highest level. The first is of a fixed size.
+var releasedCharts = map[int]string{2: "testdata/chart-752f789.tgz", 4: "testdata/chart-6c9edd1.tgz", 5: "testdata/chart-918296be.tgz"}
 
 var chartVariants = []string{"", " --set nodes=1,http.enabled=false", securedValues + placedValues + ",founders=3" + addedValues}
 
@@ -100,7 +101,7 @@ func TestChartOnAnAPIServer(t *testing.T) {
 
 	const upgrade = "helm -n shop upgrade orders " + chartDir + " --reuse-values --set "
 	const template = "kubectl -n shop get statefulset orders-galgo -o jsonpath={.spec.template}"
-	k.run("helm -n shop install orders " + fixedSizeChart)
+	k.run("helm -n shop install orders " + releasedCharts[2])
 	k.refuses(upgrade+"nodes=5", "upgrade it with nodes=3")
 	k.run(upgrade + "nodes=3")
 	before := k.run(template)
@@ -121,10 +122,13 @@ func TestChartOnAnAPIServer(t *testing.T) {
 		}
 	}
 
-	k.run("helm -n shop install grown " + releasedChart)
-	k.run("helm -n shop upgrade grown " + releasedChart + " --set nodes=4 --no-hooks")
-	k.run("helm -n shop upgrade grown " + chartDir + " --reuse-values --timeout 10s") // A hook would time out.
-	if got := k.run("kubectl -n shop get configmap grown-galgo -o jsonpath={.data.nodes},{.data.founders},{.data.join}"); !strings.HasPrefix(got, "4,3,grown-galgo-0.") {
-		t.Errorf("nodes, founders and join are %s after the upgrade of a cluster that has grown", got)
+	for name, chart := range map[string]string{"grown4": releasedCharts[4], "grown5": releasedCharts[5]} {
+		k.run("helm -n shop install " + name + " " + chart)
+		k.run("helm -n shop upgrade " + name + " " + chart + " --set nodes=4 --no-hooks")
+		k.run("helm -n shop upgrade " + name + " " + chartDir + " --reuse-values --timeout 10s") // A hook would time out.
+		got := k.run("kubectl -n shop get configmap " + name + "-galgo -o jsonpath={.data.nodes},{.data.founders},{.data.join}")
+		if !strings.HasPrefix(got, "4,3,"+name+"-galgo-0.") {
+			t.Errorf("nodes, founders and join are %s after the upgrade of a cluster that has grown with %s", got, chart)
+		}
 	}
 }

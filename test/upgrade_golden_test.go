@@ -19,7 +19,8 @@ import (
 )
 
 // A golden is an archive in testdata with the data directories of a cluster, and from level 3 on with its backups. The
-// stream "saved" is in the checkpoints, and "logged" in the logs of the killed nodes. An archive is never written again.
+// stream "saved" is in the checkpoints, and "logged" in the logs of the killed nodes. From level 5 on, the store also has
+// cold messages, and the directory "source" is the server that the mirrors follow. An archive is never written again.
 type golden struct {
 	level int
 	name  string
@@ -29,9 +30,12 @@ type golden struct {
 var goldens = []golden{
 	{2, "single", 1}, {2, "cluster", 3}, // of commit 752f789
 	{3, "single", 1}, {3, "cluster", 3}, {4, "cluster", 3}, {4, "grown", 4}, // of commit 6c9edd1
+	{5, "single", 1}, {5, "cluster", 3}, // of commit 918296be
 }
 
 func (g golden) String() string { return fmt.Sprintf("level-%d/%s", g.level, g.name) }
+
+func (g golden) archiveIn(dir string) string { return filepath.Join(dir, g.String()+".tar.gz") }
 
 // grown reports whether the cluster began as a single node, which the others have joined.
 func (g golden) grown() bool { return g.name == "grown" }
@@ -46,18 +50,45 @@ func (g golden) serversIn(t *testing.T, root string) *release {
 	}
 	for i, s := range r.fleet {
 		s.dir = filepath.Join(root, fmt.Sprint("n", i))
-		if g.level >= 3 {
+		if g.level >= 5 { // The cold tier needs a schedule.
+			s.env = append(s.env, storeIn(root).scheduled(forLevel3...)...)
+		} else if g.level >= 3 {
 			s.env = append(s.env, storeIn(root).onRequest(forLevel3...)...)
 		}
 	}
+	if g.level >= 5 {
+		r.source = g.sourceIn(t, root)
+	}
+	return r
+}
+
+// sourceIn has a fixed port, because a mirror keeps the address of its source.
+func (g golden) sourceIn(t *testing.T, root string) *release {
+	lock := sourceLockPort + 2*g.nodes
+	holdPort(t, lock)
+	r := newRelease(t, 1)
+	s := r.fleet[0]
+	r.kafka[0] = freeport.Loopback(lock + 1)
+	s.dir, s.env = filepath.Join(root, "source"), append(s.env, "IGGY_KAFKA_ADDRESS="+r.kafka[0])
 	return r
 }
 
 func storeIn(root string) testStore { return testStore{url: "file://" + filepath.Join(root, "store")} }
 
-// The metadata of a grown cluster has the addresses of its nodes, so their ports are fixed: they follow this one, below
-// those of package freeport. Listening on it keeps other runs on this machine from using them at the same time.
-const grownLockPort = 10170
+// The metadata has the addresses of a grown cluster's nodes and of a mirror's source, so their ports are fixed: they follow
+// these, below those of package freeport.
+const grownLockPort, sourceLockPort = 10170, 10190
+
+// holdPort listens until the test ends, which keeps other runs on this machine from using the ports after that one.
+func holdPort(t *testing.T, port int) {
+	until(t, fmt.Sprintf("port %d is free", port), func() bool {
+		lock, err := net.Listen("tcp", freeport.Loopback(port))
+		if err == nil {
+			t.Cleanup(func() { lock.Close() })
+		}
+		return err == nil
+	})
+}
 
 func grownAddresses(node int) (peer, tcp, kafka string) {
 	port := grownLockPort + 3*node
@@ -65,13 +96,7 @@ func grownAddresses(node int) (peer, tcp, kafka string) {
 }
 
 func newGrownRelease(t *testing.T, size int) *release {
-	until(t, fmt.Sprintf("port %d is free", grownLockPort), func() bool {
-		lock, err := net.Listen("tcp", freeport.Loopback(grownLockPort))
-		if err == nil {
-			t.Cleanup(func() { lock.Close() })
-		}
-		return err == nil
-	})
+	holdPort(t, grownLockPort)
 	c := newElastic(t, size)
 	r := &release{t: t, fleet: c.nodes, kafka: make([]string, size)}
 	for i, s := range c.nodes {
@@ -85,11 +110,7 @@ func newGrownRelease(t *testing.T, size int) *release {
 func (g golden) wantFilled(r *release, earlierChecks int) {
 	r.t.Helper()
 	for _, stream := range []string{"saved", "logged"} {
-		if g.level >= 3 {
-			r.useLevel3(stream, earlierChecks)
-		} else {
-			r.wantFilled(stream)
-		}
+		r.useLevel(g.level, stream, earlierChecks)
 	}
 }
 
@@ -99,13 +120,20 @@ func TestDataOfEachLevel(t *testing.T) {
 	for _, g := range goldens {
 		t.Run(g.String(), func(t *testing.T) {
 			t.Parallel()
-			root := unpack(t, fmt.Sprintf("testdata/%s.tar.gz", g))
+			root := unpack(t, g.archiveIn("testdata"))
 			g.wantRestored(t, root, 0)
 			r := g.serversIn(t, root)
+			if r.source != nil {
+				r.source.start()
+			}
 			const starts = 2 // The second replays the raise, and what this release has written.
 			for start := range starts {
 				r.start()
 				r.awaitLevel(max(g.level, levelMax), "saved")
+				if g.level >= 5 {
+					r.awaitCold("saved")
+					r.awaitCold("logged")
+				}
 				g.wantFilled(r, start)
 				if g.level >= 3 {
 					want, err := os.ReadFile(filepath.Join(root, layoutFile))
@@ -122,6 +150,21 @@ func TestDataOfEachLevel(t *testing.T) {
 	}
 }
 
+// A cluster that has the store as its own takes over the cold messages where they are.
+func TestColdDataOfABackupIsAdopted(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	g := golden{5, "cluster", 3}
+	store, r := storeIn(unpack(t, g.archiveIn("testdata"))), newRelease(t, 1)
+	r.fleet[0].env = append(r.fleet[0].env, store.scheduled(forLevel3...)...)
+	r.start()
+	verifyAndRestore(t, r.dial(0), store.url)
+	r.awaitCold("saved")
+	r.awaitCold("logged")
+	g.wantFilled(r, 0)
+	r.killAndVerify(t)
+}
+
 // layoutFile has the layout, as the release that wrote the archive has shown it.
 const layoutFile = "layout.txt"
 
@@ -134,7 +177,7 @@ func (r *release) layout(level int) string {
 	r.check(err)
 	replicas := cluster.Topics["saved.ledger"].Partitions[0].Replicas
 	text := fmt.Sprintln("cluster", cluster.Cluster, "replicas", slices.Sorted(slices.Values(replicas)))
-	if level < 4 {
+	if level < 4 || len(r.fleet) == 1 {
 		return text
 	}
 	list, err := c.Admin().Nodes(ctx)
@@ -167,24 +210,29 @@ func (g golden) wantRestored(t *testing.T, root string, earlierChecks int) {
 	r.killAndVerify(t)
 }
 
-// TestWriteDataOfTheEarlierRelease writes the archives of that release's levels into the directory TEST_WRITE_DATA.
+// TestWriteDataOfTheEarlierRelease writes the archives of that release's levels into the directory TEST_WRITE_DATA:
+//
+//	TEST_WRITE_DATA=testdata TEST_EARLIER_RELEASE=$PWD/bin/earlier/918296be/galgo TEST_EARLIER_LEVEL=5 go test ./test -run WriteData
+//
+// It leaves out the store's record of where the directories were. With that, unpacked nodes would take themselves for a
+// copy, and begin another series.
 func TestWriteDataOfTheEarlierRelease(t *testing.T) {
 	target := os.Getenv("TEST_WRITE_DATA")
 	if target == "" || earlierRelease == "" {
 		t.Skip("needs TEST_WRITE_DATA and TEST_EARLIER_RELEASE")
 	}
 	for _, g := range goldens {
-		if earlierKnowsLevels != (g.level >= 3) {
+		if g.level != earlierLevel && (g.level != 3 || earlierLevel != 4) { // Levels 3 and 4 came with one release.
 			continue
 		}
 		t.Run(g.String(), func(t *testing.T) {
-			root, archive := t.TempDir(), filepath.Join(target, g.String()+".tar.gz")
+			root, archive := t.TempDir(), g.archiveIn(target)
 			if _, err := os.Stat(archive); err == nil {
 				t.Skipf("%s exists", archive)
 			}
 			g.write(g.serversIn(t, root), root)
 			check(t, os.MkdirAll(filepath.Dir(archive), 0o755))
-			pack := exec.Command("tar", "-czf", archive, "--owner=0", "--group=0", "--exclude=runtime", "--exclude=reserve", "-C", root, ".")
+			pack := exec.Command("tar", "-czf", archive, "--owner=0", "--group=0", "--exclude=runtime", "--exclude=reserve", "--exclude=places", "-C", root, ".")
 			if out, err := pack.CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
@@ -193,12 +241,16 @@ func TestWriteDataOfTheEarlierRelease(t *testing.T) {
 }
 
 func (g golden) write(r *release, root string) {
-	fill := r.fill
-	if g.level >= 3 {
-		fill = func(stream string) {
-			r.fillLevel3(stream)
+	fill := func(stream string) {
+		r.fillLevel(g.level, stream)
+		if g.level >= 3 {
 			r.backUp()
 		}
+	}
+	if r.source != nil {
+		r.source.fleet[0].binary = earlierRelease
+		r.source.start()
+		defer r.source.fleet[0].stop()
 	}
 	for _, s := range r.fleet {
 		s.binary = earlierRelease
@@ -208,12 +260,12 @@ func (g golden) write(r *release, root string) {
 		r.fleet, r.kafka = all[:1], addresses[:1]
 	}
 	r.start()
-	if g.level >= 3 {
+	if g.level == 3 || g.level == 4 {
 		r.eventually(0, "cluster status", "level 3 of")
 	}
 	fill("saved")
 	if g.grown() {
-		r.eventually(0, "cluster upgrade", "level 4")
+		r.raiseToLevel4()
 		admin := r.dial(0)
 		list, err := admin.Admin().Nodes(r.t.Context())
 		r.check(err)
@@ -230,8 +282,8 @@ func (g golden) write(r *release, root string) {
 	if g.grown() { // These ops are in the logs.
 		r.eventually(0, "partition move saved.ledger 0 n3 n2 n1", "")
 		until(r.t, "the partition has moved", func() bool { return strings.Contains(r.layout(g.level), "[1 2 3]") })
-	} else if g.level >= 4 {
-		r.eventually(0, "cluster upgrade", "level 4")
+	} else if g.level == 4 {
+		r.raiseToLevel4()
 	}
 	fill("logged")
 	if g.level >= 3 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -30,14 +31,20 @@ const heldAtLevel2 = "IGGY_CLUSTER_LEVEL_MAX=2"
 
 const levelMax = int(schema.LevelMax)
 
-// earlierKnowsLevels is set if the earlier release has level 3 or more. Without one, this release stands in for it.
-var earlierKnowsLevels = os.Getenv("TEST_EARLIER_LEVEL") != "2"
+// earlierLevel is the highest level of the earlier release. Without one, this release stands in for it.
+var earlierLevel = func() int {
+	level, _ := strconv.Atoi(os.Getenv("TEST_EARLIER_LEVEL"))
+	return cmp.Or(level, int(schema.LevelKnown))
+}()
+
+var earlierKnowsLevels = earlierLevel >= 3
 
 // release is a cluster, or a single server, with Kafka's protocol and small files.
 type release struct {
 	fleet
-	t     *testing.T
-	kafka []string
+	t      *testing.T
+	kafka  []string
+	source *release // of its mirrors, from level 5 on
 }
 
 func newRelease(t *testing.T, size int) *release {
@@ -186,6 +193,31 @@ func (r *release) awaitLevel(level int, user string) {
 	}
 }
 
+// fillLevel stores one of each thing that a level has, in a stream of this name.
+func (r *release) fillLevel(level int, name string) {
+	switch {
+	case level >= 5:
+		r.fillLevel5(name)
+	case level >= 3:
+		r.fillLevel3(name)
+	default:
+		r.fill(name)
+	}
+}
+
+// useLevel checks what fillLevel has stored, and what so many earlier checks have added.
+func (r *release) useLevel(level int, name string, earlierChecks int) {
+	r.t.Helper()
+	switch {
+	case level >= 5:
+		r.useLevel5(name, earlierChecks)
+	case level >= 3:
+		r.useLevel3(name, earlierChecks)
+	default:
+		r.wantFilled(name)
+	}
+}
+
 // roll restarts one node after another under load. It calls change while a node is down, and after when the cluster is
 // well again.
 func (r *release) roll(l *load, change, after func(node int)) {
@@ -268,25 +300,21 @@ func TestRollingUpgradeWithinALevel(t *testing.T) {
 		t.Skip("the earlier release has only level 2")
 	}
 	t.Parallel()
-	for _, level := range []int{3, 4} {
+	for level := 3; level <= earlierLevel; level++ {
 		t.Run(fmt.Sprint(level), func(t *testing.T) {
 			t.Parallel()
 			r := newRelease(t, 3)
 			for _, s := range r.fleet {
 				s.binary, s.env = earlierRelease, append(s.env, forLevel3...)
 			}
-			r.start()
-			r.eventually(0, "cluster status", "level 3 of")
-			if level == 4 {
-				r.eventually(0, "cluster upgrade", "level 4")
-			}
-			r.fillLevel3("before")
+			r.startAtLevel(level)
+			r.fillLevel(level, "before")
 			createTopic(t, r.dial(0), 2)
 			load := r.producers(t)
-			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(i int) { r.fillLevel3(fmt.Sprint("mixed", i)) })
-			r.useLevel3("before", 0)
-			r.roll(load, func(i int) { r.fleet[i].binary = earlierRelease }, func(i int) { r.useLevel3(fmt.Sprint("mixed", i), 0) })
-			r.useLevel3("before", 1)
+			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(i int) { r.fillLevel(level, fmt.Sprint("mixed", i)) })
+			r.useLevel(level, "before", 0)
+			r.roll(load, func(i int) { r.fleet[i].binary = earlierRelease }, func(i int) { r.useLevel(level, fmt.Sprint("mixed", i), 0) })
+			r.useLevel(level, "before", 1)
 			r.awaitLevel(level, "before")
 			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(int) {})
 			r.eventually(0, upgradeToNewest, newestLevel)
@@ -295,6 +323,37 @@ func TestRollingUpgradeWithinALevel(t *testing.T) {
 			r.killAndVerify(t)
 		})
 	}
+}
+
+// startAtLevel starts a new cluster of the earlier release, with what fillLevel needs.
+func (r *release) startAtLevel(level int) {
+	switch {
+	case level >= 5:
+		r.source = newRelease(r.t, 1)
+		r.source.start()
+		store := directoryStore(r.t)
+		for _, s := range r.fleet {
+			s.env = append(s.env, store.scheduled()...)
+		}
+		r.start()
+	case earlierLevel >= 5: // It would begin at its highest level.
+		r.startWithFixedMembers()
+	default:
+		r.start()
+	}
+	if level < 5 {
+		r.eventually(0, "cluster status", "level 3 of")
+	}
+	if level == 4 {
+		r.raiseToLevel4()
+	}
+}
+
+// raiseToLevel4 makes the call that all releases with that level understand.
+func (r *release) raiseToLevel4() {
+	c := r.dial(0)
+	until(r.t, "the level is raised", func() bool { return c.Admin().UpgradeCluster(r.t.Context()) == nil })
+	r.eventually(0, "cluster status", "level 4 of")
 }
 
 // The earlier release opens a directory whose number of shards this one has changed, with ops in the logs and in checkpoints.

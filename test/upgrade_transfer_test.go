@@ -54,8 +54,13 @@ func TestTransferBetweenReleases(t *testing.T) {
 				t.Helper()
 				at := node.dial()
 				for partition := range uint32(2) {
+					// A node may read what it lacks from the others, but one poll then returns at most 4 MiB, which is not all.
 					until(t, "the node has all messages", func() bool {
-						return count(t, at, galgo.NamedID("orders"), galgo.NamedID("missed"), partition) == len(sent["missed/0"])
+						polled, err := at.Poll(t.Context(), client.PollRequest{
+							Consumer: galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NumericID(1)}, Stream: galgo.NamedID("orders"), Topic: galgo.NamedID("missed"),
+							Partition: partition, Strategy: galgo.FromFirst(), Count: 100,
+						})
+						return err == nil && polled.Len() == len(sent["missed/0"])
 					})
 				}
 				sameMessages(t, at, sent)
