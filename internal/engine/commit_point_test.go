@@ -62,6 +62,7 @@ func TestASlowPrimaryDoesNotLeadAnEpochThatItsFollowersHaveLeft(t *testing.T) {
 		}
 	}
 	primary.diskHung = true
+	c.lost = func(m vsr.Message) bool { return m.Epoch > 0 } // Nobody tells the primary.
 	c.until("a follower enters the next epoch", func() bool {
 		primary.work(0, sched.QueueTransfer) // The hash of its state shows that the follower is ready.
 		return follower.engine.meta.Voters().Len() == 1

@@ -198,7 +198,7 @@ func TestFullReplicaEmptiesAPurgedSegmentForItsTransfer(t *testing.T) {
 func TestNoSegmentIsWrittenWhileAFetchMayEmptyIt(t *testing.T) {
 	const large = 512 << 10
 	raw := memdisk.New(memdisk.Options{})
-	d, exec := newData(t, raw, func(c *Config) { c.TailsBytes = large })
+	d, exec := newData(t, raw, func(c *Config) { c.TailsBytes, c.DirectFrom = large, large })
 	d.Create(spec(1))
 	stored(t, d, exec, 1, 10)
 	if err := checkpointed(t, d, exec); err != nil {
