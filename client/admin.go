@@ -140,7 +140,7 @@ func (a Admin) TopicID(ctx context.Context, stream, topic galgo.Identifier) (str
 
 var adminRefusals = map[galgo.Code]string{
 	galgo.CodeInvalidCommand:            "the server is too old for this request: upgrade it",
-	galgo.CodeFeatureUnavailable:        "this needs a cluster at level 3; galgo cluster status shows what holds the level back",
+	galgo.CodeFeatureUnavailable:        schema.ManagedCredentials.For("this").Refusal(),
 	galgo.CodeCannotModifyRootUser:      "only root may manage the password and the tokens of root",
 	galgo.CodeConsumerGroupNameNotFound: "there is no such consumer group, or the user lacks the permission read_topic on its topics",
 }

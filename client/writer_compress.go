@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -25,7 +26,7 @@ func (w *Writer) checkCompression(ctx context.Context) error {
 		return err
 	}
 	if abilities&wire.AbilityCompressedSends == 0 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "compressed batches need galgo at feature level 5: upgrade the cluster, or leave out Compression")
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s, or leave out Compression", schema.CompressedSends.Refusal())
 	}
 	w.mayCompress.Store(true)
 	return nil

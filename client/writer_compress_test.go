@@ -16,7 +16,7 @@ func TestCompressionIsRefusedForAnOlderServer(t *testing.T) {
 			hasPartitions(s, 1)
 			s.Script(wire.CommandGetAbilities, answer)
 			w := NewWriter(c, WriterConfig{Topic: "orders.events", Compression: compress.Zstd})
-			if err := w.Write(t.Context(), valued("a")); err == nil || !strings.Contains(err.Error(), "feature level 5") || OutcomeOf(err) != NotApplied {
+			if err := w.Write(t.Context(), valued("a")); err == nil || !strings.Contains(err.Error(), "level 5; run galgo cluster upgrade") || OutcomeOf(err) != NotApplied {
 				t.Errorf("got %v", err)
 			}
 			noError(t, w.Close(t.Context()))

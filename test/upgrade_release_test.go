@@ -29,7 +29,7 @@ var earlierRelease = os.Getenv("TEST_EARLIER_RELEASE")
 // The release of level 2 does not know this setting, and ignores it only with this prefix.
 const heldAtLevel2 = "IGGY_CLUSTER_LEVEL_MAX=2"
 
-const levelMax = int(schema.LevelMax)
+const levelMax = int(schema.LevelAutomatic)
 
 // earlierLevel is the highest level of the earlier release. Without one, this release stands in for it.
 var earlierLevel = func() int {

@@ -47,7 +47,7 @@ func (r Membership) ReplicaMap(view *metadata.View) ReplicaMap {
 
 // Of returns the replicas of a group. Those of group 0 are the voters of the metadata. A deleted partition may have none.
 func (m ReplicaMap) Of(group uint64) ReplicaSet {
-	if m.view.Level() < schema.Level4 {
+	if !m.view.Level().Has(schema.Membership) {
 		all := membership.All(m.founders)
 		return ReplicaSet{Nodes: all.PreferredFirst(vsr.GroupID(group)), InSync: all.Set().Intersect(m.keepUp)}
 	}

@@ -32,7 +32,7 @@ func (a *attempt) createSeries(ctx context.Context, id archive.SeriesID) error {
 // findColdData returns an error if the cluster may refer to uploads, and the store has none of their series.
 func (a *attempt) findColdData(ctx context.Context) error {
 	view := a.Metadata.View()
-	if view.Level() < schema.Level5 || a.records.Last == 1 { // An upload needs an earlier attempt, even an adopted one.
+	if !view.Level().Has(schema.ColdTier) || a.records.Last == 1 { // An upload needs an earlier attempt, even an adopted one.
 		return nil
 	}
 	s, err := a.cutter.current(ctx, view)

@@ -33,7 +33,7 @@ func (s *Scheduler) OwnSeries(ctx context.Context) (archive.SeriesID, error) {
 func (s *Scheduler) Announce(ctx context.Context, hasUploads func() bool) {
 	var pause clock.Backoff
 	for clock.Sleep(ctx, s.o.Clock, pause.Next(pollInterval, retryInterval)) {
-		if s.o.Metadata.View().Level() >= schema.Level5 && hasUploads() {
+		if s.o.Metadata.View().Level().Has(schema.ColdTier) && hasUploads() {
 			_, _ = s.OwnSeries(ctx) // The backups report a store that fails.
 		}
 	}
@@ -91,8 +91,8 @@ func (g *signer) ownSeries(ctx context.Context) (archive.SeriesID, error) {
 func (g *signer) awaitSeries(ctx context.Context) (metadata.Backups, error) {
 	view := g.Metadata.View()
 	records := view.Backups()
-	if view.Level() < schema.Level5 {
-		return records, fmt.Errorf("uploads need feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level5, view.Level())
+	if !view.Level().Has(schema.ColdTier) {
+		return records, errors.New(schema.ColdTier.Refusal())
 	}
 	if !records.Created && g.Clock.Now().Sub(g.requestedAt).Abs() >= retryInterval {
 		if !records.Requested && !records.Running {

@@ -54,7 +54,7 @@ func refuseEmpty(cut *metadata.View) error {
 // the write of a loan may arrive late.
 func (s *Scheduler) releaseUndone(ctx context.Context) {
 	view, now := s.o.Metadata.View(), s.o.Clock.Now()
-	if !isUndone(view) || view.Level() < schema.Level5 || !view.Backups().Created || !s.leads() || now.Sub(s.released).Abs() < retryInterval {
+	if !isUndone(view) || !view.Level().Has(schema.ColdTier) || !view.Backups().Created || !s.leads() || now.Sub(s.released).Abs() < retryInterval {
 		return
 	}
 	s.released = now

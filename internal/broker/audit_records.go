@@ -46,7 +46,7 @@ func (q *Query) AuditRecords(r adminapi.AuditRequest) (adminapi.AuditPage, galgo
 	since, gaps := q.view.AuditCoverage()
 	page := adminapi.AuditPage{
 		Records: []adminapi.AuditRecord{}, Next: next, Nodes: nodes,
-		AuditCoverage: adminapi.AuditCoverage{Replicated: q.view.Level() >= schema.Level5, CompleteSince: adminapi.TimeOf(cmp.Or(since, all.AuditSince)), Gaps: []adminapi.AuditGap{}},
+		AuditCoverage: adminapi.AuditCoverage{Replicated: q.view.Level().Has(schema.ReplicatedAudit), CompleteSince: adminapi.TimeOf(cmp.Or(since, all.AuditSince)), Gaps: []adminapi.AuditGap{}},
 	}
 	for _, row := range rows {
 		if row.passes(&r) { // A node of an earlier release ignores the filter.

@@ -126,7 +126,7 @@ func (b *Broker) Groups() *groups.Service { return b.groups }
 func (b *Broker) Transactions() *transactions.Service { return b.transactions }
 
 // HasTransactions reports whether the feature level of the cluster allows transactions.
-func (b *Broker) HasTransactions() bool { return b.backend.View().Level() >= schema.Level3 }
+func (b *Broker) HasTransactions() bool { return b.backend.View().Level().Has(schema.Transactions) }
 
 func (b *Broker) random() uint64 {
 	var n [8]byte

@@ -18,7 +18,7 @@ func TestLevels(t *testing.T) {
 		"a node is down, and raised":  {backend.Levels{Recorded: 3, Lowest: 2, Unknown: true}, 3, 3},
 		"raised, with old handshakes": {backend.Levels{Recorded: 3, Lowest: 1}, 3, 3},
 	} {
-		for level := schema.Level1; level <= schema.LevelMax; level++ {
+		for level := schema.Level1; level <= schema.LevelAutomatic; level++ {
 			if test.Supports(level) != (level <= test.supported) || test.Confirms(level) != (level <= test.confirmed) {
 				t.Errorf("%s: level %d is supported: %v, confirmed: %v", name, level, test.Supports(level), test.Confirms(level))
 			}

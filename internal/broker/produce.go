@@ -119,7 +119,7 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 // The config compression.type overrides the producer, and the option compression_algorithm applies to uncompressed batches.
 func StoredCodec(view *metadata.View, t *metadata.Topic, produced compression.Codec) compression.Codec {
 	switch configured, set := compression.Named(t.Options.Configs.Get(schema.ConfigCompression)); {
-	case view.Level() < schema.Level3:
+	case !view.Level().Has(schema.CompressedBatches):
 		return compression.None
 	case set:
 		return configured
@@ -168,7 +168,7 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	}
 	client := cmp.Or(s.producer, s.Client)
 	var generation uint32
-	if b.To.purges > 0 && c.broker.backend.View().Level() >= schema.Level3 { // The first release would read it as a message count.
+	if b.To.purges > 0 && c.broker.backend.View().Level().Has(schema.PurgeFences) { // The first release would read it as a message count.
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))

@@ -13,7 +13,7 @@ import (
 // Expand decompresses a batch that its producer has compressed, to at most limit bytes, and adds those to charge. It
 // returns any other batch as it is. The caller validates the result.
 func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.Batch, galgo.Code) {
-	if d.view.Level() < schema.Level5 || !compression.IsProducedFrames(sent) {
+	if !d.view.Level().Has(schema.CompressedSends) || !compression.IsProducedFrames(sent) {
 		return sent, galgo.CodeOK
 	}
 	if sent.PolledSize() > limit {

@@ -38,7 +38,7 @@ type cachedRules struct {
 
 func (c *schemaRulesCache) of(view *metadata.View, to PartitionRef) *validation.Rules {
 	t, err := view.Topic(galgo.NumericID(to.Stream), galgo.NumericID(to.Topic))
-	if err != nil || !t.Options.Configs.MayValidate() || view.Level() < schema.Level5 {
+	if err != nil || !t.Options.Configs.MayValidate() || !view.Level().Has(schema.SchemaValidation) {
 		return nil
 	}
 	stream, _ := view.Stream(galgo.NumericID(to.Stream)) // It has the topic.

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 )
 
@@ -44,7 +45,7 @@ func FindQueue(ctx context.Context, c *Conn, s *Session, topic, name string, op 
 			return err
 		}
 		t := q.In.Topic
-		if err := cmp.Or(metadata.CheckQueuesLevel(view.Level()), view.AuthorizeQueue(s.Actor, op, t, name)); err != nil {
+		if err := cmp.Or(view.Level().Require(schema.Queues), view.AuthorizeQueue(s.Actor, op, t, name)); err != nil {
 			return err
 		}
 		if view.IsRestoring(t) {

@@ -15,7 +15,7 @@ import (
 // enforces them.
 func (b *Broker) ReplicaRules() schema.ReplicaRules {
 	view, founders := b.backend.View(), 0
-	if view.Level() < schema.Level4 {
+	if !view.Level().Has(schema.Membership) {
 		founders = len(b.backend.Cluster(netip.Addr{}).Nodes)
 	}
 	return view.ReplicaRules(founders, b.options.MinReplicas)

@@ -78,7 +78,7 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	if configs.Tiered() && t.Options.PreallocateSegments {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionPreallocateSegments)
 	}
-	if configs.Compacted() && q.view.Level() < schema.Level3 {
+	if configs.Compacted() && !q.view.Level().Has(schema.Compaction) {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompaction)
 	}
 	return r

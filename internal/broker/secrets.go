@@ -47,7 +47,7 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	switch {
 	case !u.NoPassword:
 		user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password)
-	case view.Level() < schema.Level3: // Earlier releases read only a hash.
+	case !view.Level().Has(schema.SCRAM): // Earlier releases read only a hash.
 		return refused(op, galgo.CodeFeatureUnavailable)
 	default:
 		user.PasswordHash = auth.StoredPassword{}.Encode()
@@ -128,7 +128,7 @@ func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user 
 	const op = schema.OperationResetPassword
 	view := c.View()
 	reset := metadata.PasswordReset{User: user}
-	if view.Level() < schema.Level3 || !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
+	if !view.Level().Has(schema.ManagedCredentials) || !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
 		reset.Refusal = galgo.CodeUnauthorized // A refusal must not cost a hash. The metadata finds the exact code.
 	} else {
 		c.link.Flush()

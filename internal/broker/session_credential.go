@@ -69,7 +69,7 @@ func (s *Session) hasLostToken(view *metadata.View, b *Broker) bool {
 	}
 	// Somebody has deleted it. The metadata ends a shared session for that, and knows whether it was another of its
 	// connections. But below level 5 it overlooks an expired token.
-	return !s.isShared() || view.Level() < schema.Level5 && authn.HasExpired(c.expiresAt, b.clock)
+	return !s.isShared() || !view.Level().Has(schema.BoundCredentials) && authn.HasExpired(c.expiresAt, b.clock)
 }
 
 func (c *sessionCredential) wasSwept(view *metadata.View) bool {

@@ -34,10 +34,10 @@ func newSharedSession(client galgo.ClientID, epoch uint64, actor schema.Actor, b
 
 // Supported reports whether the level of the cluster has shared sessions. With a code, that is not known now.
 func (s Sessions) Supported(ctx context.Context) (bool, galgo.Code) {
-	if s.conn.View().Level() < schema.Level3 && !s.conn.Refresh(ctx) {
+	if !s.conn.View().Level().Has(schema.SharedSessions) && !s.conn.Refresh(ctx) {
 		return false, galgo.CodeTransientNotAccepted
 	}
-	return s.conn.View().Level() >= schema.Level3, galgo.CodeOK
+	return s.conn.View().Level().Has(schema.SharedSessions), galgo.CodeOK
 }
 
 // SignIn is Conn.SignIn for a shared session. A repeated login with the same secret gets the same session.

@@ -143,9 +143,9 @@ func (q *Query) LevelStatus() (adminapi.ClusterLevel, galgo.Code) {
 		return adminapi.ClusterLevel{}, galgo.CodeUnauthorized
 	}
 	cluster := q.conn.Cluster()
-	level := cluster.Levels.Current() // A command can raise it above what the cluster reaches by itself.
+	level := cluster.Levels.Current()
 	return adminapi.ClusterLevel{
-		Level: int(level), Known: int(max(level, schema.LevelMax)), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
+		Level: int(level), Known: int(max(level, schema.LevelAutomatic)), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 

@@ -82,15 +82,14 @@ func (q *Query) TierOfAll() *adminapi.TierSizes {
 // CheckTier says why the next options of a topic cannot turn local_retention on or off. For a new topic t is nil. The reasons
 // are settings and disks, which the state machine does not know.
 func CheckTier(q *Query, t *metadata.Topic, to *schema.TopicOptions) error {
-	refuse := func(why string) error {
-		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s (%s) needs %s", galgo.OptionLocalRetention, schema.ConfigRemoteStorage, why)
-	}
+	const option = galgo.OptionLocalRetention + " (" + schema.ConfigRemoteStorage + ")"
+	refuse := func(why string) error { return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s needs %s", option, why) }
 	switch was, backups := t != nil && t.Options.Configs.Tiered(), &q.Options().Backups; {
 	case was == to.Configs.Tiered():
 	case was:
 		return checkRecall(q, t)
-	case q.view.Level() < schema.Level5:
-		return refuse("a cluster at level 5; galgo cluster status shows what holds the level back")
+	case !q.view.Level().Has(schema.ColdTier):
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s", schema.ColdTier.For(option).Refusal())
 	case backups.Store == "":
 		return refuse("store.url, where the old segments go; give every node the same one, and restart them one by one")
 	case backups.Interval == 0:
@@ -131,7 +130,7 @@ func checkRecall(q *Query, t *metadata.Topic) error {
 // CheckTierChange is CheckTier for a change in galgo's options. It leaves all other errors to the metadata. Conn.Change makes
 // this check too, but returns only a code.
 func CheckTierChange(q *Query, change Change) error {
-	if !mayChangeTier(&change) || q.view.Level() < schema.Level5 {
+	if !mayChangeTier(&change) || !q.view.Level().Has(schema.ColdTier) {
 		return nil
 	}
 	var t *metadata.Topic

@@ -42,7 +42,7 @@ func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewTo
 		return refused(op, galgo.CodeInvalidPersonalAccessTokenExpiry), ""
 	}
 	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token)}
-	if view.Level() >= schema.Level5 {
+	if view.Level().Has(schema.BoundCredentials) {
 		stored.Origin = origin
 	}
 	fields := schema.Body(stored)
@@ -81,5 +81,5 @@ func (t *NewToken) outlives(origin metadata.TokenOrigin, level schema.Level, now
 		return false
 	}
 	left := origin.ExpiresAt - min(origin.ExpiresAt, uint64(now.UnixMicro()))
-	return t.Expiry == 0 || t.Expiry > left || t.Name == auth.SavedLoginName && level < schema.Level5
+	return t.Expiry == 0 || t.Expiry > left || t.Name == auth.SavedLoginName && !level.Has(schema.BoundCredentials)
 }

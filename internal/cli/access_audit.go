@@ -88,7 +88,7 @@ func sayAuditCoverage(e *env, log client.AuditLog) {
 		e.say("User %q has more %s than are kept: some before %s are missing.", g.User, g.Kind, date(g.Before))
 	}
 	if !log.Replicated {
-		e.say("Below feature level 5 a node keeps its records in memory, and loses them when it stops. To replicate them, run galgo cluster upgrade --level 5.")
+		e.say("Below feature level 5 a node keeps its records in memory, and loses them when it stops. To replicate them, run galgo cluster upgrade.")
 	}
 }
 

@@ -27,7 +27,7 @@ func TestAuditAfterARestart(t *testing.T) {
 		environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + n.Node.Bound().TCP, "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy"}
 		wantExit(t, environ, "audit --since 1h --until 2h", ExitUsage, "not later")
 		if level < 5 {
-			wantExit(t, environ, "audit", ExitOK, "galgo cluster upgrade --level 5")
+			wantExit(t, environ, "audit", ExitOK, "galgo cluster upgrade")
 			continue
 		}
 		wantExit(t, environ, "audit", ExitOK, "complete since")

@@ -83,7 +83,7 @@ func TestBackupsThatCannotBeMadeSayWhy(t *testing.T) {
 
 	held := startWithStore(t, t.TempDir(), func(c *config.Config) { c.Cluster.LevelMax = 2 })
 	held.expect("backup status", ExitOK, "level 3")
-	held.expect("backup create", ExitError, "level 3", "galgo cluster status")
+	held.expect("backup create", ExitError, "level 3", "galgo cluster upgrade")
 	held.expect("restore", ExitError, "level 3")
 }
 

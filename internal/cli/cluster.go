@@ -146,7 +146,7 @@ func queryCluster(ctx context.Context, c *client.Client, statuses []nodeStatus, 
 
 // queryMoves asks only from level 4 on. A node may then lack a replica without showing an unhealthy one.
 func queryMoves(ctx context.Context, c *client.Client, statuses []nodeStatus) (client.MoveList, error) {
-	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && a.Level.Level >= int(schema.Level4) }) {
+	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && schema.Level(a.Level.Level).Has(schema.Membership) }) {
 		return client.MoveList{}, nil
 	}
 	moves, err := c.Admin().Moves(ctx)

@@ -37,8 +37,8 @@ func printJoinLine(ctx context.Context, e *env, c *client.Client, host string) e
 	if err != nil {
 		return err
 	}
-	if int(list.Level) < int(schema.Level4) {
-		return errors.New("this cluster has fixed members; run galgo cluster upgrade first")
+	if !schema.Level(list.Level).Has(schema.Membership) {
+		return errors.New(schema.Membership.Refusal())
 	}
 	cluster, err := c.ClusterMetadata(ctx)
 	if err != nil {

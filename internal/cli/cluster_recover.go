@@ -122,7 +122,7 @@ func skipWarnings(r *recovery.Report) (warnings []string) {
 	const skips = ", so a consumer that keeps its own position may skip them. "
 	if r.ReusesOffsets && len(r.Partitions) > 0 {
 		warnings = append(warnings, "at the level of this cluster, new messages get the offsets of lost ones"+skips+
-			"To prevent that, run galgo cluster upgrade --level 5 after the recovery and before producers return.")
+			"To prevent that, run galgo cluster upgrade after the recovery and before producers return.")
 	}
 	if r.ClockBehind {
 		warnings = append(warnings, "the clock is behind the last write, and new messages may get the offsets of lost ones"+skips+

@@ -111,7 +111,7 @@ func explainByState(err error, options []galgo.Header) error {
 	case code == galgo.CodeInvalidTopicSize:
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
 	case code == galgo.CodeUnsupportedOptionKey && newest != "":
-		return fmt.Errorf("%w: %s needs a cluster at level %d; galgo cluster status shows what holds the level back", err, newest, schema.OptionLevel(newest))
+		return fmt.Errorf("%w: %s", err, schema.Capability{Level: schema.OptionLevel(newest), Name: newest}.Refusal())
 	case tier >= 0:
 		return fmt.Errorf("%w: %s", err, whyTierIsRefused(options[tier]))
 	case compaction < 0:

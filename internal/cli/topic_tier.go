@@ -75,7 +75,7 @@ const tierQueryTime = time.Second
 
 // queryTier returns nil if the cluster has no cold tier, or does not say so in time.
 func queryTier(ctx context.Context, c *client.Client, statuses []nodeStatus) *client.TierSizes {
-	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && a.Level.Level >= int(schema.Level5) }) {
+	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && schema.Level(a.Level.Level).Has(schema.ColdTier) }) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, tierQueryTime)

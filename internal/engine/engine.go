@@ -302,7 +302,7 @@ func (e *Engine) Metadata(req metadata.Request, done func(metadata.Response)) {
 	switch {
 	case req.Operation == schema.OperationDeleteSegments:
 		e.resolveSegments(req, func(req metadata.Request) { e.submit(req, done) }, done)
-	case req.Operation == schema.OperationBundle && e.supports != nil && !e.supports(schema.Level2):
+	case req.Operation == schema.OperationBundle && e.supports != nil && !e.supports(schema.Bundles.Level):
 		done(metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
 	default:
 		e.submit(req, done)
@@ -334,7 +334,7 @@ func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply))
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}
-	if view.Level() < schema.Level3 {
+	if !view.Level().Has(schema.PurgeFences) {
 		req.Generation = 0 // A node of the first release forwards a message count in its place.
 	}
 	if i := e.shardOf(req.Group); !e.dataLoops[i].Post(e.data[i].PrepareSend(&req, done)) {
@@ -345,7 +345,7 @@ func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply))
 // isAboveLevel reports whether a write must not be proposed yet, because of its producer's kind. A node of an earlier
 // release lets a client log in with any such id, and forwards its writes.
 func isAboveLevel(client galgo.ClientID, view *metadata.View) bool {
-	return view.Level() < schema.Level3 && partition.ProducerOf(client).NeedsRaise()
+	return !view.Level().Has(schema.RaisedPartitions) && partition.ProducerOf(client).NeedsRaise()
 }
 
 // Write implements backend.Backend.

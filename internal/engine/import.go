@@ -29,14 +29,15 @@ func (im imports) CheckImportSpace(n uint64) error {
 
 // Import is data.Importer.Import. Requests for one partition keep their order.
 func (im imports) Import(req partition.ImportRequest, done func(error)) {
-	what, needed := "a restore", schema.Level3
+	needed := schema.Backups
 	if req.IsOfCopy() {
-		what, needed = "a mirror", schema.Level5
+		needed = schema.Mirrors
 	} else if req.Adopt != nil {
-		what, needed = "a restore of cold segments", schema.Level5
+		needed = schema.ColdTier
 	}
-	if level := im.engine.View().Level(); level < needed {
-		done(galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs feature level %d, and the cluster has level %d", what, needed, level))
+	err := im.engine.View().Level().Require(needed)
+	if err != nil {
+		done(err)
 		return
 	}
 	im.engine.onData(req.Group, func(d *data.Shard) { data.Importer{Shard: d}.Import(req, done) }, func() {

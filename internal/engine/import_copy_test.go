@@ -95,7 +95,7 @@ func TestTheEndOfACopyNeedsLevel5(t *testing.T) {
 	req := partition.ImportRequest{Group: 1, SourceVersion: 1, End: &partition.ImportEnd{Next: 1, Aborted: partition.Ranges{{To: 1}}}}
 	var refusal error
 	c.nodes[0].engine.Import(req, func(err error) { refusal = err })
-	if !strings.Contains(fmt.Sprint(refusal), "needs feature level 5") {
+	if !strings.Contains(fmt.Sprint(refusal), "needs a cluster at level 5") {
 		t.Errorf("the result is %v", refusal)
 	}
 }

@@ -64,7 +64,7 @@ func (l *Locator) Serves(group uint64) bool {
 
 // mayLack reports whether a node may be without a replica of a partition. If not, it reads from no other node.
 func (l *Locator) mayLack() bool {
-	return l.engine.disk.MemberID > 0 || !l.single && l.View().Level() >= schema.Level4
+	return l.engine.disk.MemberID > 0 || !l.single && l.View().Level().Has(schema.Membership)
 }
 
 // IsRemote reports whether the reads of a partition go to another node.

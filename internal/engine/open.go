@@ -53,7 +53,7 @@ func (e *Engine) gatherConfig(o *Options) data.GatherConfig {
 		return *o.Gather
 	}
 	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
-	c := data.GatherConfig{Allowed: e.hasLevel5, LevelKnown: s.Head == s.CommitMin}
+	c := data.GatherConfig{Allowed: e.has(schema.GatheredWrites), LevelKnown: s.Head == s.CommitMin}
 	// Whoever has raised write_once_from has a disk with slow syncs.
 	if p := o.Config.Partition; p.WriteOnce && p.WriteOnceFrom <= config.Default().Partition.WriteOnceFrom {
 		c.From = segment.GatherFloor
@@ -230,7 +230,7 @@ func openShards(d disk.Disk, o Options) (*Engine, error) {
 	for i := 0; i < o.Config.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
 	}
-	if err == nil && !e.meta.BehindGroups() && e.View().Level() >= schema.Level4 {
+	if err == nil && !e.meta.BehindGroups() && e.View().Level().Has(schema.Membership) {
 		err = e.sweepGroups(d, o, true)
 	}
 	if err == nil {
@@ -300,7 +300,10 @@ func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 	return uint64(max(int(backend.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
 
-func (e *Engine) hasLevel5() bool { return e.View().Level() >= schema.Level5 }
+// has returns a function that reports whether the cluster has a capability by now.
+func (e *Engine) has(c schema.Capability) func() bool {
+	return func() bool { return e.View().Level().Has(c) }
+}
 
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {
 	c, l := o.Config, o.Loop()
@@ -320,7 +323,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
-		MayMoveStaged: e.hasLevel5, Gather: e.gatherConfig(&o),
+		MayMoveStaged: e.has(schema.MovedStaging), Gather: e.gatherConfig(&o),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -394,7 +397,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // histories returns data.Config.Histories.
 func (o *Options) histories(e *Engine) *data.Histories {
-	h := &data.Histories{Enabled: e.hasLevel5, Cache: o.cache.ID, NoteLoss: o.cache.NoteLoss, Gap: partition.GapSize}
+	h := &data.Histories{Enabled: e.has(schema.Gaps), Cache: o.cache.ID, NoteLoss: o.cache.NoteLoss, Gap: partition.GapSize}
 	h.Mirrored = func(id vsr.GroupID) bool { return e.View().IsMirroredGroup(uint64(id)) }
 	h.AtPoint = func(id vsr.GroupID) bool { return isPromotedAtPoint(e.View(), uint64(id)) }
 	if gap := o.Gap; gap > 0 {

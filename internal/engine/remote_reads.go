@@ -132,7 +132,7 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 	id := vsr.GroupID(r.Group)
 	served := data.RemoteReads{Shard: d}.HasReached(id, vsr.Op(r.After.Op), r.After.Generation, r.After.Deleted) && !l.mustRefuseReads(r.Group)
 	result = backend.ReadResult{Outcome: backend.ReadBehind, Stats: l.localStats(r.Group).Snapshot()}
-	if l.View().Level() < schema.Level5 { // An older node would refuse the response.
+	if !l.View().Level().Has(schema.RemoteRanges) { // An older node would refuse the response.
 		result.Stats.Ranges, result.Stats.BacklogBytes = 0, 0
 	}
 	switch {

@@ -97,7 +97,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		t, ok := view.TopicOf(p)
 		if ok && e.retention.enabled && !view.IsRetentionPaused(t) {
 			r = topicRetention(t, e.retention.hold)
-			if view.Level() >= schema.Level3 {
+			if view.Level().Has(schema.Compaction) {
 				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
 			}
 		} else if ok && !view.IsRestoring(t) {
@@ -116,8 +116,8 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 	}
 	// Raising a partition's feature level deletes nothing, and the partition forgets producers
 	// until its level is raised. So the raise proceeds even if the metadata may be corrupt.
-	r.Raise = view.Level() >= schema.Level3
-	r.OffsetQuotas = view.Level() >= schema.Level5
+	r.Raise = view.Level().Has(schema.RaisedPartitions)
+	r.OffsetQuotas = view.Level().Has(schema.SharedCharges)
 	// The clocks are set even if no limit applies, because each pass records the uptime at which new
 	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.
 	if pass != nil {

@@ -17,7 +17,7 @@ import (
 // openRaised is a node whose cluster has the highest level.
 func openRaised(t *testing.T, d *memdisk.Disk) *grouped {
 	g := openGrouped(t, d, 1)
-	raise := metadata.RaiseLevel{Level: schema.LevelMax, ID: metadata.ClusterID{1}}
+	raise := metadata.RaiseLevel{Level: schema.LevelAutomatic, ID: metadata.ClusterID{1}}
 	g.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	return g
 }

@@ -32,6 +32,10 @@ import (
 // JoinWithBusy completes the body that Admit returns for JoinConsumerGroup. Logout has no body in
 // the log. Operations that galgo proposes itself bypass Admit, which rejects them from a client.
 func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, logBody []byte, err error) {
+	err = v.s.level.CheckOperation(op)
+	if err != nil && op.InSession() { // The others are invalid at every level.
+		return 0, nil, err
+	}
 	switch op {
 	case schema.OperationLogout:
 		return op, nil, nil
@@ -52,15 +56,12 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationDeleteToken:
 		return admitted(op, body, decodeTokenDeletion, v.admitTokenDeletion)
 	case schema.OperationResetPassword:
-		return admittedAtLevel3(v, op, body, DecodePasswordReset)
+		return admitted(op, body, DecodePasswordReset, canonical[PasswordReset])
 	case schema.OperationCreateUserToken:
-		return admittedAtLevel3(v, op, body, DecodeNewUserToken)
+		return admitted(op, body, DecodeNewUserToken, canonical[NewUserToken])
 	case schema.OperationDeleteUserToken:
-		return admittedAtLevel3(v, op, body, schema.DecodeDeleteUserTokenRequest)
+		return admitted(op, body, schema.DecodeDeleteUserTokenRequest, canonical[schema.DeleteUserTokenRequest])
 	case schema.OperationAlterPrincipal:
-		if v.s.level < schema.Level3 {
-			return 0, nil, schema.NeedsLevel3(op.String())
-		}
 		return admitted(op, body, policy.DecodePrincipalChange, func(c policy.PrincipalChange) ([]byte, error) {
 			return v.s.withTombstones(c).Append(nil), c.CheckLevel(v.s.level)
 		})
@@ -77,13 +78,13 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationAlterTopic:
 		return admitted(op, body, decodeTopicAlteration, func(a TopicAlteration) ([]byte, error) { return a.Append(nil), a.Nodes.checkLevel(v.s.level) })
 	case schema.OperationAlterConfigs:
-		return admitted(op, body, decodeConfigChange, func(c ConfigChange) ([]byte, error) { return c.Append(nil), CheckConfigsLevel(v.s.level) })
+		return admitted(op, body, decodeConfigChange, canonical[ConfigChange])
 	case schema.OperationAlterSubject:
-		return admitted(op, body, subjects.DecodeChange, func(subjects.Change) ([]byte, error) { return body, CheckRegistryLevel(v.s.level) })
+		return admitted(op, body, subjects.DecodeChange, func(subjects.Change) ([]byte, error) { return body, nil })
 	case schema.OperationAlterQueue:
-		return admitted(op, body, queues.DecodeChange, func(queues.Change) ([]byte, error) { return body, CheckQueuesLevel(v.s.level) })
+		return admitted(op, body, queues.DecodeChange, func(queues.Change) ([]byte, error) { return body, nil })
 	case schema.OperationDeleteTopicByID:
-		return admitted(op, body, decodeTopicDeletion, v.admitTopicDeletion)
+		return admitted(op, body, decodeTopicDeletion, canonical[TopicDeletion])
 	case schema.OperationUpdateTopic:
 		return admitted(op, body, schema.DecodeUpdateTopicRequest, v.admitUpdateTopic)
 	case schema.OperationUpdateResource:
@@ -129,8 +130,8 @@ func canonical[T schema.Body](req T) ([]byte, error) { return req.Append(nil), n
 
 // admitGrant admits a request that sets permissions.
 func (v *View) admitGrant(req schema.Body, existingOnly bool) ([]byte, error) {
-	if existingOnly && v.s.level < schema.Level3 {
-		return nil, schema.NeedsLevel3("the check that permissions are on existing streams and topics")
+	if existingOnly {
+		return req.Append(nil), v.s.level.Require(schema.ExistingGrants)
 	}
 	return canonical(req)
 }

@@ -48,7 +48,8 @@ func TestAdmitKnowsWhatIsNotThereYet(t *testing.T) {
 		switch op {
 		case schema.OperationLogout:
 			want = galgo.CodeOK
-		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal:
+		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal,
+			schema.OperationUpdateResource, schema.OperationDeleteTopicByID, schema.OperationAlterConfigs, schema.OperationAlterSubject, schema.OperationAlterQueue:
 			want = galgo.CodeFeatureUnavailable
 		}
 		if code != want {

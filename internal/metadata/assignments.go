@@ -3,6 +3,7 @@ package metadata
 import (
 	"iter"
 
+	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
@@ -15,8 +16,8 @@ const metadataGroup = uint64(vsr.MetadataGroup)
 func (m *Machine) onReassign(in *Input) Output {
 	o, s := decoded(in, topology.DecodeReassignOp), &m.s
 	switch {
-	case s.level < schema.Level4:
-		return Output{Body: schema.AppendResultError(nil, topology.ErrNeedsLevel4.Code)}
+	case !s.level.Has(schema.Membership):
+		return Output{Body: schema.AppendResultError(nil, galgo.CodeFeatureUnavailable)}
 	case o.Step.HasNodes() && s.size() > StateMax:
 		return Output{Body: schema.AppendResultError(nil, fullCode(in.Operation))}
 	}
@@ -95,7 +96,7 @@ func (v *View) MembersOnFormerDisks(node membership.NodeID, firstMemberID uint64
 // RequestStep returns the step with which the allocator requests other members for a group. A pin on the present members
 // changes no epoch, so a plain request would undo one that was made after this view.
 func (v *View) RequestStep(group uint64) topology.ReassignStep {
-	if v.s.level < schema.Level5 || v.IsPinned(group) {
+	if !v.s.level.Has(schema.ChosenNodes) || v.IsPinned(group) {
 		return topology.ReassignRequest
 	}
 	return topology.ReassignUnlessPinned

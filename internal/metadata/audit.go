@@ -106,7 +106,7 @@ func (m *Machine) onAudit(in *Input) Output {
 		m.s.origin = RequestOrigin{}
 		o.Records = completed(o.Records, in, &out)
 	}
-	if m.s.level >= schema.Level5 {
+	if m.s.level.Has(schema.ReplicatedAudit) {
 		for _, r := range o.Records {
 			m.s.audit.add(&storedAudit{r, in.Timestamp})
 		}

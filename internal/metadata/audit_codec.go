@@ -144,7 +144,7 @@ func (s *state) appendAudit(b []byte) []byte {
 }
 
 func (s *state) decodeAudit(r *stored.Reader) {
-	if s.level < schema.Level5 {
+	if !s.level.Has(schema.ReplicatedAudit) {
 		r.Fail(stored.ErrCorrupt, "there are audit records at level %d, want level %d", s.level, schema.Level5)
 	}
 	s.audit.since = r.Uint64()

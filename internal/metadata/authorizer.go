@@ -57,7 +57,9 @@ func (v *View) Unreported() authorizer {
 }
 
 // keepsOldRules reports whether the decision must be that of earlier releases, which may apply the same op.
-func (a authorizer) keepsOldRules() bool { return a.s.level < schema.Level5 && !a.origin.outsideLog }
+func (a authorizer) keepsOldRules() bool {
+	return !a.s.level.Has(schema.EnforcedACLs) && !a.origin.outsideLog
+}
 
 // acls returns the ACLs of a user, and those of all users.
 func (a authorizer) acls(user uint32) (lists [2]policy.ACLList) {

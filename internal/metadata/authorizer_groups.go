@@ -82,7 +82,7 @@ func (a authorizer) LostGroups(user uint32, client galgo.ClientID) []*ConsumerGr
 // its partitions. Below Level5, and after a denial for its host, the member's node ends its session instead.
 func (s *state) endLostMemberships(name string) {
 	user, exists := cow.Get(s.users.names, name)
-	if s.level < schema.Level5 || !exists && name != policy.Wildcard {
+	if !s.level.Has(schema.EnforcedACLs) || !exists && name != policy.Wildcard {
 		return
 	}
 	gone := map[groupKey][]galgo.ClientID{}

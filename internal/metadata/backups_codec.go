@@ -56,9 +56,9 @@ type BackupOp struct {
 // Level returns the feature level that the op needs.
 func (o BackupOp) Level() schema.Level {
 	if o.Step == BackupSign {
-		return schema.Level5
+		return schema.ColdTier.Level
 	}
-	return schema.Level3
+	return schema.Backups.Level
 }
 
 // Encode returns the body. It shortens a long Reason.

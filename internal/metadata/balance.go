@@ -1,9 +1,9 @@
 package metadata
 
 import (
+	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
-	"galgo/internal/metadata/topology"
 )
 
 // Balance is what the operator has decided about the moves of replicas. The state machine does not interpret it.
@@ -44,8 +44,8 @@ func DecodeBalanceOp(body []byte) (BalanceOp, error) {
 
 func (m *Machine) onBalance(in *Input) Output {
 	o := decoded(in, DecodeBalanceOp)
-	if m.s.level < schema.Level4 {
-		return Output{Body: schema.AppendResultError(nil, codeOf(topology.ErrNeedsLevel4))}
+	if !m.s.level.Has(schema.Membership) {
+		return Output{Body: schema.AppendResultError(nil, galgo.CodeFeatureUnavailable)}
 	}
 	if o.SetsPaused {
 		m.s.balance.Paused = o.Paused
@@ -81,7 +81,7 @@ func (s *state) appendBalanceSection(b []byte) []byte { return appendBalance(b, 
 
 func (s *state) decodeBalanceSection(r *stored.Reader) {
 	s.balance = readBalance(r)
-	if s.level < schema.Level4 {
+	if !s.level.Has(schema.Membership) {
 		r.Fail(stored.ErrCorrupt, "the moves of replicas have settings at level %d, want level %d", s.level, schema.Level4)
 	}
 }

@@ -45,7 +45,7 @@ func (c *catalog) copied() catalog {
 // size is the number of bytes that the catalog takes in a snapshot at the given feature level.
 func (c *catalog) size(level schema.Level) int {
 	n := c.streams.Bytes + c.topics.Bytes + c.partitions.Bytes
-	if level >= schema.Level3 {
+	if level.Has(schema.OffsetEpochs) {
 		n += 4 * (cow.Len(c.topics) + cow.Len(c.partitions)) // offset epochs
 	}
 	if level >= schema.Level5 {

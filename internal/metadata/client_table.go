@@ -145,7 +145,7 @@ func (ct *clientTable) victims(n int, level schema.Level) []*Client {
 // alive, it picks one of a user with the most sessions, so that a user who opens too many
 // evicts only their own.
 func (ct *clientTable) fairVictim(level schema.Level) *Client {
-	if level < schema.Level3 || ct.alive() < cow.Len(ct.records) {
+	if !level.Has(schema.SharedSessions) || ct.alive() < cow.Len(ct.records) {
 		return ct.victim(func(*Client) bool { return true })
 	}
 	sessions, most := map[uint32]int{}, 0

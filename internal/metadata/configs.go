@@ -143,14 +143,6 @@ func decodeConfigChange(body []byte) (ConfigChange, error) {
 	return c, r.End()
 }
 
-// CheckConfigsLevel returns a *galgo.Error if a cluster at a level cannot store a ConfigSet.
-func CheckConfigsLevel(level schema.Level) error {
-	if level < schema.Level5 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "configs of groups and brokers need a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
-	}
-	return nil
-}
-
 // Check returns the *galgo.Error with which the state machine would refuse the change of a user, and the topics to which
 // new defaults would not apply.
 func (c *ConfigChange) Check(v *View, who schema.Actor) (exempt []*Topic, err error) {
@@ -211,7 +203,7 @@ func (s *state) alterConfigs(c call, change ConfigChange) (res result) {
 		return rejected(galgo.CodeUnauthorized)
 	}
 	topics, _, err := change.affectedTopics(s, u.Actor())
-	if err = cmp.Or(CheckConfigsLevel(s.level), err); err != nil {
+	if err = cmp.Or(s.level.Require(schema.Configs), err); err != nil {
 		return rejected(codeOf(err))
 	}
 	change.owner = u.Born
@@ -267,7 +259,7 @@ func (s *state) decodeConfigs(r *stored.Reader) {
 	for range r.Count(StateMax, configSetSizeMin) {
 		c := readConfigSet(r)
 		c.owner = r.Uint64()
-		if c.key() <= before || c.Values == "" || s.level < schema.Level5 {
+		if c.key() <= before || c.Values == "" || !s.level.Has(schema.Configs) {
 			r.Fail(stored.ErrCorrupt, "the configs of %q are empty, out of order, or below level %d", c.Name, schema.Level5)
 			return
 		}

@@ -17,7 +17,7 @@ func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
 
 // ConfiguredPartitionsAt returns how many partitions one of these operations may create at a level.
 func ConfiguredPartitionsAt(level schema.Level) uint32 {
-	if level < schema.Level5 {
+	if !level.Has(schema.StrictTopics) {
 		return PartitionsPerRequestMax
 	}
 	return ConfiguredPartitionsMax
@@ -84,7 +84,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		rule = RuleAddPartitions
 	}
 	var err error
-	if m.s.level >= schema.Level5 {
+	if m.s.level.Has(schema.StrictTopics) {
 		a.To.Configs, err = a.To.Configs.Succeeding(a.From.Configs, c.timestamp)
 	}
 	switch {

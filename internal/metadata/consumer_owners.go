@@ -120,7 +120,7 @@ func (c ConsumerClaim) HasOwner(v *View, t *Topic) bool {
 
 func (c ConsumerClaim) due(s *state) (t *Topic, atLimit bool) {
 	p, ok := s.catalog.PartitionOf(c.Partition)
-	if !ok || s.level < schema.Level5 || c.Key <= SharedConsumerMax {
+	if !ok || !s.level.Has(schema.ConsumerOwners) || c.Key <= SharedConsumerMax {
 		return nil, false
 	}
 	t, _ = s.catalog.TopicOf(p)
@@ -161,7 +161,7 @@ func (s *state) decodeConsumerOwners(r *stored.Reader) {
 	var before groupKey
 	for range r.Count(StateMax, consumerOwnerSize) {
 		key, user := r.Bytes(groupKeySize), r.Uint32()
-		if r.Err() != nil || s.level < schema.Level5 || groupKey(key) <= before ||
+		if r.Err() != nil || !s.level.Has(schema.ConsumerOwners) || groupKey(key) <= before ||
 			!cow.Has(s.users.records, user) || !cow.Has(s.catalog.topics, topicKey(binary.BigEndian.Uint64(key))) {
 			r.Fail(stored.ErrCorrupt, "the single consumer %x is out of order, lacks its topic or owner, or is recorded below level 5", key)
 			return

@@ -163,9 +163,9 @@ func (s *state) putCoordinated(k *CoordinatedGroup) {
 // putCoordinatedAs is putCoordinated, and charges any growth to writer. Otherwise
 // one user could exhaust another's quota by inflating that user's groups.
 func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
-	if s.level >= schema.Level3 {
+	if s.level.Has(schema.GroupQuotas) {
 		charge, expiry := s.groups.chargeAndExpiry(k)
-		if s.level >= schema.Level5 {
+		if s.level.Has(schema.SharedCharges) {
 			k.account.resize(charge, writer)
 		} else if charge > k.account.charge {
 			k.account.payer = writer

@@ -101,7 +101,7 @@ func (s *state) writeGroup(w *GroupWrite, by schema.Actor) result {
 		return result{}
 	case w.Rebalance != nil && w.Rebalance.Generation < k.Generation:
 		return rejected(GroupOutdated)
-	case !exists && s.level < schema.Level3:
+	case !exists && !s.level.Has(schema.GroupQuotas):
 		s.sweepEmptyGroups()
 	}
 	writer := w.writer(by)
@@ -165,7 +165,7 @@ func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	}
 	t, _ := cow.Get(e.s.catalog.topics, keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
-	if !ok && (e.s.level >= schema.Level3 || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
+	if !ok && (e.s.level.Has(schema.GroupQuotas) || t.ConsumerGroups < ConsumerGroupsAtOnceMax) && t.NextConsumerGroup < ConsumerGroupsMax {
 		g = e.s.addConsumerGroup(t, e.name)
 		e.of(g).Origin = OriginCoordinator
 	}
@@ -263,7 +263,7 @@ func (s *state) removeSubscribers(name string) {
 	e.setSubscribers(nil, schema.Actor{})
 	e.finish()
 	payer := k.account.payer
-	if s.level >= schema.Level5 {
+	if s.level.Has(schema.SharedCharges) {
 		payer = k.By.Born
 	}
 	s.putCoordinatedAs(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account}, payer)
@@ -340,7 +340,7 @@ func (s *state) sweepEmptyGroups() {
 // evictCoordinated removes the least recently used group that may be evicted. It returns false if
 // there was nothing left to try.
 func (s *state) evictCoordinated() bool {
-	if s.level >= schema.Level3 {
+	if s.level.Has(schema.GroupQuotas) {
 		return s.expire(expiresEmpty) || s.expire(expiresWithOffsets)
 	}
 	var oldest *CoordinatedGroup

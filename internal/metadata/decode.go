@@ -82,7 +82,7 @@ func (s *state) decodeState(b []byte) error {
 	if version == stateVersionSections {
 		s.decodeSections(r)
 	}
-	if s.level >= schema.Level4 && !s.topology.HasFounders() {
+	if s.level.Has(schema.Membership) && !s.topology.HasFounders() {
 		r.Fail(stored.ErrCorrupt, "a snapshot of level %d has no nodes", s.level)
 	}
 	if version == stateVersionCreatedOps || version == stateVersionSections && r.Left() > 0 {

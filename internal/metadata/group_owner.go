@@ -23,7 +23,7 @@ func (a authorizer) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 	if a.mayNameGroup(user, g.Stream, g.Topic, g.Name) {
 		return true
 	}
-	if s.level < schema.Level3 || !g.madeByCoordinator() || !a.allows(user, RulePoll, g.Stream, g.Topic) {
+	if !s.level.Has(schema.GroupOwners) || !g.madeByCoordinator() || !a.allows(user, RulePoll, g.Stream, g.Topic) {
 		return false
 	}
 	u, _ := cow.Get(s.users.records, user)
@@ -45,7 +45,7 @@ func (a authorizer) keepsName(user uint32, use policy.Action) bool {
 // owners are recorded, so any user who may poll can use the groups that the coordinator has
 // created.
 func (a authorizer) mayUseThroughCoordinator(who schema.Actor, g *ConsumerGroup) bool {
-	if a.s.level < schema.Level3 && g.madeByCoordinator() {
+	if !a.s.level.Has(schema.GroupOwners) && g.madeByCoordinator() {
 		return a.Allows(who, RulePoll, g.Stream, g.Topic)
 	}
 	return a.s.users.exists(who) && a.mayUseGroup(who.User, g)
@@ -64,7 +64,7 @@ func (a authorizer) mayUseAny(who schema.Actor, parts []*ConsumerGroup) bool {
 // unless an ACL gives it to another user.
 func (a authorizer) mayCallCoordinator(who schema.Actor, name string) bool {
 	parts, reads := a.s.groups.Subscriptions(name), false
-	if a.s.level < schema.Level3 && !a.mayUseAny(who, parts) { // Below that level, the owner could not take the group back.
+	if !a.s.level.Has(schema.GroupOwners) && !a.mayUseAny(who, parts) { // Below that level, the owner could not take the group back.
 		return false
 	}
 	for _, g := range parts {
@@ -112,7 +112,7 @@ func (a authorizer) hasOwner(g *ConsumerGroup) bool {
 // isOwnable reports whether the first user of a group becomes its owner. If it has the name from an ACL, that would outlast the ACL.
 func (s *state) isOwnable(name string, by schema.Actor) bool {
 	byACL := s.principals.IsReserved(policy.ACLOnGroup, name) && s.authorizer().atAnyHost().grants(by.User, policy.ACLRead.On(policy.ACLOnGroup, name))
-	return s.level >= schema.Level3 && (s.level < schema.Level5 || !byACL)
+	return s.level.Has(schema.GroupOwners) && (!s.level.Has(schema.EnforcedACLs) || !byACL)
 }
 
 // takeOwnership makes a user the owner of a group that has none.
@@ -136,7 +136,7 @@ func (e *subscriptionEdit) takeOwnershipByCommit(g *ConsumerGroup, c *Commit, by
 // isByOperator reports whether a commit counts as the preparation or the reset of another user's offset.
 func (s *state) isByOperator(c *Commit, by schema.Actor) bool {
 	p, ok := s.catalog.PartitionOf(c.Group)
-	return s.level >= schema.Level5 && ok && c.Transaction == 0 && s.authorizer().atAnyHost().allows(by.User, RuleManageTopic, p.Stream, p.Topic)
+	return s.level.Has(schema.EnforcedACLs) && ok && c.Transaction == 0 && s.authorizer().atAnyHost().allows(by.User, RuleManageTopic, p.Stream, p.Topic)
 }
 
 // MayReclaimGroup reports whether a user may remove the current members of a group in order to join
@@ -145,7 +145,7 @@ func (s *state) isByOperator(c *Commit, by schema.Actor) bool {
 // restarting.
 func (v *View) MayReclaimGroup(who schema.Actor, name string) bool {
 	k, ok := cow.Get(v.s.coordinated.records, name)
-	if !ok || v.s.level < schema.Level3 {
+	if !ok || !v.s.level.Has(schema.GroupOwners) {
 		return false
 	}
 	return slices.ContainsFunc(v.s.groups.Subscriptions(name), func(g *ConsumerGroup) bool {

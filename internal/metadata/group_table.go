@@ -148,7 +148,7 @@ func (gt *groupTable) put(g *ConsumerGroup) {
 
 // limitedCount counts the consumer groups of a topic that ConsumerGroupsAtOnceMax bounds.
 func (gt *groupTable) limitedCount(t *Topic, level schema.Level) uint32 {
-	if level < schema.Level3 {
+	if !level.Has(schema.GroupQuotas) {
 		return t.ConsumerGroups
 	}
 	made, _ := cow.Get(gt.coordinatorMade, t.key())

@@ -37,7 +37,7 @@ type RaiseLevel struct {
 
 func (o RaiseLevel) Encode() []byte {
 	b := append([]byte{stored.BodyVersion, uint8(o.Level)}, o.ID[:]...)
-	if o.Level < schema.Level4 {
+	if !o.Level.Has(schema.Membership) {
 		return b
 	}
 	return stored.AppendList(b, o.Founders, topology.AppendNodeInfo)
@@ -49,7 +49,7 @@ func DecodeRaiseLevel(body []byte) (RaiseLevel, error) {
 	r := stored.NewReader("raise level body", body)
 	r.Version(stored.BodyVersion)
 	o := readLevel(r)
-	if o.Level >= schema.Level4 {
+	if o.Level.Has(schema.Membership) {
 		o.Founders = topology.ReadFounders(r)
 	}
 	return o, r.End()
@@ -59,7 +59,7 @@ func readLevel(r *stored.Reader) RaiseLevel {
 	o := RaiseLevel{Level: schema.Level(r.Uint8()), ID: r.Array16()}
 	switch {
 	case o.Level > schema.LevelKnown:
-		r.Fail(stored.ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelMax)
+		r.Fail(stored.ErrVersion, "the cluster is at level %d, and this release knows levels up to %d; upgrade galgo on this node", o.Level, schema.LevelKnown)
 	case o.Level < schema.Level3 || o.ID == ClusterID{}:
 		r.Fail(stored.ErrCorrupt, "feature level %d with cluster id %x: the level is too low or the id is zero", o.Level, o.ID[:])
 	}
@@ -88,7 +88,7 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.principals.Enforce(true)
 	}
 	out := Output{Body: schema.AppendResultOK(nil)}
-	if s.level >= schema.Level4 && !s.topology.HasFounders() {
+	if s.level.Has(schema.Membership) && !s.topology.HasFounders() {
 		s.topology.Found(&s.catalog, o.Founders, s.applied)
 		s.keepReplicas(len(o.Founders))
 		out.Changes = []Change{{Kind: NodesChanged}}

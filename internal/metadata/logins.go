@@ -118,7 +118,7 @@ func (s *state) appendLogins(b []byte) []byte {
 }
 
 func (s *state) decodeLogins(r *stored.Reader) {
-	if s.level < schema.Level5 {
+	if !s.level.Has(schema.RecordedLogins) {
 		r.Fail(stored.ErrCorrupt, "logins are recorded at level %d", s.level)
 	}
 	s.users.decodeOrigins(r)

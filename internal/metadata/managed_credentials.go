@@ -64,14 +64,6 @@ func DecodeNewUserToken(body []byte) (NewUserToken, error) {
 	return n, r.End()
 }
 
-// admittedAtLevel3 is admitted for an operation that Level3 has added, and whose body needs no other check.
-func admittedAtLevel3[T schema.Body](v *View, op schema.Operation, body []byte, decode func([]byte) (T, error)) (schema.Operation, []byte, error) {
-	if v.s.level < schema.Level3 {
-		return 0, nil, schema.NeedsLevel3(op.String())
-	}
-	return admitted(op, body, decode, canonical[T])
-}
-
 // tokenHolder finds a user whose tokens the caller may list and delete. Only a caller who may manage users learns
 // that a user does not exist.
 func (a authorizer) tokenHolder(caller uint32, id galgo.Identifier) (*User, galgo.Code) {

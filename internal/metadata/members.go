@@ -149,7 +149,7 @@ func (m *Machine) joinConsumerGroup(c call, req join) result {
 func (m *Machine) leaveConsumerGroup(c call, req schema.GroupRequest) result {
 	s := &m.s
 	t, g, code := s.authorizer().groupFor(c.user, policy.ACLRead, req)
-	if code == galgo.CodeUnauthorized && s.level >= schema.Level5 { // A member needs no right to give its partitions up.
+	if code == galgo.CodeUnauthorized && s.level.Has(schema.EnforcedACLs) { // A member needs no right to give its partitions up.
 		t, _ = s.catalog.topic(req.Stream, req.Topic)
 		if own, ok := s.groups.ConsumerGroup(t, req.Group); ok && s.groups.isMember(c.client, own) {
 			g, code = own, galgo.CodeOK

@@ -73,14 +73,6 @@ func (s *state) isMirrored(t *Topic) bool {
 	return ok
 }
 
-// CheckMirrorsLevel returns a *galgo.Error if a cluster at a level cannot have mirrors.
-func CheckMirrorsLevel(level schema.Level) error {
-	if level < schema.Level5 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "mirrors need a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
-	}
-	return nil
-}
-
 var (
 	errMirrorOutdated = galgo.Errorf(mirrors.CodeOutdated, "the mirror has changed meanwhile; see galgo mirror status, and try again")
 	errMirrorFull     = mirrorExceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)
@@ -110,7 +102,7 @@ func (v *View) ExplainMirror(o mirrors.Op, code galgo.Code) error {
 }
 
 func (s *state) checkMirror(o mirrors.Op) error {
-	if err := CheckMirrorsLevel(s.level); err != nil {
+	if err := s.level.Require(schema.Mirrors); err != nil {
 		return err
 	}
 	if c, ok := o.Change.(mirrors.Create); ok {
@@ -314,7 +306,7 @@ func (s *state) appendMirrors(b []byte) []byte {
 }
 
 func (s *state) decodeMirrors(r *stored.Reader) {
-	if s.level < schema.Level5 {
+	if !s.level.Has(schema.Mirrors) {
 		r.Fail(stored.ErrCorrupt, "there are mirrors below level %d", schema.Level5)
 	}
 	s.mirrors.DecodeSection(r, func(group uint64) bool { return cow.Has(s.catalog.byGroup, group) })

@@ -27,5 +27,5 @@ func (m *Machine) onNode(in *Input) Output {
 // NeedsLinks reports whether the state belongs to a cluster, so that its node must not run as a single one.
 func (v *View) NeedsLinks() bool {
 	s := &v.s
-	return s.level >= schema.Level4 && (s.level < topology.SingleLevel || v.CountNodes()+v.CountRemovedDisks() > 1)
+	return s.level.Has(schema.Membership) && (!s.level.Has(schema.SingleNode) || v.CountNodes()+v.CountRemovedDisks() > 1)
 }

@@ -59,7 +59,7 @@ func (p *Partition) FromMonotonicOffset(next int64) int64 {
 
 // nextEpoch is the offset epoch of the log that replaces this partition's log.
 func (p *Partition) nextEpoch(level schema.Level) uint32 {
-	if level < schema.Level3 {
+	if !level.Has(schema.OffsetEpochs) {
 		return 0
 	}
 	return p.OffsetEpoch + 1
@@ -79,7 +79,7 @@ const (
 // passLostEpochs raises the offset epoch of a topic above those that it may have used between two times, in µs.
 // The partitions keep their epochs, and so their messages keep their offsets.
 func (t *Topic) passLostEpochs(s *state, since, until uint64) {
-	if s.level < schema.Level5 {
+	if !s.level.Has(schema.Gaps) {
 		return
 	}
 	losses, hours := s.restore.last.Number+s.applied/counterJump, (until-min(since, until))/microsPerHour
@@ -106,14 +106,14 @@ func (t *Topic) epochsToSkip(p *Partition) uint32 {
 
 // appendEpoch appends an offset epoch to a snapshot. Snapshots below Level3 have none.
 func appendEpoch(level schema.Level, b []byte, epoch uint32) []byte {
-	if level < schema.Level3 {
+	if !level.Has(schema.OffsetEpochs) {
 		return b
 	}
 	return le.AppendUint32(b, epoch)
 }
 
 func readEpoch(r *stored.Reader, level schema.Level) uint32 {
-	if level < schema.Level3 {
+	if !level.Has(schema.OffsetEpochs) {
 		return 0
 	}
 	return r.Uint32()

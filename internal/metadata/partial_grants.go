@@ -9,7 +9,7 @@ import (
 // NeedsWholePermissions reports whether an admitted request grants or revokes at a level whose log can only replace all
 // permissions of a user. The primary then logs the result of WholePermissions.
 func NeedsWholePermissions(level schema.Level, op schema.Operation, body []byte) bool {
-	return level < schema.Level5 && op == schema.OperationUpdatePermissions && body[0] == grantVersionPartial
+	return !level.Has(schema.PartialGrants) && op == schema.OperationUpdatePermissions && body[0] == grantVersionPartial
 }
 
 // WholePermissions returns the body for the log. The view must include every op before it, or it would undo their changes.

@@ -19,7 +19,7 @@ const anyTopic = math.MaxUint32
 // removePermissionsOn removes the permissions of all users on a topic, or with anyTopic on a stream
 // and all its topics.
 func (s *state) removePermissionsOn(stream, topic uint32) {
-	if s.level < schema.Level3 {
+	if !s.level.Has(schema.ExistingGrants) {
 		return
 	}
 	s.users.editPermissions(func(p *galgo.Permissions) []galgo.StreamPermissions {

@@ -77,7 +77,7 @@ func createsPartitions(op schema.Operation) bool {
 // If the choice no longer fits when the op is applied, because a node was removed or the level or the topic has changed, the op
 // does not run; see Output.Unplaced. A bundle ends before such a part.
 func (v *View) Place(op schema.Operation, body []byte, choose ChooseNodes) (_ []byte, ok bool) {
-	if v.s.level < schema.Level4 || !createsPartitions(op) {
+	if !v.s.level.Has(schema.Membership) || !createsPartitions(op) {
 		return body, true
 	}
 	all := v.newPartitions(op, body)

@@ -24,7 +24,7 @@ func (m *Machine) alterPrincipal(c call, change policy.PrincipalChange) result {
 		return rejected(galgo.CodeFeatureUnavailable)
 	}
 	var before *state
-	if m.s.level >= schema.Level5 && slices.ContainsFunc(change.Remove, policy.ACL.AllowsUseOfName) {
+	if m.s.level.Has(schema.EnforcedACLs) && slices.ContainsFunc(change.Remove, policy.ACL.AllowsUseOfName) {
 		before = new(m.s.copied())
 	}
 	code := m.s.principals.Apply(&change)

@@ -20,14 +20,6 @@ func (c *catalog) TopicOfQueue(q *queues.Queue) *Topic {
 	return t
 }
 
-// CheckQueuesLevel returns a *galgo.Error if a cluster at a level cannot have queues.
-func CheckQueuesLevel(level schema.Level) error {
-	if level < schema.Level5 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "queues need a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
-	}
-	return nil
-}
-
 // CheckQueueChange returns the *galgo.Error for which the state machine would refuse the change of a user.
 func (v *View) CheckQueueChange(who schema.Actor, c *queues.Change) error {
 	_, err := v.s.queueAfter(who, c)
@@ -48,7 +40,7 @@ func (s *state) queueAfter(who schema.Actor, c *queues.Change) (q queues.Queue, 
 	if code != galgo.CodeOK || t.CreatedAt != c.TopicCreatedAt {
 		return q, galgo.Errorf(galgo.CodeTopicIDNotFound, "the topic of queue %q has been deleted", c.Name)
 	}
-	if err := cmp.Or(CheckQueuesLevel(s.level), c.Check(), a.AuthorizeQueue(who, queueOperations[c.Action], t, c.Name)); err != nil {
+	if err := cmp.Or(s.level.Require(schema.Queues), c.Check(), a.AuthorizeQueue(who, queueOperations[c.Action], t, c.Name)); err != nil {
 		return q, err
 	}
 	switch old, exists := s.queues.Get(t.Stream, t.ID, c.Name); {
@@ -123,7 +115,7 @@ func (s *state) alterQueue(c call, change queues.Change) result {
 // fitsQueue reports whether a queue has a topic that has issued its id, and no consumer group has its id or name.
 func (s *state) fitsQueue(q *queues.Queue) bool {
 	t, code := s.catalog.topic(galgo.NumericID(q.Stream), galgo.NumericID(q.Topic))
-	return s.level >= schema.Level5 && code == galgo.CodeOK && uint64(q.ID) < t.NextConsumerGroup &&
+	return s.level.Has(schema.Queues) && code == galgo.CodeOK && uint64(q.ID) < t.NextConsumerGroup &&
 		!cow.Has(s.groups.records, t.key().group(q.ID)) && !cow.Has(s.groups.names, groupName(t.key(), q.Name))
 }
 

@@ -14,7 +14,7 @@ import (
 // ReplicaRules returns the rules for the replicas of topics. founders is the number of nodes below schema.Level4, where
 // the metadata does not know them, and floor is schema.ReplicaRules.Floor.
 func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
-	if v.s.level < schema.Level4 {
+	if !v.s.level.Has(schema.Membership) {
 		return schema.ReplicaRules{Nodes: founders}
 	}
 	if v.IsSingle() { // Programs that were written for three nodes are tried on one, so it ignores their factors.

@@ -3,7 +3,6 @@ package metadata
 import (
 	"slices"
 
-	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 	"galgo/internal/metadata/topology"
@@ -35,10 +34,10 @@ func readRequestedNodes(r *stored.Reader, partitions uint32) RequestedNodes {
 }
 
 func (n RequestedNodes) checkLevel(level schema.Level) error {
-	if len(n) > 0 && level < schema.Level5 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "the choice of nodes for new partitions needs a cluster at level %d", schema.Level5)
+	if len(n) == 0 {
+		return nil
 	}
-	return nil
+	return level.Require(schema.ChosenNodes)
 }
 
 // prefer puts the requested nodes first. Those that the allocator has chosen complete a short list, from other zones if they can.

@@ -114,7 +114,7 @@ func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, e
 	for i := 0; err == nil && i < len(b.Configs); i++ {
 		c := b.Configs[i]
 		c.Values = withoutThrottles(c.Values) // They were for moves in the other cluster.
-		if err = CheckConfigsLevel(s.level); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
+		if err = s.level.Require(schema.Configs); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
 			s.configs.put(c)
 		}
 	}

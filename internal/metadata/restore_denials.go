@@ -42,7 +42,7 @@ func (s *state) appendRestoredDenials(b []byte) []byte {
 
 func (s *state) decodeRestoredDenials(r *stored.Reader) {
 	for i, c := range stored.ReadList(r, StateMax, policy.ACLSizeMin, func() policy.PrincipalChange { return policy.ReadPrincipalChange(r) }) {
-		if s.level < schema.Level5 || len(c.Remove) == 0 || len(c.Add) > 0 {
+		if !s.level.Has(schema.EnforcedACLs) || len(c.Remove) == 0 || len(c.Add) > 0 {
 			r.Fail(stored.ErrCorrupt, "the restored denials of %q are no removal, or are recorded below level 5", c.Name)
 		}
 		cow.Set(&s.restore.denials, uint32(i), &c)

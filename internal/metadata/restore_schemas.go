@@ -2,13 +2,14 @@ package metadata
 
 import (
 	"galgo"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
 // addRestoredSchemas leaves no marks: a restore that does not complete keeps its schemas, since clients may have written
 // their ids to other topics meanwhile.
 func (s *state) addRestoredSchemas(b *subjects.Batch) error {
-	if err := CheckRegistryLevel(s.level); err != nil {
+	if err := s.level.Require(schema.Schemas); err != nil {
 		return err
 	}
 	r := &s.restore.last

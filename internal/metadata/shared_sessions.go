@@ -207,12 +207,12 @@ func (s *state) sharedOwnerships() iter.Seq2[*ConsumerGroup, uint32] {
 // decodeShared reads the output of appendShared.
 func (s *state) decodeShared(r *stored.Reader) {
 	n, before := r.Count(uint64(cow.Len(s.clients.records)), sharingSize), uint64(0)
-	if r.Err() == nil && (n == 0 || s.level < schema.Level3) {
+	if r.Err() == nil && (n == 0 || !s.level.Has(schema.SharedSessions)) {
 		r.Fail(stored.ErrCorrupt, "version 2 with %d shared sessions at level %d; it needs one at least, and level 3", n, s.level)
 	}
 	for range n {
 		slot, expiresAt := r.Uint32(), uint64(0)
-		if slot&slotExpires != 0 && s.level >= schema.Level5 {
+		if slot&slotExpires != 0 && s.level.Has(schema.BoundCredentials) {
 			if slot, expiresAt = slot&^slotExpires, r.Uint64(); expiresAt == 0 {
 				r.Fail(stored.ErrCorrupt, "the shared session in slot %d lacks its expiry", slot)
 			}

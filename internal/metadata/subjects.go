@@ -1,7 +1,6 @@
 package metadata
 
 import (
-	"galgo"
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
@@ -14,19 +13,11 @@ func (v *View) Registry() *subjects.View { return &v.s.registry.View }
 // RegistrySize returns the bytes that the schema registry adds to a snapshot.
 func (m *Machine) RegistrySize() int { return m.s.registry.Size() }
 
-// CheckRegistryLevel returns a *galgo.Error if a cluster at a level cannot store schemas.
-func CheckRegistryLevel(level schema.Level) error {
-	if level < schema.Level5 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "the schema registry needs a cluster at level %d; run galgo cluster upgrade --level %[1]d", schema.Level5)
-	}
-	return nil
-}
-
 // alterSubject reports every refusal as outdated. The proposer has made the same checks on its view, so the state has changed
 // since. It then checks again, and so finds the text of the refusal.
 func (s *state) alterSubject(c call, change subjects.Change) result {
 	u, ok := cow.Get(s.users.records, c.user)
-	if !ok || s.level < schema.Level5 || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
+	if !ok || !s.level.Has(schema.Schemas) || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
 		return outdated()
 	}
 	switch version, err := s.registry.Apply(change, subjects.Stamp{Op: c.op, Timestamp: c.timestamp, Owner: subjects.Owner(u.Born), Floor: s.firstSchemaFloor()}); {
@@ -39,7 +30,7 @@ func (s *state) alterSubject(c call, change subjects.Change) result {
 }
 
 func (s *state) decodeRegistry(r *stored.Reader) {
-	if s.registry.DecodeSection(r); s.level < schema.Level5 {
+	if s.registry.DecodeSection(r); !s.level.Has(schema.Schemas) {
 		r.Fail(stored.ErrCorrupt, "the snapshot has schemas below level %d", schema.Level5)
 	}
 }

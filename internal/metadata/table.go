@@ -90,7 +90,7 @@ func (m *Machine) runBounded(op schema.Operation, run func(call) result, c call)
 
 // ownsTooMuch reports whether an operation has raised the partitions that members own beyond ownedMax.
 func (s *state) ownsTooMuch(before *state) bool {
-	return s.level >= schema.Level3 && s.groups.owned > max(ownedMax, before.groups.owned)
+	return s.level.Has(schema.GroupOwners) && s.groups.owned > max(ownedMax, before.groups.owned)
 }
 
 // growsWith reports whether an operation can add more than growthMax to the state, because each

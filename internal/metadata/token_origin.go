@@ -103,7 +103,7 @@ func decodeTokenDeletion(body []byte) (TokenDeletion, error) {
 
 // admitTokenDeletion takes By below Level5 for the trailing bytes of a client, which an earlier release passes on.
 func (v *View) admitTokenDeletion(d TokenDeletion) ([]byte, error) {
-	if v.s.level < schema.Level5 {
+	if !v.s.level.Has(schema.BoundCredentials) {
 		d.By = 0
 	}
 	return canonical(d)

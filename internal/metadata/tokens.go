@@ -55,7 +55,7 @@ func (m *Machine) deleteToken(c call, user uint32, d TokenDeletion) result {
 	u, _ := cow.Get(s.users.records, user)
 	s.users.promoteSuccessor(u, t, d.By)
 	gone := s.users.withdrawTokens(u, func(other *Token) bool { return other == t })
-	if s.level < schema.Level5 && t.expiredAt(c.timestamp) {
+	if !s.level.Has(schema.BoundCredentials) && t.expiredAt(c.timestamp) {
 		return result{}
 	}
 	return result{ended: s.endSharedSessions(func(o *Client) bool {

@@ -30,13 +30,6 @@ func decodeTopicDeletion(body []byte) (TopicDeletion, error) {
 	return d, r.End()
 }
 
-func (v *View) admitTopicDeletion(d TopicDeletion) ([]byte, error) {
-	if v.s.level < schema.Level5 {
-		return nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "%v needs a cluster at level %d; run galgo cluster upgrade --level %[2]d", schema.OperationDeleteTopicByID, schema.Level5)
-	}
-	return canonical(d)
-}
-
 // deleteTopicByID fails with a retriable code if the topic is gone, so that the proposer looks for its id again.
 func (m *Machine) deleteTopicByID(c call, d TopicDeletion) result {
 	req := schema.TopicRequest{Stream: galgo.NumericID(d.Stream), Topic: galgo.NumericID(d.Topic)}

@@ -10,9 +10,6 @@ import (
 // admitUpdateResource does not look at the resource, so that a retry is admitted whenever its first attempt was, and gets
 // the first result from the client table.
 func (v *View) admitUpdateResource(req schema.UpdateResourceRequest) ([]byte, error) {
-	if v.s.level < schema.Level3 {
-		return nil, schema.NeedsLevel3(schema.OperationUpdateResource.String())
-	}
 	if err := cmp.Or(req.Check(), req.CheckLevel(v.s.level)); err != nil {
 		return nil, withCode(err)
 	}

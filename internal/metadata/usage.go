@@ -48,7 +48,7 @@ func (v *View) Limits() []Limit {
 	})
 	quota := Limit{Name: LimitCoordinatedGroupBytes}
 	quota.Used, quota.Max = s.coordinated.quota.usage()
-	if s.level < schema.Level3 { // all users share a number of groups
+	if !s.level.Has(schema.GroupQuotas) { // all users share a number of groups
 		quota.Used, quota.Max = uint64(cow.Len(s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	charged, chargedMax := v.MostTransactionBytes()

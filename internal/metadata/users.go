@@ -161,7 +161,7 @@ func (m *Machine) updatePermissions(c call, req NewPermissions) result {
 		return rejected(code)
 	case old.ID == RootUser:
 		return rejected(galgo.CodeCannotChangePermissions)
-	case req.Revoked != nil && s.level < schema.Level5:
+	case req.Revoked != nil && !s.level.Has(schema.PartialGrants):
 		return rejected(galgo.CodeFeatureUnavailable)
 	case req.Refusal != galgo.CodeOK:
 		return outdated()
@@ -202,7 +202,7 @@ func (s *state) missingUser(c call) galgo.Code {
 }
 
 func usernameFits(level schema.Level, name string) bool {
-	if level >= schema.Level5 {
+	if level.Has(schema.LongUserNames) {
 		return schema.ValidateUsername(name) == nil
 	}
 	return len(name) >= galgo.UsernameMin && len(name) <= galgo.UsernameMax

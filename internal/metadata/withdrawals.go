@@ -57,7 +57,7 @@ func (s *state) ownedNames() iter.Seq2[schema.Actor, policy.Action] {
 
 // withTombstones returns the change as it is logged.
 func (s *state) withTombstones(c policy.PrincipalChange) policy.PrincipalChange {
-	if s.level >= schema.Level5 || !slices.ContainsFunc(c.Remove, policy.ACL.AllowsUseOfName) {
+	if s.level.Has(schema.EnforcedACLs) || !slices.ContainsFunc(c.Remove, policy.ACL.AllowsUseOfName) {
 		return c
 	}
 	after := *s

@@ -67,7 +67,7 @@ func (g *generations) store() error {
 func (g *generations) keepStoring(work context.Context) {
 	const warning = "cannot update " + generationsFile + ", so after a restart this node may not notice that the disk of another was reverted"
 	store := func() error {
-		if g.cluster.node.engine.View().Level() < schema.Level5 {
+		if !g.cluster.node.engine.View().Level().Has(schema.Generations) {
 			return nil
 		}
 		return g.store()

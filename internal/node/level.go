@@ -33,7 +33,9 @@ func allows(c *config.Cluster, level schema.Level) bool {
 
 // allowedLevel is the highest feature level to which this node lets the cluster raise itself. Once it has
 // served, any higher one takes a command.
-func (n *Node) allowedLevel() schema.Level { return min(highestLevel(&n.cfg.Cluster), schema.LevelMax) }
+func (n *Node) allowedLevel() schema.Level {
+	return min(highestLevel(&n.cfg.Cluster), schema.LevelAutomatic)
+}
 
 // highestLevel is the highest feature level that this release and cluster.level_max allow.
 func highestLevel(c *config.Cluster) schema.Level {
@@ -53,8 +55,7 @@ func (n *Node) checkLevel() error {
 	return nil
 }
 
-// keepRaisingLevel returns when the cluster has reached the highest feature level of this release,
-// or ctx ends.
+// keepRaisingLevel returns when the cluster has reached schema.LevelAutomatic, or ctx ends.
 func (n *Node) keepRaisingLevel(ctx context.Context) {
 	ctx, reached := context.WithCancel(ctx)
 	defer reached()
@@ -63,7 +64,7 @@ func (n *Node) keepRaisingLevel(ctx context.Context) {
 		if err := n.checkLevel(); err != nil {
 			n.log.Error("the other nodes have raised the feature level above cluster.level_max; remove that setting, or this node will refuse its next start", "err", err)
 			reached()
-		} else if n.engine.View().Level() >= schema.LevelMax {
+		} else if n.engine.View().Level() >= schema.LevelAutomatic {
 			reached()
 		}
 	})

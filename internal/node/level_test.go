@@ -35,7 +35,7 @@ func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
 	p.serves(t)
 	other := begin(t, free, empty())
 	other.serves(t)
-	if id := p.node.engine.View().ClusterID(); p.level() != schema.LevelMax || id == other.node.engine.View().ClusterID() {
+	if id := p.node.engine.View().ClusterID(); p.level() != schema.LevelAutomatic || id == other.node.engine.View().ClusterID() {
 		t.Fatalf("level %d; the id %s must differ from that of another node", p.level(), id)
 	}
 	if _, err := begin(t, held, p.stopped(t)).ends(t); !errors.Is(err, ErrLevelAboveMax) {
@@ -46,7 +46,7 @@ func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
 func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
 	c := members(t, 3)
 	for _, p := range []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, c[2], empty())} {
-		if p.serves(t); p.level() != schema.LevelMax {
+		if p.serves(t); p.level() != schema.LevelAutomatic {
 			t.Errorf("level %d", p.level())
 		}
 	}
@@ -78,7 +78,7 @@ func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
 	all[2] = begin(t, c[2], disk)
 	for _, p := range all {
 		p.serves(t)
-		for p.level() != schema.LevelMax {
+		for p.level() != schema.LevelAutomatic {
 			time.Sleep(10 * time.Millisecond)
 		}
 		if id := p.node.engine.View().ClusterID(); id != all[0].node.engine.View().ClusterID() {

@@ -74,7 +74,7 @@ func entryOf(info *topology.NodeInfo) config.Node {
 // wins over what its node has stored.
 func (c *cluster) nodes() []config.Node {
 	cfg, e := &c.node.cfg.Cluster, c.engine.Load()
-	if c.memberID == 0 && (e == nil || e.View().Level() < schema.Level4) {
+	if c.memberID == 0 && (e == nil || !e.View().Level().Has(schema.Membership)) {
 		return cfg.Nodes
 	}
 	self, _ := cfg.Self()

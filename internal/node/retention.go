@@ -27,7 +27,7 @@ func (n *Node) retain(work context.Context) {
 	if n.owned != nil && surveyed && n.clock.earliest() == 0 {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
-	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.Level2)})
+	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.EarlySeals.Level)})
 }
 
 // retainShortLived follows the topics' own times, unless the operator has chosen another interval than the default.
@@ -44,7 +44,7 @@ func retainShortLived(work context.Context, c config.DataMaintenance, e *engine.
 // survey compares the clocks of the other nodes with that of this one. It returns the highest
 // feature level that all of them allow; 0 if a node has not responded.
 func (c *cluster) survey(work context.Context, call peer.Caller) schema.Level {
-	level := schema.LevelMax
+	level := schema.LevelAutomatic
 	for replica := range c.links.Peers().Nodes() {
 		b, _ := call.Ask(work, clock.System{}, time.Now().Add(surveyTimeout), replica, peer.SubjectSurvey, nil) // A failure gives no bytes.
 		response, ok := router.DecodeSurveyResponse(b)

@@ -19,7 +19,7 @@ func (p oddPeer) Call(to membership.NodeID, _ peer.Channel, _ uint8, _, _ []byte
 	if to == 1 {
 		p(done)
 	} else {
-		done(router.SurveyResponse{Clock: fromNow(0), Level: schema.LevelMax}.Append(nil), nil)
+		done(router.SurveyResponse{Clock: fromNow(0), Level: schema.LevelAutomatic}.Append(nil), nil)
 	}
 	return func() {}
 }
@@ -46,7 +46,7 @@ func TestSurveyIsAnswered(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	for range 600 {
-		if a.node.cluster.survey(t.Context(), a.node.cluster.links.Call) == schema.LevelMax {
+		if a.node.cluster.survey(t.Context(), a.node.cluster.links.Call) == schema.LevelAutomatic {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

@@ -23,9 +23,9 @@ func storeSingle(ctx context.Context, n *Node) error {
 	isNew, self := !n.engine.View().Bootstrapped(), topology.SingleNode(n.engine.Replicas().DiskID())
 	switch v := n.engine.View(); {
 	case v.IsSingle():
-	case v.Level() >= topology.SingleLevel:
+	case v.Level().Has(schema.SingleNode):
 		return n.runOperation(ctx, schema.OperationNode, topology.NodeOp{Step: topology.NodeUpdate, NodeInfo: self}.Encode())
-	case isNew && highestLevel(&n.cfg.Cluster) >= topology.SingleLevel:
+	case isNew && highestLevel(&n.cfg.Cluster).Has(schema.SingleNode):
 		return upgradeSingle(ctx, n, schema.LevelKnown)
 	case isNew:
 		n.raiseLevel(ctx)
@@ -33,14 +33,14 @@ func storeSingle(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// upgradeSingle raises a single node as far towards a level, of topology.SingleLevel or more, as its settings allow.
+// upgradeSingle raises a single node as far towards a level with schema.SingleNode as its settings allow.
 func upgradeSingle(ctx context.Context, n *Node, target schema.Level) error {
 	self := topology.SingleNode(n.engine.Replicas().DiskID())
 	raise := metadata.RaiseLevel{Level: min(target, highestLevel(&n.cfg.Cluster)), Founders: []topology.NodeInfo{self}}
 	switch {
-	case raise.Level < topology.SingleLevel:
+	case !raise.Level.Has(schema.SingleNode):
 		return galgo.Errorf(galgo.CodeFeatureUnavailable, "this is a single node, whose next level is %d, and its cluster.level_max is %d; restart it without that setting",
-			topology.SingleLevel, n.cfg.Cluster.LevelMax)
+			schema.SingleNode.Level, n.cfg.Cluster.LevelMax)
 	case raise.Level <= n.engine.View().Level():
 		return nil
 	}

@@ -96,7 +96,7 @@ func (n *node) stopServices() {
 
 // membership describes the cluster as an engine of this node knows it. All nodes run this release.
 func (n *node) membership(e *engine.Engine) backend.Membership {
-	r := backend.Membership{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelMax}}
+	r := backend.Membership{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelAutomatic}}
 	r.Nodes = make([]backend.Node, 0, len(n.w.nodes))
 	leader, known := e.MetadataLeader()
 	for _, other := range n.w.nodes {
@@ -104,7 +104,7 @@ func (n *node) membership(e *engine.Engine) backend.Membership {
 		if len(n.w.nodes) == 1 || known && leader == other.id {
 			role = backend.RoleLeader
 		}
-		r.Nodes = append(r.Nodes, backend.Node{Name: other.String(), Replica: other.id, Role: role, Level: schema.LevelMax})
+		r.Nodes = append(r.Nodes, backend.Node{Name: other.String(), Replica: other.id, Role: role, Level: schema.LevelAutomatic})
 	}
 	return r
 }

@@ -356,6 +356,7 @@ var documented = []struct {
 	{formats, "remote.appendResult", layout("remote.appendResult")},
 	{protocol, "messages", values(protocol, "messages", "vsr.Message")},
 	{protocol, "quorums", quorums},
+	{"docs/reference/older-clusters.md", "capabilities", capabilities},
 	{"docs/reference/topic-options.md", "options", topicOptions},
 }
 

@@ -126,7 +126,7 @@ func (s *Service) Suspect(u partition.Upload) {
 
 // step makes a plan, and starts its tasks. It returns how much it had to look at.
 func (s *Service) step(ctx context.Context) (replicas, segments int) {
-	if s.o.View().Level() < schema.Level5 {
+	if !s.o.View().Level().Has(schema.ColdTier) {
 		return 0, 0
 	}
 	s.takeResults() // before the states are read, which then show the effects

@@ -203,7 +203,7 @@ func (r *run) fillReport() {
 		r.report.Directories = append(r.report.Directories, d)
 		own = append(own, p.problems...)
 	}
-	if newest != nil && newest.Level() >= schema.Level4 {
+	if newest != nil && newest.Level().Has(schema.Membership) {
 		r.report.Elsewhere = r.countElsewhere(newest)
 	}
 	slices.SortStableFunc(r.report.Directories, func(a, b Directory) int { return cmp.Compare(a.Replica, b.Replica) })

@@ -52,8 +52,8 @@ func (s *Service) fitTier(p *plan) (warnings []string) {
 		reason = "store.url is not set"
 	case s.o.OwnSeries == nil:
 		reason = "backup.interval is 0"
-	case level < schema.Level5:
-		reason = fmt.Sprintf("the cluster has feature level %d", level)
+	case !level.Has(schema.ColdTier):
+		reason = schema.ColdTier.Refusal()
 	default:
 		for _, t := range p.topics {
 			for i := 0; i < len(t.tasks) && t.hasLocalRetention(); i++ {

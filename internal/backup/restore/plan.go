@@ -65,7 +65,7 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 	}
 	if err == nil && len(p.queues) > 0 {
 		p.markTargets()
-		err = metadata.CheckQueuesLevel(target.Level())
+		err = target.Level().Require(schema.Queues)
 	}
 	switch {
 	case err != nil:
@@ -98,7 +98,7 @@ func (p *planner) addConfigs() error {
 	if len(p.configs) == 0 {
 		return nil
 	}
-	return metadata.CheckConfigsLevel(p.target.Level())
+	return p.target.Level().Require(schema.Configs)
 }
 
 func (p *planner) addStream(s versions[metadata.Stream]) error {

@@ -6,6 +6,7 @@ import (
 
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -87,7 +88,7 @@ func (p *planner) addSchemas() error {
 	if p.schemas.fill(p.source); p.schemas.Contexts == nil {
 		return nil
 	}
-	return metadata.CheckRegistryLevel(p.target.Level())
+	return p.target.Level().Require(schema.Schemas)
 }
 
 // fill derives the batch from the backups.

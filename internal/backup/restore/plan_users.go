@@ -105,7 +105,7 @@ func (p *planner) earlierUser(u *metadata.User) (_ *metadata.User, existed bool)
 func (p *planner) tokensOf(u *metadata.User) (tokens []metadata.RestoredToken) {
 	for _, t := range p.from.TokensByAge(u) {
 		restored := metadata.RestoredToken{User: u.Name, Name: t.Name, Hash: t.Hash, ExpiresAt: t.ExpiresAt}
-		if p.target.Level() >= schema.Level5 {
+		if p.target.Level().Has(schema.BoundCredentials) {
 			restored.Origin = t.Origin
 		}
 		if _, existed := cmp.Or(p.earlier, p.from).TokenAt(u.ID, t.Op); existed {

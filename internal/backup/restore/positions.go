@@ -28,8 +28,8 @@ func (c clusterPast) warnOfSkips(source *metadata.RestoreSource) []string {
 	switch {
 	case source.AsStream != source.Stream || source.AsTopic != source.Topic: // No consumer has a position under the new name.
 		return nil
-	case c.level < schema.Level5:
-		cause = fmt.Sprintf("the cluster has level %d, unless galgo cluster upgrade --level 5 raises that before the next send", c.level)
+	case !c.level.Has(schema.Gaps):
+		cause = fmt.Sprintf("the cluster has level %d, unless galgo cluster upgrade raises that before the next send", c.level)
 	case c.now < source.Time:
 		cause = fmt.Sprintf("the clock shows %s, which is before the time of the backup", formatMicros(c.now))
 	case c.mayHaveRestoredOlder(source):

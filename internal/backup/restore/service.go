@@ -112,8 +112,8 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 		return begin, nil, err
 	}
 	view := s.freshView(ctx)
-	if level := view.Level(); level < schema.Level3 {
-		return begin, nil, galgo.Errorf(galgo.CodeFeatureUnavailable, "a restore needs feature level %d, and the cluster has level %d; galgo cluster status shows why", schema.Level3, level)
+	if !view.Level().Has(schema.Backups) {
+		return begin, nil, view.Level().Require(schema.Backups)
 	}
 	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
 	if err := view.TryBeginRestore(&begin); err != nil {
@@ -191,7 +191,7 @@ func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest,
 	if err := series.CheckPacks(ctx, p.needed()); err != nil {
 		return nil, nil, withAdvice(err)
 	}
-	if req.AllowPartial && s.o.Metadata.View().Level() >= schema.Level5 {
+	if req.AllowPartial && s.o.Metadata.View().Level().Has(schema.ColdTier) {
 		if source.LostUploads, err = p.markLost(ctx, s.o.Clock, series); err != nil {
 			return nil, nil, err
 		}

@@ -63,8 +63,8 @@ func (c Caller) unreplicatedStatus() adminapi.BackupStatus {
 	case s.Store == "":
 		s.Unavailable = fmt.Sprintf("store.url is not set on the node %s, and the metadata primary makes the backups; "+
 			"give every node the same one, %s, and restart them one by one", s.Node, example)
-	case c.View().Level() < schema.Level3:
-		s.Unavailable = needsLevel3
+	case !c.View().Level().Has(schema.Backups):
+		s.Unavailable = schema.Backups.Refusal()
 	}
 	return s
 }
@@ -111,7 +111,7 @@ func (c Caller) checkColdData(r adminapi.StoreInit, old archive.SeriesID) error 
 // mayHaveColdData also counts the topics whose files are all on this node, because each replica evicts by itself.
 func (c Caller) mayHaveColdData() bool {
 	view := c.View()
-	if view.Level() < schema.Level5 || !view.Backups().Created {
+	if !view.Level().Has(schema.ColdTier) || !view.Backups().Created {
 		return false
 	}
 	for p := range view.AllPartitions() {

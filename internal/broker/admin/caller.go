@@ -34,8 +34,6 @@ func (c Caller) identity() *authn.Identity {
 	return c.Login()
 }
 
-const needsLevel3 = "backups and restores need a cluster at level 3; galgo cluster status shows what holds the level back"
-
 // change runs a change that needs manage_servers, and writes its audit record. The ops of these changes name no user,
 // so the permission is checked here, after the query has been moved to a fresh view.
 func (c Caller) change(action string, about []slog.Attr, change func() error) (err error) {
@@ -46,8 +44,8 @@ func (c Caller) change(action string, about []slog.Attr, change func() error) (e
 	switch {
 	case !c.allows(metadata.RuleManageServer):
 		return broker.ErrorOf(galgo.CodeUnauthorized)
-	case c.View().Level() < schema.Level3:
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s", needsLevel3)
+	case !c.View().Level().Has(schema.Backups): // That is the first level with any of these changes.
+		return c.View().Level().Require(schema.Backups.For("this change"))
 	}
 	return change()
 }

@@ -12,6 +12,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 )
 
 func (c Caller) createMirror(r adminapi.MirrorRequest) (adminapi.MirrorPlan, error) {
@@ -142,7 +143,7 @@ func manageMirrors[T any](c Caller, call mirrorCall[T]) (none T, _ error) {
 	if err := c.checkMirrorRights(); err != nil {
 		return none, err
 	}
-	if err := metadata.CheckMirrorsLevel(c.View().Level()); err != nil {
+	if err := c.View().Level().Require(schema.Mirrors); err != nil {
 		return none, err
 	}
 	return callMirrors(c, call)

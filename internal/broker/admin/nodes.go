@@ -12,7 +12,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/observe/problem"
 )
 
@@ -117,7 +116,7 @@ func (c Caller) upgradeCluster(request adminapi.TargetLevel) error {
 		switch r, err := c.resizer(); {
 		case err == nil:
 			return r.Upgrade(c.Context(), target)
-		case upgradeSingle != nil && target >= topology.SingleLevel:
+		case upgradeSingle != nil && target.Has(schema.SingleNode):
 			return upgradeSingle(c.Context(), target)
 		default:
 			return err

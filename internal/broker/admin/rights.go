@@ -72,7 +72,7 @@ func (c Caller) AlterPermissions(p PermissionsChange) error {
 	}
 	revoked := cmp.Or(p.Revoke, new(galgo.Permissions))
 	err := c.writePermissions(p.Key, metadata.NewPermissions{User: p.User, Permissions: p.Grant, Revoked: revoked, ExistingOnly: p.ExistingOnly})
-	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand || c.View().Level() >= schema.Level5 {
+	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand || c.View().Level().Has(schema.PartialGrants) {
 		return err
 	}
 	clock := c.Options().Clock

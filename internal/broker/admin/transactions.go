@@ -48,7 +48,7 @@ func (c Caller) describeTransaction(t *txn.Transaction) adminapi.Transaction {
 		row.State = "aborting"
 	}
 	// Below level 5 an id records its first user even after it has passed to another.
-	isFormer := c.View().Level() < schema.Level5 && c.View().HasLostName(t.Owner, policy.ACLWrite.On(policy.ACLOnTransactionalID, t.Name))
+	isFormer := !c.View().Level().Has(schema.EnforcedACLs) && c.View().HasLostName(t.Owner, policy.ACLWrite.On(policy.ACLOnTransactionalID, t.Name))
 	if u, ok := c.View().User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner && !isFormer {
 		row.User = u.Name
 	}

@@ -66,7 +66,9 @@ func (l *Log) Flush() { l.backlog.flush() }
 func (l *Log) Enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
 
 // Replicates reports whether the node stores its records in the metadata.
-func (l *Log) Replicates() bool { return l.Enabled() && l.cfg.View().Level() >= schema.Level5 }
+func (l *Log) Replicates() bool {
+	return l.Enabled() && l.cfg.View().Level().Has(schema.ReplicatedAudit)
+}
 
 // Run replicates the records that no change carries, until ctx ends.
 func (l *Log) Run(ctx context.Context) {

@@ -15,7 +15,7 @@ import (
 // Revoke ends a login on all nodes. None of its tokens is valid beyond expiry.
 func (a Authenticator) Revoke(ctx context.Context, who *Identity, c *Claims, expiry time.Time) galgo.Code {
 	id, view := c.revocation(), a.backend.View()
-	if view.Level() < schema.Level5 {
+	if !view.Level().Has(schema.RecordedLogins) {
 		return a.mark(ctx, who, id)
 	}
 	if view.CountLogouts(c.Actor.User) == metadata.LogoutsMax {

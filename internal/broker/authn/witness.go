@@ -52,7 +52,7 @@ func (w *witnesses) put(user schema.Actor, last witness) {
 // the name nonce. If it cannot be made, the login goes on, and only a node that loads a later snapshot refuses it.
 func (a Authenticator) Witness(ctx context.Context, who *Identity, nonce string) (name string) {
 	view, now := a.backend.View(), a.service.cfg.Clock.Now()
-	if view.Level() >= schema.Level5 {
+	if view.Level().Has(schema.RecordedLogins) {
 		return ""
 	}
 	last := a.service.witnesses.last(who.Actor)

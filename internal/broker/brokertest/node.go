@@ -236,9 +236,9 @@ func (n *Node) Fresh(done func(bool)) {
 func (n *Node) Cluster(netip.Addr) backend.Membership {
 	view := n.View()
 	return backend.Membership{
-		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelMax, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
+		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelAutomatic, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
 		Nodes: append([]backend.Node{{
-			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelMax,
+			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelAutomatic,
 		}}, n.Others...),
 	}
 }

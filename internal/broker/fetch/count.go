@@ -79,7 +79,7 @@ func (f *Fetcher) estimate(stats *partition.Snapshot, from, to uint64) partition
 // so for their partitions it depends on whether the cluster has transactional producers.
 func (f *Fetcher) MayHaveAborted(stats *partition.Snapshot) bool {
 	view := f.backend.View()
-	return stats.Ranges > 0 || stats.Remote && view.Level() < schema.Level5 && view.CountTransactionalIDs() > 0
+	return stats.Ranges > 0 || stats.Remote && !view.Level().Has(schema.RemoteRanges) && view.CountTransactionalIDs() > 0
 }
 
 // inspect visits the messages of one read. next is the offset after them, or the highest if there are none. It does not wait

@@ -141,7 +141,7 @@ func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) (gapDue bool, _ galgo
 // CodeInvalidOffset for an offset beyond the end, and CodeFeatureUnavailable while a node runs a release that lacks
 // this operation.
 func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo.Code {
-	if !f.backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
+	if !f.backend.Cluster(netip.Addr{}).Levels.Supports(schema.Coordination.Level) {
 		return galgo.CodeFeatureUnavailable
 	}
 	if below != partition.DeleteAllRecords {
@@ -163,7 +163,7 @@ func (f *Fetcher) writeLog(ctx context.Context, l *Log, body partition.WriteBody
 // GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset
 // was read. Below feature level schema.Level3 it does nothing, because older nodes cannot decode such a request.
 func GuardAgainstPurge(r *partition.WriteHeader, view *metadata.View, generation uint64) {
-	if view.Level() >= schema.Level3 {
+	if view.Level().Has(schema.PurgeFences) {
 		r.Generation, r.HasGeneration = generation, true
 	}
 }

@@ -41,7 +41,7 @@ func (a *autoCommit) isAbandoned(now time.Time) bool {
 
 // run sets the results in the partitions.
 func (a *autoCommit) run(ctx context.Context, c *Consumer) {
-	reverts := a.to != nil && c.cfg.Backend.View().Level() >= schema.Level5
+	reverts := a.to != nil && c.cfg.Backend.View().Level().Has(schema.RevertedCommits)
 	if reverts {
 		ctx = context.WithoutCancel(ctx) // Only a commit whose op is known can be reverted.
 		c.offsets.running.add(a)

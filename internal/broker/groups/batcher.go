@@ -53,7 +53,7 @@ func newBatcher(cfg *Config) *batcher {
 // ends the wait of the others.
 func (b *batcher) write(ctx context.Context, w metadata.UserWrite) (op uint64, _ metadata.GroupResult) {
 	size := w.CommitsSize()
-	if !w.OnlyCommits() || size > batchedBytesMax || b.cfg.Backend.View().Level() < schema.Level5 {
+	if !w.OnlyCommits() || size > batchedBytesMax || !b.cfg.Backend.View().Level().Has(schema.GroupBatches) {
 		return b.cfg.writeGroup(ctx, b.cfg.newWaiter(), &w)
 	}
 	batch, i := b.add(w, size)

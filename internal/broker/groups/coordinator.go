@@ -64,7 +64,7 @@ func (s *Service) Coordinating() (*metadata.View, bool) {
 
 // UpgradeNeeded explains why coordinated groups cannot be stored yet. It returns "" if they can.
 func (s *Service) UpgradeNeeded() string {
-	if names := s.cfg.Backend.Cluster(netip.Addr{}).Lacking(schema.Level2); len(names) > 0 {
+	if names := s.cfg.Backend.Cluster(netip.Addr{}).Lacking(schema.Coordination.Level); len(names) > 0 {
 		return "groups of Kafka clients need this release on every node: upgrade " + strings.Join(names, ", ")
 	}
 	return ""

@@ -196,7 +196,7 @@ func (h *Host[M]) commitRecreatesGroup() bool {
 
 func (h *Host[M]) write(w metadata.GroupWrite) metadata.GroupResult {
 	service := h.coordinator.service
-	if h.view.Level() < schema.Level3 && !service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Level2) {
+	if h.view.Level() < schema.Level3 && !service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Coordination.Level) {
 		return metadata.GroupResult{Code: galgo.CodeFeatureUnavailable}
 	}
 	w.Name, w.After = h.name, h.version

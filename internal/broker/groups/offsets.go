@@ -61,7 +61,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
-	if consumer.Kind == galgo.ConsumerExternal && view.Level() < schema.Level3 {
+	if consumer.Kind == galgo.ConsumerExternal && !view.Level().Has(schema.ExternalOffsets) {
 		return OffsetTarget{}, galgo.CodeFeatureUnavailable
 	}
 	request, store := who.writeHeader(p.Group), partition.StoreOffset{Kind: consumer.Kind, Key: key}
@@ -140,7 +140,7 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 
 func (c *Consumer) reportOffsetLimit(group uint64, user uint32) {
 	view, limit := c.cfg.Backend.View(), LimitStoredOffsets
-	if stats, _ := c.cfg.Backend.Stats(group); view.Level() >= schema.Level5 && stats.Offsets < partition.ConsumersMax {
+	if stats, _ := c.cfg.Backend.Stats(group); view.Level().Has(schema.SharedCharges) && stats.Offsets < partition.ConsumersMax {
 		limit = LimitStoredOffsetsPerUser
 	}
 	if p, ok := view.PartitionOf(group); ok {

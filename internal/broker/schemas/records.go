@@ -2,8 +2,8 @@ package schemas
 
 import (
 	"galgo/internal/message/payload"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -12,7 +12,7 @@ func (c *Caller) refreshIfUsed() error {
 	if c.Table().ChangedOp() != 0 {
 		return c.Refresh()
 	}
-	if !c.fresh && metadata.CheckRegistryLevel(c.view.Level()) == nil {
+	if !c.fresh && c.view.Level().Has(schema.Schemas) {
 		c.tryRefresh()
 	}
 	return nil

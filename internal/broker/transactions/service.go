@@ -112,14 +112,14 @@ func (c Call) view(kind txn.TransactionOpKind) (*metadata.View, Refusal) {
 	if galgo.ValidateName(c.name) != nil {
 		return nil, InvalidID
 	}
-	if view := c.views.View(); b.Current() && view.Level() >= schema.Level3 && c.isAllowed(view, kind) {
+	if view := c.views.View(); b.Current() && view.Level().Has(schema.Transactions) && c.isAllowed(view, kind) {
 		return view, 0
 	}
 	if !await.True(c.ctx, c.waiter, b.Fresh) {
 		return nil, Unavailable
 	}
 	switch view := c.views.View(); {
-	case view.Level() < schema.Level3:
+	case !view.Level().Has(schema.Transactions):
 		return nil, NeedsUpgrade
 	case !c.isAllowed(view, kind):
 		return nil, Unauthorized

@@ -121,7 +121,7 @@ func (p *planner) run() error {
 		p.planPartition(q, byGroup[vsr.GroupID(q.Group)])
 	}
 	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
-	p.report.ReusesOffsets = p.view.Level() < schema.Level5
+	p.report.ReusesOffsets = !p.view.Level().Has(schema.Gaps)
 	p.change.LostOps = p.report.Metadata.Action == Forced || p.report.Metadata.Corrupt > 0
 	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
 	p.change.NewSeries = p.change.NewSeries || usesTier(p.view, byGroup)

@@ -321,7 +321,7 @@ func (c *command) loadMetadata() error {
 // and get random ids.
 func (c *command) raiseLevel() error {
 	v := c.machine.View()
-	if v.Level() >= schema.Level4 {
+	if v.Level().Has(schema.Membership) {
 		return nil
 	}
 	if founders := c.winner.Metadata.Members.Len(); len(c.Configured) != founders {

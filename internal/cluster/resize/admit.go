@@ -72,8 +72,6 @@ func JoinRequest(self topology.NodeInfo, replace bool) []byte {
 	return topology.NodeOp{Step: topology.NodeAdmit, Replace: replace, NodeInfo: self}.Encode()
 }
 
-var errBelowLevel = galgo.Errorf(galgo.CodeFeatureUnavailable, "nodes can join and leave only from level %d on; run galgo cluster upgrade", schema.Level4)
-
 // Admit implements peer.Options.Admit.
 func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, error) {
 	o, err := topology.DecodeNodeOp(request)
@@ -86,8 +84,8 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	switch {
 	case v.IsSingle() || !v.Bootstrapped() && !o.Replace: // A new cluster waits for a founder that replaces its disk.
 		return peer.Admission{}, errors.New("it is starting")
-	case v.Level() < schema.Level4:
-		return peer.Admission{}, peer.Deny(withoutCode(errBelowLevel))
+	case !v.Level().Has(schema.Membership):
+		return peer.Admission{}, peer.Deny(errors.New(schema.Membership.Refusal()))
 	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):
 		// The check below refuses it. That must not wait for a primary, because the missing disk was the only voter.
 	case known && former.Disk != o.Disk && o.Replace && voters.Recorded.Set().Has(former.ID) && voters.Recorded.Len() <= 2 && former.ID != s.o.Self.ID && !s.responds(former.ID):

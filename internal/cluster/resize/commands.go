@@ -21,8 +21,8 @@ const codeRefused = topology.CodeNodeInUse
 func named(v *metadata.View, name string) (*topology.Node, error) {
 	n, ok := v.NodeNamed(name)
 	switch {
-	case v.Level() < schema.Level4:
-		return nil, errBelowLevel
+	case !v.Level().Has(schema.Membership):
+		return nil, v.Level().Require(schema.Membership)
 	case !ok:
 		return nil, errNoNode(name)
 	}
@@ -110,7 +110,7 @@ func (s *Service) surveyNodes(ctx context.Context) adminapi.NodeList {
 			if a, _ := v.Assignment(0); a.Recorded.Set().Has(id) {
 				l.Replicas--
 			}
-		} else if v.Level() >= schema.Level4 { // It has joined since the survey.
+		} else if v.Level().Has(schema.Membership) { // It has joined since the survey.
 			continue
 		}
 		list.Nodes = append(list.Nodes, l)

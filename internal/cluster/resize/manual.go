@@ -99,8 +99,8 @@ func (s *Service) pauseBefore(ctx context.Context, deadline time.Time) bool {
 // tryMoves returns errMoving for each partition that is on its way to other nodes.
 func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) []error {
 	v, in, _ := s.survey(ctx)
-	if v.Level() < schema.Level4 {
-		return slices.Repeat([]error{galgo.Errorf(galgo.CodeFeatureUnavailable, "partitions move only from level %d on; run galgo cluster upgrade", schema.Level4)}, len(moves))
+	if !v.Level().Has(schema.Membership) {
+		return slices.Repeat([]error{v.Level().Require(schema.Membership)}, len(moves))
 	}
 	errs, entries, manual := make([]error, len(moves)), make([]topology.ReassignEntry, len(moves)), allocator.NewManual(v, in)
 	byStep := map[topology.ReassignStep][]int{}

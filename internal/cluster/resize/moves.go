@@ -41,7 +41,7 @@ func (s *Service) HandleList(question []byte, respond func([]byte)) {
 // and moves have made no progress.
 func fromPrimary[T any](ctx context.Context, s *Service, which string, own *sharedSurvey[T]) T {
 	leader, known := s.o.Engine.MetadataLeader()
-	if !known || leader == s.o.Self.ID || s.o.Engine.View().Level() < schema.Level4 {
+	if !known || leader == s.o.Self.ID || !s.o.Engine.View().Level().Has(schema.Membership) {
 		return own.get(ctx)
 	}
 	b, _ := s.o.Call.Ask(ctx, s.o.Clock, s.o.Clock.Now().Add(2*surveyTimeout+time.Second), leader, peer.SubjectList, []byte(which))
@@ -63,7 +63,7 @@ const (
 func balanceOf(v *metadata.View) adminapi.Balance {
 	stored := v.Balance()
 	b := adminapi.Balance{Paused: stored.Paused}
-	if v.Level() >= schema.Level4 && stored.Rate != rateNone {
+	if v.Level().Has(schema.Membership) && stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
 	if throttle := v.Throttle(); throttle != galgo.Never && hasRequestedMove(v) {
@@ -85,8 +85,9 @@ func hasRequestedMove(v *metadata.View) bool {
 
 // SetBalance pauses, resumes or throttles the moves. Every node applies the rate within Options.Interval.
 func (s *Service) SetBalance(ctx context.Context, c adminapi.BalanceChange) (adminapi.Balance, error) {
-	if s.o.Engine.View().Level() < schema.Level4 {
-		return adminapi.Balance{}, errBelowLevel
+	refusal := s.o.Engine.View().Level().Require(schema.Membership)
+	if refusal != nil {
+		return adminapi.Balance{}, refusal
 	}
 	var o metadata.BalanceOp
 	if c.Paused != nil {

@@ -55,7 +55,7 @@ func (s *Service) nameOf(v *metadata.View, id membership.NodeID) string {
 
 // assignments also has those below schema.Level4, where all nodes are members of all groups.
 func (s *Service) assignments(v *metadata.View) iter.Seq[topology.Assignment] {
-	if v.Level() >= schema.Level4 {
+	if v.Level().Has(schema.Membership) {
 		return v.Assignments()
 	}
 	return func(yield func(topology.Assignment) bool) {

@@ -109,7 +109,7 @@ func (s *Service) Run(ctx context.Context) {
 		if !s.leads() {
 			s.lastMoves.Store(nil)
 		}
-		current := v.Level() >= schema.Level4 && s.o.Engine.Current()
+		current := v.Level().Has(schema.Membership) && s.o.Engine.Current()
 		s.mu.Lock()
 		s.silences.update(v.Nodes(), s.responds, current, s.o.Clock.Now())
 		s.mu.Unlock()

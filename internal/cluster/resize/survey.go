@@ -84,7 +84,7 @@ func (s *Service) report(done func(*report)) {
 	e := s.o.Engine
 	v, loops := e.View(), len(e.Drivers())
 	_, named := v.NodeWithDisk(s.o.Self.Disk)
-	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Level: s.o.Level, Ready: named || v.Level() < schema.Level4 && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
+	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Level: s.o.Level, Ready: named || !v.Level().Has(schema.Membership) && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
 	var mu sync.Mutex
 	left, trusted, exists := loops, 0, map[uint64]bool{}
 	visit := func(st replica.Status) {
@@ -104,7 +104,7 @@ func (s *Service) report(done func(*report)) {
 		if st.State.Doubt == 0 {
 			trusted++
 		} else {
-			r.Ready = r.Ready && v.Level() >= schema.Level4
+			r.Ready = r.Ready && v.Level().Has(schema.Membership)
 		}
 	}
 	finish := func() {

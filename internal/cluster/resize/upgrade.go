@@ -30,12 +30,12 @@ func (s *Service) Upgrade(ctx context.Context, target schema.Level) error {
 // Begin is Upgrade for a cluster that has not served yet. It does nothing if the settings or the release of a node keep
 // the members fixed, so the caller retries after any error.
 func (s *Service) Begin(ctx context.Context) error {
-	if s.o.Engine.View().Level() >= schema.Level4 || s.o.Level < schema.Level4 {
+	if s.o.Engine.View().Level().Has(schema.Membership) || !s.o.Level.Has(schema.Membership) {
 		return nil
 	}
 	reports := s.collect(ctx)
 	for _, r := range reports {
-		if r != nil && r.Level < schema.Level4 {
+		if r != nil && !r.Level.Has(schema.Membership) {
 			return nil
 		}
 	}
@@ -54,7 +54,7 @@ func (s *Service) raise(ctx context.Context, target schema.Level, reports [membe
 		switch r := reports[id]; {
 		case r == nil:
 			obstacles = append(obstacles, s.o.Name(id)+": it does not respond, or runs an earlier release")
-		case r.Obstacle != "" && v.Level() < schema.Level4:
+		case r.Obstacle != "" && !v.Level().Has(schema.Membership):
 			obstacles = append(obstacles, s.o.Name(id)+": "+r.Obstacle)
 		default:
 			raise.Level = min(raise.Level, cmp.Or(r.Level, schema.Level4))
@@ -66,7 +66,7 @@ func (s *Service) raise(ctx context.Context, target schema.Level, reports [membe
 		return nil
 	case len(obstacles) > 0:
 		return galgo.Errorf(codeRefused, "the cluster cannot be raised to level %d now; %s", raise.Level, strings.Join(obstacles, "; "))
-	case v.Level() >= schema.Level4: // The op needs a valid list, and ignores it once the nodes are stored.
+	case v.Level().Has(schema.Membership): // The op needs a valid list, and ignores it once the nodes are stored.
 		raise.Founders = []topology.NodeInfo{{Name: s.o.Self.Name, Disk: s.o.Self.Disk}}
 	}
 	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
@@ -41,18 +40,15 @@ func (c PrincipalChange) Enforcement() (on, is bool) { return c.enforce, c.Name 
 func (c PrincipalChange) Level() schema.Level {
 	if c.Name == enforcedMark || len(c.Name) > principalNameMaxV1 || strings.HasPrefix(c.Name, notAUser) || len(c.Quotas) > 0 ||
 		slices.ContainsFunc(c.Add, ACL.needsLevel5) || slices.ContainsFunc(c.Remove, ACL.needsLevel5) {
-		return schema.Level5
+		return schema.EnforcedACLs.Level
 	}
-	return schema.Level3
+	return schema.ACLs.Level
 }
 
 // CheckLevel returns a *galgo.Error if a cluster at a level cannot store the change.
 func (c PrincipalChange) CheckLevel(level schema.Level) error {
-	switch {
-	case level >= c.Level():
-		return nil
-	case c.Level() == schema.Level3:
-		return schema.NeedsLevel3("a change of ACLs or quotas")
+	if level >= c.Level() || c.Level() == schema.ACLs.Level {
+		return level.Require(schema.ACLs)
 	}
 	what := fmt.Sprintf("the principal %q", PrincipalOf(c.Name))
 	if acls := slices.Concat(c.Add, c.Remove); c.Name == enforcedMark {
@@ -62,7 +58,7 @@ func (c PrincipalChange) CheckLevel(level schema.Level) error {
 	} else if i := slices.IndexFunc(acls, ACL.needsLevel5); i >= 0 {
 		what = fmt.Sprint("the ACL ", acls[i])
 	}
-	return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s needs a cluster at level %d, and this one is at level %d; see galgo cluster upgrade", what, c.Level(), level)
+	return level.Require(schema.EnforcedACLs.For(what))
 }
 
 func (c PrincipalChange) version() uint8 {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"unicode/utf8"
 
 	"galgo"
@@ -22,11 +23,11 @@ func ValidateUsername(name string) error {
 
 // ValidateUsernameAt is ValidateUsername for a name that a cluster at this level is to store.
 func ValidateUsernameAt(level Level, name string) error {
-	if err := ValidateUsername(name); err != nil || level >= Level5 || ValidateIggyUsername(name) == nil {
+	if err := ValidateUsername(name); err != nil || level.Has(LongUserNames) || ValidateIggyUsername(name) == nil {
 		return err
 	}
-	return galgo.Errorf(galgo.CodeInvalidUsername, "user name has %d bytes, want %d..%d below feature level %d; galgo cluster upgrade raises the level",
-		len(name), galgo.UsernameMin, galgo.UsernameMax, Level5)
+	use := fmt.Sprintf("a user name of %d bytes, instead of %d..%d,", len(name), galgo.UsernameMin, galgo.UsernameMax)
+	return galgo.Errorf(galgo.CodeInvalidUsername, "%s", LongUserNames.For(use).Refusal())
 }
 
 // ValidateIggyUsername returns a CodeInvalidUsername Error unless Iggy's protocols allow a user to get the name.

@@ -3,7 +3,7 @@ package schema
 import "strconv"
 
 // Operation is the type of an entry in the metadata log. The numbers are stored and sent between
-// nodes, so they must never change.
+// nodes, so they must never change. Level.CheckOperation knows the level of each.
 type Operation uint8
 
 // The operations that clients request. Three of them enter the log as a different operation; see
@@ -34,7 +34,7 @@ const (
 	OperationDeleteToken         Operation = 147
 	OperationJoinConsumerGroup   Operation = 148
 	OperationLeaveConsumerGroup  Operation = 149
-	OperationUpdateResource      Operation = 150 // needs Level3
+	OperationUpdateResource      Operation = 150
 )
 
 // The operations that only galgo proposes.
@@ -61,19 +61,19 @@ const (
 	// id.
 	OperationRaiseLevel Operation = 101
 	// OperationReportSessions records which shared sessions are in use at a node, and ends those that no
-	// node has used for too long. It needs Level3.
+	// node has used for too long.
 	OperationReportSessions Operation = 102
-	// OperationBackup records a request for a backup, or a step of one. It needs Level3.
+	// OperationBackup records a request for a backup, or a step of one.
 	OperationBackup Operation = 103
-	// OperationRestore records a step of a restore. It needs Level3.
+	// OperationRestore records a step of a restore.
 	OperationRestore Operation = 104
-	// OperationNode admits, changes or removes a node. It needs Level4.
+	// OperationNode admits, changes or removes a node.
 	OperationNode Operation = 105
-	// OperationReassign requests, cancels or records reassignments of consensus groups. It needs Level4.
+	// OperationReassign requests, cancels or records reassignments of consensus groups.
 	OperationReassign Operation = 106
-	// OperationBalance pauses, resumes or throttles the moves of replicas. It needs Level4.
+	// OperationBalance pauses, resumes or throttles the moves of replicas.
 	OperationBalance Operation = 107
-	// OperationAudit stores audit records, and runs the client's change that they describe, if any. It needs Level5.
+	// OperationAudit stores audit records, and runs the client's change that they describe, if any.
 	OperationAudit Operation = 108
 
 	// OperationGroupWrite changes a coordinated group.
@@ -81,16 +81,16 @@ const (
 	// OperationMemberCommit stores an offset of a coordinated group for a member that did not join
 	// through the coordinator.
 	OperationMemberCommit Operation = 111
-	// OperationTransaction changes a transactional id or its transaction. It needs Level3.
+	// OperationTransaction changes a transactional id or its transaction.
 	OperationTransaction Operation = 113
 
-	// OperationLogin records a fact about logins that have no session. It needs Level5.
+	// OperationLogin records a fact about logins that have no session.
 	OperationLogin Operation = 114
-	// OperationClaimConsumer gives a single consumer an owner, or takes it away. It needs Level5.
+	// OperationClaimConsumer gives a single consumer an owner, or takes it away.
 	OperationClaimConsumer Operation = 116
-	// OperationGroupBatch commits offsets of several coordinated groups. It needs Level5.
+	// OperationGroupBatch commits offsets of several coordinated groups.
 	OperationGroupBatch Operation = 117
-	// OperationMirror changes a mirror, or what it has copied. It needs Level5.
+	// OperationMirror changes a mirror, or what it has copied.
 	OperationMirror Operation = 118
 )
 
@@ -98,22 +98,22 @@ const (
 const (
 	OperationCreateConfiguredTopic Operation = 120
 	OperationAlterTopic            Operation = 121
-	// OperationAlterPrincipal changes the ACLs and quotas of a user name. It needs Level3.
+	// OperationAlterPrincipal changes the ACLs and quotas of a user name.
 	OperationAlterPrincipal Operation = 122
-	// OperationDeleteTopicByID deletes a topic unless it has been created again. It needs Level5.
+	// OperationDeleteTopicByID deletes a topic unless it has been created again.
 	OperationDeleteTopicByID Operation = 123
-	// OperationAlterConfigs replaces the configs of a consumer group or of nodes. It needs Level5.
+	// OperationAlterConfigs replaces the configs of a consumer group or of nodes.
 	OperationAlterConfigs Operation = 124
-	// OperationAlterSubject changes the schema registry. It needs Level5.
+	// OperationAlterSubject changes the schema registry.
 	OperationAlterSubject Operation = 125
-	// OperationAlterQueue creates, updates or deletes a queue. It needs Level5.
+	// OperationAlterQueue creates, updates or deletes a queue.
 	OperationAlterQueue Operation = 126
 )
 
 // OperationBundle is several changes in one request and one op. It is galgo's own: see Bundle.
 const OperationBundle Operation = 240
 
-// The changes to the credentials of another user. They are galgo's own, and need Level3.
+// The changes to the credentials of another user. They are galgo's own.
 const (
 	OperationResetPassword   Operation = 241
 	OperationCreateUserToken Operation = 242
@@ -128,11 +128,6 @@ func (o Operation) InSession() bool {
 // IsChange is InSession without the operations that Iggy's protocol has no command for.
 func (o Operation) IsChange() bool {
 	return o >= OperationCreateStream && o <= OperationUpdateResource || o >= OperationBundle && o <= OperationDeleteUserToken
-}
-
-// NeedsLevel3 reports whether a change exists only from Level3 on.
-func (o Operation) NeedsLevel3() bool {
-	return o == OperationUpdateResource || o == OperationAlterPrincipal || o >= OperationResetPassword && o <= OperationDeleteUserToken
 }
 
 // Logged returns the operation under which a request enters the log. If it differs, the logged body

@@ -115,13 +115,13 @@ func ConfigEffect(name string) string { return cmp.Or(configEffects[name], valid
 func (k TopicConfigs) HasEffect(name string, level Level) bool {
 	switch name {
 	case ConfigCleanupPolicy:
-		return !k.Compacted() || level >= Level3
+		return !k.Compacted() || level.Has(Compaction)
 	case ConfigDirtyRatio, ConfigMinCompactionLag, ConfigMaxCompactionLag, ConfigDeleteRetention:
-		return k.Compacted() && level >= Level3
+		return k.Compacted() && level.Has(Compaction)
 	case ConfigLocalRetentionBytes, ConfigLocalRetentionMs:
 		return k.Tiered()
 	case ConfigRetentionBytes, ConfigRetentionMs:
 		return !k.DeletesNothing()
 	}
-	return ConfigEffect(name) != "" && (level >= Level5 || !IsValidationConfig(name))
+	return ConfigEffect(name) != "" && (level.Has(SchemaValidation) || !IsValidationConfig(name))
 }

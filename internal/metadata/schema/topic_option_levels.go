@@ -2,6 +2,7 @@ package schema
 
 import (
 	"cmp"
+	"strconv"
 
 	"galgo"
 	"galgo/internal/message/codec"
@@ -13,7 +14,7 @@ func OptionLevel(key string) Level {
 	case ok && optionSpecs[i].level > Level1:
 		return optionSpecs[i].level
 	case IsCompactionOption(key):
-		return Level3
+		return Compaction.Level
 	case configSetter(key) != nil:
 		return Level5
 	}
@@ -34,8 +35,9 @@ func (r UpdateResourceRequest) CheckLevel(level Level) error {
 
 func checkKeysLevel(keys []string, level Level) error {
 	for _, key := range keys {
-		if needed := OptionLevel(key); level < needed {
-			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "option %q needs a cluster at level %d; galgo cluster status shows what holds the level back", key, needed)
+		needed := Capability{OptionLevel(key), "option " + strconv.Quote(key)}
+		if !level.Has(needed) {
+			return galgo.Errorf(galgo.CodeUnsupportedOptionKey, "%s", needed.Refusal())
 		}
 	}
 	return nil

@@ -210,7 +210,7 @@ func (t *Table) AppendSection(b []byte) []byte {
 func (t *Table) DecodeSection(c Catalog, level schema.Level, applied uint64, r *stored.Reader) {
 	t.decodeNodes(r, applied)
 	founders := int(r.Uint8())
-	if founders < 1 || founders > vsr.ReplicasMax || level < schema.Level4 {
+	if founders < 1 || founders > vsr.ReplicasMax || !level.Has(schema.Membership) {
 		r.Fail(stored.ErrCorrupt, "%d founders at level %d, want 1..%d and level %d", founders, level, vsr.ReplicasMax, schema.Level4)
 	}
 	if r.Err() != nil {

@@ -163,16 +163,13 @@ const (
 	CodeNodeInUse = galgo.CodeLifecycleBusy
 )
 
-// ErrNeedsLevel4 refuses an op while the table is empty.
-var ErrNeedsLevel4 = galgo.Errorf(galgo.CodeFeatureUnavailable, "changes of nodes and members need a cluster at level %d", schema.Level4)
-
 // CheckNodeOp returns the *galgo.Error with which an op is refused.
 func (t *Table) CheckNodeOp(o *NodeOp) error {
 	if err := o.validate(); err != nil {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "%v", err)
 	}
 	if !t.HasFounders() {
-		return ErrNeedsLevel4
+		return schema.LevelAutomatic.Require(schema.Membership)
 	}
 	if d, ok := t.RemovedDisk(o.Disk); ok {
 		if o.Step == NodeRemove && !d.Replaced {
@@ -225,7 +222,7 @@ func (t *Table) ApplyNodeOp(o *NodeOp, op uint64) (cancelled []uint64, changed b
 	case o.Step == NodeUpdate && (o.Zone != old.Zone || !slices.Equal(o.Addresses, old.Addresses)):
 		n := *old
 		n.Zone, n.Addresses = o.Zone, o.Addresses
-		if t.IsSingle() && o.Name != "" { // Only a state from SingleLevel on has such a node.
+		if t.IsSingle() && o.Name != "" { // Only a state with schema.SingleNode has such a node.
 			n.Name = o.Name
 		}
 		t.putNode(n)

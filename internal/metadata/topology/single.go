@@ -4,11 +4,7 @@ import (
 	"slices"
 
 	"galgo/internal/metadata/cow"
-	"galgo/internal/metadata/schema"
 )
-
-// SingleLevel is the lowest level at which the metadata may store a single node, which has no links to others.
-const SingleLevel = schema.Level5
 
 // noLinks is the only address of a single node.
 var noLinks = Address{Listener: "none"}

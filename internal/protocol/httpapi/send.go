@@ -214,7 +214,7 @@ func (r *Request) assignParts(into *sending, stream, topic galgo.Identifier, spl
 			name += " " + hash.String()
 		}
 		s.client = r.Conn.Sessionless(&r.Who, name).Client
-		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level() >= schema.Level3 {
+		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level().Has(schema.RaisedPartitions) {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
 		}
 	} else {

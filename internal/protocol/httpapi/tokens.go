@@ -97,7 +97,7 @@ type claims struct {
 // isOf tells the tokens of clusters apart that have the same secrets, such as one for the rehearsal of a restore. Below level 5
 // a node of an earlier release may still sign tokens.
 func (c *claims) isOf(view *metadata.View) bool {
-	return c.Login.Cluster == view.ClusterID().String() || c.Login.Cluster == "" && view.Level() < schema.Level5
+	return c.Login.Cluster == view.ClusterID().String() || c.Login.Cluster == "" && !view.Level().Has(schema.RecordedLogins)
 }
 
 func (r *Request) sign(login *authn.Claims) (Login, error) {

@@ -98,7 +98,7 @@ func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bo
 		if supported {
 			return true
 		}
-		why = "protocol 0.12 needs level 3 of the cluster: upgrade all nodes, and see galgo cluster status"
+		why = schema.SharedSessions.Refusal()
 		refusal.VersionMax = wire.VersionCurrent
 	}
 	c.refusedRelease(v.SDKName, v.SDKVersion, slog.String("protocol", v.Protocol.String()), slog.String("reason", why))

@@ -220,10 +220,10 @@ func (c *conn) respondBounded(ctx context.Context, r *request, body []byte) {
 
 func (c *conn) getAbilities(r *request) {
 	var abilities wire.Abilities
-	if c.Cluster().Levels.Confirms(schema.Level2) {
+	if c.Cluster().Levels.Confirms(schema.Bundles.Level) {
 		abilities |= wire.AbilityBundles
 	}
-	if c.View().Level() >= schema.Level5 {
+	if c.View().Level().Has(schema.CompressedSends) {
 		abilities |= wire.AbilityCompressedSends
 	}
 	c.respond(r, abilities.Append(nil))

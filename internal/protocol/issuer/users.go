@@ -108,7 +108,7 @@ func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
 	u.mu.Unlock()
 	for _, first := range all {
 		view, pin := conn.View(), pinOf(first.Issuer, first.UserID)
-		if born, ok := view.PinnedUser(pin); view.Level() >= schema.Level5 && (!ok || first.Born < born) {
+		if born, ok := view.PinnedUser(pin); view.Level().Has(schema.RecordedLogins) && (!ok || first.Born < born) {
 			conn.Begin()
 			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: schema.Actor{User: first.UserID, Born: first.Born}, ID: pin})
 		}

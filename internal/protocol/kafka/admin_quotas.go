@@ -149,7 +149,7 @@ func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (p
 		kind := slices.Index(policy.QuotaNames[:], op.Key)
 		q.Kind, q.Value = policy.QuotaKind(kind), op.Value
 		switch {
-		case op.Remove && (kind < 0 || q.Kind > policy.Consume && level < schema.Level5): // It is not set, and tools remove all keys that they know.
+		case op.Remove && (kind < 0 || q.Kind > policy.Consume && !level.Has(schema.EnforcedACLs)): // It is not set, and tools remove all keys that they know.
 			continue
 		case kind < 0:
 			return c, fmt.Errorf("the quota %.100q is not supported; want one of %s", op.Key, strings.Join(policy.QuotaNames[:], ", "))

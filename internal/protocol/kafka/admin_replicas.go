@@ -132,7 +132,7 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 // addPartition refuses the assignment of one partition, or adds what it takes. Without ids it is a cancellation.
 func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition, ids []int32, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
 	view, set, o := all.conn.View(), all.nodes.replicas.Of(p.Group), &t.Topic.Options
-	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level() >= schema.Level5
+	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level().Has(schema.StrictTopics)
 	nodes, d := all.nodesOf(t.Entry, p, ids)
 	shorter := len(nodes) < len(current) && membership.SetOf(nodes...).Minus(membership.SetOf(current...)).Empty()
 	satisfied := !placed || shorter && all.keepsReplicas(t.Entry, len(nodes)) || slices.Equal(nodes, current) && len(nodes) <= all.rules.Of(o)
@@ -296,7 +296,7 @@ func (all *reassignments) changeFactor(t reassignedTopic) {
 	if replicas > 0 {
 		to = to.WithReplicas(replicas)
 	}
-	if all.conn.View().Level() >= schema.Level5 && all.anyFactor && t.factor != all.server.shownFactor(&to) {
+	if all.conn.View().Level().Has(schema.StrictTopics) && all.anyFactor && t.factor != all.server.shownFactor(&to) {
 		to, d = withDeclaredFactor(to, t.factor)
 	}
 	if !d.failed() && to != t.Topic.Options {
@@ -457,7 +457,7 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 		e.preferred = int32(set.Nodes[0])
 		d := electionResult(q.ElectionType, e.leader(leaders), e.preferred)
 		e.end(d)
-		if d == notPreferredYet && set.InSync.Has(set.Nodes[0]) && r.conn.View().Level() >= schema.Level4 {
+		if d == notPreferredYet && set.InSync.Has(set.Nodes[0]) && r.conn.View().Level().Has(schema.Membership) {
 			due = append(due, e)
 		}
 	}

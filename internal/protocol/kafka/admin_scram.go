@@ -153,7 +153,7 @@ func (a usersAdmin) alterSCRAM(name string, c *scramChange) apiError {
 	}
 	// Unlike a reset, this operation fails if the password has changed meanwhile, so concurrent requests for two mechanisms both take effect.
 	change, effect := metadata.NewPassword{User: galgo.NumericID(u.ID), Verified: u.PasswordOp, PasswordHash: next.Encode()}, c.effect(next)
-	if view.Level() >= schema.Level5 {
+	if view.Level().Has(schema.BoundCredentials) {
 		change.Effect = effect
 	}
 	if effect == metadata.PasswordWithdrawn && !a.server.cfg.Tokens.Independent {

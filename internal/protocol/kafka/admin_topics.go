@@ -126,7 +126,7 @@ func (r *request) planTopic(t *kmsg.CreateTopicsRequestTopic, native nativeOptio
 		return plan, d
 	}
 	plan.name, plan.partitions = t.Topic, uint32(partitions)
-	if plan.options, d = withConfigs(options, maps.Collect(configs.All), plan.partitions); d.failed() || replicas < 0 || view.Level() < schema.Level5 {
+	if plan.options, d = withConfigs(options, maps.Collect(configs.All), plan.partitions); d.failed() || replicas < 0 || !view.Level().Has(schema.StrictTopics) {
 		return plan, d
 	}
 	plan.options, d = withDeclaredFactor(plan.options, replicas)
@@ -253,7 +253,7 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 			}
 			t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
 			return mutate(r, e.Topic.Partitions, func() apiError {
-				if item.TopicID != [16]byte{} && r.conn.View().Level() >= schema.Level5 {
+				if item.TopicID != [16]byte{} && r.conn.View().Level().Has(schema.DeletionByID) {
 					deletion := metadata.TopicDeletion{Stream: e.Stream.ID, Topic: e.Topic.ID, CreatedAt: e.Topic.CreatedAt}
 					return r.brokerError(r.change(schema.OperationDeleteTopicByID, deletion), *t.Topic)
 				}

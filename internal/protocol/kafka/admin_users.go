@@ -36,8 +36,8 @@ func (a usersAdmin) viewToChange(rule metadata.Rule) (*metadata.View, apiError) 
 	switch {
 	case d.code == kerr.ClusterAuthorizationFailed.Code:
 		return nil, a.deny(*d.text)
-	case !d.failed() && view.Level() < schema.Level3:
-		return nil, newAPIError(kerr.PolicyViolation, "this change needs a cluster at level %d; galgo cluster status shows what holds the level back", schema.Level3)
+	case !d.failed() && !view.Level().Has(schema.ACLs):
+		return nil, newAPIError(kerr.PolicyViolation, "%s", schema.ACLs.For("this change").Refusal())
 	}
 	return view, d
 }

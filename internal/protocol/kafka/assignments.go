@@ -137,7 +137,7 @@ func requestedNodes(r *request, topic string, lists [][]int32, factor int) (all 
 	switch {
 	case c.all.Len() == 1:
 		return nil, apiError{}
-	case view.Level() < schema.Level5:
+	case !view.Level().Has(schema.ChosenNodes):
 		r.conn.Warn("below level 5 the cluster chooses the nodes of new partitions, whatever a Kafka client assigns; see galgo cluster upgrade", slog.String("topic", topic))
 		return nil, apiError{}
 	}

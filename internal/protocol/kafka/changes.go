@@ -135,7 +135,7 @@ func (r *request) audit(code galgo.Code, topic string, about ...slog.Attr) {
 // checkUpgraded rejects a change while the cluster has nodes of an earlier release, which would
 // stop at the unknown operation.
 func (r *request) checkUpgraded() apiError {
-	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 {
+	if older := r.conn.Cluster().Lacking(schema.Coordination.Level); len(older) > 0 {
 		return newAPIError(kerr.PolicyViolation, "upgrade %s first: the earlier release of galgo there does not support this change", strings.Join(older, ", "))
 	}
 	return apiError{}

@@ -217,7 +217,7 @@ func (s *Server) defaults(view *metadata.View) schema.Defaults {
 // withOwn is schema.Defaults.WithOwn. Below level 5 there are no notes, so an inherited value becomes the topic's own.
 func (s *Server) withOwn(view *metadata.View, all, own map[string]string) map[string]string {
 	configs := s.defaults(view).WithOwn(all, own)
-	if view.Level() < schema.Level5 {
+	if !view.Level().Has(schema.StrictTopics) {
 		return maps.Collect(schema.NewTopicConfigs(configs).WithoutNotes().All)
 	}
 	return configs
@@ -232,7 +232,7 @@ func (s *Server) initialOptions(block codec.Options, configs schema.TopicConfigs
 		return given, err
 	}
 	entries, _ := block.Entries() // They have just been parsed.
-	if level >= schema.Level5 && !slices.ContainsFunc(entries, func(e galgo.Header) bool { return e.Key.String() == galgo.OptionKeyHash }) {
+	if level.Has(schema.StrictTopics) && !slices.ContainsFunc(entries, func(e galgo.Header) bool { return e.Key.String() == galgo.OptionKeyHash }) {
 		block = schema.AppendOption(block, galgo.OptionKeyHash, galgo.StringValue(galgo.KeyHashKafka.String()))
 	}
 	if min(configs.Scaled("flush.messages", 1), configs.Scaled("flush.ms", 1)) < math.MaxInt64 && !s.syncs(&given) && !given.Explicit(galgo.OptionEnforceFsync) {
@@ -240,7 +240,7 @@ func (s *Server) initialOptions(block codec.Options, configs schema.TopicConfigs
 	}
 	o, err := schema.ParseTopicOptions(block, partitions)
 	// Segments are sealed early at segment.bytes, which can be raised again if their fixed size is the largest.
-	if err != nil || given.Explicit(galgo.OptionSegmentSize) || level >= schema.Level5 && !o.PreallocateSegments {
+	if err != nil || given.Explicit(galgo.OptionSegmentSize) || level.Has(schema.StrictTopics) && !o.PreallocateSegments {
 		return o, err
 	}
 	size := min(max(configs.Scaled(segmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)

@@ -160,7 +160,7 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 		return apiError{}
 	}
 	exempt, err := change.Check(view, r.session.Actor)
-	err = cmp.Or(metadata.CheckConfigsLevel(view.Level()), change.Values.CheckSize(), err)
+	err = cmp.Or(view.Level().Require(schema.Configs), change.Values.CheckSize(), err)
 	switch code, _ := galgo.CodeOf(err); {
 	case code == galgo.CodeUnauthorized:
 		d := usersAdmin{r}.deny(detailOf(err))

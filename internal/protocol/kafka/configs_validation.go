@@ -32,8 +32,8 @@ func (specs configSpecs) withValidation() configSpecs {
 // checkConfigsLevel refuses new values for the configs that nodes of an earlier release would ignore.
 func checkConfigsLevel(configs map[string]string, old schema.TopicConfigs, level schema.Level) apiError {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if level < schema.Level5 && schema.IsValidationConfig(name) && configs[name] != old.Get(name) {
-			return newAPIError(kerr.InvalidConfig, "%s needs a cluster at level %d; galgo cluster status shows what holds the level back", name, schema.Level5)
+		if !level.Has(schema.SchemaValidation) && schema.IsValidationConfig(name) && configs[name] != old.Get(name) {
+			return newAPIError(kerr.InvalidConfig, "%s", schema.SchemaValidation.For(name).Refusal())
 		}
 	}
 	return apiError{}

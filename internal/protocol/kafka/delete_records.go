@@ -51,7 +51,7 @@ func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorC
 	code := r.conn.Fetcher().DeleteRecords(r.ctx, &l.Log, uint64(below))
 	audit(code)
 	if code == galgo.CodeFeatureUnavailable { // the response has no error message, so the log explains it
-		r.conn.Warn("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Level2)))
+		r.conn.Warn("DeleteRecords is refused while nodes run an earlier release: upgrade them", slog.Any("nodes", r.conn.Cluster().Lacking(schema.Coordination.Level)))
 		r.outcome = code
 		return -1, kerr.PolicyViolation.Code
 	}

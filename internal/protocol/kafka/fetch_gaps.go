@@ -34,7 +34,7 @@ func (p *fetched) mayBeInGap() bool {
 
 // findGaps gives each partition that has been read its gaps, or else an error in place of its records.
 func (f *fetching) findGaps() {
-	if f.conn.View().Level() < schema.Level5 {
+	if !f.conn.View().Level().Has(schema.Gaps) {
 		return
 	}
 	for i := range f.parts {

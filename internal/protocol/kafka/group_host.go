@@ -45,7 +45,7 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 }
 
 // mayMix waits for level 3, because a coordinator of level 2 would turn the classic members away after a failover.
-func (g *hostedGroup) mayMix() bool { return g.host.View().Level() >= schema.Level3 }
+func (g *hostedGroup) mayMix() bool { return g.host.View().Level().Has(schema.MixedGroups) }
 
 func (g *hostedGroup) logRefusal(why string) {
 	g.server.broker.Warn("a Kafka client cannot join its consumer group", slog.String("group", g.host.Name()), slog.String("reason", why))

@@ -18,7 +18,7 @@ import (
 // A mirror reads a consistent point with a tagged OffsetFetch, and then a tagged ListOffsets. See M19 of decision 51.
 
 func asksForPoint(r *request, tags *kmsg.Tags) bool {
-	return isFromMirror(tags) && r.conn.View().Level() >= schema.Level5
+	return isFromMirror(tags) && r.conn.View().Level().Has(schema.Mirrors)
 }
 
 // nativeCommits has commits that partitions store.

@@ -94,6 +94,6 @@ func (s *sendRules) apply(p *records.Produced, size int, now int64) error {
 		p.Bounds.Latest = now + int64(s.after)
 	}
 	p.MayNeedSchemas = s.mayValidate
-	p.StoredCodec, p.Frames = s.codecs[p.Codec], s.level < schema.Level3
+	p.StoredCodec, p.Frames = s.codecs[p.Codec], !s.level.Has(schema.CompressedBatches)
 	return nil
 }

@@ -27,7 +27,7 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RuleSend) && refuses(r, policy.ACLIdempotentWrite.OnCluster()) {
 		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code, ProducerID: -1, ProducerEpoch: -1}
 	}
-	if older := r.conn.Cluster().Lacking(schema.Level2); len(older) > 0 { // those nodes would not check sequence numbers; clients retry
+	if older := r.conn.Cluster().Lacking(schema.Coordination.Level); len(older) > 0 { // those nodes would not check sequence numbers; clients retry
 		r.conn.Warn("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
 		r.outcome = galgo.CodeFeatureUnavailable
 		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ProducerID: -1, ProducerEpoch: -1}

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/share"
@@ -127,7 +128,7 @@ func listShareGroups(r *request) (all []kmsg.ListGroupsResponseGroup) {
 
 // deleteShareGroup serves DeleteGroups for a name that no consumer group has.
 func deleteShareGroup(r *request, name string) *kerr.Error {
-	if metadata.CheckQueuesLevel(r.conn.View().Level()) != nil {
+	if !r.conn.View().Level().Has(schema.Queues) {
 		return kerr.GroupIDNotFound
 	}
 	g, d := openShareGroup(r, name)

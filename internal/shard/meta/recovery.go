@@ -176,7 +176,7 @@ func (m *Shard) replay(base position, state superblock.State, promised *vsr.Memb
 		return r, err
 	}
 	if level := m.View().Level(); !m.cfg.supports(level) {
-		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", stored.ErrVersion, level, schema.LevelMax)
+		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", stored.ErrVersion, level, schema.LevelAutomatic)
 	}
 	if m.cfg.Single && m.View().NeedsLinks() {
 		return r, datadir.ErrNeedsLinks

@@ -64,13 +64,16 @@ func seenOp(req *metadata.Request) uint64 {
 // which recognizes retries. It returns the request to propose, or a response and true.
 func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Response, bool) {
 	view := m.machine.View()
+	if view.Level().CheckOperation(req.Operation) != nil {
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
+	}
 	switch req.Operation {
 	case schema.OperationRegister:
 		by, err := metadata.DecodeCredential(req.Body)
 		if err != nil {
 			return req, statusOf(req.Operation, galgo.CodeInvalidCommand), true
 		}
-		if by.Secret != (metadata.SecretHash{}) && view.Level() < schema.Level3 {
+		if by.Secret != (metadata.SecretHash{}) && !view.Level().Has(schema.SharedSessions) {
 			return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
 		}
 		reply, refused := responseOfLogin(view.CheckRegister(req.Client, req.User, by))
@@ -78,47 +81,42 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 	case schema.OperationLogout, schema.OperationDetach:
 		req.Body = nil
 		return req, metadata.Response{}, false
-	case schema.OperationGroupWrite, schema.OperationMemberCommit:
+	case schema.OperationGroupWrite, schema.OperationMemberCommit, schema.OperationGroupBatch:
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
 		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
-	case schema.OperationGroupBatch:
-		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), view.Level() < schema.Level5 || !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationReportSessions:
 		_, err := metadata.DecodeSessionReport(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || view.Level() < schema.Level3
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBackup:
 		o, err := metadata.DecodeBackupOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < o.Level()
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationMirror:
-		if view.Level() < schema.Level5 {
-			return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
-		}
 		_, err := mirrors.DecodeOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationTransaction:
 		_, err := txn.DecodeTransactionOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level3
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationBalance:
 		_, err := metadata.DecodeBalanceOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationAudit: // A change inside it would bypass Admit, so that has its records in Request.Audit.
 		o, err := metadata.DecodeAuditOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || o.Operation != 0 || view.Level() < schema.Level5
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || o.Operation != 0
 	case schema.OperationNode:
 		_, err := topology.DecodeNodeOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationReassign:
 		_, err := topology.DecodeReassignOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level4
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationClaimConsumer:
 		_, err := metadata.DecodeConsumerClaim(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level5
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationLogin:
 		_, err := metadata.DecodeLoginOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < schema.Level5
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
 		o, err := metadata.DecodeRaiseLevel(req.Body)

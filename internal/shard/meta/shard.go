@@ -56,7 +56,7 @@ type Config struct {
 	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 	// have not committed yet. It may be nil.
 	Busy func(*metadata.ConsumerGroup) []uint32
-	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelMax.
+	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelAutomatic.
 	ChooseNodes metadata.ChooseNodes
 	MinReplicas int // see schema.ReplicaRules.Floor
 	// Single says that the node is going to serve without links, which the metadata of a cluster does not allow.
@@ -85,7 +85,7 @@ type Config struct {
 }
 
 func (c *Config) supports(level schema.Level) bool {
-	return level <= schema.LevelMax || c.ChooseNodes != nil
+	return level <= schema.LevelAutomatic || c.ChooseNodes != nil
 }
 
 // Shard drives the metadata group. Unless stated otherwise, its methods must run on its event loop.

@@ -226,8 +226,7 @@ func explainUserRefusal(err error) error {
 	case galgo.CodePersonalAccessTokenAlreadyExists:
 		e.Status, e.Next = http.StatusConflict, "choose another name; if this is a retry whose first response was lost, delete the token and create it again"
 	case galgo.CodeFeatureUnavailable:
-		e.Status, e.Next = http.StatusConflict, "galgo cluster status shows what holds the level back"
-		e.Reason = "resetting a password and changing the tokens of another user need a cluster at level 3"
+		e.Status, e.Reason, e.Next = http.StatusConflict, schema.ManagedCredentials.Refusal(), "galgo cluster status shows what holds the level back"
 	case galgo.CodeCannotModifyRootUser:
 		e.Status, e.Reason, e.Next = http.StatusForbidden, "only root may manage the password and the tokens of root", "sign in as root"
 	case galgo.CodeInvalidUserStatus:

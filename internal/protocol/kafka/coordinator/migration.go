@@ -49,7 +49,7 @@ func (m *Member) assignable() bool {
 
 const (
 	whyNotAssignable = "the classic members are not consumers, or have an assignor with data of its own: stop the members of one protocol first"
-	whyNotMixed      = "the group has members of the other protocol, and sharing it needs level 3: the client retries until they have left; see galgo cluster status"
+	whyNotMixed      = "the group has members of the other protocol, and sharing it needs level 3: the client retries until they have left; run galgo cluster upgrade"
 )
 
 // checkMixed returns why the group cannot have members of both protocols, and logs it. permanent is the error if the

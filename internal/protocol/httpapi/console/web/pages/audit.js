@@ -68,7 +68,7 @@ function Coverage({ replicated, complete_since, gaps, nodes }) {
   return html`
     <${MissingNodes} nodes=${nodes.filter((node) => node.answered || !replicated)} />
     <${Notice} tone=${replicated ? 'info' : 'warning'} title="Complete since ${shortTime(complete_since)}">
-      ${missing}${replicated ? 'The logs of the nodes may have older records.' : 'A node loses its records when it stops. To replicate them, run galgo cluster upgrade --level 5.'}
+      ${missing}${replicated ? 'The logs of the nodes may have older records.' : 'A node loses its records when it stops. To replicate them, run galgo cluster upgrade.'}
     <//>`;
 }
 
