@@ -158,9 +158,11 @@ func TestCommandsForNodes(t *testing.T) {
 	refusesToStart(c.link(1), "run galgo cluster upgrade", "--join", c.peers[0])
 	refusesToStart(f[1], "has not been admitted yet")
 	for range 2 {
-		c.command(0, "cluster upgrade", 0, "is at level 4")
+		c.command(0, "cluster upgrade --level 4", 0, "is at level 4")
 	}
-	c.command(0, upgradeToNewest, 0, newestLevel)
+	c.command(0, "cluster status", 0, "level 4 of 5")
+	c.command(0, "cluster status", 0, "run galgo cluster upgrade")
+	c.command(0, "cluster upgrade", 0, newestLevel)
 	c.command(0, "node join-command 127.0.0.2", 0, "nothing is redundant")
 	c.command(0, "node can-stop n0", 1, "s.t, partition 5")
 	startWith(f[1], "--join", c.peers[0])
@@ -273,4 +275,54 @@ func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
 		t.FailNow()
 	}
 	f.verify(l)
+}
+
+// Each node loses its disk in turn and under load, so that in the end no disk has seen the first messages arrive.
+func TestNewClustersOfFixedNodesReplaceEveryDisk(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []struct {
+		size   int
+		secret bool
+	}{{2, false}, {2, true}, {3, false}} {
+		t.Run(fmt.Sprint(kind), func(t *testing.T) {
+			if kind.size > 2 || kind.secret {
+				testenv.Long(t)
+			}
+			t.Parallel()
+			f := newFleet(t, kind.size, soonReady, anyDisk)
+			for _, s := range f {
+				s.env = slices.DeleteFunc(s.env, func(e string) bool { return !kind.secret && strings.HasPrefix(e, "GALGO_CLUSTER_AUTH_") })
+			}
+			c := &elastic{t: t, nodes: f}
+			c.logOnFailure()
+			f.start()
+			f.eventually(0, "cluster status", "level 5 of 5")
+			admin := f.dial(0)
+			createTopic(t, admin, elasticPartitions)
+			l := newLoad(t, f[0])
+			l.wg.Go(func() { l.produce(admin, 0) })
+			for i, s := range f {
+				l.awaitMore(100)
+				s.kill()
+				s.dir += "-new"
+				refusesToStart(s, "the data directory is empty")
+				startWith(s, "--replace")
+				until(t, "the cluster is healthy", func() bool {
+					_, status := f.run(i, "cluster status")
+					return status == 0
+				})
+			}
+			l.awaitMore(100)
+			l.end()
+			f.verify(l)
+			if !kind.secret {
+				other := newElastic(t, 4)
+				nodes, err := admin.Admin().Nodes(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				refusesToStart(other.link(3), "set cluster.auth.enabled", "--join", nodes.Nodes[0].PeerAddress)
+			}
+		})
+	}
 }

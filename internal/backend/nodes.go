@@ -12,7 +12,9 @@ type Resizer interface {
 	Mover
 	Nodes(ctx context.Context) adminapi.NodeList
 	Moves(ctx context.Context) adminapi.MoveList
-	// Upgrade raises the cluster as far towards a level as all nodes allow, and at least to schema.Level4.
+	// UpgradeFully raises the cluster as far as all nodes allow, and at least to schema.Level4.
+	UpgradeFully(ctx context.Context) error
+	// Upgrade raises the cluster to a level, of schema.Level4 or more, or not at all.
 	Upgrade(ctx context.Context, target schema.Level) error
 	Remove(ctx context.Context, r adminapi.NodeRemoval) error
 	// Keep undoes a removal that has not ended.

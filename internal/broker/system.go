@@ -145,7 +145,7 @@ func (q *Query) LevelStatus() (adminapi.ClusterLevel, galgo.Code) {
 	cluster := q.conn.Cluster()
 	level := cluster.Levels.Current()
 	return adminapi.ClusterLevel{
-		Level: int(level), Known: int(max(level, schema.LevelAutomatic)), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
+		Level: int(level), Known: int(schema.LevelKnown), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/metadata/schema"
@@ -127,22 +129,22 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 func upgradeClusterCommand() *command {
 	level := 0
 	return &command{
-		use: "upgrade", short: "Raise the cluster to level 4, from which nodes can join and leave, or to --level", args: exactly(0), connects: true,
-		example: "  galgo cluster upgrade\n  galgo cluster upgrade --level 5",
+		use: "upgrade", short: "Raise the cluster to the highest level that its nodes allow, or to --level", args: exactly(0), connects: true,
+		example: "  galgo cluster upgrade\n  galgo cluster upgrade --level 4",
 		flags: func(fs *flagSet) {
-			fs.IntVar(&level, "level", int(schema.Level4), "the level to reach; from 5 on, also for a single node")
+			fs.IntVar(&level, "level", 0, "the level to reach, instead of the highest; a single node has no level 4")
 		},
-		long: `Raise the cluster to level 4, or to --level. Releases that lack a level no longer open its data.
+		long: `Raise the cluster to the highest level that the release and the cluster.level_max of every node allow,
+or to --level. The level is never lowered, and releases that lack it no longer open the data.
 From level 4 on, the metadata stores the nodes, and the cluster places and moves
 the replicas: each partition gets three from three nodes on, and else one. Topics that have five
-or more keep five. All nodes must be up, have a shared secret, and not be recovering.
-The level is never lowered. Needs manage_servers.`,
+or more keep five. All nodes must be up, and not be recovering. Needs manage_servers.`,
 		run: func(ctx context.Context, e *env, _ []string) error {
-			if level < int(schema.Level4) || level > int(schema.LevelKnown) {
+			if level != 0 && (level < int(schema.Level4) || level > int(schema.LevelKnown)) {
 				return usagef("--level %d: want %d to %d", level, schema.Level4, schema.LevelKnown)
 			}
 			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				if err := c.Admin().UpgradeClusterTo(ctx, level); err != nil {
+				if err := c.Admin().UpgradeClusterTo(ctx, cmp.Or(level, adminapi.HighestLevel)); err != nil {
 					return err
 				}
 				l, err := c.Level(ctx)
@@ -154,7 +156,7 @@ The level is never lowered. Needs manage_servers.`,
 				}
 				e.say("The cluster is at level %d. galgo node join-command HOST prints the line that adds a node.", l.Level)
 				if l.Level < int(schema.LevelKnown) {
-					e.say("galgo cluster upgrade --level %d raises it further, which rules out a downgrade.", schema.LevelKnown)
+					e.say("The highest is %d. galgo cluster status names any node that keeps galgo cluster upgrade from reaching it.", schema.LevelKnown)
 				}
 				return nil
 			})

@@ -255,7 +255,7 @@ func warnOfMoreReplicas(ctx context.Context, e *env, c *client.Client, stream, t
 		}
 		if has, err := c.Admin().TopicReplicas(ctx, stream, topic); err == nil && has.Replicas > wanted {
 			e.say("warning: the topic has %d replicas, not %d, because every node of this cluster stores every partition. "+
-				"The option takes effect after galgo cluster upgrade, which needs a shared secret.", has.Replicas, wanted)
+				"The option takes effect after galgo cluster upgrade.", has.Replicas, wanted)
 		}
 	}
 }

@@ -413,7 +413,7 @@ func (o *Options) replication(r *Replicas) replica.Replication {
 		peers = func() membership.NodeSet { return founders }
 	}
 	return replica.Replication{
-		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) }, RecordTicks: uint64(o.RecordTimeout / Tick),
+		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) && !r.engine.meta.Unproven() }, RecordTicks: uint64(o.RecordTimeout / Tick),
 		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, LeastElectionTicks: o.LeastElectionTicks,
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),

@@ -63,6 +63,20 @@ func (v *View) Reassignments() iter.Seq[topology.Assignment] {
 	}
 }
 
+// IsFixedPair reports whether two founders are the members of every group, and no change of that has begun. A lost disk
+// of theirs can have made no promise outside epoch 0, so rule 23 covers the disk that takes its place.
+func (v *View) IsFixedPair() bool {
+	if v.CountFounders() != 2 {
+		return false
+	}
+	for a := range v.Assignments() {
+		if a.Initial().Len() != 2 || a.Reassigning() {
+			return false
+		}
+	}
+	return true
+}
+
 // MemberID returns the id of the replica that the current disk of a node should have of a group, or false if it should
 // have none. Every node has a replica of the metadata. A node that asks about itself must check that Node.Disk is its own.
 func (v *View) MemberID(group uint64, node membership.NodeID) (uint64, bool) {

@@ -37,6 +37,7 @@ func (c *cluster) begin(ctx, work context.Context, o engine.Options) error {
 	if c == nil {
 		return nil
 	}
+	c.links.SetDisk(c.diskID) // The other founder accepts an empty disk only by the id that it inherits.
 	s := &startup{cluster: c, o: o, started: o.Clock.Now()}
 	return c.node.retryOnFullDisk(ctx, work, func() error { return s.run(ctx, work) })
 }
@@ -82,7 +83,7 @@ func (s *startup) finish(work context.Context, step formation.Step, found uint64
 		if err := s.format(s.o); err != nil {
 			return err
 		}
-		s.replaced = true
+		s.replaced, found = true, step.Last // The generations of a former disk with this id are not skipped ones.
 	}
 	takePart := func() error {
 		if err := s.generations.recordStart(formation.Start{Found: found, Boot: step.Boot}); err != nil {
@@ -131,7 +132,7 @@ func (s *startup) awaitReport(ctx context.Context, remind <-chan time.Time, phas
 
 func (c *cluster) flags() formation.Flags {
 	cfg := &c.node.cfg
-	return formation.Flags{Founders: c.founders, Join: len(cfg.Cluster.Join) > 0, Replace: cfg.Replace, Secret: cfg.Cluster.Auth.Enabled, MayFound: cfg.MayFound()}
+	return formation.Flags{Founders: c.founders, Join: len(cfg.Cluster.Join) > 0, Replace: cfg.Replace, MayFound: cfg.MayFound()}
 }
 
 // reports reads the boot number last, because a peer tells it before it counts as having accepted this node.
@@ -142,7 +143,7 @@ func (c *cluster) reports() (r formation.Reports) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	r.BootSeen, r.Refused, r.Denied = c.bootSeen, c.refusal != nil, c.denial != nil
+	r.BootSeen, r.Refused, r.Denied, r.Inherits = c.bootSeen, c.refusal != nil, c.denial != nil, c.inherits()
 	return r
 }
 

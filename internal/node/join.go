@@ -5,6 +5,8 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 	"time"
 
 	"galgo"
@@ -60,7 +62,7 @@ func (c *cluster) identify(ctx context.Context, o *engine.Options) error {
 func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Options) error {
 	d, err := c.readDisk(*o)
 	d.Asked = file.disk != peer.DiskID{}
-	for err == nil && c.memberID == 0 {
+	for err == nil && len(c.admission.Members) == 0 {
 		switch a := formation.Next(d, c.flags(), formation.Reports{Denied: c.denial != nil}).Action; {
 		case a == formation.Ask:
 			err = c.ask(ctx, file)
@@ -100,6 +102,8 @@ func (c *cluster) ask(ctx context.Context, file joinFile) error {
 		return nil
 	case err != nil:
 		return err
+	case !file.admitted():
+		return c.inherit(file.Admission)
 	}
 	if err := file.write(c.disk); err != nil {
 		return err
@@ -111,6 +115,18 @@ func (c *cluster) ask(ctx context.Context, file joinFile) error {
 	}
 	return nil
 }
+
+// inherit gives the empty disk of one of two founders the id of the lost one. Nothing is stored, so that a later start asks again.
+func (c *cluster) inherit(a peer.Admission) error {
+	name := c.ownInfo().Name
+	if c.founders != 2 || len(a.Members) != 2 || a.Members[c.self].Name != name {
+		return fmt.Errorf("%w: node %q is one of two founders; replace its disk with the cluster.nodes and the replica id that it has had", peer.ErrDenied, name)
+	}
+	c.diskID, c.admission = a.Members[c.self].Disk, a
+	return removeJoinFile(c.disk)
+}
+
+func (c *cluster) inherits() bool { return c.memberID == 0 && len(c.admission.Members) > 0 }
 
 func (c *cluster) become(file joinFile) {
 	self, _ := file.WithDisk(file.disk)
@@ -125,7 +141,11 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 	c.node.health.waitsFor(fmt.Sprintf("the other nodes: %v; this one asks to be admitted", addresses))
 	defer c.node.health.waitsFor("")
 	var logged time.Time
-	for {
+	var answering sync.WaitGroup
+	defer answering.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	for round := 0; ; round++ {
 		var denial, all error
 		for _, address := range addresses {
 			a, err := peer.Join(ctx, o, address, disk, request)
@@ -142,6 +162,9 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 		if denial != nil && !errors.Is(all, peer.ErrLater) {
 			return peer.Admission{}, denial
 		}
+		if round == 0 && !c.node.cfg.Cluster.Auth.Enabled {
+			answering.Go(func() { c.answerWhileAsking(ctx) })
+		}
 		if time.Since(logged) >= 10*time.Second {
 			logged = time.Now()
 			c.node.log.Warn("waiting for the other nodes to admit this one", "err", all)
@@ -149,6 +172,22 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 		if !clock.Sleep(ctx, clock.System{}, joinRetry) {
 			return peer.Admission{}, context.Cause(ctx)
 		}
+	}
+}
+
+// answerWhileAsking denies the requests of the other founders until ctx ends. If all are empty and have --replace, they so find
+// out that there is nothing to replace. It leaves errors to the links of the node, which get the same options and address.
+func (c *cluster) answerWhileAsking(ctx context.Context) {
+	self, _ := c.node.cfg.Cluster.Self()
+	o := c.linkOptions()
+	o.Self, o.JoinedAs, o.Admit, o.Log = c.self, self.Name, c.admit, slog.New(slog.DiscardHandler)
+	links, err := peer.New(o, nil)
+	if err != nil {
+		return
+	}
+	listener, err := c.node.listenStream(self.PeerBind())
+	if err == nil {
+		_ = links.Run(ctx, listener)
 	}
 }
 

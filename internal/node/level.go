@@ -45,6 +45,15 @@ func highestLevel(c *config.Cluster) schema.Level {
 	return schema.Level(c.LevelMax)
 }
 
+// reachableLevel is the highest feature level to which galgo cluster upgrade can raise this node.
+func (n *Node) reachableLevel() schema.Level {
+	highest := highestLevel(&n.cfg.Cluster)
+	if n.cluster == nil && !highest.Has(schema.SingleNode) {
+		return n.allowedLevel()
+	}
+	return highest
+}
+
 // checkLevel refuses a cluster.level_max below the cluster's feature level. The operator would
 // otherwise rely on a downgrade that is no longer possible.
 func (n *Node) checkLevel() error {
@@ -103,9 +112,6 @@ func (n *Node) raiseLevel(ctx context.Context) {
 // earlier release, the cluster begins as that release would.
 func (c *cluster) beginLevel(ctx context.Context) error {
 	c.node.raiseLevel(ctx)
-	if c.founders == 2 { // They keep fixed members, because the admission of a new disk would need the vote of the lost one.
-		return nil
-	}
 	for id := range c.links.Peers().Nodes() {
 		if v := c.links.Status(id).Version; v != 0 && v < peer.VersionEncrypted {
 			return nil

@@ -3,10 +3,15 @@ package node
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"galgo/internal/api/adminapi"
+	"galgo/internal/cluster/resize"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 )
 
@@ -44,12 +49,71 @@ func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
 }
 
 func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
-	c := members(t, 3)
-	for _, p := range []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, c[2], empty())} {
-		if p.serves(t); p.level() != schema.LevelAutomatic {
-			t.Errorf("level %d", p.level())
+	for _, size := range []int{2, 3} {
+		for limit, want := range map[int]schema.Level{0: schema.LevelKnown, 3: schema.Level3, 4: schema.Level4} {
+			watch(t, size, func(w *watched) {
+				var nodes []*running
+				for i := range size {
+					nodes = append(nodes, w.start(i, empty()))
+					w.options.Config.Cluster.LevelMax = limit
+				}
+				for _, p := range nodes {
+					if p.serves(w.T); p.level() != want {
+						w.Errorf("%d nodes with cluster.level_max %d are at level %d", size, limit, p.level())
+					}
+				}
+			})
 		}
 	}
+}
+
+func TestClusterWithoutASecretAdmitsNoNewNode(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		nodes := w.startAsConfigured()
+		for _, replace := range []bool{false, true} {
+			_, err := nodes[0].node.cluster.admit(w.Context(), resize.JoinRequest(topology.NodeInfo{Name: "new", Disk: topology.DiskID{1}}, replace))
+			wantRefusal(w.T, err, "set cluster.auth.enabled")
+		}
+	})
+}
+
+// The warning is for an operator who can act on it, and has not said that the level is meant.
+func TestLowLevelIsAProblemUnlessItIsHeld(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		w.options.Config.Cluster.LevelMax = 3
+		nodes := w.startAll()
+		c := w.openShop()
+		restart := func(i, limit int) {
+			w.options.Config.Cluster.LevelMax = limit
+			nodes[i] = w.start(i, w.halt(nodes[i]))
+			w.awaitReady(nodes...)
+		}
+		want := func(level, warnings int) {
+			w.Helper()
+			w.until(func() error {
+				l, _ := c.Level(w.Context())
+				all, err := c.Admin().Problems(w.Context())
+				if err != nil || l.Level != level || l.Known != int(schema.LevelKnown) || len(all) != warnings ||
+					warnings > 0 && (all[0].Code != "level_outdated" || all[0].Unhealthy || !strings.Contains(all[0].Next, "galgo cluster upgrade")) {
+					return fmt.Errorf("%+v has the problems %+v, %v; want level %d and %d warnings", l, all, err, level, warnings)
+				}
+				return nil
+			})
+		}
+		upgrade := func() error { return c.Admin().UpgradeClusterTo(w.Context(), adminapi.HighestLevel) }
+		restart(0, 0)
+		restart(1, 0)
+		want(3, 0)
+		wantRefusal(w.T, upgrade(), "n2: its cluster.level_max is 3")
+		restart(2, 4)
+		want(3, 1)
+		w.until(upgrade)
+		want(4, 0)
+		restart(2, 0)
+		want(4, 1)
+		w.until(upgrade)
+		want(int(schema.LevelKnown), 0)
+	})
 }
 
 func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {

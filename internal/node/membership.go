@@ -26,7 +26,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		advertised = n.cfg.AdvertisedNodes(bound, client)
 	}
 	for i, m := range advertised {
-		role, status, level := backend.RoleLeader, backend.NodeHealthy, n.allowedLevel()
+		role, status, level := backend.RoleLeader, backend.NodeHealthy, highestLevel(&n.cfg.Cluster)
 		var movedAt time.Time
 		if n.cluster != nil {
 			movedAt = n.cluster.addresses.last(membership.NodeID(m.ReplicaID))

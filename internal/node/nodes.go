@@ -136,6 +136,7 @@ func (c *cluster) resizeOptions() resize.Options {
 	n := c.node
 	o := resize.Options{
 		Self: c.ownInfo(), Name: c.links.Name, Level: highestLevel(&n.cfg.Cluster), Limits: allocator.DefaultLimits(), Log: n.log,
+		NoSecret: !n.cfg.Cluster.Auth.Enabled,
 	}
 	o.Limits.Up = min(o.Limits.Up, cmp.Or(n.cfg.Cluster.Rebalance.Settled, o.Limits.Up))
 	o.Limits.Full = float64(n.cfg.Cluster.Rebalance.DiskPercentMax) / 100
@@ -143,12 +144,8 @@ func (c *cluster) resizeOptions() resize.Options {
 	if n.owned != nil {
 		o.Free = n.owned.Free
 	}
-	switch {
-	case !allows(&n.cfg.Cluster, schema.Level4):
+	if !o.Level.Has(schema.Membership) {
 		o.Obstacle = fmt.Sprintf("its cluster.level_max is %d", n.cfg.Cluster.LevelMax)
-	case !n.cfg.Cluster.Auth.Enabled:
-		o.Level = n.allowedLevel()
-		o.Obstacle = "it lacks cluster.auth.enabled, without which no disk could be added or replaced"
 	}
 	return o
 }

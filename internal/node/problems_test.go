@@ -66,8 +66,12 @@ func (w *watched) wantText(text string, parts ...string) {
 	}
 }
 
-func (w *watched) startAll() (nodes []*running) {
+func (w *watched) startAll() []*running {
 	w.options.Config.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
+	return w.startAsConfigured()
+}
+
+func (w *watched) startAsConfigured() (nodes []*running) {
 	for i := range w.options.Config.Cluster.Nodes {
 		nodes = append(nodes, w.start(i, empty()))
 	}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,7 +12,12 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cluster/allocator"
+	"galgo/internal/engine"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
+	"galgo/internal/shard"
+	"galgo/internal/storage/superblock"
 )
 
 // dialOnly returns a client of root that reaches no other node.
@@ -77,7 +83,7 @@ func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 		w.must(nil, w.send(c, orders, 3, 100))
 		w.options.Config.Replace = true
 		for round, lost := range []int{1, 0} {
-			w.halt(nodes[lost])
+			former := w.halt(nodes[lost])
 			if lost == 0 {
 				nodes[1] = w.start(1, w.halt(nodes[1]))
 			}
@@ -87,6 +93,54 @@ func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 			at := w.dialOnly(lost)
 			w.must(nil, w.send(at, orders, 1, 100))
 			w.awaitOrders(at, uint64(4+round))
+
+			current := w.halt(nodes[lost])
+			_, err := w.start(lost, former).ends(w.T)
+			if !errors.Is(err, ErrOutdatedDisk) {
+				w.Fatalf("the former disk ends with %v", err)
+			}
+			nodes[lost] = w.start(lost, current)
+			w.awaitReady(nodes...)
+		}
+	})
+}
+
+// The lost disk has counted its generations from a clock that was ahead.
+func TestInheritedDiskBeginsAboveTheGenerationsOfTheLostOne(t *testing.T) {
+	watch(t, 2, func(w *watched) {
+		nodes := w.startAll()
+		lost := w.halt(nodes[1])
+		w.must(nil, superblock.WriteBoot(lost, superblock.Boot{Number: 1 << 61}))
+		nodes[1] = w.start(1, lost)
+		w.awaitReady(nodes...)
+		w.must(nil, w.send(w.openShop(), orders, 3, 100))
+		w.halt(nodes[1])
+		w.options.Config.Replace = true
+		w.awaitReady(nodes[0], w.start(1, empty()))
+		w.awaitOrders(w.dialOnly(1), 3)
+	})
+}
+
+// The other founder has decided by a view that lacked a reassignment, in whose next epoch the lost disk may have voted.
+func TestInheritedDiskStopsIfMembersHaveChanged(t *testing.T) {
+	watch(t, 2, func(w *watched) {
+		nodes := w.startAll()
+		w.must(nil, w.send(w.openShop(), orders, 3, 100))
+		survivor, id := nodes[0].node, nodes[1].node.cluster.diskID
+		a, _ := survivor.engine.View().Assignment(1)
+		move := topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{a.Entry(1)}}
+		w.must(nil, survivor.runOperation(w.Context(), schema.OperationReassign, move.Encode()))
+		w.halt(nodes[1])
+		time.Sleep(time.Minute)
+
+		d := empty()
+		w.must(nil, engine.Format(d, engine.Options{Config: w.options.Config, Node: 1, Nodes: 2, Disk: id, Replace: true, Clock: wallClock{}, Random: randomUint64}))
+		w.must(nil, superblock.WriteBoot(d, superblock.Boot{Number: wallClock{}.Now()}))
+		heir := w.start(1, d)
+		defer time.AfterFunc(5*time.Minute, heir.stop).Stop()
+		_, err := heir.ends(w.T)
+		if !errors.Is(err, shard.ErrDiskUnknown) {
+			w.Errorf("ended with %v", err)
 		}
 	})
 }
@@ -94,8 +148,8 @@ func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 func TestReplacementThatNeedsTheLostVoteIsRefused(t *testing.T) {
 	watch(t, 2, func(w *watched) {
 		nodes := w.startAll()
-		c := w.openShop()
-		w.until(func() error { return c.Admin().UpgradeCluster(w.Context()) })
+		third := topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: topology.NodeInfo{Name: "third", Disk: topology.DiskID{1}}}
+		w.must(nil, nodes[0].node.runOperation(w.Context(), schema.OperationNode, third.Encode()))
 		w.halt(nodes[1])
 		w.options.Config.Replace = true
 		replaced := w.start(1, empty())

@@ -22,8 +22,12 @@ func TestTwoFoundersRefuseAnotherOrderOnlyInNewTopics(t *testing.T) {
 	}
 	for i := range cfg {
 		cfg[i].Kafka.Enabled, cfg[i].Kafka.AnonymousUser, cfg[i].Cluster.Nodes[i].Ports.Kafka = true, auth.WellKnown, ports[i]
+		cfg[i].Cluster.LevelMax = int(schema.Level3)
 	}
 	d := newDisaster(t, cfg)
+	d.start(0, 1)
+	d.kill(0, 1)
+	cfg[0].Cluster.LevelMax, cfg[1].Cluster.LevelMax = 0, 0
 	d.start(0, 1)
 	c, err := kgo.NewClient(kgo.SeedBrokers(d.nodes[0].node.Bound().Kafka))
 	d.must(nil, err)

@@ -180,10 +180,10 @@ func (h *Host) StepHeartbeat(f *membership.Frame) {
 	}
 }
 
-// send passes a message of a replica to the network. Beyond epoch 0, a replica with the member id 0 appears as a learner
-// unless Replication.IsFounder, so it can still fetch the metadata that may prove that.
+// send passes a message of a replica to the network. Beyond epoch 0, a replica with the member id 0, or any of one of two
+// founders, appears as a learner unless Replication.IsFounder, so it can still fetch the metadata that may prove that.
 func (h *Host) send(m *vsr.Message, self vsr.Member) {
-	m.Learner = m.Learner || m.Epoch > 0 && self.ID == 0 && !h.cfg.IsFounder()
+	m.Learner = m.Learner || m.Epoch > 0 && (self.ID == 0 || h.cfg.Founders == 2) && !h.cfg.IsFounder()
 	if !m.Learner || !m.Kind.NeedsMember() {
 		h.cfg.Network.Send(membership.Frame{Message: *m})
 	}

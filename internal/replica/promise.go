@@ -44,6 +44,11 @@ func (p *Promise) Doubts(created uint64) bool {
 	return p.Revision == 0 || created < p.Revision // until Replaced is applied, all existing groups are affected
 }
 
+// Unproven reports whether the disk has replaced another, and has yet to apply all ops that the former one can have known.
+func (p *Promise) Unproven() bool {
+	return p.Doubt == vsr.DoubtAll || p.Replaced > 0 && p.Revision == 0
+}
+
 func (p Promise) append(b []byte) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint32(b, uint32(p.View))

@@ -28,3 +28,14 @@ func TestTooManyRevocationsBeginAnEpoch(t *testing.T) {
 		t.Errorf("epoch %d with %d bytes of revocations, want none in epoch 1", net.Link.Epoch, len(net.Data))
 	}
 }
+
+func TestUnprovenDiskOfTwoFoundersIsNoMemberOfALaterEpoch(t *testing.T) {
+	for _, proven := range []bool{false, true} {
+		net := &lastMessage{}
+		h := &Host{cfg: HostConfig{Replication: Replication{Founders: 2, Network: net, IsFounder: func() bool { return proven }}}}
+		h.send(&vsr.Message{Kind: vsr.MessagePrepareOk, Epoch: 1}, vsr.Member{ID: 7})
+		if acknowledged := net.Kind == vsr.MessagePrepareOk && !net.Learner; acknowledged != proven {
+			t.Errorf("proven: %v, but it has sent %+v", proven, net.Message)
+		}
+	}
+}

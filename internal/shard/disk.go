@@ -10,7 +10,8 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// ErrDiskUnknown means that a disk was removed long ago, or has replaced that of a founder while the level was being raised.
+// ErrDiskUnknown means that a disk was removed long ago, or has replaced that of a founder while the level was being raised
+// or the members were changing.
 var ErrDiskUnknown = errors.New("the cluster does not know this data directory; move it away, and start the node with an empty one and --replace")
 
 // Disk is a node's data directory as a part of its cluster. It decides which replicas the metadata puts there.
@@ -56,6 +57,16 @@ func (d *Disk) Spec(v *metadata.View, group vsr.GroupID) (GroupSpec, *schema.Top
 	s, o, ok := SpecOf(v, uint64(group))
 	s.MemberID, s.Assignment = id, d.Assignment(v, group)
 	return s, o, ok
+}
+
+// CheckInherited returns an error if this disk has taken the id of a lost one that may have been a member outside epoch 0 (G13).
+// The view is that after the last op that the lost disk can have known.
+func (d *Disk) CheckInherited(v *metadata.View, op vsr.Op) error {
+	n, named := v.NodeWithDisk(d.Node)
+	if d.ReplicaCount == 2 && named && n.AdmittedOp <= uint64(op) && !v.IsFixedPair() {
+		return ErrDiskUnknown
+	}
+	return nil
 }
 
 // Check returns an error if the metadata shows that this disk is no longer part of the cluster.

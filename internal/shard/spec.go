@@ -43,6 +43,12 @@ type GroupSpec struct {
 	Tiered bool
 }
 
+// MayBeInherited reports whether a replica on the disk of a founder may have been on a former disk under the same member id.
+// That holds for those from before schema.Membership, and for those of two founders (G13).
+func MayBeInherited(memberID uint64, a membership.Assignment) bool {
+	return memberID == 0 || a.Initial().Len() == 2
+}
+
 // SpecOf returns the spec of a group and the options of its topic, or false if the metadata has no
 // such group. The caller sets MemberID, Assignment, Sync and Doubtful.
 func SpecOf(v *metadata.View, group uint64) (GroupSpec, *schema.TopicOptions, bool) {

@@ -41,6 +41,9 @@ type NamedNode struct {
 	Name string `json:"name"`
 }
 
+// HighestLevel asks for the highest feature level that all nodes allow. Release 0.4.0 takes it for level 5.
+const HighestLevel = 255
+
 // TargetLevel asks for a feature level. 0 means 4.
 type TargetLevel struct {
 	Level int `json:"level,omitempty"`

@@ -114,6 +114,8 @@ func (c Caller) upgradeCluster(request adminapi.TargetLevel) error {
 		}
 		target, upgradeSingle := schema.Level(level), c.Options().UpgradeSingle
 		switch r, err := c.resizer(); {
+		case err == nil && request.Level == adminapi.HighestLevel:
+			return r.UpgradeFully(c.Context())
 		case err == nil:
 			return r.Upgrade(c.Context(), target)
 		case upgradeSingle != nil && target.Has(schema.SingleNode):

@@ -238,7 +238,7 @@ func (n *Node) Cluster(netip.Addr) backend.Membership {
 	return backend.Membership{
 		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelAutomatic, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
 		Nodes: append([]backend.Node{{
-			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelAutomatic,
+			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelKnown,
 		}}, n.Others...),
 	}
 }

@@ -42,7 +42,6 @@ type Flags struct {
 	Founders int  // the nodes that the settings list, with this one
 	Join     bool // The settings name nodes to ask for admission.
 	Replace  bool
-	Secret   bool
 	MayFound bool // An empty node that lists no other may found a cluster.
 }
 
@@ -61,6 +60,7 @@ type Reports struct {
 	BootSeen uint64 // the highest boot number of this node that a peer knows
 	Refused  bool   // A cluster that admits its disks has refused this one, or has dialed it while it was empty.
 	Denied   bool   // The request to be admitted was denied.
+	Inherits bool   // The response was that the disk takes the id of the lost one.
 	Listened bool   // Every running node has had the time to dial this one.
 }
 
@@ -124,10 +124,13 @@ func action(d Disk, f Flags, r Reports) Action {
 		return Format
 	case d.Formatted:
 		return whileFormatted(f, r)
+	case r.Inherits && !r.Refused && r.count(func(p Peer) bool { return p.Accepted }) == 0: // It needs the last generation of that id.
+		return Wait
+	case r.Inherits:
 	case f.Join && r.Denied:
 		return RefuseNotAdmitted
 	case r.Denied: // A cluster with fixed members admits nobody, and takes the disk as that of its founder.
-	case f.Join || f.Replace && f.Secret && f.Founders > 1:
+	case f.Join || f.Replace && f.Founders > 1:
 		return Ask
 	case d.Asked:
 		return RefuseUnfinished

@@ -6,6 +6,7 @@ func TestRulesOfAStart(t *testing.T) {
 	three, replace, alone := Flags{Founders: 3}, Flags{Founders: 3, Replace: true}, Flags{Founders: 1, MayFound: true}
 	empty, formatted, joined := Peer{true, true, Empty}, Peer{true, true, Formatted}, Peer{true, true, Joined}
 	of := func(peers ...Peer) Reports { return Reports{Peers: peers} }
+	denied := func(peers ...Peer) Reports { return Reports{Denied: true, Peers: peers} }
 	for _, c := range []struct {
 		Disk
 		Flags
@@ -20,11 +21,11 @@ func TestRulesOfAStart(t *testing.T) {
 		{Disk{Admitted: true}, alone, of(), Format},
 		{Disk{Asked: true}, alone, of(), RefuseUnfinished},
 		{Disk{}, Flags{Founders: 1, Join: true}, Reports{Denied: true}, RefuseNotAdmitted},
-		{Disk{}, Flags{Founders: 3, Replace: true, Secret: true}, of(joined), Ask},
+		{Disk{}, replace, of(joined), Ask},
 		{Disk{}, three, of(joined), RefuseEmpty},
-		{Disk{}, replace, Reports{Refused: true}, RefuseNotAdmitted},
-		{Disk{}, replace, of(joined), Replace},
-		{Disk{}, replace, of(empty, empty), RefuseNothingToReplace},
+		{Disk{}, replace, Reports{Denied: true, Refused: true}, RefuseNotAdmitted},
+		{Disk{}, replace, denied(joined), Replace},
+		{Disk{}, replace, denied(empty, empty), RefuseNothingToReplace},
 		{Disk{}, Flags{Founders: 1}, of(), RefuseToFound},
 		{Disk{}, alone, of(), Wait},
 		{Disk{}, three, of(empty, Peer{}), Wait},
@@ -42,7 +43,7 @@ func TestRulesOfAStart(t *testing.T) {
 	if s := Next(Disk{Formatted: true, Generation: 9}, three, Reports{Started: 5}); s != (Step{TakePart, 10, 9}) {
 		t.Errorf("after the clock has gone back: %+v", s)
 	}
-	if s := Next(Disk{}, replace, Reports{Started: 5, BootSeen: 9, Peers: []Peer{joined}}); s != (Step{Replace, 10, 9}) {
+	if s := Next(Disk{}, replace, Reports{Started: 5, BootSeen: 9, Denied: true, Peers: []Peer{joined}}); s != (Step{Replace, 10, 9}) {
 		t.Errorf("a new disk whose clock is behind: %+v", s)
 	}
 }

@@ -63,9 +63,9 @@ func (w *world) start(slot int) {
 	if w.running[slot] != nil || v == nil {
 		return
 	}
-	f := Flags{Founders: nodes, Secret: w.seed%3 > 0, Replace: w.loses && w.IntN(3) == 0}
+	f := Flags{Founders: nodes, Replace: w.loses && w.IntN(3) == 0}
 	if w.grown {
-		f.Founders, f.Secret, f.MayFound = 1, true, !w.strict || node == 0 && w.clusters == 0
+		f.Founders, f.MayFound = 1, !w.strict || node == 0 && w.clusters == 0
 		f.Join = f.Replace || node > 0 && (!w.loses || w.IntN(4) > 0)
 	}
 	w.running[slot] = &process{node: node, volume: v, flags: f, reports: Reports{Started: w.now}}

@@ -295,6 +295,7 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	v.own, _ = l.state()
 	v.boot = seen.Boot
 	if d.phase != Joined {
+		v.boot = max(v.boot, seen.GenerationOf(in.disk)) // A disk that takes the id of a lost one must begin above its generations.
 		return v, ""
 	}
 	switch age {

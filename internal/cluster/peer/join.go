@@ -18,7 +18,7 @@ const admitTimeout = handshakeTimeout / 2
 // Admission is the response to a request to join.
 //
 //	off  size  field
-//	  0     8  member id   of the disk's replica of the metadata
+//	  0     8  member id   of the disk's replica of the metadata; 0: the disk takes the id of its node's former one
 //	  8    16  cluster id
 //	 24     8  applied     an op of the metadata, not below the admission
 //	 32     1  nodes       count, with the new one; each, by ascending id:
@@ -63,9 +63,6 @@ func DecodeAdmission(b []byte) (Admission, error) {
 // Join asks the node at an address to admit a disk, and passes the request to its Options.Admit. It ignores Options.Self.
 // Asking again may succeed unless the error is ErrDenied.
 func Join(ctx context.Context, o Options, address string, disk DiskID, request []byte) (Admission, error) {
-	if len(o.Secret) == 0 {
-		return Admission{}, fmt.Errorf("%w: %s", ErrDenied, needsSecret)
-	}
 	l, err := New(o, nil)
 	if err != nil {
 		return Admission{}, err
@@ -79,11 +76,14 @@ func Join(ctx context.Context, o Options, address string, disk DiskID, request [
 	h := l.newHello(0, Control)
 	h.versionMin, h.from, h.joins = VersionNodes, 0, true
 	_, other, err := l.greet(conn, &h, introduction{disk: disk, Node: l.self, body: string(request)})
+	if errors.Is(err, ErrNoProof) {
+		return Admission{}, fmt.Errorf("%w: %w", ErrDenied, ErrNeedsSecret)
+	}
 	if err != nil {
 		return Admission{}, explainClose(err)
 	}
 	a, err := DecodeAdmission([]byte(other.body))
-	if _, ok := a.WithDisk(disk); err == nil && !ok {
+	if _, ok := a.WithDisk(disk); err == nil && !ok && a.MemberID > 0 {
 		return Admission{}, fmt.Errorf("%w: its admission lacks the disk of this node", ErrHandshake)
 	}
 	return a, err
@@ -98,21 +98,20 @@ func explainClose(err error) error {
 	return err
 }
 
-const needsSecret = "a node can join only with a shared secret; set cluster.auth.enabled and cluster.auth.shared_secret on all nodes"
+// ErrNeedsSecret is why a cluster without a secret refuses a new node.
+var ErrNeedsSecret = errors.New("a node can join only with a shared secret; set cluster.auth.enabled and the same cluster.auth.shared_secret on all nodes, and restart them together")
 
 type denied struct{ error }
 
 // Deny marks an error of Options.Admit as final, so that the node does not ask again.
 func Deny(err error) error { return denied{err} }
 
-// verdictOnJoin returns the status and the body of the response to an authenticated request to join.
+// verdictOnJoin returns the status and the body of the response to a request to join, which is authenticated if this node has a secret.
 func (l *Links) verdictOnJoin(d *dialer, in *introduction) (status, string) {
 	l.nodes.Lock()
 	versionMin := l.table.JoinVersion
 	l.nodes.Unlock()
 	switch {
-	case !l.keys.Load().prove():
-		return statusDenied, needsSecret
 	case d.versionMax < versionMin:
 		return statusDenied, "the release of the new node does not know the level of the cluster; upgrade galgo on it"
 	case l.o.Admit == nil:

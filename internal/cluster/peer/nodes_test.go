@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"reflect"
 	"strings"
@@ -171,7 +172,7 @@ func TestJoin(t *testing.T) {
 		{"taken", func(*Options) {}, ErrDenied, "the name is taken"},
 		{"early", func(*Options) {}, ErrLater, "no primary"},
 		{"unproven", func(o *Options) { o.Secret = newSecret }, ErrProof, ""},
-		{"unproven", func(o *Options) { o.Secret = nil }, ErrDenied, "shared_secret"},
+		{"unproven", func(o *Options) { o.Secret, o.TLS = nil, nil }, io.EOF, "shared secret"},
 		{"unproven", func(o *Options) { o.Cluster[0]++ }, ErrCluster, ""},
 	} {
 		own := joinedOptions(m)
@@ -204,12 +205,18 @@ func TestJoinExplainsAClosedConnection(t *testing.T) {
 	}
 }
 
-// A node without a secret trusts every founder, but lets nobody join.
+// A node without a secret could not prove that it is the cluster which the new node means.
 func TestJoinNeedsTheSecret(t *testing.T) {
-	o := options(0, "a:1")
+	l := listen(t, "127.0.0.1:0")
+	o := options(0, l.Addr().String())
 	o.Admit = func(context.Context, []byte) (Admission, error) { return Admission{}, nil }
-	if v, why := mustNew(t, o).verdictOn(&dialer{hello: hello{cluster: o.Cluster, joins: true}}, &introduction{}); v.status != statusDenied {
-		t.Errorf("status %d: %s", v.status, why)
+	run(t, o, l)
+	m := member(1, 9, "b:1")
+	own := joinedOptions(m)
+	own.Secret = newSecret
+	_, err := Join(t.Context(), own, l.Addr().String(), m.Disk, nil)
+	if !errors.Is(err, ErrDenied) || !errors.Is(err, ErrNeedsSecret) {
+		t.Errorf("got %v, want %v", err, ErrNeedsSecret)
 	}
 }
 

@@ -274,7 +274,7 @@ func usesTier(v *metadata.View, byGroup map[vsr.GroupID]copies) bool {
 func (p *planner) withUncreated(a topology.Assignment, all copies) copies {
 	for _, s := range p.survivors {
 		id, named := p.view.MemberID(a.Group, s.Node)
-		c := replica.Copy{Group: vsr.GroupID(a.Group), MemberID: id, InDoubt: s.Replaced && id == 0, Members: a.Initial(), Identities: []vsr.Identity{{}}}
+		c := replica.Copy{Group: vsr.GroupID(a.Group), MemberID: id, InDoubt: s.Replaced && shard.MayBeInherited(id, a.Assignment), Members: a.Initial(), Identities: []vsr.Identity{{}}}
 		added := copyOn{&shard.Copy{Copy: c}, s.Node}
 		if named && c.Members.Has(added.member()) && !slices.ContainsFunc(all, func(c copyOn) bool { return c.node == s.Node }) {
 			all = append(all, added)

@@ -84,8 +84,12 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	switch {
 	case v.IsSingle() || !v.Bootstrapped() && !o.Replace: // A new cluster waits for a founder that replaces its disk.
 		return peer.Admission{}, errors.New("it is starting")
+	case s.o.NoSecret && !(known && o.Replace) && v.HasFounders():
+		return peer.Admission{}, peer.Deny(peer.ErrNeedsSecret)
 	case !v.Level().Has(schema.Membership):
 		return peer.Admission{}, peer.Deny(errors.New(schema.Membership.Refusal()))
+	case known && o.Replace && former.FirstMemberID == 0 && v.CountNodes() == 2 && v.IsFixedPair():
+		return s.bequeath(ctx, v, former)
 	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):
 		// The check below refuses it. That must not wait for a primary, because the missing disk was the only voter.
 	case known && former.Disk != o.Disk && o.Replace && voters.Recorded.Set().Has(former.ID) && voters.Recorded.Len() <= 2 && former.ID != s.o.Self.ID && !s.responds(former.ID):
@@ -117,6 +121,17 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		s.o.Log.Warn(TwoNodes)
 	}
 	return a, nil
+}
+
+// bequeath lets a new disk take the id and the replicas of a lost one of two founders, because an admission would need the
+// vote of that one. It proposes nothing, and this view may be old, so the new disk checks the metadata again (G13).
+func (s *Service) bequeath(ctx context.Context, v *metadata.View, former *topology.Node) (peer.Admission, error) {
+	err := s.checkReplacement(ctx, v, former)
+	if err != nil {
+		return peer.Admission{}, peer.Deny(err)
+	}
+	s.o.Log.Info("a new disk takes the place of that of the other founder", "node", former.Name)
+	return peer.Admission{Table: TableOf(s.o.Engine)}, nil
 }
 
 // TwoNodes is the warning for a join that makes a cluster of two nodes.

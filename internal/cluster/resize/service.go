@@ -42,6 +42,8 @@ type Options struct {
 	Level schema.Level
 	// Obstacle says why this node does not allow schema.Level4. It is empty if the node does.
 	Obstacle string
+	// NoSecret makes the node admit only the new disks of the nodes that the cluster has, because anybody could ask.
+	NoSecret bool
 	Engine   *engine.Engine
 	// Metadata passes an op to the primary, and responds once this node has applied it. See router.Router.
 	Metadata func(metadata.Request, func(metadata.Response))

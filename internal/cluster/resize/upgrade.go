@@ -27,7 +27,12 @@ func (s *Service) Upgrade(ctx context.Context, target schema.Level) error {
 	return s.raise(ctx, target, reports)
 }
 
-// Begin is Upgrade for a cluster that has not served yet. It does nothing if the settings or the release of a node keep
+// UpgradeFully raises the cluster as far as all nodes allow, and at least to schema.Level4.
+func (s *Service) UpgradeFully(ctx context.Context) error {
+	return s.raise(ctx, schema.LevelKnown, s.collect(ctx))
+}
+
+// Begin is UpgradeFully for a cluster that has not served yet. It does nothing if the settings or the release of a node keep
 // the members fixed, so the caller retries after any error.
 func (s *Service) Begin(ctx context.Context) error {
 	if s.o.Engine.View().Level().Has(schema.Membership) || !s.o.Level.Has(schema.Membership) {
@@ -72,9 +77,6 @@ func (s *Service) raise(ctx context.Context, target schema.Level, reports [membe
 	err := s.submit(ctx, metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	if err != nil && s.o.Engine.View().Level() < raise.Level {
 		return err
-	}
-	if len(raise.Founders) == 2 {
-		s.o.Log.Warn("from now on two founders need galgo cluster recover for a lost disk, because --replace needs the votes of both; add a third node")
 	}
 	if v.Bootstrapped() {
 		s.o.Log.Info("raised the level of the cluster: nodes can join and leave it", "from", v.Level(), "to", raise.Level)

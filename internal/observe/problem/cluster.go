@@ -21,6 +21,8 @@ type Report struct {
 	Unreachable []string `json:"unreachable,omitempty"` // the nodes that it has no contact with
 	// Settled means that the node has been caught up in all its replicas at some time since its start.
 	Settled bool `json:"settled"`
+	// Allowed is the highest level that the node can reach. Releases before 0.5.0 report none.
+	Allowed schema.Level `json:"allowed_level,omitempty"`
 }
 
 // lacksSpace reports whether the node has no room for the messages that it has missed. r may be nil.
@@ -48,6 +50,7 @@ type Cluster struct {
 func (c *Cluster) Problems() (l List) {
 	c.checkReplicas(&l)
 	c.checkRestore(&l)
+	c.checkLevel(&l)
 	for i := range c.Nodes {
 		c.checkNode(&l, &c.Nodes[i])
 	}
@@ -60,6 +63,20 @@ func (c *Cluster) Problems() (l List) {
 		}
 	}
 	return l
+}
+
+// checkLevel is silent unless the command would have an effect, and so during a rolling upgrade, and if a setting holds the level.
+func (c *Cluster) checkLevel(l *List) {
+	level, allowed := c.View.Level(), schema.LevelKnown
+	for _, r := range c.Reports {
+		if r == nil {
+			return
+		}
+		allowed = min(allowed, r.Allowed)
+	}
+	if level < allowed && len(c.Reports) > 0 {
+		l.Add(LevelOutdated, "", "the cluster is at level %d of %d, and lacks the features and the fixes of the later ones", level, schema.LevelKnown)
+	}
 }
 
 func (c *Cluster) checkNode(l *List, n *backend.Node) {

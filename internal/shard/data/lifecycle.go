@@ -66,7 +66,7 @@ func (d *Shard) startCore(g *dataGroup, log *replica.Replay, promised *replica.P
 	switch {
 	case promised != nil:
 		r.State = promised.State
-	case g.spec.Doubtful && g.spec.MemberID == 0: // even with ops in its log, because the end of the doubt would have left a record
+	case g.spec.Doubtful && shard.MayBeInherited(g.spec.MemberID, g.spec.Assignment): // even with ops in its log, because the end of the doubt would have left a record
 		r.Fresh, r.State.Doubt = false, vsr.DoubtAll
 	case log.Head.Op > 0:
 		r.Fresh = false // it took part in the first view, which leaves no record on a backup

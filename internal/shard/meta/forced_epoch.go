@@ -43,8 +43,8 @@ func replaceState(m *Shard, f *replica.ForcedEpoch, state *metadata.View, super 
 	if err != nil {
 		return err
 	}
-	if promise.Doubt == vsr.DoubtAll { // The former disk may have voted in every partition that exists.
-		promise.Replaced, promise.Revision = f.Op, 0
+	if promise.Unproven() { // The former disk may have voted in every partition that exists.
+		promise.Replaced, promise.Revision = f.Op, state.Revision()+1
 	}
 	promise.State, promise.MemberID, promise.Membership = f.State(), m.cfg.Owner.MemberID, f.Membership()
 	head := position{f.Prepare(m.cfg.Cluster, 0).Header, promise.Membership}

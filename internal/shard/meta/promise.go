@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"sync/atomic"
+
 	"galgo/internal/replica"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/vsr"
@@ -16,7 +18,8 @@ type unsavedPromise struct {
 type promiseKeeper struct {
 	writer   *replica.LogWriter
 	super    *superblockWriter
-	revision func() uint64 // of the applied metadata
+	shard    *Shard
+	unproven atomic.Bool // promise.Unproven, for other goroutines
 
 	promise replica.Promise // as last passed to the log
 	unsaved []unsavedPromise
@@ -53,7 +56,14 @@ func (k *promiseKeeper) updateReplaced(applied vsr.Op) (changed bool) {
 	if k.promise.Replaced == 0 || k.promise.Revision != 0 || applied < k.promise.Replaced {
 		return false
 	}
-	k.promise.Revision = k.revision() + 1
+	view, cfg := k.shard.View(), &k.shard.cfg
+	err := cfg.Owner.CheckInherited(view, k.promise.Replaced)
+	if err != nil {
+		cfg.Fail(err)
+		return false
+	}
+	k.promise.Revision = view.Revision() + 1
+	k.unproven.Store(false)
 	return true
 }
 
@@ -76,6 +86,10 @@ func (k *promiseKeeper) savePromise() {
 		k.savePromise()
 	})
 }
+
+// Unproven reports whether the disk may have taken the id of a lost one, and has not yet passed shard.Disk.CheckInherited.
+// Any goroutine may call it.
+func (m *Shard) Unproven() bool { return m.cfg.Founders == 2 && m.promises.unproven.Load() }
 
 // Doubts reports whether the node's previous disk may have voted in a group. created is the
 // metadata revision that created the group.

@@ -62,7 +62,8 @@ func (m *Shard) recover(store superblock.Store, state superblock.State, base pos
 	if err != nil {
 		return err
 	}
-	m.promises = promiseKeeper{writer: m.writer, super: &m.super, revision: func() uint64 { return m.View().Revision() }, promise: promised}
+	m.promises = promiseKeeper{writer: m.writer, super: &m.super, shard: m, promise: promised}
+	m.promises.unproven.Store(promised.Unproven())
 	m.promises.persistReplaced(base.Op)
 	replay, err := m.replay(base, state, promised.Membership)
 	if err != nil {

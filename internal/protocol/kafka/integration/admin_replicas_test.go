@@ -16,7 +16,7 @@ import (
 
 func TestProgramThatDeclaresItsReplicasGoesOn(t *testing.T) {
 	t.Parallel()
-	nodes := kafkatest.StartCluster(t, func(c *config.Config) { c.Cluster.Rebalance.Settled = time.Second })
+	nodes := kafkatest.StartCluster(t, func(c *config.Config) { c.Cluster.Rebalance.Settled, c.Cluster.LevelMax = time.Second, 3 })
 	c, ctx := crewAt(t, nodes[1]), t.Context()
 	admin := kadm.NewClient(c.Kafka())
 	_, err := admin.CreateTopic(ctx, 3, 1, nil, "t")
