@@ -114,9 +114,14 @@ func TestInheritedDiskBeginsAboveTheGenerationsOfTheLostOne(t *testing.T) {
 		nodes[1] = w.start(1, lost)
 		w.awaitReady(nodes...)
 		w.must(nil, w.send(w.openShop(), orders, 3, 100))
-		w.halt(nodes[1])
+		last, _, err := superblock.ReadBoot(w.halt(nodes[1]))
+		w.must(last, err)
 		w.options.Config.Replace = true
-		w.awaitReady(nodes[0], w.start(1, empty()))
+		heir := w.start(1, empty())
+		w.awaitReady(nodes[0], heir)
+		if heir.node.cluster.boot <= last.Number {
+			w.Errorf("boot number %d, and the lost disk has had the generation %d", heir.node.cluster.boot, last.Number)
+		}
 		w.awaitOrders(w.dialOnly(1), 3)
 	})
 }
