@@ -34,66 +34,66 @@ type Coverage struct {
 	Excuses map[string]int `json:",omitempty"`
 
 	// Crashes during a disk job, by what the job was writing.
-	DiedInLog, DiedInSegment, DiedAtStart                             int
-	DiedInSnapshot, DiedInSuperblock, DiedInPrune                     int // phases of the metadata's checkpoint
-	DiedInTable, DiedInFreeing                                        int // phases of the partitions' checkpoint
-	SegmentsMended, PollsMended, Forged                               int // segments repaired; polls that succeeded on a retry; forged batches
-	Reshards                                                          int // starts that changed the number of shards
-	TornTails                                                         int
-	Placed, Vouches                                                   int // WAL records of direct writes and of their syncs, found at starts
-	Reused                                                            int // files of dropped segments that were recycled
-	Gaps                                                              int // sends that have skipped offsets
-	Forgotten                                                         int // lost ops of topics with durability memory
-	Traps, Dances, Echoes                                             int // triggers fired; scenarios completed; replayed responses
-	ViewChanges, Repairs, Transfers                                   int
-	CaughtUpUnderLoad                                                 int // see transferCheck
-	Cuts                                                              int // log truncations
-	Truncations                                                       int // see vsr.Core.Nacked
-	Applied, MetadataApplied                                          int
-	Sends, SendsAcked, SendsRepeated, SendsAlreadyStored              int
-	Polls, PolledMessages, PollsOfDisk, PollsStale                    int
-	PollsDamaged, PollsFailed, Reads, ReadsTimed                      int
-	Silences                                                          int // backups whose heartbeats resumed after an election timeout
-	LongPauses, LiesRefused                                           int // pauses that need a quorum check; invalid messages rejected
-	Offsets, OffsetReads                                              int
-	MemberPolls, MemberCommits, MembersFenced, Claims                 int
-	KafkaCommits, GroupsBatched, CoordinatorsFenced, Adoptions        int
-	RebalanceHandOvers, RebalanceFenced, RebalanceFailovers           int // commits of Kafka members: after another member's; refused; at another node
-	RebalanceUpgrades, RebalanceDowngrades, RebalancesSettled         int // Kafka groups that changed their protocol; that were stable in the end
-	Forwarded, ForwardsLost                                           int // requests of routers
-	Pipelined, ReadBack, SessionsEnded                                int // by applications
-	Binds, LoginsRepeated, SharedChangesRepeated                      int // by applications with shared sessions
-	SessionsMoved, SessionsExpired, SessionsForgotten                 int // got another home; ended unused; removed from a partition
-	SharedWritesRepeated, WritesTooOld, ExternalOffsets               int
-	StrictSends, StrictRefused                                        int
-	Fetches, FetchesWoken, FetchesCancelled, MemberFetches            int
-	StaleIncarnations, StaleOwners                                    int // positions that were refused
-	GroupsChecked, HandOvers, SegmentsDeleted                         int
-	Sequenced, OutOfSequence, Trims                                   int // batches of Kafka producers that were stored, and refused; delete-records ops
-	Seals, AllExpired                                                 int // segments that were sealed early; partitions that retention emptied
-	Compressed                                                        int // committed batches that are stored compressed
-	TransactionsCommitted, TransactionsAborted, OffsetsInTransactions int
-	ProducersFenced, LateEndsRefused, AbortedRemoved                  int // of transactions; the last counts messages
-	AbortedRestored                                                   int // ranges of aborted or open transactions in restored partitions
-	EarlyCommitsRead                                                  int // that include a transaction before its end is applied
-	Swaps, RewritesOutdated, Compacted, TombstonesRemoved             int // segments replaced; ops that came too late; messages removed
-	Oversized, Raises                                                 int // truncations by size; partitions that switched to level 3
-	Changes, ChangesAcked, Recreated, Purges, Bundles                 int
-	AnsweredFromTable, Evictions, Fenced, Logins                      int
-	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost              int
-	GateReads, StatesCompared, FilesCompared                          int
-	RemoteReads                                                       int // reads that another node has served
-	Reconfigurations, Cancellations, Admissions, Removals             int
-	AllocatorOps, ReconfigurationsCorrupt, ForgedMoves                int // ops that begin or cancel moves; corrupted reconfigurations; moves of a group with a forged batch
-	Successors                                                        int // replicas that have followed another one of their group on the same disk
-	PartitionsDescribed, LagsMeasured, RemoteCuts                     int // where partitions are spread; states that a node has kept for the backup of another
-	Outvoted                                                          int // replicas whose state a majority contradicted
-	SchemasRegistered, SchemasRead, SchemaRefusals                    int
-	SchemasRemoved, SchemasRestored                                   int // permanently; ids that were checked for a restored topic
-	Recoveries                                                        int // after a lost majority, whose result was checked
-	Linearized                                                        int
-	Denied, TokensMade, TokensSwept, UsersGone                        int
-	UsersChanged, CredentialsManaged                                  int
+	DiedInLog, DiedInSegment, DiedAtStart                               int
+	DiedInSnapshot, DiedInSuperblock, DiedInPrune                       int // phases of the metadata's checkpoint
+	DiedInTable, DiedInFreeing                                          int // phases of the partitions' checkpoint
+	SegmentsMended, PollsMended, Forged                                 int // segments repaired; polls that succeeded on a retry; forged batches
+	Reshards                                                            int // starts that changed the number of shards
+	TornTails                                                           int
+	Placed, Vouches                                                     int // WAL records of direct writes and of their syncs, found at starts
+	Reused                                                              int // files of dropped segments that were recycled
+	Gaps                                                                int // sends that have skipped offsets
+	Forgotten                                                           int // lost ops of topics with durability memory
+	Traps, Dances, Echoes                                               int // triggers fired; scenarios completed; replayed responses
+	ViewChanges, Repairs, Transfers                                     int
+	CaughtUpUnderLoad                                                   int // see transferCheck
+	Cuts                                                                int // log truncations
+	Truncations                                                         int // see vsr.Core.Nacked
+	Applied, MetadataApplied                                            int
+	Sends, SendsAcked, SendsRepeated, SendsAlreadyStored                int
+	Polls, PolledMessages, PollsOfDisk, PollsStale                      int
+	PollsDamaged, PollsFailed, Reads, ReadsTimed                        int
+	Silences                                                            int // backups whose heartbeats resumed after an election timeout
+	LongPauses, LiesRefused                                             int // pauses that need a quorum check; invalid messages rejected
+	Offsets, OffsetReads                                                int
+	MemberPolls, MemberCommits, MembersFenced, Claims                   int
+	KafkaCommits, GroupsBatched, CoordinatorsFenced, Adoptions          int
+	RebalanceHandOvers, RebalanceFenced, RebalanceFailovers             int // commits of Kafka members: after another member's; refused; at another node
+	RebalanceUpgrades, RebalanceDowngrades, RebalancesSettled           int // Kafka groups that changed their protocol; that were stable in the end
+	Forwarded, ForwardsLost                                             int // requests of routers
+	Pipelined, ReadBack, SessionsEnded                                  int // by applications
+	Binds, LoginsRepeated, SharedChangesRepeated                        int // by applications with shared sessions
+	SessionsMoved, SessionsExpired, SessionsForgotten                   int // got another home; ended unused; removed from a partition
+	SharedWritesRepeated, WritesTooOld, ExternalOffsets                 int
+	StrictSends, StrictRefused                                          int
+	Fetches, FetchesWoken, FetchesCancelled, MemberFetches              int
+	StaleIncarnations, StaleOwners                                      int // positions that were refused
+	GroupsChecked, HandOvers, SegmentsDeleted                           int
+	Sequenced, OutOfSequence, Trims                                     int // batches of Kafka producers that were stored, and refused; delete-records ops
+	Seals, AllExpired                                                   int // segments that were sealed early; partitions that retention emptied
+	Compressed                                                          int // committed batches that are stored compressed
+	TransactionsCommitted, TransactionsAborted, OffsetsInTransactions   int
+	ProducersFenced, LateEndsRefused, AbortedRemoved                    int // of transactions; the last counts messages
+	AbortedRestored                                                     int // ranges of aborted or open transactions in restored partitions
+	EarlyCommitsRead                                                    int // that include a transaction before its end is applied
+	Swaps, RewritesOutdated, Compacted, TombstonesRemoved               int // segments replaced; ops that came too late; messages removed
+	Oversized, Raises                                                   int // truncations by size; partitions that switched to level 3
+	Changes, ChangesAcked, Recreated, Purges, Bundles                   int
+	AnsweredFromTable, Evictions, Fenced, Logins                        int
+	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost                int
+	GateReads, StatesCompared, FilesCompared                            int
+	RemoteReads                                                         int // reads that another node has served
+	Reconfigurations, Cancellations, Admissions, Inheritances, Removals int
+	AllocatorOps, ReconfigurationsCorrupt, ForgedMoves                  int // ops that begin or cancel moves; corrupted reconfigurations; moves of a group with a forged batch
+	Successors                                                          int // replicas that have followed another one of their group on the same disk
+	PartitionsDescribed, LagsMeasured, RemoteCuts                       int // where partitions are spread; states that a node has kept for the backup of another
+	Outvoted                                                            int // replicas whose state a majority contradicted
+	SchemasRegistered, SchemasRead, SchemaRefusals                      int
+	SchemasRemoved, SchemasRestored                                     int // permanently; ids that were checked for a restored topic
+	Recoveries                                                          int // after a lost majority, whose result was checked
+	Linearized                                                          int
+	Denied, TokensMade, TokensSwept, UsersGone                          int
+	UsersChanged, CredentialsManaged                                    int
 
 	Backups, BackupsResumed, CommitsBackedUp                int // recorded; attempts that replaced a running one; commits of the copier in backups
 	CutsPurged, CutsTruncated                               int // states that lost their oldest segment during the upload

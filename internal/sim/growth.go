@@ -63,6 +63,8 @@ type admission struct {
 	disk     topology.DiskID
 	pending  bool // The node does not start yet.
 	memberID uint64
+	// inherited means that the disk has the id and the member ids of the lost one.
+	inherited bool
 }
 
 // growth plays the operator of a cluster from level 4 on. It admits new disks, and gives their groups new members on them. If
@@ -111,9 +113,14 @@ func (g *growth) awaitAdmission(n *node) {
 	_, _ = randomBytes{g.rng}.Read(n.admission.disk[1:])
 }
 
-// emptied is called when a node has got an empty disk.
+// emptied is called when a node has got an empty disk. That of one of two founders takes the id of the lost one.
 func (g *growth) emptied(n *node) {
-	if g.view().Level() >= schema.Level4 {
+	former, known := g.view().Node(n.id)
+	switch {
+	case known && g.view().IsFixedPair():
+		n.admission = admission{disk: former.Disk, inherited: true}
+		g.w.cover.Inheritances++
+	case g.view().Level() >= schema.Level4:
 		g.awaitAdmission(n)
 	}
 }
@@ -311,6 +318,9 @@ func (g *growth) retire(n *node) {
 	}
 	if _, known := g.view().Node(n.id); known {
 		n.replace()
+		if n.admission.inherited { // Any other disk starts with its admission.
+			g.w.nemesis.revive(n)
+		}
 		return
 	}
 	g.w.logf("%v has left", n)

@@ -322,7 +322,7 @@ func (w *world) mayLose(n *node) bool { return w.plan.replicas != 2 && w.mayRepl
 
 // mayReplace is mayLose for an empty disk, which two replicas with fixed members survive too.
 func (w *world) mayReplace(n *node) bool {
-	if w.plan.spread.keepers.Has(n.id) || n.admission.pending || w.plan.replicas == 2 && w.growth.isNeeded() || w.plan.replicas == 1 && !w.checks.anything() {
+	if w.plan.spread.keepers.Has(n.id) || n.admission.pending || w.plan.replicas == 1 && !w.checks.anything() {
 		return false
 	}
 	for _, other := range w.nodes {

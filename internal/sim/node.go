@@ -467,7 +467,7 @@ func (n *node) resume() {
 
 // missing describes what a recovering node still lacks, or returns "" if it has caught up.
 func (n *node) missing() string {
-	if n.w.growth.raising && n.replaced {
+	if n.w.growth.raising && n.replaced && !n.admission.inherited {
 		return n.w.growth.missing(n)
 	}
 	meta, _ := n.status(vsr.MetadataGroup)
