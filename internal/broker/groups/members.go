@@ -241,6 +241,9 @@ func (m *Members) OffsetsObsolete(partition uint64, group uint32) bool {
 	if !ok || uint64(group) >= t.NextConsumerGroup {
 		return false
 	}
+	if view.IsRestoring(t) && !view.IsImporting(t) { // A restore adds a topic's groups and queues in later ops than the topic.
+		return false
+	}
 	if _, isQueue := view.Queues().At(p.Stream, p.Topic, group); isQueue {
 		return false
 	}
