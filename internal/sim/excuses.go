@@ -9,7 +9,7 @@ const (
 	excuseStalls     excuse = "disk stalls"    // disks stop stalling, because that keeps ending the passes of compaction
 	excuseSpoiled    excuse = "spoiled state"  // no progress under load is demanded, because a corrupt state may need an operator
 	excuseDamaged    excuse = "damaged disk"   // no node is taken out for a transfer, because it may have the last good copy
-	excuseOnlyCopy   excuse = "only copy"      // a single node cannot repair a segment, so it need not compact, and its files are not compared
+	excuseOnlyCopy   excuse = "only copy"      // a single node cannot repair a segment, so it need not compact, and neither its files nor a mirror's keys are compared
 	excuseDeletion   excuse = "late deletion"  // a deletion of segments is judged by the offsets of a replica that lags
 	excuseNoReserve  excuse = "no reserve"     // a start on a full disk fails, because it lacks its reserve or changes the number of shards
 	excuseMadeRoom   excuse = "room made"      // segments may be missing, because a transfer has removed them on a full disk

@@ -109,7 +109,9 @@ func (a *mirrorAdmin) finish(ctx context.Context) {
 		a.endStops(ctx)
 	case a.caughtUp:
 		s.idleUntil, s.leftUntil = math.MaxInt64, math.MaxInt64
-		a.promote(ctx, adminapi.PromoteRequest{MirrorTopics: mirrorTopics()})
+		// The comparison of keys cannot read past a corrupt batch that no other node has.
+		stuck := len(a.w.nodes) == 1 && a.w.atlas.mayBeCorrupt(a.node) && strings.Contains(a.outcome, "read the copy")
+		a.promote(ctx, adminapi.PromoteRequest{MirrorTopics: mirrorTopics(), Force: a.w.excused(excuseOnlyCopy, stuck)})
 	case a.status.CompleteAt.UnixMicro() > epoch+a.calmSince && a.check.haveConfigsFollowed():
 		a.caughtUp = true
 		a.verify(ctx)
