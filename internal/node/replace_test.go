@@ -75,6 +75,24 @@ func TestNewDiskIsReadyOnceItHasTheReplicas(t *testing.T) {
 	})
 }
 
+// The primary has not noticed yet that it lacks a quorum. An admission in its log would commit with the vote of the former disk,
+// which it then removes.
+func TestFormerDiskReturnsAfterTwoWereReplacedAtOnce(t *testing.T) {
+	watch(t, 3, func(w *watched) {
+		nodes := w.startAll()
+		w.must(nil, w.send(w.openShop(), orders, 3, 100))
+		former := w.halt(nodes[1])
+		w.halt(nodes[2])
+		w.options.Config.Replace = true
+		nodes[1], nodes[2] = w.start(1, empty()), w.start(2, empty())
+		time.Sleep(20 * time.Second)
+		w.halt(nodes[1])
+		nodes[1] = w.start(1, former)
+		w.awaitReady(nodes...)
+		w.awaitOrders(w.dialOnly(2), 3)
+	})
+}
+
 // Each disk is lost in turn, so the survivor leads some groups and follows in others. The second time it restarts too.
 func TestTwoNewFoundersReplaceADisk(t *testing.T) {
 	watch(t, 2, func(w *watched) {

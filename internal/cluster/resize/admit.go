@@ -104,6 +104,9 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		if err := s.checkReplacement(ctx, v, former); err != nil {
 			return peer.Admission{}, peer.Deny(err)
 		}
+		if s.needsVote(voters.Recorded.Set(), former.ID) {
+			return peer.Admission{}, errors.New("too few of the other nodes respond; start them, or this node with its former data directory")
+		}
 	}
 	if err := s.changeNode(ctx, o); err != nil {
 		if code, _ := galgo.CodeOf(err); code == topology.CodeNodeConflict || code == topology.CodeNodeOutdated {
@@ -121,6 +124,18 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		s.o.Log.Warn(TwoNodes)
 	}
 	return a, nil
+}
+
+// needsVote reports whether the voters that respond are no majority without a node. A primary notices that only after an
+// election timeout. An admission would wait in its log, and the former disk, if it returned, would commit its own removal.
+func (s *Service) needsVote(voters membership.NodeSet, node membership.NodeID) bool {
+	others := 0
+	for id := range voters.Without(node).Nodes() {
+		if s.responds(id) {
+			others++
+		}
+	}
+	return voters.Has(node) && others <= voters.Len()/2
 }
 
 // bequeath lets a new disk take the id and the replicas of a lost one of two founders, because an admission would need the
