@@ -218,7 +218,12 @@ type progressLine struct {
 	open bool
 }
 
-func newProgressLine(out io.Writer) *progressLine { return &progressLine{out: out} }
+func newProgressLine(out io.Writer) *progressLine {
+	if !isTerminal(out) { // In a file or a log, all updates would stand in one line.
+		out = io.Discard
+	}
+	return &progressLine{out: out}
+}
 
 // show replaces the line, at most once a second.
 func (p *progressLine) show(text string) {
