@@ -29,9 +29,6 @@ func (w *world) sessionsWhenIdle() {
 		return
 	}
 	w.plan.nodes.stall = 0
-	for _, n := range w.nodes {
-		n.rpc.closeBroken()
-	}
 	w.runFor(second)
 	p := &sessionPhase{w: w, rng: stream(w.seed, partShared-1)}
 	p.run()

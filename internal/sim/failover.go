@@ -50,9 +50,6 @@ func (w *world) failOver() {
 	w.plan.failover.released, w.plan.work.big = 0, 0
 	w.plan.nodes.stall, w.plan.nodes.jobMax = 0, min(w.plan.nodes.jobMax, millisecond)
 	f := &failover{w: w, timeout: w.plan.electionTimeout(), excused: map[replicaID]bool{}}
-	for _, n := range w.nodes {
-		n.rpc.closeBroken()
-	}
 	f.run(micros(w.plan.balancerPeriods().Settled)+f.timeout, nil)
 	f.await("balance", 2*micros(w.plan.balancerPeriods().Settled), f.misplaced)
 

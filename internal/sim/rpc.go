@@ -145,11 +145,14 @@ func (r *rpc) close(id membership.NodeID, c *rpcConn) {
 	}
 }
 
-// closeBroken ends the broken connections without waiting for their timeouts.
-func (r *rpc) closeBroken() {
-	for id := range membership.NodeID(len(r.from.w.nodes)) {
-		if c := r.conns[id]; c != nil && c.broken {
-			r.close(id, c)
+// closeBrokenConnections ends them without waiting for their timeouts. A node that was slow when one broke may not notice
+// it for a minute, and is cut off until then, although the idle cluster has converged.
+func (w *world) closeBrokenConnections() {
+	for _, n := range w.nodes {
+		for id := range membership.NodeID(len(w.nodes)) {
+			if c := n.rpc.conns[id]; c != nil && c.broken {
+				n.rpc.close(id, c)
+			}
 		}
 	}
 }

@@ -200,6 +200,7 @@ func (w *world) converge() {
 	w.logf("all agree")
 	for _, phase := range []func(){w.drainQueues, w.withBackups((*backups).finish), w.failOver, w.sessionsWhenIdle, w.slowReplicaCatchesUp, w.fullDisks.checkWayOut, w.compactsWhenIdle, w.finish} {
 		if w.failure == nil {
+			w.guard(w.closeBrokenConnections)
 			w.guard(phase)
 		}
 	}
