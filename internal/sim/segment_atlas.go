@@ -33,6 +33,15 @@ type segmentAtlas struct {
 	saved   [membership.NodesMax]map[vsr.GroupID]vsr.Op // lower bounds of the checkpoints on each disk
 	touched [membership.NodesMax]bool                   // the disk was corrupted at some time
 	givenUp [membership.NodesMax][]string               // segments that a transfer has removed to make room
+	doubted []doubtedFile
+}
+
+// doubtedFile is a segment that a replaced state has left without a copy to compare. The progress of the scrub keeps the
+// doubt, so a later process of the node reports it again, in other words.
+type doubtedFile struct {
+	n           *node
+	process     int
+	group, name string
 }
 
 // storedBatch is a batch in a segment.
@@ -163,6 +172,7 @@ func (a *segmentAtlas) replaced(n *node) {
 	clear(a.saved[n.id])
 	a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n })
 	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n })
+	a.doubted = slices.DeleteFunc(a.doubted, func(d doubtedFile) bool { return d.n == n })
 }
 
 // removed forgets a replica that another has followed on the same disk.
@@ -170,6 +180,7 @@ func (a *segmentAtlas) removed(n *node, group vsr.GroupID) {
 	delete(a.saved[n.id], group)
 	a.ranges = slices.DeleteFunc(a.ranges, func(s corruptRange) bool { return s.n == n && s.group == group })
 	a.indexes = slices.DeleteFunc(a.indexes, func(s corruptIndex) bool { return s.n == n && s.group == group })
+	a.doubted = slices.DeleteFunc(a.doubted, func(d doubtedFile) bool { return d.n == n && d.group == fmt.Sprint(group) })
 }
 
 // noted checks a node's log messages about corruption. It depends on the attributes that
@@ -181,11 +192,14 @@ func (a *segmentAtlas) noted(n *node, msg string, args []any) {
 	if len(args) < 6 || args[1] != any(string(corruption.InSegment)) {
 		return
 	}
+	file := fmt.Sprint(args[5])
 	if strings.Contains(fmt.Sprint(args), "this replica's state was replaced") { // The file is only doubted, for a verdict that has its own check.
+		a.doubted = append(a.doubted, doubtedFile{n, n.process, fmt.Sprint(args[3]), file})
 		return
 	}
-	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1 || a.w.excused(excuseMadeRoom, slices.Contains(a.givenUp[n.id], fmt.Sprint(args[5])))
-	if !a.touched[n.id] {
+	wasDoubted := slices.ContainsFunc(a.doubted, func(d doubtedFile) bool { return d.n == n && d.process < n.process && d.name == file })
+	a.touched[n.id] = a.mayBeCorrupt(n) || n.faulted && n.disk.Fired() > 1 || a.w.excused(excuseMadeRoom, slices.Contains(a.givenUp[n.id], file))
+	if !a.touched[n.id] && !wasDoubted {
 		a.w.fail("mending", "node %d reports corruption in a segment that no fault has corrupted: %v", n.id, args)
 	}
 	if strings.Contains(fmt.Sprint(args), "polls read the object store") {
