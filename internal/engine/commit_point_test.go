@@ -14,15 +14,24 @@ import (
 
 // votersAtLevel5 returns a cluster of three, and the metadata's primary with one of its followers.
 func votersAtLevel5(t *testing.T) (c *cluster, admin *session, primary, follower *world) {
+	c, admin = votersBelowLevel4(t)
+	c.raiseToLevel5()
+	return c, admin, c.nodes[c.leader(0)], c.nodes[(c.leader(0)+1)%3]
+}
+
+func votersBelowLevel4(t *testing.T) (c *cluster, admin *session) {
 	worldChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }
 	t.Cleanup(func() { worldChooseNodes = nil })
 	c, admin, _ = topicOf(t)
+	return c, admin
+}
+
+func (c *cluster) raiseToLevel5() {
 	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}
 	for i, name := range []string{"a", "b", "c"} {
 		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: c.nodes[i].engine.disk.Node})
 	}
 	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	return c, admin, c.nodes[c.leader(0)], c.nodes[(c.leader(0)+1)%3]
 }
 
 func (c *cluster) commitPoint(w *world) (point uint64, leads bool) {

@@ -81,10 +81,11 @@ func (l *Locator) afterForgetting(group uint64, key uint32, done func()) func() 
 }
 
 func (l *Locator) afterDeletions(r backend.Read, done func()) func() {
-	if !l.mayLack() {
-		return done
-	}
 	return func() {
+		if !l.mayLack() { // only now, because the level may have risen while the local replica was waited for
+			done()
+			return
+		}
 		l.whenConnected(func() {
 			if l.IsRemote(r.Group) {
 				l.reader().AwaitDeletions(r, done)

@@ -1,0 +1,37 @@
+package engine
+
+import (
+	"testing"
+
+	"galgo/internal/backend"
+	"galgo/internal/metadata/schema"
+)
+
+// heldDeletions is the other nodes, as far as a purge asks them.
+type heldDeletions struct {
+	backend.Remote
+	done func()
+}
+
+func (r *heldDeletions) AwaitDeletions(_ backend.Read, done func()) { r.done = done }
+
+// From level 4 on, a purge stops waiting for a local replica that is catching up. That includes one that began before.
+func TestPurgeDuringAnUpgradeWaitsForTheOtherNodes(t *testing.T) {
+	const group = 1
+	c, _ := votersBelowLevel4(t)
+	locator, others, acknowledged := &c.nodes[0].engine.Locator, new(heldDeletions), false
+	leaveReplica := locator.afterPurges(group, func() { acknowledged = true })
+
+	c.raiseToLevel5()
+	c.until("the node has the level", func() bool { return locator.View().Level() == schema.Level5 })
+	locator.Connect(others)
+	locator.localStats(group).CatchingUp.Store(true)
+	leaveReplica()
+	if acknowledged || others.done == nil {
+		t.Fatalf("acknowledged: %t; the other nodes were asked: %t", acknowledged, others.done != nil)
+	}
+	others.done()
+	if !acknowledged {
+		t.Error("the purge is not acknowledged, although another node has applied it")
+	}
+}
