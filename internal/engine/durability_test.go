@@ -194,6 +194,34 @@ func TestRepeatedRequestWaitsForTheShards(t *testing.T) {
 	}
 }
 
+// After a start or a snapshot, the node does not know which changes its shards still lack. The client table already has
+// their responses.
+func TestClientTableWaitsForTheShards(t *testing.T) {
+	w, c := openWithTopic(t, healthy(), 1)
+	c.admin.request++
+	purge := func() (response metadata.Response) {
+		w.engine.Metadata(metadata.Request{
+			Operation: schema.OperationPurgeTopic, Client: c.admin.id, Session: c.admin.epoch, Request: c.admin.request, Body: topicBody("t"),
+		}, func(r metadata.Response) { response = r })
+		w.settle()
+		return response
+	}
+	first := purge()
+	made, deleted := w.engine.meta.Hold()
+	for _, step := range []struct {
+		lacks  string
+		finish func()
+	}{{"groups", made}, {"purges", deleted}} {
+		if r := purge(); r.Outcome != metadata.OutcomeResult || r.Code != galgo.CodeTransientNotCommitted {
+			t.Errorf("while a shard lacks its %s, a retry gets %+v", step.lacks, r)
+		}
+		step.finish()
+	}
+	if r := purge(); r.Outcome != metadata.OutcomeReply || r.Op != first.Op {
+		t.Errorf("afterwards a retry gets %+v, and the first attempt got %+v", r, first)
+	}
+}
+
 // Calls that were accepted before the disk was found full are answered when there is room again,
 // whatever else their groups do meanwhile.
 func TestCallsThatMeetAFullDiskAreAnswered(t *testing.T) {
