@@ -28,15 +28,25 @@ func (w *world) compacts() {
 	defer func(stall int) { w.plan.nodes.stall = stall }(w.plan.nodes.stall)
 	remaining := w.obsoleteMessages()
 	before, _, _, _ := remaining()
-	w.awaitUnderLoad(func() string {
+	began, again := w.now, false
+	waitsFor := func() string {
 		count, viewChanges, reported, first := remaining()
 		// On an idle cluster only the passes can cause view changes, so they must first remove something in spite of those,
 		// or say that they cannot.
 		if w.excused(excuseStalls, viewChanges > viewChangesMax && (!w.loadEnded || count < before) || w.loadEnded && reported) {
 			w.plan.nodes.stall = 0
 		}
+		// With hundreds of segments a pass takes half the time while disks stall, so a few view changes use up all of it.
+		late := count > 0 && w.now-began >= progressTimeout && w.plan.nodes.stall > 0
+		if w.excused(excuseStalls, late && viewChanges > 0 && count < before) {
+			w.plan.nodes.stall, again = 0, true
+			return ""
+		}
 		return first
-	})
+	}
+	if w.awaitUnderLoad(waitsFor) && again {
+		w.awaitUnderLoad(waitsFor)
+	}
 }
 
 // obsoleteMessages returns a function that runs retention, counts the messages that are obsolete now and still remain,
