@@ -154,7 +154,7 @@ func (l *Locator) Progress(group uint64) (backend.Progress, bool) {
 	}
 	op := s.op.Load()
 	if local != nil {
-		op = max(op, local.Snapshot().Applied)
+		op = max(op, local.Snapshot().Applied, local.Expected.Load()) // Only Expected has what was acknowledged below level 4.
 	}
 	return backend.Progress{Op: op, Generation: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil}}, true
 }

@@ -35,3 +35,15 @@ func TestPurgeDuringAnUpgradeWaitsForTheOtherNodes(t *testing.T) {
 		t.Error("the purge is not acknowledged, although another node has applied it")
 	}
 }
+
+// From level 4 on, the reads of a replica that is catching up go to other nodes, which must know what to include.
+func TestReadAfterAnUpgradeIncludesWhatWasAcknowledgedBefore(t *testing.T) {
+	const group, op = 1, 1000
+	c, _ := votersBelowLevel4(t)
+	e := c.nodes[0].engine
+	e.Acknowledged(group, op)
+	c.raiseToLevel5()
+	if progress, ok := e.Locator.Progress(group); !ok || progress.Op != op {
+		t.Errorf("a read must include op %d (%t), want %d", progress.Op, ok, op)
+	}
+}
