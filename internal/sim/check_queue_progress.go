@@ -78,18 +78,25 @@ func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
 // await waits until all queues have started, and have no message in some states. Unscanned messages count as backlog.
 func (d *queueDrain) await(rule, when string, states ...queue.State) {
 	d.w.logf("the queues go on %s", when)
-	for exported := d.w.cover.QueueExported; !d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }); exported = d.w.cover.QueueExported {
-		if d.w.failure != nil || !d.w.excused(excuseSlowExport, d.exportsSlowly(d.w.cover.QueueExported-exported)) {
-			d.fail(rule, "after %d s %s: %s%s", convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
+	for period := 1; ; period++ {
+		exported := d.w.cover.QueueExported
+		if d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
+			return
+		}
+		if period == slowExportPeriodsMax || !d.w.excused(excuseSlowExport, d.exportsSlowly(d.w.cover.QueueExported-exported)) {
+			d.fail(rule, "after %d s %s: %s%s", int64(period)*convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
 			return
 		}
 	}
 }
 
+// slowExportPeriodsMax ends a run whose exports never end.
+const slowExportPeriodsMax = 4
+
 // exportsSlowly reports whether so many exports within convergeTimeout are what the prepare queue allows. If it is too short
 // for a page of copies, only a few get through between two pauses of the router, which last about a second.
 func (d *queueDrain) exportsSlowly(exported int) bool {
-	return d.w.plan.config.Partition.PrepareQueueDepth <= 8 && exported >= int(convergeTimeout/second)
+	return d.w.plan.config.Partition.PrepareQueueDepth <= 2 && exported >= int(convergeTimeout/second)
 }
 
 func (d *queueDrain) failedExports() (text string) {
