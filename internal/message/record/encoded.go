@@ -2,6 +2,7 @@ package record
 
 import (
 	"encoding/binary"
+	"math"
 
 	"galgo/internal/message/batch"
 )
@@ -60,7 +61,8 @@ func (r *Encoded) writeHeaders(w *Writer, timed bool) {
 
 // Scanner reads the records of one batch.
 type Scanner struct {
-	records  cursor
+	records  []byte
+	at       int // becomes invalid at the first record whose length is wrong
 	baseTime int64
 	index    uint32
 }
@@ -72,36 +74,51 @@ func NewScanner(records []byte, baseTime int64) Scanner {
 
 // NewScannerAt is NewScanner for the records of a batch from an index on.
 func NewScannerAt(index uint32, records []byte, baseTime int64) Scanner {
-	return Scanner{records: cursor{rest: records}, baseTime: baseTime, index: index}
+	return Scanner{records: records, baseTime: baseTime, index: index}
 }
 
 // Next returns the next record. After the last one, it returns a malformed record.
-func (s *Scanner) Next() Encoded {
-	index, body := s.index, s.records.bytes()
+//
+// It runs for every record that a Kafka client sends, so it calls only what the compiler inlines.
+func (s *Scanner) Next() (r Encoded) {
+	r.index = s.index
 	s.index++
-	if len(body) == 0 || s.records.bad {
-		return Encoded{headers: cursor{bad: true}}
+	size, at := varintAt(s.records, s.at)
+	body, end := bytesAt(s.records, at, size)
+	s.at = end
+	if len(body) == 0 {
+		r.headers.bad = true
+		return r
 	}
-	in := cursor{rest: body[1:]}
-	r := Encoded{Size: len(body), Attributes: body[0], Time: s.baseTime + in.int64(), index: index}
-	if in.int32() != int64(index) {
-		in.bad = true
+	timeDelta, at := varintAt(body, 1)
+	if at == invalid {
+		timeDelta, at = longVarintAt(body, 1)
 	}
-	r.Key, r.Value = in.bytes(), in.bytes()
-	r.headers = in
+	offsetDelta, at := varintAt(body, at)
+	size, at = varintAt(body, at)
+	r.Key, at = bytesAt(body, at, size)
+	size, at = varintAt(body, at)
+	r.Value, at = bytesAt(body, at, size)
+	r.Size, r.Attributes, r.Time = len(body), body[0], s.baseTime+timeDelta
+	if at == invalid || offsetDelta != int64(r.index) {
+		r.headers.bad = true
+		return r
+	}
+	r.headers.rest = body[at:]
 	return r
 }
 
 // Skip passes over n records.
 func (s *Scanner) Skip(n uint32) {
-	for ; n > 0 && !s.records.bad; n-- {
-		s.records.bytes()
+	for ; n > 0 && s.at != invalid; n-- {
+		size, at := varintAt(s.records, s.at)
+		_, s.at = bytesAt(s.records, at, size)
 		s.index++
 	}
 }
 
-// Remaining returns the number of bytes that are not read yet.
-func (s *Scanner) Remaining() int { return len(s.records.rest) }
+// Remaining returns the number of bytes that are not read yet. After an invalid length there are none.
+func (s *Scanner) Remaining() int { return max(len(s.records)-s.at, 0) }
 
 // The id of a message that was a record consists of its 1-based position in the batch (u32), idMark,
 // the codec of the batch (u8), and 8 random bytes.
@@ -150,46 +167,69 @@ func (c *Converter) AppendFrame(b []byte, r *Encoded) []byte {
 	return b
 }
 
-// cursor reads the fields of records. Once bad is set, its results are meaningless.
+// invalid is the position after a field that cannot be read. A read from there returns it again, so a series of reads needs
+// only one check at its end.
+const invalid = math.MaxInt
+
+// varintAt returns a number of 32 bits, and the position after it. It refuses one that is padded to more than five bytes, as
+// Kafka does. Consumers may get the records unchanged, and Java's fail on it.
+func varintAt(b []byte, at int) (v int64, next int) {
+	var u uint64
+	for shift := uint(0); uint(at) < uint(len(b)) && shift < 7*binary.MaxVarintLen32; shift += 7 {
+		c := b[at]
+		u |= uint64(c&0x7f) << shift
+		at++
+		if c < 0x80 {
+			return int64(u>>1) ^ -int64(u&1), at
+		}
+	}
+	return 0, invalid
+}
+
+// longVarintAt is varintAt for 64 bits. The position must be valid.
+func longVarintAt(b []byte, at int) (v int64, next int) {
+	v, n := binary.Varint(b[at:])
+	if n <= 0 {
+		return 0, invalid
+	}
+	return v, at + n
+}
+
+// bytesAt returns the bytes of a field, and the position after them. The size -1 means null, for which it returns nil.
+func bytesAt(b []byte, at int, size int64) (_ []byte, next int) {
+	switch {
+	case size < -1 || size > int64(len(b)-at):
+		return nil, invalid
+	case size < 0:
+		return nil, at
+	}
+	return b[at : at+int(size)], at + int(size)
+}
+
+// cursor reads the headers of a record. Once bad is set, its results are meaningless.
 type cursor struct {
 	rest []byte
 	bad  bool
 }
 
-func (c *cursor) int64() int64 {
-	v, n := binary.Varint(c.rest)
-	if n <= 0 {
+func (c *cursor) moveTo(at int) {
+	if at == invalid {
 		c.bad = true
-		return 0
+	} else {
+		c.rest = c.rest[at:]
 	}
-	c.rest = c.rest[n:]
-	return v
 }
 
-// int32 refuses a number that is padded to more than five bytes, as Kafka does. Consumers may get
-// the records unchanged, and Java's fail on it.
 func (c *cursor) int32() int64 {
-	if b := c.rest; len(b) >= 2 && b[0]&b[1] < 0x80 { // Nearly all numbers have one byte or two.
-		u, n := uint64(b[0]), 1
-		if u >= 0x80 {
-			u, n = u&0x7f|uint64(b[1])<<7, 2
-		}
-		c.rest = b[n:]
-		return int64(u>>1) ^ -int64(u&1)
-	}
-	before := len(c.rest)
-	v := c.int64()
-	c.bad = c.bad || before-len(c.rest) > binary.MaxVarintLen32
+	v, at := varintAt(c.rest, 0)
+	c.moveTo(at)
 	return v
 }
 
 // bytes returns nil for null.
-func (c *cursor) bytes() (b []byte) {
-	switch n := c.int32(); {
-	case n < -1 || n > int64(len(c.rest)):
-		c.bad = true
-	case n >= 0:
-		b, c.rest = c.rest[:n], c.rest[n:]
-	}
+func (c *cursor) bytes() []byte {
+	size, at := varintAt(c.rest, 0)
+	b, at := bytesAt(c.rest, at, size)
+	c.moveTo(at)
 	return b
 }

@@ -82,22 +82,39 @@ func (p *Produced) decompress(buffer *[]byte, limit int) (plain []byte, portable
 // HasUnknown reports whether the measured batch has a record that its Screen does not know.
 func (d *Decoder) HasUnknown() bool { return d.unknown }
 
+// measureRecords sets no limit for keys and headers beside that of the batch. Iggy's SDKs refuse to send more than
+// codec.UserHeadersMax bytes of user headers, but they and all releases of galgo read any amount.
 func (d *Decoder) measureRecords(limit int) error {
+	p, frameMax := &d.from, limit-batch.HeaderSize-record.TimeSize
 	d.size, d.oldest, d.newest, d.maxTime = batch.HeaderSize, timeMax, 0, math.MinInt64
-	all, earliest := record.NewScanner(d.from.records, d.from.baseTime), int64(math.MaxInt64)
-	for i := range d.from.Count { // also beyond the limit, because a later record may be too large by itself
+	all, earliest := record.NewScanner(p.records, p.baseTime), int64(math.MaxInt64)
+	for i := range p.Count { // also beyond the limit, because a later record may be too large by itself
 		r := all.Next()
-		if d.from.Screen != nil && !d.unknown {
-			d.unknown = !d.from.Screen.Knows(r)
+		if p.Screen != nil && !d.unknown {
+			d.unknown = !p.Screen.Knows(r)
 		}
-		if err := d.measureRecord(&r, i, limit); err != nil {
+		size := batch.FrameHeaderSize + len(r.Value) + r.MeasureHeaders()
+		switch {
+		case r.Malformed():
+			return refuseRecord(ErrInvalid, i, "is malformed, or has a wrong offset delta")
+		case size > frameMax:
+			return recordTooLarge(i, limit)
+		case r.Time >= timeMin && r.Time <= timeMax:
+			d.oldest, d.newest = min(d.oldest, r.Time), max(d.newest, r.Time)
+		}
+		err := p.Bounds.check(&r, i, p.Codec)
+		if err != nil {
 			return err
 		}
+		if r.Attributes != 0 { // Python's clients read this byte as a varint, so they must not get it.
+			d.stored = nil
+		}
+		d.size += size
 		earliest, d.maxTime = min(earliest, r.Time), max(d.maxTime, r.Time)
 	}
 	d.oldest = max(d.oldest, d.newest-spanMax)
 	if earliest < d.oldest || d.maxTime > d.newest {
-		d.size += int(d.from.Count) * record.TimeSize
+		d.size += int(p.Count) * record.TimeSize
 	}
 	switch {
 	case d.size > limit:
@@ -114,25 +131,6 @@ func tooLarge(limit int) error {
 
 func recordTooLarge(index int32, limit int) error {
 	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size if it is below 64 MiB", limit)
-}
-
-// measureRecord sets no limit for key and headers beside that of the batch. Iggy's SDKs refuse to send more than
-// codec.UserHeadersMax bytes of user headers, but they and all releases of galgo read any amount.
-func (d *Decoder) measureRecord(r *record.Encoded, index int32, limit int) error {
-	size := batch.FrameHeaderSize + len(r.Value) + r.MeasureHeaders()
-	switch {
-	case r.Malformed():
-		return refuseRecord(ErrInvalid, index, "is malformed, or has a wrong offset delta")
-	case batch.HeaderSize+size+record.TimeSize > limit:
-		return recordTooLarge(index, limit)
-	case r.Time >= timeMin && r.Time <= timeMax:
-		d.oldest, d.newest = min(d.oldest, r.Time), max(d.newest, r.Time)
-	}
-	if r.Attributes != 0 { // Python's clients read this byte as a varint, so they must not get it.
-		d.stored = nil
-	}
-	d.size += size
-	return d.from.Bounds.check(r, index, d.from.Codec)
 }
 
 // Build returns the measured records as a newly allocated batch. Message ids are derived from seed
