@@ -2,7 +2,6 @@ package partition
 
 import (
 	"encoding/binary"
-	"strings"
 
 	"galgo"
 )
@@ -29,11 +28,19 @@ const (
 	ExportProducer
 )
 
-// kindPrefixes holds the bytes with which the client ids of each kind start. They are stored in logs and checkpoints.
-// An id without one of these prefixes belongs to a SessionProducer, so the broker refuses logins that have one.
+// The client ids of each kind start with these bytes. They are stored in logs and checkpoints. An id without one of these
+// prefixes belongs to a SessionProducer, so the broker refuses logins that have one.
+const (
+	sessionlessPrefix = "guest\x00"
+	sequencedPrefix   = "kafka\x00\x00\x00"
+	strictPrefix      = "strict\x00\x00"
+	sharedPrefix      = "session\x00"
+	exportPrefix      = "export\x00\x00"
+)
+
 var kindPrefixes = [...]string{
-	SessionlessProducer: "guest\x00", SequencedProducer: "kafka\x00\x00\x00",
-	StrictProducer: "strict\x00\x00", SharedProducer: "session\x00", ExportProducer: "export\x00\x00",
+	SessionlessProducer: sessionlessPrefix, SequencedProducer: sequencedPrefix,
+	StrictProducer: strictPrefix, SharedProducer: sharedPrefix, ExportProducer: exportPrefix,
 }
 
 // Producer identifies the sender of a batch. Only ID is sent and stored; its prefix encodes Kind.
@@ -43,13 +50,24 @@ type Producer struct {
 }
 
 // ProducerOf returns the producer that sends under a client id.
-func ProducerOf(id galgo.ClientID) Producer {
-	for kind, prefix := range kindPrefixes {
-		if prefix != "" && strings.HasPrefix(string(id[:]), prefix) {
-			return Producer{ProducerKind(kind), id}
-		}
+func ProducerOf(id galgo.ClientID) Producer { return Producer{kindOf(&id), id} }
+
+// kindOf compares with constants, which takes one instruction for each. A batch needs its producer's kind many times.
+func kindOf(id *galgo.ClientID) ProducerKind {
+	switch string(id[:len(sequencedPrefix)]) {
+	case sequencedPrefix:
+		return SequencedProducer
+	case strictPrefix:
+		return StrictProducer
+	case sharedPrefix:
+		return SharedProducer
+	case exportPrefix:
+		return ExportProducer
 	}
-	return Producer{SessionProducer, id}
+	if string(id[:len(sessionlessPrefix)]) == sessionlessPrefix {
+		return SessionlessProducer
+	}
+	return SessionProducer
 }
 
 // UniqueSize returns how many bytes of a client id remain after the prefix of the kind.
