@@ -29,6 +29,8 @@ type Backend interface {
 	// Stats returns the statistics of a partition. ok is false if it is deleted, or so new that it is known to be empty.
 	// Those of a partition on other nodes are a copy, which may be Unknown.
 	Stats(group uint64) (_ partition.Snapshot, ok bool)
+	// FirstOffset returns the fields FirstOffset and Remote of Stats, at a fraction of its cost. Each produced batch needs them.
+	FirstOffset(group uint64) (first uint64, remote bool)
 	// AwaitStats calls done once the statistics of a partition include every write that this node has acknowledged. ok
 	// is false after a timeout.
 	AwaitStats(group uint64, done func(ok bool))

@@ -285,6 +285,15 @@ func (e *Engine) Stats(group uint64) (partition.Snapshot, bool) {
 	return f, true
 }
 
+// FirstOffset implements backend.Backend.
+func (e *Engine) FirstOffset(group uint64) (first uint64, remote bool) {
+	if s := e.Locator.localStats(group); e.Locator.serves(s) {
+		return s.FirstOffset(), false
+	}
+	stats, _ := e.Stats(group)
+	return stats.FirstOffset, stats.Remote
+}
+
 // AwaitStats implements backend.Backend.
 func (e *Engine) AwaitStats(group uint64, done func(ok bool)) {
 	if e.Locator.IsRemote(group) {

@@ -57,8 +57,9 @@ func (l *Locator) View() *metadata.View { return l.engine.View() }
 
 // Serves reports whether this node has a replica of a partition that may serve clients, as its shard last published.
 // One that is catching up counts as absent, if the node can read from others.
-func (l *Locator) Serves(group uint64) bool {
-	s := l.localStats(group)
+func (l *Locator) Serves(group uint64) bool { return l.serves(l.localStats(group)) }
+
+func (l *Locator) serves(s *partition.Stats) bool {
 	return s != nil && !s.Learner.Load() && (!s.CatchingUp.Load() || !l.mayLack())
 }
 

@@ -252,6 +252,12 @@ func (c *catalog) TopicOf(p *Partition) (*Topic, bool) {
 	return cow.Get(c.topics, keyOfTopic(p.Stream, p.Topic))
 }
 
+// HasTopic reports whether a topic, which may be from another view, exists in this one. Another topic may have reused its id.
+func (c *catalog) HasTopic(t *Topic) bool {
+	current, ok := cow.Get(c.topics, t.key())
+	return ok && current.CreatedAt == t.CreatedAt
+}
+
 // GroupsIssued returns the highest consensus group id ever assigned to a partition, or 0. A file or
 // message with a higher id does not belong to this metadata.
 func (c *catalog) GroupsIssued() uint64 { return c.nextGroup - 1 }

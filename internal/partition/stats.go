@@ -173,6 +173,9 @@ func (s *Stats) Snapshot() Snapshot {
 	return snapshot
 }
 
+// FirstOffset returns that field of a Snapshot.
+func (s *Stats) FirstOffset() uint64 { return min(s.first.Load(), s.end.Load()) }
+
 // beyond is called after end was read, so that its results are at least as new.
 func (s *Stats) beyond(end uint64) Beyond {
 	stable := max(s.stable.Load(), end)

@@ -202,6 +202,11 @@ func (n *Node) CommitOp() uint64 {
 	return n.op
 }
 
+func (n *Node) FirstOffset(group uint64) (first uint64, remote bool) {
+	stats, _ := n.Stats(group)
+	return stats.FirstOffset, stats.Remote
+}
+
 func (n *Node) Stats(group uint64) (partition.Snapshot, bool) {
 	if n.OnStats != nil {
 		if f, ok, taken := n.OnStats(group); taken {

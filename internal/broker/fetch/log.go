@@ -30,25 +30,57 @@ type Log struct {
 	EarlyCommits bool
 }
 
-// OpenLog finds a partition and checks that the user passes the permission rule for what the caller is about to do.
-func (f *Fetcher) OpenLog(who schema.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
+// OpenedTopic is the result of the checks that all partitions of a topic share. A request makes them once.
+type OpenedTopic struct {
+	view    *metadata.View // nil if the topic cannot be used now
+	topic   *metadata.Topic
+	refusal galgo.Code
+}
+
+// OpenTopic checks that the user passes the permission rule for what the caller is about to do.
+func (f *Fetcher) OpenTopic(who schema.Actor, t *metadata.Topic, rule metadata.Rule) OpenedTopic {
 	if !f.backend.Current() {
-		return Log{}, galgo.CodeTransientNotAccepted
+		return OpenedTopic{}
 	}
-	view := f.View()
-	if view.IsRestoring(t) {
-		return Log{}, galgo.CodeTransientNotAccepted
-	}
-	p, ok := view.Partition(t, id)
-	if !ok {
-		return Log{}, galgo.CodePartitionNotFound
-	}
-	current, ok := view.TopicOf(p)
-	switch {
-	case !ok || current.CreatedAt != t.CreatedAt: // The topic was deleted, and another one has reused its id.
-		return Log{}, galgo.CodeTopicIDNotFound
+	switch view := f.View(); {
+	case view.IsRestoring(t):
+		return OpenedTopic{}
+	case !view.HasTopic(t):
+		return OpenedTopic{view, t, galgo.CodeTopicIDNotFound}
 	case !view.Allows(who, rule, t.Stream, t.ID):
-		return Log{}, galgo.CodeUnauthorized
+		return OpenedTopic{view, t, galgo.CodeUnauthorized}
+	default:
+		return OpenedTopic{view, t, galgo.CodeOK}
+	}
+}
+
+// Partition finds a partition, or returns the refusal of OpenTopic.
+func (o *OpenedTopic) Partition(id uint32) (*metadata.Partition, galgo.Code) {
+	if o.view == nil {
+		return nil, galgo.CodeTransientNotAccepted
+	}
+	p, ok := o.view.Partition(o.topic, id)
+	switch {
+	case !ok:
+		return nil, galgo.CodePartitionNotFound
+	case o.refusal != galgo.CodeOK:
+		return nil, o.refusal
+	}
+	return p, galgo.CodeOK
+}
+
+// FirstOffset returns the first offset of a partition as a Log has it, and whether the partition is on other nodes.
+func (f *Fetcher) FirstOffset(p *metadata.Partition) (first uint64, remote bool) {
+	first, remote = f.backend.FirstOffset(p.Group)
+	return p.EpochBase() + first, remote
+}
+
+// OpenLog finds a partition with the checks of OpenTopic.
+func (f *Fetcher) OpenLog(who schema.Actor, t *metadata.Topic, id uint32, rule metadata.Rule) (Log, galgo.Code) {
+	topic := f.OpenTopic(who, t, rule)
+	p, code := topic.Partition(id)
+	if code != galgo.CodeOK {
+		return Log{}, code
 	}
 	stats, _ := f.backend.Stats(p.Group)
 	stats.FirstOffset += p.EpochBase()

@@ -88,31 +88,8 @@ func (r *request) openLog(n partitionName, rule metadata.Rule) (partitionLog, in
 	if errorCode != 0 {
 		return partitionLog{}, errorCode
 	}
-	return openLogOf(r, e.Topic, n.index, rule)
-}
-
-// openLogOf is openLog in a topic that is already found.
-func openLogOf(r *request, t *metadata.Topic, index int32, rule metadata.Rule) (partitionLog, int16) {
-	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, t, uint32(index), rule)
-	return partitionLog{l, t}, r.code(code)
-}
-
-// openToSend is openLog for a write. The rule alone does not tell that, because the right to send also allows reading offsets.
-func openToSend(r *request, n partitionName) (partitionLog, int16) {
-	e, errorCode := r.topic(n.topic, n.id)
-	if errorCode != 0 {
-		return partitionLog{}, errorCode
-	}
-	return openToSendIn(r, e.Topic, n.index)
-}
-
-// openToSendIn is openToSend in a topic that is already found.
-func openToSendIn(r *request, t *metadata.Topic, index int32) (partitionLog, int16) {
-	l, errorCode := openLogOf(r, t, index, metadata.RuleSend)
-	if errorCode == 0 {
-		errorCode = r.code(checkNotMirrored(r, l.Group()))
-	}
-	return l, errorCode
+	l, code := r.conn.Fetcher().OpenLog(lookupSession(r).Actor, e.Topic, uint32(n.index), rule)
+	return partitionLog{l, e.Topic}, r.code(code)
 }
 
 func (l *partitionLog) setting(name string) string { return l.topic.Options.Configs.Get(name) }

@@ -21,20 +21,6 @@ import (
 	"galgo/internal/protocol/kafka/records"
 )
 
-// destination is a topic of a Produce request, which is looked up once for all its batches.
-type destination struct {
-	name      partitionName // of the current batch
-	rules     *sendRules    // nil if errorCode is set
-	errorCode int16
-}
-
-func (to *destination) find(r *request) {
-	e, code := r.topic(to.name.topic, to.name.id)
-	if to.errorCode = code; code == 0 {
-		to.rules = r.server.data.rules.of(r.conn.View(), e.Topic)
-	}
-}
-
 // delivery is one partition's batch in a Produce request.
 type delivery struct {
 	of       *production
@@ -144,34 +130,37 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 // open finds the partition of a batch and checks the permission. If it returns false, the response has the error.
 func (d *delivery) open(to *destination, b *broker.Batch) bool {
 	r := &d.of.request
-	var l partitionLog
-	if d.response.ErrorCode = to.errorCode; to.errorCode == 0 {
-		l, d.response.ErrorCode = openToSendIn(r, to.rules.topic, to.name.index)
-	}
-	if d.response.ErrorCode == kerr.TopicAuthorizationFailed.Code {
-		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
-		if x := policy.ACLWrite.On(policy.ACLOnTopic, nameOfTarget(r, to.name)); r.conn.View().Denies(r.session.Actor, x) {
-			d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
-		}
-	}
-	if d.response.ErrorCode != 0 {
-		if d.response.ErrorCode == kerr.PolicyViolation.Code {
-			d.response.ErrorMessage = mirrorError(r, l.topic).text
-		}
-		if l.topic != nil && r.conn.View().IsRestoring(l.topic) {
-			d.response.ErrorMessage = new(restoringText)
-		}
+	p, code := to.partition(r)
+	if code != 0 {
+		d.refuseDestination(to, code)
 		return false
 	}
-	if d.of.query.Acks != 0 && d.of.redirects.refuses(&l) {
+	first, remote := r.conn.Fetcher().FirstOffset(p)
+	if remote && d.of.query.Acks != 0 && d.of.redirects.refusesRemote(p.Group) {
 		d.response.ErrorCode, d.response.ErrorMessage = r.code(galgo.CodeTransientNotAccepted), new("the partition is on other nodes")
 		return false
 	}
-	b.To, d.group, d.base, d.first = broker.RefOf(l.Partition()), l.Group(), l.Base(), l.Stats.FirstOffset
+	b.To, d.group, d.base, d.first = broker.RefOf(p), p.Group, p.EpochBase(), first
 	if to.rules.appendTime {
-		d.timed = new(l.Log)
+		d.timed = new(fetch.ServerLog(p))
 	}
 	return true
+}
+
+func (d *delivery) refuseDestination(to *destination, code int16) {
+	r := &d.of.request
+	d.response.ErrorCode = code
+	switch view := r.conn.View(); {
+	case to.rules != nil && view.IsRestoring(to.rules.topic):
+		d.response.ErrorMessage = new(restoringText)
+	case to.rules != nil && code == kerr.PolicyViolation.Code:
+		d.response.ErrorMessage = mirrorError(r, to.rules.topic).text
+	case code != kerr.TopicAuthorizationFailed.Code:
+	case view.Denies(r.session.Actor, policy.ACLWrite.On(policy.ACLOnTopic, nameOfTarget(r, to.name))):
+		d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
+	default:
+		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
+	}
 }
 
 // refuseRecords responds to a batch that was not converted, and names the record that is at fault, if one is.

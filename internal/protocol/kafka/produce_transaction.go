@@ -34,8 +34,8 @@ func joinTransaction(r *request, q *kmsg.ProduceRequest) *producedTransaction {
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
 			id, epoch, ok := records.TransactionalProducer(p.Records)
-			if l, code := openToSend(r, partitionName{t.Topic, t.TopicID, p.Partition}); ok && code == 0 {
-				x.producer, groups, x.groups[l.Group()] = txn.Producer{ID: id, Epoch: epoch}, append(groups, l.Group()), true
+			if to, code := openToSend(r, partitionName{t.Topic, t.TopicID, p.Partition}); ok && code == 0 {
+				x.producer, groups, x.groups[to.Group] = txn.Producer{ID: id, Epoch: epoch}, append(groups, to.Group), true
 			}
 		}
 	}

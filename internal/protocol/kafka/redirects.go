@@ -60,17 +60,19 @@ func (c *cluster) other(id membership.NodeID) (node, bool) {
 
 // refuses reports whether a partition gets NOT_LEADER_OR_FOLLOWER.
 func (d *redirector) refuses(l *partitionLog) bool {
-	if !l.Stats.Remote {
-		return false
-	}
+	return l.Stats.Remote && d.refusesRemote(l.Group())
+}
+
+// refusesRemote is refuses for a partition that is on other nodes.
+func (d *redirector) refusesRemote(group uint64) bool {
 	c := d.nodes()
-	set := c.replicas.Of(l.Group())
+	set := c.replicas.Of(group)
 	if set.Has(membership.NodeID(c.self.id)) { // Metadata may name this node.
 		return false
 	}
 	for _, id := range set.Nodes {
 		if _, ok := c.other(id); ok {
-			return d.link.refusals.shouldRefuse(l.Group(), time.Now(), refusalMemory)
+			return d.link.refusals.shouldRefuse(group, time.Now(), refusalMemory)
 		}
 	}
 	return false

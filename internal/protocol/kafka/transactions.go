@@ -115,13 +115,13 @@ func addPartitionsToTxn(r *request, q *kmsg.AddPartitionsToTxnRequest) kmsg.Resp
 	refused := refusesTransactionalID(r, q.TransactionalID)
 	for _, t := range q.Topics {
 		partitions := mapped(t.Partitions, func(p int32) kmsg.AddPartitionsToTxnResponseTopicPartition {
-			l, code := openToSend(r, partitionName{topic: t.Topic, index: p})
+			to, code := openToSend(r, partitionName{topic: t.Topic, index: p})
 			if refused {
 				code = kerr.TransactionalIDAuthorizationFailed.Code
 			}
 			switch code {
 			case 0:
-				groups = append(groups, l.Group())
+				groups = append(groups, to.Group)
 			case kerr.NotLeaderForPartition.Code: // Clients do not expect this code here, and would abort.
 				code, err = kerr.CoordinatorLoadInProgress.Code, cmp.Or(err, kerr.CoordinatorLoadInProgress)
 			default:
