@@ -79,7 +79,7 @@ func NewScannerAt(index uint32, records []byte, baseTime int64) Scanner {
 
 // Next returns the next record. After the last one, it returns a malformed record.
 //
-// It runs for every record that a Kafka client sends, so it calls only what the compiler inlines.
+// It runs for every record that a Kafka client sends, so its helpers must stay small enough for the compiler to inline.
 func (s *Scanner) Next() (r Encoded) {
 	r.index = s.index
 	s.index++
