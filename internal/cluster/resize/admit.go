@@ -89,7 +89,7 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 	case !v.Level().Has(schema.Membership):
 		return peer.Admission{}, peer.Deny(errors.New(schema.Membership.Refusal()))
 	case known && o.Replace && former.FirstMemberID == 0 && v.CountNodes() == 2 && v.IsFixedPair():
-		return s.bequeath(ctx, v, former)
+		return s.replaceFounder(ctx, v, former)
 	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):
 		// The check below refuses it. That must not wait for a primary, because the missing disk was the only voter.
 	case known && former.Disk != o.Disk && o.Replace && voters.Recorded.Set().Has(former.ID) && voters.Recorded.Len() <= 2 && former.ID != s.o.Self.ID && !s.responds(former.ID):
@@ -138,9 +138,9 @@ func (s *Service) needsVote(voters membership.NodeSet, node membership.NodeID) b
 	return voters.Has(node) && others <= voters.Len()/2
 }
 
-// bequeath lets a new disk take the id and the replicas of a lost one of two founders, because an admission would need the
+// replaceFounder lets a new disk take the id and the replicas of a lost one of two founders, because an admission would need the
 // vote of that one. It proposes nothing, and this view may be old, so the new disk checks the metadata again (G13).
-func (s *Service) bequeath(ctx context.Context, v *metadata.View, former *topology.Node) (peer.Admission, error) {
+func (s *Service) replaceFounder(ctx context.Context, v *metadata.View, former *topology.Node) (peer.Admission, error) {
 	err := s.checkReplacement(ctx, v, former)
 	if err != nil {
 		return peer.Admission{}, peer.Deny(err)
