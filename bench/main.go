@@ -25,7 +25,7 @@ import (
 type options struct {
 	galgo, before, kafka, iggy string
 	nats, mirrorMaker          string
-	bare                       bool
+	bare, kafkaSyncs           bool
 	dir, rows, nodes           string
 	pairs, partitions          int
 	duration, warm             time.Duration
@@ -37,7 +37,8 @@ type options struct {
 func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.galgo, "galgo", "", "the galgo binary to measure")
 	fs.StringVar(&o.before, "before", "", "compare with this other galgo binary")
-	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, at its defaults and with syncs, whose jars are in this directory")
+	fs.StringVar(&o.kafka, "kafka", "", "compare with Apache Kafka, at its defaults, whose jars are in this directory")
+	fs.BoolVar(&o.kafkaSyncs, "kafka-syncs", true, "with -kafka, also compare with a Kafka that syncs each append")
 	fs.StringVar(&o.iggy, "iggy", "", "compare with Apache Iggy, whose iggy-server and iggy-bench are in this directory")
 	fs.StringVar(&o.nats, "nats", "", "compare queues with NATS JetStream, whose nats-server is this binary")
 	fs.StringVar(&o.mirrorMaker, "mirrormaker", "", "compare mirrors with MirrorMaker 2, whose jars are in this directory")
