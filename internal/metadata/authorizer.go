@@ -87,6 +87,9 @@ func (a authorizer) applies(acl policy.ACL) bool {
 
 // match returns what the ACLs of a user say about a resource. No operation is in both sets.
 func (a authorizer) match(user uint32, resource policy.ACLResource, name string) (allowed, denied policy.ACLOperations) {
+	if a.s.principals.CountACLs() == 0 {
+		return 0, 0
+	}
 	for _, list := range a.acls(user) {
 		a.s.eachApplying(list, resource, name, func(acl policy.ACL) {
 			switch {
@@ -283,7 +286,7 @@ func (a authorizer) WouldAllow(who schema.Actor, rule Rule, stream, topic string
 // AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones. It ignores ACLs.
 func (a authorizer) AllowsEverywhere(who schema.Actor, rule Rule) bool {
 	u, ok := cow.Get(a.s.users.records, who.User)
-	return ok && a.s.users.exists(who) && u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
+	return ok && u.Active && (u.ID == RootUser || u.Born == who.Born && u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
 }
 
 // AllowsSomewhere reports whether the user passes RulePoll or RuleSend on any topic, which need not exist.

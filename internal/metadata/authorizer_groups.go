@@ -111,6 +111,9 @@ func (a authorizer) AllowsCoordinatedGroup(who schema.Actor, op policy.ACLOperat
 // The caller checks the right on the topic.
 func (a authorizer) AllowsCoordinatedGroupIn(who schema.Actor, op policy.ACLOperation, t *Topic, name string) bool {
 	return a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
+		if a.mayUseAllGroups(who) {
+			return true
+		}
 		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
 			return a.mayUseThroughCoordinator(who, g)
 		}

@@ -47,6 +47,8 @@ type CoordinatedGroup struct {
 	Rebalance
 
 	account account
+	// listedAt is the time under which groupQuota.expiring has the group. It is at most Used, and no snapshot has it.
+	listedAt uint64
 }
 
 // Rebalance is the result of a group's last rebalance, as its coordinator has stored it.

@@ -58,29 +58,41 @@ const accountSize = 8 + 8 + 8 + 1
 
 // groupQuota indexes the accounts of all groups.
 type groupQuota struct {
-	total    uint64
-	byUser   cow.Map[uint64, uint64]   // charges by share.payer
-	expiring cow.Map[string, struct{}] // by expiryOrder
+	total  uint64
+	byUser cow.Map[uint64, uint64] // charges by share.payer
+	// expiring has the groups of each expiryKind but expiresNever, by expiryOrder.
+	expiring [expiresWithOffsets + 1]cow.Map[string, struct{}]
 
 	sharesSize int // the sum of CoordinatedGroup.sharesSize
 }
 
 func newGroupQuota() groupQuota {
-	return groupQuota{byUser: cow.New[uint64, uint64](), expiring: cow.New[string, struct{}]()}
+	q := groupQuota{byUser: cow.New[uint64, uint64]()}
+	for kind := range q.expiring {
+		q.expiring[kind] = cow.New[string, struct{}]()
+	}
+	return q
 }
 
 func (q *groupQuota) copied() groupQuota {
-	return groupQuota{q.total, cow.Clone(q.byUser), cow.Clone(q.expiring), q.sharesSize}
+	c := *q
+	c.byUser = cow.Clone(q.byUser)
+	for kind := range q.expiring {
+		c.expiring[kind] = cow.Clone(q.expiring[kind])
+	}
+	return c
 }
 
-// expiryOrder sorts groups by their kind of expiry, then by their last use.
+// expiryOrder sorts groups by the time at which they were listed.
 func expiryOrder(k *CoordinatedGroup) string {
-	prefix := [expiryOrderPrefix]byte{byte(k.account.expiry)}
-	binary.BigEndian.PutUint64(prefix[1:], k.Used)
-	return string(prefix[:]) + k.Name
+	return string(binary.BigEndian.AppendUint64(make([]byte, 0, expiryOrderPrefix), k.listedAt)) + k.Name
 }
 
-const expiryOrderPrefix = 1 + 8
+const expiryOrderPrefix = 8
+
+// relistAfter is by how many µs the last use of a group may be later than its place among the expiring ones. To move it with each
+// commit would cost more than the commit. Expiry corrects the rest, so the value affects no result.
+const relistAfter = 60 * 60 * 1e6
 
 func (q *groupQuota) add(k *CoordinatedGroup) {
 	if k.account.charge == 0 {
@@ -93,8 +105,18 @@ func (q *groupQuota) add(k *CoordinatedGroup) {
 	q.sharesSize += k.sharesSize()
 	q.total += k.account.charge
 	if k.account.expiry != expiresNever {
-		cow.Set(&q.expiring, expiryOrder(k), struct{}{})
+		q.list(k)
 	}
+}
+
+// list puts a group among the expiring ones, at its last use.
+func (q *groupQuota) list(k *CoordinatedGroup) {
+	k.listedAt = k.Used
+	cow.Set(&q.expiring[k.account.expiry], expiryOrder(k), struct{}{})
+}
+
+func (q *groupQuota) unlist(k *CoordinatedGroup) {
+	cow.Delete(&q.expiring[k.account.expiry], expiryOrder(k))
 }
 
 func (q *groupQuota) remove(k *CoordinatedGroup) {
@@ -110,7 +132,7 @@ func (q *groupQuota) remove(k *CoordinatedGroup) {
 	}
 	q.sharesSize -= k.sharesSize()
 	q.total -= k.account.charge
-	cow.Delete(&q.expiring, expiryOrder(k))
+	q.unlist(k)
 }
 
 // replace is remove and add. Most writes change only the time of the last use.
@@ -119,9 +141,12 @@ func (q *groupQuota) replace(old, k *CoordinatedGroup) {
 	case a.charge == 0, a.charge != b.charge, a.payer != b.payer, a.expiry != b.expiry, !slices.Equal(a.others, b.others):
 		q.remove(old)
 		q.add(k)
-	case a.expiry != expiresNever:
-		cow.Delete(&q.expiring, expiryOrder(old))
-		cow.Set(&q.expiring, expiryOrder(k), struct{}{})
+	case a.expiry == expiresNever:
+	case k.Used < old.listedAt || k.Used > old.listedAt+relistAfter:
+		q.unlist(old)
+		q.list(k)
+	default:
+		k.listedAt = old.listedAt
 	}
 }
 
@@ -146,13 +171,23 @@ func (q *groupQuota) usage() (used, most uint64) {
 	return used, (used + q.free()) / 2
 }
 
-// oldest returns the least recently used group with the given kind of expiry.
-func (q *groupQuota) oldest(expiry expiryKind) (name string, ok bool) {
-	cow.Between(q.expiring, string(byte(expiry)), string(byte(expiry+1)), func(key string, _ struct{}) bool {
-		name, ok = key[expiryOrderPrefix:], true
-		return false
-	})
-	return name, ok
+// expired returns the least recently used group with a kind of expiry, or nil unless it was last used by a time.
+func (ct *coordinatedTable) expired(expiry expiryKind, by uint64) *CoordinatedGroup {
+	for cow.Len(ct.quota.expiring[expiry]) > 0 {
+		key, _, _ := cow.At(ct.quota.expiring[expiry], 0)
+		if expiryOf(key) > by {
+			return nil
+		}
+		k, _ := cow.Get(ct.records, key[expiryOrderPrefix:])
+		if k.listedAt == k.Used {
+			return k
+		}
+		moved := new(*k)
+		ct.quota.unlist(k)
+		ct.quota.list(moved)
+		cow.Set(&ct.records, k.Name, moved)
+	}
+	return nil
 }
 
 // putCoordinated stores a group and updates its account. Its subscriptions must be stored first.
@@ -163,8 +198,13 @@ func (s *state) putCoordinated(k *CoordinatedGroup) {
 // putCoordinatedAs is putCoordinated, and charges any growth to writer. Otherwise
 // one user could exhaust another's quota by inflating that user's groups.
 func (s *state) putCoordinatedAs(k *CoordinatedGroup, writer uint64) {
+	s.putCoordinatedWith(k, writer, s.groups.Subscriptions(k.Name))
+}
+
+// putCoordinatedWith is putCoordinatedAs for a caller that has the subscriptions of the group.
+func (s *state) putCoordinatedWith(k *CoordinatedGroup, writer uint64, subscriptions []*ConsumerGroup) {
 	if s.level.Has(schema.GroupQuotas) {
-		charge, expiry := s.groups.chargeAndExpiry(k)
+		charge, expiry := k.chargeAndExpiry(subscriptions)
 		if s.level.Has(schema.SharedCharges) {
 			k.account.resize(charge, writer)
 		} else if charge > k.account.charge {
@@ -196,20 +236,18 @@ func (s *state) sweepExpired() {
 // expire checks the least recently used group with the given kind of expiry, and reports whether
 // its retention time had passed.
 func (s *state) expire(expiry expiryKind) bool {
-	name, ok := s.coordinated.quota.oldest(expiry)
-	if !ok {
-		return false
-	}
-	k, _ := cow.Get(s.coordinated.records, name)
 	kept := uint64(OffsetsRetention)
 	if expiry == expiresEmpty {
 		kept = emptyGroupRetention
 	}
-	switch {
-	case k.Used+kept > s.timestamp:
+	if s.timestamp < kept {
+		return false
+	}
+	switch k := s.coordinated.expired(expiry, s.timestamp-kept); {
+	case k == nil:
 		return false
 	case s.mayEvict(k):
-		s.removeCoordinated(name)
+		s.removeCoordinated(k.Name)
 	default: // members of another protocol use it, and their activity does not update the account
 		used := *k
 		used.Used = s.timestamp

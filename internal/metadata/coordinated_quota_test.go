@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -243,7 +244,16 @@ func (r *rig) randomGroupStep(rng *rand.Rand, by schema.Actor) {
 }
 
 func indexes(s *state) string {
-	return fmt.Sprint(s.coordinated.quota.total, entriesOf(s.coordinated.quota.byUser), entriesOf(s.coordinated.quota.expiring), entriesOf(s.groups.coordinatorMade))
+	var expiring []string
+	for kind, listed := range s.coordinated.quota.expiring {
+		for i := range cow.Len(listed) {
+			key, _, _ := cow.At(listed, i)
+			k, _ := cow.Get(s.coordinated.records, key[expiryOrderPrefix:])
+			expiring = append(expiring, fmt.Sprint(kind, k.Name, key == expiryOrder(k) && k.listedAt <= k.Used))
+		}
+	}
+	slices.Sort(expiring)
+	return fmt.Sprint(s.coordinated.quota.total, entriesOf(s.coordinated.quota.byUser), expiring, entriesOf(s.groups.coordinatorMade))
 }
 
 func TestFullClientTableEndsSessionsOfTheUserWithMost(t *testing.T) {

@@ -23,9 +23,8 @@ func (ct *coordinatedTable) copied() coordinatedTable {
 
 // put stores a new or changed group, and charges its account to the quota.
 func (ct *coordinatedTable) put(k *CoordinatedGroup) {
-	old, exists := cow.Get(ct.records, k.Name)
-	cow.Set(&ct.records, k.Name, k)
-	if exists {
+	old := cow.SetUntracked(&ct.records, k.Name, k)
+	if old != nil {
 		ct.quota.replace(old, k)
 	} else {
 		ct.quota.add(k)

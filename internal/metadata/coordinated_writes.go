@@ -36,11 +36,12 @@ func (w *UserWrite) try(s *state) (_ result, fits bool) {
 	}
 	by := s.users.actorOf(w.User)
 	before, _ := cow.Get(s.coordinated.records, w.Name)
-	withinQuota := func() bool {
-		after, _ := cow.Get(s.coordinated.records, w.Name)
-		return s.coordinated.quota.admits(before, after, w.writer(by).Born)
-	}
-	return s.runWithEviction(bound, withinQuota, func() result { return s.writeGroup(&w.GroupWrite, by) })
+	after := before
+	withinQuota := func() bool { return s.coordinated.quota.admits(before, after, w.writer(by).Born) }
+	return s.runWithEviction(bound, withinQuota, func() (res result) {
+		res, after = s.writeGroup(&w.GroupWrite, before, by)
+		return res
+	})
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
@@ -83,24 +84,24 @@ func (w *GroupWrite) writer(by schema.Actor) schema.Actor {
 	return by
 }
 
-func (s *state) writeGroup(w *GroupWrite, by schema.Actor) result {
-	k := CoordinatedGroup{Name: w.Name}
-	old, exists := cow.Get(s.coordinated.records, w.Name)
+// writeGroup runs a write on a group, which is nil if it does not exist. It returns the group as it is afterwards.
+func (s *state) writeGroup(w *GroupWrite, old *CoordinatedGroup, by schema.Actor) (result, *CoordinatedGroup) {
+	k, exists := CoordinatedGroup{Name: w.Name}, old != nil
 	if exists {
 		k = *old
 	}
 	switch {
 	case w.After != k.Version:
-		return rejected(GroupOutdated)
+		return rejected(GroupOutdated), old
 	case w.Delete && s.groups.hasMembers(&k):
-		return rejected(GroupInUse)
+		return rejected(GroupInUse), old
 	case w.Delete && slices.ContainsFunc(s.groups.Subscriptions(k.Name), s.restore.hasConsumerGroup):
-		return rejected(CodeRestoring)
+		return rejected(CodeRestoring), old
 	case w.Delete:
 		s.removeCoordinated(k.Name)
-		return result{}
+		return result{}, nil
 	case w.Rebalance != nil && w.Rebalance.Generation < k.Generation:
-		return rejected(GroupOutdated)
+		return rejected(GroupOutdated), old
 	case !exists && !s.level.Has(schema.GroupQuotas):
 		s.sweepEmptyGroups()
 	}
@@ -108,10 +109,14 @@ func (s *state) writeGroup(w *GroupWrite, by schema.Actor) result {
 	byOperator := func() bool {
 		return w.Rebalance == nil && len(w.Commits) > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return !s.isByOperator(&c, by) })
 	}
-	if !exists && !byOperator() || s.isUseOfGroup(w, by) {
+	if k.account.creator == 0 && (!exists && !byOperator() || s.isUseOfGroup(w, by)) {
 		s.recordCreator(&k, writer)
 	}
-	e := subscriptionEdit{s: s, name: w.Name}
+	var few struct { // Most groups read one topic.
+		subscriptions [4]*ConsumerGroup
+		edited        [4]editedGroup
+	}
+	e := subscriptionEdit{s: s, name: w.Name, subscriptions: s.groups.appendSubscriptions(few.subscriptions[:0], w.Name), edited: few.edited[:0]}
 	if w.Rebalance != nil {
 		k.Rebalance = *w.Rebalance
 		e.setSubscribers(w.Subscribers, w.Rebalance.By)
@@ -120,19 +125,22 @@ func (s *state) writeGroup(w *GroupWrite, by schema.Actor) result {
 	for i := range w.Adoptions {
 		res.changes = e.adopt(&w.Adoptions[i], res.changes)
 	}
-	for _, c := range w.Commits {
-		res.payload = append(res.payload, uint8(e.commit(c, by)))
+	res.payload = make([]byte, len(w.Commits))
+	for i := range w.Commits {
+		res.payload[i] = uint8(e.commit(w.Commits[i], by))
 	}
-	e.finish()
+	if !e.finish() {
+		e.subscriptions = s.groups.Subscriptions(w.Name)
+	}
 	k.Version, k.Used = s.applied, s.timestamp
 	if exists && w.Rebalance != nil && old.Members > 0 {
-		if charge, _ := s.groups.chargeAndExpiry(&k); charge < k.account.charge {
+		if charge, _ := k.chargeAndExpiry(e.subscriptions); charge < k.account.charge {
 			writer = old.By // That user was charged for the members who have left.
 		}
 	}
-	s.putCoordinatedAs(&k, writer.Born)
+	s.putCoordinatedWith(&k, writer.Born, e.subscriptions)
 	s.sweepExpired()
-	return res
+	return res, &k
 }
 
 // subscriptionEdit batches the changes to the subscriptions of a coordinated group, so that each is
@@ -141,6 +149,13 @@ type subscriptionEdit struct {
 	s      *state
 	name   string
 	edited []editedGroup // ascending by topic
+	// subscriptions has those of the group before the edit, or none. It spares lookups by name.
+	subscriptions []*ConsumerGroup
+}
+
+// find returns the index of a topic in subscriptions.
+func (e *subscriptionEdit) find(topic topicKey) (int, bool) {
+	return slices.BinarySearchFunc(e.subscriptions, topic, func(g *ConsumerGroup, t topicKey) int { return cmp.Compare(g.topicKey(), t) })
 }
 
 type editedGroup struct {
@@ -162,6 +177,10 @@ func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 func (e *subscriptionEdit) groupIn(p *Partition) *ConsumerGroup {
 	if e.s.queues.Has(p.Stream, p.Topic, e.name) {
 		return nil
+	}
+	i, known := e.find(keyOfTopic(p.Stream, p.Topic))
+	if known {
+		return e.subscriptions[i]
 	}
 	t, _ := cow.Get(e.s.catalog.topics, keyOfTopic(p.Stream, p.Topic))
 	g, ok := e.s.groups.ConsumerGroup(t, galgo.NamedID(e.name))
@@ -240,19 +259,32 @@ func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 	return CommitDone
 }
 
-func (e *subscriptionEdit) finish() {
+// finish stores the changes. It reports whether it has kept e.subscriptions up to date, which it does unless the group has gained
+// or lost a topic.
+func (e *subscriptionEdit) finish() (sameTopics bool) {
+	sameTopics = true
 	for _, x := range e.edited {
 		g, k := x.group, x.subscription
-		cow.Delete(&e.s.groups.unused, g.key())
+		if cow.Len(e.s.groups.unused) > 0 {
+			cow.Delete(&e.s.groups.unused, g.key())
+		}
+		var now *ConsumerGroup
 		switch empty := len(k.Members)+len(k.Offsets) == 0; {
 		case empty && k.Origin == OriginExisting:
 			e.s.groups.setSubscription(g, nil)
 		case empty && k.Origin == OriginCoordinator && len(g.Members) == 0:
 			e.s.dropConsumerGroup(g)
 		default:
-			e.s.groups.setSubscription(g, k)
+			now = e.s.groups.setSubscription(g, k)
+		}
+		i, known := e.find(g.topicKey())
+		if known && now != nil {
+			e.subscriptions[i] = now
+		} else {
+			sameTopics = false
 		}
 	}
+	return sameTopics
 }
 
 // removeSubscribers removes all members of a group and fences its coordinator. The members then
@@ -266,7 +298,7 @@ func (s *state) removeSubscribers(name string) {
 	if s.level.Has(schema.SharedCharges) {
 		payer = k.By.Born
 	}
-	s.putCoordinatedAs(&CoordinatedGroup{name, s.applied, s.timestamp, Rebalance{Generation: k.Generation}, k.account}, payer)
+	s.putCoordinatedAs(&CoordinatedGroup{Name: name, Version: s.applied, Used: s.timestamp, Rebalance: Rebalance{Generation: k.Generation}, account: k.account}, payer)
 }
 
 // removeSubscribersWithoutTopic removes the members of a group whose only topic was deleted.

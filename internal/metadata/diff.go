@@ -7,7 +7,7 @@ import "galgo/internal/metadata/cow"
 type Edit[T any] = cow.Edit[T]
 
 // Diff lists the values that an op has replaced, in the order of their keys. Values that existed only during the op are
-// left out.
+// left out, and so are consumer groups of which only the Subscription has changed.
 type Diff struct {
 	Streams []Edit[Stream]
 	Topics  []Edit[Topic]

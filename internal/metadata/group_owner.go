@@ -56,6 +56,11 @@ func (a authorizer) mayUseAny(who schema.Actor, parts []*ConsumerGroup) bool {
 	return len(parts) == 0 || slices.ContainsFunc(parts, func(g *ConsumerGroup) bool { return a.mayUseThroughCoordinator(who, g) })
 }
 
+// mayUseAllGroups reports whether the rules below allow a user every group, so that none has to be looked up.
+func (a authorizer) mayUseAllGroups(who schema.Actor) bool {
+	return a.s.level.Has(schema.GroupOwners) && !a.s.principals.HasDenials() && a.AllowsEverywhere(who, RuleGetTopic) && a.AllowsEverywhere(who, RulePoll)
+}
+
 // mayCallCoordinator reports whether a user may send requests to the coordinator of a group.
 //
 // While the group has members, the user must be allowed to use it in every topic that they read. Members that read no
@@ -63,6 +68,9 @@ func (a authorizer) mayUseAny(who schema.Actor, parts []*ConsumerGroup) bool {
 // An empty group is open to every user who may poll some topic, because its offsets are protected topic by topic,
 // unless an ACL gives it to another user.
 func (a authorizer) mayCallCoordinator(who schema.Actor, name string) bool {
+	if a.mayUseAllGroups(who) {
+		return true
+	}
 	parts, reads := a.s.groups.Subscriptions(name), false
 	if !a.s.level.Has(schema.GroupOwners) && !a.mayUseAny(who, parts) { // Below that level, the owner could not take the group back.
 		return false

@@ -176,24 +176,29 @@ func (gt *groupTable) membershipCount(id galgo.ClientID) (n int) {
 	return n
 }
 
-func (gt *groupTable) Subscriptions(name string) (list []*ConsumerGroup) {
+// Subscriptions returns the consumer groups of a coordinated group, by topic.
+func (gt *groupTable) Subscriptions(name string) []*ConsumerGroup {
+	return gt.appendSubscriptions(nil, name)
+}
+
+func (gt *groupTable) appendSubscriptions(list []*ConsumerGroup, name string) []*ConsumerGroup {
 	gt.eachSubscription(name, func(g *ConsumerGroup) bool { list = append(list, g); return true })
 	return list
 }
 
 func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool) {
-	from := string(stored.AppendName(make([]byte, 0, 1+NameMax), name))
-	cow.Between(gt.subscriptions, from, from+"\x01", func(_ string, k groupKey) bool {
+	bound := string(append(stored.AppendName(make([]byte, 0, 1+NameMax+1), name), 1))
+	cow.Between(gt.subscriptions, bound[:len(bound)-1], bound, func(_ string, k groupKey) bool {
 		g, _ := cow.Get(gt.records, k)
 		return f(g)
 	})
 }
 
-// setSubscription replaces the subscription of a consumer group, or removes it if k is nil.
-func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
+// setSubscription replaces the subscription of a consumer group, or removes it if k is nil. It returns the new record.
+func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) *ConsumerGroup {
 	g := *old
 	g.Subscription = k
-	cow.Set(&gt.records, g.key(), &g)
+	cow.SetUntracked(&gt.records, g.key(), &g)
 	if g.madeByCoordinator() && !old.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), 1)
 	}
@@ -202,6 +207,7 @@ func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
 	} else if old.Subscription == nil {
 		cow.Set(&gt.subscriptions, subscriptionKey(&g), g.key())
 	}
+	return &g
 }
 
 func (gt *groupTable) hasMembers(k *CoordinatedGroup) bool {
@@ -214,12 +220,12 @@ func (gt *groupTable) isEmpty(k *CoordinatedGroup) bool {
 	return bare
 }
 
-func (gt *groupTable) chargeAndExpiry(k *CoordinatedGroup) (charge uint64, _ expiryKind) {
-	size, empty, shared := k.size(), true, false
-	gt.eachSubscription(k.Name, func(g *ConsumerGroup) bool {
-		size, empty, shared = size+g.size(), false, shared || !g.madeByCoordinator()
-		return true
-	})
+// chargeAndExpiry returns what the account of a group with these subscriptions must have.
+func (k *CoordinatedGroup) chargeAndExpiry(subscriptions []*ConsumerGroup) (charge uint64, _ expiryKind) {
+	size, empty, shared := k.size(), len(subscriptions) == 0, false
+	for _, g := range subscriptions {
+		size, shared = size+g.size(), shared || !g.madeByCoordinator()
+	}
 	charge = uint64(max(size, chargeMin))
 	switch {
 	case k.Members > 0:

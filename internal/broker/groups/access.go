@@ -27,9 +27,9 @@ func HasNativeMembers(view *metadata.View, t *metadata.Topic, name string) bool 
 
 // IsSeek reports whether a commit by a non-member is worth an audit record: it moves the offset back, is the first commit
 // in the topic, or comes from a user who does not own the group.
-func IsSeek(view *metadata.View, who schema.Actor, t *metadata.Topic, name string, c metadata.Commit) bool {
-	g, ok := view.ConsumerGroup(t, galgo.NamedID(name))
-	if !ok || !g.KeepsOffsets() {
+// g is the group in the topic, or nil.
+func IsSeek(who schema.Actor, g *metadata.ConsumerGroup, c *metadata.Commit) bool {
+	if g == nil || !g.KeepsOffsets() {
 		return true
 	}
 	stored, _ := g.Subscription.Offset(c.Partition)

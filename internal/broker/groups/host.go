@@ -63,6 +63,15 @@ type Host[M Membership] struct {
 	by        schema.Actor
 	address   string // of the current request
 	responses []*call
+	// inTopic is the last result of GroupIn. A commit has found a topic without the group, or with offsets that are in the partitions.
+	inTopic           groupInTopic
+	recreates, adopts bool
+}
+
+type groupInTopic struct {
+	view  *metadata.View
+	topic *metadata.Topic
+	group *metadata.ConsumerGroup
 }
 
 func (h *Host[M]) Name() string { return h.name }
@@ -79,6 +88,15 @@ func (h *Host[M]) ViewFrom(address string) *metadata.View {
 		return h.view
 	}
 	return h.coordinator.service.cfg.Fetch.Access().From(h.view, access.HostOf(address))
+}
+
+// GroupIn returns the part of the group in a topic as View has it, or nil.
+func (h *Host[M]) GroupIn(t *metadata.Topic) *metadata.ConsumerGroup {
+	if h.inTopic.view != h.view || h.inTopic.topic != t {
+		g, _ := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
+		h.inTopic = groupInTopic{h.view, t, g}
+	}
+	return h.inTopic.group
 }
 
 // Now returns the time of the node's clock.
@@ -150,7 +168,7 @@ func (h *Host[M]) drainQueue() bool {
 // flush writes the changes and commits of the batch, and then releases its responses.
 func (h *Host[M]) flush() {
 	w := metadata.GroupWrite{Commits: h.commits}
-	if h.group.Changed() || h.commitRecreatesGroup() {
+	if h.group.Changed() || h.recreates && h.members() > 0 { // The write that creates the group in a topic again must include the members.
 		members, first := h.group.Size()
 		generation, state := h.group.Snapshot()
 		w.Rebalance = &metadata.Rebalance{Generation: generation, Members: uint32(members), CoordinatorState: state, By: first}
@@ -167,6 +185,7 @@ func (h *Host[M]) flush() {
 		h.coordinator.release(h.responses)
 	}
 	h.commits, h.reports, h.responses = emptied(h.commits), emptied(h.reports), emptied(h.responses)
+	h.inTopic, h.recreates, h.adopts = groupInTopic{}, false, false
 }
 
 // emptied keeps the memory of a short list for the next batch.
@@ -178,31 +197,15 @@ func emptied[T any](list []T) []T {
 	return list[:0]
 }
 
-// commitRecreatesGroup reports whether a commit goes to a topic in which the group was deleted. The commit creates it
-// again there, and the write must then include the members.
-func (h *Host[M]) commitRecreatesGroup() bool {
-	if h.members() == 0 {
-		return false
-	}
-	for _, c := range h.commits {
-		if p, ok := h.view.PartitionOf(c.Group); ok {
-			if g := groupNamed(h.view, p, h.name); g == nil || g.Subscription == nil {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 func (h *Host[M]) write(w metadata.GroupWrite) metadata.GroupResult {
 	service := h.coordinator.service
 	if h.view.Level() < schema.Level3 && !service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Coordination.Level) {
 		return metadata.GroupResult{Code: galgo.CodeFeatureUnavailable}
 	}
 	w.Name, w.After = h.name, h.version
-	view := service.cfg.Backend.View()
-	if native := groupsToMove(view, &w); len(native) > 0 {
-		w.Adoptions = service.newInternalConsumer().adoptions(h.ctx, view, h.by, native)
+	if h.adopts {
+		view := service.cfg.Backend.View()
+		w.Adoptions = service.newInternalConsumer().adoptions(h.ctx, view, h.by, groupsToMove(view, &w))
 	}
 	op, r := h.coordinator.batcher.write(h.ctx, metadata.UserWrite{User: h.by.User, GroupWrite: w})
 	if r.Code == galgo.CodeOK {
@@ -267,13 +270,14 @@ func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metad
 	if c.Forget {
 		op = policy.ACLDelete
 	}
-	switch {
+	switch g := h.GroupIn(t); {
 	case !h.ViewFrom(h.address).AllowsCoordinatedGroupIn(h.by, op, t, h.name):
 		return false
-	case HasNativeMembers(h.view, t, h.name): // The metadata would refuse it too, but would leave an empty group behind.
+	case g != nil && len(g.Members) > 0: // The metadata would refuse it too, but would leave an empty group behind.
 		report(metadata.CommitGroupOccupied)
 	default:
 		h.commits, h.reports = append(h.commits, c), append(h.reports, report)
+		h.recreates, h.adopts = h.recreates || g == nil || g.Subscription == nil, h.adopts || g != nil && !g.KeepsOffsets()
 	}
 	return true
 }

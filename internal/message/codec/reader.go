@@ -64,11 +64,13 @@ func (c *Reader) End() error {
 
 // Uint8 reads one byte.
 func (c *Reader) Uint8(field string) uint8 {
-	p := c.Bytes(field, 1)
-	if p == nil {
-		return 0
+	rest := c.b[c.off:]
+	if len(rest) >= 1 && c.err == nil {
+		c.off++
+		return rest[0]
 	}
-	return p[0]
+	c.Bytes(field, 1) // It fails.
+	return 0
 }
 
 // Uint16 reads two bytes.
@@ -82,20 +84,24 @@ func (c *Reader) Uint16(field string) uint16 {
 
 // Uint32 reads four bytes.
 func (c *Reader) Uint32(field string) uint32 {
-	p := c.Bytes(field, 4)
-	if p == nil {
-		return 0
+	rest := c.b[c.off:]
+	if len(rest) >= 4 && c.err == nil {
+		c.off += 4
+		return le.Uint32(rest)
 	}
-	return le.Uint32(p)
+	c.Bytes(field, 4) // It fails.
+	return 0
 }
 
 // Uint64 reads eight bytes.
 func (c *Reader) Uint64(field string) uint64 {
-	p := c.Bytes(field, 8)
-	if p == nil {
-		return 0
+	rest := c.b[c.off:]
+	if len(rest) >= 8 && c.err == nil {
+		c.off += 8
+		return le.Uint64(rest)
 	}
-	return le.Uint64(p)
+	c.Bytes(field, 8) // It fails.
+	return 0
 }
 
 // Float32 reads four bytes.

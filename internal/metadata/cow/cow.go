@@ -20,6 +20,7 @@ type Map[K cmp.Ordered, V any] struct {
 	// Bytes is the total size of the values, for a map from NewSized.
 	Bytes int
 
+	len    int
 	tree   any   // a *btree.Map[K, any], whose methods must not be reachable either
 	shared *bool // the tree belongs to clones too, and so is never written again
 	size   func(V) int
@@ -59,10 +60,13 @@ func Clone[K cmp.Ordered, V any](m Map[K, V]) Map[K, V] {
 }
 
 // Len returns the number of entries.
-func Len[K cmp.Ordered, V any](m Map[K, V]) int { return treeOf(m).Len() }
+func Len[K cmp.Ordered, V any](m Map[K, V]) int { return m.len }
 
 // Has reports whether a key has a value.
 func Has[K cmp.Ordered, V any](m Map[K, V], key K) bool {
+	if m.len == 0 {
+		return false
+	}
 	_, found := treeOf(m).Get(key)
 	return found
 }
@@ -83,11 +87,20 @@ func At[K cmp.Ordered, V any](m Map[K, V], i int) (K, V, bool) {
 
 // Set adds or replaces an entry.
 func Set[K cmp.Ordered, V any](m *Map[K, V], key K, value V) {
-	stored, _ := ownTreeOf(m).Set(key, value)
-	noteWrite(m, key, stored)
+	noteWrite(m, key, SetUntracked(m, key, value))
+}
+
+// SetUntracked is Set for a change that Track need not report. It returns the value that it has replaced, if there was one.
+func SetUntracked[K cmp.Ordered, V any](m *Map[K, V], key K, value V) (old V) {
+	stored, existed := ownTreeOf(m).Set(key, value)
+	if existed {
+		old = forget(m, stored)
+	}
+	m.len++
 	if m.size != nil {
 		m.Bytes += m.size(value)
 	}
+	return old
 }
 
 // Insert adds an entry if its key is absent, and reports whether it did.
@@ -103,16 +116,21 @@ func Insert[K cmp.Ordered, V any](m *Map[K, V], key K, value V) bool {
 func Delete[K cmp.Ordered, V any](m *Map[K, V], key K) {
 	if Has(*m, key) { // The tree would copy the path of an absent key too.
 		stored, _ := ownTreeOf(m).Delete(key)
-		noteWrite(m, key, stored)
+		noteWrite(m, key, forget(m, stored))
 	}
 }
 
-// noteWrite accounts for the value that a write has replaced or removed, which is nil for a new key.
-func noteWrite[K cmp.Ordered, V any](m *Map[K, V], key K, stored any) {
-	old, existed := stored.(V)
-	if existed && m.size != nil {
+// forget accounts for a value that a write has replaced or removed, and returns it.
+func forget[K cmp.Ordered, V any](m *Map[K, V], stored any) V {
+	old, _ := stored.(V)
+	m.len--
+	if m.size != nil {
 		m.Bytes -= m.size(old)
 	}
+	return old
+}
+
+func noteWrite[K cmp.Ordered, V any](m *Map[K, V], key K, old V) {
 	if m.writes != nil {
 		*m.writes = append(*m.writes, write[K, V]{key, old})
 	}

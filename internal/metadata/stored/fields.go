@@ -53,7 +53,11 @@ func AppendList[T any](b []byte, list []T, one func([]byte, T) []byte) []byte {
 
 // ReadList reads what AppendList has written. most and sizeMin are as for Count.
 func ReadList[T any](r *Reader, most uint64, sizeMin int, one func() T) (list []T) {
-	for n := r.Count(most, sizeMin); n > 0 && r.Err() == nil; n-- {
+	n := r.Count(most, sizeMin)
+	if n > 0 {
+		list = make([]T, 0, min(n, 64)) // An entry may take far more memory than sizeMin.
+	}
+	for ; n > 0 && r.Err() == nil; n-- {
 		list = append(list, one())
 	}
 	return list

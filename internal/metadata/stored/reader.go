@@ -40,6 +40,13 @@ func (r *Reader) Fail(kind error, format string, args ...any) {
 
 // Err returns the first error, or nil.
 func (r *Reader) Err() error {
+	if r.in.Err() == nil {
+		return nil
+	}
+	return r.failure()
+}
+
+func (r *Reader) failure() error {
 	e, failed := r.in.Err().(*codec.DecodeError)
 	if !failed {
 		return nil

@@ -3,7 +3,6 @@ package kafka
 import (
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -68,10 +67,28 @@ func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
 // isSeek reports whether a commit by a non-member is audited. Tools reset offsets with such commits, but consumers that
 // assign partitions manually also send them every few seconds. Such routine commits move forward, stay in one group,
 // and come from its owner.
-func (r *request) isSeek(view *metadata.View, group string, list []commit) bool {
-	first := r.link.committedIn != group
-	r.link.committedIn = group
-	return first || slices.ContainsFunc(list, func(c commit) bool {
-		return c.topic != nil && groups.IsSeek(view, r.session.Actor, c.topic, group, c.Commit)
+// groupIn finds the group in a topic.
+func (r *request) isSeek(list []commit, groupIn func(*metadata.Topic) *metadata.ConsumerGroup) bool {
+	for i := range list {
+		c := &list[i]
+		if c.topic != nil && groups.IsSeek(r.session.Actor, groupIn(c.topic), &c.Commit) {
+			return true
+		}
+	}
+	return false
+}
+
+// isSeekIn is isSeek for a request that the group's host has refused, or has not seen.
+func (r *request) isSeekIn(view *metadata.View, group string, list []commit) bool {
+	return r.isSeek(list, func(t *metadata.Topic) *metadata.ConsumerGroup {
+		g, _ := view.ConsumerGroup(t, galgo.NamedID(group))
+		return g
 	})
+}
+
+// entersGroup notes a commit by a non-member, and reports whether the last one was in another group.
+func (c *connection) entersGroup(group string) bool {
+	enters := c.committedIn != group
+	c.committedIn = group
+	return enters
 }

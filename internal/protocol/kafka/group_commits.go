@@ -101,9 +101,12 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 			list = append(list, c)
 		}
 	}
-	seek := q.MemberID == "" && r.isSeek(view, q.Group, list)
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().MayCommit(q) })
-	if seek {
+	outsider, seeks := q.MemberID == "", false
+	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error {
+		seeks = outsider && r.isSeek(list, h.GroupIn)
+		return h.Group().MayCommit(q)
+	})
+	if outsider && (r.link.entersGroup(q.Group) || err == nil && seeks || err != nil && r.isSeekIn(view, q.Group, list)) {
 		r.auditOffsets(q.Group, list, err, r.committed(q))
 	}
 	a := new(kmsg.OffsetCommitResponse)
