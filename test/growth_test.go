@@ -16,6 +16,7 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -296,7 +297,7 @@ func TestNewClustersOfFixedNodesReplaceEveryDisk(t *testing.T) {
 			c := &elastic{t: t, nodes: f}
 			c.logOnFailure()
 			f.start()
-			f.eventually(0, "cluster status", "level 5 of 5")
+			f.eventually(0, "cluster status", fmt.Sprintf("level %d of %[1]d", schema.LevelKnown))
 			admin := f.dial(0)
 			createTopic(t, admin, elasticPartitions)
 			l := newLoad(t, f[0])

@@ -40,8 +40,9 @@ type Backend interface {
 	// NewPassword and NewToken) and has authenticated the user of a login.
 	Metadata(req metadata.Request, done func(metadata.Response))
 
-	// Send stores a batch in a partition. req.Batch must be validated, and the node takes ownership of it.
-	Send(req partition.SendRequest, done func(partition.SendReply))
+	// SendAll stores batches in their partitions, in order, and wakes each shard once for them. They must be validated, and the
+	// node takes ownership of those that are not Borrowed. It may change the slice, but does not keep it.
+	SendAll(sends []partition.Send)
 	// Write runs an operation other than storing a batch, such as an offset commit, through the partition's replicated
 	// log.
 	Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply))

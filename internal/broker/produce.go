@@ -1,12 +1,12 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"galgo"
@@ -132,8 +132,10 @@ func StoredCodec(view *metadata.View, t *metadata.Topic, produced compression.Co
 // Batch is a batch of messages to be stored in one partition.
 type Batch struct {
 	To PartitionRef
-	// Records must have passed batch.Batch.ValidateProduced, or be compressed. The backend takes ownership of it.
-	Records batch.Batch
+	// Records must have passed batch.Batch.ValidateProduced, or be compressed. The backend takes ownership of it,
+	// unless it is Borrowed; see partition.SendRequest.
+	Records  batch.Batch
+	Borrowed bool
 	// Number is the request number. If Idempotent is set, a retry with the same number is not
 	// stored again.
 	Number     uint64
@@ -162,17 +164,42 @@ func (s *Session) AsProducer(p batch.Producer, messages uint32) (_ *Session, num
 // Send passes a batch to the backend without waiting for the reply, for protocols that pipeline. done is called
 // once, on a goroutine of the node, and must not block. A batch without a Verdict goes through CheckSchemas.
 func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
+	out := outboxes.Get().(*Outbox)
+	c.Add(out, s, &b, done)
+	c.Flush(out)
+	outboxes.Put(out)
+}
+
+// Outbox holds the batches of a request until Conn.Flush, so that each shard is woken once for them. The zero value is empty.
+type Outbox struct{ sends []partition.Send }
+
+var outboxes = sync.Pool{New: func() any { return new(Outbox) }}
+
+// Flush passes the batches of an outbox to the backend. It must precede any wait for something that their replies would free.
+func (c *Conn) Flush(out *Outbox) {
+	if len(out.sends) > 0 {
+		c.broker.backend.SendAll(out.sends)
+		clear(out.sends)
+		out.sends = out.sends[:0]
+	}
+}
+
+// Add is Send, but leaves the batch in an outbox.
+func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendReply)) {
 	if c.broker.refusesForSpace(b.To) {
 		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}
-	client := cmp.Or(s.producer, s.Client)
+	client := s.producer
+	if client.IsZero() {
+		client = s.Client
+	}
 	var generation uint32
 	if b.To.purges > 0 && c.broker.backend.View().Level().Has(schema.PurgeFences) { // The first release would read it as a message count.
 		generation = uint32(min(b.To.purges, math.MaxUint32))
 	}
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
-	c.CheckSchemas(context.Background(), s, &b)
+	c.CheckSchemas(context.Background(), s, b)
 	switch code := b.Verdict.code; {
 	case code == galgo.CodeSchemaMismatch && b.Idempotent: // It may be the retry of a batch that was stored under other rules.
 		b.Records, b.Transaction = nil, partition.TransactionProof{}
@@ -185,10 +212,11 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 			b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
 		}
 	}
-	c.broker.backend.Send(partition.SendRequest{
-		Group: b.To.group, Batch: b.Records, Client: client, Request: b.Number, Idempotent: b.Idempotent,
-		User: s.Actor.User, Born: s.Actor.Born, Follows: b.Follows, Generation: generation, Transaction: b.Transaction,
-	}, done)
+	out.sends = append(out.sends, partition.Send{})
+	to := &out.sends[len(out.sends)-1] // A literal would be copied twice.
+	to.Group, to.Batch, to.Borrowed, to.Generation = b.To.group, b.Records, b.Borrowed, generation
+	to.Client, to.Request, to.Idempotent, to.Follows, to.Transaction = client, b.Number, b.Idempotent, b.Follows, b.Transaction
+	to.User, to.Born, to.Done = s.Actor.User, s.Actor.Born, done
 }
 
 // Produce sends batches concurrently, skipping those without records, and waits for their replies. After a timeout all
@@ -203,6 +231,8 @@ func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches .
 	replies, ok := Await(ctx, c, func(done func([]partition.SendReply)) {
 		replies := make([]partition.SendReply, len(batches))
 		var completed atomic.Int64
+		var out Outbox
+		defer c.Flush(&out)
 		for i, b := range batches {
 			complete := func(reply partition.SendReply) {
 				replies[i] = reply
@@ -213,7 +243,7 @@ func (c *Conn) Produce(ctx context.Context, s *Session, charge *int64, batches .
 			if b.Records == nil {
 				complete(partition.SendReply{})
 			} else {
-				c.Send(s, b, complete)
+				c.Add(&out, s, &b, complete)
 			}
 		}
 	}, func([]partition.SendReply) { c.Release(held) })

@@ -60,7 +60,7 @@ type Engine struct {
 
 	view   atomic.Pointer[metadata.View]
 	commit atomic.Uint64
-	stats  sync.Map // group id -> *partition.Stats
+	stats  statsTable
 	scrubs sync.Map // The event loops that have a scrub step queued.
 	files  *segment.FileCache
 
@@ -184,7 +184,7 @@ func countdown(n int, done func()) func() {
 func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
 	if s, ok := d.Status(spec.ID); ok && s.MemberID != spec.MemberID {
 		e.Locator.leaves(uint64(spec.ID))
-		e.stats.Delete(uint64(spec.ID))
+		e.stats.set(uint64(spec.ID), nil)
 	}
 	d.Create(spec)
 	e.keepStats(d, spec.ID)
@@ -192,7 +192,7 @@ func (e *Engine) createGroup(d *data.Shard, spec shard.GroupSpec) {
 
 func (e *Engine) removeGroup(v *metadata.View, d *data.Shard, id vsr.GroupID) {
 	e.Locator.leaves(uint64(id))
-	e.stats.Delete(uint64(id))
+	e.stats.set(uint64(id), nil)
 	_, moved := v.PartitionOf(uint64(id))
 	d.Remove(id, moved)
 }
@@ -200,10 +200,11 @@ func (e *Engine) removeGroup(v *metadata.View, d *data.Shard, id vsr.GroupID) {
 // keepStats stores a pointer to the statistics of a group, so that any goroutine can read them.
 func (e *Engine) keepStats(d *data.Shard, id vsr.GroupID) {
 	if s := d.PartitionStats(id); s != nil {
-		if old, ok := e.stats.Load(uint64(id)); ok {
-			raise(&s.Expected, old.(*partition.Stats).Expected.Load())
+		old := e.stats.get(uint64(id))
+		if old != nil {
+			raise(&s.Expected, old.Expected.Load())
 		}
-		e.stats.Store(uint64(id), s)
+		e.stats.set(uint64(id), s)
 		e.Locator.arrives(d, id, s)
 	}
 }
@@ -336,18 +337,31 @@ func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
 	post()
 }
 
-// Send implements backend.Backend.
+// Send is SendAll for one batch.
 func (e *Engine) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	view := e.View()
-	if isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) || view.IsMirroredGroup(req.Group) {
-		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
-		return
+	e.SendAll([]partition.Send{{SendRequest: req, Done: done}})
+}
+
+// SendAll implements backend.Backend.
+func (e *Engine) SendAll(sends []partition.Send) {
+	var usual [16]data.SendList // on the stack
+	view, byShard := e.View(), append(usual[:0], make([]data.SendList, len(e.data))...)
+	for i := range sends {
+		s := &sends[i]
+		if isAboveLevel(s.Client, view) || view.IsRestoringGroup(s.Group) || view.IsMirroredGroup(s.Group) {
+			s.Done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
+			continue
+		}
+		if !view.Level().Has(schema.PurgeFences) {
+			s.Generation = 0 // A node of the first release forwards a message count in its place.
+		}
+		shard := e.shardOf(s.Group)
+		byShard[shard].Add(e.data[shard], s)
 	}
-	if !view.Level().Has(schema.PurgeFences) {
-		req.Generation = 0 // A node of the first release forwards a message count in its place.
-	}
-	if i := e.shardOf(req.Group); !e.dataLoops[i].Post(e.data[i].PrepareSend(&req, done)) {
-		done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
+	for i, list := range byShard {
+		if !list.IsEmpty() && !e.dataLoops[i].Post(list.Enqueuer()) {
+			list.Refuse(galgo.CodeTransientNotAccepted)
+		}
 	}
 }
 

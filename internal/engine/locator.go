@@ -85,10 +85,7 @@ func (l *Locator) isMember(view *metadata.View, group uint64) bool {
 }
 
 func (l *Locator) localStats(group uint64) *partition.Stats {
-	if s, ok := l.engine.stats.Load(group); ok {
-		return s.(*partition.Stats)
-	}
-	return nil
+	return l.engine.stats.get(group)
 }
 
 // OwnStats returns the statistics of the local replica, unless there is none or it is a learner.

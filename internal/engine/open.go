@@ -129,6 +129,8 @@ type Options struct {
 	ResumedMax int
 	// SyncApart: see data.Config.
 	SyncApart int
+	// TrustBodies is that of wal.Options, for the logs of partitions. Tests and the simulator leave it off.
+	TrustBodies bool
 	// Gather, unless it is nil, overrides data.Config.Gather.
 	Gather *data.GatherConfig
 	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
@@ -311,7 +313,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 	var err error
 	sh, err = data.OpenLog(data.Config{
 		Disk: d, Clock: o.Clock, Executor: l, Cluster: cluster, Shard: uint32(i), Shards: uint32(c.System.Shards), ResumedMax: o.ResumedMax, Replication: o.replication(&e.replicas), Pipeline: c.Partition.PrepareQueueDepth,
-		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
+		WALFileSize: int64(c.WAL.FileSize), WALSpare: spares(c.WAL), Salt: o.Random(), SyncApart: o.SyncApart, TrustBodies: o.TrustBodies, Vault: o.vault, WALLimit: int64(c.WAL.Limit),
 		TailBytes: int(c.Partition.TailBytes), TailsBytes: o.Tails / int64(c.System.Shards), Files: e.files,
 		GroupDeleted: func(p vsr.GroupID, group uint32) bool { return e.members.OffsetsObsolete(uint64(p), group) }, Limits: limits{e}, Producers: o.Producers, MetadataSound: e.meta.Sound, DirectFrom: directFrom(c.Partition),
 		EndedSessions: func() func(uint64) bool {
@@ -323,7 +325,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
-		MayMoveStaged: e.has(schema.MovedStaging), Gather: e.gatherConfig(&o),
+		MayMoveStaged: e.has(schema.MovedStaging), MayShareOps: e.has(schema.SharedOps), Gather: e.gatherConfig(&o),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

@@ -11,6 +11,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/shard/data"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
 )
@@ -152,12 +153,15 @@ func TestRetentionMeetsAPurge(t *testing.T) {
 	g, group := rolled(t, healthy())
 	rule := func(vsr.GroupID) partition.Retention { return partition.Retention{Bytes: 1} }
 	g.loops[1].Post(func() {
-		data := g.engine.data[0]
-		data.Purge(vsr.GroupID(group), 1, func() {})
+		shard := g.engine.data[0]
+		shard.Purge(vsr.GroupID(group), 1, func() {})
+		var sends data.SendList
 		for range 3 { // a sealed segment and an open one, after the purge
-			data.PrepareSend(&partition.SendRequest{Group: group, Batch: batchOf(big("n", 600<<10))}, func(partition.SendReply) {})()
+			req := partition.SendRequest{Group: group, Batch: batchOf(big("n", 600<<10))}
+			sends.Add(shard, &partition.Send{SendRequest: req, Done: func(partition.SendReply) {}})
 		}
-		data.Retain(rule)
+		sends.Enqueuer()()
+		shard.Retain(rule)
 	})
 	g.settle()
 	if f, _ := g.engine.Stats(group); f.FirstOffset != 0 || f.Messages != 3 {

@@ -25,6 +25,9 @@ func (r *Replicas) DiskFull() bool { return r.space.Level() >= space.Full }
 // FullDisks returns the nodes whose full disks keep a partition from storing messages. There are none as long as the
 // other replicas form a quorum.
 func (r *Replicas) FullDisks(group uint64) membership.NodeSet {
+	if r.liveness.Load().Full.Empty() && !r.DiskFull() {
+		return membership.NodeSet{}
+	}
 	if nodes := r.currentLiveness(); !nodes.Full.Empty() {
 		if members := r.engine.disk.Assignment(r.engine.View(), vsr.GroupID(group)).Recorded; nodes.LacksSpace(members) {
 			return nodes.Full.Intersect(members.Set())

@@ -23,8 +23,7 @@ func TestFiguresAreBehindOverATransfer(t *testing.T) {
 	e := b.nodes[2].engine
 	e.Acknowledged(b.group, op) // as the router does for a client of this node
 	stats := func() *partition.Stats {
-		s, _ := e.stats.Load(b.group)
-		return s.(*partition.Stats)
+		return e.stats.get(b.group)
 	}
 	before := stats()
 	if !before.Snapshot().Behind {

@@ -61,7 +61,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	}
 	n.files = divideFiles(host.FilesAllowed(), n.cfg.Limits.Connections)
 	o := engine.Options{
-		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, Fail: n.fail, Note: n.note,
+		Keys: keys, Config: n.cfg, Clock: wallClock{}, Clocks: newClocks(), Random: randomUint64, Tails: TailsBytes, TrustBodies: true, Fail: n.fail, Note: n.note,
 		SegmentFiles: n.files.segments, UnsyncedSegments: n.files.unsynced, Space: n.space, EraseAfter: eraseAfter,
 		Loop: func() engine.Loop {
 			l := newLoop()

@@ -58,7 +58,7 @@ func (m *Machine) DuplicateChecker(c *Checkpoint) *DuplicateChecker {
 // Sent adds the next idempotent batch of the partition. It returns an error if the primary should
 // have refused the batch, as a duplicate or as too old to be checked.
 func (s *DuplicateChecker) Sent(op uint64, client galgo.ClientID, number, base uint64) error {
-	verdict, first := s.table.check(client, number)
+	verdict, first := s.table.check(s.table.find(client), client, number)
 	s.table.record(op, client, number, base)
 	switch verdict {
 	case Duplicate:

@@ -62,7 +62,7 @@ type Checkpoint struct {
 //	             indexed position u64, index entries u32, sealed u8, zero 3 bytes
 //	           consumers, ascending, 16 bytes each:
 //	             kind u8, zero 3 bytes, key u32, offset u64
-//	           producers, by last op, 40 bytes each and their request numbers:
+//	           producers, by their last batches, 40 bytes each and their request numbers:
 //	             client 16 bytes, last op u64, floor u64, numbers u32,
 //	             floor is known u8, zero 3 bytes, then oldest first
 //	             { number u64, base offset u64 }
@@ -477,7 +477,7 @@ func (c *Checkpoint) validateTables() error {
 // far.
 func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.ClientID]struct{}) error {
 	for i, p := range table {
-		if p.lastOp > c.Op || i > 0 && p.lastOp <= table[i-1].lastOp {
+		if p.lastOp > c.Op || i > 0 && p.lastOp < table[i-1].lastOp {
 			return fmt.Errorf("producer %v: last op %d is out of order", p.client, p.lastOp)
 		}
 		if _, twice := clients[p.client]; twice {

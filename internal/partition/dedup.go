@@ -24,15 +24,16 @@ type producerEntry struct {
 	anyForgotten bool
 	ring         []sent // once it is full, ring[start] is the oldest
 	start        int
-	highest      uint64 // No number in the ring is higher, so most batches need no search of it.
-	retiredAt    uint64 // µs; see retiredProducers
+	highest      uint64  // No number in the ring is higher, so most batches need no search of it.
+	retiredAt    uint64  // µs; see retiredProducers
+	firstRing    [4]sent // the memory of a short ring
 
 	newer, older *producerEntry // by lastOp
 }
 
 // producers is the deduplication table: it recognises retries of recent idempotent batches. Its
-// entries form a list in the order of lastOp. When the table is full, the entry with the lowest
-// lastOp is evicted, which is the same entry on every replica. After OpRaise, an evicted entry
+// entries form a list in the order of their last batches. When the table is full, the oldest
+// entry is evicted, which is the same entry on every replica. After OpRaise, an evicted entry
 // moves to the retired producers.
 //
 // Sessionless producers may fill at most a quarter of the table. Each of their requests is a new
@@ -83,8 +84,8 @@ func (t *producers) find(client galgo.ClientID) *producerEntry {
 	return t.retired.tableOf(client).byClient[client]
 }
 
-func (t *producers) check(client galgo.ClientID, number uint64) (Verdict, uint64) {
-	p := t.find(client)
+// check returns the verdict on a batch of a client, given the result of find.
+func (t *producers) check(p *producerEntry, client galgo.ClientID, number uint64) (Verdict, uint64) {
 	switch {
 	case p == nil && t.isReused(client, number):
 		return Reused, 0
@@ -142,7 +143,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
 	} else {
 		t.unlink(p)
 	}
-	if t.newest != nil && t.newest.lastOp >= op {
+	if t.newest != nil && t.newest.lastOp > op {
 		panic(fmt.Sprintf("partition: producer table goes from op %d to op %d, but ops must ascend; this is a bug in galgo", t.newest.lastOp, op))
 	}
 	p.lastOp = op

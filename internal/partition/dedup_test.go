@@ -43,12 +43,16 @@ func TestSessionlessProducersHaveAQuarterOfTheTable(t *testing.T) {
 			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, len(got.byClient), got.sessionless)
 		}
 		for n := range byte(6) {
-			if v, _ := got.check(galgo.ClientID{1, n}, 1); v != Duplicate {
+			if v, _ := got.verdictOn(galgo.ClientID{1, n}, 1); v != Duplicate {
 				t.Errorf("%s: client %d is forgotten", name, n)
 			}
 		}
 	}
-	if v, _ := table.check(sessionless(119), 1); v != Duplicate {
+	if v, _ := table.verdictOn(sessionless(119), 1); v != Duplicate {
 		t.Error("the newest guest is forgotten")
 	}
+}
+
+func (t *producers) verdictOn(client galgo.ClientID, number uint64) (Verdict, uint64) {
+	return t.check(t.find(client), client, number)
 }

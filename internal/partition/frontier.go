@@ -21,7 +21,7 @@ type Frontier struct {
 	next       uint64      // offset after the last stamped batch
 	time       uint64      // timestamp of the last stamped batch, in µs
 	generation uint64      // of the last purge in the replicated log
-	inFlight   []sendID    // idempotent batches that are in the replicated log but not applied, in log order; the pipeline bounds them
+	inFlight   []sendID    // idempotent batches that are in the replicated log but not applied, in log order
 	stores     []uint64    // consumer offsets that are in the replicated log but not applied, in log order
 	open       openSegment // the segment that takes the next batch
 	raised     bool        // OpRaise is applied or in the replicated log
@@ -63,9 +63,8 @@ type sendID struct {
 // applied state is ahead of it, as on a backup or during replay, where the batches were stamped
 // elsewhere.
 func (f *Frontier) applied(e *Entry, store *segment.Store) {
-	if e.Idempotent && len(f.inFlight) > 0 {
-		id := sendOf(e.Client, e.Request)
-		f.inFlight = slices.DeleteFunc(f.inFlight, func(other sendID) bool { return other == id })
+	if e.Idempotent && f.isInFlightAt(0, e.Client, e.Request) {
+		f.forgetInFlight(1)
 	}
 	if e.Operation == OpStoreOffset && len(f.stores) > 0 {
 		f.stores = slices.Delete(f.stores, 0, 1)
@@ -79,10 +78,22 @@ func (f *Frontier) applied(e *Entry, store *segment.Store) {
 	}
 }
 
+// isInFlightAt reports whether an idempotent write has an index among those in flight. They are applied in that order. A former
+// primary may have others there, until ResetFrontier.
+func (f *Frontier) isInFlightAt(i int, client galgo.ClientID, number uint64) bool {
+	return i < len(f.inFlight) && f.inFlight[i] == sendOf(client, number)
+}
+
+// forgetInFlight removes the n oldest idempotent writes from those in flight.
+func (f *Frontier) forgetInFlight(n int) { f.inFlight = f.inFlight[:copy(f.inFlight, f.inFlight[n:])] }
+
+// InFlight returns the number of idempotent writes that are in the replicated log but not applied.
+func (f *Frontier) InFlight() int { return len(f.inFlight) }
+
 // Stamp writes the partition, base offset, base timestamp and checksum into a validated batch, and
 // returns the base offset, which also goes into the prepare. The bytes of the batch are then final.
 // The primary calls Stamp in log order, so offsets continue after the batches in flight. ts is the
-// timestamp of the prepare in µs, and must be greater than that of the previous batch.
+// timestamp in µs, and must be greater than that of the previous batch.
 func (f *Frontier) Stamp(b batch.Batch, ts uint64) (base uint64) {
 	if len(b) < batch.HeaderSize {
 		panic(fmt.Sprintf("partition: group %d: cannot stamp %d bytes: not a batch; this is a bug in galgo", f.group, len(b)))
@@ -144,15 +155,14 @@ func (f *Frontier) Inherit(e Entry) {
 	}
 	switch e.Operation {
 	case OpSend:
-		b := batch.Batch(e.Body)
-		if len(b) < batch.HeaderSize {
-			panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch, although an earlier primary proposed it as one; this is a bug in galgo", f.group, e.Op))
+		f.inheritBatch(e.Op, e.Body)
+	case OpSends:
+		for s := range e.sends(f.group).All {
+			f.inheritBatch(e.Op, s.Batch)
+			if s.Idempotent {
+				f.NoteInFlight(s.Client, s.Request)
+			}
 		}
-		if b.BaseOffset() != f.NextBase() || b.BaseTimestamp() <= f.time {
-			panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d; this is a bug in galgo",
-				f.group, e.Op, b.BaseOffset(), b.BaseTimestamp(), f.NextBase(), f.time))
-		}
-		f.advance(b)
 	case OpStoreOffset:
 		if s, err := DecodeStoreOffset(e.Body); err == nil {
 			f.NoteStore(s.Offset)
@@ -184,6 +194,17 @@ func (f *Frontier) Inherit(e Entry) {
 	}
 }
 
+func (f *Frontier) inheritBatch(op uint64, b batch.Batch) {
+	if len(b) < batch.HeaderSize {
+		panic(fmt.Sprintf("partition: group %d: inherited op %d is not a batch, although an earlier primary proposed it as one; this is a bug in galgo", f.group, op))
+	}
+	if b.BaseOffset() != f.NextBase() || b.BaseTimestamp() <= f.time {
+		panic(fmt.Sprintf("partition: group %d: inherited op %d has a batch at offset %d, time %d; expected offset %d, time above %d; this is a bug in galgo",
+			f.group, op, b.BaseOffset(), b.BaseTimestamp(), f.NextBase(), f.time))
+	}
+	f.advance(b)
+}
+
 // ResetFrontier forgets the operations in flight and sets the frontier to the applied state. A new primary calls it
 // before Frontier.Inherit.
 func (m *Machine) ResetFrontier() {
@@ -205,7 +226,7 @@ func (m *Machine) CheckIdempotent(client galgo.ClientID, number uint64) (v Verdi
 	if slices.Contains(m.frontier.inFlight, sendOf(client, number)) {
 		return InFlight, 0
 	}
-	return m.producers.check(client, number)
+	return m.producers.check(m.producers.find(client), client, number)
 }
 
 // CheckStore reports whether an offset may be stored now. It returns CodeInvalidOffset if no

@@ -32,13 +32,13 @@ func TestIdempotencyKeyOfAnotherProducer(t *testing.T) {
 		{galgo.ClientID{9}, KeyedNumber(7), Fresh, 0},
 	} {
 		for _, table := range []*producers{&table, &loaded} {
-			if verdict, base := table.check(test.client, test.number); verdict != test.verdict || base != test.base {
+			if verdict, base := table.verdictOn(test.client, test.number); verdict != test.verdict || base != test.base {
 				t.Errorf("case %d: verdict %d at %d, want %d at %d", i, verdict, base, test.verdict, test.base)
 			}
 		}
 	}
 	table.retired.expire(retiredSessionlessKept)
-	if verdict, _ := table.check(sessionless(9), KeyedNumber(7)); verdict != Fresh {
+	if verdict, _ := table.verdictOn(sessionless(9), KeyedNumber(7)); verdict != Fresh {
 		t.Errorf("verdict %d for a key that is forgotten", verdict)
 	}
 }

@@ -19,11 +19,11 @@ type messageLog struct {
 	sourceFirst  *atomic.Uint64 // points to Stats.SourceFirst
 }
 
-func (l *messageLog) append(b segment.Batch) {
+func (l *messageLog) append(b *segment.Batch) {
 	if batch.Batch(b.Body).BaseOffset() > l.store.Next() {
 		segment.Importer{Store: l.store}.AppendGap(b.Body)
 	}
-	l.store.Append(b)
+	l.store.Append(*b)
 	for l.store.Len() > len(l.ages) {
 		l.ages = append(l.ages, age{appendedHere: true})
 	}

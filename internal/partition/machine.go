@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"galgo"
-	"galgo/internal/message/batch"
 	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
 	"galgo/internal/vsr/membership"
@@ -46,7 +45,7 @@ type Entry struct {
 	Timestamp  uint64 // of the prepare, in µs
 	Operation  uint8
 	Client     galgo.ClientID
-	Request    uint64         // the client's request number
+	Request    uint64         // the client's request number, or how many batches an OpSends has
 	Idempotent bool           // the number is unique, so retries are deduplicated
 	Begun      uint64         // of a batch of a transaction: see TransactionProof; otherwise 0
 	Offset     uint64         // base offset of a batch, the edition of OpRewritten, or what an import continues; otherwise 0
@@ -55,8 +54,11 @@ type Entry struct {
 	Direct     segment.Extent // see segment.Batch.Direct
 }
 
-// Batch returns the body of an OpSend, an OpRewritten or an OpImport in the form that the store takes.
-func (e Entry) Batch() segment.Batch {
+// Batch returns the batches of an OpSend, an OpSends, an OpRewritten or an OpImport in the form that the store takes.
+func (e *Entry) Batch() segment.Batch {
+	if e.Operation == OpSends {
+		return segment.Batch{Op: e.Op, Body: e.Body[:len(e.Body)-int(e.Request)*SenderSize], OpSize: len(e.Body)}
+	}
 	return segment.Batch{Op: e.Op, Body: e.Body, Sum: e.BodySum, Direct: e.Direct}
 }
 
@@ -70,7 +72,7 @@ func (m *Machine) ContinueFrom(former *Machine) {
 // Result is the outcome of an operation, for the response to the client.
 type Result struct {
 	Code  galgo.Code
-	Base  uint64       // of OpSend: offset of the first message
+	Base  uint64       // of OpSend and OpSends: offset of the first message
 	Queue *queue.Reply // of OpQueue
 }
 
@@ -98,6 +100,8 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return Result{}
 	case OpSend:
 		return m.applySend(e)
+	case OpSends:
+		return m.applySends(e)
 	case OpStoreOffset:
 		return m.applyStoreOffset(e)
 	case OpDeleteOffset:
@@ -147,43 +151,6 @@ func (m *Machine) dispatch(e *Entry) Result {
 		return Result{}
 	}
 	panic(fmt.Sprintf("partition: group %d: op %d has operation %d, which this version does not know", m.group, e.Op, e.Operation))
-}
-
-// applySend appends a batch. The primary assigned its offsets before replication, so they are the same on every
-// replica.
-func (m *Machine) applySend(e *Entry) Result {
-	m.checkSend(e)
-	from := m.NextOffset()
-	m.log.append(e.Batch())
-	if e.Offset > from {
-		l := &m.history.losses
-		l.Previous, l.From, l.To = l.To, from, e.Offset
-	}
-	if e.Begun > 0 { // The range includes any gap, so that the end for readers stays just after a message.
-		m.Transactions.add(e.Begun, segment.Range{From: from, To: m.NextOffset()})
-	}
-	m.arrived += uint64(batch.Batch(e.Body).PolledSize())
-	m.producers.retired.expire(e.Timestamp)
-	return Result{Base: e.Offset}
-}
-
-// checkSend panics unless the body of an OpSend is a batch that continues the partition.
-func (m *Machine) checkSend(e *Entry) {
-	b, next, last := batch.Batch(e.Body), max(m.NextOffset(), m.history.ResumeAt), m.log.store.Time()
-	switch {
-	case m.imports == importing:
-		panic(fmt.Sprintf("partition: group %d: op %d: a batch is sent in the middle of an import; this is a bug in galgo", m.group, e.Op))
-	case len(b) < batch.HeaderSize:
-		panic(fmt.Sprintf("partition: group %d: op %d: a body of %d bytes is not a batch", m.group, e.Op, len(b)))
-	case b.Length() != uint64(len(b)) || b.MessageCount() == 0:
-		panic(fmt.Sprintf("partition: group %d: op %d: batch of %d messages and %d bytes in a body of %d: the batch is empty or does not fill the body", m.group, e.Op, b.MessageCount(), b.Length(), len(b)))
-	case b.BaseOffset() != next || e.Offset != next:
-		panic(fmt.Sprintf("partition: group %d: op %d: batch at offset %d, prepare at %d, partition at %d: the three offsets must be equal", m.group, e.Op, b.BaseOffset(), e.Offset, next))
-	case b.BaseTimestamp() != e.Timestamp || e.Timestamp <= last+segment.GapBlocks(next-m.NextOffset()):
-		panic(fmt.Sprintf("partition: group %d: op %d: batch stamped %d, prepare %d, previous batch %d: the timestamp must equal that of the prepare and follow that of the previous batch", m.group, e.Op, b.BaseTimestamp(), e.Timestamp, last))
-	case b.PartitionID() != uint64(m.partition):
-		panic(fmt.Sprintf("partition: group %d: op %d: batch of partition %d in partition %d", m.group, e.Op, b.PartitionID(), m.partition))
-	}
 }
 
 // decoded decodes the body of an operation. It panics on an error, because bodies are validated

@@ -37,6 +37,7 @@ const (
 	OpSource         uint8 = 180 // body: Source
 	OpUploaded       uint8 = 181 // body: Uploaded
 	OpAdopt          uint8 = 182 // body: Adoption
+	OpSends          uint8 = 183 // body: Sends. It needs level 6
 )
 
 // Lengths in bytes of the encoded operations.

@@ -96,9 +96,10 @@ const transactionalBit = 1 << 63
 func NewSharedProducer(session uint64) Producer { return numbered(SharedProducer, session) }
 
 func numbered(kind ProducerKind, number uint64) Producer {
-	var unique [8]byte
-	binary.LittleEndian.PutUint64(unique[:], number)
-	return NewProducer(kind, unique[:])
+	p := Producer{Kind: kind}
+	*(*[8]byte)(p.ID[:]) = [8]byte([]byte(kindPrefixes[kind]))
+	binary.LittleEndian.PutUint64(p.ID[8:], number)
+	return p
 }
 
 // session returns the session number of a SharedProducer.

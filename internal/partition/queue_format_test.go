@@ -42,7 +42,7 @@ func TestNoNumberOfAnExportIsTooOld(t *testing.T) {
 	table.record(1, id, 9, 0)
 	table.record(2, id, 5, 1)
 	for number, want := range map[uint64]Verdict{5: Duplicate, 3: Fresh} {
-		if got, _ := table.check(id, number); got != want {
+		if got, _ := table.verdictOn(id, number); got != want {
 			t.Errorf("number %d gets the verdict %d, want %d", number, got, want)
 		}
 	}

@@ -59,7 +59,7 @@ func (r *retiredProducers) export() *retiredState {
 		return nil
 	}
 	first := append(r.clients.export(), r.sessions.export()...)
-	slices.SortFunc(first, func(a, b producerState) int { return cmp.Compare(a.lastOp, b.lastOp) })
+	slices.SortStableFunc(first, func(a, b producerState) int { return cmp.Compare(a.lastOp, b.lastOp) })
 	return &retiredState{first, r.sessionless.export()}
 }
 

@@ -7,8 +7,10 @@ import (
 
 // SendRequest is a request to store a batch in the partition of a consensus group.
 type SendRequest struct {
-	Group      uint64
-	Batch      []byte // validated but not stamped; the partition takes ownership
+	Group uint64
+	Batch []byte // validated but not stamped; the partition takes ownership
+	// Borrowed says that the caller takes the memory of Batch back with the reply, so whoever keeps it longer must copy it.
+	Borrowed   bool
 	Client     galgo.ClientID
 	Request    uint64
 	Idempotent bool // deduplicate retries by Client and Request
@@ -23,6 +25,12 @@ type SendRequest struct {
 	Generation uint32
 	// Transaction may be set on a sequenced batch.
 	Transaction TransactionProof
+}
+
+// Send is a SendRequest with the function that takes its reply.
+type Send struct {
+	SendRequest
+	Done func(SendReply)
 }
 
 // IsProbe reports whether the request stands for an idempotent batch that has failed schema validation, and has no Batch.

@@ -74,7 +74,8 @@ func (m *Machine) released(r *Retention) (below, forced uint64) {
 // It scans no segments.
 func (m *Machine) Exceeds(r *Retention) bool {
 	store := m.log.store
-	return store.Len() > 0 && (store.At(0).Last < m.log.deletedBelow || r.exceeded(store.Bytes(), store.At(0)) && m.log.expendable(r) > 0)
+	return store.Len() > 0 && (m.log.deletedBelow > store.Low() && store.At(0).Last < m.log.deletedBelow ||
+		r.Bytes > 0 && r.exceeded(store.Bytes(), store.At(0)) && m.log.expendable(r) > 0)
 }
 
 // exceeded reports whether a partition of the given size must drop its oldest segment.

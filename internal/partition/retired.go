@@ -112,7 +112,9 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 			return p
 		}
 	}
-	return &producerEntry{client: client}
+	p := &producerEntry{client: client}
+	p.ring = p.firstRing[:0]
+	return p
 }
 
 // AdmitsProducer reports whether an idempotent batch of a client may be stored at time now. A new
@@ -121,7 +123,7 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 // as full above retiredSpared entries. A new shared session waits until others have ended.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
-	if r == nil || ProducerOf(client).Sessionless() {
+	if r == nil || len(r.clients.byClient)+len(r.sessions.byClient) <= retiredSpared || ProducerOf(client).Sessionless() {
 		return true
 	}
 	if ProducerOf(client).Shared() {

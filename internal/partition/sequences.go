@@ -1,10 +1,6 @@
 package partition
 
-import (
-	"slices"
-
-	"galgo"
-)
+import "galgo"
 
 // A sequenced batch is an idempotent batch that must continue the previous batch of its producer,
 // by the rules of Kafka's idempotent producers. Only the primary checks this. The replicated log,
@@ -61,17 +57,28 @@ func (s Sequence) verdictAfter(last Sequence) Verdict {
 // evicted, so it may start at any sequence number, unless the batch is known to follow another (see
 // SendRequest.Follows), or comes from a StrictProducer.
 func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool) (v Verdict, base uint64) {
-	v, base = m.CheckIdempotent(client, uint64(s))
-	if v != Fresh {
-		return v, base
+	last, anyInFlight := Sequence(0), false
+	for i := range m.frontier.inFlight {
+		id := &m.frontier.inFlight[i]
+		if id.client != client {
+			continue
+		}
+		if id.number == uint64(s) {
+			return InFlight, 0
+		}
+		last, anyInFlight = Sequence(id.number), true
 	}
-	if last, inFlight := m.frontier.lastInFlight(client); inFlight {
-		return s.verdictAfter(last), 0
-	}
-	if p := m.producers.find(client); p != nil {
-		return s.verdictAfter(Sequence(p.last().number)), 0
+	p := m.producers.find(client)
+	if p != nil {
+		v, base = m.producers.check(p, client, uint64(s))
 	}
 	switch {
+	case v != Fresh:
+		return v, base
+	case anyInFlight:
+		return s.verdictAfter(last), 0
+	case p != nil:
+		return s.verdictAfter(Sequence(p.last().number)), 0
 	case follows:
 		return Gap, 0
 	case s.first() != 0 && ProducerOf(client).Kind == StrictProducer:
@@ -82,13 +89,3 @@ func (m *Machine) CheckSequenced(client galgo.ClientID, s Sequence, follows bool
 
 // last returns the newest batch of a producer.
 func (p *producerEntry) last() sent { return p.ring[(p.start+len(p.ring)-1)%len(p.ring)] }
-
-// lastInFlight returns the newest batch of a sequenced producer that is in the replicated log but not applied.
-func (f *Frontier) lastInFlight(client galgo.ClientID) (_ Sequence, ok bool) {
-	for _, id := range slices.Backward(f.inFlight) {
-		if id.client == client {
-			return Sequence(id.number), true
-		}
-	}
-	return 0, false
-}

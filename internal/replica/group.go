@@ -86,9 +86,10 @@ type Group[R any] struct {
 	later       func()
 	resumed     func()
 
-	rawCore  *vsr.Core // has not seen the ticks after coreTick, so use Core
-	coreTick uint64
-	dirty    bool // the VSR core has had input since the last turn
+	rawCore     *vsr.Core // has not seen the ticks after coreTick, so use Core
+	coreTick    uint64
+	pausesNoted uint64 // by rawCore
+	dirty       bool   // the VSR core has had input since the last turn
 
 	waiting []waiter[R]  // proposers of ops that are not applied yet, by ascending op
 	applied []Applied[R] // result of the current turn; the array is reused
@@ -255,9 +256,15 @@ func (g *Group[R]) Step(f *membership.Frame) {
 // Core returns the consensus core, after passing it the ticks, heartbeats and pauses that it has
 // missed while the group slept. Call Touch after giving it input.
 func (g *Group[R]) Core() *vsr.Core {
+	if g.coreTick != g.host.now || g.quiescer.peers != nil || g.pausesNoted != g.host.pauses.Count() {
+		g.catchUp()
+	}
+	return g.rawCore
+}
+
+func (g *Group[R]) catchUp() {
 	g.advanced()
 	g.notePauses()
-	return g.rawCore
 }
 
 func (g *Group[R]) advanced() *vsr.Core {
@@ -342,10 +349,11 @@ func (g *Group[R]) Turn() []Applied[R] {
 		for _, t := range r.Transfer {
 			g.transfer.do(t)
 		}
-		g.Core().Reuse(&r)
-		g.reporter.report(g.id, g.Core())
+		c := g.Core()
+		c.Reuse(&r)
+		g.reporter.report(g.id, c)
 		g.reportHoles()
-		g.quiescer.review(g.Core())
+		g.quiescer.review(c)
 		g.countLag()
 		g.reassigner.reconfigure() // Under load the pipeline has room only now.
 	}
@@ -503,7 +511,8 @@ func (g *Group[R]) Remove(code galgo.Code) {
 // notePauses passes new process pauses to the VSR core. That includes pauses from before the group
 // was created, because the messages that it receives may be as old as the op that created it.
 func (g *Group[R]) notePauses() {
-	if g.host.pauses.Count() > 0 && g.rawCore.NotePauses(g.host.pauses.Count()) && !g.quiescer.waking {
+	g.pausesNoted = g.host.pauses.Count()
+	if g.pausesNoted > 0 && g.rawCore.NotePauses(g.pausesNoted) && !g.quiescer.waking {
 		g.Touch()
 	}
 }

@@ -138,6 +138,9 @@ func (w *LogWriter) LacksSpare() bool { return w.lacksSpare }
 // Memory-durability topics must then stop acknowledging writes.
 func (w *LogWriter) SyncOverdue() bool { return w.syncing && w.syncTicks > SyncAfterTicks }
 
+// Busy reports whether a write is running, so that a new record would have to wait.
+func (w *LogWriter) Busy() bool { return w.busy }
+
 // isIdle reports whether no job is queued or running.
 func (w *LogWriter) isIdle() bool {
 	return !w.busy && !w.syncing && len(w.pending) == 0 && len(w.waiting) == 0 && len(w.urgentJobs) == 0

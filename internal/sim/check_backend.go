@@ -35,25 +35,30 @@ func (b *checkedBackend) holdBack(most int64, write func()) {
 	b.n.after(min(between(b.rng, millisecond, most), heldBackMax/b.n.slow), write)
 }
 
-// Send implements backend.Backend.
-func (b *checkedBackend) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	b.open++
-	b.n.w.queues.replaceCopy(b, &req)
-	if w := b.n.w; req.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
-		b.holdBack(4*second, func() { b.send(req, done) })
-		return
+// SendAll implements backend.Backend.
+func (b *checkedBackend) SendAll(sends []partition.Send) {
+	var now []partition.Send
+	for _, s := range sends {
+		b.open++
+		b.n.w.queues.replaceCopy(b, &s.SendRequest)
+		s.Done = b.checkedReply(s.Group, s.Done)
+		if w := b.n.w; s.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
+			b.holdBack(4*second, func() { b.Backend.SendAll([]partition.Send{s}) })
+		} else {
+			now = append(now, s)
+		}
 	}
-	b.send(req, done)
+	b.Backend.SendAll(now)
 }
 
-func (b *checkedBackend) send(req partition.SendRequest, done func(partition.SendReply)) {
-	b.Backend.Send(req, func(r partition.SendReply) {
+func (b *checkedBackend) checkedReply(group uint64, done func(partition.SendReply)) func(partition.SendReply) {
+	return func(r partition.SendReply) {
 		b.open--
 		if r.Code == galgo.CodeOK {
-			b.n.show(vsr.GroupID(req.Group), vsr.Op(r.Op))
+			b.n.show(vsr.GroupID(group), vsr.Op(r.Op))
 		}
 		done(r)
-	})
+	}
 }
 
 // Poll implements backend.Backend.

@@ -71,6 +71,7 @@ type Coverage struct {
 	GroupsChecked, HandOvers, SegmentsDeleted                           int
 	Sequenced, OutOfSequence, Trims                                     int // batches of Kafka producers that were stored, and refused; delete-records ops
 	Seals, AllExpired                                                   int // segments that were sealed early; partitions that retention emptied
+	SharedOps, SharedInTransactions                                     int // ops with several batches; their batches that belong to transactions
 	Compressed                                                          int // committed batches that are stored compressed
 	TransactionsCommitted, TransactionsAborted, OffsetsInTransactions   int
 	ProducersFenced, LateEndsRefused, AbortedRemoved                    int // of transactions; the last counts messages

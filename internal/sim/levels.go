@@ -37,7 +37,7 @@ func (c clusterPlan) String() string {
 func (o *Options) takeOrigin(needed schema.Level) clusterPlan {
 	rng := stream(o.Seed, partCluster)
 	old := clusterPlan{level: schema.Level3}
-	upgraded := clusterPlan{level: pick(rng, schema.Level4, schema.LevelKnown, schema.LevelKnown, schema.LevelKnown)}
+	upgraded := clusterPlan{level: pick(rng, schema.Level4, schema.Level5, schema.LevelKnown, schema.LevelKnown)}
 	c := newCluster
 	if oneIn(rng, 5) {
 		c = pick(rng, old, upgraded)

@@ -186,6 +186,10 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		m.learnMetadata(p)
 		return
 	}
+	if p.Operation == partition.OpSends {
+		m.learnSends(g, p)
+		return
+	}
 	if kind := partition.ProducerOf(p.Client).Kind; !g.raised && (kind == partition.SharedProducer || kind == partition.StrictProducer) {
 		m.w.fail("level", "op %d of group %d comes from a producer of level 3, before the partition's raise", p.Op, g.id)
 	}
@@ -300,6 +304,30 @@ func sum64(b []byte) uint64 {
 		h = (h ^ uint64(c)) * 1099511628211
 	}
 	return h
+}
+
+// learnSends takes a shared op for the sends that it stands for.
+func (m *model) learnSends(g *groupModel, p *vsr.Prepare) {
+	all, err := partition.DecodeSends(p.Body, p.Request)
+	if level := m.metadata.View().Level(); err != nil || !level.Has(schema.SharedOps) {
+		m.w.fail("level", "op %d of group %d is shared at level %d, or invalid: %v", p.Op, g.id, level, err)
+		return
+	}
+	m.w.cover.SharedOps++
+	transactional := false
+	for s := range all.All {
+		alone := vsr.Prepare{Header: p.Header, Body: s.Batch}
+		alone.Operation, alone.Offset, alone.Timestamp = partition.OpSend, s.Batch.BaseOffset(), s.Batch.BaseTimestamp()
+		alone.Client, alone.Request, alone.Session, alone.User = s.Client, s.Request, s.Begun, s.User
+		m.learn(g, &alone)
+		if s.Begun > 0 {
+			transactional = true
+			m.w.cover.SharedInTransactions++
+		}
+	}
+	if transactional != (p.Transaction() > 0) {
+		m.w.fail("atomic", "op %d of group %d names transaction %d, but that one of its batches has any is %t", p.Op, g.id, p.Transaction(), transactional)
+	}
 }
 
 // learnSend checks that offsets have no gaps and timestamps increase, and finds the client's record

@@ -311,6 +311,7 @@ var documented = []struct {
 	{formats, "gaps.Field", layout("gaps.Field")},
 	{formats, "datadir.PageCache", layout("datadir.PageCache")},
 	{formats, "partition.ImportEnd", layout("partition.ImportEnd")},
+	{formats, "partition.Sends", layout("partition.Sends")},
 	{formats, "partition.Cleaned", layout("partition.Cleaned")},
 	{formats, "batch.Batch", layout("batch.Batch")},
 	{formats, "batch.Frame", layout("batch.Frame")},

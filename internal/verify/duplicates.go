@@ -24,6 +24,13 @@ func (p *directory) observe(q *vsr.Prepare) {
 		p.sends[q.Group] = append(p.sends[q.Group], sendOrPurge{op: q.Op, purge: true})
 	case q.Operation == partition.OpSend && q.RequestSum != [16]byte{}:
 		p.sends[q.Group] = append(p.sends[q.Group], sendOrPurge{op: q.Op, client: q.Client, number: q.Request, base: q.Offset})
+	case q.Operation == partition.OpSends:
+		all, _ := partition.DecodeSends(q.Body, q.Request) // The replay stops at a wrong body.
+		for s := range all.All {
+			if s.Idempotent {
+				p.sends[q.Group] = append(p.sends[q.Group], sendOrPurge{op: q.Op, client: s.Client, number: s.Request, base: s.Batch.BaseOffset()})
+			}
+		}
 	}
 }
 

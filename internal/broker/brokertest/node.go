@@ -395,13 +395,18 @@ func onFirstNode(_ *metadata.View, topics []metadata.NewPartitions) (nodes [][]m
 	return nodes
 }
 
-func (n *Node) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	n.Post(func() {
-		if n.OnSend == nil || !n.OnSend(req, done) {
-			done(n.Store(req))
-			n.wake()
+func (n *Node) SendAll(sends []partition.Send) {
+	for _, s := range sends {
+		if s.Borrowed {
+			s.Batch, s.Borrowed = slices.Clone(s.Batch), false
 		}
-	})
+		n.Post(func() {
+			if n.OnSend == nil || !n.OnSend(s.SendRequest, s.Done) {
+				s.Done(n.Store(s.SendRequest))
+				n.wake()
+			}
+		})
+	}
 }
 
 // Store stores a batch as a node with one replica does.

@@ -54,6 +54,22 @@ func (f *Fetcher) OpenTopic(who schema.Actor, t *metadata.Topic, rule metadata.R
 	}
 }
 
+// ReopenTopic is OpenTopic for a user and a rule with which the topic was Allowed at the PermissionsOp of view.
+func (f *Fetcher) ReopenTopic(view *metadata.View, t *metadata.Topic) OpenedTopic {
+	if !f.backend.Current() {
+		return OpenedTopic{}
+	}
+	return OpenedTopic{view, t, galgo.CodeOK}
+}
+
+// Allowed returns the metadata in which the topic has passed the checks, or nil.
+func (o *OpenedTopic) Allowed() *metadata.View {
+	if o.refusal != galgo.CodeOK {
+		return nil
+	}
+	return o.view
+}
+
 // Partition finds a partition, or returns the refusal of OpenTopic.
 func (o *OpenedTopic) Partition(id uint32) (*metadata.Partition, galgo.Code) {
 	if o.view == nil {

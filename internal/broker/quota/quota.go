@@ -68,6 +68,9 @@ func (m *Meter) InUse(kind policy.QuotaKind) bool { return m.view().HasQuotas(ki
 
 // Charge counts an amount in the unit of the kind, and returns how long the client's next request has to wait, at most WaitMax.
 func (m *Meter) Charge(who Client, kind policy.QuotaKind, amount float64) time.Duration {
+	if !m.InUse(kind) {
+		return 0
+	}
 	return min(m.charge(who, kind, amount).Delay, WaitMax)
 }
 

@@ -71,6 +71,10 @@ type queue struct {
 	sending  bool              // sendWaiting is running, on another goroutine or further up the stack.
 	paused   bool              // A lookup of the primary or a backoff is in progress.
 
+	listed   bool   // It is in shard.all.
+	nextHeld *queue // see holdOrEnqueue
+	retried  bool   // It has begun a second attempt, so timers may refer to it.
+
 	lookup leaderLookup
 
 	refusedBy      membership.NodeID // This node gets no request before notBefore.
@@ -86,7 +90,12 @@ const queueShards = 16
 type queueShard struct {
 	mu  sync.Mutex
 	all map[queueKey]*queue
+	// unused has emptied queues for reuse. A late call of sendWaiting on one does no harm, because it keeps its lock.
+	unused []*queue
 }
+
+// unusedMax limits queueShard.unused.
+const unusedMax = 256
 
 func (r *Router) newQueue(key queueKey, shard *queueShard, mu *sync.Mutex) *queue {
 	return &queue{
@@ -94,23 +103,60 @@ func (r *Router) newQueue(key queueKey, shard *queueShard, mu *sync.Mutex) *queu
 	}
 }
 
+// lockQueue returns the queue of a key with its lock held.
+func (r *Router) lockQueue(key queueKey) *queue {
+	s := &r.queues[(key.client[0]^byte(key.group))%queueShards]
+	s.mu.Lock()
+	q := s.all[key]
+	if q != nil {
+		return q
+	}
+	if n := len(s.unused); n > 0 {
+		q, s.unused = s.unused[n-1], s.unused[:n-1]
+		q.key, q.attempt = key, r.attempts.Add(1)
+	} else {
+		q = r.newQueue(key, s, &s.mu)
+	}
+	if s.all == nil {
+		s.all = map[queueKey]*queue{}
+	}
+	s.all[key], q.listed = q, true
+	return q
+}
+
 // enqueue appends a request to the queue of its key. It sets *in to that queue while it holds the
 // lock, because another goroutine may send the request as soon as the lock is released.
 func (r *Router) enqueue(key queueKey, v queuedRequest, in **queue) {
-	s := &r.queues[(key.client[0]^byte(key.group))%queueShards]
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	q := s.all[key]
-	if q == nil {
-		if s.all == nil {
-			s.all = map[queueKey]*queue{}
-		}
-		q = r.newQueue(key, s, &s.mu)
-		s.all[key] = q
-	}
-	q.waiting = append(q.waiting, v)
-	*in = q
+	q := r.lockQueue(key)
+	q.waiting, *in = append(q.waiting, v), q
+	q.mu.Unlock()
 }
+
+// holdOrEnqueue is enqueue, unless the queue would send the request to this node at once. It then returns true, and counts the
+// request as in flight. The caller sends it, and the queue sends nothing until release, so that no later request overtakes it.
+func (r *Router) holdOrEnqueue(key queueKey, v queuedRequest, in **queue) (held bool) {
+	q := r.lockQueue(key)
+	*in, held = q, !q.sending && len(q.waiting) == 0 && q.to == r.self && q.maySend()
+	if held {
+		q.sending = true
+		q.inFlight++
+	} else {
+		q.waiting = append(q.waiting, v)
+	}
+	q.mu.Unlock()
+	return held
+}
+
+// release ends the hold of holdOrEnqueue, and returns nextHeld.
+func (q *queue) release() *queue {
+	next := q.nextHeld
+	q.nextHeld = nil
+	q.mu.Lock()
+	q.sendAndUnlock()
+	return next
+}
+
+func (q *queue) maySend() bool { return q.reason == outcomeDone && !q.paused && q.inFlight < q.window }
 
 // queueOfOne returns a queue for a single request that needs no order.
 func (r *Router) queueOfOne(group uint64, v queuedRequest) *queue {
@@ -127,8 +173,12 @@ func (q *queue) sendWaiting() {
 		q.mu.Unlock()
 		return
 	}
+	q.sendAndUnlock()
+}
+
+func (q *queue) sendAndUnlock() {
 	q.sending = true
-	for q.reason == outcomeDone && !q.paused && len(q.waiting) > 0 && q.inFlight < q.window {
+	for len(q.waiting) > 0 && q.maySend() {
 		v := q.waiting[0]
 		q.waiting[0] = nil
 		q.waiting = q.waiting[1:]
@@ -144,12 +194,22 @@ func (q *queue) sendWaiting() {
 	case q.inFlight > 0 || q.paused:
 	case q.reason != outcomeDone && len(q.refused)+len(q.waiting) > 0:
 		next = q.nextAttempt()
-	case len(q.waiting) == 0 && q.shard != nil && q.shard.all[q.key] == q: // A new queue may have replaced this one.
-		delete(q.shard.all, q.key)
+	case len(q.waiting) == 0 && q.listed:
+		q.unlist()
 	}
 	q.mu.Unlock()
 	if next != nil {
 		next()
+	}
+}
+
+// unlist takes an empty queue out of its shard. The caller holds the lock.
+func (q *queue) unlist() {
+	s := q.shard
+	delete(s.all, q.key)
+	q.listed = false
+	if !q.retried && len(s.unused) < unusedMax {
+		s.unused = append(s.unused, q)
 	}
 }
 
@@ -176,6 +236,7 @@ func (q *queue) record(v queuedRequest, o outcome) {
 	if o == outcomeDone {
 		q.window = min(2*q.window, inFlightMax)
 		q.lookupBackoff.Reset()
+		q.refusalBackoff.Reset()
 		return
 	}
 	if q.reason == outcomeDone {
@@ -199,7 +260,7 @@ func (q *queue) nextAttempt() func() {
 	now := q.router.clock.Now()
 	reason := q.reason
 	q.waiting, q.refused, q.reason = append(q.refused, q.waiting...), nil, outcomeDone
-	q.attempt, q.paused = q.router.attempts.Add(1), true
+	q.attempt, q.paused, q.retried = q.router.attempts.Add(1), true, true
 	for _, v := range q.waiting {
 		if d := v.deadline(); d.IsZero() {
 			*d = now.Add(retryTimeout)

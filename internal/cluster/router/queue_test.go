@@ -278,6 +278,8 @@ func (n *lossyNode) next() func() {
 	return f
 }
 
+func (n *lossyNode) SendAll(sends []partition.Send) { eachSend(sends, n.Send) }
+
 func (n *lossyNode) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	n.post(func() {
 		c := n.net
@@ -565,6 +567,8 @@ type queuingNode struct {
 	gates   []partition.Gate
 	replies []func(partition.SendReply)
 }
+
+func (n *queuingNode) SendAll(sends []partition.Send) { eachSend(sends, n.Send) }
 
 func (n *queuingNode) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	n.gates, n.replies = append(n.gates, req.Gate), append(n.replies, done)

@@ -25,7 +25,6 @@ package router
 
 import (
 	"cmp"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -194,36 +193,6 @@ func channelOf(size int) peer.Channel {
 
 func refusedMetadata(v *metadata.Response) bool {
 	return v.Outcome == metadata.OutcomeResult && v.Code == galgo.CodeTransientNotAccepted
-}
-
-// Send implements backend.Backend.
-func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	seen := r.View().PermissionsOp() // Under a load of transactions, the primary would hardly ever have the very last op.
-	var fwd *request[partition.SendReply]
-	fwd = &request[partition.SendReply]{
-		router: r, group: req.Group, client: req.Client, channel: peer.Bulk, subject: peer.SubjectSend, idempotent: req.Idempotent,
-		encode: func(attempt uint64) (head, body []byte) {
-			return appendSend(appendAttempt(nil, r.process, attempt), &req, seen), req.Batch
-		},
-		execute: func(gate partition.Gate, done func(partition.SendReply)) {
-			req := req
-			req.Gate = gate
-			if fwd.unknownOutcome { // The primary changes the batch, and the queue of a connection may still hold it.
-				req.Batch = slices.Clone(req.Batch)
-			}
-			r.Local.Send(req, done)
-		},
-		decode:  decodeSendReply,
-		refused: func(v *partition.SendReply) bool { return v.Code == galgo.CodeTransientNotAccepted },
-		pending: func(v *partition.SendReply) bool { return v.Code == galgo.CodeTransientNotCommitted },
-		failure: func(code galgo.Code) partition.SendReply { return partition.SendReply{Code: code} },
-		beforeResponse: func(v partition.SendReply, respond func(partition.SendReply)) {
-			r.recordAcknowledged(req.Group, v.Code, v.Op)
-			respond(v)
-		},
-		done: done,
-	}
-	fwd.start()
 }
 
 // attemptOf returns the body for the next attempt of a write; see queue.Op.Repeated.

@@ -62,6 +62,8 @@ func next[T any](list *[]T) T {
 	return v
 }
 
+func (n *fakeNode) SendAll(sends []partition.Send) { eachSend(sends, n.Send) }
+
 func (n *fakeNode) Send(req partition.SendRequest, done func(partition.SendReply)) {
 	n.mu.Lock()
 	gate := req.Gate
@@ -415,4 +417,14 @@ func (*fakeNode) AnnounceCommit() {}
 func newRouter(local Local, self membership.NodeID, peers Peers) *Router {
 	voters := func() membership.NodeSet { return membership.SetOf(self) }
 	return New(local, Options{Self: self, Peers: peers, Connectivity: new(fakeConnectivity), Clock: clock.System{}, Random: rand.Uint64, Voters: voters})
+}
+
+func eachSend(sends []partition.Send, send func(partition.SendRequest, func(partition.SendReply))) {
+	for _, s := range sends {
+		send(s.SendRequest, s.Done)
+	}
+}
+
+func (r *Router) Send(req partition.SendRequest, done func(partition.SendReply)) {
+	r.SendAll([]partition.Send{{SendRequest: req, Done: done}})
 }

@@ -99,7 +99,7 @@ func (r *Router) executeRemote(w *remoteWrite, subject uint8, body []byte, respo
 				respond(appendSendReply(nil, &v))
 			}
 		}
-		r.ifAllowed(w, req.User, req.Born, metadata.RuleSend, seen, respond, func() { r.Local.Send(req, reply) },
+		r.ifAllowed(w, req.User, req.Born, metadata.RuleSend, seen, respond, func() { r.Local.SendAll([]partition.Send{{SendRequest: req, Done: reply}}) },
 			func() { reply(partition.SendReply{Code: galgo.CodeUnauthorized}) })
 		return
 	}

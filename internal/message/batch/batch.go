@@ -182,12 +182,7 @@ func batchChecksum(header, frames []byte) uint64 {
 	if len(frames) < FrameHeaderSize || frames[offEncoding-HeaderSize] == 0 {
 		return checksumWith(Producer{}, header, frames)
 	}
-	// A compressed batch has a single checksum in the place of those of its frames, which needs no streaming hash.
-	var all [offBatchChecksum + 4 + 8]byte
-	n := copy(all[:], header[:offBatchChecksum])
-	n += copy(all[n:], header[offBatchCount:offBatchReserved])
-	copy(all[n:], frames)
-	return xxh3.Hash(all[:])
+	return compressedChecksum(header, frames)
 }
 
 func checksumWith(p Producer, header, frames []byte) uint64 {
@@ -214,10 +209,11 @@ func checksumWith(p Producer, header, frames []byte) uint64 {
 // Stamp writes the partition, offset and timestamp that the server assigns, and updates the
 // checksum. It does not modify the frames. The batch must be valid.
 func (b Batch) Stamp(partition, baseOffset, baseTimestamp uint64) {
-	le.PutUint64(b[offBatchPartition:], partition)
-	le.PutUint64(b[offBatchBaseOffset:], baseOffset)
-	le.PutUint64(b[offBatchBaseTimestamp:], baseTimestamp)
-	le.PutUint64(b[offBatchChecksum:], b.checksum())
+	h := (*[HeaderSize]byte)(b)
+	le.PutUint64(h[offBatchPartition:], partition)
+	le.PutUint64(h[offBatchBaseOffset:], baseOffset)
+	le.PutUint64(h[offBatchBaseTimestamp:], baseTimestamp)
+	le.PutUint64(h[offBatchChecksum:], b.checksum())
 }
 
 // Slice selects the frames from..to-1 of a valid batch, without copying them. It writes a header

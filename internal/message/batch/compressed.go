@@ -55,7 +55,8 @@ const (
 	// CompressedHeaderSize is the number of bytes that precede the compressed bytes of a batch.
 	CompressedHeaderSize = HeaderSize + FrameHeaderSize
 
-	offEncoding = HeaderSize + 40
+	offPolledSize = HeaderSize + 32
+	offEncoding   = HeaderSize + 40
 )
 
 // IsCompressed reports whether the batch has the format of compressed batches. So have Kafka's records without a codec.
@@ -90,7 +91,7 @@ func (b Batch) Compressed() (Compressed, []byte) {
 func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint32) Batch {
 	var header [CompressedHeaderSize]byte
 	b := Batch(bytes.Join([][]byte{header[:], compressed}, nil)) // Unlike make, it does not clear the memory first.
-	b.writeCompressedHeader(c, origin, messages)
+	b.writeCompressedHeader(&c, origin, messages)
 	return b
 }
 
@@ -98,12 +99,14 @@ func NewCompressed(c Compressed, compressed []byte, origin uint64, messages uint
 func AppendCompressed(dst []byte, c Compressed, compressed []byte, origin uint64, messages uint32) []byte {
 	start := len(dst)
 	dst = append(append(dst, make([]byte, CompressedHeaderSize)...), compressed...)
-	Batch(dst[start:]).writeCompressedHeader(c, origin, messages)
+	Batch(dst[start:]).writeCompressedHeader(&c, origin, messages)
 	return dst
 }
 
-func (b Batch) writeCompressedHeader(c Compressed, origin uint64, messages uint32) {
-	h := b[HeaderSize:]
+// writeCompressedHeader fills in both headers, which must be zero.
+func (b Batch) writeCompressedHeader(c *Compressed, origin uint64, messages uint32) {
+	headers := (*[CompressedHeaderSize]byte)(b)
+	h := headers[HeaderSize:]
 	le.PutUint64(h[8:], c.Seed)
 	le.PutUint64(h[16:], uint64(c.BaseTime))
 	le.PutUint64(h[24:], uint64(c.MaxTime))
@@ -111,8 +114,21 @@ func (b Batch) writeCompressedHeader(c Compressed, origin uint64, messages uint3
 	le.PutUint32(h[36:], c.PlainSize)
 	h[40], h[41] = uint8(c.Encoding), c.Codec
 	le.PutUint32(h[44:], c.Span|c.Messages)
-	le.PutUint64(h, xxh3.Hash(h[8:]))
-	b.WriteHeader(origin, messages)
+	le.PutUint64(h, xxh3.Hash(b[HeaderSize+8:]))
+	le.PutUint64(headers[offBatchOrigin:], origin)
+	le.PutUint64(headers[offBatchLength:], uint64(len(b)))
+	le.PutUint32(headers[offBatchCount:], messages)
+	le.PutUint64(headers[offBatchChecksum:], compressedChecksum(headers[:], h))
+}
+
+// compressedChecksum is batchChecksum for a compressed batch, which has a single checksum in the place of those of its frames.
+func compressedChecksum(header, described []byte) uint64 {
+	var all [offBatchChecksum + 4 + 8]byte
+	h := (*[offBatchReserved]byte)(header)
+	*(*[offBatchChecksum]byte)(all[:]) = [offBatchChecksum]byte(h[:])
+	le.PutUint32(all[offBatchChecksum:], le.Uint32(h[offBatchCount:]))
+	le.PutUint64(all[offBatchChecksum+4:], le.Uint64(described))
+	return xxh3.Hash(all[:])
 }
 
 // SavingMin is the inverse of the part that compression must save. Otherwise a batch stays uncompressed, because every
@@ -145,8 +161,7 @@ func (b Batch) PolledSize() int {
 	if !b.IsCompressed() {
 		return len(b)
 	}
-	c, _ := b.Compressed()
-	return int(c.PolledSize)
+	return int(le.Uint32(b[offPolledSize:]))
 }
 
 // ValidateStored is Validate for a batch that may be compressed. It does not decompress it.

@@ -72,6 +72,8 @@ var (
 	GatheredWrites   = since(Level5, "the gathering of writes")
 	MovedStaging     = since(Level5, "catching up without a second copy of a segment")
 	RemoteRanges     = since(Level5, "a count of the aborted messages on another node")
+
+	SharedOps = since(Level6, "one operation for the waiting batches of a partition")
 )
 
 // operationNeeds has the operations that the levels from Level3 on have added.

@@ -13,6 +13,7 @@ func TestEveryOperationHasItsLevel(t *testing.T) {
 		Level3: "[102 103 104 113 122 150 241 242 243]",
 		Level4: "[105 106 107]",
 		Level5: "[108 114 116 117 118 123 124 125 126]",
+		Level6: "[]",
 	}
 	for level := Level2; level <= LevelKnown; level++ {
 		var added []int

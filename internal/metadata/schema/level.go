@@ -15,9 +15,10 @@ const (
 	Level3
 	Level4
 	Level5
+	Level6
 
 	// LevelAutomatic is the highest level to which a cluster that has served raises itself. It takes galgo cluster upgrade to go beyond.
 	LevelAutomatic = Level3
 	// LevelKnown is the highest level that the state machine can apply. A new cluster begins there.
-	LevelKnown = Level5
+	LevelKnown = Level6
 )

@@ -43,6 +43,7 @@ type connection struct {
 	exclusive sync.WaitGroup      // counts the exclusive request in progress
 	login     login               // changed by exclusive requests, and by the reader between them
 
+	topics      checkedTopics
 	unconfirmed unconfirmedSequences
 	fetches     fetchSession
 	starved     *partitionName // see fetching.noteStarved
@@ -141,7 +142,7 @@ func (c *connection) admit(r *request) {
 		began := r.quotas.beginWork()
 		r.production.start()
 		r.quotas.endWork(began)
-		r.recycleFrame()
+		recycleBuffer(r.frame)
 	}
 	if r.serve == nil {
 		r.serve = r.api.serve

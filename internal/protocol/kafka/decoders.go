@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 
 	"galgo/internal/broker"
-	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -16,27 +15,28 @@ var errNoCapacity = errors.New("timed out waiting for memory or for the partitio
 var errLeftWindow = errors.New("the batch has left its window")
 
 // convert validates a batch, and builds the one to store. It reserves charge bytes of the broker's memory budget.
-func (p *parsedBatch) convert() (_ batch.Batch, charge int64, _ error) {
+func (p *parsedBatch) convert() error {
 	limit := broker.PollBatchesMax(int(p.of.server.cfg.MessageBus.MaxMessageSize))
 	if p.produced.Codec == compression.None && p.produced.StoredCodec == compression.None {
-		return p.of.convertWith(new(records.Decoder), &p.produced, limit)
+		return p.convertWith(new(records.Decoder), limit)
 	}
 	if limit > compression.SmallMax { // Only the decompression shows whether a batch is small.
-		if b, charge, err := p.convertInSlot(compression.SmallMax); !errors.Is(err, records.ErrTooLarge) {
-			return b, charge, err
+		err := p.convertInSlot(compression.SmallMax)
+		if !errors.Is(err, records.ErrTooLarge) {
+			return err
 		}
 	}
 	return p.convertInSlot(limit)
 }
 
-func (p *parsedBatch) convertInSlot(limit int) (_ batch.Batch, charge int64, _ error) {
+func (p *parsedBatch) convertInSlot(limit int) error {
 	d, err := p.acquireDecoder(limit)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	defer p.of.server.data.decoders.Release(d, limit)
 	defer d.Reset()
-	return p.of.convertWith(d, &p.produced, limit)
+	return p.convertWith(d, limit)
 }
 
 // acquireDecoder waits outside the window, which the other producers of the partition need. A batch that has lost its place
@@ -50,7 +50,7 @@ func (p *parsedBatch) acquireDecoder(limit int) (*records.Decoder, error) {
 		p.leaveWindow()
 	}
 	p.of.quotas.waits.Start()
-	d := slots.Acquire(p.of.untilDeadline(), limit)
+	d := slots.Acquire(p.of.beginWait(), limit)
 	p.of.quotas.waits.Stop()
 	if !p.keepsWindow && !p.enterWindow(0) {
 		if d != nil {
@@ -65,17 +65,21 @@ func (p *parsedBatch) acquireDecoder(limit int) (*records.Decoder, error) {
 	return d, nil
 }
 
-func (p *production) convertWith(d *records.Decoder, produced *records.Produced, limit int) (_ batch.Batch, charge int64, _ error) {
-	size, err := d.Measure(*produced, limit)
+func (p *parsedBatch) convertWith(d *records.Decoder, limit int) error {
+	size, err := d.Measure(&p.produced, limit)
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
-	produced.HasUnknown = d.HasUnknown()
-	memory := p.server.broker.Memory()
-	if charge = min(int64(size), memory.Size()); !memory.TryAcquire(charge) {
-		if _, ok := p.conn.Acquire(p.untilDeadline(), charge); !ok {
-			return nil, 0, errNoCapacity
+	p.produced.HasUnknown = d.HasUnknown()
+	memory := p.of.server.broker.Memory()
+	p.charge = min(int64(size), memory.Size())
+	if !memory.TryAcquire(p.charge) {
+		_, ok := p.of.conn.Acquire(p.of.beginWait(), p.charge)
+		if !ok {
+			return errNoCapacity
 		}
 	}
-	return d.Build(rand.Uint64(), p.begun.UnixMilli()), charge, nil
+	space := p.of.lend(size)
+	p.batch.Records, p.batch.Borrowed = d.Build(space, rand.Uint64(), p.of.begun.UnixMilli()), space != nil
+	return nil
 }

@@ -3,29 +3,57 @@ package kafka
 import (
 	"math/bits"
 	"sync"
+
+	"galgo/internal/message/batch"
+	"galgo/internal/partition"
 )
 
-// framePools recycle the frames of Produce requests, in power-of-two sizes up to 8 MiB. Records
-// are copied out of their frame at once, so the frame is still in the CPU cache for the next
-// request, and creates no garbage.
-var framePools [24]sync.Pool
+// bufferPools recycle the memory of Produce requests, in power-of-two sizes up to 8 MiB. It is then still in the CPU cache for
+// the next request, and creates no garbage.
+var bufferPools [24]sync.Pool
 
-// newFrame returns a buffer for the request. For a Produce request it is valid only until
-// production.start returns.
-func (r *request) newFrame(size int) []byte {
+// takeBuffer returns at least size bytes, which must be fewer than the largest pool has.
+func takeBuffer(size int) *[]byte {
 	class := bits.Len(uint(size))
-	if r.production == nil || class >= len(framePools) {
+	b, _ := bufferPools[class].Get().(*[]byte)
+	if b == nil {
+		b = new(make([]byte, 1<<class-1))
+	}
+	return b
+}
+
+func recycleBuffer(b *[]byte) {
+	if b != nil {
+		bufferPools[bits.Len(uint(len(*b)))].Put(b)
+	}
+}
+
+// newFrame returns a buffer for the request. For a Produce request it is valid only until production.start returns, because
+// the records are copied out of it.
+func (r *request) newFrame(size int) []byte {
+	if r.production == nil || bits.Len(uint(size)) >= len(bufferPools) {
 		return make([]byte, size)
 	}
-	r.frame, _ = framePools[class].Get().(*[]byte)
-	if r.frame == nil {
-		r.frame = new(make([]byte, 1<<class-1))
-	}
+	r.frame, r.production.frameSize = takeBuffer(size), size
 	return (*r.frame)[:size]
 }
 
-func (r *request) recycleFrame() {
-	if r.frame != nil {
-		framePools[bits.Len(uint(len(*r.frame)))].Put(r.frame)
+// lentMax limits the memory that a request lends to its batches.
+const lentMax = 256<<10 - 1
+
+// lend returns empty space for a batch that its partition would copy anyway, or nil. It is valid until the production is reused.
+func (p *production) lend(size int) []byte {
+	if size >= partition.SharedBatchMax {
+		return nil
 	}
+	if p.lent == nil {
+		p.lent = takeBuffer(min(p.frameSize+len(p.deliveries)*batch.CompressedHeaderSize, lentMax))
+		p.unlent = *p.lent
+	}
+	if size > len(p.unlent) {
+		return nil
+	}
+	space := p.unlent[:0:size]
+	p.unlent = p.unlent[size:]
+	return space
 }

@@ -64,7 +64,7 @@ func TestBatchFollowsOnlyAnUnconfirmedOne(t *testing.T) {
 	var u unconfirmedSequences
 	add := func(producer int64, first int32, want bool) batchTicket {
 		t.Helper()
-		ticket, follows, err := u.add(partitionName{}, &records.Produced{Producer: producer, Sequence: first, Count: 1})
+		ticket, follows, err := u.add(0, 0, &records.Produced{Producer: producer, Sequence: first, Count: 1})
 		if follows != want || err != nil {
 			t.Errorf("batch %d of producer %d follows another: %v, %v", first, producer, follows, err)
 		}
@@ -83,10 +83,10 @@ func TestNoBatchOvertakesOneThatWasNotNoted(t *testing.T) {
 	var u unconfirmedSequences
 	var last batchTicket
 	for producer := range int64(unconfirmedMax) {
-		last, _, _ = u.add(partitionName{}, &records.Produced{Producer: producer, Count: 1})
+		last, _, _ = u.add(0, 0, &records.Produced{Producer: producer, Count: 1})
 	}
 	for first := range int32(2) {
-		if _, _, err := u.add(partitionName{}, &records.Produced{Producer: unconfirmedMax, Sequence: first, Count: 1}); err == nil {
+		if _, _, err := u.add(0, 0, &records.Produced{Producer: unconfirmedMax, Sequence: first, Count: 1}); err == nil {
 			t.Errorf("batch %d is accepted", first)
 		}
 		u.remove(last)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"galgo/internal/broker"
 	"galgo/internal/metadata/policy"
 )
 
@@ -20,7 +21,7 @@ const (
 	produceTimeMin     = time.Second
 )
 
-// production is a Produce request with all memory that it needs, except for the batches to store. It is reused once the
+// production is a Produce request with all memory that it needs, except for large batches. It is reused once the
 // response is written, unless the node still owes it a reply.
 type production struct {
 	request
@@ -30,11 +31,17 @@ type production struct {
 	results    []kmsg.ProduceResponseTopicPartition // of the deliveries
 	awaited    atomic.Int32                         // replies, and 1 until all batches are submitted
 
+	outbox    broker.Outbox
+	unflushed int // bytes
+	frameSize int
+	lent      *[]byte // holds the small batches; may be nil
+	unlent    []byte  // the rest of it
+
 	begun       time.Time
 	redirects   redirector
 	waiting     waitingBatches
 	transaction *producedTransaction // may be nil
-	limited     context.Context      // see untilDeadline
+	limited     context.Context      // see beginWait
 
 	refusal *kerr.Error // of the whole request; may be nil
 	why     string
@@ -52,6 +59,7 @@ func newProduction() *request {
 }
 
 func (p *production) recycle() {
+	recycleBuffer(p.lent)
 	if max(cap(p.deliveries), cap(p.query.Topics)) > pooledEntriesMax {
 		return
 	}
@@ -61,7 +69,7 @@ func (p *production) recycle() {
 	clear(p.query.Topics) // They point into the frame.
 	*p = production{
 		query: kmsg.ProduceRequest{Topics: p.query.Topics[:0]}, response: kmsg.ProduceResponse{Topics: p.response.Topics[:0]},
-		deliveries: p.deliveries[:0], results: p.results[:0],
+		deliveries: p.deliveries[:0], results: p.results[:0], outbox: p.outbox,
 	}
 	productions.Put(p)
 }
@@ -101,8 +109,9 @@ func (p *production) start() {
 	for _, t := range q.Topics {
 		p.response.Topics = append(p.response.Topics, kmsg.ProduceResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: p.results[next:][:len(t.Partitions)]})
 		to := destination{name: partitionName{topic: t.Topic, id: t.TopicID}}
+		to.hash = hashOfTopic(to.name)
 		if p.refusal == nil && len(t.Partitions) > 0 {
-			to.find(r)
+			r.link.topics.find(r, &to)
 		}
 		for _, produced := range t.Partitions {
 			d := &p.deliveries[next]
@@ -113,6 +122,7 @@ func (p *production) start() {
 		}
 	}
 	p.waiting.drain(timeout)
+	p.flush()
 	p.countDown()
 }
 
@@ -123,8 +133,19 @@ func (p *production) countDown() {
 	}
 }
 
-// untilDeadline returns the context for a wait. Most requests never wait, and so need no timer of their own.
-func (p *production) untilDeadline() context.Context {
+// unflushedMax is the size at which the batches of a request stop waiting for the others, so that the shards work meanwhile.
+const unflushedMax = 256 << 10
+
+// flush hands the batches that are converted so far to the node.
+func (p *production) flush() {
+	p.conn.Flush(&p.outbox)
+	p.unflushed = 0
+}
+
+// beginWait returns the context for a wait. Most requests never wait, and so need no timer of their own. The converted batches
+// must not wait too, because they hold memory and places in windows.
+func (p *production) beginWait() context.Context {
+	p.flush()
 	if p.limited == nil {
 		ctx, cancel := context.WithDeadline(p.ctx, p.flight.deadline)
 		p.limited = ctx

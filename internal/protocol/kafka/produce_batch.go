@@ -34,7 +34,7 @@ type deliveryState struct {
 	sent               bool // If not, the response has the error.
 	group, base, first uint64
 	charge             int64
-	window             *window // valid from enterWindow to leaveWindow
+	window             *window
 	ticket             batchTicket
 	timed              *fetch.Log // nil unless the topic has LogAppendTime
 	verdict            broker.Verdict
@@ -45,11 +45,13 @@ type deliveryState struct {
 
 func (d *delivery) start(to *destination, raw []byte) {
 	r, x := &d.of.request, d.of.transaction
-	p, err := records.Parse(raw)
-	b := broker.Batch{ClientID: r.clientID}
+	parsed := parsedBatch{delivery: d}
+	p, b := &parsed.produced, &parsed.batch
+	err := p.Parse(raw)
+	b.ClientID = r.clientID
 	if p.Producer >= 0 {
 		var full error
-		if d.ticket, b.Follows, full = r.link.unconfirmed.add(to.name, &p); full != nil {
+		if d.ticket, b.Follows, full = r.link.unconfirmed.add(to.hash, to.name.index, p); full != nil {
 			r.server.broker.Limits().Refused(limitUnconfirmed, slog.Any("address", r.link.socket.RemoteAddr()))
 			d.refuse(kerr.RequestTimedOut, full.Error())
 			r.hangUp(full)
@@ -65,24 +67,24 @@ func (d *delivery) start(to *destination, raw []byte) {
 		d.refuse(x.refusal, x.why)
 		return
 	}
-	if !d.open(to, &b) {
+	if !d.open(to, b) {
 		return
 	}
 	if err == nil && p.Transactional {
-		if code, why := x.check(&p, d.group); code != nil {
+		if code, why := x.check(p, d.group); code != nil {
 			d.refuse(code, why)
 			return
 		}
 		b.Transaction = x.proof
 	}
 	if err == nil {
-		err = to.rules.apply(&p, len(raw), d.of.begun.UnixMilli())
+		err = to.rules.apply(p, len(raw), d.of.begun.UnixMilli())
 	}
 	if err != nil {
 		d.refuseRecords(err)
 		return
 	}
-	d.of.waiting.offer(&parsedBatch{delivery: d, batch: b, produced: p}, 0)
+	d.of.waiting.offer(&parsed, 0)
 }
 
 // parsedBatch is a batch that its partition may take, before its records are converted.
@@ -96,7 +98,7 @@ type parsedBatch struct {
 
 // submit sends the batch to its partition, or refuses it. It does neither, and returns false, if the window stays full for as long as maxWait.
 func (p *parsedBatch) submit(maxWait time.Duration) bool {
-	d, b := p.delivery, p.batch
+	d, b := p.delivery, &p.batch
 	if waits := d.of.limited; waits != nil && waits.Err() != nil { // The client would be told at once to send it again.
 		d.refuseRecords(errNoCapacity)
 		return true
@@ -105,8 +107,8 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 		return false
 	}
 	p.screenSchemas()
-	var err error
-	if b.Records, d.charge, err = p.convert(); err != nil {
+	err := p.convert()
+	if err != nil {
 		if errors.Is(err, errLeftWindow) {
 			return false
 		}
@@ -114,7 +116,7 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 		d.refuseRecords(err)
 		return true
 	}
-	if !p.checkSchemas(&b) {
+	if !p.checkSchemas() {
 		return false
 	}
 	session := d.of.session
@@ -123,24 +125,29 @@ func (p *parsedBatch) submit(maxWait time.Duration) bool {
 	}
 	d.sent = true
 	d.of.awaited.Add(1)
-	d.of.conn.Send(session, b, d.onReply)
+	d.of.conn.Add(&d.of.outbox, session, b, d.onReply)
+	d.of.unflushed += int(d.charge)
+	if d.of.unflushed >= unflushedMax {
+		d.of.flush()
+	}
 	return true
 }
 
 // open finds the partition of a batch and checks the permission. If it returns false, the response has the error.
 func (d *delivery) open(to *destination, b *broker.Batch) bool {
 	r := &d.of.request
-	p, code := to.partition(r)
+	t, code := to.partition(r)
 	if code != 0 {
 		d.refuseDestination(to, code)
 		return false
 	}
+	p := t.Partition
 	first, remote := r.conn.Fetcher().FirstOffset(p)
 	if remote && d.of.query.Acks != 0 && d.of.redirects.refusesRemote(p.Group) {
 		d.response.ErrorCode, d.response.ErrorMessage = r.code(galgo.CodeTransientNotAccepted), new("the partition is on other nodes")
 		return false
 	}
-	b.To, d.group, d.base, d.first = broker.RefOf(p), p.Group, p.EpochBase(), first
+	b.To, d.group, d.base, d.first, d.window = broker.RefOf(p), p.Group, p.EpochBase(), first, t.window
 	if to.rules.appendTime {
 		d.timed = new(fetch.ServerLog(p))
 	}
@@ -258,7 +265,7 @@ func (d *delivery) explainFullDisk(r *request) {
 func (d *delivery) readAppendTime(base uint64) {
 	conn := d.of.conn.Fork(d.of.conn.Protocol) // The reader is using that of the request.
 	d.timed.PassThrough, d.timed.Uncommitted = compression.All, true
-	conn.Fetcher().ReadLog(d.of.untilDeadline(), d.timed, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
+	conn.Fetcher().ReadLog(d.of.beginWait(), d.timed, galgo.FromOffset(base), 1, 0, func(m *fetch.Messages) {
 		if m.First == base { // The batch of a retry may have been deleted since.
 			d.response.LogAppendTime = int64(batch.Batch(m.Chunks[0]).BaseTimestamp() / 1000)
 		}

@@ -1,7 +1,10 @@
 package kafka
 
 import (
+	"slices"
+
 	"galgo"
+	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 )
@@ -9,6 +12,7 @@ import (
 // destination is a topic to which a request writes. It is found and checked once for all its partitions.
 type destination struct {
 	name      partitionName // of the current batch
+	hash      uint64        // see hashOfTopic
 	rules     *sendRules    // nil if errorCode is set
 	opened    fetch.OpenedTopic
 	errorCode int16
@@ -23,21 +27,79 @@ func (to *destination) find(r *request) {
 	}
 }
 
+// target is a partition that takes batches, as of a PermissionsOp of the metadata. All connections share it.
+type target struct {
+	*metadata.Partition
+	at     uint64
+	window *window
+}
+
 // partition returns the partition of the current batch, or a Kafka error code.
-func (to *destination) partition(r *request) (*metadata.Partition, int16) {
+func (to *destination) partition(r *request) (*target, int16) {
 	if to.errorCode != 0 {
 		return nil, to.errorCode
 	}
-	p, code := to.opened.Partition(uint32(to.name.index))
+	view, index, known := to.opened.Allowed(), uint32(to.name.index), to.rules.targets
+	remembers := view != nil && index < uint32(len(known))
+	if remembers {
+		t := known[index].Load()
+		if t != nil && t.at == view.PermissionsOp() {
+			return t, 0
+		}
+	}
+	p, code := to.opened.Partition(index)
 	if code == galgo.CodeOK {
 		code = checkNotMirrored(r, p.Group)
 	}
-	return p, r.code(code)
+	if code != galgo.CodeOK {
+		return nil, r.code(code)
+	}
+	t := &target{p, view.PermissionsOp(), r.server.data.windows.of(p.Group)}
+	if remembers {
+		known[index].Store(t)
+	}
+	return t, 0
 }
 
 // openToSend finds a single partition for a write.
-func openToSend(r *request, n partitionName) (*metadata.Partition, int16) {
+func openToSend(r *request, n partitionName) (*target, int16) {
 	to := destination{name: n}
 	to.find(r)
 	return to.partition(r)
+}
+
+// checkedTopicsMax limits checkedTopics. A producer with more topics has the others checked for each request.
+const checkedTopicsMax = 16
+
+// checkedTopics are those to which the session of a connection may send, for as long as the metadata has one PermissionsOp. Only
+// the reader uses them.
+type checkedTopics struct {
+	session *broker.Session
+	at      uint64
+	all     []checkedTopic
+}
+
+type checkedTopic struct {
+	name  string
+	id    [16]byte
+	rules *sendRules
+}
+
+// find is destination.find, and skips the checks that the topic has passed before.
+func (c *checkedTopics) find(r *request, to *destination) {
+	view := r.conn.View()
+	if c.at != view.PermissionsOp() || c.session != r.session {
+		clear(c.all)
+		*c = checkedTopics{r.session, view.PermissionsOp(), c.all[:0]}
+	}
+	i := slices.IndexFunc(c.all, func(t checkedTopic) bool { return t.name == to.name.topic && t.id == to.name.id })
+	if i >= 0 {
+		to.rules = c.all[i].rules
+		to.opened = r.conn.Fetcher().ReopenTopic(view, to.rules.topic)
+		return
+	}
+	to.find(r)
+	if to.opened.Allowed() != nil && len(c.all) < checkedTopicsMax {
+		c.all = append(c.all, checkedTopic{to.name.topic, to.name.id, to.rules})
+	}
 }

@@ -16,7 +16,7 @@ import (
 	"galgo/internal/protocol/kafka/records"
 )
 
-// sendRules are what the configs of a topic ask of its batches. They are immutable.
+// sendRules are what the configs of a topic ask of its batches. Only the targets change.
 type sendRules struct {
 	topic *metadata.Topic
 	level schema.Level
@@ -26,6 +26,8 @@ type sendRules struct {
 	appendTime, keyed   bool
 	mayValidate         bool
 	codecs              [compression.Zstd + 1]compression.Codec // with which a batch is stored, by that of its producer
+
+	targets []atomic.Pointer[target] // by partition; nil until it is used
 }
 
 // rulesCache spares busy topics the parsing of their configs. A change of a topic makes a new metadata.Topic, so an entry is
@@ -56,6 +58,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 	s := &sendRules{
 		topic: t, level: view.Level(), batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(), mayValidate: configs.MayValidate(),
 		before: span("message.timestamp.before.max.ms", math.MaxInt64), after: span("message.timestamp.after.max.ms", defaultTimeAhead(t)),
+		targets: make([]atomic.Pointer[target], t.Partitions),
 	}
 	if size, err := strconv.Atoi(configs.Get("max.message.bytes")); err == nil {
 		s.batchMax = size

@@ -21,17 +21,18 @@ func (p *parsedBatch) screenSchemas() {
 
 // checkSchemas gives a converted batch its verdict. It returns false if the window has filled meanwhile. The batch then keeps
 // only its verdict, and takes turns with the others of its request.
-func (p *parsedBatch) checkSchemas(b *broker.Batch) bool {
-	switch {
+func (p *parsedBatch) checkSchemas() bool {
+	switch b := &p.batch; {
 	case p.verdict != broker.Verdict{}:
 		b.Verdict = p.verdict
 	case !p.produced.HasUnknown:
 		b.Verdict = broker.Passed()
 	default:
 		p.leaveWindow() // The other producers of the partition must not wait for this check.
-		p.of.conn.CheckSchemas(p.of.untilDeadline(), p.of.session, b)
+		p.of.conn.CheckSchemas(p.of.beginWait(), p.of.session, b)
 		if p.verdict = b.Verdict; !p.enterWindow(0) {
 			p.of.server.broker.Memory().Release(p.charge)
+			b.Records = nil
 			return false
 		}
 	}

@@ -1,79 +1,68 @@
 package kafka
 
 import (
+	"context"
+	"runtime"
 	"sync"
 	"time"
+	"weak"
+
+	"golang.org/x/sync/semaphore"
 
 	"galgo/internal/sys/clock"
 )
 
 // window limits the batches in flight to a partition to the depth of its prepare queue. Producers then wait instead of
 // getting an error, which would cost them a backoff or, with acks=0, their records.
-type window struct {
-	slots chan struct{}
-	group uint64
-	users int // the batches that have a slot or wait for one; guarded by windows.mu
-}
+type window = semaphore.Weighted
 
-// windows has a window only while it is in use, so an idle or deleted partition costs nothing.
+// windows has a window only while something else refers to it, so an unused or deleted partition costs nothing for long.
 type windows struct {
+	depth int
+
 	mu      sync.Mutex
-	byGroup map[uint64]*window
-	unused  sync.Pool
+	byGroup map[uint64]weak.Pointer[window]
 }
 
 func newWindows(depth int) *windows {
-	return &windows{byGroup: map[uint64]*window{}, unused: sync.Pool{New: func() any { return &window{slots: make(chan struct{}, depth)} }}}
+	return &windows{depth: depth, byGroup: map[uint64]weak.Pointer[window]{}}
 }
 
-// retain returns the window of a partition, which is valid until release.
-func (all *windows) retain(group uint64) *window {
+// of returns the window of a partition.
+func (all *windows) of(group uint64) *window {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	w := all.byGroup[group]
+	w := all.byGroup[group].Value()
 	if w == nil {
-		w = all.unused.Get().(*window)
-		w.group, all.byGroup[group] = group, w
+		w = semaphore.NewWeighted(int64(all.depth))
+		all.byGroup[group] = weak.Make(w)
+		runtime.AddCleanup(w, all.forget, group)
 	}
-	w.users++
 	return w
 }
 
-func (all *windows) release(w *window) {
+func (all *windows) forget(group uint64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if w.users--; w.users == 0 {
-		delete(all.byGroup, w.group)
-		all.unused.Put(w)
+	if all.byGroup[group].Value() == nil { // The partition may have a new one.
+		delete(all.byGroup, group)
 	}
 }
 
 // enterWindow waits until the partition has room for the batch, at most for maxWait and until the request's deadline.
 func (d *delivery) enterWindow(maxWait time.Duration) bool {
-	d.window = d.of.server.data.windows.retain(d.group)
-	select {
-	case d.window.slots <- struct{}{}:
-		return true
-	default:
-	}
-	if maxWait > 0 {
-		defer d.of.server.broker.Limits().Wait("kafka_partition_queue")()
-		defer d.of.quotas.waits.Start().Stop()
-		select {
-		case d.window.slots <- struct{}{}:
-			return true
-		case <-time.After(maxWait):
-		case <-d.of.untilDeadline().Done():
-		}
-	}
-	d.of.server.data.windows.release(d.window)
-	return false
+	return d.window.TryAcquire(1) || maxWait > 0 && d.awaitWindow(maxWait)
 }
 
-func (d *delivery) leaveWindow() {
-	<-d.window.slots
-	d.of.server.data.windows.release(d.window)
+func (d *delivery) awaitWindow(maxWait time.Duration) bool {
+	defer d.of.server.broker.Limits().Wait("kafka_partition_queue")()
+	defer d.of.quotas.waits.Start().Stop()
+	ctx, cancel := context.WithTimeout(d.of.beginWait(), maxWait)
+	defer cancel()
+	return d.window.Acquire(ctx, 1) == nil
 }
+
+func (d *delivery) leaveWindow() { d.window.Release(1) }
 
 // waitingBatches holds the batches of a request whose windows were full. They take turns in waiting. If each waited for as long
 // as it must, a partition without a quorum would use up the time of the request and of each retry, and starve those after it.
@@ -84,7 +73,7 @@ type waitingBatches struct {
 
 // offer submits a batch, or keeps a copy for the next round.
 func (w *waitingBatches) offer(b *parsedBatch, maxWait time.Duration) {
-	if !w.groups[b.group] && b.submit(maxWait) {
+	if (w.groups == nil || !w.groups[b.group]) && b.submit(maxWait) {
 		return
 	}
 	if w.groups == nil {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"errors"
+	"runtime"
 	"testing"
 	"testing/synctest"
 
@@ -12,8 +13,9 @@ import (
 func TestBatchWaitsForADecoderOutsideItsWindow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := compression.NewSlots[records.Decoder](func() func() { return func() {} })
-		p := &production{request: request{server: &Server{data: &dataState{windows: newWindows(1), decoders: slots}}}, limited: t.Context()}
-		waiting, other := &parsedBatch{delivery: &delivery{of: p}}, &delivery{of: p}
+		p := &production{request: request{server: &Server{data: &dataState{decoders: slots}}}, limited: t.Context()}
+		w := newWindows(1).of(0)
+		waiting, other := &parsedBatch{delivery: &delivery{of: p, deliveryState: deliveryState{window: w}}}, &delivery{of: p, deliveryState: deliveryState{window: w}}
 		for round, want := range []error{errLeftWindow, nil} {
 			var busy *records.Decoder
 			for d := slots.TryAcquire(1); d != nil; d = slots.TryAcquire(1) {
@@ -37,19 +39,24 @@ func TestBatchWaitsForADecoderOutsideItsWindow(t *testing.T) {
 }
 
 func TestEachPartitionHasAWindowWhileItIsInUse(t *testing.T) {
-	p := &production{request: request{server: &Server{data: &dataState{windows: newWindows(1)}}}}
-	batches := make([]delivery, 5000)
-	for i := range batches {
-		first, second := &batches[i], &delivery{of: p}
-		first.of, first.group, second.group = p, uint64(i), uint64(i)
-		if a, b := first.enterWindow(0), second.enterWindow(0); !a || b {
-			t.Fatalf("the batches for group %d enter: %v and %v, want only the first", i, a, b)
+	all := newWindows(1)
+	held := make([]*window, 5000)
+	for group := range held {
+		held[group] = all.of(uint64(group))
+		if !held[group].TryAcquire(1) {
+			t.Fatalf("the window of group %d is full at first", group)
 		}
 	}
-	for i := range batches {
-		batches[i].leaveWindow()
+	runtime.GC()
+	for group := range held {
+		if all.of(uint64(group)).TryAcquire(1) {
+			t.Fatalf("group %d has a second window", group)
+		}
 	}
-	if n := len(p.server.data.windows.byGroup); n > 0 {
-		t.Errorf("%d windows are left", n)
+	clear(held)
+	for left := len(held); left > 0; runtime.GC() {
+		all.mu.Lock()
+		left = len(all.byGroup)
+		all.mu.Unlock()
 	}
 }

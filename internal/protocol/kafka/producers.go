@@ -56,13 +56,8 @@ var errTooManyUnconfirmed = fmt.Errorf("the limit %s is reached: the batches of 
 // So if a producer's first batch fails, only the connection can tell that the second would overtake it.
 type unconfirmedSequences struct {
 	mu   sync.Mutex
-	last map[uint64]partition.Sequence // by the hash of a producerKey
-	full bool                          // It stays set, because later batches could overtake the one that found no room.
-}
-
-type producerKey struct {
-	partitionName
-	producer int64
+	last sequenceTable // by a hash of the topic, the partition and the producer
+	full bool          // It stays set, because later batches could overtake the one that found no room.
 }
 
 // batchTicket identifies an entry of unconfirmedSequences. That of a batch without a producer is zero.
@@ -73,24 +68,29 @@ type batchTicket struct {
 
 var producerSeed = maphash.MakeSeed()
 
-// add notes a batch, and returns its partition.SendRequest.Follows.
-func (u *unconfirmedSequences) add(to partitionName, p *records.Produced) (_ batchTicket, follows bool, _ error) {
-	key, sequence := maphash.Comparable(producerSeed, producerKey{to, p.Producer}), partition.NewSequence(p.Epoch, p.Sequence, p.Count)
+func hashOfTopic(n partitionName) uint64 {
+	return maphash.String(producerSeed, n.topic) ^ maphash.Comparable(producerSeed, n.id)
+}
+
+// add notes a batch for a partition of the topic with a hash, and returns its partition.SendRequest.Follows.
+func (u *unconfirmedSequences) add(topic uint64, index int32, p *records.Produced) (_ batchTicket, follows bool, _ error) {
+	hash := maphash.Comparable(producerSeed, [2]uint64{topic + uint64(index), uint64(p.Producer)})
+	ticket := batchTicket{hash | 1<<63, partition.NewSequence(p.Epoch, p.Sequence, p.Count)}
 	u.mu.Lock()
-	defer u.mu.Unlock()
-	last, unconfirmed := u.last[key]
-	if u.full || !unconfirmed && len(u.last) >= unconfirmedMax {
-		u.full = true
+	last, unconfirmed := partition.Sequence(0), false
+	if !u.full {
+		last, unconfirmed = u.last.swap(ticket)
+		u.full = u.last.count > unconfirmedMax
+	}
+	full := u.full
+	u.mu.Unlock()
+	if full {
 		return batchTicket{}, false, errTooManyUnconfirmed
 	}
-	if u.last == nil {
-		u.last = map[uint64]partition.Sequence{}
-	}
-	u.last[key] = sequence
 	// After a refusal, Java's producer bumps its epoch and renumbers its batches in flight from 0. It may send a new batch before
 	// it has sent those again.
 	skipsStartOfEpoch := p.Sequence > 0 && last < partition.NewSequence(p.Epoch, 0, 0)
-	return batchTicket{key, sequence}, unconfirmed && (sequence.After(last) || skipsStartOfEpoch), nil
+	return ticket, unconfirmed && (ticket.sequence.After(last) || skipsStartOfEpoch), nil
 }
 
 func (u *unconfirmedSequences) remove(t batchTicket) {
@@ -98,14 +98,12 @@ func (u *unconfirmedSequences) remove(t batchTicket) {
 		return
 	}
 	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.last[t.key] == t.sequence {
-		delete(u.last, t.key)
-	}
+	u.last.remove(t)
+	u.mu.Unlock()
 }
 
 func (u *unconfirmedSequences) count() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return len(u.last)
+	return min(u.last.count, unconfirmedMax)
 }

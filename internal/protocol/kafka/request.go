@@ -29,7 +29,7 @@ type request struct {
 	correlation      int32
 	bare             bool         // neither request nor response has a header: see saslHandshake
 	body             kmsg.Request // its byte slices point into the frame: see newFrame
-	frame            *[]byte      // set if the frame is from framePools
+	frame            *[]byte      // set if the frame is from bufferPools
 	oversize         int          // the size of a Produce request whose records were discarded: see readOversized
 	serve            func(*request) kmsg.Response
 	production       *production // nil unless it is a Produce request
@@ -61,6 +61,9 @@ func (r *request) hangUp(why error) { r.closeReason = why }
 // does so once per request.
 func (r *request) refresh() bool {
 	if !r.refreshed {
+		if r.production != nil {
+			r.production.flush()
+		}
 		r.refreshed, r.fresh = true, r.conn.Refresh(r.ctx)
 	}
 	return r.fresh

@@ -42,6 +42,7 @@ type login struct {
 	next        saslStep // serves the next SaslAuthenticate, unless step is stepNone
 	overdue     *time.Timer
 	claims      authn.Claims
+	verified    verifiedLogin
 	issued      *issuer.Token   // nil unless the token is from a trusted issuer
 	deadline    time.Time       // unless zero, the login ends then, and the client may re-authenticate before (KIP-368)
 	throttled   time.Duration   // how long it outlasts the deadline; see noteThrottled
@@ -105,9 +106,29 @@ func (c *connection) gate(r *request) (refuse func(*request) kmsg.Response) {
 	return nil
 }
 
+// verifiedLogin is the identity that claims have had at a PermissionsOp of the metadata.
+type verifiedLogin struct {
+	claims authn.Claims
+	at     uint64
+	who    authn.Identity
+}
+
+// identify is Authenticator.Verify. The result for a login that does not expire holds until the metadata changes.
+func (l *login) identify(r *request) (authn.Identity, galgo.Code) {
+	at := r.conn.View().PermissionsOp()
+	if last := &l.verified; last.at == at && at > 0 && last.claims == l.claims {
+		return last.who, galgo.CodeOK
+	}
+	who, code := r.conn.Auth().Verify(r.ctx, &l.claims)
+	if code == galgo.CodeOK && who.ExpiresAt == 0 {
+		l.verified = verifiedLogin{l.claims, at, who}
+	}
+	return who, code
+}
+
 // verify says why a login has ended, or returns its identity.
 func (l *login) verify(r *request) (authn.Identity, error) {
-	who, code := r.conn.Auth().Verify(r.ctx, &l.claims)
+	who, code := l.identify(r)
 	switch {
 	case code != galgo.CodeOK && !r.conn.Auth().Renewable(&l.claims):
 		return who, errors.New("the connection's access token has expired or was deleted")

@@ -32,7 +32,7 @@ const describedBytes = 4
 var httpMethods = []string{"GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI "}
 
 func isHTTP(first []byte) bool {
-	return slices.ContainsFunc(httpMethods, func(m string) bool { return bytes.HasPrefix(first, []byte(m)) })
+	return len(first) > 0 && first[0] >= 'A' && slices.ContainsFunc(httpMethods, func(m string) bool { return bytes.HasPrefix(first, []byte(m)) })
 }
 
 // isTLS reports whether the bytes start a TLS handshake record.

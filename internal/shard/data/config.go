@@ -27,6 +27,7 @@ type Config struct {
 	WALFileSize int64
 	WALSpare    int
 	Salt        uint64        // unguessable; see wal.Options
+	TrustBodies bool          // see wal.Options
 	SyncApart   int           // see replica.LogWriterConfig
 	Vault       *cipher.Vault // encrypts the WAL, the tables and the segments; nil means no encryption
 	// WALLimit is the size of the live WAL in bytes at which a checkpoint is due.
@@ -56,6 +57,8 @@ type Config struct {
 	MayDowngrade func() bool
 	// MayMoveStaged is that of segment.Config. It runs on any goroutine.
 	MayMoveStaged func() bool
+	// MayShareOps reports whether all nodes know partition.OpSends. It may be nil.
+	MayShareOps func() bool
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
 	// reaches it.
@@ -111,7 +114,8 @@ type Config struct {
 // logOptions returns the options for the log of a shard.
 func (c *Config) logOptions(shard uint32) wal.Options {
 	return wal.Options{
-		FileSize: c.WALFileSize, FilesSpare: c.WALSpare, Salt: c.Salt, Vault: c.Vault, Cluster: c.Cluster, Replica: uint8(c.Node), Shard: shard,
+		TrustBodies: c.TrustBodies,
+		FileSize:    c.WALFileSize, FilesSpare: c.WALSpare, Salt: c.Salt, Vault: c.Vault, Cluster: c.Cluster, Replica: uint8(c.Node), Shard: shard,
 		Repairable: c.RepairLogs,
 	}
 }

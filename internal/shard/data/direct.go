@@ -195,7 +195,7 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 	}
 	ahead, found, ended := uint64(0), false, false
 	g.replica.Core().Uncommitted(func(h *vsr.Header, _ *vsr.Prepare) {
-		if ahead == 0 && h.Op <= prepare.Op && h.Operation == partition.OpSend && h.Offset > g.machine.NextOffset() {
+		if ahead == 0 && h.Op <= prepare.Op && isSend(h.Operation) && h.Offset > g.machine.NextOffset() {
 			ended = true // The next batch leaves a gap, which seals the active segment.
 		}
 		switch {
@@ -203,6 +203,8 @@ func (p *directWriter) beginDirectWrite(prepare *vsr.Prepare) *segment.DirectWri
 			found = found || h.Identity == prepare.Identity
 		case appendsBody(h.Operation):
 			ahead += uint64(h.Size)
+		case h.Operation == partition.OpSends:
+			ahead += uint64(h.Size) - h.Request*partition.SenderSize
 		case mayEndSegment(h.Operation):
 			ended = true // the batch belongs in a segment that does not exist yet
 		}

@@ -26,6 +26,7 @@ type dataGroup struct {
 	active       bool
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
+	awaitsLog    bool // it is in opSharing.waiting
 	inBacklog    bool // it is in resumer.backlog
 	inUploaded   bool // it is in Tier.uploaded
 	wake         wakeState

@@ -91,15 +91,19 @@ const queueFactor = 2
 
 // enqueue adds a request to the group's queue, or refuses it if the queue is full.
 func (gs *groupSet) enqueue(g *dataGroup, call queuedRequest) {
-	limit := gs.queueMax
-	if len(g.queue) >= limit && !call.isPaced() && g.replica.Flow.Limited() { // The sends that are held back must not lock it out.
-		limit *= 2
-	}
-	if len(g.queue) >= limit {
+	if gs.isFull(g, &call) {
 		call.refuse(galgo.CodeTransientNotAccepted)
 		return
 	}
 	gs.push(g, call)
+}
+
+func (gs *groupSet) isFull(g *dataGroup, call *queuedRequest) bool {
+	limit := gs.queueMax
+	if len(g.queue) >= limit && !call.isPaced() && g.replica.Flow.Limited() { // The sends that are held back must not lock it out.
+		limit *= 2
+	}
+	return len(g.queue) >= limit
 }
 
 // push is enqueue without its limit.

@@ -189,5 +189,7 @@ func peersOf(node membership.NodeID, nodes int) func() membership.NodeSet {
 }
 
 func (d *Shard) Send(req partition.SendRequest, done func(partition.SendReply)) {
-	d.PrepareSend(&req, done)()
+	var sends SendList
+	sends.Add(d, &partition.Send{SendRequest: req, Done: done})
+	sends.Enqueuer()()
 }

@@ -11,6 +11,7 @@ import (
 
 // queuedRequest is a request that waits for a slot in its group's pipeline.
 type queuedRequest struct {
+	send *send // of a sendRequest, which has neither admit nor done
 	// admit runs just before the request is proposed. It checks the request against the current
 	// state, and fills in what only the primary can decide. If it returns false, it has already
 	// responded.
@@ -40,7 +41,7 @@ func (g *dataGroup) markIdempotent(r *vsr.Request) {
 
 // respondIfDuplicate responds to a retry of an idempotent write that is committed or in flight, and
 // reports whether it did.
-func (g *dataGroup) respondIfDuplicate(req partition.SendRequest, done func(partition.SendReply)) bool {
+func (g *dataGroup) respondIfDuplicate(req *partition.SendRequest, done func(partition.SendReply)) bool {
 	switch verdict, base := g.machine.CheckIdempotent(req.Client, req.Request); verdict {
 	case partition.Duplicate:
 		done(partition.SendReply{Base: base, Op: uint64(g.replica.Core().CommitMin())})
@@ -117,7 +118,7 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 	kind, _ := partition.ConsumerOf(body)
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
-			if idempotent && g.respondIfDuplicate(partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
+			if idempotent && g.respondIfDuplicate(&partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
 				done(partition.OffsetReply{Code: r.Code, Op: r.Op})
 			}) {
 				return vsr.Request{}, false
@@ -206,6 +207,10 @@ func (d *Shard) propose(g *dataGroup) {
 			continue
 		}
 		if d.retention.proposeFirst(g, now) || g.queue[0].kind == sendRequest && d.cfg.Histories.propose(d.env, g, now) {
+			continue
+		}
+		if g.queue[0].kind == sendRequest {
+			d.sharing.propose(g, now)
 			continue
 		}
 		call := g.queue[0]

@@ -136,6 +136,16 @@ func (rt *retention) findUnread(g *dataGroup, r *partition.Retention) (groups in
 	return groups
 }
 
+// needsOpBefore reports whether proposeFirst would propose an op before a request, under a rule.
+func (g *dataGroup) needsOpBefore(next *queuedRequest, r *partition.Retention) bool {
+	_, roll := g.machine.Roll(r)
+	return roll || g.needsRaiseBefore(next, r)
+}
+
+func (g *dataGroup) needsRaiseBefore(next *queuedRequest, r *partition.Retention) bool {
+	return !g.machine.Frontier().Raised() && (next.needsRaise || r.Raise && g.machine.ProducersNeedRaise())
+}
+
 // limitsOf returns the rule of a group, without Unread.
 func (rt *retention) limitsOf(g *dataGroup) *partition.Retention {
 	if l := rt.limits; l != nil && g.limits.revision != l.Revision() {
@@ -264,7 +274,7 @@ func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
 	switch base, roll := g.machine.Roll(r); {
 	case roll:
 		req = g.seal(base, g.replica.Core().NextTimestamp(now))
-	case r.Raise && g.machine.ProducersNeedRaise(), g.queue[0].needsRaise && !g.machine.Frontier().Raised():
+	case g.needsRaiseBefore(&g.queue[0], r):
 		req = g.raise(g.replica.Core().NextTimestamp(now))
 	default:
 		return false

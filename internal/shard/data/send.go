@@ -12,34 +12,76 @@ import (
 // send is a batch on its way through a shard. It is reused after its one reply, together with its callbacks, so that a batch
 // allocates none of them.
 type send struct {
-	d       *Shard
-	g       *dataGroup
-	req     partition.SendRequest
-	done    func(partition.SendReply)
-	verdict partition.Verdict // of a sequenced batch
+	d    *Shard
+	g    *dataGroup
+	next *send // in its SendList, and later in its op
+	req  partition.SendRequest
+	done func(partition.SendReply)
 
-	run    func()
-	queued queuedRequest
+	verdict partition.Verdict // of a sequenced batch
+	stamped bool              // its op stores it, at base
+	base    uint64
+
+	// These act on the whole list that begins with the send.
+	enqueueAll func()
+	applyAll   func(*vsr.Prepare, partition.Result)
+	refuseAll  func(galgo.Code)
 }
 
 var sends sync.Pool
 
-// PrepareSend returns a function that appends a batch to a partition, and calls done exactly once. It must run on the event
-// loop, once at most. Any goroutine may call PrepareSend.
-func (d *Shard) PrepareSend(req *partition.SendRequest, done func(partition.SendReply)) func() {
+func newSend() *send {
 	s, _ := sends.Get().(*send)
 	if s == nil {
 		s = new(send)
-		s.run, s.queued = s.enqueue, queuedRequest{admit: s.admit, done: s.applied, refuse: s.refuse, kind: sendRequest, endsCopy: true}
+		s.enqueueAll = func() { s.each((*send).enqueue) }
+		s.applyAll = func(p *vsr.Prepare, _ partition.Result) { s.each(func(s *send) { s.applied(p.Op) }) }
+		s.refuseAll = func(code galgo.Code) { s.each(func(s *send) { s.refuse(code) }) }
 	}
-	s.d, s.req, s.done = d, *req, done
-	return s.run
+	return s
 }
+
+// each takes apart the list that begins with s, and calls f for its sends in order.
+func (s *send) each(f func(*send)) {
+	for s != nil {
+		next := s.next
+		s.next = nil
+		f(s)
+		s = next
+	}
+}
+
+// SendList holds batches that go to one shard together. Any goroutine may fill it, and must then use either Enqueuer or Refuse, once.
+type SendList struct{ first, last *send }
+
+// Add adds a batch for a partition of the shard, whose Done is called exactly once.
+func (l *SendList) Add(d *Shard, from *partition.Send) {
+	s := newSend()
+	s.d, s.req, s.done = d, from.SendRequest, from.Done
+	l.append(s)
+}
+
+func (l *SendList) append(s *send) {
+	if l.first == nil {
+		l.first = s
+	} else {
+		l.last.next = s
+	}
+	l.last = s
+}
+
+func (l *SendList) IsEmpty() bool { return l.first == nil }
+
+// Enqueuer returns the function that passes the batches to their partitions. It must run on the event loop.
+func (l *SendList) Enqueuer() func() { return l.first.enqueueAll }
+
+// Refuse replies to all batches with a code.
+func (l *SendList) Refuse(code galgo.Code) { l.first.refuseAll(code) }
 
 // reply ends the send, which must not be used afterwards.
 func (s *send) reply(r partition.SendReply) {
 	done := s.done
-	s.d, s.g, s.req, s.done, s.verdict = nil, nil, partition.SendRequest{}, nil, partition.Fresh
+	s.d, s.g, s.req, s.done, s.verdict, s.stamped = nil, nil, partition.SendRequest{}, nil, partition.Fresh, false
 	done(r)
 	sends.Put(s)
 }
@@ -52,34 +94,40 @@ func (s *send) isSequenced() bool {
 
 func (s *send) enqueue() {
 	d, req := s.d, &s.req
-	g, ok := d.ready(vsr.GroupID(req.Group), s.refuse)
+	g, ok := d.ready(vsr.GroupID(req.Group), s.refuseAll)
 	if !ok {
 		return
 	}
 	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which a purge below level 5 resets.
-		d.groups.retryAfterPurge(g, uint64(req.Generation), s.run, s.queued.refuse)
+		d.groups.retryAfterPurge(g, uint64(req.Generation), s.enqueueAll, s.refuseAll)
 		return
 	}
-	if req.Idempotent && !s.isSequenced() && g.respondIfDuplicate(*req, s.reply) {
+	if req.Idempotent && !s.isSequenced() && g.respondIfDuplicate(req, s.reply) {
 		return
 	}
-	s.g, s.queued.needsRaise, s.queued.client, s.queued.transactional = g, sendNeedsRaise(req), req.Client, req.Transaction.Begun > 0
-	d.groups.enqueue(g, s.queued)
+	s.g = g
+	d.sharing.enqueue(g, queuedRequest{
+		send: s, refuse: s.refuseAll, kind: sendRequest, client: req.Client,
+		needsRaise: sendNeedsRaise(req), endsCopy: true, transactional: req.Transaction.Begun > 0,
+	})
 }
 
-func (s *send) admit(ts uint64) (vsr.Request, bool) {
+// admit checks the send just before its op is proposed, and stamps the batch with ts if that op is to store it. If it returns
+// false, it has replied. hasRoom is that of Config.
+func (s *send) admit(ts uint64, hasRoom bool) (awaitsOp bool) {
 	switch d, g, req := s.d, s.g, &s.req; {
 	case req.IsProbe():
 		return s.admitProbe(ts)
 	case s.isSequenced():
-		return s.admitSequenced(ts)
-	case req.Idempotent && g.respondIfDuplicate(*req, s.reply):
-	case !s.mayProceed(ts), !d.cfg.admitsBytes(g, len(req.Batch)):
+		return s.admitSequenced(ts, hasRoom)
+	case req.Idempotent && g.respondIfDuplicate(req, s.reply):
+	case !s.mayProceed(ts), !hasRoom, !d.cfg.Space.Admit(len(req.Batch)):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	default:
-		return g.stamp(req, ts), true
+		s.stamp(ts)
+		return true
 	}
-	return vsr.Request{}, false
+	return false
 }
 
 // mayProceed reports whether the partition can take the client's next write.
@@ -94,53 +142,63 @@ func (s *send) mayProceed(ts uint64) bool {
 // admitSequenced admits a batch if its sequence number follows the producer's previous one.
 //
 // A sequence error is fatal to some producers, and a deposed primary that has not noticed yet sees
-// gaps where there are none. The primary therefore proposes a no-op instead of the batch, and
+// gaps where there are none. The primary therefore leaves the batch out of the op, and
 // returns the error only once that has committed. A retry of a batch in flight waits for the
 // original in the same way.
-func (s *send) admitSequenced(ts uint64) (vsr.Request, bool) {
+func (s *send) admitSequenced(ts uint64, hasRoom bool) (awaitsOp bool) {
 	d, g, req := s.d, s.g, &s.req
 	s.verdict, _ = g.machine.CheckSequenced(req.Client, partition.Sequence(req.Request), req.Follows)
 	switch verdict, code := s.verdict, d.transactions.check(g, req.Transaction); {
 	case verdict == partition.Duplicate:
-		g.respondIfDuplicate(*req, s.reply)
+		g.respondIfDuplicate(req, s.reply)
 	case code != galgo.CodeOK:
 		s.refuse(code)
-	case !s.mayProceed(ts), verdict == partition.Fresh && !d.cfg.admitsBytes(g, len(req.Batch)):
+	case !s.mayProceed(ts), verdict == partition.Fresh && !(hasRoom && d.cfg.Space.Admit(len(req.Batch))):
 		s.refuse(galgo.CodeTransientNotAccepted)
 	case verdict == partition.Fresh:
-		return g.stamp(req, ts), true
+		s.stamp(ts)
+		return true
 	case verdict == partition.Gap && req.Follows: // the previous batch has failed, and the producer retries both
 		s.refuse(galgo.CodeTransientNotCommitted)
 	default:
-		return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
+		return true
 	}
-	return vsr.Request{}, false
+	return false
 }
 
-// admitProbe proposes a no-op, because a deposed primary does not know what its successor has stored.
-func (s *send) admitProbe(ts uint64) (vsr.Request, bool) {
+// admitProbe waits for an op, because a deposed primary does not know what its successor has stored.
+func (s *send) admitProbe(ts uint64) (awaitsOp bool) {
 	if !s.mayProceed(ts) {
 		s.refuse(galgo.CodeTransientNotAccepted)
-		return vsr.Request{}, false
+		return false
 	}
-	return vsr.Request{Operation: partition.OpNone, Timestamp: ts}, true
+	return true
 }
 
-func (s *send) applied(p *vsr.Prepare, r partition.Result) {
+// stamp assigns offsets to the batch, and makes the partition recognise its retries.
+func (s *send) stamp(ts uint64) {
+	f := s.g.machine.Frontier()
+	s.stamped, s.base = true, f.Stamp(s.req.Batch, ts)
+	if s.req.Idempotent {
+		f.NoteInFlight(s.req.Client, s.req.Request)
+	}
+}
+
+func (s *send) applied(op vsr.Op) {
 	switch verdict := s.verdict; {
+	case s.stamped:
+		s.reply(partition.SendReply{Base: s.base, Op: uint64(op)})
 	case s.req.IsProbe():
-		if !s.g.respondIfDuplicate(s.req, s.reply) {
+		if !s.g.respondIfDuplicate(&s.req, s.reply) {
 			s.refuse(galgo.CodeSchemaMismatch)
 		}
-	case verdict == partition.Fresh:
-		s.reply(partition.SendReply{Code: r.Code, Base: r.Base, Op: uint64(p.Op)})
 	case verdict == partition.Gap:
 		s.refuse(partition.CodeGap)
 	case verdict == partition.Fenced:
 		s.refuse(partition.CodeFenced)
 	case verdict == partition.Unknown:
 		s.refuse(partition.CodeUnknown)
-	case !s.g.respondIfDuplicate(s.req, s.reply): // the original was in flight and has already been forgotten
+	case !s.g.respondIfDuplicate(&s.req, s.reply): // the original was in flight and has already been forgotten
 		s.refuse(galgo.CodeTransientNotCommitted)
 	}
 }
@@ -149,13 +207,6 @@ func sendNeedsRaise(req *partition.SendRequest) bool {
 	return batch.Batch(req.Batch).IsCompressed() || req.Transaction.Begun > 0 || partition.ProducerOf(req.Client).NeedsRaise()
 }
 
-// stamp assigns offsets to a batch, and returns the op that appends it.
-func (g *dataGroup) stamp(req *partition.SendRequest, ts uint64) vsr.Request {
-	r := vsr.Request{Client: req.Client, Request: req.Request, User: req.User, Operation: partition.OpSend, Timestamp: ts, Body: req.Batch}
-	r.Offset = g.machine.Frontier().Stamp(req.Batch, ts)
-	r.SetTransaction(req.Transaction.Begun)
-	if req.Idempotent {
-		g.markIdempotent(&r)
-	}
-	return r
+func isSend(operation uint8) bool {
+	return operation == partition.OpSend || operation == partition.OpSends
 }

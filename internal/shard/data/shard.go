@@ -42,6 +42,7 @@ type Shard struct {
 
 	// Admission of requests, and the ops that a primary proposes by itself.
 	throttle     *throttle
+	sharing      *opSharing
 	surplus      *surplusProducers
 	transactions *transactions
 	queueOps     *queueOps
@@ -101,6 +102,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
 	d.transactions = newTransactions(e, cfg)
 	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
+	d.sharing = &opSharing{env: e, cfg: cfg, retention: d.retention}
 	d.queueMemory = &queueMemory{cfg: cfg, groups: e.groups, retention: d.retention}
 	d.queueOps = &queueOps{cfg: cfg, memory: d.queueMemory}
 
@@ -131,6 +133,7 @@ func (d *Shard) Turn() {
 	d.watchPauses(0)
 	d.resumer.turn()
 	d.throttle.unblock()
+	d.sharing.turn()
 	d.repairer.turn()
 	d.surplus.forget()
 	d.fetcher.turn()
@@ -152,7 +155,9 @@ func (d *Shard) Turn() {
 
 func (d *Shard) turnGroup(g *dataGroup) {
 	for {
+		g.active = true // Proposals ask for the turn that follows here anyway.
 		d.propose(g)
+		g.active = false
 		applied := g.replica.Turn()
 		if len(applied) == 0 {
 			break
@@ -200,7 +205,7 @@ func (d *Shard) apply(g *dataGroup, p *vsr.Prepare) partition.Result {
 	}
 	d.deleter.noteWritten(g, p)
 	switch p.Operation {
-	case partition.OpSend:
+	case partition.OpSend, partition.OpSends:
 		d.produced += uint64(p.Size)
 	case partition.OpImport:
 		if g.isSmallCopy(p) {
@@ -246,6 +251,7 @@ func (d *Shard) Tick() {
 		d.produced = 0
 	}
 	d.writer.Tick()
+	d.sharing.release()
 	d.direct.tick(d.throttle.failing() || d.writer.Full() || d.cfg.Space.Level() >= space.Full)
 	d.ckpt.tick()
 	d.segments.tick()

@@ -9,11 +9,11 @@ import (
 )
 
 // admitsBytes reports whether the primary may propose n bytes of messages: its own disk and those of a quorum must have room.
-func (c *Config) admitsBytes(g *dataGroup, n int) bool {
-	if g.machine.Store().Len() >= partition.SegmentsAdmitted {
-		return false
-	}
-	return !c.quorumLacksSpace(g) && c.Space.Admit(n)
+func (c *Config) admitsBytes(g *dataGroup, n int) bool { return c.hasRoom(g) && c.Space.Admit(n) }
+
+// hasRoom is the part of admitsBytes that holds for any size.
+func (c *Config) hasRoom(g *dataGroup) bool {
+	return g.machine.Store().Len() < partition.SegmentsAdmitted && !c.quorumLacksSpace(g)
 }
 
 func (c *Config) quorumLacksSpace(g *dataGroup) bool {
@@ -59,7 +59,7 @@ func (g *dataGroup) setDeclining(on bool) {
 }
 
 func carriesMessages(p *vsr.Prepare) bool {
-	return p != nil && (p.Operation == partition.OpSend || p.Operation == partition.OpImport || p.Operation == partition.OpRewritten)
+	return p != nil && (isSend(p.Operation) || p.Operation == partition.OpImport || p.Operation == partition.OpRewritten)
 }
 
 // transferUse lets a member catch up below the watermark while its partition takes no messages, so that the gap cannot grow.

@@ -53,7 +53,8 @@ func (tc *tailCache) reread(g *dataGroup, op vsr.Op) {
 				g.replica.MarkCorrupt(fmt.Sprintf("the batch of op %d is corrupt in memory and cannot be read from the write-ahead log: %v", op, err))
 			}
 		default:
-			g.machine.Store().Refresh(entryOf(&p).Batch())
+			entry := entryOf(&p)
+			g.machine.Store().Refresh(entry.Batch())
 			g.rereading.failures = 0
 			tc.repaired(g, fmt.Sprintf("the batch of op %d was corrupt in memory and was read from the write-ahead log again", op))
 		}

@@ -103,5 +103,5 @@ func (t *transactions) abortOrphans(g *dataGroup) {
 // belongsToTransaction reports whether an op must be durable before it is acknowledged, even in a topic that waits for no
 // sync. A power loss would otherwise take a part of a committed transaction.
 func belongsToTransaction(p *vsr.Prepare) bool {
-	return p.Operation == partition.OpEndTransaction || p.Operation == partition.OpSend && p.Transaction() > 0
+	return p.Operation == partition.OpEndTransaction || isSend(p.Operation) && p.Transaction() > 0
 }

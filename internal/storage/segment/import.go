@@ -45,7 +45,7 @@ func (im Importer) append(op Batch, served bool) {
 		pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 		seg.sealed, seg.removed = seg.size >= st.cfg.SegmentSize, seg.removed+removed
 		st.tail.push(tailBatch{
-			op: op.Op, sum: op.Sum, imported: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
+			op: op.Op, sum: op.Sum, opSize: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
 			removed: uint32(removed), evictFirst: !served || r.base > first,
 		})
 		st.next, st.time, st.bytes, st.removed = r.end(), r.time, st.bytes+r.length, st.removed+removed

@@ -88,6 +88,11 @@ type Batch struct {
 	Body   []byte   // stamped and valid; the store keeps it and shares it with readers, so it must never change
 	Sum    [16]byte // XXH3-128 of Body; zero turns off the checks for memory corruption
 	Direct Extent   // where a direct write has stored Body; zero if it went through the write-ahead log
+
+	// OpSize is the size of the operation if Body is only a part of it, and shares its memory. The batch's own checksums then
+	// stand in for Sum. Follows says that the previous batch is from the same operation.
+	OpSize  int
+	Follows bool
 }
 
 // Append adds a batch, which must start at offset Next and be newer than Time. Readers see it at once; a later WriteJob
@@ -101,8 +106,12 @@ func (st *Store) Append(b Batch) {
 	if direct {
 		seg.checkExtent(&b, pos)
 	}
-	st.tail.push(tailBatch{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct})
-	st.markDirectWritten()
+	st.tail.push(tailBatch{
+		op: b.Op, sum: b.Sum, opSize: b.OpSize, evictFirst: b.Follows, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
+	})
+	if direct {
+		st.markDirectWritten()
+	}
 	st.next, st.time = r.end(), r.time
 	st.bytes += r.length
 	st.Evict(st.cfg.TailBytes)

@@ -19,9 +19,9 @@ type tailBatch struct {
 	evictFirst bool
 	sum        [16]byte // see Batch.Sum
 	op         uint64
-	// imported is the size of the operation that has imported the batch among others, or 0. sum is that of the operation.
-	imported int
-	check    *sharedCheck // nil until the batch is polled, and for a small one
+	// opSize is the size of the operation that has imported the batch, or has it among others; else 0. sum is that of the operation.
+	opSize int
+	check  *sharedCheck // nil until the batch is polled, and for a small one
 }
 
 func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }

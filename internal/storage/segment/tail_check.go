@@ -20,7 +20,7 @@ var ErrTailCorrupt = errors.New("segment: a batch is corrupt in memory, and will
 // changed reports whether a batch no longer matches the hash in its prepare. One hash over all
 // bytes is faster than the checksums of its messages.
 func (r *tailBatch) changed() bool {
-	if r.imported > len(r.body) || r.imported > 0 && r.sum == [16]byte{} {
+	if r.opSize > len(r.body) || r.opSize > 0 && r.sum == [16]byte{} {
 		return batch.Batch(r.body).ValidateStored() != nil
 	}
 	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
@@ -91,7 +91,8 @@ func (st *Store) Refresh(b Batch) {
 		i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op })
 		for body := range batch.All(b.Body) { // The first batches of an import may have left the tail.
 			if i >= 0 && i < len(live) && live[i].base == body.BaseOffset() {
-				live[i].body, live[i].sum, live[i].check = body, b.Sum, nil
+				// The log has verified these bytes, and no other copy could be better.
+				live[i].body, live[i].sum, live[i].opSize, live[i].check = body, xxh3.Hash128(body).Bytes(), 0, nil
 				i++
 			}
 		}

@@ -149,7 +149,7 @@ func (j *WriteJob) add(r tailBatch) {
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
 	busy := c.end-c.pos >= reserveFrom // A shard may soon gather its batches.
-	expectsDirect := r.seg.gathers || j.cfg.wantsDirectWrite(max(len(r.body), r.imported)) || busy && j.cfg.allowsDirectWrite(len(r.body))
+	expectsDirect := r.seg.gathers || j.cfg.wantsDirectWrite(max(len(r.body), r.opSize)) || busy && j.cfg.allowsDirectWrite(len(r.body))
 	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && r.seg.edition == 0 && expectsDirect
 }
 

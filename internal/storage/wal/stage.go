@@ -56,7 +56,7 @@ func (l *Log) stagePrepare(g *group, r *Record) {
 	if err := extends(h, g.head, g.headID); err != nil {
 		panic(fmt.Sprintf("wal: bug: write group %d: %v", g.id, err))
 	}
-	if r.Kind == KindPrepare && (len(r.Body) != int(h.Size) || xxh3.Hash128(r.Body).Bytes() != h.BodySum) {
+	if r.Kind == KindPrepare && (len(r.Body) != int(h.Size) || !l.o.TrustBodies && xxh3.Hash128(r.Body).Bytes() != h.BodySum) {
 		panic(fmt.Sprintf("wal: bug: write op %d of group %d with a body of %d bytes that does not match its header, which says %d", h.Op, g.id, len(r.Body), h.Size))
 	}
 	g.head, g.headID = h.Op, h.Identity

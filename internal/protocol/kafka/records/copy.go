@@ -167,7 +167,7 @@ func (c *Copier) measure(b *fetchedBatch, first uint64, whole bool) (messages in
 	if p.Frames = !whole; whole {
 		p.StoredCodec = b.Codec
 	}
-	size, err = c.decoder.Measure(p, c.to.Limit)
+	size, err = c.decoder.Measure(&p, c.to.Limit)
 	c.decoder.from.Codec = b.Codec // The ids of frames have it, so that a fetch compresses them as their producer did.
 	return p.Count, size, err
 }
@@ -202,7 +202,7 @@ func (c *Copier) stampAfter(previous uint64) uint64 {
 // build appends the measured batch, whose first message has the given offset.
 func (c *Copier) build(b []byte, offset uint64) []byte {
 	const spread = 0x9e3779b97f4a7c15 // It is odd, so no two offsets give the same ids.
-	return c.decoder.appendBatch(b, c.to.Seed+offset*spread, max(int64(c.to.Now/1000), timeMin))
+	return c.decoder.Build(b, c.to.Seed+offset*spread, max(int64(c.to.Now/1000), timeMin))
 }
 
 func (c *Copier) appendWhole(offset uint64, size int) {

@@ -36,14 +36,16 @@ type Decoder struct {
 
 // Measure validates all records and returns the size of the batch that Build will allocate. Without
 // compression, the batch must not exceed limit.
-func (d *Decoder) Measure(p Produced, limit int) (size int, err error) {
-	var portable bool
-	d.stored = p.records
-	if p.records, portable, err = p.decompress(&d.plain, limit); err != nil {
-		return 0, err
+func (d *Decoder) Measure(produced *Produced, limit int) (size int, err error) {
+	d.from, d.stored, d.unknown = *produced, produced.records, false
+	p, portable := &d.from, true
+	if p.Codec != compression.None {
+		p.records, portable, err = p.decompress(&d.plain, limit)
 	}
-	d.from, d.unknown = p, false
-	if err := d.measureRecords(limit); err != nil {
+	if err == nil && !d.measureUsual(limit) {
+		err = d.measureRecords(limit)
+	}
+	if err != nil {
 		return 0, err
 	}
 	switch {
@@ -81,6 +83,24 @@ func (p *Produced) decompress(buffer *[]byte, limit int) (plain []byte, portable
 
 // HasUnknown reports whether the measured batch has a record that its Screen does not know.
 func (d *Decoder) HasUnknown() bool { return d.unknown }
+
+// measureUsual does what measureRecords does for a batch of usual records that is within all limits. It reports whether it did.
+func (d *Decoder) measureUsual(limit int) bool {
+	p, bounds := &d.from, &d.from.Bounds
+	if p.Screen != nil || bounds.Size > 0 && len(p.records) > bounds.Size || p.baseTime < timeMin || p.baseTime > timeMax {
+		return false
+	}
+	u, ok := record.ScanUsual(p.records, uint32(p.Count))
+	size, earliest, latest := batch.HeaderSize+u.FramesSize, p.baseTime+u.Earliest, p.baseTime+u.Latest
+	switch {
+	case !ok, size > limit-record.TimeSize, earliest < max(timeMin, latest-spanMax), latest > timeMax:
+		return false
+	case bounds.Keyed && u.AnyKeyless, bounds.Timed && (earliest < bounds.Earliest || latest > bounds.Latest):
+		return false
+	}
+	d.size, d.oldest, d.newest, d.maxTime = size, earliest, latest, latest
+	return true
+}
 
 // measureRecords sets no limit for keys and headers beside that of the batch. Iggy's SDKs refuse to send more than
 // codec.UserHeadersMax bytes of user headers, but they and all releases of galgo read any amount.
@@ -133,11 +153,9 @@ func recordTooLarge(index int32, limit int) error {
 	return refuseRecord(ErrTooLarge, index, "alone takes more than %d bytes without compression; make it smaller, or raise message_bus.max_message_size if it is below 64 MiB", limit)
 }
 
-// Build returns the measured records as a newly allocated batch. Message ids are derived from seed
+// Build appends the measured records to b as a batch, and allocates it if b is nil. Message ids are derived from seed
 // and the record's position. now, in ms, is the origin time if no record has a timestamp.
-func (d *Decoder) Build(seed uint64, now int64) batch.Batch { return d.appendBatch(nil, seed, now) }
-
-func (d *Decoder) appendBatch(b []byte, seed uint64, now int64) []byte {
+func (d *Decoder) Build(b []byte, seed uint64, now int64) batch.Batch {
 	if d.newest == 0 {
 		d.oldest, d.newest = now, now
 	}

@@ -74,7 +74,8 @@ func (r *response) peek() (b fetchedBatch, err error) {
 		return b, fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
 	}
 	// With a delete horizon, the base time is that horizon. The deltas refer to it all the same, so that bit needs no care.
-	p, attributes := readHeader(raw)
+	var p Produced
+	attributes := p.readHeader(raw)
 	base, offsets := be.Uint64(raw), int64(int32(be.Uint32(raw[atLastDelta:])))+1
 	switch {
 	case base < r.end || base > offsetMax:

@@ -127,42 +127,43 @@ func (b *Bounds) check(r *record.Encoded, index int32, codec compression.Codec) 
 	return nil
 }
 
-// Parse validates the header and checksum of exactly one batch. On error it still returns the
-// fields that it could read.
-func Parse(b []byte) (Produced, error) {
+// Parse validates the header and checksum of exactly one batch, and sets the fields of an empty Produced. On error it still sets
+// those that it could read.
+func (p *Produced) Parse(b []byte) error {
+	p.Producer = -1
 	switch {
 	case len(b) > atMagic && b[atMagic] != magic:
-		return Produced{Producer: -1}, invalid("it has format %d, want 2; if the client has a setting for Kafka's version, set it to 2.8.0", b[atMagic])
+		return invalid("it has format %d, want 2; if the client has a setting for Kafka's version, set it to 2.8.0", b[atMagic])
 	case len(b) < HeaderSize:
-		return Produced{Producer: -1}, invalid("it has %d bytes, less than a header", len(b))
+		return invalid("it has %d bytes, less than a header", len(b))
 	}
-	p, attributes := readHeader(b)
+	attributes := p.readHeader(b)
 	switch length, last := int64(be.Uint32(b[atLength:]))+atLeaderEpoch, int32(be.Uint32(b[atLastDelta:])); {
 	case length != int64(len(b)):
-		return p, invalid("its header declares %d bytes, but %d were sent; want exactly one batch", length, len(b))
+		return invalid("its header declares %d bytes, but %d were sent; want exactly one batch", length, len(b))
 	case be.Uint32(b[atCRC:]) != crc32.Checksum(b[atAttributes:], castagnoli):
-		return p, fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
+		return fmt.Errorf("%w: its checksum does not match", ErrCorrupt)
 	case p.Count < 1 || last != p.Count-1:
-		return p, invalid("it has %d records, and %d as its last offset delta", p.Count, last)
+		return invalid("it has %d records, and %d as its last offset delta", p.Count, last)
 	case attributes&controlBit != 0:
-		return p, invalid("it is a control batch, which only servers write")
+		return invalid("it is a control batch, which only servers write")
 	case p.Transactional && p.Producer < 0:
-		return p, invalid("it is transactional, but has no producer id")
+		return invalid("it is transactional, but has no producer id")
 	case p.Codec > compression.Zstd:
-		return p, invalid("there is no codec %d", p.Codec)
+		return invalid("there is no codec %d", p.Codec)
 	case p.Producer >= 0 && (p.Epoch < 0 || p.Sequence < 0):
-		return p, invalid("it has a producer id with epoch %d and sequence %d, and neither may be negative", p.Epoch, p.Sequence)
+		return invalid("it has a producer id with epoch %d and sequence %d, and neither may be negative", p.Epoch, p.Sequence)
 	}
-	return p, nil
+	return nil
 }
 
-func readHeader(b []byte) (_ Produced, attributes uint16) {
-	attributes = be.Uint16(b[atAttributes:])
-	return Produced{
-		Producer: int64(be.Uint64(b[atProducer:])), Epoch: int16(be.Uint16(b[atEpoch:])), Sequence: int32(be.Uint32(b[atSequence:])),
-		Count: int32(be.Uint32(b[atCount:])), Codec: compression.Codec(attributes & codecBits),
-		baseTime: int64(be.Uint64(b[atBaseTime:])), records: b[HeaderSize:], Transactional: attributes&transactionalBit != 0,
-	}, attributes
+func (p *Produced) readHeader(b []byte) (attributes uint16) {
+	h := (*[HeaderSize]byte)(b)
+	attributes = be.Uint16(h[atAttributes:])
+	p.Producer, p.Epoch, p.Sequence = int64(be.Uint64(h[atProducer:])), int16(be.Uint16(h[atEpoch:])), int32(be.Uint32(h[atSequence:]))
+	p.Count, p.Codec, p.Transactional = int32(be.Uint32(h[atCount:])), compression.Codec(attributes&codecBits), attributes&transactionalBit != 0
+	p.baseTime, p.records = int64(be.Uint64(h[atBaseTime:])), b[HeaderSize:]
+	return attributes
 }
 
 // TransactionalProducer returns the producer of a transactional batch, without validating the batch.

@@ -58,14 +58,14 @@ func storeWith(d *Decoder, b []byte, c compression.Codec) (batch.Batch, error) {
 }
 
 func storeAs(d *Decoder, b []byte, c compression.Codec, frames bool) (batch.Batch, error) {
-	p, err := Parse(b)
+	p, err := parse(b)
 	if p.StoredCodec, p.Frames = c, frames; err == nil {
-		_, err = d.Measure(p, testLimit)
+		_, err = d.Measure(&p, testLimit)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return d.Build(7, 5), nil
+	return d.Build(nil, 7, 5), nil
 }
 
 func show(b batch.Batch, c compression.Codec) []byte {
@@ -189,9 +189,9 @@ func TestFaultOfOneRecordNamesIt(t *testing.T) {
 		"key":           {Bounds{}, kmsg.Record{Key: make([]byte, testLimit-1000)}, ErrTooLarge},
 		"empty headers": {Bounds{}, kmsg.Record{Headers: make([]kmsg.Header, testLimit/50)}, ErrTooLarge},
 	} {
-		p, _ := Parse(wrap(compression.None, 4, 0, encoded(keyed, half, half, test.last)))
+		p, _ := parse(wrap(compression.None, 4, 0, encoded(keyed, half, half, test.last)))
 		p.Bounds = test.bounds
-		_, err := new(Decoder).Measure(p, testLimit)
+		_, err := new(Decoder).Measure(&p, testLimit)
 		if fault, ok := errors.AsType[*RecordError](err); !ok || fault.Index != 3 || !errors.Is(err, test.want) {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -216,13 +216,13 @@ func TestStoredSizeIsMeasuredExactlyAndIsWithinItsDocumentedBound(t *testing.T) 
 		}
 		bound := batch.HeaderSize + len(r.Value) + fields + fields/8 + 120*len(r.Headers) + 150
 		body := r.AppendTo(nil)[1:]
-		p, _ := Parse(wrap(compression.None, 1, 0, append(binary.AppendVarint(nil, int64(len(body))), body...)))
+		p, _ := parse(wrap(compression.None, 1, 0, append(binary.AppendVarint(nil, int64(len(body))), body...)))
 		d := new(Decoder)
-		size, err := d.Measure(p, limit)
+		size, err := d.Measure(&p, limit)
 		if err != nil {
 			t.Fatalf("record %d: %v", i, err)
 		}
-		if stored := len(d.Build(7, 5)); stored != size || size+record.TimeSize > bound || bound > limit {
+		if stored := len(d.Build(nil, 7, 5)); stored != size || size+record.TimeSize > bound || bound > limit {
 			t.Errorf("record %d: stored in %d bytes, measured %d, bound %d", i, stored, size, bound)
 		}
 	}
@@ -248,7 +248,7 @@ func FuzzProduced(f *testing.F) {
 		f.Add(uint8(c), uint8(len(odd)), c.Compress(nil, plain))
 	}
 	f.Fuzz(func(t *testing.T, c, count uint8, b []byte) {
-		Parse(b)
+		parse(b)
 		d := new(Decoder)
 		stored, err := store(d, wrap(compression.Codec(c), int(count), 0, b))
 		if err != nil {
@@ -266,4 +266,9 @@ func FuzzProduced(f *testing.F) {
 			t.Fatalf("the batch has other messages if it is stored as it came: %v", err)
 		}
 	})
+}
+
+func parse(b []byte) (p Produced, err error) {
+	err = p.Parse(b)
+	return p, err
 }
