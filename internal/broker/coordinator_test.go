@@ -66,7 +66,7 @@ func (r *coordinatorRig) commit(group string, next int64, text string) <-chan gr
 			p, _ := h.View().PartitionOf(1)
 			t, _ := h.View().TopicOf(p)
 			h.BeginCommits(schema.Actor{}, "")
-			h.Commit(t, metadata.CommitIn(p, next, 0, text), func(metadata.CommitResult) {})
+			h.Commit(t, metadata.CommitIn(p, next, 0, text), groups.ReportFunc(func(metadata.CommitResult) {}))
 			respond(struct{}{})
 		})
 		result <- refusal

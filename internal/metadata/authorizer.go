@@ -286,7 +286,11 @@ func (a authorizer) WouldAllow(who schema.Actor, rule Rule, stream, topic string
 // AllowsEverywhere reports whether the user's permissions pass a rule on every topic, also on future ones. It ignores ACLs.
 func (a authorizer) AllowsEverywhere(who schema.Actor, rule Rule) bool {
 	u, ok := cow.Get(a.s.users.records, who.User)
-	return ok && u.Active && (u.ID == RootUser || u.Born == who.Born && u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
+	return ok && (u.ID == RootUser || u.Born == who.Born) && u.passesEverywhere(rule)
+}
+
+func (u *User) passesEverywhere(rule Rule) bool {
+	return u.Active && (u.ID == RootUser || u.Permissions != nil && permitsGlobally(&u.Permissions.Global, rule.broadened()))
 }
 
 // AllowsSomewhere reports whether the user passes RulePoll or RuleSend on any topic, which need not exist.

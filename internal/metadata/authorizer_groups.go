@@ -102,7 +102,7 @@ func (s *state) endLostMemberships(name string) {
 
 // AllowsCoordinatedGroup reports whether a user may take an operation on a group as a whole, through its coordinator.
 func (a authorizer) AllowsCoordinatedGroup(who schema.Actor, op policy.ACLOperation, name string) bool {
-	return a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
+	return a.mayUseAllGroups(who) || a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
 		return a.mayCallCoordinator(who, name) && (op != policy.ACLDescribe || a.mayUseAny(who, a.s.groups.Subscriptions(name)))
 	})
 }
@@ -110,10 +110,7 @@ func (a authorizer) AllowsCoordinatedGroup(who schema.Actor, op policy.ACLOperat
 // AllowsCoordinatedGroupIn is AllowsCoordinatedGroup for the part of the group in a topic, which a client creates by using it.
 // The caller checks the right on the topic.
 func (a authorizer) AllowsCoordinatedGroupIn(who schema.Actor, op policy.ACLOperation, t *Topic, name string) bool {
-	return a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
-		if a.mayUseAllGroups(who) {
-			return true
-		}
+	return a.mayUseAllGroups(who) || a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
 		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
 			return a.mayUseThroughCoordinator(who, g)
 		}

@@ -48,8 +48,12 @@ type CoordinatedGroup struct {
 
 	account account
 	// listedAt is the time under which groupQuota.expiring has the group. It is at most Used, and no snapshot has it.
-	listedAt uint64
+	listedAt   uint64
+	subscribed subscriptionKeys
 }
+
+// Key implements cow.Named.
+func (k *CoordinatedGroup) Key() string { return k.Name }
 
 // Rebalance is the result of a group's last rebalance, as its coordinator has stored it.
 type Rebalance struct {
@@ -148,6 +152,9 @@ func (k *Subscription) Offset(partition uint32) (schema.CommittedOffset, bool) {
 }
 
 func (k *Subscription) find(partition uint32) (int, bool) {
+	if partition < uint32(len(k.Offsets)) && k.Offsets[partition].Partition == partition { // Most groups read all partitions.
+		return int(partition), true
+	}
 	return slices.BinarySearchFunc(k.Offsets, partition, func(o schema.CommittedOffset, p uint32) int { return cmp.Compare(o.Partition, p) })
 }
 
@@ -177,7 +184,7 @@ func (k *Subscription) copied() *Subscription {
 // expires them after a week. now is in µs.
 func (v *View) FirstUnread(partition, now uint64) (least uint64) {
 	p, ok := v.s.catalog.PartitionOf(partition)
-	if !ok || cow.Len(v.s.coordinated.records) == 0 {
+	if !ok || cow.Count(&v.s.coordinated.records) == 0 {
 		return 0
 	}
 	t, _ := v.TopicOf(p)

@@ -1,6 +1,8 @@
 package metadata
 
 import (
+	"unicode/utf8"
+
 	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
@@ -28,6 +30,16 @@ type UserWrite struct {
 // OnlyCommits reports whether a write may be part of a GroupBatch.
 func (w *GroupWrite) OnlyCommits() bool {
 	return !w.Delete && w.Rebalance == nil && len(w.Adoptions) == 0
+}
+
+// FitsBatch reports whether a GroupBatch with the write decodes, as far as that depends on it.
+func (w *GroupWrite) FitsBatch() bool {
+	for i := range w.Commits {
+		if len(w.Commits[i].Text) > schema.CommitTextMax {
+			return false
+		}
+	}
+	return w.OnlyCommits() && len(w.Name) >= 1 && len(w.Name) <= NameMax && utf8.ValidString(w.Name)
 }
 
 func (batch GroupBatch) Encode() []byte {
@@ -81,10 +93,11 @@ func (batch GroupBatch) Results(payload []byte) ([]GroupResult, error) {
 // in the tables again. Only if a write must be rolled back does it start over, with a copy for each.
 func (s *state) applyGroupBatch(batch GroupBatch) Output {
 	before := s.copied()
-	body, fits := batch.run(func(w *UserWrite) (result, bool) { return w.try(s) })
+	body, fits := batch.run(newGroupWriter(s).try)
 	if !fits {
 		*s = before
-		body, _ = batch.run(func(w *UserWrite) (result, bool) { return s.undoUnlessFits(w.try), true })
+		gw := newGroupWriter(s)
+		body, _ = batch.run(func(w *UserWrite) (result, bool) { return gw.run(w), true })
 	}
 	return Output{Body: body}
 }

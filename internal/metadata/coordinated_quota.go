@@ -178,14 +178,14 @@ func (ct *coordinatedTable) expired(expiry expiryKind, by uint64) *CoordinatedGr
 		if expiryOf(key) > by {
 			return nil
 		}
-		k, _ := cow.Get(ct.records, key[expiryOrderPrefix:])
+		k, _ := cow.Find(&ct.records, key[expiryOrderPrefix:])
 		if k.listedAt == k.Used {
 			return k
 		}
 		moved := new(*k)
 		ct.quota.unlist(k)
 		ct.quota.list(moved)
-		cow.Set(&ct.records, k.Name, moved)
+		cow.Put(&ct.records, moved)
 	}
 	return nil
 }
@@ -218,7 +218,7 @@ func (s *state) putCoordinatedWith(k *CoordinatedGroup, writer uint64, subscript
 // rechargeIfEmpty updates the account of a group that has lost its last topic, so that it expires
 // early.
 func (s *state) rechargeIfEmpty(name string) {
-	if k, ok := cow.Get(s.coordinated.records, name); ok && s.groups.isEmpty(k) {
+	if k, ok := cow.Find(&s.coordinated.records, name); ok && s.groups.isEmpty(k) {
 		s.putCoordinated(new(*k))
 	}
 }
@@ -227,7 +227,7 @@ func (s *state) rechargeIfEmpty(name string) {
 // more groups than Level2 allowed.
 func (s *state) sweepExpired() {
 	for range sweepMax {
-		if !s.expire(expiresEmpty) && (cow.Len(s.coordinated.records) <= coordinatedGroupsMaxLevel2 || !s.expire(expiresWithOffsets)) {
+		if !s.expire(expiresEmpty) && (cow.Count(&s.coordinated.records) <= coordinatedGroupsMaxLevel2 || !s.expire(expiresWithOffsets)) {
 			return
 		}
 	}
@@ -260,7 +260,7 @@ func (s *state) expire(expiry expiryKind) bool {
 // feature level is raised to Level3.
 func (s *state) upgradeCoordinatedGroups() {
 	var all []CoordinatedGroup
-	cow.Each(s.coordinated.records, func(_ string, k *CoordinatedGroup) bool { all = append(all, *k); return true })
+	cow.ByName(&s.coordinated.records, func(k *CoordinatedGroup) bool { all = append(all, *k); return true })
 	for _, k := range all {
 		s.groups.recordOwners(&k)
 		k.account.creator, k.account.payer = k.By.Born, k.By.Born

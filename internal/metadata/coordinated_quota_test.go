@@ -23,7 +23,7 @@ func (r *rig) poller(name string) schema.Actor {
 
 // writeAs runs a write of a user on the present version of the group.
 func (r *rig) writeAs(by schema.Actor, w GroupWrite) galgo.Code {
-	if k, ok := cow.Get(r.m.s.coordinated.records, w.Name); ok {
+	if k, ok := cow.Find(&r.m.s.coordinated.records, w.Name); ok {
 		w.After = k.Version
 	}
 	code, _, _ := schema.SplitResult(r.apply(Input{Operation: schema.OperationGroupWrite, User: by.User, Body: w.Encode()}).Body)
@@ -70,7 +70,7 @@ func TestForgottenGroupsShutOutOnlyTheirUser(t *testing.T) {
 	}
 	r.op += OffsetsRetention / 1000
 	r.mustWriteAs(careless, GroupWrite{Name: "a week later", Commits: commitAt(1)})
-	if groups := r.m.s.coordinated; cow.Has(groups.records, "0") || !cow.Has(groups.records, "7") || !cow.Has(groups.records, "100") {
+	if groups := r.m.s.coordinated; hasGroup(&groups, "0") || !hasGroup(&groups, "7") || !hasGroup(&groups, "100") {
 		t.Error("only the oldest groups without members are to go")
 	}
 }
@@ -100,8 +100,8 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 	r.must(schema.OperationDeleteTopic, deleteTopicBody(id(0), name("deleted")))
 	r.op += 2 * OffsetsRetention / 1000
 	r.write(galgo.CodeOK, GroupWrite{Name: "new"})
-	if groups := r.m.s.coordinated; !cow.Has(groups.records, "offsets") || cow.Has(groups.records, "bare") || cow.Has(groups.records, "lost its topic") {
-		t.Errorf("%v stay; while there are few groups, only those without offsets are to go", entriesOf(groups.records))
+	if groups := r.m.s.coordinated; !hasGroup(&groups, "offsets") || hasGroup(&groups, "bare") || hasGroup(&groups, "lost its topic") {
+		t.Errorf("%v stay; while there are few groups, only those without offsets are to go", slices.Collect(groups.CoordinatedGroups()))
 	}
 }
 
@@ -120,7 +120,7 @@ func TestCreatorOfAGroupOfLevel2IsItsFirstUser(t *testing.T) {
 	r.mustWriteAs(root, GroupWrite{Name: "g", Rebalance: &Rebalance{}})
 	r.mustWriteAs(root, GroupWrite{Name: "g", Commits: commitAt(2)})
 	r.mustWriteAs(ann, GroupWrite{Name: "g", Commits: commitAt(3)})
-	if k, _ := cow.Get(r.m.s.coordinated.records, "g"); k.account.creator != ann.Born {
+	if k, _ := cow.Find(&r.m.s.coordinated.records, "g"); k.account.creator != ann.Born {
 		t.Errorf("the creator was born at %d; ann at %d and root at %d", k.account.creator, ann.Born, root.Born)
 	}
 }
@@ -248,7 +248,7 @@ func indexes(s *state) string {
 	for kind, listed := range s.coordinated.quota.expiring {
 		for i := range cow.Len(listed) {
 			key, _, _ := cow.At(listed, i)
-			k, _ := cow.Get(s.coordinated.records, key[expiryOrderPrefix:])
+			k, _ := cow.Find(&s.coordinated.records, key[expiryOrderPrefix:])
 			expiring = append(expiring, fmt.Sprint(kind, k.Name, key == expiryOrder(k) && k.listedAt <= k.Used))
 		}
 	}
@@ -285,4 +285,9 @@ func entriesOf[K cmp.Ordered, V any](m cow.Map[K, V]) map[K]V {
 	entries := map[K]V{}
 	cow.Each(m, func(k K, v V) bool { entries[k] = v; return true })
 	return entries
+}
+
+func hasGroup(ct *coordinatedTable, name string) bool {
+	_, ok := ct.CoordinatedGroup(name)
+	return ok
 }

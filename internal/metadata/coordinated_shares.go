@@ -80,7 +80,7 @@ func (s *state) decodeGroupShares(r *stored.Reader) {
 		for _, other := range others {
 			sum += min(other.bytes, SnapshotMax)
 		}
-		k, ok := cow.Get(s.coordinated.records, name)
+		k, ok := cow.Find(&s.coordinated.records, name)
 		if !ok || !s.level.Has(schema.SharedCharges) || name <= before || sum == 0 || sum >= k.account.charge {
 			r.Fail(stored.ErrCorrupt, "the shares of coordinated group %q are out of order, lack their group, do not fit its charge, or are recorded below level 5", name)
 			return

@@ -45,8 +45,9 @@ const subscriptionSizeLevel3 = 12 - 8 + 12
 //	 4+n      members  as appendSubscribers says
 //	   4      offsets  count; each, ascending, as AppendCommittedOffset says
 func (s *state) appendCoordinatedGroups(b []byte) []byte {
-	b = le.AppendUint32(b, uint32(cow.Len(s.coordinated.records)))
-	cow.Each(s.coordinated.records, func(name string, k *CoordinatedGroup) bool {
+	b = le.AppendUint32(b, uint32(cow.Count(&s.coordinated.records)))
+	cow.ByName(&s.coordinated.records, func(k *CoordinatedGroup) bool {
+		name := k.Name
 		b = le.AppendUint64(le.AppendUint64(stored.AppendName(b, name), k.Version), k.Used)
 		b = appendRebalance(b, &k.Rebalance)
 		if s.level >= schema.Level3 {
@@ -180,7 +181,7 @@ func (s *state) coordinatedSize() int {
 	if s.version() == stateVersion {
 		return 0
 	}
-	return 4 + s.coordinated.records.Bytes + listSectionSize(s.coordinated.quota.sharesSize)
+	return 4 + cow.TotalSize(&s.coordinated.records) + listSectionSize(s.coordinated.quota.sharesSize)
 }
 
 func (k *CoordinatedGroup) size() int {

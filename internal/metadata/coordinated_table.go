@@ -9,21 +9,21 @@ import (
 // coordinatedTable holds the coordinated groups by name, and their quota. The members and offsets that a
 // group has in each topic are in the groupTable.
 type coordinatedTable struct {
-	records cow.Map[string, *CoordinatedGroup]
+	records cow.Hashed[*CoordinatedGroup]
 	quota   groupQuota
 }
 
 func newCoordinatedTable() coordinatedTable {
-	return coordinatedTable{newTable[string, *CoordinatedGroup](), newGroupQuota()}
+	return coordinatedTable{cow.NewHashed((*CoordinatedGroup).size), newGroupQuota()}
 }
 
 func (ct *coordinatedTable) copied() coordinatedTable {
-	return coordinatedTable{cow.Clone(ct.records), ct.quota.copied()}
+	return coordinatedTable{cow.CloneHashed(ct.records), ct.quota.copied()}
 }
 
 // put stores a new or changed group, and charges its account to the quota.
 func (ct *coordinatedTable) put(k *CoordinatedGroup) {
-	old := cow.SetUntracked(&ct.records, k.Name, k)
+	old := cow.Put(&ct.records, k)
 	if old != nil {
 		ct.quota.replace(old, k)
 	} else {
@@ -32,20 +32,20 @@ func (ct *coordinatedTable) put(k *CoordinatedGroup) {
 }
 
 func (ct *coordinatedTable) remove(name string) {
-	if k, ok := cow.Get(ct.records, name); ok {
+	if k, ok := cow.Find(&ct.records, name); ok {
 		ct.quota.remove(k)
-		cow.Delete(&ct.records, name)
+		cow.Remove(&ct.records, name)
 	}
 }
 
 // CoordinatedGroup finds a group by its name.
 func (ct *coordinatedTable) CoordinatedGroup(name string) (*CoordinatedGroup, bool) {
-	return cow.Get(ct.records, name)
+	return cow.Find(&ct.records, name)
 }
 
 // CoordinatedGroups yields all coordinated groups, by name.
 func (ct *coordinatedTable) CoordinatedGroups() iter.Seq[*CoordinatedGroup] {
 	return func(yield func(*CoordinatedGroup) bool) {
-		cow.Each(ct.records, func(_ string, k *CoordinatedGroup) bool { return yield(k) })
+		cow.ByName(&ct.records, yield)
 	}
 }

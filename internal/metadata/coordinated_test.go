@@ -134,8 +134,8 @@ func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 	for name, fill := range map[string]func(*state){
 		"bytes": func(s *state) { s.users.records.Bytes += coordinatedStateMax - s.size() },
 		"groups": func(s *state) {
-			for i := cow.Len(s.coordinated.records); i < coordinatedGroupsMaxLevel2; i++ {
-				cow.Set(&s.coordinated.records, fmt.Sprint(i), &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
+			for i := cow.Count(&s.coordinated.records); i < coordinatedGroupsMaxLevel2; i++ {
+				cow.Put(&s.coordinated.records, &CoordinatedGroup{Name: fmt.Sprint(i), Rebalance: Rebalance{Members: 1}})
 			}
 		},
 	} {
@@ -149,7 +149,7 @@ func TestAbandonedGroupsAreEvictedOnlyWhenStateIsFull(t *testing.T) {
 			r.write(galgo.CodeOK, GroupWrite{Name: "old", Rebalance: new(Rebalance)}) // is not about this topic
 			r.wantUnread(9)
 			r.write(galgo.CodeOK, GroupWrite{Name: "one", Commits: commitAt(20)})
-			if all := r.m.s.coordinated; !cow.Has(all.records, "old") || cow.Has(all.records, "bare") {
+			if all := r.m.s.coordinated; !hasGroup(&all, "old") || hasGroup(&all, "bare") {
 				t.Fatal("while there is room, only groups without offsets are to go")
 			}
 			r.change(fill)

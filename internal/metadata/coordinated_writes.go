@@ -24,56 +24,70 @@ const (
 // all offset commits.
 func (m *Machine) onGroupWrite(in *Input) Output {
 	w := UserWrite{in.User, decoded(in, DecodeGroupWrite)}
-	res := m.s.undoUnlessFits(w.try)
+	res := newGroupWriter(&m.s).run(&w)
 	return Output{Body: res.body(), Changes: res.changes}
 }
 
-// try runs the write as runWithEviction does.
-func (w *UserWrite) try(s *state) (_ result, fits bool) {
-	bound := coordinatedStateMax
+// groupWriter runs writes of coordinated groups one after the other. Nothing else may change the state meanwhile.
+type groupWriter struct {
+	s       *state
+	size    int // of the state
+	edit    subscriptionEdit
+	results []byte // of the commits of the last write
+}
+
+func newGroupWriter(s *state) *groupWriter { return &groupWriter{s: s, size: s.size()} }
+
+// try runs a write, and then evictUntilFits. The next one overwrites the payload of the result.
+func (gw *groupWriter) try(w *UserWrite) (res result, fits bool) {
+	s, bound := gw.s, coordinatedStateMax
 	if w.After > 0 && !slices.ContainsFunc(w.Commits, func(c Commit) bool { return c.Text != "" }) {
 		bound += coordinatedReserve
 	}
 	by := s.users.actorOf(w.User)
-	before, _ := cow.Get(s.coordinated.records, w.Name)
-	after := before
-	withinQuota := func() bool { return s.coordinated.quota.admits(before, after, w.writer(by).Born) }
-	return s.runWithEviction(bound, withinQuota, func() (res result) {
-		res, after = s.writeGroup(&w.GroupWrite, before, by)
-		return res
-	})
+	before, _ := cow.Find(&s.coordinated.records, w.Name)
+	res, after := gw.write(&w.GroupWrite, before, by)
+	return res, gw.evictUntilFits(bound, func() bool { return s.coordinated.quota.admits(before, after, w.writer(by).Born) })
 }
 
 func (m *Machine) onMemberCommit(in *Input) Output {
 	c := decoded(in, DecodeMemberCommit)
-	withinQuota := func() bool { return true } // it adds at most one offset, without a metadata string
-	res := m.s.undoUnlessFits(func(s *state) (result, bool) {
-		return s.runWithEviction(coordinatedStateMax+coordinatedReserve, withinQuota, func() result { return result{code: s.commitAsMember(&c)} })
+	gw := newGroupWriter(&m.s)
+	res := gw.undoUnlessFits(func() (result, bool) {
+		res := result{code: m.s.commitAsMember(&c)}
+		withinQuota := func() bool { return true } // it adds at most one offset, without a metadata string
+		return res, gw.evictUntilFits(coordinatedStateMax+coordinatedReserve, withinQuota)
 	})
 	return Output{Body: res.body()}
 }
 
-// runWithEviction runs an operation, and evicts expired groups until the result fits the limits. If
+// evictUntilFits follows a change, and evicts expired groups until the state fits the limits. If
 // that is impossible, the caller must roll the state back.
-func (s *state) runWithEviction(bound int, withinQuota func() bool, run func() result) (_ result, fits bool) {
-	bound = max(bound, s.size())
-	res := run()
-	for cow.Len(s.coordinated.records) > s.limits().coordinatedGroups || s.size() > bound || !withinQuota() {
+func (gw *groupWriter) evictUntilFits(bound int, withinQuota func() bool) (fits bool) {
+	s, bound := gw.s, max(bound, gw.size)
+	for {
+		gw.size = s.size()
+		if cow.Count(&s.coordinated.records) <= s.limits().coordinatedGroups && gw.size <= bound && withinQuota() {
+			return true
+		}
 		if !s.evictCoordinated() {
-			return res, false
+			return false
 		}
 	}
-	return res, true
 }
 
-func (s *state) undoUnlessFits(try func(*state) (result, bool)) result {
-	before := s.copied()
-	res, fits := try(s)
+func (gw *groupWriter) undoUnlessFits(try func() (result, bool)) result {
+	before, size := gw.s.copied(), gw.size
+	res, fits := try()
 	if !fits {
-		*s = before
+		*gw.s, gw.size = before, size
 		return rejected(GroupStateFull)
 	}
 	return res
+}
+
+func (gw *groupWriter) run(w *UserWrite) result {
+	return gw.undoUnlessFits(func() (result, bool) { return gw.try(w) })
 }
 
 // writer returns the user for whom the coordinator writes.
@@ -84,8 +98,9 @@ func (w *GroupWrite) writer(by schema.Actor) schema.Actor {
 	return by
 }
 
-// writeGroup runs a write on a group, which is nil if it does not exist. It returns the group as it is afterwards.
-func (s *state) writeGroup(w *GroupWrite, old *CoordinatedGroup, by schema.Actor) (result, *CoordinatedGroup) {
+// write runs a write on a group, which is nil if it does not exist. It returns the group as it is afterwards.
+func (gw *groupWriter) write(w *GroupWrite, old *CoordinatedGroup, by schema.Actor) (result, *CoordinatedGroup) {
+	s, e := gw.s, &gw.edit
 	k, exists := CoordinatedGroup{Name: w.Name}, old != nil
 	if exists {
 		k = *old
@@ -112,11 +127,7 @@ func (s *state) writeGroup(w *GroupWrite, old *CoordinatedGroup, by schema.Actor
 	if k.account.creator == 0 && (!exists && !byOperator() || s.isUseOfGroup(w, by)) {
 		s.recordCreator(&k, writer)
 	}
-	var few struct { // Most groups read one topic.
-		subscriptions [4]*ConsumerGroup
-		edited        [4]editedGroup
-	}
-	e := subscriptionEdit{s: s, name: w.Name, subscriptions: s.groups.appendSubscriptions(few.subscriptions[:0], w.Name), edited: few.edited[:0]}
+	*e = subscriptionEdit{s: s, name: w.Name, subscriptions: s.groups.appendSubscriptions(e.subscriptions[:0], &k), edited: e.edited[:0]}
 	if w.Rebalance != nil {
 		k.Rebalance = *w.Rebalance
 		e.setSubscribers(w.Subscribers, w.Rebalance.By)
@@ -125,7 +136,8 @@ func (s *state) writeGroup(w *GroupWrite, old *CoordinatedGroup, by schema.Actor
 	for i := range w.Adoptions {
 		res.changes = e.adopt(&w.Adoptions[i], res.changes)
 	}
-	res.payload = make([]byte, len(w.Commits))
+	gw.results = slices.Grow(gw.results[:0], len(w.Commits))[:len(w.Commits)]
+	res.payload = gw.results
 	for i := range w.Commits {
 		res.payload[i] = uint8(e.commit(w.Commits[i], by))
 	}
@@ -155,6 +167,9 @@ type subscriptionEdit struct {
 
 // find returns the index of a topic in subscriptions.
 func (e *subscriptionEdit) find(topic topicKey) (int, bool) {
+	if len(e.subscriptions) > 0 && e.subscriptions[0].topicKey() == topic { // Most groups read one topic.
+		return 0, true
+	}
 	return slices.BinarySearchFunc(e.subscriptions, topic, func(g *ConsumerGroup, t topicKey) int { return cmp.Compare(g.topicKey(), t) })
 }
 
@@ -163,10 +178,12 @@ type editedGroup struct {
 	subscription *Subscription
 }
 
+var noSubscription Subscription
+
 func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 	i, found := slices.BinarySearchFunc(e.edited, g.topicKey(), func(x editedGroup, t topicKey) int { return cmp.Compare(x.group.topicKey(), t) })
 	if !found {
-		k := cmp.Or(g.Subscription, new(Subscription)).copied()
+		k := cmp.Or(g.Subscription, &noSubscription).copied()
 		e.edited, k.Used = slices.Insert(e.edited, i, editedGroup{g, k}), e.s.timestamp
 	}
 	return e.edited[i].subscription
@@ -236,23 +253,26 @@ func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 	if refusal := e.s.checkPending(&c, e.name); refusal != CommitDone {
 		return refusal
 	}
-	switch g := e.groupIn(p); {
+	g := e.groupIn(p)
+	switch {
 	case g == nil && e.s.queues.Has(p.Stream, p.Topic, e.name):
 		return CommitIsQueue
 	case g == nil:
 		return CommitTooManyGroups
 	case len(g.Members) > 0:
 		return CommitGroupOccupied
-	case e.of(g).Origin == OriginExisting:
+	}
+	switch k := e.of(g); {
+	case k.Origin == OriginExisting:
 		return CommitNotAdopted
 	case c.Transaction > 0:
-		e.s.storePending(e.of(g), &c, e.name)
+		e.s.storePending(k, &c, e.name)
 		e.takeOwnershipByCommit(g, &c, by)
 		return CommitDone
 	case c.Forget:
-		e.of(g).forget(p.ID)
+		k.forget(p.ID)
 	default:
-		e.of(g).store(c.CommittedOffset)
+		k.store(c.CommittedOffset)
 		e.takeOwnershipByCommit(g, &c, by)
 	}
 	e.s.transactions.Supersede(p.Group, e.name, e.s.applied)
@@ -290,7 +310,7 @@ func (e *subscriptionEdit) finish() (sameTopics bool) {
 // removeSubscribers removes all members of a group and fences its coordinator. The members then
 // rejoin and fetch their offsets again.
 func (s *state) removeSubscribers(name string) {
-	k, _ := cow.Get(s.coordinated.records, name)
+	k, _ := cow.Find(&s.coordinated.records, name)
 	e := subscriptionEdit{s: s, name: name}
 	e.setSubscribers(nil, schema.Actor{})
 	e.finish()
@@ -351,16 +371,16 @@ func (s *state) removeCoordinated(name string) {
 
 // removeIfEmpty removes a coordinated group that has neither members nor subscriptions.
 func (s *state) removeIfEmpty(name string) {
-	if k, ok := cow.Get(s.coordinated.records, name); ok && s.groups.isEmpty(k) {
+	if k, ok := cow.Find(&s.coordinated.records, name); ok && s.groups.isEmpty(k) {
 		s.coordinated.remove(name)
 	}
 }
 
 func (s *state) sweepEmptyGroups() {
 	var old []string
-	cow.Each(s.coordinated.records, func(name string, k *CoordinatedGroup) bool {
+	cow.ByName(&s.coordinated.records, func(k *CoordinatedGroup) bool {
 		if k.Used+emptyGroupRetention <= s.timestamp {
-			old = append(old, name)
+			old = append(old, k.Name)
 		}
 		return true
 	})
@@ -376,7 +396,7 @@ func (s *state) evictCoordinated() bool {
 		return s.expire(expiresEmpty) || s.expire(expiresWithOffsets)
 	}
 	var oldest *CoordinatedGroup
-	cow.Each(s.coordinated.records, func(_ string, k *CoordinatedGroup) bool {
+	cow.ByName(&s.coordinated.records, func(k *CoordinatedGroup) bool {
 		if (oldest == nil || k.Used < oldest.Used) && s.mayEvict(k) {
 			oldest = k
 		}

@@ -98,7 +98,7 @@ func (s *state) version() uint8 {
 	switch {
 	case s.level >= schema.Level3:
 		return stateVersionLevel
-	case cow.Len(s.coordinated.records) > 0:
+	case cow.Count(&s.coordinated.records) > 0:
 		return stateVersionCoordinated
 	}
 	return stateVersion

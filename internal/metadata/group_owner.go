@@ -58,7 +58,11 @@ func (a authorizer) mayUseAny(who schema.Actor, parts []*ConsumerGroup) bool {
 
 // mayUseAllGroups reports whether the rules below allow a user every group, so that none has to be looked up.
 func (a authorizer) mayUseAllGroups(who schema.Actor) bool {
-	return a.s.level.Has(schema.GroupOwners) && !a.s.principals.HasDenials() && a.AllowsEverywhere(who, RuleGetTopic) && a.AllowsEverywhere(who, RulePoll)
+	if !a.s.level.Has(schema.GroupOwners) || a.s.principals.HasDenials() {
+		return false
+	}
+	u, ok := cow.Get(a.s.users.records, who.User)
+	return ok && u.Born == who.Born && u.passesEverywhere(RuleGetTopic) && u.passesEverywhere(RulePoll)
 }
 
 // mayCallCoordinator reports whether a user may send requests to the coordinator of a group.
@@ -68,9 +72,6 @@ func (a authorizer) mayUseAllGroups(who schema.Actor) bool {
 // An empty group is open to every user who may poll some topic, because its offsets are protected topic by topic,
 // unless an ACL gives it to another user.
 func (a authorizer) mayCallCoordinator(who schema.Actor, name string) bool {
-	if a.mayUseAllGroups(who) {
-		return true
-	}
 	parts, reads := a.s.groups.Subscriptions(name), false
 	if !a.s.level.Has(schema.GroupOwners) && !a.mayUseAny(who, parts) { // Below that level, the owner could not take the group back.
 		return false
@@ -100,7 +101,7 @@ func (a authorizer) isGroupReservedForOthers(who schema.Actor, name string) bool
 	if parts := s.groups.Subscriptions(name); len(parts) > 0 {
 		return !a.mayUseAny(who, parts)
 	}
-	k, ok := cow.Get(s.coordinated.records, name)
+	k, ok := cow.Find(&s.coordinated.records, name)
 	return !ok || k.account.creator != who.Born || !a.keepsName(who.User, use)
 }
 
@@ -152,7 +153,7 @@ func (s *state) isByOperator(c *Commit, by schema.Actor) bool {
 // those users must not lock out the group's creator, whose application may only have been
 // restarting.
 func (v *View) MayReclaimGroup(who schema.Actor, name string) bool {
-	k, ok := cow.Get(v.s.coordinated.records, name)
+	k, ok := cow.Find(&v.s.coordinated.records, name)
 	if !ok || !v.s.level.Has(schema.GroupOwners) {
 		return false
 	}

@@ -21,6 +21,8 @@ type groupTable struct {
 	coordinatorMade cow.Map[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
 	unused          cow.Map[groupKey, struct{}] // see View.IsUnusedCopy
 	owned           int                         // the partitions that have an owner, summed over all groups
+	// edition is raised with each change of subscriptions; see subscriptionKeys.
+	edition uint64
 }
 
 func newGroupTable() groupTable {
@@ -32,13 +34,14 @@ func newGroupTable() groupTable {
 		subscriptions:   cow.New[string, groupKey](),
 		coordinatorMade: cow.New[topicKey, uint32](),
 		unused:          cow.New[groupKey, struct{}](),
+		edition:         1,
 	}
 }
 
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		cow.Clone(gt.records), cow.Clone(gt.names), cow.Clone(gt.memberships),
-		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned,
+		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned, gt.edition,
 	}
 }
 
@@ -57,6 +60,7 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 	gt.owned -= len(g.owners)
 	cow.Delete(&gt.revoking, g.key())
 	cow.Delete(&gt.subscriptions, subscriptionKey(g))
+	gt.edition++
 	cow.Delete(&gt.unused, g.key())
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
@@ -177,12 +181,29 @@ func (gt *groupTable) membershipCount(id galgo.ClientID) (n int) {
 }
 
 // Subscriptions returns the consumer groups of a coordinated group, by topic.
-func (gt *groupTable) Subscriptions(name string) []*ConsumerGroup {
-	return gt.appendSubscriptions(nil, name)
+func (gt *groupTable) Subscriptions(name string) (list []*ConsumerGroup) {
+	gt.eachSubscription(name, func(g *ConsumerGroup) bool { list = append(list, g); return true })
+	return list
 }
 
-func (gt *groupTable) appendSubscriptions(list []*ConsumerGroup, name string) []*ConsumerGroup {
-	gt.eachSubscription(name, func(g *ConsumerGroup) bool { list = append(list, g); return true })
+// subscriptionKeys spares the commits of a coordinated group the search for its name. No snapshot has them.
+type subscriptionKeys struct {
+	keys    []groupKey
+	edition uint64 // of the groupTable in which they were found
+}
+
+// appendSubscriptions appends the Subscriptions of a group that is about to be stored, and updates its keys.
+func (gt *groupTable) appendSubscriptions(list []*ConsumerGroup, k *CoordinatedGroup) []*ConsumerGroup {
+	if k.subscribed.edition != gt.edition {
+		k.subscribed = subscriptionKeys{edition: gt.edition}
+		for _, g := range gt.Subscriptions(k.Name) {
+			k.subscribed.keys = append(k.subscribed.keys, g.key())
+		}
+	}
+	for _, key := range k.subscribed.keys {
+		g, _ := cow.Get(gt.records, key)
+		list = append(list, g)
+	}
 	return list
 }
 
@@ -204,8 +225,10 @@ func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) *Cons
 	}
 	if k == nil {
 		cow.Delete(&gt.subscriptions, subscriptionKey(&g))
+		gt.edition++
 	} else if old.Subscription == nil {
 		cow.Set(&gt.subscriptions, subscriptionKey(&g), g.key())
+		gt.edition++
 	}
 	return &g
 }

@@ -121,5 +121,5 @@ func (s *state) levelSize() int {
 	if s.level < schema.Level3 {
 		return 0
 	}
-	return 1 + len(s.id) + cow.Len(s.coordinated.records)*accountSize + cow.Len(s.groups.subscriptions)*subscriptionSizeLevel3
+	return 1 + len(s.id) + cow.Count(&s.coordinated.records)*accountSize + cow.Len(s.groups.subscriptions)*subscriptionSizeLevel3
 }

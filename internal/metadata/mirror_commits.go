@@ -99,7 +99,7 @@ func (s *state) putCopiedGroup(name string, commits []mirrors.Commit, payer sche
 	}
 	e.finish()
 	k := CoordinatedGroup{Name: name, Version: s.applied}
-	if old, ok := cow.Get(s.coordinated.records, name); ok { // It keeps its version, or each copy would fence its members in other topics.
+	if old, ok := cow.Find(&s.coordinated.records, name); ok { // It keeps its version, or each copy would fence its members in other topics.
 		k = *old
 	}
 	k.Used = s.timestamp

@@ -77,7 +77,7 @@ func (s *state) newQueue(who schema.Actor, t *Topic, d *queues.Definition) queue
 // clients, whose groups span topics, are held to more.
 func (s *state) checkNewQueue(who schema.Actor, t *Topic, d *queues.Definition) error {
 	topic := s.authorizer().nameOf(t)
-	switch k, coordinated := cow.Get(s.coordinated.records, d.Name); {
+	switch k, coordinated := cow.Find(&s.coordinated.records, d.Name); {
 	case s.queues.Has(t.Stream, t.ID, d.Name):
 		return galgo.Errorf(galgo.CodeConsumerGroupNameAlreadyExists, "topic %q already has a queue %q", topic, d.Name)
 	case cow.Has(s.groups.names, groupName(t.key(), d.Name)), d.ShareGroup && coordinated && !s.groups.isEmpty(k):

@@ -23,6 +23,8 @@ type Request struct {
 	Host netip.Addr
 	// Revokes says that the request may take access away, although its operation does not show that. Only this node reads it.
 	Revokes bool
+	// Decodes says that the body is a GroupBatch within its limits, all of whose writes have passed FitsBatch. Only this node reads it.
+	Decodes bool
 }
 
 // Outcome is the type of a Response.

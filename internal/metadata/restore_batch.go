@@ -289,7 +289,7 @@ func (s *state) addRestoredGroups(groups []RestoredGroup) error {
 	for _, name := range slices.Sorted(maps.Keys(subscribed)) {
 		e := subscribed[name]
 		k := CoordinatedGroup{Name: name, Version: s.applied, account: account{creator: s.actorNamed(e.Creator).Born, payer: s.actorNamed(e.Payer).Born}}
-		if old, ok := cow.Get(s.coordinated.records, name); ok { // It keeps its version, so that its coordinator is not fenced.
+		if old, ok := cow.Find(&s.coordinated.records, name); ok { // It keeps its version, so that its coordinator is not fenced.
 			k = *old
 		}
 		k.Used = s.timestamp

@@ -38,7 +38,7 @@ func (s *state) CommitOffsets(owner schema.Actor, offsets []txn.PendingOffset) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(edits)) {
 		edits[name].finish()
-		if k, ok := cow.Get(s.coordinated.records, name); ok { // If this exceeds the user's quota, their next write of a group is refused.
+		if k, ok := cow.Find(&s.coordinated.records, name); ok { // If this exceeds the user's quota, their next write of a group is refused.
 			s.putCoordinatedAs(new(*k), owner.Born)
 		}
 	}

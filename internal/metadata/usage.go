@@ -49,7 +49,7 @@ func (v *View) Limits() []Limit {
 	quota := Limit{Name: LimitCoordinatedGroupBytes}
 	quota.Used, quota.Max = s.coordinated.quota.usage()
 	if !s.level.Has(schema.GroupQuotas) { // all users share a number of groups
-		quota.Used, quota.Max = uint64(cow.Len(s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
+		quota.Used, quota.Max = uint64(cow.Count(&s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
 	}
 	charged, chargedMax := v.MostTransactionBytes()
 	schemas, schemasMax := s.registry.MostBytes()

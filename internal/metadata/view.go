@@ -66,7 +66,7 @@ func (v *View) DependsOnOrigin() bool {
 // Op is the last op that the view includes, or 0 if no op was applied.
 func (v *View) Op() uint64 { return v.s.applied }
 
-// PermissionsOp is an op since which no permission to send has changed, nor any partition. It is at most Op.
+// PermissionsOp is an op since which no permission on a topic has changed, nor any partition. It is at most Op.
 func (v *View) PermissionsOp() uint64 { return cmp.Or(v.permissionsOp, v.s.applied) }
 
 // Revision grows whenever partitions are made, deleted, purged or truncated, and with some changes of

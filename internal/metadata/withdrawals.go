@@ -101,7 +101,7 @@ func (s *state) releaseNames(before *state, lost func(schema.Actor, policy.Actio
 		released := g.Subscription.copied()
 		released.Owner = schema.Actor{}
 		s.groups.setSubscription(g, released)
-		if k, ok := cow.Get(s.coordinated.records, g.Name); ok && k.account.creator == g.Subscription.Owner.Born {
+		if k, ok := cow.Find(&s.coordinated.records, g.Name); ok && k.account.creator == g.Subscription.Owner.Born {
 			k = new(*k)
 			k.account.creator = 0
 			s.coordinated.put(k)

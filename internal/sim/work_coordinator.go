@@ -178,12 +178,12 @@ func (c *client) commit(h *groups.Host[*singleMember], p *metadata.Partition, se
 func (sent *sentCommits) add(h *groups.Host[*singleMember], by schema.Actor, p *metadata.Partition, commit metadata.Commit) {
 	t, _ := h.View().TopicOf(p)
 	h.BeginCommits(by, "")
-	accepted := h.Commit(t, commit, func(result metadata.CommitResult) {
+	accepted := h.Commit(t, commit, groups.ReportFunc(func(result metadata.CommitResult) {
 		sent.pending--
 		if result == metadata.CommitDone {
 			sent.done = append(sent.done, commit)
 		}
-	})
+	}))
 	if accepted {
 		sent.pending++
 	}

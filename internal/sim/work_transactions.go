@@ -273,7 +273,7 @@ func (t *transactor) count(x *sentTransaction) {
 		return onHost(func(h *groups.Host[*singleMember]) {
 			if h.Group().member == member {
 				h.BeginCommits(t.actor, "")
-				h.Commit(topic, commit, func(result metadata.CommitResult) { counted = result == metadata.CommitDone })
+				h.Commit(topic, commit, groups.ReportFunc(func(result metadata.CommitResult) { counted = result == metadata.CommitDone }))
 			}
 		}) && counted
 	}, func(counted bool, f attemptResult) { t.end(x, counted && f == responded, f != responded || !counted) })

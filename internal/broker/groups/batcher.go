@@ -14,21 +14,22 @@ import (
 )
 
 const (
-	// proposalsMax is the number of operations with commits that may be in flight. Below it no commit waits for another.
-	proposalsMax = 4
 	// A write of more than batchedBytesMax gets an operation of its own, and a batch is closed at batchBytesMax.
 	batchedBytesMax = 16 << 10
 	batchBytesMax   = 256 << 10
 )
 
-// batcher joins the commits of different groups that wait for the metadata log into one operation. It has no task of its
-// own: the first writer of a batch proposes it. It is safe for concurrent use.
+// batcher joins the commits of different groups that wait for the metadata log into one operation. Only one is in
+// flight: a second would carry a few commits, and make all others miss the next sync. The batcher has no task of its own, so the
+// first writer of a batch proposes it. It is safe for concurrent use.
 type batcher struct {
-	cfg   *Config
-	slots clock.Signal // has a value for each operation that may be proposed now
+	cfg  *Config
+	free clock.Signal // has a value while no operation is in flight
 
 	mu   sync.Mutex
 	open *writeBatch // takes further writes; may be nil
+	// lastSize is that of the last batch that was closed, as a guess for the next one.
+	lastSize int
 }
 
 type writeBatch struct {
@@ -42,10 +43,8 @@ type writeBatch struct {
 }
 
 func newBatcher(cfg *Config) *batcher {
-	b := &batcher{cfg: cfg, slots: make(clock.Signal, proposalsMax)}
-	for range proposalsMax {
-		b.slots.Notify()
-	}
+	b := &batcher{cfg: cfg, free: clock.NewSignal()}
+	b.free.Notify()
 	return b
 }
 
@@ -53,7 +52,7 @@ func newBatcher(cfg *Config) *batcher {
 // ends the wait of the others.
 func (b *batcher) write(ctx context.Context, w metadata.UserWrite) (op uint64, _ metadata.GroupResult) {
 	size := w.CommitsSize()
-	if !w.OnlyCommits() || size > batchedBytesMax || !b.cfg.Backend.View().Level().Has(schema.GroupBatches) {
+	if !w.FitsBatch() || size > batchedBytesMax || !b.cfg.Backend.View().Level().Has(schema.GroupBatches) {
 		return b.cfg.writeGroup(ctx, b.cfg.newWaiter(), &w)
 	}
 	batch, i := b.add(w, size)
@@ -62,40 +61,38 @@ func (b *batcher) write(ctx context.Context, w metadata.UserWrite) (op uint64, _
 	} else {
 		b.cfg.Clock.Wait(context.Background(), batch.done, time.Time{})
 	}
-	switch batch.code {
-	case galgo.CodeOK:
-		return batch.op, batch.results[i]
-	case galgo.CodeInvalidCommand: // The batch was not logged, and the invalid write may be that of another group.
-		return b.cfg.writeGroup(ctx, b.cfg.newWaiter(), &w)
+	if batch.code != galgo.CodeOK {
+		return 0, metadata.GroupResult{Code: batch.code}
 	}
-	return 0, metadata.GroupResult{Code: batch.code}
+	return batch.op, batch.results[i]
 }
 
 func (b *batcher) add(w metadata.UserWrite, size int) (_ *writeBatch, index int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.open == nil || len(b.open.writes) == metadata.GroupBatchMax || b.open.bytes >= batchBytesMax {
-		b.open = &writeBatch{done: make(chan struct{})}
+		b.open = &writeBatch{writes: make(metadata.GroupBatch, 0, b.lastSize), done: make(chan struct{})}
 	}
 	b.open.writes, b.open.bytes = append(b.open.writes, w), b.open.bytes+size
 	return b.open, len(b.open.writes) - 1
 }
 
-// lead waits for a slot, and proposes the writes that the batch has by then.
+// lead waits for the operation in flight, and proposes the writes that the batch has by then.
 func (b *batcher) lead(ctx context.Context, batch *writeBatch) {
 	defer close(batch.done)
-	hasSlot := b.cfg.Clock.Wait(ctx, b.slots, b.cfg.Clock.Now().Add(b.cfg.Timeout))
+	isFree := b.cfg.Clock.Wait(ctx, b.free, b.cfg.Clock.Now().Add(b.cfg.Timeout))
 	b.mu.Lock()
 	if b.open == batch {
 		b.open = nil
 	}
+	b.lastSize = len(batch.writes)
 	b.mu.Unlock()
-	if !hasSlot {
+	if !isFree {
 		batch.code = galgo.CodeTransientNotAccepted
 		return
 	}
-	defer b.slots.Notify()
-	op, payload, code := b.cfg.propose(ctx, b.cfg.newWaiter(), metadata.Request{Operation: schema.OperationGroupBatch, Body: batch.writes.Encode()})
+	defer b.free.Notify()
+	op, payload, code := b.cfg.propose(ctx, b.cfg.newWaiter(), metadata.Request{Operation: schema.OperationGroupBatch, Body: batch.writes.Encode(), Decodes: true})
 	if code == galgo.CodeOK {
 		var err error
 		if batch.results, err = batch.writes.Results(payload); err != nil {

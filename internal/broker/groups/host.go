@@ -42,9 +42,9 @@ type Host[M Membership] struct {
 	name        string
 
 	// The lock of the coordinator guards these.
-	queue   []*call   // not run yet
-	waiting list.List // of *call: all whose callers are waiting
-	busy    bool      // a task has its turn
+	queue   []*Call[M] // not run yet
+	waiting list.List  // of *Call: all whose callers are waiting
+	busy    bool       // a task has its turn
 	ended   bool
 	due     [paces]bool // it is in the list of that ticker
 
@@ -59,19 +59,22 @@ type Host[M Membership] struct {
 
 	// The current batch.
 	commits   []metadata.Commit
-	reports   []func(metadata.CommitResult) // one for each commit
+	reports   []CommitReporter // one for each commit
 	by        schema.Actor
 	address   string // of the current request
-	responses []*call
-	// inTopic is the last result of GroupIn. A commit has found a topic without the group, or with offsets that are in the partitions.
-	inTopic           groupInTopic
-	recreates, adopts bool
+	responses []*Call[M]
+	recreates bool // A commit has found a topic without the group.
+	adopts    bool // A commit has found the group with offsets that are in the partitions.
+
+	inTopic groupInTopic
 }
 
+// groupInTopic is the last result of GroupIn. Only the id outlives the batch.
 type groupInTopic struct {
 	view  *metadata.View
 	topic *metadata.Topic
 	group *metadata.ConsumerGroup
+	id    uint32
 }
 
 func (h *Host[M]) Name() string { return h.name }
@@ -92,11 +95,19 @@ func (h *Host[M]) ViewFrom(address string) *metadata.View {
 
 // GroupIn returns the part of the group in a topic as View has it, or nil.
 func (h *Host[M]) GroupIn(t *metadata.Topic) *metadata.ConsumerGroup {
-	if h.inTopic.view != h.view || h.inTopic.topic != t {
-		g, _ := h.view.ConsumerGroup(t, galgo.NamedID(h.name))
-		h.inTopic = groupInTopic{h.view, t, g}
+	last := &h.inTopic
+	if last.view == h.view && last.topic == t {
+		return last.group
 	}
-	return h.inTopic.group
+	g, ok := h.view.ConsumerGroupAt(t.Stream, t.ID, last.id) // The search for a name costs five times as much.
+	if !ok || g.Name != h.name {
+		g, ok = h.view.ConsumerGroup(t, galgo.NamedID(h.name))
+	}
+	last.view, last.topic, last.group = h.view, t, g
+	if ok {
+		last.id = g.ID
+	}
+	return g
 }
 
 // Now returns the time of the node's clock.
@@ -156,11 +167,11 @@ func (h *Host[M]) beginBatch() bool {
 // drainQueue reports whether it has run all queued requests.
 func (h *Host[M]) drainQueue() bool {
 	for n := 0; n < batchRequestsMax && len(h.commits) < batchCommitsMax && h.refusal == 0; n++ {
-		run := h.next()
-		if run == nil {
+		request := h.next()
+		if request == nil {
 			return true
 		}
-		run()
+		request.Run(h)
 	}
 	return false
 }
@@ -177,7 +188,7 @@ func (h *Host[M]) flush() {
 	if h.refusal == 0 && (w.Rebalance != nil || len(w.Commits) > 0) {
 		r := h.write(w)
 		for i := range r.Commits {
-			h.reports[i](r.Of(i))
+			h.reports[i].Report(r.Of(i))
 		}
 		h.endOnError(r.Code)
 	}
@@ -185,7 +196,7 @@ func (h *Host[M]) flush() {
 		h.coordinator.release(h.responses)
 	}
 	h.commits, h.reports, h.responses = emptied(h.commits), emptied(h.reports), emptied(h.responses)
-	h.inTopic, h.recreates, h.adopts = groupInTopic{}, false, false
+	h.inTopic, h.recreates, h.adopts = groupInTopic{id: h.inTopic.id}, false, false
 }
 
 // emptied keeps the memory of a short list for the next batch.
@@ -263,9 +274,17 @@ func (h *Host[M]) BeginCommits(by schema.Actor, address string) {
 	h.by, h.address = by, address
 }
 
-// Commit adds a commit in a topic that the user may poll to the batch. report gets its outcome before the response is
-// released. Commit returns false, and does not call report, if the user may not use the group in that topic.
-func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metadata.CommitResult)) bool {
+// CommitReporter gets the outcome of a commit.
+type CommitReporter interface{ Report(metadata.CommitResult) }
+
+// ReportFunc is a function that is a CommitReporter.
+type ReportFunc func(metadata.CommitResult)
+
+func (f ReportFunc) Report(result metadata.CommitResult) { f(result) }
+
+// Commit adds a commit in a topic that the user may poll to the batch. Its outcome is reported before the response is
+// released. Commit returns false, and reports nothing, if the user may not use the group in that topic.
+func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, reporter CommitReporter) bool {
 	op := policy.ACLRead
 	if c.Forget {
 		op = policy.ACLDelete
@@ -274,9 +293,9 @@ func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, report func(metad
 	case !h.ViewFrom(h.address).AllowsCoordinatedGroupIn(h.by, op, t, h.name):
 		return false
 	case g != nil && len(g.Members) > 0: // The metadata would refuse it too, but would leave an empty group behind.
-		report(metadata.CommitGroupOccupied)
+		reporter.Report(metadata.CommitGroupOccupied)
 	default:
-		h.commits, h.reports = append(h.commits, c), append(h.reports, report)
+		h.commits, h.reports = append(h.commits, c), append(h.reports, reporter)
 		h.recreates, h.adopts = h.recreates || g == nil || g.Subscription == nil, h.adopts || g != nil && !g.KeepsOffsets()
 	}
 	return true

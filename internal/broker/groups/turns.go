@@ -7,7 +7,7 @@ import (
 	"galgo/internal/sys/clock"
 )
 
-// A host has no task of its own. Whoever finds it free takes a turn: a caller of Do runs its own request, and a ticker the
+// A host has no task of its own. Whoever finds it free takes a turn: a caller of Run runs its own request, and a ticker the
 // timeouts. Requests that arrive meanwhile are queued, and a new task runs them when the turn ends.
 
 // pace says how often a group ticks: more often while it collects joins.
@@ -21,58 +21,71 @@ const (
 
 var tickIntervals = [paces]time.Duration{stable: 500 * time.Millisecond, rebalancing: 50 * time.Millisecond}
 
-// call is a request to a host. Its fields are guarded by the lock of the coordinator.
-type call struct {
-	run       func()
+// Call is a request to a host. It may be used again after Coordinator.Run has returned without a refusal.
+type Call[M Membership] struct {
+	// Run is called in a turn of the host. It, or a later request or tick, calls Host.Respond once.
+	Run func(*Host[M])
+
+	// The lock of the coordinator guards these.
 	done      clock.Signal // nil unless the caller waits
 	responded bool
 	abandoned bool
 }
 
-// Do runs a request on the host of a group and waits for the response. The caller has checked the user's permission.
+// Run runs a request on the host of a group and waits for the response. The caller has checked the user's permission.
 //
-// run is called in a turn of the host. It, or a later request or tick, calls respond once. The response is held
-// back until everything that the group has decided so far is committed, so no member ever sees state that a failover
-// could lose. If the host ends first, Do returns its refusal, and aborted is true: the request may or may not have
-// taken effect.
+// The response is held back until everything that the group has decided so far is committed, so no member ever sees state
+// that a failover could lose. If the host ends first, Run returns its refusal, and aborted is true: the request may or may
+// not have taken effect.
 //
 // ctx does not interrupt a write in the caller's own turn, because other requests depend on it.
-func Do[M Membership, T any](ctx context.Context, c *Coordinator[M], name string, run func(h *Host[M], respond func(T))) (none T, _ Refusal, aborted bool) {
-	var request struct {
-		call
-		host     *Host[M]
-		response T
-	}
-	request.run = func() {
-		run(request.host, func(r T) {
-			request.response = r
-			request.host.responses = append(request.host.responses, &request.call)
-		})
-	}
+func (c *Coordinator[M]) Run(ctx context.Context, name string, request *Call[M]) (_ Refusal, aborted bool) {
+	*request = Call[M]{Run: request.Run}
 	c.mu.Lock()
 	h := c.hostOf(name)
 	if h == nil {
 		c.mu.Unlock()
-		return none, Unavailable, false
+		return Unavailable, false
 	}
-	request.host = h
-	h.queue = append(h.queue, &request.call)
+	h.queue = append(h.queue, request)
 	free := h.beginTurn()
 	c.mu.Unlock()
 	if free {
 		h.serve()
 	}
-	switch responded, ended := h.await(ctx, &request.call); {
+	switch responded, ended := h.await(ctx, request); {
 	case responded:
-		return request.response, 0, false
+		return 0, false
 	case ended:
-		return none, h.refusal, true
+		return h.refusal, true
 	}
-	return none, NotCoordinator, false
+	return NotCoordinator, false
+}
+
+// Respond ends a request with the current batch.
+func (h *Host[M]) Respond(request *Call[M]) { h.responses = append(h.responses, request) }
+
+// Do is Coordinator.Run for a request whose response is a value.
+func Do[M Membership, T any](ctx context.Context, c *Coordinator[M], name string, run func(h *Host[M], respond func(T))) (none T, _ Refusal, aborted bool) {
+	var request struct {
+		Call[M]
+		response T
+	}
+	request.Run = func(h *Host[M]) {
+		run(h, func(r T) {
+			request.response = r
+			h.Respond(&request.Call)
+		})
+	}
+	refusal, aborted := c.Run(ctx, name, &request.Call)
+	if refusal != 0 {
+		return none, refusal, aborted
+	}
+	return request.response, 0, false
 }
 
 // await returns when the request has its response, the host has ended, or ctx has.
-func (h *Host[M]) await(ctx context.Context, request *call) (responded, ended bool) {
+func (h *Host[M]) await(ctx context.Context, request *Call[M]) (responded, ended bool) {
 	c := h.coordinator
 	c.mu.Lock()
 	if !request.responded && !h.ended {
@@ -139,7 +152,7 @@ func (h *Host[M]) endTurn(quiet bool) {
 		h.ended = true
 		delete(c.hosts, h.name)
 		for e := h.waiting.Front(); e != nil; e = e.Next() {
-			e.Value.(*call).done.Notify()
+			e.Value.(*Call[M]).done.Notify()
 		}
 	case len(h.queue) > 0:
 		c.tasks.Go(c.service.cfg.Clock, h.serve)
@@ -199,7 +212,7 @@ func (c *Coordinator[M]) runTicker(ctx context.Context, p pace) {
 }
 
 // next returns the oldest queued request whose caller still waits, or nil.
-func (h *Host[M]) next() func() {
+func (h *Host[M]) next() *Call[M] {
 	h.coordinator.mu.Lock()
 	defer h.coordinator.mu.Unlock()
 	for len(h.queue) > 0 {
@@ -210,14 +223,14 @@ func (h *Host[M]) next() func() {
 			h.queue = h.queue[1:]
 		}
 		if !request.abandoned {
-			return request.run
+			return request
 		}
 	}
 	return nil
 }
 
 // release wakes the callers whose responses are now committed.
-func (c *Coordinator[M]) release(responses []*call) {
+func (c *Coordinator[M]) release(responses []*Call[M]) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, request := range responses {

@@ -22,7 +22,7 @@ type needs struct {
 	cluster policy.ACLOperation
 }
 
-var apiNeeds = map[kmsg.Key]needs{
+var apiNeeds = [kmsg.MaxKey + 1]needs{
 	kmsg.Produce:                 {topic: policy.ACLWrite},
 	kmsg.AddPartitionsToTxn:      {topic: policy.ACLWrite},
 	kmsg.Fetch:                   {topic: policy.ACLRead},
@@ -71,7 +71,7 @@ func needsOf(r *request) needs {
 	if r.api == nil { // The coordinator looks up the topics of a member.
 		return needs{}
 	}
-	return apiNeeds[kmsg.Key(r.api.key)]
+	return apiNeeds[r.api.key]
 }
 
 // everyTopic has the rights of the root user.

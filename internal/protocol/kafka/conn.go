@@ -29,12 +29,13 @@ const (
 )
 
 // connection is a client connection with two goroutines. The reader reads requests and starts the
-// Produce requests. The writer serves all other requests, and writes all responses in request order.
+// Produce requests. The writer serves all other requests, and writes all responses in request order. While the
+// writer is idle, the reader serves an OffsetCommit by itself.
 type connection struct {
 	server    *Server
 	socket    transport.Conn
 	conn      *broker.Conn
-	sender    *broker.Conn // the fork of conn for all Produce requests; only the reader waits with it
+	sender    *broker.Conn // the fork of conn for Produce and OffsetCommit, which never wait with it at the same time
 	clientID  string       // of the last request, so that the next one need not allocate it
 	cancel    context.CancelFunc
 	in        *bufio.Reader
@@ -43,7 +44,8 @@ type connection struct {
 	exclusive sync.WaitGroup      // counts the exclusive request in progress
 	login     login               // changed by exclusive requests, and by the reader between them
 
-	topics      checkedTopics
+	topics      checkedTopics[*sendRules] // of Produce; only the reader uses them
+	lastCommit  *committing               // may be nil
 	unconfirmed unconfirmedSequences
 	fetches     fetchSession
 	starved     *partitionName // see fetching.noteStarved
@@ -55,10 +57,10 @@ type connection struct {
 	offsetsDue   *time.Timer // see awaitOffsets
 	searches     [len(searchTimesOf)]coordinatorSearch
 
-	committedIn string // the group of the last commit from outside a group; see isSeek
-	librdkafka  bool   // according to ApiVersions
-	franz       bool   // the same for franz-go
-	listsGroups bool   // It has sent ListGroups.
+	committedIn routineGroups
+	librdkafka  bool // according to ApiVersions
+	franz       bool // the same for franz-go
+	listsGroups bool // It has sent ListGroups.
 }
 
 // Serve serves a connection until it or the context ends, and closes it.
@@ -114,7 +116,7 @@ func (c *connection) readAll(ctx context.Context) error {
 
 // connFor returns the broker's connection for a request that begins now.
 func (c *connection) connFor(r *request) *broker.Conn {
-	if r.production == nil || r.quotas.timed || c.login.session == nil { // A timed request needs a stopwatch of its own.
+	if r.production == nil && r.committing == nil || r.quotas.timed || c.login.session == nil { // A timed request needs a stopwatch of its own.
 		return c.conn.Fork(c.conn.Protocol)
 	}
 	if c.sender == nil {
@@ -147,41 +149,50 @@ func (c *connection) admit(r *request) {
 	if r.serve == nil {
 		r.serve = r.api.serve
 	}
+	if r.committing != nil && c.inFlight.isIdle() { // To wake the writer would cost a tenth of the commit.
+		c.respond(r, true)
+		return
+	}
 	c.inFlight.push(r)
 }
 
 func (c *connection) respondAll() {
 	for r, completed := c.inFlight.pop(); r != nil; r, completed = c.inFlight.pop() {
-		response, begun := c.finish(r)
-		r.conn.Served(broker.Served{Kind: r.api.kind, Begun: begun, Code: r.outcome})
-		if refusal, ok := errors.AsType[refusedLogin](r.closeReason); ok {
-			c.reportLogin(r, refusal.Error())
-		} else if r.closeReason != nil {
-			c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.closeReason))
-		}
-		var err error
-		if response != nil {
-			c.transactions.Responds(c.server.broker.AppliedOp)
-			err = c.write(r, response)
-		}
-		if err != nil {
-			c.report(err)
-		}
-		if errors.Is(r.closeReason, errNoQuorum) {
-			transport.Reset(c.socket)
-		}
-		if err != nil || r.closeReason != nil {
-			c.Close()
-		} else if r.api.key != kmsg.ApiVersions.Int16() { // see errNoQuorum
-			// Any response may be a refusal: their codes are per partition or group, and r.outcome misses some.
-			c.conn.CloseIfIsolated()
-		}
-		if r.exclusive {
-			c.exclusive.Done()
-		}
-		if r.cleanUp(); completed && r.production != nil {
-			r.production.recycle()
-		}
+		c.respond(r, completed)
+	}
+}
+
+// respond serves a request unless it was started, and writes its response. Unless it is completed, the node may still reply to it.
+func (c *connection) respond(r *request, completed bool) {
+	response, begun := c.finish(r)
+	r.conn.Served(broker.Served{Kind: r.api.kind, Begun: begun, Code: r.outcome})
+	if refusal, ok := errors.AsType[refusedLogin](r.closeReason); ok {
+		c.reportLogin(r, refusal.Error())
+	} else if r.closeReason != nil {
+		c.report(faultf("%s of client %.100q: %w", kmsg.NameForKey(r.api.key), r.clientID, r.closeReason))
+	}
+	var err error
+	if response != nil {
+		c.transactions.Responds(c.server.broker.AppliedOp)
+		err = c.write(r, response)
+	}
+	if err != nil {
+		c.report(err)
+	}
+	if errors.Is(r.closeReason, errNoQuorum) {
+		transport.Reset(c.socket)
+	}
+	if err != nil || r.closeReason != nil {
+		c.Close()
+	} else if r.api.key != kmsg.ApiVersions.Int16() { // see errNoQuorum
+		// Any response may be a refusal: their codes are per partition or group, and r.outcome misses some.
+		c.conn.CloseIfIsolated()
+	}
+	r.cleanUp()
+	if r.exclusive { // The reader may reuse the request from here on.
+		c.exclusive.Done()
+	} else if completed {
+		r.production.recycle()
 	}
 }
 

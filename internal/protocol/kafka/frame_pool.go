@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 
 	"galgo/internal/message/batch"
@@ -31,6 +32,10 @@ func recycleBuffer(b *[]byte) {
 // newFrame returns a buffer for the request. For a Produce request it is valid only until production.start returns, because
 // the records are copied out of it.
 func (r *request) newFrame(size int) []byte {
+	if r.committing != nil {
+		r.committing.frame = slices.Grow(r.committing.frame[:0], size)[:size]
+		return r.committing.frame
+	}
 	if r.production == nil || bits.Len(uint(size)) >= len(bufferPools) {
 		return make([]byte, size)
 	}

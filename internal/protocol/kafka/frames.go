@@ -43,9 +43,12 @@ func (c *connection) read(ctx context.Context) (*request, error) {
 		return nil, err
 	}
 	var r *request
-	if a.key == kmsg.Produce.Int16() {
+	switch kmsg.Key(a.key) {
+	case kmsg.Produce:
 		r = newProduction()
-	} else {
+	case kmsg.OffsetCommit:
+		r = c.newCommitting(size)
+	default:
 		r = new(request)
 	}
 	r.ctx, r.server, r.link, r.api, r.bare = ctx, c.server, c, a, c.login.step == stepBareToken

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,9 +66,8 @@ func (r *request) committed(q *kmsg.OffsetCommitRequest) (offsets []string) {
 }
 
 // isSeek reports whether a commit by a non-member is audited. Tools reset offsets with such commits, but consumers that
-// assign partitions manually also send them every few seconds. Such routine commits move forward, stay in one group,
-// and come from its owner.
-// groupIn finds the group in a topic.
+// assign partitions manually also send them every few seconds. Such routine commits move forward, stay in their
+// routineGroups, and come from the owner of the group. groupIn finds the group in a topic.
 func (r *request) isSeek(list []commit, groupIn func(*metadata.Topic) *metadata.ConsumerGroup) bool {
 	for i := range list {
 		c := &list[i]
@@ -86,9 +86,30 @@ func (r *request) isSeekIn(view *metadata.View, group string, list []commit) boo
 	})
 }
 
-// entersGroup notes a commit by a non-member, and reports whether the last one was in another group.
-func (c *connection) entersGroup(group string) bool {
-	enters := c.committedIn != group
-	c.committedIn = group
-	return enters
+const (
+	// A connection that commits in several groups is routine in each for as long as its commits there are routineWithin apart.
+	routineWithin    = time.Minute
+	routineGroupsMax = 256
+)
+
+// routineGroups are those in which a connection has committed as a non-member.
+type routineGroups struct {
+	last   string
+	others map[string]time.Time // when the connection left each
+}
+
+// enter notes a commit, and reports whether the connection is new in the group.
+func (g *routineGroups) enter(group string, now time.Time) (isNew bool) {
+	if group == g.last {
+		return false
+	}
+	left, known := g.others[group]
+	if g.last != "" {
+		if g.others == nil || len(g.others) > routineGroupsMax {
+			g.others = map[string]time.Time{}
+		}
+		g.others[g.last] = now
+	}
+	g.last = group
+	return !known || now.Sub(left) > routineWithin
 }

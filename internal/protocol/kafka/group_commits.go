@@ -66,62 +66,61 @@ func commitIn(view *metadata.View, t *metadata.Topic, code int16, q kmsg.OffsetC
 	}
 }
 
-// commit stores commits unless check refuses, and sets their codes. After an error the codes must
-// not be read, because the host may still write them.
-func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
-	forbidden := false
-	err := r.runOnGroup(group, func(h *groupHost) *kerr.Error {
-		h.BeginCommits(r.session.Actor, r.conn.Address)
-		err := check(h)
-		for i := range list {
-			c := &list[i]
-			report := func(result metadata.CommitResult) { c.code = coordinator.Code(commitErrors[result]) }
-			if err == nil && c.code == 0 && !c.repeated && !h.Commit(c.topic, c.Commit, report) {
-				forbidden, c.code = true, kerr.GroupAuthorizationFailed.Code
-			}
-		}
-		return err
-	})
-	if err == nil && forbidden {
-		r.refuseGroup(group)
+// Report implements groups.CommitReporter.
+func (c *commit) Report(result metadata.CommitResult) {
+	if result != metadata.CommitDone {
+		c.code = coordinator.Code(commitErrors[result])
 	}
-	return err
 }
 
-func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
-	view := r.conn.View()
-	var list []commit
-	for _, requested := range q.Topics {
-		t, code := r.offsetTopic(view, requested.Topic, requested.TopicID)
-		for _, p := range requested.Partitions {
-			c := commitIn(view, t, code, p)
-			if code == 0 && repeatsRestoredCommit(view, r.session.Actor, t, q.Group, p) {
-				c = commit{repeated: true}
-			}
-			list = append(list, c)
+// commitCall stores commits on the host of a group, unless check refuses, and sets their codes.
+type commitCall struct {
+	groups.Call[*hostedGroup]
+	list  []commit
+	check func(*groupHost) *kerr.Error
+
+	by        *request
+	refusal   *kerr.Error // of check
+	forbidden bool        // The user may not use the group in some topic.
+}
+
+// run returns the error of the whole request. After one the call must not be read, because the host may still write to it.
+func (call *commitCall) run(r *request, group string) *kerr.Error {
+	err := r.mayCallGroup(group)
+	if err != nil {
+		return err
+	}
+	if call.Run == nil {
+		call.Run = call.runOnHost
+	}
+	call.by, call.forbidden = r, false
+	err = r.groupError(r.server.groups.Run(r.ctx, group, &call.Call))
+	if err != nil {
+		return err
+	}
+	if call.forbidden {
+		r.refuseGroup(group)
+	}
+	return call.refusal
+}
+
+func (call *commitCall) runOnHost(h *groupHost) {
+	h.Group().fenceMembersOfRestoredTopics()
+	h.BeginCommits(call.by.session.Actor, call.by.conn.Address)
+	call.refusal = call.check(h)
+	for i := range call.list {
+		c := &call.list[i]
+		if call.refusal == nil && c.code == 0 && !c.repeated && !h.Commit(c.topic, c.Commit, c) {
+			call.forbidden, c.code = true, kerr.GroupAuthorizationFailed.Code
 		}
 	}
-	outsider, seeks := q.MemberID == "", false
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error {
-		seeks = outsider && r.isSeek(list, h.GroupIn)
-		return h.Group().MayCommit(q)
-	})
-	if outsider && (r.link.entersGroup(q.Group) || err == nil && seeks || err != nil && r.isSeekIn(view, q.Group, list)) {
-		r.auditOffsets(q.Group, list, err, r.committed(q))
-	}
-	a := new(kmsg.OffsetCommitResponse)
-	for _, requested := range q.Topics {
-		t := kmsg.OffsetCommitResponseTopic{Topic: requested.Topic, TopicID: requested.TopicID}
-		for _, p := range requested.Partitions {
-			code := coordinator.Code(err)
-			if err == nil {
-				code, list = list[0].code, list[1:]
-			}
-			t.Partitions = append(t.Partitions, kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code})
-		}
-		a.Topics = append(a.Topics, t)
-	}
-	return a
+	h.Respond(&call.Call)
+}
+
+// commit runs a commitCall.
+func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
+	call := commitCall{list: list, check: check}
+	return call.run(r, group)
 }
 
 func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {

@@ -117,23 +117,37 @@ func (r *request) refuseGroup(name string) {
 	r.conn.Warn("Kafka client may not use a group, so its request is refused", slog.String("group", name), slog.String("reason", whyRefused(r, needsOf(r).group.On(policy.ACLOnGroup, name), reason)))
 }
 
-// callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.
-func callGroup[T any](r *request, name string, run func(h *groupHost, respond func(T))) (none T, _ *kerr.Error) {
+// mayCallGroup checks that this node coordinates groups, and that the user may send the request about one.
+func (r *request) mayCallGroup(name string) *kerr.Error {
 	view, here := r.server.broker.Groups().Coordinating()
 	if !here {
-		return none, kerr.NotCoordinator
+		return kerr.NotCoordinator
 	}
-	if err := r.checkGroup(r.conn.Fetcher().ViewOf(view), name); err != nil {
+	return r.checkGroup(r.conn.Fetcher().ViewOf(view), name)
+}
+
+// groupError converts the results of groups.Coordinator.Run.
+func (r *request) groupError(refusal groups.Refusal, aborted bool) *kerr.Error {
+	if aborted {
+		r.outcome = galgo.CodeTransientNotCommitted
+	}
+	if refusal == 0 {
+		return nil
+	}
+	return groupErrors[refusal]
+}
+
+// callGroup checks the user's permission, and runs a request on the host of a group. See groups.Do.
+func callGroup[T any](r *request, name string, run func(h *groupHost, respond func(T))) (none T, _ *kerr.Error) {
+	err := r.mayCallGroup(name)
+	if err != nil {
 		return none, err
 	}
 	response, refusal, aborted := groups.Do(r.ctx, r.server.groups, name, func(h *groupHost, respond func(T)) {
 		h.Group().fenceMembersOfRestoredTopics()
 		run(h, respond)
 	})
-	if aborted {
-		r.outcome = galgo.CodeTransientNotCommitted
-	}
-	return response, groupErrors[refusal]
+	return response, r.groupError(refusal, aborted)
 }
 
 // runOnGroup is callGroup for a request whose only result is an error.

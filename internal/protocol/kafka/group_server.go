@@ -28,9 +28,13 @@ func StartGroupServer(b *broker.Broker, cfg *config.Config, adjust func(*coordin
 
 // Serve responds to one of the groupAPIs, as if it were the only request of a connection.
 func (g GroupServer) Serve(ctx context.Context, conn *broker.Conn, who schema.Actor, clientID string, q kmsg.Request) kmsg.Response {
-	r := &request{
-		ctx: ctx, server: g.server, link: &connection{server: g.server, conn: conn}, conn: conn, session: &broker.Session{Actor: who},
-		clientID: clientID, api: g.server.apis[q.Key()], version: q.GetVersion(), body: q,
+	link, r := &connection{server: g.server, conn: conn}, &request{body: q}
+	commit, isCommit := q.(*kmsg.OffsetCommitRequest)
+	if isCommit {
+		r = link.newCommitting(0)
+		r.committing.query = *commit
 	}
+	r.ctx, r.server, r.link, r.conn, r.session = ctx, g.server, link, conn, &broker.Session{Actor: who}
+	r.clientID, r.api, r.version = clientID, g.server.apis[q.Key()], q.GetVersion()
 	return r.api.serve(r)
 }

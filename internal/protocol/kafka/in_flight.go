@@ -13,6 +13,7 @@ type inFlight struct {
 	first, last *request
 	count       int
 	limit       int
+	idle        bool // The writer waits in pop.
 	closed      bool // No request follows.
 	abandoned   bool // No request waits for the node any longer.
 
@@ -63,9 +64,10 @@ func (f *inFlight) complete(r *request) {
 func (f *inFlight) pop() (r *request, completed bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for !f.isReady() {
+	for f.idle = true; !f.isReady(); {
 		f.changed.Wait()
 	}
+	f.idle = false
 	if r = f.first; r == nil {
 		if f.timer != nil {
 			f.timer.Stop()
@@ -78,6 +80,13 @@ func (f *inFlight) pop() (r *request, completed bool) {
 	f.count--
 	f.changed.Broadcast() // The reader may wait for room.
 	return r, r.flight.completed
+}
+
+// isIdle reports whether the writer has written all responses.
+func (f *inFlight) isIdle() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.idle && f.first == nil
 }
 
 func (f *inFlight) isReady() bool {

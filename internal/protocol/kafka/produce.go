@@ -111,7 +111,7 @@ func (p *production) start() {
 		to := destination{name: partitionName{topic: t.Topic, id: t.TopicID}}
 		to.hash = hashOfTopic(to.name)
 		if p.refusal == nil && len(t.Partitions) > 0 {
-			r.link.topics.find(r, &to)
+			to.findChecked(r)
 		}
 		for _, produced := range t.Partitions {
 			d := &p.deliveries[next]

@@ -1,10 +1,7 @@
 package kafka
 
 import (
-	"slices"
-
 	"galgo"
-	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
 )
@@ -68,38 +65,16 @@ func openToSend(r *request, n partitionName) (*target, int16) {
 	return to.partition(r)
 }
 
-// checkedTopicsMax limits checkedTopics. A producer with more topics has the others checked for each request.
-const checkedTopicsMax = 16
-
-// checkedTopics are those to which the session of a connection may send, for as long as the metadata has one PermissionsOp. Only
-// the reader uses them.
-type checkedTopics struct {
-	session *broker.Session
-	at      uint64
-	all     []checkedTopic
-}
-
-type checkedTopic struct {
-	name  string
-	id    [16]byte
-	rules *sendRules
-}
-
-// find is destination.find, and skips the checks that the topic has passed before.
-func (c *checkedTopics) find(r *request, to *destination) {
-	view := r.conn.View()
-	if c.at != view.PermissionsOp() || c.session != r.session {
-		clear(c.all)
-		*c = checkedTopics{r.session, view.PermissionsOp(), c.all[:0]}
-	}
-	i := slices.IndexFunc(c.all, func(t checkedTopic) bool { return t.name == to.name.topic && t.id == to.name.id })
-	if i >= 0 {
-		to.rules = c.all[i].rules
-		to.opened = r.conn.Fetcher().ReopenTopic(view, to.rules.topic)
+// findChecked is find, and skips the checks that the topic has passed before on the connection.
+func (to *destination) findChecked(r *request) {
+	view, checked := r.conn.View(), &r.link.topics
+	rules, ok := checked.get(r.session, view, to.name.topic, to.name.id)
+	if ok {
+		to.rules, to.opened = rules, r.conn.Fetcher().ReopenTopic(view, rules.topic)
 		return
 	}
 	to.find(r)
-	if to.opened.Allowed() != nil && len(c.all) < checkedTopicsMax {
-		c.all = append(c.all, checkedTopic{to.name.topic, to.name.id, to.rules})
+	if to.opened.Allowed() != nil {
+		checked.add(to.name.topic, to.name.id, to.rules)
 	}
 }

@@ -33,6 +33,7 @@ type request struct {
 	oversize         int          // the size of a Produce request whose records were discarded: see readOversized
 	serve            func(*request) kmsg.Response
 	production       *production // nil unless it is a Produce request
+	committing       *committing // nil unless it is an OffsetCommit
 	exclusive        bool        // see handle
 	flight           flight
 	encoded          func(frame []byte) (_ net.Buffers, held int) // if set, it returns what is written for the encoded response, and its memory

@@ -83,7 +83,7 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		return req, metadata.Response{}, false
 	case schema.OperationGroupWrite, schema.OperationMemberCommit, schema.OperationGroupBatch:
 		refusal := statusOf(req.Operation, galgo.CodeInvalidCommand)
-		return req, refusal, !metadata.AdmitGroupOperation(req.Operation, req.Body)
+		return req, refusal, !req.Decodes && !metadata.AdmitGroupOperation(req.Operation, req.Body)
 	case schema.OperationReportSessions:
 		_, err := metadata.DecodeSessionReport(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
