@@ -496,10 +496,12 @@ func (e *Engine) DeliverThen(m membership.Frame, done func()) {
 		return
 	}
 	if m.Group == vsr.MetadataGroup {
-		e.metaLoop.Post(func() { e.meta.Deliver(m); done() })
+		e.deliverToMetadata(m, done)
 		return
 	}
-	e.onData(uint64(m.Group), func(d *data.Shard) { d.Deliver(m); done() }, func() {})
+	i, d := e.shardOf(uint64(m.Group)), newDelivery()
+	d.to, d.frame, d.done = &e.data[i], m, done
+	e.dataLoops[i].Post(d.run)
 }
 
 // LinkDown notifies all groups that the connection to a node broke, which suggests that the

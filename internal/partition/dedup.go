@@ -39,7 +39,7 @@ type producerEntry struct {
 // Sessionless producers may fill at most a quarter of the table. Each of their requests is a new
 // producer, so they would otherwise soon evict the long-lived clients.
 type producers struct {
-	byClient       map[galgo.ClientID]*producerEntry
+	byClient       clientIndex
 	newest, oldest *producerEntry
 	limit, ring    int
 	sessionless    int
@@ -73,15 +73,15 @@ const (
 )
 
 func newProducers(limit, ring int) producers {
-	return producers{byClient: make(map[galgo.ClientID]*producerEntry), limit: limit, ring: ring}
+	return producers{limit: limit, ring: ring}
 }
 
 // find returns the entry of a client, retired or not; nil if there is none.
 func (t *producers) find(client galgo.ClientID) *producerEntry {
-	if p := t.byClient[client]; p != nil || t.retired == nil {
+	if p := t.byClient.get(client); p != nil || t.retired == nil {
 		return p
 	}
-	return t.retired.tableOf(client).byClient[client]
+	return t.retired.tableOf(client).byClient.get(client)
 }
 
 // check returns the verdict on a batch of a client, given the result of find.
@@ -135,7 +135,7 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 // touch moves the entry of a client to the newest end of the list and returns it. It creates the
 // entry if necessary, which may evict another.
 func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
-	p := t.byClient[client]
+	p := t.byClient.get(client)
 	if p == nil {
 		p = t.retired.take(client)
 		t.evictIfFull(ProducerOf(client).Sessionless())
@@ -152,7 +152,7 @@ func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
 }
 
 func (t *producers) add(p *producerEntry) {
-	t.byClient[p.client] = p
+	t.byClient.add(p)
 	if ProducerOf(p.client).Sessionless() {
 		t.sessionless++
 		t.indexKey(p)
@@ -168,7 +168,7 @@ func (t *producers) evictIfFull(forSessionless bool) {
 		for !ProducerOf(gone.client).Sessionless() {
 			gone = gone.newer
 		}
-	case len(t.byClient) < t.limit:
+	case t.byClient.count < t.limit:
 		return
 	}
 	t.remove(gone)
@@ -177,7 +177,7 @@ func (t *producers) evictIfFull(forSessionless bool) {
 
 func (t *producers) remove(p *producerEntry) {
 	t.unlink(p)
-	delete(t.byClient, p.client)
+	t.byClient.remove(p)
 	if ProducerOf(p.client).Sessionless() {
 		t.sessionless--
 		delete(t.byKey, p.key())
@@ -217,7 +217,7 @@ func (t *producers) clear() {
 
 // export copies the table, lowest lastOp first, each ring oldest first.
 func (t *producers) export() []producerState {
-	out := make([]producerState, 0, len(t.byClient))
+	out := make([]producerState, 0, t.byClient.count)
 	for p := t.oldest; p != nil; p = p.newer {
 		ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
 		out = append(out, producerState{p.client, p.lastOp, p.floor, p.anyForgotten, ring, p.retiredAt})

@@ -53,7 +53,7 @@ func (m *Machine) applyForgetSessions(e *Entry) Result {
 	}
 	table := &m.producers.retired.sessions
 	for _, session := range sessions {
-		if p := table.byClient[NewSharedProducer(session).ID]; p != nil {
+		if p := table.byClient.get(NewSharedProducer(session).ID); p != nil {
 			table.remove(p)
 		}
 	}

@@ -109,11 +109,16 @@ func TestCheckpointRefusesWhatNoMachineHas(t *testing.T) {
 		"consumers out of order": func(c *Checkpoint) {
 			c.consumers = append(c.consumers, c.consumers[0])
 		},
-		"tenures out of order":     func(c *Checkpoint) { c.ownerEpochs = []ownerEpoch{{2, 1}, {2, 1}} },
-		"kind of consumer":         func(c *Checkpoint) { c.consumers[0].kind = 4 },
-		"producer of a later op":   func(c *Checkpoint) { c.producers[0].lastOp = c.Op + 1 },
-		"producer twice":           func(c *Checkpoint) { p := c.producers[0]; p.lastOp++; c.producers = append(c.producers, p) },
-		"producers out of order":   func(c *Checkpoint) { p := c.producers[0]; p.client[3]++; p.lastOp--; c.producers = append(c.producers, p) },
+		"tenures out of order":   func(c *Checkpoint) { c.ownerEpochs = []ownerEpoch{{2, 1}, {2, 1}} },
+		"kind of consumer":       func(c *Checkpoint) { c.consumers[0].kind = 4 },
+		"producer of a later op": func(c *Checkpoint) { c.producers[0].lastOp = c.Op + 1 },
+		"producer twice":         func(c *Checkpoint) { p := c.producers[0]; p.lastOp++; c.producers = append(c.producers, p) },
+		"producers out of order": func(c *Checkpoint) {
+			p := c.producers[0]
+			p.client[3]++
+			p.lastOp--
+			c.producers = append(c.producers, p)
+		},
 		"producer without numbers": func(c *Checkpoint) { c.producers[0].ring = nil },
 		"number beyond the end":    func(c *Checkpoint) { c.producers[0].ring[0].base = c.Next },
 		"floor that is not known":  func(c *Checkpoint) { c.producers[0].floor = 1 },

@@ -94,7 +94,7 @@ func (r *retiredProducers) put(p *producerEntry) {
 	}
 	p.ring, p.start, p.retiredAt = slices.Clone(ring[lost:]), 0, r.now
 	t := r.tableOf(p.client)
-	if len(t.byClient) >= t.limit {
+	if t.byClient.count >= t.limit {
 		t.remove(t.oldest)
 	}
 	t.add(p)
@@ -106,7 +106,7 @@ func (r *retiredProducers) put(p *producerEntry) {
 func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 	if r != nil {
 		t := r.tableOf(client)
-		if p := t.byClient[client]; p != nil {
+		if p := t.byClient.get(client); p != nil {
 			t.remove(p)
 			p.retiredAt = 0
 			return p
@@ -123,15 +123,15 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 // as full above retiredSpared entries. A new shared session waits until others have ended.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
-	if r == nil || len(r.clients.byClient)+len(r.sessions.byClient) <= retiredSpared || ProducerOf(client).Sessionless() {
+	if r == nil || r.clients.byClient.count+r.sessions.byClient.count <= retiredSpared || ProducerOf(client).Sessionless() {
 		return true
 	}
 	if ProducerOf(client).Shared() {
 		// The margin is for the sessions in the main table and in flight, which are retired without being admitted again.
-		n := len(r.sessions.byClient)
+		n := r.sessions.byClient.count
 		return n < RetiredMax-2*ProducersMax && (!crowded || n <= retiredSpared) || m.producers.find(client) != nil
 	}
-	n := len(r.clients.byClient)
+	n := r.clients.byClient.count
 	full := n >= RetiredMax || crowded && n > retiredSpared
 	return !full || r.clients.oldest.retiredAt+RetiredKeptLeast <= now || m.producers.find(client) != nil
 }
@@ -142,7 +142,7 @@ func (m *Machine) Surplus() int {
 	if r == nil {
 		return 0
 	}
-	return max(len(r.clients.byClient)-retiredSpared, 0) + len(r.sessionless.byClient) + len(r.sessions.byClient)
+	return max(r.clients.byClient.count-retiredSpared, 0) + r.sessionless.byClient.count + r.sessions.byClient.count
 }
 
 // Forget is the body of OpForget. It removes the producers that were retired up to a time, except
@@ -178,7 +178,7 @@ func (m *Machine) WouldForget(f Forget) bool {
 // hasRetired reports whether the table has more than spared entries, and the oldest was retired at
 // or before the time by.
 func (t *producers) hasRetired(by uint64, spared int) bool {
-	return len(t.byClient) > spared && t.oldest.retiredAt <= by
+	return t.byClient.count > spared && t.oldest.retiredAt <= by
 }
 
 func (m *Machine) applyForget(e *Entry) Result {

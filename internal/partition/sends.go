@@ -3,6 +3,7 @@ package partition
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"galgo"
 	"galgo/internal/message/batch"
@@ -44,16 +45,17 @@ const flagIdempotent = 1
 
 // AppendSender appends what follows the batches for the one of a request.
 func AppendSender(b []byte, r *SendRequest) []byte {
-	var sender [SenderSize]byte
-	le := binary.LittleEndian
+	b = slices.Grow(b, SenderSize)[:len(b)+SenderSize]
+	sender, le := (*[SenderSize]byte)(b[len(b)-SenderSize:]), binary.LittleEndian
 	*(*galgo.ClientID)(sender[:]) = r.Client
 	le.PutUint64(sender[16:], r.Request)
 	le.PutUint64(sender[24:], r.Transaction.Begun)
 	le.PutUint32(sender[32:], r.User)
+	le.PutUint32(sender[36:], 0)
 	if r.Idempotent {
 		sender[36] = flagIdempotent
 	}
-	return append(b, sender[:]...)
+	return b
 }
 
 // DecodeSends reads the body of an OpSends with a number of batches. The result shares its memory.
@@ -80,19 +82,22 @@ func DecodeSends(b []byte, count uint64) (Sends, error) {
 	return Sends{b[:end], b[end:]}, nil
 }
 
+// Next moves the first batch to sent, or returns false if none is left.
+func (s *Sends) Next(sent *Sent) bool {
+	if len(s.senders) < SenderSize {
+		return false
+	}
+	le, from, size := binary.LittleEndian, (*[SenderSize]byte)(s.senders), batch.Batch(s.batches).Length()
+	sent.Batch, sent.Client, sent.Request = s.batches[:size:size], galgo.ClientID(from[:]), le.Uint64(from[16:])
+	sent.Begun, sent.User, sent.Idempotent = le.Uint64(from[24:]), le.Uint32(from[32:]), from[36] == flagIdempotent
+	s.batches, s.senders = s.batches[size:], s.senders[SenderSize:]
+	return true
+}
+
 // All yields the batches in order.
 func (s Sends) All(yield func(Sent) bool) {
-	le, senders := binary.LittleEndian, s.senders
-	for b := range batch.All(s.batches) {
-		from := senders[:SenderSize]
-		sent := Sent{
-			Batch: b, Client: galgo.ClientID(from), Request: le.Uint64(from[16:]), Begun: le.Uint64(from[24:]), User: le.Uint32(from[32:]),
-			Idempotent: from[36] == flagIdempotent,
-		}
-		if !yield(sent) {
-			return
-		}
-		senders = senders[SenderSize:]
+	var sent Sent
+	for s.Next(&sent) && yield(sent) {
 	}
 }
 
@@ -118,18 +123,21 @@ func (m *Machine) applySend(e *Entry) Result {
 
 func (m *Machine) applySends(e *Entry) Result {
 	all, stored, landed := e.sends(m.group), segment.Batch{Op: e.Op, OpSize: len(e.Body)}, 0
-	for s := range all.All {
+	first := batch.Batch(all.batches)
+	var s Sent
+	for all.Next(&s) {
 		stored.Body, stored.Follows = s.Batch, stored.Body != nil
 		m.appendBatch(&stored, s.Begun)
-		if s.Idempotent {
-			m.producers.record(e.Op, s.Client, s.Request, s.Batch.BaseOffset())
+		if !s.Idempotent {
+			continue
 		}
-		if s.Idempotent && m.frontier.isInFlightAt(landed, s.Client, s.Request) {
+		m.producers.record(e.Op, s.Client, s.Request, s.Batch.BaseOffset())
+		if m.frontier.isInFlightAt(landed, s.Client, s.Request) {
 			landed++
 		}
 	}
 	m.frontier.forgetInFlight(landed)
-	m.checkStamps(e, all.batches, stored.Body)
+	m.checkStamps(e, first, stored.Body)
 	return Result{Base: e.Offset}
 }
 

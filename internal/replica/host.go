@@ -101,6 +101,7 @@ type Host struct {
 	events     Events
 	compareEnv compareEnv
 	links      shardLinks
+	spares     vsr.Spares
 
 	nextSlowNote uint64 // see slowNoteTicks
 }

@@ -106,23 +106,25 @@ func TestReuseKeepsOnlyTheCapacity(t *testing.T) {
 		r := c.Ready()
 		c.Reuse(&r)
 	}
-	a, b := &c.out, &c.spare
-	if cap(a.Append)+cap(b.Append) < 8 || cap(a.Commit)+cap(b.Commit) < 8 || cap(a.Send)+cap(b.Send) < 16 {
-		t.Errorf("the room of the 8 ops is gone: %+v, %+v", a, b)
+	spares := c.cfg.Spares
+	if len(spares.appends) == 0 || len(spares.commits) == 0 || len(spares.sends) == 0 {
+		t.Errorf("the room of the 8 ops is gone: %+v", spares)
 	}
-	for _, set := range []*Ready{a, b} {
-		for _, m := range set.Send[:cap(set.Send)] {
+	for _, sends := range spares.sends {
+		for _, m := range sends[:cap(sends)] {
 			if m.Prepare != nil {
 				t.Fatalf("a message that was sent keeps op %d alive", m.Op)
 			}
 		}
-		for _, p := range set.Append[:cap(set.Append)] {
+	}
+	for _, appends := range spares.appends {
+		for _, p := range appends[:cap(appends)] {
 			if p != nil {
 				t.Fatalf("an append that is done keeps op %d alive", p.Op)
 			}
 		}
 	}
-	if c.Tick(); cap(c.spare.Send) > 0 {
+	if cap(c.out.Send) > 0 {
 		t.Error("an idle group keeps the room of its last burst")
 	}
 }

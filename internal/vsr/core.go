@@ -15,9 +15,6 @@ const PipelineCeiling = 127
 // the range stays free, so that incrementing a received view cannot overflow.
 const viewMax View = math.MaxUint32 / 2
 
-// spareMax is the largest capacity, in elements, of a slice that Reuse keeps.
-const spareMax = 2 * windowMax
-
 // windowMax limits the number of unapplied ops in a backup's log.
 const windowMax = 2 * PipelineCeiling
 
@@ -81,6 +78,8 @@ type Config struct {
 	LeastElectionTicks func(primary uint8) int
 	// Liveness, if set, guides the choice of the next primary.
 	Liveness func() Liveness
+	// Spares may be nil, which gives the core its own.
+	Spares *Spares
 }
 
 // DoubtAll is the State.Doubt of a replica whose disk was replaced: it has lost all its views,
@@ -239,7 +238,6 @@ type Core struct {
 	readingChunks []chunkRequest
 	nacked        int // see Nacked
 	out           Ready
-	spare         Ready // empty slices from Reuse, for the next Ready
 }
 
 // peer is what a replica tracks about another replica. The replica's own entry stays zero.
@@ -256,6 +254,9 @@ type peer struct {
 
 // New creates the core of a group from the recovered state.
 func New(cfg Config, r Recovered) *Core {
+	if cfg.Spares == nil {
+		cfg.Spares = new(Spares)
+	}
 	cfg.check()
 	r.check(cfg.Group)
 	c := &Core{
@@ -333,7 +334,7 @@ func (c *Core) Ready() Ready {
 		return Ready{}
 	}
 	r := c.out
-	c.out, c.spare = c.spare, Ready{}
+	c.out = Ready{}
 	return r
 }
 
@@ -345,16 +346,9 @@ func (c *Core) Reuse(r *Ready) {
 		return
 	}
 	c.Wake()
-	c.spare = Ready{Append: emptied(r.Append), Send: emptied(r.Send), Commit: emptied(r.Commit)}
-}
-
-// emptied returns the slice without elements, or nil if a burst made it too large to keep.
-func emptied[T any](s []T) []T {
-	if cap(s) > spareMax {
-		return nil
-	}
-	clear(s)
-	return s[:0]
+	c.cfg.Spares.appends.put(r.Append)
+	c.cfg.Spares.sends.put(r.Send)
+	c.cfg.Spares.commits.put(r.Commit)
 }
 
 // assert checks the invariants that hold between inputs. It also runs in production, because a
@@ -438,7 +432,7 @@ func (c *Core) send(m *Message) {
 	if m.Kind != MessageDoViewChange { // a vote carries the commit point of its own log
 		m.Commit = c.commitMax
 	}
-	c.out.Send = append(c.out.Send, *m)
+	c.out.Send = append(c.cfg.Spares.sends.orSpare(c.out.Send), *m)
 	if m.Kind.ofConsensus() {
 		c.out.Send[len(c.out.Send)-1].To = c.nodeOf(m.To)
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/bits"
 )
 
 // EnvelopeSize is the size of a frame's fixed prefix in bytes. The prefix holds the length of the
@@ -217,15 +218,17 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 	if fields&fieldCommitIdentity != 0 {
 		b = append(b, m.CommitIdentity[:]...)
 	}
-	for _, f := range [...]struct {
-		bit   fieldSet
-		value uint64
-	}{
-		{fieldLow, uint64(m.Low)}, {fieldDoubt, uint64(m.Doubt)}, {fieldBeat, m.Beat}, {fieldEcho, m.Echo},
-	} {
-		if fields&f.bit != 0 {
-			b = le.AppendUint64(b, f.value)
-		}
+	if fields&fieldLow != 0 {
+		b = le.AppendUint64(b, uint64(m.Low))
+	}
+	if fields&fieldDoubt != 0 {
+		b = le.AppendUint64(b, uint64(m.Doubt))
+	}
+	if fields&fieldBeat != 0 {
+		b = le.AppendUint64(b, m.Beat)
+	}
+	if fields&fieldEcho != 0 {
+		b = le.AppendUint64(b, m.Echo)
 	}
 	if fields&fieldOffset != 0 {
 		b = le.AppendUint64(b, m.Offset)
@@ -259,14 +262,15 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 
 // fieldsSize returns the bytes of the fields of a kind.
 func fieldsSize(fields fieldSet, boots uint8) int {
-	n := 0
-	for i, size := range [...]int{4, 24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, shardLinkSize, 16, 8 * int(boots)} {
-		if fields>>i&1 != 0 {
-			n += size
-		}
+	n := 8 * int(boots)
+	for left := fields & (fieldBoots - 1); left != 0; left &= left - 1 {
+		n += fieldSizes[bits.TrailingZeros32(uint32(left))]
 	}
 	return n
 }
+
+// fieldSizes has the bytes of the fields before fieldBoots, in the order of their bits.
+var fieldSizes = [...]int{4, 24, 16, 8, 8, 8, 8, 8, 4, 56, rangeSize, shardLinkSize, 16}
 
 func parseEnvelope(b []byte) (frameEnvelope, error) {
 	if len(b) < EnvelopeSize {

@@ -171,7 +171,7 @@ func (l *log) reset(o Offer) {
 func (c *Core) append(p *Prepare) {
 	c.declining = false
 	c.log.push(p)
-	c.out.Append = append(c.out.Append, p)
+	c.out.Append = append(c.cfg.Spares.appends.orSpare(c.out.Append), p)
 }
 
 // truncate drops the ops above op, because they conflict with the log of the view. It also removes

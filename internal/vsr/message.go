@@ -203,3 +203,8 @@ func chain(op Op, parent Identity, headers []Header, last Identity) bool {
 	}
 	return parent == last
 }
+
+// OfNormalCase reports whether a kind is one of the three with which a primary replicates and commits ops.
+func (k MessageKind) OfNormalCase() bool {
+	return k == MessagePrepare || k == MessagePrepareOk || k == MessageCommit
+}

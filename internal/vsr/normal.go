@@ -240,7 +240,7 @@ func (c *Core) advance() {
 	for c.commitOut < min(c.commitMax, c.log.held, c.verified) {
 		e := c.log.entry(c.commitOut + 1)
 		c.commitOut++
-		c.out.Commit = append(c.out.Commit, Committed{Op: e.header.Op, Identity: e.header.Identity, Prepare: e.prepare})
+		c.out.Commit = append(c.cfg.Spares.commits.orSpare(c.out.Commit), Committed{Op: e.header.Op, Identity: e.header.Identity, Prepare: e.prepare})
 		if c.leads() {
 			c.announceCommitted(e)
 		}

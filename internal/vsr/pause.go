@@ -48,7 +48,7 @@ func (c *Core) NotePauses(pauses uint64) bool {
 		return false
 	}
 	c.quorumCheck = quorumCheck{pause: pauses, open: !c.epochs.current.IsOnly(c.cfg.Self), view: c.view}
-	c.out.Send = emptied(c.out.Send)
+	c.out.Send = nil
 	for i := range c.peers { // these expire by ticks, and there were none during the pause
 		c.peers[i].suspectAt, c.peers[i].probedAt = 0, 0
 	}

@@ -90,9 +90,11 @@ func flawOfShardLink(m *Message, cfg *Config) string {
 }
 
 func (c *Core) flawOfQuiesce(m *Message) string {
-	role := c.flawOfAck
+	var ofRole string
 	if m.Kind == MessageQuiesce {
-		role = c.flawOfPrimary
+		ofRole = c.flawOfPrimary(m)
+	} else {
+		ofRole = c.flawOfAck(m)
 	}
-	return cmp.Or(role(m), unless(m.Commit == m.Op, "the head is not committed"), flawOfShardLink(m, &c.cfg))
+	return cmp.Or(ofRole, unless(m.Commit == m.Op, "the head is not committed"), flawOfShardLink(m, &c.cfg))
 }

@@ -142,7 +142,6 @@ func (c *Core) Tick() {
 		return
 	}
 	c.now++
-	c.spare = Ready{} // an idle group keeps no buffers
 	switch c.status {
 	case StatusNormal:
 		if c.leads() {
@@ -173,7 +172,7 @@ func (c *Core) Tick() {
 // learners still respond.
 func (c *Core) tickSingle() {
 	c.now++
-	c.spare, c.idle = Ready{}, idle{left: quiescedTicks, leads: true}
+	c.idle = idle{left: quiescedTicks, leads: true}
 }
 
 // tickPrimary sends heartbeats to the backups that have installed the view and start_view to the

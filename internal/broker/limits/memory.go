@@ -80,7 +80,12 @@ func (p *MemoryPool) Usage() Usage {
 
 // TryAcquire takes n bytes if they are free and nobody waits.
 func (p *MemoryPool) TryAcquire(n int64) bool {
-	_, ok := p.tryAcquire(n, n)
+	p.mu.Lock()
+	ok := n == 0 || len(p.waiters) == 0 && p.fits(n)
+	if ok {
+		p.used += n
+	}
+	p.mu.Unlock()
 	return ok
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -173,6 +174,8 @@ type incoming struct {
 
 	delivering sync.Mutex // Held while a record is passed to the handler.
 	closed     bool
+
+	releasers [shortFrameMax + 1]func() // by size
 }
 
 func newIncoming(k *link, channel Channel, boot uint64, conn net.Conn) *incoming {
@@ -197,20 +200,21 @@ func (in *incoming) close() {
 // read reads and dispatches records until the connection ends.
 func (in *incoming) read() error {
 	r := bufio.NewReaderSize(in.conn, readBuffer)
-	var head [recordHeadSize]byte
 	for {
-		in.extendDeadline(r, len(head))
-		if _, err := io.ReadFull(r, head[:]); err != nil {
-			return err
-		}
-		h, err := decodeRecordHead(head[:])
+		in.extendDeadline(r, recordHeadSize)
+		head, err := r.Peek(recordHeadSize)
 		if err != nil {
 			return err
 		}
+		h, err := decodeRecordHead(head)
+		if err != nil {
+			return err
+		}
+		r.Discard(recordHeadSize)
 		if h.kind != recordCall && !in.window.acquire(h.size) {
 			return net.ErrClosed
 		}
-		body, err := in.readBody(r, h.size)
+		body, err := in.readBody(r, h)
 		if err != nil {
 			return err
 		}
@@ -231,8 +235,32 @@ func (in *incoming) extendDeadline(r *bufio.Reader, bytes int) {
 	}
 }
 
-// readBody reads a record into a new buffer, which grows as the data arrives.
-func (in *incoming) readBody(r *bufio.Reader, size int) ([]byte, error) {
+// shortFrameMax is the size of the largest frame that is too short for a prepare. Acknowledgements and heartbeats are shorter.
+const shortFrameMax = vsr.EnvelopeSize + vsr.HeaderSize - 1
+
+// isBorrowed reports whether the bytes of a record are valid only until the next read.
+func isBorrowed(kind recordKind, size int) bool { return kind == recordFrame && size <= shortFrameMax }
+
+// releaserOf returns the function that releases a record from the window.
+func (in *incoming) releaserOf(size int) func() {
+	if size > shortFrameMax {
+		return func() { in.window.release(size) }
+	}
+	if in.releasers[size] == nil {
+		in.releasers[size] = func() { in.window.release(size) }
+	}
+	return in.releasers[size]
+}
+
+// readBody reads a record into a new buffer, which grows as the data arrives, unless it isBorrowed.
+func (in *incoming) readBody(r *bufio.Reader, h recordHead) ([]byte, error) {
+	size := h.size
+	if isBorrowed(h.kind, size) {
+		in.extendDeadline(r, size)
+		b, err := r.Peek(size)
+		r.Discard(len(b))
+		return b, err
+	}
 	b := make([]byte, 0, min(size, allocFirst))
 	for len(b) < size {
 		n := len(b)
@@ -259,7 +287,7 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 	if in.closed {
 		return net.ErrClosed
 	}
-	done := func() { in.window.release(len(body)) }
+	done := in.releaserOf(len(body))
 	l := in.link.links
 	switch kind {
 	case recordFrame:
@@ -272,6 +300,9 @@ func (in *incoming) dispatch(kind recordKind, body []byte) error {
 			return fmt.Errorf("%w: wrong sender, recipient or channel: %v from replica %d to replica %d on the %v channel of replica %d", ErrRecord, m.Kind, m.From, m.To, in.channel, in.link.id)
 		case in.joined && m.Boot > in.boot: // The group would drop all later frames of the peer.
 			return fmt.Errorf("%w: %v with boot number %d on a connection with boot number %d", ErrRecord, m.Kind, m.Boot, in.boot)
+		}
+		if isBorrowed(kind, len(body)) && f.Data != nil {
+			f.Data = slices.Clone(f.Data)
 		}
 		l.handler.Deliver(f, done)
 		return nil

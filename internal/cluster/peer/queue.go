@@ -130,6 +130,9 @@ func (q *queue) force(e entry, r priority) bool {
 func (q *queue) add(e entry, r priority) {
 	q.waiting[r].push(e)
 	q.count(r, e.size)
+	if len(q.wake) > 0 { // The writer takes the lock after its signal.
+		return
+	}
 	select {
 	case q.wake <- struct{}{}:
 	default:

@@ -89,6 +89,10 @@ func (req *request[T]) onLocalResponse(v T) {
 		req.queue.finished(req, outcomeRefusedHere)
 		return
 	}
+	req.finishLocally(v)
+}
+
+func (req *request[T]) finishLocally(v T) {
 	req.done(v)
 	req.queue.finished(req, outcomeDone)
 }

@@ -38,11 +38,13 @@ func newRoutedSend() *routedSend {
 		},
 	}
 	s.onFirstResponse = func(v partition.SendReply) {
-		s.onLocalResponse(v)
-		if v.Code != galgo.CodeTransientNotAccepted {
-			s.batch, s.done, s.queue = partition.SendRequest{}, nil, nil
-			routedSends.Put(s)
+		if v.Code == galgo.CodeTransientNotAccepted {
+			s.onLocalResponse(v)
+			return
 		}
+		s.finishLocally(v)
+		s.batch, s.done, s.queue = partition.SendRequest{}, nil, nil
+		routedSends.Put(s)
 	}
 	return s
 }

@@ -1,14 +1,14 @@
 package record
 
 import (
-	"math"
+	"encoding/binary"
 
 	"galgo"
 	"galgo/internal/message/batch"
 )
 
 // Usual sums up records of the kind that most producers send: with a value, without headers or attributes, and with a key that
-// is null or fits into a user header.
+// is null or fits into a user header. The first has the time of the batch.
 type Usual struct {
 	FramesSize       int   // of all records as frames, without timestamp headers
 	Earliest, Latest int64 // the range of their timestamp deltas
@@ -21,66 +21,81 @@ func ScanUsual(records []byte, count uint32) (u Usual, ok bool) {
 	if count == 0 || count > long/2 {
 		return u, false
 	}
-	at, size, earliest, latest := uint(0), 0, math.MaxInt, math.MinInt
-	for index := range uint(count) {
-		rest := records[at:]
-		if len(rest) < headMax {
-			var padded [headMax]byte
-			copy(padded[:], rest)
-			rest = padded[:]
+	var latest, keys uint // Few variables fit into registers, so rare cases write to u.
+	values, rest := uint(0), records
+	for index := uint(0); index < 2*uint(count); index += 2 {
+		var head uint64
+		if len(rest) >= 8 {
+			head = binary.LittleEndian.Uint64(rest)
+		} else {
+			head = padded(rest)
 		}
-		head := (*[headMax]byte)(rest)
-		length, start := shortIn(head, 0)
-		time, next := shortIn(head, start+1) // after the attributes
-		offset, next := shortIn(head, next)
-		key, next := shortIn(head, next)
-		if head[start] != 0 || offset != 2*index || length|time|key >= long {
+		length, head, start := shortIn(head, 0)
+		attributes := uint8(head)
+		time, head, next := shortIn(head>>8, start+1)
+		offset, _, next := shortIn(head, next)
+		end := start + length/2
+		if attributes != 0 || offset != index || length|time >= long || length&1 != 0 || end > uint(len(rest)) || next+2 >= end {
 			return u, false
 		}
-		next += at
+		switch {
+		case index == 0 && time != 0:
+			return u, false
+		case time&1 != 0:
+			u.Earliest = min(u.Earliest, ^int64(time/2))
+		default:
+			latest = max(latest, time)
+		}
+		key, next := shortAt(rest, next)
 		switch {
 		case key == encodedNull:
 			u.AnyKeyless = true
 		case key&1 == 0 && key >= 2*galgo.ValueMin && key <= 2*galgo.ValueMax:
 			next += key / 2
-			size += entryOverhead + len(nameKey) + int(key/2)
+			keys += entryOverhead + uint(len(nameKey)) + key/2
 		default:
 			return u, false
 		}
-		if next+2 > uint(len(records)) {
+		if next+1 >= end {
 			return u, false
 		}
-		value := uint(records[next])
-		if value >= 0x80 {
-			next++
-			value += uint(records[next])<<7 - 0x80
-		}
-		end := next + value/2 + 2 // The number of headers follows the value.
-		if value&1 != 0 || value >= long || end > uint(len(records)) || records[end-1] != 0 || length != 2*(end-at-start) {
+		value, next := shortAt(rest, next)
+		if value&1 != 0 || next+value/2+1 != end || rest[end-1] != 0 { // The number of headers follows the value.
 			return u, false
 		}
-		delta := int(time>>1) ^ -int(time&1)
-		at, size, earliest, latest = end, size+int(value/2), min(earliest, delta), max(latest, delta)
+		values, rest = values+value/2, rest[end:]
 	}
-	u.FramesSize, u.Earliest, u.Latest = size+int(count)*batch.FrameHeaderSize, int64(earliest), int64(latest)
-	return u, at == uint(len(records))
+	u.FramesSize, u.Latest = int(keys+values)+int(count)*batch.FrameHeaderSize, int64(latest/2)
+	return u, len(rest) == 0
 }
 
 const (
-	// headMax covers the fields of a usual record that precede its key.
-	headMax = 16
 	// encodedNull is -1 as shortIn returns it.
 	encodedNull = 1
 	// long is the least result of shortIn for a varint of more than two bytes.
 	long = 1 << 14
 )
 
-// shortIn returns a varint of one or two bytes, and the position after it. It leaves the sign in the lowest bit, so a length is
-// twice its value.
-func shortIn(head *[headMax]byte, at uint) (encoded, next uint) {
-	encoded = uint(head[at%headMax])
+func padded(short []byte) uint64 {
+	var b [8]byte
+	copy(b[:], short)
+	return binary.LittleEndian.Uint64(b[:])
+}
+
+// shortIn returns the varint of one or two bytes with which a word begins, the rest of the word, and the position of that. It
+// leaves the sign in the lowest bit, so a length is twice its value.
+func shortIn(word uint64, at uint) (encoded uint, rest uint64, next uint) {
+	if word&0x80 == 0 {
+		return uint(uint8(word)), word >> 8, at + 1
+	}
+	return uint(word&0x7f | word>>1&0x7f80), word >> 16, at + 2
+}
+
+// shortAt is shortIn for two bytes of b.
+func shortAt(b []byte, at uint) (encoded, next uint) {
+	encoded = uint(b[at])
 	if encoded < 0x80 {
 		return encoded, at + 1
 	}
-	return encoded - 0x80 + uint(head[(at+1)%headMax])<<7, at + 2
+	return encoded - 0x80 + uint(b[at+1])<<7, at + 2
 }

@@ -27,6 +27,7 @@ type dataGroup struct {
 	sleeps       bool // ticks skip it; see tickSchedule
 	inBlocked    bool // it is in throttle.blocked
 	awaitsLog    bool // it is in opSharing.waiting
+	upkeepDue    bool // see groupSet.activate
 	inBacklog    bool // it is in resumer.backlog
 	inUploaded   bool // it is in Tier.uploaded
 	wake         wakeState

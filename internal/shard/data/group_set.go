@@ -50,7 +50,14 @@ func (gs *groupSet) takeActive() []*dataGroup {
 	return gs.taken
 }
 
+// activate gives a group a turn with all its upkeep.
 func (gs *groupSet) activate(g *dataGroup) {
+	g.upkeepDue = true
+	gs.activateCore(g)
+}
+
+// activateCore gives a group a turn for its requests and its consensus. Unless that applies an op, its storage stays as it is.
+func (gs *groupSet) activateCore(g *dataGroup) {
 	gs.wake(g)
 	if !g.active {
 		g.active = true

@@ -164,7 +164,7 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 // error.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
 	g := d.requested(id)
-	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.tooFarBehind(g) && d.throttle.failing() || !g.replica.Core().Serving() {
+	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.failing() && d.throttle.tooFarBehind(g) || !g.replica.Core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
 	}

@@ -28,15 +28,18 @@ type send struct {
 	refuseAll  func(galgo.Code)
 }
 
-var sends sync.Pool
+// spareSends has lists of ended sends. Those of an op are put there together, and most are taken together by a request.
+var spareSends sync.Pool
 
 func newSend() *send {
-	s, _ := sends.Get().(*send)
-	if s == nil {
-		s = new(send)
-		s.enqueueAll = func() { s.each((*send).enqueue) }
-		s.applyAll = func(p *vsr.Prepare, _ partition.Result) { s.each(func(s *send) { s.applied(p.Op) }) }
-		s.refuseAll = func(code galgo.Code) { s.each(func(s *send) { s.refuse(code) }) }
+	s := new(send)
+	s.enqueueAll = func() { s.each((*send).enqueue) }
+	s.refuseAll = func(code galgo.Code) { s.each(func(s *send) { s.refuse(code) }) }
+	s.applyAll = func(p *vsr.Prepare, _ partition.Result) {
+		for next := s; next != nil; next = next.next {
+			next.end(next.replyAfter(p.Op))
+		}
+		spareSends.Put(s)
 	}
 	return s
 }
@@ -52,11 +55,18 @@ func (s *send) each(f func(*send)) {
 }
 
 // SendList holds batches that go to one shard together. Any goroutine may fill it, and must then use either Enqueuer or Refuse, once.
-type SendList struct{ first, last *send }
+type SendList struct{ first, last, spare *send }
 
 // Add adds a batch for a partition of the shard, whose Done is called exactly once.
 func (l *SendList) Add(d *Shard, from *partition.Send) {
-	s := newSend()
+	if l.spare == nil {
+		l.spare, _ = spareSends.Get().(*send)
+	}
+	if l.spare == nil {
+		l.spare = newSend()
+	}
+	s := l.spare
+	l.spare, s.next = s.next, nil
 	s.d, s.req, s.done = d, from.SendRequest, from.Done
 	l.append(s)
 }
@@ -73,17 +83,28 @@ func (l *SendList) append(s *send) {
 func (l *SendList) IsEmpty() bool { return l.first == nil }
 
 // Enqueuer returns the function that passes the batches to their partitions. It must run on the event loop.
-func (l *SendList) Enqueuer() func() { return l.first.enqueueAll }
+func (l *SendList) Enqueuer() func() {
+	if l.spare != nil {
+		spareSends.Put(l.spare)
+		l.spare = nil
+	}
+	return l.first.enqueueAll
+}
 
 // Refuse replies to all batches with a code.
 func (l *SendList) Refuse(code galgo.Code) { l.first.refuseAll(code) }
 
-// reply ends the send, which must not be used afterwards.
+// reply ends a send that is in no list. It must not be used afterwards.
 func (s *send) reply(r partition.SendReply) {
+	s.end(r)
+	spareSends.Put(s)
+}
+
+func (s *send) end(r partition.SendReply) {
 	done := s.done
-	s.d, s.g, s.req, s.done, s.verdict, s.stamped = nil, nil, partition.SendRequest{}, nil, partition.Fresh, false
+	s.req.Batch, s.req.Gate = nil, nil
+	s.d, s.g, s.done, s.verdict, s.stamped = nil, nil, nil, partition.Fresh, false
 	done(r)
-	sends.Put(s)
 }
 
 func (s *send) refuse(code galgo.Code) { s.reply(partition.SendReply{Code: code}) }
@@ -184,23 +205,24 @@ func (s *send) stamp(ts uint64) {
 	}
 }
 
-func (s *send) applied(op vsr.Op) {
-	switch verdict := s.verdict; {
-	case s.stamped:
-		s.reply(partition.SendReply{Base: s.base, Op: uint64(op)})
-	case s.req.IsProbe():
-		if !s.g.respondIfDuplicate(&s.req, s.reply) {
-			s.refuse(galgo.CodeSchemaMismatch)
-		}
-	case verdict == partition.Gap:
-		s.refuse(partition.CodeGap)
-	case verdict == partition.Fenced:
-		s.refuse(partition.CodeFenced)
-	case verdict == partition.Unknown:
-		s.refuse(partition.CodeUnknown)
-	case !s.g.respondIfDuplicate(&s.req, s.reply): // the original was in flight and has already been forgotten
-		s.refuse(galgo.CodeTransientNotCommitted)
+// replyAfter returns the reply to a send whose op is applied.
+func (s *send) replyAfter(op vsr.Op) partition.SendReply {
+	if s.stamped {
+		return partition.SendReply{Base: s.base, Op: uint64(op)}
 	}
+	reply := partition.SendReply{Code: galgo.CodeTransientNotCommitted} // The original was in flight, and may be forgotten by now.
+	switch {
+	case s.req.IsProbe():
+		reply.Code = galgo.CodeSchemaMismatch
+	case s.verdict == partition.Gap:
+		return partition.SendReply{Code: partition.CodeGap}
+	case s.verdict == partition.Fenced:
+		return partition.SendReply{Code: partition.CodeFenced}
+	case s.verdict == partition.Unknown:
+		return partition.SendReply{Code: partition.CodeUnknown}
+	}
+	s.g.respondIfDuplicate(&s.req, func(r partition.SendReply) { reply = r })
+	return reply
 }
 
 func sendNeedsRaise(req *partition.SendRequest) bool {

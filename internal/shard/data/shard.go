@@ -166,17 +166,29 @@ func (d *Shard) turnGroup(g *dataGroup) {
 			a.Respond()
 		}
 		g.runWaiting(false)
+		g.upkeepDue = true
 	}
-	d.retention.enforceLimits(g)
-	d.retention.followScans(g)
-	d.cleaner.noteSealed(g)
+	upkeep := g.upkeepDue
+	g.upkeepDue = false
+	if upkeep {
+		d.retention.enforceLimits(g)
+		d.retention.followScans(g)
+		d.cleaner.noteSealed(g)
+		d.Tier.notice(g)
+	}
 	d.fetcher.endCatchUp(g)
 	d.installer.turn(g)
-	d.Tier.notice(g)
 	g.publishCatchingUp()
 	g.runWaiting(false)
 	g.publishPrimary()
 	g.runReaders(d.pauses)
+	if upkeep {
+		d.keepStorage(g)
+	}
+}
+
+// keepStorage does what is due after the messages or the files of a group have changed.
+func (d *Shard) keepStorage(g *dataGroup) {
 	g.endWatches(false)
 	d.repairer.writePatches(g)
 	d.memory.repair(g)
@@ -324,7 +336,11 @@ func (d *Shard) Deliver(msg membership.Frame) {
 	case g != nil && carriesMessages(msg.Prepare) && d.cfg.declines(g, msg.Prepare.Op):
 		g.setDeclining(true)
 	case g != nil && msg.Kind == vsr.MessageChunk:
-		d.fetcher.deliver(g, &msg)
+		d.fetcher.deliver(g, new(msg))
+	case g != nil && msg.Kind.OfNormalCase():
+		due := g.upkeepDue
+		g.replica.Step(&msg)
+		g.upkeepDue = due
 	case g != nil:
 		g.replica.Step(&msg)
 	}

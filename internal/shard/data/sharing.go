@@ -42,7 +42,7 @@ func (sh *opSharing) enqueue(g *dataGroup, call queuedRequest) {
 	g.queue = append(g.queue, call)
 	switch {
 	case !sh.writer.Busy(), len(g.queue) >= sh.cfg.Pipeline, !sh.mayShare(call.send):
-		sh.groups.activate(g)
+		sh.groups.activateCore(g)
 	case !g.awaitsLog:
 		g.awaitsLog, sh.waiting = true, append(sh.waiting, g)
 	}
@@ -59,7 +59,7 @@ func (sh *opSharing) release() {
 	for _, g := range sh.waiting {
 		g.awaitsLog = false
 		if len(g.queue) > 0 {
-			sh.groups.activate(g)
+			sh.groups.activateCore(g)
 		}
 	}
 	clear(sh.waiting)

@@ -9,7 +9,9 @@ import (
 )
 
 // admitsBytes reports whether the primary may propose n bytes of messages: its own disk and those of a quorum must have room.
-func (c *Config) admitsBytes(g *dataGroup, n int) bool { return c.hasRoom(g) && c.Space.Admit(n) }
+func (c *Config) admitsBytes(g *dataGroup, n int) bool {
+	return c.hasRoom(g) && c.Space.Admit(n)
+}
 
 // hasRoom is the part of admitsBytes that holds for any size.
 func (c *Config) hasRoom(g *dataGroup) bool {
