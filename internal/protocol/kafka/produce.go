@@ -16,6 +16,30 @@ import (
 	"galgo/internal/metadata/policy"
 )
 
+// A Produce request takes this way from the socket to its response. It changes goroutines twice, however many batches it has.
+//
+// The reader of the connection:
+//
+//  1. connection.read takes a production from the pool, reserves memory, and decodes the frame.
+//  2. production.start finds each topic, which the connection has usually checked before (checkedTopics).
+//  3. delivery.start checks the CRC of a batch, and notes its sequence number (unconfirmedSequences). The batch enters the window
+//     of its partition, or waits for that behind the others (waitingBatches).
+//  4. parsedBatch.convert checks the records, and copies them behind galgo's header. broker.Conn.Add puts that into the outbox.
+//  5. production.flush passes the outbox to the backend. In a cluster, the router forwards the batches whose primary is another node.
+//     The engine posts the rest to their shards, as one list for each. The request joins inFlight, and the reader reads the next one.
+//
+// The event loop of a shard, in package data:
+//
+//  6. send.enqueue puts each batch into the queue of its partition.
+//  7. opSharing.propose checks the producers of the waiting batches, gives them their offsets, and proposes them as one op. The
+//     ops of all partitions go into the WAL with one write and one sync, and to the backups.
+//  8. When a quorum has the op, the partition appends its batches to its tail, and delivery.takeReply gets the reply for each.
+//     The last reply of the request wakes the writer.
+//
+// The writer of the connection:
+//
+//  9. finishProduce turns the replies into Kafka's codes. connection.write sends the response, and the production is reused.
+
 const (
 	produceBatchesFrom = 3 // the first version with record batches
 	produceTimeMin     = time.Second

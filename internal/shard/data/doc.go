@@ -1,8 +1,8 @@
 // Package data drives the partition groups of one shard, which share a write-ahead log (WAL) and an event loop.
 // [Shard.Turn] is the place to start reading.
 //
-// A produce request waits in its group's request queue, gets an op, and is written to the WAL together with the ops of
-// all other groups. Once committed, it is applied to the partition's state machine and acknowledged. Its batch reaches
+// A produce request waits in its group's request queue, gets an op, which it shares with the small ones that wait with it,
+// and is written to the WAL together with the ops of all other groups. Once committed, it is applied to the partition's state machine and acknowledged. Its batch reaches
 // a segment file later, and a checkpoint then syncs the segments and frees the WAL. A large batch is instead written
 // directly to its segment, and the WAL gets only a reference to it.
 //
