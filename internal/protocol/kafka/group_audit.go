@@ -104,7 +104,7 @@ func (g *routineGroups) enter(group string, now time.Time) (isNew bool) {
 		return false
 	}
 	left, known := g.others[group]
-	if g.last != "" {
+	if g.last != "" && len(g.last) <= metadata.NameMax { // A longer one was refused, and may have filled its frame.
 		if g.others == nil || len(g.others) > routineGroupsMax {
 			g.others = map[string]time.Time{}
 		}
