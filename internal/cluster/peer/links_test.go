@@ -191,6 +191,24 @@ func TestFrames(t *testing.T) {
 	}
 }
 
+// A short frame is decoded in the buffer of the connection, which the next ones overwrite.
+func TestShortFramesKeepTheirData(t *testing.T) {
+	a, b := pair(t, nil)
+	const sizes = 2 * shortFrameMax
+	data := func(i int) []byte { return slices.Repeat([]byte{byte(i)}, 1+i%sizes) }
+	for i := range 2 * sizes {
+		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageChunk, To: 1, Rest: &vsr.Rest{Data: data(i)}}})
+		if i%64 == 0 || i == 2*sizes-1 { // A full queue would drop frames.
+			b.holds(t, "the frames are there", func() bool { return len(b.frames) == i+1 })
+		}
+	}
+	for i, m := range b.frames {
+		if !slices.Equal(m.Data, data(i)) {
+			t.Fatalf("frame %d has the data %x", i, m.Data)
+		}
+	}
+}
+
 // Requests of any length are answered, and those to a peer that is gone end.
 //
 // It fails without this: when a connection breaks, the requests to that peer end, and the core is

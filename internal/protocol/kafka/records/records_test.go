@@ -228,6 +228,24 @@ func TestStoredSizeIsMeasuredExactlyAndIsWithinItsDocumentedBound(t *testing.T) 
 	}
 }
 
+// The space that a request lends to its batches has held those of other clients.
+func TestBuildLeavesNothingOfItsSpace(t *testing.T) {
+	for _, frames := range []bool{false, true} {
+		p, _ := parse(wrap(compression.None, len(odd), 0, encoded(odd...)))
+		p.Frames = frames
+		d := new(Decoder)
+		size, err := d.Measure(&p, testLimit)
+		if err != nil {
+			t.Fatal(err)
+		}
+		space := bytes.Repeat([]byte{0xff}, size)
+		got, want := d.Build(space[:0], 7, 5), d.Build(nil, 7, 5)
+		if !bytes.Equal(got, want) || &got[0] != &space[0] || want.IsCompressed() == frames {
+			t.Errorf("frames %t:\n got %x\nwant %x", frames, got, want)
+		}
+	}
+}
+
 func TestNoAllocationForARecord(t *testing.T) {
 	in := wrap(compression.None, 100*len(odd), 0, encoded(slices.Repeat(odd, 100)...))
 	d, e, out := new(Decoder), new(Encoder), []byte(nil)
