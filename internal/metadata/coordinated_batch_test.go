@@ -2,7 +2,9 @@ package metadata
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 
 	"galgo"
@@ -18,6 +20,38 @@ func TestGoldenGroupBatch(t *testing.T) {
 	}
 	if AdmitGroupOperation(schema.OperationGroupBatch, GroupBatch{{0, goldenWrite}}.Encode()) {
 		t.Error("a batch with a rebalance and an adoption is admitted")
+	}
+}
+
+// A batch of such writes is logged without a trial, so one that did not decode would stop every replica.
+func TestWriteThatFitsABatchDecodes(t *testing.T) {
+	rng, fitting := rand.New(rand.NewPCG(1, 2)), 0
+	names := []string{"g", "g", "é\x00", strings.Repeat("n", NameMax), "", "\xff", strings.Repeat("n", NameMax+1), strings.Repeat("é", NameMax)}
+	texts := []string{"", "", "\xff", strings.Repeat("t", schema.CommitTextMax), strings.Repeat("t", schema.CommitTextMax+1)}
+	for range 2000 {
+		w := GroupWrite{Name: names[rng.IntN(len(names))], After: rng.Uint64(), Delete: rng.IntN(10) == 0}
+		switch rng.IntN(10) {
+		case 0:
+			w.Rebalance = new(Rebalance)
+		case 1:
+			w.Adoptions = make([]Adoption, 1)
+		}
+		for range rng.IntN(4) {
+			o := schema.CommittedOffset{Partition: rng.Uint32(), Next: int64(rng.Uint64()), Epoch: int32(rng.Uint32()), Text: texts[rng.IntN(len(texts))]}
+			w.Commits = append(w.Commits, Commit{Group: rng.Uint64(), Purges: rng.Uint64(), Forget: rng.IntN(2) == 0, Transaction: rng.Uint64N(2), CommittedOffset: o})
+		}
+		if !w.FitsBatch() {
+			continue
+		}
+		fitting++
+		batch := GroupBatch{{rng.Uint32(), w}, goldenGroupBatch[0]}
+		got, err := DecodeGroupBatch(batch.Encode())
+		if err != nil || !reflect.DeepEqual(got, batch) {
+			t.Fatalf("%+v decodes to %+v, %v", batch, got, err)
+		}
+	}
+	if fitting < 400 {
+		t.Errorf("only %d writes fit", fitting)
 	}
 }
 

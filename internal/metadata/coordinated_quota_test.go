@@ -105,6 +105,36 @@ func TestCoordinatedGroupsExpireAtLevel3(t *testing.T) {
 	}
 }
 
+// A machine that has loaded a snapshot has each group at its last use, and must expire the same ones.
+func TestGroupsExpireByLastUseWhateverTheirPlaces(t *testing.T) {
+	const minute = 60_000 // ops
+	for seed := range uint64(10) {
+		r, rng := coordinatedRig(t).raise(), rand.New(rand.NewPCG(seed, 1))
+		for range 40 {
+			r.op += rng.Uint64N(2) * rng.Uint64N(20*minute)
+			r.write(galgo.CodeOK, GroupWrite{Name: fmt.Sprint(rng.IntN(12)), Commits: commitAt(1)})
+		}
+		groups := slices.Collect(r.m.s.coordinated.CoordinatedGroups())
+		slices.SortFunc(groups, func(a, b *CoordinatedGroup) int { return cmp.Compare(a.Used, b.Used) })
+		if !slices.ContainsFunc(groups, func(k *CoordinatedGroup) bool { return k.listedAt < k.Used }) {
+			t.Fatalf("seed %d: no group has kept an old place", seed)
+		}
+		if seed%3 == 0 {
+			r.reopen()
+		}
+		s := &r.m.s
+		s.applied++ // No op evicts the group that it has written.
+		for _, k := range groups {
+			s.timestamp = k.Used + OffsetsRetention - 1
+			early := s.expire(expiresWithOffsets)
+			s.timestamp++
+			if early || !s.expire(expiresWithOffsets) || hasGroup(&s.coordinated, k.Name) {
+				t.Fatalf("seed %d: group %s does not expire at its time; one did before: %t", seed, k.Name, early)
+			}
+		}
+	}
+}
+
 func (r *rig) mayUse(who schema.Actor, group string) bool {
 	g, _ := r.m.View().ConsumerGroup(r.topic(id(0), id(0)), name(group))
 	return r.m.View().mayUseThroughCoordinator(who, g)
