@@ -81,16 +81,12 @@ func (c *contender) attempt(ctx context.Context, r row, d time.Duration, profile
 		return s, err
 	}
 	c.written = s.written
-	if c.load.verify != nil {
-		if err := c.load.verify(ctx); err != nil {
-			return s, err
-		}
+	err = c.cluster.verify(ctx, *c.load)
+	if err != nil {
+		return s, err
 	}
 	var kept int64
 	for _, t := range c.cluster.topics {
-		if err := t.verify(ctx); err != nil {
-			return s, err
-		}
 		kept += t.bytes.Load() * int64(c.nodes)
 	}
 	if kept > keptBytesMax {

@@ -10,6 +10,13 @@ import (
 
 // galgoStarter starts nodes that serve a protocol. They inherit the variables of this program, except for those set here.
 func galgoStarter(binary string, p protocol) starter {
+	return galgoStarterWith((*cluster).launch, binary, p)
+}
+
+// A launcher starts the next node of a cluster.
+type launcher func(c *cluster, env []string, command string, args ...string) error
+
+func galgoStarterWith(launch launcher, binary string, p protocol) starter {
 	return func(_ context.Context, c *cluster) error {
 		n := len(c.addresses)
 		spare, err := freeAddresses(2 * n)
@@ -36,7 +43,7 @@ func galgoStarter(binary string, p protocol) starter {
 		}
 		for i := 0; i < n && err == nil; i++ {
 			own := []string{"GALGO_TCP_ADDRESS=" + iggy[i], "GALGO_KAFKA_ADDRESS=" + kafka[i], fmt.Sprint("GALGO_REPLICA_ID=", i), "GALGO_SYSTEM_PATH=" + c.nodeDir(i)}
-			err = c.launch(slices.Concat(env, own), binary, "server")
+			err = launch(c, slices.Concat(env, own), binary, "server")
 		}
 		return err
 	}

@@ -121,6 +121,17 @@ func (t *topic) acknowledge(records, bytes int64) {
 	t.bytes.Add(bytes)
 }
 
+// verify checks that the cluster has stored what the clients of a load were acknowledged.
+func (c *cluster) verify(ctx context.Context, l load) (err error) {
+	if l.verify != nil {
+		err = l.verify(ctx)
+	}
+	for i := 0; i < len(c.topics) && err == nil; i++ {
+		err = c.topics[i].verify(ctx)
+	}
+	return err
+}
+
 // verify checks that the topic has exactly as many records as were acknowledged.
 func (t *topic) verify(ctx context.Context) error { return t.verifyAt(ctx, t.cluster) }
 
