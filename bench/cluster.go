@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,6 +30,7 @@ type cluster struct {
 	topics  []*topic
 	created int // topics so far, to name the next
 	clients []io.Closer
+	resent  atomic.Int64 // requests, for -count
 }
 
 // A starter launches the nodes of a cluster so that they listen at its addresses.
@@ -123,6 +125,21 @@ func (c *cluster) awaitIdle(ctx context.Context, limit time.Duration) error {
 		}
 	}
 	return nil
+}
+
+// whileNodesRun returns a context that ends when a node exits. Clients that retry would otherwise wait for it for minutes.
+func (c *cluster) whileNodesRun(ctx context.Context) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	for _, p := range c.servers {
+		go func() {
+			select {
+			case <-p.done:
+				cancel(fmt.Errorf("%s has exited (%v); look for the cause in its output", p.name, p.cmd.ProcessState))
+			case <-ctx.Done():
+			}
+		}()
+	}
+	return ctx, func() { cancel(nil) }
 }
 
 // logs returns the end of the output of each node.

@@ -28,9 +28,10 @@ type group struct {
 
 // A committer is a connection to the coordinator of some groups.
 type committer struct {
-	conn   *connection
-	groups []*group
-	next   int
+	cluster *cluster
+	conn    *connection
+	groups  []*group
+	next    int
 }
 
 func (m commits) open(ctx context.Context, c *cluster) (load, error) {
@@ -50,7 +51,7 @@ func (m commits) open(ctx context.Context, c *cluster) (load, error) {
 			if err != nil {
 				return load{}, err
 			}
-			k := &committer{conn: conn, groups: some}
+			k := &committer{cluster: c, conn: conn, groups: some}
 			all = append(all, k)
 			creations = append(creations, func(ctx context.Context, o *outcome) error {
 				return retry(ctx, func() error { return k.while(times(len(some)))(ctx, o) })
@@ -58,13 +59,20 @@ func (m commits) open(ctx context.Context, c *cluster) (load, error) {
 		}
 	}
 	_, err = c.together(ctx, creations)
+	send := func(ctx context.Context, each func() condition) (outcome, error) {
+		var tasks []task
+		for _, k := range all {
+			tasks = append(tasks, k.while(each()))
+		}
+		return c.together(ctx, tasks)
+	}
 	return load{
 		run: func(ctx context.Context, d time.Duration) (outcome, error) {
-			var tasks []task
-			for _, k := range all {
-				tasks = append(tasks, k.while(during(d)))
-			}
-			return c.together(ctx, tasks)
+			return send(ctx, func() condition { return during(d) })
+		},
+		fixed: func(ctx context.Context, requests int) (int64, error) {
+			o, err := send(ctx, func() condition { return times(requests) })
+			return o.count, err
 		},
 		verify: func(ctx context.Context) error {
 			var tasks []task
@@ -101,10 +109,12 @@ func (m commits) findCoordinators(ctx context.Context, t *topic) (map[string][]*
 
 // while returns a task that commits once each time that more holds.
 func (k *committer) while(more func() bool) task {
-	return func(_ context.Context, o *outcome) error {
+	return func(ctx context.Context, o *outcome) error {
 		for ; more(); o.count++ {
 			g := k.groups[k.next%len(k.groups)]
-			if err := k.commit(g); err != nil {
+			commit := func() error { return k.commit(g) }
+			err := k.cluster.resend(ctx, commit(), commit)
+			if err != nil {
 				return fmt.Errorf("commit of group %s: %w", g.name, err)
 			}
 			k.next++

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -11,11 +12,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A connection speaks Kafka's protocol at less cost than a client library, so that the server is the limit. It uses
-// versions without tagged fields, and never retries: any error ends the turn.
+// versions without tagged fields, and never retries: any error ends the turn, except in resend.
 type connection struct {
 	net.Conn
 	sent, received int32 // correlation ids
@@ -89,6 +91,23 @@ func (c *connection) fill(size int) error {
 	return nil
 }
 
+// isRefusal is narrower than kerr.IsRetriable, which also holds for a corrupt batch.
+func isRefusal(err error) bool {
+	refusals := []error{kerr.NotLeaderForPartition, kerr.RequestTimedOut, kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress}
+	return slices.ContainsFunc(refusals, func(refusal error) bool { return errors.Is(err, refusal) })
+}
+
+// resend repeats a request of -count while it is refused, and returns the last error. The nodes of a cluster are so slow
+// under valgrind that they refuse some requests.
+func (c *cluster) resend(ctx context.Context, err error, again func() error) error {
+	const attemptsMax = 60 // The clients do not follow a leader that has moved.
+	for i := 0; i < attemptsMax && err != nil && c.count && isRefusal(err) && pause(ctx, time.Second) == nil; i++ {
+		c.resent.Add(1)
+		err = again()
+	}
+	return err
+}
+
 // A task is what one client does in a turn. It adds its count and its stored bytes to an outcome.
 type task func(context.Context, *outcome) error
 
@@ -120,13 +139,16 @@ func (c *cluster) together(ctx context.Context, tasks []task) (sum outcome, _ er
 	return sum, context.Cause(ctx)
 }
 
+// A condition says whether a client sends another request. It has state, so each client needs its own.
+type condition = func() bool
+
 // during returns a condition that holds for d from now.
-func during(d time.Duration) func() bool {
+func during(d time.Duration) condition {
 	start := time.Now()
 	return func() bool { return time.Since(start) < d }
 }
 
 // times returns a condition that holds n times.
-func times(n int) func() bool {
+func times(n int) condition {
 	return func() bool { n--; return n >= 0 }
 }

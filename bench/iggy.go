@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 )
 
@@ -26,7 +27,10 @@ type iggySends struct {
 	perSecond      float64 // messages for each second of a turn, because the tools take a count and not a time
 }
 
-func (s iggySends) open(_ context.Context, c *cluster) (load, error) {
+func (s iggySends) open(ctx context.Context, c *cluster) (load, error) {
+	if c.count {
+		return s.openCounted(ctx, c)
+	}
 	send := s.withIggyBench
 	if c.iggy == "" {
 		send = s.withGalgoBench
@@ -40,6 +44,22 @@ func (s iggySends) open(_ context.Context, c *cluster) (load, error) {
 		o.stored = o.count * iggyMessageSize
 		return o, err
 	}}, nil
+}
+
+// openCounted keeps the tool's own setup out of the count. It makes the stream beforehand, and a token, because the hash
+// of a password is dear by design.
+func (s iggySends) openCounted(ctx context.Context, c *cluster) (load, error) {
+	token, _, err := tool(ctx, iggyLogin(c), c.galgo, "token", "create", "count", "--quiet")
+	if err != nil {
+		return load{}, err
+	}
+	env := []string{"GALGO_ADDRESS=" + c.addresses[0], "GALGO_TOKEN=" + strings.TrimSpace(token), "GALGO_HOME=" + c.data}
+	fixed := func(ctx context.Context, requests int) (int64, error) {
+		o, err := s.galgoBench(ctx, c, env, requests, "--keep", "--reuse")
+		return o.count / int64(s.batch), err
+	}
+	_, err = fixed(ctx, 1)
+	return load{fixed: fixed}, err
 }
 
 func (s iggySends) withIggyBench(ctx context.Context, c *cluster, batches int) (outcome, error) {
@@ -86,10 +106,19 @@ func parseIggy(text []byte) (o outcome, _ error) {
 	return o, nil
 }
 
+// iggyLogin is the environment in which galgo's commands log in as the root user.
+func iggyLogin(c *cluster) []string {
+	return []string{"GALGO_ADDRESS=" + c.addresses[0], "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy", "GALGO_HOME=" + c.data}
+}
+
 func (s iggySends) withGalgoBench(ctx context.Context, c *cluster, batches int) (outcome, error) {
-	env := []string{"GALGO_ADDRESS=" + c.addresses[0], "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy", "GALGO_HOME=" + c.data}
-	out, cpu, err := tool(ctx, env, c.galgo, "bench", "producer", "--clients", fmt.Sprint(s.clients), "--in-flight", "1", "--message-size", fmt.Sprint(iggyMessageSize),
-		"--messages-per-batch", fmt.Sprint(s.batch), "--count", fmt.Sprint(batches*s.clients*s.batch), "--output", "json", "--quiet")
+	return s.galgoBench(ctx, c, iggyLogin(c), batches)
+}
+
+func (s iggySends) galgoBench(ctx context.Context, c *cluster, env []string, batches int, flags ...string) (outcome, error) {
+	args := []string{"bench", "producer", "--clients", fmt.Sprint(s.clients), "--in-flight", "1", "--message-size", fmt.Sprint(iggyMessageSize),
+		"--messages-per-batch", fmt.Sprint(s.batch), "--count", fmt.Sprint(batches * s.clients * s.batch), "--output", "json", "--quiet"}
+	out, cpu, err := tool(ctx, env, c.galgo, append(args, flags...)...)
 	if err != nil {
 		return outcome{}, err
 	}

@@ -1,7 +1,7 @@
 // Command bench compares galgo with Apache Kafka, Apache Iggy, NATS, a bare server or another build of galgo on one machine.
 // The contenders take turns under the same load, and the result is a Markdown table. bench/README.md has the method.
 //
-// Start with rows.go, which lists the loads, and measure.go, which runs them.
+// Start with rows.go, which lists the loads, and measure.go, which runs them. count.go counts instructions instead.
 package main
 
 import (
@@ -32,6 +32,9 @@ type options struct {
 	limitDisk                  bool
 	cgroup, perf               string
 	supply, list               bool
+	count                      bool
+	functions                  int
+	checkFile, recordFile      string
 }
 
 func (o *options) register(fs *flag.FlagSet) {
@@ -54,6 +57,10 @@ func (o *options) register(fs *flag.FlagSet) {
 	fs.StringVar(&o.cgroup, "cgroup", "", "directory of the control group in which -limit-disk makes its own (default: that of this program)")
 	fs.StringVar(&o.perf, "perf", "", "directory for a profile of the whole machine during galgo's last turn of each row, made with perf record")
 	fs.BoolVar(&o.supply, "supply", true, "give each turn memory that was in use a moment ago, which a host has not taken back; turn it off under a limit on memory")
+	fs.BoolVar(&o.count, "count", false, "count galgo's instructions with valgrind, instead of measuring time")
+	fs.IntVar(&o.functions, "functions", 0, "with -count, also list the sums by package and so many of the dearest functions")
+	fs.StringVar(&o.checkFile, "check", "", "with -count, fail if a count of one node is a tenth or more above that in this file")
+	fs.StringVar(&o.recordFile, "record", "", "with -count, write the counts of one node into this file")
 	fs.BoolVar(&o.list, "list", false, "list the rows and end")
 }
 
@@ -61,6 +68,16 @@ func (o *options) check() error {
 	switch {
 	case o.galgo == "" || o.dir == "":
 		return errors.New("-galgo and -dir must be given; see bench/README.md")
+	case !o.count && (o.functions != 0 || o.checkFile != "" || o.recordFile != ""):
+		return errors.New("-functions, -check and -record need -count")
+	case o.count && (o.before+o.kafka+o.iggy+o.nats+o.mirrorMaker+o.perf != "" || o.bare || o.limitDisk):
+		return errors.New("-count runs -galgo alone; leave out the other contenders, -perf and -limit-disk")
+	case o.functions < 0:
+		return fmt.Errorf("-functions %d: want 0 or more", o.functions)
+	case o.checkFile != "" && o.recordFile != "":
+		return errors.New("give either -check or -record")
+	case o.checkFile+o.recordFile != "" && o.nodes == "3":
+		return errors.New("-check and -record take the counts of one node; give -nodes 1")
 	case o.pairs < 1 || o.duration < 10*time.Millisecond:
 		return fmt.Errorf("-pairs %d and -duration %v: want at least 1 and 10ms", o.pairs, o.duration)
 	case o.partitions <= 0 || o.partitions%100 != 0:
@@ -69,6 +86,15 @@ func (o *options) check() error {
 		return fmt.Errorf("-nodes %s: want 1, 3 or 1,3", o.nodes)
 	}
 	return nil
+}
+
+// sizes returns the numbers of nodes.
+func (o *options) sizes() (all []int) {
+	for size := range strings.SplitSeq(o.nodes, ",") {
+		nodes, _ := strconv.Atoi(size) // check has accepted it
+		all = append(all, nodes)
+	}
+	return all
 }
 
 func main() {
@@ -101,6 +127,9 @@ func exit(err error) {
 
 func run(ctx context.Context, o options, out, talk io.Writer) error {
 	chosen, err := choose(o.rows)
+	if err == nil && o.count {
+		chosen, err = countable(chosen, o.rows)
+	}
 	if err != nil {
 		return err
 	}
@@ -119,8 +148,10 @@ func run(ctx context.Context, o options, out, talk io.Writer) error {
 	ctx, stop := whileDiskHasRoom(ctx, o.dir)
 	defer stop()
 	b := &bench{options: o, talk: talk}
-	for size := range strings.SplitSeq(o.nodes, ",") {
-		nodes, _ := strconv.Atoi(size) // check has accepted it
+	if o.count {
+		return b.countRows(ctx, chosen, out)
+	}
+	for _, nodes := range o.sizes() {
 		for _, p := range []protocol{kafkaProtocol, queueProtocol, iggyProtocol} {
 			err = errors.Join(err, b.runRows(ctx, b.runnable(chosen, p, nodes), b.contenders(p, nodes)))
 		}

@@ -28,13 +28,22 @@ type fleet struct {
 
 func (f fleet) open(ctx context.Context, c *cluster) (load, error) {
 	producers, err := f.connect(ctx, c)
-	return load{run: func(ctx context.Context, d time.Duration) (outcome, error) {
+	send := func(ctx context.Context, each func() condition) (outcome, error) {
 		var tasks []task
 		for _, p := range producers {
-			tasks = append(tasks, p.while(during(d)))
+			tasks = append(tasks, p.while(each()))
 		}
 		return c.together(ctx, tasks)
-	}}, err
+	}
+	return load{
+		run: func(ctx context.Context, d time.Duration) (outcome, error) {
+			return send(ctx, func() condition { return during(d) })
+		},
+		fixed: func(ctx context.Context, requests int) (int64, error) {
+			o, err := send(ctx, func() condition { return times(requests) })
+			return o.count / int64(f.batch), err
+		},
+	}, err
 }
 
 // quiet sends one record to each partition, in a request of its own, as librdkafka does.
@@ -121,11 +130,12 @@ func (p *producer) batchBytes() int { return recordbatch.HeaderSize + len(p.reco
 
 // while returns a task that sends a request each time that more holds, and then waits for the last responses.
 func (p *producer) while(more func() bool) task {
-	return func(_ context.Context, o *outcome) (err error) {
+	return func(ctx context.Context, o *outcome) (err error) {
 		batches, scratch := 0, make(net.Buffers, len(p.parts))
+		again := func() error { return p.exchangeAgain(scratch) }
 		for ; err == nil && more(); batches += p.spread {
 			if err = p.send(scratch); err == nil && int(p.conn.sent-p.conn.received) == p.inFlight {
-				err = p.receive()
+				err = p.topic.cluster.resend(ctx, p.receive(), again)
 			}
 		}
 		for err == nil && p.conn.received != p.conn.sent {
@@ -149,6 +159,20 @@ func (p *producer) send(scratch net.Buffers) error {
 		p.sequences[partition] += int32(p.batch)
 		p.next++
 	}
+	return p.write(scratch)
+}
+
+// exchangeAgain repeats the last request, which must be the only one in flight.
+func (p *producer) exchangeAgain(scratch net.Buffers) error {
+	clear(p.ends) // The batches that were stored get their offsets once more.
+	err := p.write(scratch)
+	if err != nil {
+		return err
+	}
+	return p.receive()
+}
+
+func (p *producer) write(scratch net.Buffers) error {
 	p.conn.number(p.parts[0])
 	p.unsent = append(scratch[:0], p.parts...) // WriteTo consumes its list.
 	_, err := p.unsent.WriteTo(p.conn.Conn)

@@ -28,6 +28,7 @@ type row struct {
 	latency  bool          // the figure is a time and not a rate
 	needsJar bool          // the client or the source is in Kafka's jars
 	after    time.Duration // how long the cost is counted after the load; 0: until the servers are idle
+	counted  int           // requests of each client for -count; 0: the row is not counted
 }
 
 // A load is the clients of a row, connected to one cluster. Only run is measured.
@@ -35,6 +36,8 @@ type load struct {
 	prepare func(context.Context) error // optional
 	run     func(context.Context, time.Duration) (outcome, error)
 	verify  func(context.Context) error // optional; the harness itself checks the counts of all topics
+	// fixed replaces run for -count. Each client sends so many requests, and units is the number of their batches or commits.
+	fixed func(_ context.Context, requests int) (units int64, _ error)
 }
 
 // An outcome is what the clients have seen in a turn.
@@ -51,10 +54,10 @@ var plainProducer = fleet{partitions: 16, batch: 180, spread: 16, inFlight: 5}
 
 // rows run in this order. Those that leave much state in a server are the last of their protocol.
 var rows = []row{
-	{name: "fleet-large", what: "100 producers, batches of 16 KiB", open: fleet{producers: 100, partitions: 64, batch: 48, spread: 4, inFlight: 1}.open},
-	{name: "fleet-small", what: "100 producers, 3 records a batch", open: fleet{producers: 100, partitions: 256, batch: 3, spread: 16, inFlight: 1}.open},
-	{name: "fleet-single", what: "500 producers, single records", open: fleet{producers: 500, partitions: 64, batch: 1, spread: 1, inFlight: 1}.open},
-	{name: "commits-100", what: "100 groups commit", open: commits{groups: 100, connections: 100}.open},
+	{name: "fleet-large", what: "100 producers, batches of 16 KiB", open: fleet{producers: 100, partitions: 64, batch: 48, spread: 4, inFlight: 1}.open, counted: 40},
+	{name: "fleet-small", what: "100 producers, 3 records a batch", open: fleet{producers: 100, partitions: 256, batch: 3, spread: 16, inFlight: 1}.open, counted: 40},
+	{name: "fleet-single", what: "500 producers, single records", open: fleet{producers: 500, partitions: 64, batch: 1, spread: 1, inFlight: 1}.open, counted: 60},
+	{name: "commits-100", what: "100 groups commit", open: commits{groups: 100, connections: 100}.open, counted: 200},
 	{name: "produce", what: "one producer", open: plainProducer.open},
 	{name: "read-one", what: "one group reads a backlog", open: backlog{records: 1_000_000}.open},
 	{name: "read-ten", what: "ten groups read what one producer sends", open: followers{groups: 10}.open},
@@ -70,8 +73,8 @@ var rows = []row{
 	{name: "jobs-latency", what: "from send to one of 32 workers at 100 jobs a second", protocol: queueProtocol, open: jobs{workers: 32, batch: 1, perSecond: 100}.open, latency: true},
 
 	{name: "iggy-one", what: "Iggy's protocol, not synced: 1 client sends batches", protocol: iggyProtocol, open: iggySends{clients: 1, batch: 1000, perSecond: 400_000}.open},
-	{name: "iggy-eight", what: "Iggy's protocol, not synced: 8 clients send batches", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1000, perSecond: 600_000}.open},
-	{name: "iggy-single", what: "Iggy's protocol, not synced: 8 clients send single messages", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1, perSecond: 20_000}.open},
+	{name: "iggy-eight", what: "Iggy's protocol, not synced: 8 clients send batches", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1000, perSecond: 600_000}.open, counted: 50},
+	{name: "iggy-single", what: "Iggy's protocol, not synced: 8 clients send single messages", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1, perSecond: 20_000}.open, counted: 2000},
 
 	{name: "mirror-backlog", what: "a mirror catches up on 16 partitions", protocol: mirrorProtocol, atSource: narrowBacklog, needsJar: true},
 	{name: "mirror-lag", what: "from send at the source to read of the copy at 5,000 records a second", protocol: mirrorProtocol, atSource: paced{perSecond: 5000}.atSource, latency: true, needsJar: true},
