@@ -260,6 +260,13 @@ bench-kafka: build bin/kafka-$(BENCH_KAFKA) ## the loads of bench/README.md on g
 bench-mirror: bin/mirrormaker-$(BENCH_MIRRORMAKER) ## a mirror of Apache Kafka beside MirrorMaker 2; needs Maven. BENCH takes flags
 	$(MAKE) bench-kafka BENCH="-mirrormaker $< -rows mirror -nodes 1 -pairs 3 $(BENCH)"
 
+# The later -ldflags keeps the symbols, which name the functions. The code is that of a release.
+.PHONY: count
+count: ## the instructions for a batch or a commit, in a binary built as a release is; needs valgrind. BENCH takes flags
+	$(RELEASE_BUILD) -ldflags '-w $(STAMP)' -o bin/galgo-counted ./cmd/galgo
+	$(GO) -C bench build -o ../bin/galgobench .
+	bin/galgobench -count -galgo bin/galgo-counted -dir bin -nodes 1 $(BENCH)
+
 bin/mirrormaker-%:
 	CLIENT_VERSION=$* mvn --quiet --batch-mode --file bench/mirrormaker/pom.xml dependency:copy-dependencies -DoutputDirectory='$(CURDIR)/$@.partial'
 	mv $@.partial $@

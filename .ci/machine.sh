@@ -21,7 +21,7 @@ PATH+=:$cache/promtool/usr/bin:$cache/rclone-1/bin:$cache/seaweedfs-4/bin:$cache
 # Debian's packages for each program. Only missing programs are installed. Docker, for example, has its own runc, and
 # installing Debian's would remove it.
 declare -A debian_packages=(
-	[gcc]='gcc libc6-dev' [ip]=iproute2 [curl]=curl [jq]=jq [openssl]=openssl [kcat]=kcat
+	[gcc]='gcc libc6-dev' [ip]=iproute2 [curl]=curl [jq]=jq [openssl]=openssl [kcat]=kcat [valgrind]=valgrind
 	[mkfs.ext4]=e2fsprogs [mkfs.xfs]=xfsprogs [mkfs.btrfs]=btrfs-progs
 	[runc]=runc [mmdebstrap]='mmdebstrap debian-archive-keyring' [skopeo]=skopeo [umoci]=umoci [qemu-aarch64-static]=qemu-user-static
 	[chromium]='chromium fonts-inter fonts-jetbrains-mono'

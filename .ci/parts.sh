@@ -19,7 +19,7 @@ read -rd '' -a all_parts <<-END || true
 	$upgrades
 	$(echo kafka/{java,others,compare} iggy/{python-new,python-old,rust-edge,rust-new,rust-old,others})
 	$(seq -f mutations/%g $mutation_shares)
-	$compilations packages chaos/grow chaos/aged $ports
+	$compilations count packages chaos/grow chaos/aged $ports
 END
 
 # What a part needs besides Go, make and git: programs, and the features of the machine that machine.sh lists.
@@ -35,6 +35,7 @@ declare -A needs=(
 	[upgrade]='helm ip network'
 	[kafka]='venv javac mvn'
 	[iggy]='venv javac mvn npm gcc cargo'
+	[count]=valgrind
 	[packages]='runc mmdebstrap skopeo umoci qemu-aarch64-static packages'
 	[chaos]='venv ip network'
 )
@@ -121,8 +122,10 @@ part_iggy() {
 # Whether a test finds a bug must not depend on luck, so the seed is always the fixed one.
 part_mutations() { TEST_SEED=1 make mutations MUTATE="-share $1/$mutation_shares"; }
 
-# With the CPU profile, each architecture compiles everything again. The packages then find that in Go's cache.
+# With the CPU profile, each architecture compiles everything again. The count and the packages then find that in Go's cache.
 part_compile() { make "compile/$1"; }
+
+part_count() { make count BENCH='-check bench/counts.txt'; }
 
 part_packages() { make test-packages; }
 
