@@ -64,6 +64,7 @@ var rows = []row{
 	{name: "perf-test", what: "`kafka-producer-perf-test`, records of 1 KiB", open: openPerfTest, needsJar: true},
 	{name: "latency", what: "from send to read at 1,000 records a second", open: paced{perSecond: 1000}.open, latency: true},
 	{name: "commits-10000", what: "10,000 groups commit", open: commits{groups: 10_000, connections: 1000}.open},
+	{name: "quiet-1000", what: "one record to each of 1,000 quiet partitions", open: quiet{topics: 1, partitions: 1000}.open, after: 5 * time.Second},
 	{name: "quiet", what: "one record to each of 10,000 quiet partitions", open: quiet{topics: 10, partitions: 1000}.open, after: 5 * time.Second},
 
 	{name: "jobs-1", what: "1 worker takes up to 500 jobs at a time", protocol: queueProtocol, open: jobs{workers: 1, batch: 500}.open},
