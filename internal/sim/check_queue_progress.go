@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"galgo"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/queues"
@@ -78,25 +79,9 @@ func sourcesIn(view *metadata.View) (sources []dispatch.Source) {
 // await waits until all queues have started, and have no message in some states. Unscanned messages count as backlog.
 func (d *queueDrain) await(rule, when string, states ...queue.State) {
 	d.w.logf("the queues go on %s", when)
-	for period := 1; ; period++ {
-		exported := d.w.cover.QueueExported
-		if d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
-			return
-		}
-		if period == slowExportPeriodsMax || !d.w.excused(excuseSlowExport, d.exportsSlowly(d.w.cover.QueueExported-exported)) {
-			d.fail(rule, "after %d s %s: %s%s", int64(period)*convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
-			return
-		}
+	if !d.w.runUntil(convergeTimeout, func() bool { return d.waitsFor(states) == "" }) {
+		d.fail(rule, "after %d s %s: %s%s", convergeTimeout/second, when, d.waitsFor(states), d.failedExports())
 	}
-}
-
-// slowExportPeriodsMax ends a run whose exports never end.
-const slowExportPeriodsMax = 4
-
-// exportsSlowly reports whether so many exports within convergeTimeout are what the prepare queue allows. If it is too short
-// for a page of copies, only a few get through between two pauses of the router, which last about a second.
-func (d *queueDrain) exportsSlowly(exported int) bool {
-	return d.w.plan.config.Partition.PrepareQueueDepth <= 2 && exported >= int(convergeTimeout/second)
 }
 
 func (d *queueDrain) failedExports() (text string) {
@@ -205,7 +190,13 @@ func (d *queueDrain) checkIdle() {
 func (c *workerConn) acceptAll() {
 	c.holder++
 	if r, ok := c.receive(dispatch.Request{Max: 500, Bytes: 1 << 20, Lease: 2 * time.Second, Until: c.tasks.Now().Add(time.Minute), KeepsWaiting: func() bool { return !oneIn(c.rng, 4) }}); ok {
-		c.apply(c.acknowledge(r, always(queue.Accept)))
+		changes := []dispatch.Change{c.acknowledge(r, always(queue.Accept))}
+		c.apply(changes...)
+		for changes[0].Code == galgo.CodeTransientNotAccepted && c.ctx.Err() == nil { // as a real worker does if a short pipeline is full
+			c.sleep(10 * millisecond)
+			changes[0] = c.acknowledge(r, always(queue.Accept))
+			c.apply(changes...)
+		}
 	} else {
 		c.sleep(100 * millisecond)
 	}

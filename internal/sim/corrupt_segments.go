@@ -210,14 +210,7 @@ func (a *segmentAtlas) moveForged(s corruptRange) {
 	}
 	w.tier.await(galgo.LocalRetentionOff)
 	w.checkpointAll()
-	if slices.ContainsFunc(w.membersOf(s.group), func(n *node) bool { return n.hasObsoleteFiles(s.group) }) { // Retention went on during the moves.
-		w.settleFiles()
-	}
-}
-
-func (n *node) hasObsoleteFiles(group vsr.GroupID) bool {
-	stats, _ := n.engine.Locator.OwnStats(uint64(group))
-	return stats.Obsolete > 0
+	w.settleFiles() // Retention went on during the moves.
 }
 
 // forgeOn replaces a batch of a node, if the run allows that and the node has one that others have too.

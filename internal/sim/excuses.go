@@ -25,7 +25,6 @@ const (
 	excuseFailedIO   excuse = "failed call"    // a stop, or a read for a backup, fails on a node with a fault of its disk or memory
 	excuseLeftFile   excuse = "file left"      // a node whose disk has failed a call keeps a file until its next start
 	excuseLostMember excuse = "lost member"    // a disk that was lost or corrupted since counts for the quorum of a new epoch
-	excuseSlowExport excuse = "slow export"    // dead letters take longer, because they overflow a short prepare queue and the router backs off
 )
 
 // excusedMax has the most runs in a hundred that may need each excuse. Any change of galgo changes what the seeds reach, so
@@ -35,7 +34,6 @@ var excusedMax = map[excuse]int{
 	excuseDeletion: 3, excuseNoReserve: 6, excuseMadeRoom: 4, excuseLostMarker: 3,
 	excuseRefusal: 18, excuseFatal: 65, excuseShortLog: 3, excuseVolatile: 10, excuseOwnWord: 5,
 	excuseLateCommit: 15, excuseOldPurge: 4, excuseTransfer: 3, excuseFailedIO: 5, excuseLeftFile: 3, excuseLostMember: 4,
-	excuseSlowExport: 2,
 }
 
 // excused returns its condition, and counts the run if that holds.

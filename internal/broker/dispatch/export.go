@@ -26,6 +26,9 @@ const (
 	exportTimeout = 5 * time.Second
 	// exportPause follows a pass through the dead letters in which one has failed.
 	exportPause = 5 * time.Second
+	// A target that refuses a copy within busyWithin of storing one is only busy, and gets it again after busyPause.
+	busyWithin = 2 * time.Second
+	busyPause  = 20 * time.Millisecond
 )
 
 // exports moves dead letters to the dead-letter topics of their queues, for the partitions that this node leads. A dead letter
@@ -36,11 +39,12 @@ type exports struct {
 	busy    map[schema.Actor]bool // the users whose exports are running
 }
 
-// export is the progress of one source. The task that is running it owns from and failure; exports.mu guards the rest.
+// export is the progress of one source. The task that is running it owns from, failure and storedAt; exports.mu guards the rest.
 type export struct {
-	source  Source
-	from    uint64 // the offset that the pass has reached
-	failure error  // the first of the pass
+	source   Source
+	from     uint64    // the offset that the pass has reached
+	failure  error     // the first of the pass
+	storedAt time.Time // of the last copy
 
 	running   bool
 	notBefore time.Time
@@ -196,10 +200,11 @@ func (e *export) read(c Caller, to *copier, listed queue.Result, bytes int) erro
 // record tells the partition which copies are stored. A message that has been revived and has died again is spared, by its time.
 func (e *export) record(c Caller, sent *copier) (err error) {
 	var steps []queue.Step
+	isBusy := c.now().Sub(e.storedAt) < busyWithin
 	for _, copied := range sent.copies {
 		code, _ := galgo.CodeOf(copied.Err)
 		switch n := len(steps); {
-		case n > 0 && code == galgo.CodeTransientNotAccepted: // The target has taken as many as fit its pipeline.
+		case code == galgo.CodeTransientNotAccepted && (n > 0 || isBusy): // The target has taken as many as fit its pipeline.
 			e.from = min(e.from, copied.offset)
 		case copied.Err != nil:
 			e.failure = cmp.Or(e.failure, fmt.Errorf("the copy of offset %d is not stored: %w", copied.offset, copied.Err))
@@ -211,6 +216,11 @@ func (e *export) record(c Caller, sent *copier) (err error) {
 		default:
 			steps = append(steps, queue.Step{Action: queue.Export, Epoch: sent.epoch, From: copied.offset, To: copied.offset + 1, Time: copied.diedAt})
 		}
+	}
+	if len(steps) > 0 {
+		e.storedAt = c.now()
+	} else if isBusy {
+		clock.Sleep(c.ctx, c.service.cfg.Clock, busyPause)
 	}
 	changes := []Change{{Source: e.source, Steps: steps}}
 	c.service.mu.Lock()
