@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -76,9 +75,10 @@ const (
 func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
 	r.link.librdkafka, r.link.franz = isLibrdkafka(q), q.ClientSoftwareName == franzName
 	response := kmsg.NewPtrApiVersionsResponse()
-	for _, key := range slices.Sorted(maps.Keys(r.server.apis)) {
-		a := r.server.apis[key]
-		response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: a.oldest, MaxVersion: a.newest})
+	for _, a := range r.server.apis {
+		if a != nil {
+			response.ApiKeys = append(response.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: a.key, MinVersion: a.oldest, MaxVersion: a.newest})
+		}
 	}
 	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: groupFeature, MinVersion: 1, MaxVersion: 1}}
 	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: groupFeature, MinVersionLevel: 1, MaxVersionLevel: 1}}

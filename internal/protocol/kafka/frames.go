@@ -119,7 +119,9 @@ func (c *connection) readStart() (a *api, size int, err error) {
 	if c.login.step == stepBareToken {
 		key, least = kmsg.SASLAuthenticate.Int16(), 0
 	}
-	a = c.server.apis[key]
+	if key >= 0 && int(key) < len(c.server.apis) {
+		a = c.server.apis[key]
+	}
 	most, why := c.frameMax(key)
 	unreadable := size > most && (key != kmsg.Produce.Int16() || size > oversizedMax || most == unauthenticatedFrameMax) // see readOversized
 	switch {

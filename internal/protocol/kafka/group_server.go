@@ -19,7 +19,7 @@ type GroupServer struct{ server *Server }
 // StartGroupServer starts a coordinator that ends with the tasks of the broker's clock. adjust may replace the source of
 // member ids and the timeouts of each group.
 func StartGroupServer(b *broker.Broker, cfg *config.Config, adjust func(*coordinator.Env)) GroupServer {
-	s := &Server{broker: b, cfg: cfg, apis: map[int16]*api{}, data: new(dataState), adjustGroup: adjust}
+	s := &Server{broker: b, cfg: cfg, data: new(dataState), adjustGroup: adjust}
 	s.groups = groups.NewCoordinator(b.Groups(), s.restoreGroup)
 	s.add(groupAPIs())
 	s.Coordinate()

@@ -3,6 +3,8 @@ package kafka
 import (
 	"log/slog"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"galgo/internal/broker"
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
@@ -16,7 +18,7 @@ type Server struct {
 	broker *broker.Broker
 	cfg    *config.Config
 	log    *slog.Logger
-	apis   map[int16]*api
+	apis   [kmsg.MaxKey + 1]*api // by key; nil for those that are not served
 	data   *dataState
 	groups *groups.Coordinator[*hostedGroup]
 
@@ -39,7 +41,7 @@ type Server struct {
 }
 
 func New(b *broker.Broker, cfg *config.Config, issuers *issuer.Set, log *slog.Logger) *Server {
-	s := &Server{broker: b, cfg: cfg, log: log, apis: map[int16]*api{}, mechanisms: mechanismsOf(&cfg.Kafka), issuers: issuers}
+	s := &Server{broker: b, cfg: cfg, log: log, mechanisms: mechanismsOf(&cfg.Kafka), issuers: issuers}
 	most := int64(max(cfg.System.MemoryBudget/4, cfg.MessageBus.MaxMessageSize))
 	s.requestMemory = b.Limits().NewMemoryPool("kafka_request_memory", most)
 	s.decodedMemory = b.Limits().NewMemoryPool("kafka_decoded_memory", most)

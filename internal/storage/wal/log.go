@@ -44,7 +44,7 @@ type Options struct {
 	// second copy of everything else (heads.go), and Open tolerates corruption that only leaves
 	// holes (holes.go).
 	Repairable bool
-	// TrustBodies makes Write take the bodies of prepares as they are. They were hashed a moment ago, when they were proposed or
+	// TrustBodies makes Write take the bodies of prepares as they are. They were hashed when they were proposed or
 	// received, and each read verifies them. Without it, Write hashes them again, which finds the bugs that change one.
 	TrustBodies bool
 

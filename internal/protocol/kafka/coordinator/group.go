@@ -137,6 +137,9 @@ func (g *Group) RemoveAll() { g.Remove(func(*Member) bool { return true }) }
 
 // Tick expires sessions, rebalances and unused member ids.
 func (g *Group) Tick() {
+	if g.Idle() && g.State == Empty {
+		return
+	}
 	now := g.env.Now()
 	maps.DeleteFunc(g.pendingIDs, func(_ string, until time.Time) bool { return now.After(until) })
 	late := (g.State == Preparing || g.State == Completing) && now.After(g.deadline)
