@@ -24,6 +24,9 @@ import (
 // fixedMembers keeps a new cluster at the level of one that has never had galgo cluster upgrade.
 const fixedMembers = "GALGO_CLUSTER_LEVEL_MAX=3"
 
+// ofNewest follows the level of a cluster in its status.
+var ofNewest = fmt.Sprint(" of ", schema.LevelKnown)
+
 var upgradeToNewest, newestLevel = fmt.Sprint("cluster upgrade --level ", schema.LevelKnown), fmt.Sprint("is at level ", schema.LevelKnown)
 
 // fleet is the servers of a cluster, by replica id.

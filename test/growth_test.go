@@ -161,7 +161,7 @@ func TestCommandsForNodes(t *testing.T) {
 	for range 2 {
 		c.command(0, "cluster upgrade --level 4", 0, "is at level 4")
 	}
-	c.command(0, "cluster status", 0, "level 4 of 5")
+	c.command(0, "cluster status", 0, "level 4"+ofNewest)
 	c.command(0, "cluster status", 0, "run galgo cluster upgrade")
 	c.command(0, "cluster upgrade", 0, newestLevel)
 	c.command(0, "node join-command 127.0.0.2", 0, "nothing is redundant")
@@ -297,7 +297,7 @@ func TestNewClustersOfFixedNodesReplaceEveryDisk(t *testing.T) {
 			c := &elastic{t: t, nodes: f}
 			c.logOnFailure()
 			f.start()
-			f.eventually(0, "cluster status", fmt.Sprintf("level %d of %[1]d", schema.LevelKnown))
+			f.eventually(0, "cluster status", fmt.Sprint("level ", schema.LevelKnown, ofNewest))
 			admin := f.dial(0)
 			createTopic(t, admin, elasticPartitions)
 			l := newLoad(t, f[0])

@@ -261,16 +261,16 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 
 	r.roll(load, func(i int) { use(i, "", "GALGO_CLUSTER_LEVEL_MAX=2") }, func(i int) { r.fill(fmt.Sprint("mixed", i)) })
-	wantStatus("level 2 of 5\nn0 keeps the level from being raised: its cluster.level_max is 2")
+	wantStatus("level 2" + ofNewest + "\nn0 keeps the level from being raised: its cluster.level_max is 2")
 	r.roll(load, earlier, func(i int) { r.wantFilled(fmt.Sprint("mixed", i)) })
 	r.roll(load, func(i int) { use(i, "") }, func(i int) {
 		if i < len(r.fleet)-1 {
-			wantStatus("level 2 of 5\n")
+			wantStatus("level 2" + ofNewest + "\n")
 			wantStatus("n2 keeps the level from being raised")
 		}
 	})
 	r.awaitLevel(levelMax, "before")
-	wantStatus("level 3 of 5, cluster id ")
+	wantStatus("level 3" + ofNewest + ", cluster id ")
 	load.awaitMore(100)
 	load.end()
 	r.verify(load)
