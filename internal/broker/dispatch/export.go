@@ -28,7 +28,7 @@ const (
 	exportPause = 5 * time.Second
 	// A target that refuses a copy within busyWithin of storing one is only busy, and gets it again after busyPause.
 	busyWithin = 2 * time.Second
-	busyPause  = 20 * time.Millisecond
+	busyPause  = 100 * time.Millisecond
 )
 
 // exports moves dead letters to the dead-letter topics of their queues, for the partitions that this node leads. A dead letter

@@ -79,7 +79,7 @@ func (s *Service) raise(ctx context.Context, target schema.Level, reports [membe
 		return err
 	}
 	if v.Bootstrapped() {
-		s.o.Log.Info("raised the level of the cluster: nodes can join and leave it", "from", v.Level(), "to", raise.Level)
+		s.o.Log.Info("raised the level of the cluster", "from", v.Level(), "to", raise.Level)
 	}
 	return nil
 }
