@@ -296,13 +296,16 @@ func (g *Group[R]) Tick() {
 	}
 }
 
-// SendHeartbeat makes a primary send its next heartbeat now; see Host.Tick.
-func (g *Group[R]) SendHeartbeat() {
+// SendOverdueHeartbeat makes a primary send a heartbeat if its last one is so many ticks old; see Host.Tick.
+func (g *Group[R]) SendOverdueHeartbeat(ticks int) {
 	if g.Stopped() {
 		return
 	}
 	c := g.Core()
-	if c.SendHeartbeat(); c.Due() {
+	if c.HeartbeatAge() >= ticks {
+		c.SendHeartbeat()
+	}
+	if c.Due() {
 		g.Touch()
 	}
 }

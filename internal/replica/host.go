@@ -144,14 +144,14 @@ func (h *Host) Staging(id vsr.GroupID) Staging {
 // Tick advances the clock of all groups by one tick. A group catches up when it is next used.
 //
 // An overloaded event loop ticks slowly. That makes it wait longer for the heartbeats of others, which is right, but it
-// must not delay its own, or healthy backups would elect another primary. So Tick reports whether heartbeats are late,
-// and the shard then calls Group.SendHeartbeat.
-func (h *Host) Tick() (late bool) {
+// must not delay its own, or healthy backups would elect another primary. So while the ticks are slow, Tick returns
+// the age in ticks at which a heartbeat is overdue, and the shard calls Group.SendOverdueHeartbeat. Otherwise it returns 0.
+func (h *Host) Tick() (overdue int) {
 	h.reports.tick(h.cfg.Note)
 	h.now++
-	due, late := h.interval.Tick()
+	due, overdue := h.interval.Tick()
 	h.links.tick(due)
-	return late
+	return overdue
 }
 
 // An event loop defers at most deferredMax ticks, and at most the fraction idleShare of the election timeout. Either is

@@ -230,6 +230,7 @@ type Core struct {
 
 	seeking bool   // see SeekContact
 	acking  bool   // the next Ready must carry an acknowledgement
+	acked   bool   // one has been sent since the last heartbeat arrived
 	heard   bool   // a peer has confirmed since startup that the view is running; a group that looks new may have moved on
 	reads   int    // reads of the log for peers that the host has not completed yet
 	reading []Read // those of them that are for prepares

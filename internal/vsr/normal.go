@@ -153,6 +153,7 @@ func (c *Core) sendAck() {
 		panic(fmt.Sprintf("vsr: bug: group %d: held op %d is below commit_min %d", c.cfg.Group, c.log.held, c.log.base))
 	}
 	c.send(&Message{Kind: MessagePrepareOk, To: c.Primary(), Op: c.log.held, Identity: id})
+	c.acked = true
 }
 
 // onPrepareOk notes that a backup holds the op, and therefore all earlier ops, because prepares
@@ -179,11 +180,18 @@ func (c *Core) onPrepareOk(m *Message) {
 // onCommit processes a heartbeat, which carries the primary's commit point and head. Only a
 // heartbeat with a higher number than the last one resets the election timer: a duplicate from the
 // network must not delay an election.
+//
+// A backup acknowledges heartbeats, so that the primary knows that it is in contact. But most heartbeats of a busy
+// group only announce the commit of what the backup has acknowledged since the previous one, and need no response.
 func (c *Core) onCommit(m *Message) {
 	fresh := c.isNewBeat(m)
 	if !c.fromPrimary(m) {
 		return
 	}
+	if !c.acked || m.Commit <= c.commitMax {
+		c.ack()
+	}
+	c.acked = false
 	c.learnCommit(m.Commit)
 	if fresh {
 		if !c.Hears() { // contact was lost, so other replicas may have committed ops and responded to clients
@@ -197,7 +205,6 @@ func (c *Core) onCommit(m *Message) {
 	if c.settled() && m.Op > c.log.head && c.target == nil {
 		c.setTarget(target{op: m.Op, identity: m.Identity, below: m.Op, belowIdentity: m.Identity})
 	}
-	c.ack()
 	c.advance()
 }
 

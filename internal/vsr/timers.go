@@ -208,10 +208,10 @@ func (c *Core) tickPrimary() {
 	switch owes := c.owesCommit(); {
 	case c.election.suspecting:
 		c.requestAcks()
-	case c.clocks.heartbeat >= c.timing.HeartbeatTicks:
+	case c.clocks.heartbeat >= c.timing.HeartbeatTicks, owes && c.followers() == c.replicas:
 		c.clocks.heartbeat = 0
 		c.sendHeartbeats(true)
-	case owes:
+	case owes: // The next heartbeat stays due, because the other backups need its start_view.
 		c.sendHeartbeats(false)
 	}
 	c.tickRetransmit()
@@ -226,6 +226,9 @@ func (c *Core) requestAcks() {
 		c.broadcast(&Message{Kind: MessageCommit, Op: c.log.head, Identity: c.log.headIdentity})
 	}
 }
+
+// HeartbeatAge returns the ticks since a primary has sent its last heartbeat.
+func (c *Core) HeartbeatAge() int { return c.clocks.heartbeat }
 
 // SendHeartbeat makes a primary send its next heartbeat now. The host calls it when its ticks are
 // much slower than its clock.

@@ -91,3 +91,63 @@ func TestQuiescenceEndsTheBackoff(t *testing.T) {
 		t.Errorf("the election timeout is %d ticks, after %d failed views", c.clocks.electionTimeout, c.election.tries)
 	}
 }
+
+// heartbeatsAndAcks runs a group for some ticks with an op every so many, and counts these messages to and from one backup.
+func heartbeatsAndAcks(t *testing.T, ticks, every int) (heartbeats, acks int) {
+	g := newGroup(3)
+	g.cores[0].timing.CommitTicks, g.cores[0].heard = 1, true
+	for tick := range ticks {
+		if tick%every == 0 {
+			propose(t, g.cores[0], "a")
+		}
+		for range 3 {
+			for i := range g.cores {
+				sent, _ := g.perform(i, true, nil)
+				for _, m := range sent {
+					if m.Kind == MessageCommit && m.To == 1 {
+						heartbeats++
+					}
+					if m.Kind == MessagePrepareOk && m.From == 1 {
+						acks++
+					}
+				}
+			}
+		}
+		for _, c := range g.cores {
+			c.Tick()
+		}
+		if !g.cores[0].CaughtUp(1) {
+			t.Fatalf("at tick %d the primary has not heard its backup lately", tick)
+		}
+	}
+	return heartbeats, acks
+}
+
+// A busy group needs three messages for each op and backup. The heartbeats come every 5 ticks.
+func TestAnnouncedCommitStandsForAHeartbeat(t *testing.T) {
+	if heartbeats, acks := heartbeatsAndAcks(t, 40, 4); heartbeats != 10 || acks != 10 {
+		t.Errorf("10 ops, 4 ticks apart: %d heartbeats and %d acknowledgements, want 10 of each", heartbeats, acks)
+	}
+	if heartbeats, acks := heartbeatsAndAcks(t, 40, 8); heartbeats != 10 || acks != 10 {
+		t.Errorf("5 ops, 8 ticks apart: %d heartbeats and %d acknowledgements, want 10 of each", heartbeats, acks)
+	}
+}
+
+// If the primary's own disk is slow, each heartbeat may announce an op that was acknowledged long ago.
+func TestBackupRespondsToOneOfTwoHeartbeats(t *testing.T) {
+	g := newGroup(3)
+	for range 6 {
+		propose(t, g.cores[0], "a")
+	}
+	g.perform(0, false, nil)
+	g.perform(1, true, nil)
+	g.perform(1, true, nil)
+	for op, want := range []int{0, 1, 0, 1, 0, 1} {
+		m := told(MessageCommit, 0, 0)
+		m.Op, m.Identity, m.Commit, m.Beat = 6, g.cores[0].HeadIdentity(), Op(op+1), uint64(op+1)
+		g.cores[1].Step(m)
+		if sent, _ := g.perform(1, true, nil); len(sent) != want {
+			t.Errorf("the commit of op %d gets %d responses, want %d", op+1, len(sent), want)
+		}
+	}
+}

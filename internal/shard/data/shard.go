@@ -276,10 +276,11 @@ func (d *Shard) Tick() {
 	d.peers.tick()
 	d.repairer.tick()
 	d.fetcher.tick()
-	if late := d.host.Tick(); late {
+	overdue := d.host.Tick()
+	if overdue > 0 {
 		// A primary that has not quiesced is due for a tick by its next heartbeat.
-		for g := range d.groups.dueBy(d.host.Now() + uint64(d.cfg.Timing.Heartbeat())) {
-			g.replica.SendHeartbeat()
+		for g := range d.groups.dueBy(d.host.Now() + uint64(d.cfg.Timing.Heartbeat()-overdue)) {
+			g.replica.SendOverdueHeartbeat(overdue)
 		}
 	}
 	d.resumer.tick()

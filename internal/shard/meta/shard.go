@@ -188,8 +188,9 @@ func (m *Shard) Tick() {
 	m.super.backoff.Tick()
 	m.promises.savePromise()
 	m.announceChanges()
-	if late := m.host.Tick(); late {
-		m.group.SendHeartbeat()
+	overdue := m.host.Tick()
+	if overdue > 0 {
+		m.group.SendOverdueHeartbeat(overdue)
 	}
 	m.group.Tick()
 }

@@ -23,7 +23,7 @@ var (
 )
 
 // seedsUsual keeps the test to a few seconds.
-const seedsUsual = 150
+const seedsUsual = 200
 
 // TestRandomSchedules plays schedules with every fault that a group must survive. Then all faults
 // end, and all replicas have to agree within a bounded time. check.go lists what is checked at
