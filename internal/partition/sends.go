@@ -88,7 +88,7 @@ func (s *Sends) Next(sent *Sent) bool {
 		return false
 	}
 	le, from, size := binary.LittleEndian, (*[SenderSize]byte)(s.senders), batch.Batch(s.batches).Length()
-	sent.Batch, sent.Client, sent.Request = s.batches[:size:size], galgo.ClientID(from[:]), le.Uint64(from[16:])
+	sent.Batch, sent.Client, sent.Request = s.batches[:size], galgo.ClientID(from[:]), le.Uint64(from[16:])
 	sent.Begun, sent.User, sent.Idempotent = le.Uint64(from[24:]), le.Uint32(from[32:]), from[36] == flagIdempotent
 	s.batches, s.senders = s.batches[size:], s.senders[SenderSize:]
 	return true
@@ -122,7 +122,7 @@ func (m *Machine) applySend(e *Entry) Result {
 }
 
 func (m *Machine) applySends(e *Entry) Result {
-	all, stored, landed := e.sends(m.group), segment.Batch{Op: e.Op, OpSize: len(e.Body)}, 0
+	all, stored, landed := e.sends(m.group), segment.Batch{Op: e.Op, Sum: e.BodySum, OpSize: len(e.Body)}, 0
 	first := batch.Batch(all.batches)
 	var s Sent
 	for all.Next(&s) {

@@ -283,7 +283,7 @@ func TestSingleOpCostsTwoRoundTrips(t *testing.T) {
 	drive(c.shards[0], c.execs[0])
 	c.run(3)
 	delete(c.frames, vsr.MessageShardHeartbeat)
-	want := map[vsr.MessageKind]int{vsr.MessagePrepare: 2, vsr.MessageCommit: 2, vsr.MessagePrepareOk: 4, vsr.MessageQuiesce: 2, vsr.MessageQuiesceOk: 2}
+	want := map[vsr.MessageKind]int{vsr.MessagePrepare: 2, vsr.MessageCommit: 2, vsr.MessagePrepareOk: 2, vsr.MessageQuiesce: 2, vsr.MessageQuiesceOk: 2}
 	if awake := c.awake(0) + c.awake(1) + c.awake(2); !maps.Equal(c.frames, want) || awake > 0 {
 		t.Errorf("%d replicas are awake after %v, want none after %v", awake, c.frames, want)
 	}

@@ -161,8 +161,10 @@ func (s *encryptor) write(f disk.File, batches [][]byte, pos int64) error {
 			n++
 		}
 		out = slices.Grow(out[:0], size+cipher.TagSize)
-		for _, b := range batches[:n] {
-			out = s.append(out, b)
+		for _, run := range batches[:n] {
+			for b := range batch.All(run) {
+				out = s.append(out, b)
+			}
 		}
 		if err := f.WriteAt(out, pos); err != nil {
 			return err

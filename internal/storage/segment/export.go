@@ -38,7 +38,7 @@ func NewExport(st *Store, pin bool) *Export {
 	}
 	written := st.WrittenBelow()
 	for i, s := range st.segments {
-		var unwritten []tailBatch
+		var unwritten []tailRun
 		if s.last >= written {
 			unwritten = st.tail.unwritten()
 		}
@@ -134,18 +134,18 @@ func (x *Export) explain(w *walker, err error) error {
 
 // readUnwritten continues a walk with the batches that are only in memory.
 func (x *Export) readUnwritten(s *span, w *walker, until uint64, visit func(batch.Batch) error) error {
-	for _, b := range s.unwritten {
-		if b.pos != w.pos || b.pos >= until {
-			continue
+	for pos, b := range s.unwrittenFrom(w.pos) {
+		if pos != w.pos || pos >= until {
+			break
 		}
-		if body := batch.Batch(b.body); body.ValidateStored() != nil || body.BaseOffset() != w.next {
+		if b == nil || b.BaseOffset() != w.next {
 			x.st.suspect.Store(true)
 			return w.corruption("the batch is corrupt in memory")
 		}
-		if err := visit(b.body); err != nil {
+		if err := visit(b); err != nil {
 			return err
 		}
-		w.pos, w.next = b.pos+uint64(len(b.body)), b.base+uint64(b.count)
+		w.pos, w.next = pos+uint64(len(b)), b.BaseOffset()+uint64(b.MessageCount())
 	}
 	if w.pos != until {
 		return w.fault(io.EOF)

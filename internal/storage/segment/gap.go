@@ -36,4 +36,4 @@ func (im Importer) sealActive() {
 }
 
 // isGap reports whether AppendGap has made the batch. No operation has its bytes.
-func (r *tailBatch) isGap() bool { return r.op == 0 && r.opSize > 0 }
+func (r *tailRun) isGap() bool { return r.op == 0 && r.opSize > 0 }

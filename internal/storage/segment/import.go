@@ -44,7 +44,7 @@ func (im Importer) append(op Batch, served bool) {
 		seg, removed := st.active(r.base), uint64(r.count-b.Messages())
 		pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 		seg.sealed, seg.removed = seg.size >= st.cfg.SegmentSize, seg.removed+removed
-		st.tail.push(tailBatch{
+		st.tail.push(tailRun{
 			op: op.Op, sum: op.Sum, opSize: len(op.Body), body: b, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
 			removed: uint32(removed), evictFirst: !served || r.base > first,
 		})

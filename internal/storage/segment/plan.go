@@ -31,8 +31,8 @@ type Plan struct {
 	search backSearch // completes want and count, before the read
 	count  uint32
 	bytes  int
-	spans  []span      // on disk, in order
-	memory []tailBatch // whole records that follow those of the spans; only hidden and empty ones are left out
+	spans  []span    // on disk, in order
+	memory []tailRun // whole records that follow those of the spans; only hidden and empty ones are left out
 	cold   coldRead
 
 	received *Received // replaces spans and memory if another node has read the messages
@@ -66,12 +66,12 @@ type span struct {
 	salvageable bool // It is cold, but its valid batches are read from its file.
 	// unwritten holds the records after end that are only in memory. For a plan, it leaves out those that the tail
 	// serves, so it is empty except shortly after a swap, and in a backSearch.
-	unwritten []tailBatch
+	unwritten []tailRun
 }
 
 // span returns the part of the segment before position end. It moves that end back to the first of the unwritten
 // batches that belong to the segment.
-func (s *segment) span(end uint64, sent, rewritten []tailBatch) span {
+func (s *segment) span(end uint64, sent, rewritten []tailRun) span {
 	part := span{seg: s, end: end, onDisk: s.onDisk, size: s.size / max(s.messages(), 1), patches: s.patches}
 	if s.edition > 0 {
 		sent = rewritten
@@ -157,23 +157,27 @@ func (st *Store) Plan(q Query, p *Plan) {
 	}
 }
 
-// takeMemory adds batches from memory until the request is satisfied.
-func (p *Plan) takeMemory(batches []tailBatch) {
+// takeMemory adds runs from memory until the request is satisfied.
+func (p *Plan) takeMemory(runs []tailRun) {
 	messages, bytes := uint64(0), 0
-	for i := range batches {
-		r := &batches[i]
+	for i := range runs {
+		r := &runs[i]
 		if r.base >= p.limit {
 			return
 		}
-		if p.hidden.Has(r.base) || r.removed == r.count {
+		from := max(r.base, p.want.offset())
+		offsets := r.end() - from - p.hidden.count(from, r.end())
+		if offsets == 0 || r.removed == r.count {
 			continue
 		}
 		r.prepareCheck()
 		p.memory = append(p.memory, *r)
-		bytes += len(r.body)
-		messages += uint64(r.count - r.removed)
-		if i == 0 && p.want.offset() > r.base {
-			messages -= min(messages, p.want.offset()-r.base)
+		if i == 0 && r.several && p.want.byTime { // Only the read finds out which of its batches are wanted.
+			continue
+		}
+		messages += offsets - min(offsets, uint64(r.removed))
+		if !r.several || offsets == uint64(r.count) {
+			bytes += len(r.body)
 		}
 		if messages >= uint64(p.count) || messages > 0 && bytes >= p.bytes {
 			return

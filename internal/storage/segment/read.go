@@ -76,17 +76,24 @@ func (p *Plan) read(r *Reply) (err error) {
 	return err
 }
 
-// readMemory adds the wanted messages of batches in memory.
-func (p *Plan) readMemory(batches []tailBatch, r *Reply) (full bool, err error) {
-	for i := 0; i < len(batches) && !full && err == nil; i++ {
-		head, short := peekRecord(batches[i].body)
-		if short != nil || !p.intact(&batches[i]) {
+// readMemory adds the wanted messages of runs in memory.
+func (p *Plan) readMemory(runs []tailRun, r *Reply) (full bool, err error) {
+	for i := 0; i < len(runs) && !full && err == nil; i++ {
+		if !p.intact(&runs[i]) {
 			return false, p.corruptInMemory()
 		}
 		at := len(r.Chunks)
-		full, err = r.add(p, batches[i].body, &head)
-		if len(r.Chunks) > at && p.sharesCheck(&batches[i]) {
-			r.setMemo(at, &batches[i].check.memo)
+		for rest := runs[i].body; len(rest) > 0 && !full && err == nil; {
+			b, after, short := batch.Split(rest)
+			if short != nil {
+				return false, p.corruptInMemory()
+			}
+			head, _ := peekRecord(b)
+			full, err = r.add(p, b, &head)
+			rest = after
+		}
+		if len(r.Chunks) > at && p.sharesCheck(&runs[i]) {
+			r.setMemo(at, &runs[i].check.memo)
 		}
 	}
 	return full, err
@@ -278,6 +285,9 @@ func (p *Plan) readSpan(i int, r *Reply) (full bool, err error) {
 		e, found, err := p.locate(s, log)
 		if err != nil {
 			return false, err
+		}
+		if found && e.pos >= s.end { // The hidden batches that the read has met reach into the tail.
+			return false, nil
 		}
 		if found {
 			w.pos, w.next, w.time = e.pos, e.offset, e.time-1

@@ -110,7 +110,11 @@ func (p *Plan) offsetsBefore(s *span, below uint64) (offsets []uint64, from uint
 		if s.unwritten[i].changed() {
 			return nil, 0, p.corruptInMemory()
 		}
-		offsets, err = p.appendOffsets(offsets, s.unwritten[i].body)
+		for b := range batch.All(s.unwritten[i].body) {
+			if err == nil && b.BaseOffset() < below {
+				offsets, err = p.appendOffsets(offsets, b)
+			}
+		}
 	}
 	return p.visibleBelow(offsets, below), from, err
 }

@@ -26,7 +26,7 @@ type Reader struct {
 	file    readable
 	buffer  func(n int) []byte
 	entries []indexEntry // the entries that the current segment's index must have
-	memory  []tailBatch  // the batches of the current segment that follow those in its file
+	memory  []tailRun    // the batches of the current segment that follow those in its file
 	problem func(error)
 }
 
@@ -146,11 +146,18 @@ func (r *Reader) compareIndex(s *segment) error {
 // nextInMemory returns the next unwritten batch. Right after recovery, these are the batches that
 // only the write-ahead log holds.
 func (r *Reader) nextInMemory() ([]byte, Location, error) {
-	item := &r.memory[0]
-	r.memory = r.memory[1:]
-	at := Location{item.seg.logName, item.pos}
-	if err := batch.Batch(item.body).ValidateStored(); err != nil {
-		return nil, at, &CorruptionError{Kind: ErrCorrupt, Group: item.seg.group, File: item.seg.logName, Pos: item.pos, Reason: "in the write-ahead log: " + err.Error()}
+	run := &r.memory[0]
+	at := Location{run.seg.logName, run.pos}
+	b, rest, err := batch.Split(run.body)
+	if err == nil {
+		err = b.ValidateStored()
 	}
-	return item.body, at, nil
+	run.body, run.pos = rest, run.pos+uint64(len(b))
+	if len(rest) == 0 {
+		r.memory = r.memory[1:]
+	}
+	if err != nil {
+		return nil, at, &CorruptionError{Kind: ErrCorrupt, Group: run.seg.group, File: at.File, Pos: at.Pos, Reason: "in the write-ahead log: " + err.Error()}
+	}
+	return b, at, nil
 }

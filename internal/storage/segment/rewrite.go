@@ -82,7 +82,7 @@ func (w *Rewriter) Append(edition uint64, b Batch) (_ Swap, ok bool) {
 	}
 	pos := s.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 	s.removed += uint64(r.count - batch.Batch(b.Body).Messages())
-	w.tail.push(tailBatch{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: s, pos: pos})
+	w.tail.push(tailRun{op: b.Op, sum: b.Sum, body: b.Body, base: r.base, count: r.count, time: r.time, seg: s, pos: pos})
 	defer st.publish()
 	if !complete {
 		return Swap{}, true

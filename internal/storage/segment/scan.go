@@ -10,7 +10,6 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
 )
 
@@ -172,16 +171,16 @@ func (x *Scanner) each(r *salvageReader, until uint64, visit func([]byte)) *Posi
 		}
 		visit(b)
 	}
-	for _, b := range x.unwritten {
-		if b.pos != r.pos || b.pos >= until {
-			continue
+	for pos, b := range x.unwrittenFrom(r.pos) {
+		if pos != r.pos || pos >= until {
+			break
 		}
-		if batch.Batch(b.body).ValidateStored() != nil {
+		if b == nil {
 			x.tailSuspect.Store(true)
 			break
 		}
-		r.pos, r.next = b.pos+uint64(len(b.body)), b.base+uint64(b.count)
-		visit(b.body)
+		r.pos, r.next = pos+uint64(len(b)), b.BaseOffset()+uint64(b.MessageCount())
+		visit(b)
 	}
 	return nil
 }

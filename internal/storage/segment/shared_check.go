@@ -26,21 +26,21 @@ type sharedCheck struct {
 }
 
 // prepareCheck runs on the store's goroutine, before a plan copies r.
-func (r *tailBatch) prepareCheck() {
-	if r.check == nil && len(r.body) >= sharedCheckMin {
+func (r *tailRun) prepareCheck() {
+	if r.check == nil && !r.several && len(r.body) >= sharedCheckMin {
 		r.check = new(sharedCheck)
 	}
 }
 
 // sharesCheck is true only for a batch that is returned as it is. Decoding one costs far more than its check, and trusts its layout.
-func (p *Plan) sharesCheck(r *tailBatch) bool {
+func (p *Plan) sharesCheck(r *tailRun) bool {
 	return r.check != nil && !p.Now.IsZero() && batch.Batch(r.body).IsCompressed() && p.passesThrough(r.body)
 }
 
 // intactAt verifies the batch unless it has passed at about that time. Concurrent readers may have read the clock in any order.
 // Each verifies the header, because it acts on that. Without a memo the reader computes a checksum, which must not be of
 // bytes that it has not verified.
-func (r *tailBatch) intactAt(now time.Time) bool {
+func (r *tailRun) intactAt(now time.Time) bool {
 	header := xxh3.Hash(r.body[:batch.CompressedHeaderSize])
 	if r.check.memo.Load() != 0 && now.Sub(time.UnixMicro(r.check.passedAt.Load())).Abs() < sharedCheckTime && header == r.check.header.Load() {
 		return true

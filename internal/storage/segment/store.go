@@ -89,8 +89,8 @@ type Batch struct {
 	Sum    [16]byte // XXH3-128 of Body; zero turns off the checks for memory corruption
 	Direct Extent   // where a direct write has stored Body; zero if it went through the write-ahead log
 
-	// OpSize is the size of the operation if Body is only a part of it, and shares its memory. The batch's own checksums then
-	// stand in for Sum. Follows says that the previous batch is from the same operation.
+	// OpSize is the size of the operation if Body is only a part of it. Body must then share its memory, with a capacity that
+	// reaches its end, and Sum is that of the operation. Follows says that the previous batch is from the same operation.
 	OpSize  int
 	Follows bool
 }
@@ -102,19 +102,29 @@ func (st *Store) Append(b Batch) {
 	seg := st.active(r.base)
 	pos := seg.append(r.length, r.base, r.count, r.time, st.cfg.IndexInterval)
 	seg.sealed = seg.size >= st.cfg.SegmentSize
-	direct := b.Direct.Size > 0
-	if direct {
-		seg.checkExtent(&b, pos)
-	}
-	st.tail.push(tailBatch{
-		op: b.Op, sum: b.Sum, opSize: b.OpSize, evictFirst: b.Follows, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos, direct: direct,
-	})
-	if direct {
-		st.markDirectWritten()
-	}
 	st.next, st.time = r.end(), r.time
 	st.bytes += r.length
+	if b.Follows && pos > 0 {
+		st.tail.extend(&r)
+	} else {
+		st.beginRun(&b, &r, seg, pos)
+	}
 	st.Evict(st.cfg.TailBytes)
+}
+
+func (st *Store) beginRun(b *Batch, r *recordHead, seg *segment, pos uint64) {
+	run := tailRun{
+		op: b.Op, opSize: b.OpSize, evictFirst: b.Follows, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos,
+		direct: b.Direct.Size > 0,
+	}
+	if !b.Follows {
+		run.sum = b.Sum
+	}
+	st.tail.push(run)
+	if run.direct {
+		seg.checkExtent(b, pos)
+		st.markDirectWritten()
+	}
 }
 
 // Seal seals the active segment if it starts at offset base, so that the next batch starts a new segment.

@@ -5,58 +5,60 @@ import (
 	"sort"
 )
 
-// tailBatch is a committed batch that the store keeps in memory; see tail.
-type tailBatch struct {
+// tailRun is a committed batch that the store keeps in memory, or several that share an operation and a segment; see tail.
+type tailRun struct {
 	body    []byte // shared with readers; never modified
 	base    uint64
 	count   uint32 // offsets
 	removed uint32 // those of them without a message
-	time    uint64
+	time    uint64 // of the last batch
 	seg     *segment
-	pos     uint64 // of the record in its segment
-	direct  bool   // a direct write has already stored it
-	// evictFirst means that the batch must not stay as the oldest in memory, because it keeps that of its whole operation.
+	pos     uint64 // of the first record in its segment
+	several bool
+	direct  bool // a direct write has already stored it
+	// evictFirst means that the run must not stay as the oldest in memory, because it keeps that of its whole operation.
 	evictFirst bool
 	sum        [16]byte // see Batch.Sum
 	op         uint64
-	// opSize is the size of the operation that has imported the batch, or has it among others; else 0. sum is that of the operation.
+	// opSize is the size of the operation that has imported the run, or has several batches; else 0. sum is then that of the
+	// operation, or zero.
 	opSize int
-	check  *sharedCheck // nil until the batch is polled, and for a small one
+	check  *sharedCheck // nil until the run is polled, and for small batches
 }
 
-func (r *tailBatch) end() uint64 { return r.base + uint64(r.count) }
+func (r *tailRun) end() uint64 { return r.base + uint64(r.count) }
 
 // tail holds the newest committed batches in memory, without a gap up to the last one. It has all
 // batches that are not yet written to their segment and, before them, some written batches as a
 // cache for polls.
 //
-// Batches are numbered in sequence. The numbers only increase, so a job can report up to which
-// batch it has written even if older batches were dropped in the meantime. Invariant: first <=
+// Its runs are numbered in sequence. The numbers only increase, so a job can report up to which
+// run it has written even if older ones were dropped in the meantime. Invariant: first <=
 // written <= first+len(live()).
 type tail struct {
-	items   []tailBatch
+	items   []tailRun
 	head    int    // items[:head] were dropped
 	first   uint64 // number of items[head]
-	written uint64 // number of the first batch that is not written
+	written uint64 // number of the first run that is not written
 	bytes   int    // of all bodies
-	hidden  uint64 // polls get no batch with a lower number from here; see hideThrough
+	hidden  uint64 // polls get no run with a lower number from here; see hideThrough
 	before  uint64 // timestamp of the batch before those that are served, in µs; 0 if there is none
 
 	unwrittenBytes    uint64
 	unwrittenMessages uint64
 }
 
-// keptItems limits the unused slots for batches that a store keeps for later. The garbage collector scans them, and a
+// keptItems limits the unused slots for runs that a store keeps for later. The garbage collector scans them, and a
 // burst leaves thousands in each partition.
 const keptItems = 64
 
-func (t *tail) live() []tailBatch { return t.items[t.head:] }
+func (t *tail) live() []tailRun { return t.items[t.head:] }
 
 // served returns the batches that polls get from the tail.
-func (t *tail) served() []tailBatch { return t.live()[max(t.hidden, t.first)-t.first:] }
+func (t *tail) served() []tailRun { return t.live()[max(t.hidden, t.first)-t.first:] }
 
 // hiddenUnwritten returns the unwritten batches before those that are served.
-func (t *tail) hiddenUnwritten() []tailBatch {
+func (t *tail) hiddenUnwritten() []tailRun {
 	return t.unwritten()[:max(t.hidden, t.written)-t.written]
 }
 
@@ -69,13 +71,13 @@ func (t *tail) hideThrough(last, time uint64) {
 
 func (t *tail) len() int { return len(t.items) - t.head }
 
-// front returns the oldest batch; there must be one.
-func (t *tail) front() *tailBatch { return &t.items[t.head] }
+// front returns the oldest run; there must be one.
+func (t *tail) front() *tailRun { return &t.items[t.head] }
 
-// end returns the number that the next batch will get.
+// end returns the number that the next run will get.
 func (t *tail) end() uint64 { return t.first + uint64(t.len()) }
 
-func (t *tail) push(r tailBatch) {
+func (t *tail) push(r tailRun) {
 	if t.head > 0 && len(t.items) == cap(t.items) {
 		t.compact()
 	}
@@ -85,9 +87,19 @@ func (t *tail) push(r tailBatch) {
 	t.unwrittenMessages += uint64(r.count)
 }
 
-// compact moves the live batches to the start of the slice. It is called when the
+// extend adds a batch to the newest run, which it must follow in memory too.
+func (t *tail) extend(h *recordHead) {
+	r := &t.items[len(t.items)-1]
+	r.body = r.body[:len(r.body)+int(h.length)]
+	r.count, r.time, r.several = r.count+h.count, h.time, true
+	t.bytes += int(h.length)
+	t.unwrittenBytes += h.length
+	t.unwrittenMessages += uint64(h.count)
+}
+
+// compact moves the live runs to the start of the slice. It is called when the
 // slice is full, and does so only if at least half of it is free, so that on average
-// a batch is moved at most once. Otherwise append makes the slice grow.
+// a run is moved at most once. Otherwise append makes the slice grow.
 func (t *tail) compact() {
 	if t.head < len(t.items)/2 {
 		return
@@ -98,9 +110,9 @@ func (t *tail) compact() {
 }
 
 // unwritten returns the batches from the first unwritten one on.
-func (t *tail) unwritten() []tailBatch { return t.live()[t.written-t.first:] }
+func (t *tail) unwritten() []tailRun { return t.live()[t.written-t.first:] }
 
-// markWritten records that all batches with a number below end are in their files.
+// markWritten records that all runs with a number below end are in their files.
 func (t *tail) markWritten(end uint64) {
 	if end > t.end() {
 		panic(fmt.Sprintf("segment: batch %d is reported as written, but the newest batch is %d; this is a bug in galgo", end, t.end()))
@@ -133,11 +145,11 @@ func (t *tail) pop() {
 	r := t.front()
 	t.before = max(t.before, r.time)
 	t.bytes -= len(r.body)
-	*r = tailBatch{}
+	*r = tailRun{}
 	t.head++
 	t.first++
 	if n := t.len(); cap(t.items) > keptItems && n <= cap(t.items)/8 {
-		t.items, t.head = append(make([]tailBatch, 0, 2*n), t.live()...), 0
+		t.items, t.head = append(make([]tailRun, 0, 2*n), t.live()...), 0
 	} else if n == 0 {
 		t.items, t.head = t.items[:0], 0
 	}
@@ -150,15 +162,15 @@ func (t *tail) clear() {
 	*t = tail{items: t.items[:0], first: end, written: end}
 }
 
-// findOffset returns the index of the batch that holds offset, which must not be below the first
-// batch; their number if it is beyond the newest.
-func findOffset(batches []tailBatch, offset uint64) int {
-	return sort.Search(len(batches), func(i int) bool { return batches[i].end() > offset })
+// findOffset returns the index of the run that holds offset, which must not be below the first
+// run; their number if it is beyond the newest.
+func findOffset(runs []tailRun, offset uint64) int {
+	return sort.Search(len(runs), func(i int) bool { return runs[i].end() > offset })
 }
 
-// findTime returns the index of the first batch stamped at µs or later.
-func findTime(batches []tailBatch, µs uint64) int {
-	return sort.Search(len(batches), func(i int) bool { return batches[i].time >= µs })
+// findTime returns the index of the first run with a batch that is stamped at µs or later.
+func findTime(runs []tailRun, µs uint64) int {
+	return sort.Search(len(runs), func(i int) bool { return runs[i].time >= µs })
 }
 
 // find returns the index of the target in served; ok is false if the target is, or

@@ -3,6 +3,7 @@ package segment
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/zeebo/xxh3"
@@ -17,13 +18,51 @@ import (
 // ErrTailCorrupt means that a job wrote nothing, because one of its batches is corrupt in memory.
 var ErrTailCorrupt = errors.New("segment: a batch is corrupt in memory, and will be reloaded from the write-ahead log")
 
-// changed reports whether a batch no longer matches the hash in its prepare. One hash over all
-// bytes is faster than the checksums of its messages.
-func (r *tailBatch) changed() bool {
-	if r.opSize > len(r.body) || r.opSize > 0 && r.sum == [16]byte{} {
-		return batch.Batch(r.body).ValidateStored() != nil
+// changed reports whether a run no longer matches the hash in its prepare. One hash over all bytes is faster than the
+// checksums of batches and messages, which must do for a run that is an arbitrary part of its operation.
+func (r *tailRun) changed() bool {
+	summed := r.sum != [16]byte{}
+	switch {
+	case summed && r.several:
+		return r.sum != xxh3.Hash128(r.body[:r.opSize]).Bytes()
+	case summed && r.opSize <= len(r.body):
+		return r.sum != xxh3.Hash128(r.body).Bytes()
 	}
-	return r.sum != [16]byte{} && r.sum != xxh3.Hash128(r.body).Bytes()
+	return r.opSize > 0 && !areValid(r.body)
+}
+
+func areValid(batches []byte) bool {
+	for len(batches) > 0 {
+		b, rest, err := batch.Split(batches)
+		if err != nil || b.ValidateStored() != nil {
+			return false
+		}
+		batches = rest
+	}
+	return true
+}
+
+// unwrittenFrom yields the batches of a span that are only in memory, from the one at a position on, with their positions.
+// It ends with nil in the place of a corrupt one.
+func (s *span) unwrittenFrom(from uint64) iter.Seq2[uint64, batch.Batch] {
+	return func(yield func(uint64, batch.Batch) bool) {
+		for _, r := range s.unwritten {
+			if r.pos+uint64(len(r.body)) <= from {
+				continue
+			}
+			if !areValid(r.body) {
+				yield(max(from, r.pos), nil)
+				return
+			}
+			pos := r.pos
+			for b := range batch.All(r.body) {
+				if pos >= from && !yield(pos, b) {
+					return
+				}
+				pos += uint64(len(b))
+			}
+		}
+	}
 }
 
 // verify checks the batches that the job is about to write.
@@ -41,13 +80,13 @@ func (j *WriteJob) verify() error {
 // the polled messages are verified.
 const partialVerifyRatio = 8
 
-// intact reports whether the part of a batch in memory that the plan may return is free of
+// intact reports whether the part of a run that the plan may return is free of
 // corruption.
-func (p *Plan) intact(r *tailBatch) bool {
+func (p *Plan) intact(r *tailRun) bool {
 	if p.sharesCheck(r) {
 		return r.intactAt(p.Now)
 	}
-	if p.count <= r.count/partialVerifyRatio && !batch.Batch(r.body).IsCompressed() && p.want == (target{value: p.want.value}) { // by offset
+	if !r.several && p.count <= r.count/partialVerifyRatio && !batch.Batch(r.body).IsCompressed() && p.want == (target{value: p.want.value}) { // by offset
 		from := uint32(max(p.want.value, r.base) - r.base)
 		if batch.Batch(r.body).ValidatePart(from, from+p.count) == nil {
 			return true
@@ -88,13 +127,16 @@ func (st *Store) CheckTail() (dropped int, ops []uint64) {
 func (st *Store) Refresh(b Batch) {
 	for _, t := range [...]*tail{&st.tail, &st.rewriter.tail} {
 		live := t.live()
-		i := slices.IndexFunc(live, func(r tailBatch) bool { return r.op == b.Op })
-		for body := range batch.All(b.Body) { // The first batches of an import may have left the tail.
-			if i >= 0 && i < len(live) && live[i].base == body.BaseOffset() {
+		i := slices.IndexFunc(live, func(r tailRun) bool { return r.op == b.Op })
+		rest := b.Body
+		for first := range batch.All(b.Body) { // The first batches of the op may have left the tail.
+			if i >= 0 && i < len(live) && live[i].base == first.BaseOffset() {
 				// The log has verified these bytes, and no other copy could be better.
-				live[i].body, live[i].sum, live[i].opSize, live[i].check = body, xxh3.Hash128(body).Bytes(), 0, nil
+				body := rest[:len(live[i].body)]
+				live[i].body, live[i].sum, live[i].opSize, live[i].check = body, xxh3.Hash128(body).Bytes(), len(body), nil
 				i++
 			}
+			rest = rest[len(first):]
 		}
 	}
 }
@@ -110,7 +152,7 @@ func (st *Store) CorruptBatch(which, bit int) bool {
 		return false
 	}
 	r := &t.live()[which%t.len()]
-	r.body = slices.Clone(r.body) // the simulated client may still hold the original
+	r.body = slices.Clone(r.body[:cap(r.body)])[:len(r.body)] // the simulated client may still hold the original
 	r.body[bit/8%len(r.body)] ^= 1 << (bit % 8)
 	return true
 }

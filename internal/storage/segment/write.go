@@ -33,7 +33,7 @@ type WriteJob struct {
 	chunks     []chunk
 	bufs       [][]byte     // bodies of the batches
 	direct     []bool       // for each body: a direct write has already stored it
-	unverified []tailBatch  // the batches to write from memory, which are verified first
+	unverified []tailRun    // the batches to write from memory, which are verified first
 	suspect    *atomic.Bool // points to Store.suspect
 	scratch    []byte       // encoded index entries
 	end        uint64       // tail number of the first batch that the job does not cover
@@ -137,7 +137,7 @@ func (j *WriteJob) addUnwritten(t *tail, limit int) (end uint64) {
 	return t.end()
 }
 
-func (j *WriteJob) add(r tailBatch) {
+func (j *WriteJob) add(r tailRun) {
 	if n := len(j.chunks); n == 0 || j.chunks[n-1].seg != r.seg {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.pos, bufs: [2]int{len(j.bufs), len(j.bufs)}})
 	}
