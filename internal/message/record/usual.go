@@ -1,7 +1,7 @@
 package record
 
 import (
-	"encoding/binary"
+	"math/bits"
 
 	"galgo"
 	"galgo/internal/message/batch"
@@ -18,84 +18,96 @@ type Usual struct {
 // ScanUsual is a shortcut for a Scanner that reads count records, which must be all. It is several times as fast. ok is false
 // if a record is malformed, and may be false for any other that is not usual. The Scanner then has the verdict.
 func ScanUsual(records []byte, count uint32) (u Usual, ok bool) {
-	if count == 0 || count > long/2 {
+	if len(records) >= unusual/2 || !beginsWithItsBatch(records) {
 		return u, false
 	}
-	var latest, keys uint // Few variables fit into registers, so rare cases write to u.
-	values, rest := uint(0), records
-	for index := uint(0); index < 2*uint(count); index += 2 {
-		var head uint64
-		if len(rest) >= 8 {
-			head = binary.LittleEndian.Uint64(rest)
-		} else {
-			head = padded(rest)
-		}
-		length, head, start := shortIn(head, 0)
-		attributes := uint8(head)
-		time, head, next := shortIn(head>>8, start+1)
-		offset, _, next := shortIn(head, next)
-		end := start + length/2
-		if attributes != 0 || offset != index || length|time >= long || length&1 != 0 || end > uint(len(rest)) || next+2 >= end {
-			return u, false
-		}
-		switch {
-		case index == 0 && time != 0:
-			return u, false
-		case time&1 != 0:
-			u.Earliest = min(u.Earliest, ^int64(time/2))
-		default:
-			latest = max(latest, time)
-		}
-		key, next := shortAt(rest, next)
-		switch {
-		case key == encodedNull:
-			u.AnyKeyless = true
-		case key&1 == 0 && key >= 2*galgo.ValueMin && key <= 2*galgo.ValueMax:
-			next += key / 2
-			keys += entryOverhead + uint(len(nameKey)) + key/2
-		default:
-			return u, false
-		}
-		if next+1 >= end {
-			return u, false
-		}
-		value, next := shortAt(rest, next)
-		if value&1 != 0 || next+value/2+1 != end || rest[end-1] != 0 { // The number of headers follows the value.
-			return u, false
-		}
-		values, rest = values+value/2, rest[end:]
+	var s usualScan
+	left := s.scan(records)
+	if left > 0 && left <= headMax {
+		var padded [2 * headMax]byte
+		copy(padded[:], records[len(records)-left:])
+		left = s.scan(padded[:left+headMax]) - headMax
 	}
-	u.FramesSize, u.Latest = int(keys+values)+int(count)*batch.FrameHeaderSize, int64(latest/2)
-	return u, len(rest) == 0
+	keyed := int(count - s.keyless)
+	u.FramesSize = int(s.contents) + keyed*(entryOverhead+len(nameKey)) + int(count)*batch.FrameHeaderSize
+	u.Earliest, u.Latest, u.AnyKeyless = -int64(s.earliest+1)/2, int64(s.latest/2), s.keyless > 0
+	return u, uint64(s.next) == 2*uint64(count) && left == 0 && s.earliest|s.latest < unusual
+}
+
+// beginsWithItsBatch reports whether the timestamp delta of the first record is 0.
+func beginsWithItsBatch(records []byte) bool {
+	return len(records) > 3 && records[2+records[0]>>7] == 0
 }
 
 const (
-	// encodedNull is -1 as shortIn returns it.
+	// headMax is the most that a usual record has before its value: five varints of two bytes, the attributes and the key.
+	headMax = 5*2 + 1 + galgo.ValueMax
+	// encodedNull is -1 as shortAt returns it.
 	encodedNull = 1
-	// long is the least result of shortIn for a varint of more than two bytes.
-	long = 1 << 14
+	// unusual is less than what shortAt and lengthOf return for a varint that is too long, or a length that is negative.
+	unusual = 1 << 30
 )
 
-func padded(short []byte) uint64 {
-	var b [8]byte
-	copy(b[:], short)
-	return binary.LittleEndian.Uint64(b[:])
+// usualScan is the state of ScanUsual. Its deltas are encoded as by shortAt.
+type usualScan struct {
+	next             uint32 // offset delta
+	earliest, latest uint32 // the timestamp deltas below and above 0
+	keyless          uint32
+	contents         uint // bytes of keys and values
 }
 
-// shortIn returns the varint of one or two bytes with which a word begins, the rest of the word, and the position of that. It
-// leaves the sign in the lowest bit, so a length is twice its value.
-func shortIn(word uint64, at uint) (encoded uint, rest uint64, next uint) {
-	if word&0x80 == 0 {
-		return uint(uint8(word)), word >> 8, at + 1
+// scan reads records while they are usual and more than headMax bytes are left, which spares it most checks of bounds. It
+// returns how many are left.
+func (s *usualScan) scan(rest []byte) (left int) {
+	next, contents := s.next, s.contents
+	for len(rest) > headMax {
+		head := (*[headMax]byte)(rest)
+		length, at := shortAt(head, 0)
+		last := at + lengthOf(length) - 1 // It has the number of headers.
+		if head[at] != 0 || last >= uint(len(rest)) || rest[last] != 0 {
+			break
+		}
+		time, offset := uint32(head[at+1]), uint32(head[at+2])
+		if (time|offset<<8)&0x8081 == 0 { // Both deltas have one byte, and that of the time is not negative.
+			at += 3
+		} else {
+			time, at = shortAt(head, at+1)
+			offset, at = shortAt(head, at)
+			if time&1 != 0 {
+				time, s.earliest = 0, max(s.earliest, time)
+			}
+		}
+		if time > s.latest {
+			s.latest = time
+		}
+		encodedKey, at := shortAt(head, at&7) // The mask changes nothing, but tells the compiler the bound.
+		key := lengthOf(encodedKey)
+		if key-galgo.ValueMin > galgo.ValueMax-galgo.ValueMin {
+			if encodedKey != encodedNull {
+				break
+			}
+			key = 0
+			s.keyless++
+		}
+		encodedValue, at := shortAt(head, at+key)
+		value := lengthOf(encodedValue)
+		if offset != next || at+value != last {
+			break
+		}
+		next, contents, rest = next+2, contents+key+value, rest[last+1:]
 	}
-	return uint(word&0x7f | word>>1&0x7f80), word >> 16, at + 2
+	s.next, s.contents = next, contents
+	return len(rest)
 }
 
-// shortAt is shortIn for two bytes of b.
-func shortAt(b []byte, at uint) (encoded, next uint) {
-	encoded = uint(b[at])
+// shortAt returns a varint of one or two bytes, and the position after it. It leaves the sign in the lowest bit.
+func shortAt(head *[headMax]byte, at uint) (encoded uint32, next uint) {
+	encoded = uint32(head[at])
 	if encoded < 0x80 {
 		return encoded, at + 1
 	}
-	return encoded - 0x80 + uint(b[at+1])<<7, at + 2
+	return encoded - 0x80 + uint32(int8(head[at+1]))<<7, at + 2 // A third byte sets the high bits.
 }
+
+// lengthOf decodes a result of shortAt. A sign becomes the highest bit.
+func lengthOf(encoded uint32) uint { return uint(bits.RotateLeft32(encoded, -1)) }
