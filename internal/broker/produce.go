@@ -19,6 +19,7 @@ import (
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 )
 
 // PartitionRef identifies a partition.
@@ -136,6 +137,7 @@ type Batch struct {
 	// unless it is Borrowed; see partition.SendRequest.
 	Records  batch.Batch
 	Borrowed bool
+	Memory   *buffer.Buffer
 	// Number is the request number. If Idempotent is set, a retry with the same number is not
 	// stored again.
 	Number     uint64
@@ -214,7 +216,7 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 	}
 	out.sends = append(out.sends, partition.Send{})
 	to := &out.sends[len(out.sends)-1] // A literal would be copied twice.
-	to.Group, to.Batch, to.Borrowed, to.Generation = b.To.group, b.Records, b.Borrowed, generation
+	to.Group, to.Batch, to.Borrowed, to.Memory, to.Generation = b.To.group, b.Records, b.Borrowed, b.Memory, generation
 	to.Client, to.Request, to.Idempotent, to.Follows, to.Transaction = client, b.Number, b.Idempotent, b.Follows, b.Transaction
 	to.User, to.Born, to.Done = s.Actor.User, s.Actor.Born, done
 }

@@ -484,26 +484,6 @@ func (e *Engine) read(group uint64, f func(*data.Shard), refuse func()) {
 	}, refuse)
 }
 
-// Deliver passes a frame from another node to its consensus group. It drops a frame that is
-// not addressed to this node.
-func (e *Engine) Deliver(m membership.Frame) { e.DeliverThen(m, func() {}) }
-
-// DeliverThen is Deliver for a caller that limits the messages in flight. It calls done when the
-// message has been handled.
-func (e *Engine) DeliverThen(m membership.Frame, done func()) {
-	if m.To() != e.node {
-		done()
-		return
-	}
-	if m.Group == vsr.MetadataGroup {
-		e.deliverToMetadata(m, done)
-		return
-	}
-	i, d := e.shardOf(uint64(m.Group)), newDelivery()
-	d.to, d.frame, d.done = &e.data[i], m, done
-	e.dataLoops[i].Post(d.run)
-}
-
 // LinkDown notifies all groups that the connection to a node broke, which suggests that the
 // node has failed.
 func (e *Engine) LinkDown(node membership.NodeID) {

@@ -258,9 +258,9 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 func (c *cluster) isolated() bool { return c != nil && c.services.Load().Monitor.Isolated() }
 
 // Deliver implements peer.Handler.
-func (c *cluster) Deliver(m membership.Frame, done func()) {
+func (c *cluster) Deliver(frames []membership.Frame, done func()) {
 	if e := c.engine.Load(); e != nil {
-		e.DeliverThen(m, done)
+		e.DeliverAll(frames, done)
 	} else {
 		done()
 	}

@@ -75,7 +75,8 @@ func (l *loop) run(ctx context.Context, d engine.Driver) {
 
 // turnInputsMax limits the inputs of one turn. A turn over a long backlog would delay the shard's heartbeats, and would count
 // as a pause of the process. After a pause every group checks its view with the other nodes, so the backlog would only grow.
-const turnInputsMax = 1024
+// An input may have a dozen frames or batches.
+const turnInputsMax = 256
 
 // runQueue runs the jobs of one I/O queue until ctx ends. A job that has begun is finished.
 func (l *loop) runQueue(ctx context.Context, index int) {

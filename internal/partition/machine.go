@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/partition/queue"
 	"galgo/internal/storage/segment"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr/membership"
 )
 
@@ -49,9 +50,10 @@ type Entry struct {
 	Idempotent bool           // the number is unique, so retries are deduplicated
 	Begun      uint64         // of a batch of a transaction: see TransactionProof; otherwise 0
 	Offset     uint64         // base offset of a batch, the edition of OpRewritten, or what an import continues; otherwise 0
-	Body       []byte         // the machine keeps it, so it must never change
+	Body       []byte         // the machine keeps it, so it must never change; but see Memory
 	BodySum    [16]byte       // see segment.Batch.Sum
 	Direct     segment.Extent // see segment.Batch.Direct
+	Memory     *buffer.Buffer // has Body, or is nil. The machine holds that of OpSend and OpSends while it uses it, and no other.
 }
 
 // Batch returns the batches of an OpSend, an OpSends, an OpRewritten or an OpImport in the form that the store takes.

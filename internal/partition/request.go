@@ -1,16 +1,21 @@
 package partition
 
 import (
+	"slices"
+
 	"galgo"
 	"galgo/internal/partition/queue"
+	"galgo/internal/sys/buffer"
 )
 
 // SendRequest is a request to store a batch in the partition of a consensus group.
 type SendRequest struct {
 	Group uint64
 	Batch []byte // validated but not stamped; the partition takes ownership
-	// Borrowed says that the caller takes the memory of Batch back with the reply, so whoever keeps it longer must copy it.
+	// Borrowed says that the caller takes the memory of Batch back with the reply, so whoever keeps it longer must copy it, or
+	// hold Memory if that is not nil.
 	Borrowed   bool
+	Memory     *buffer.Buffer
 	Client     galgo.ClientID
 	Request    uint64
 	Idempotent bool // deduplicate retries by Client and Request
@@ -26,6 +31,9 @@ type SendRequest struct {
 	// Transaction may be set on a sequenced batch.
 	Transaction TransactionProof
 }
+
+// Own replaces the batch with a copy that is not borrowed.
+func (r *SendRequest) Own() { r.Batch, r.Borrowed, r.Memory = slices.Clone(r.Batch), false, nil }
 
 // Send is a SendRequest with the function that takes its reply.
 type Send struct {

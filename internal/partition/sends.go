@@ -117,12 +117,12 @@ func (m *Machine) applySend(e *Entry) Result {
 		panic(fmt.Sprintf("partition: group %d: op %d: a body of %d bytes is not a batch", m.group, e.Op, len(b)))
 	}
 	m.checkStamps(e, b, b)
-	m.appendBatch(new(e.Batch()), e.Begun)
+	m.appendBatch(&segment.Batch{Op: e.Op, Body: e.Body, Sum: e.BodySum, Direct: e.Direct, Memory: e.Memory}, e.Begun)
 	return Result{Base: e.Offset}
 }
 
 func (m *Machine) applySends(e *Entry) Result {
-	all, stored, landed := e.sends(m.group), segment.Batch{Op: e.Op, Sum: e.BodySum, OpSize: len(e.Body)}, 0
+	all, stored, landed := e.sends(m.group), segment.Batch{Op: e.Op, Sum: e.BodySum, Memory: e.Memory, OpSize: len(e.Body)}, 0
 	first := batch.Batch(all.batches)
 	var s Sent
 	for all.Next(&s) {

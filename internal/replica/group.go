@@ -379,6 +379,7 @@ func (g *Group[R]) store(r *vsr.Ready) {
 		g.writing++
 		g.storage.AppendPrepare(p, g.sync, func() {
 			g.writing--
+			p.Memory.Release()
 			if !g.gone {
 				g.Core().AppendDone(p.Op, p.Identity)
 			}

@@ -13,7 +13,8 @@ import (
 )
 
 // Network sends frames to other nodes. It may lose, delay, duplicate and reorder them. Send is
-// called on an event loop and must not block. The memory that a frame refers to is immutable.
+// called on an event loop and must not block. The memory that a frame refers to is immutable. If it has a prepare, the
+// network may release its Memory once, when it no longer needs the body.
 type Network interface{ Send(f membership.Frame) }
 
 // Replication holds the replication settings that all groups of a node share.

@@ -10,6 +10,7 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -41,7 +42,11 @@ func (b *checkedBackend) SendAll(sends []partition.Send) {
 	for _, s := range sends {
 		b.open++
 		b.n.w.queues.replaceCopy(b, &s.SendRequest)
-		s.Done = b.checkedReply(s.Group, s.Done)
+		if !s.IsProbe() {
+			s.Batch, s.Memory = buffer.Join(s.Batch)
+			s.Borrowed = s.Memory != nil
+		}
+		s.Done = b.checkedReply(s.Group, s.Memory, s.Done)
 		if w := b.n.w; s.Transaction.Begun > 0 && !w.faultsEnded && oneIn(b.rng, 12) { // Its transaction may end meanwhile.
 			b.holdBack(4*second, func() { b.Backend.SendAll([]partition.Send{s}) })
 		} else {
@@ -51,9 +56,10 @@ func (b *checkedBackend) SendAll(sends []partition.Send) {
 	b.Backend.SendAll(now)
 }
 
-func (b *checkedBackend) checkedReply(group uint64, done func(partition.SendReply)) func(partition.SendReply) {
+func (b *checkedBackend) checkedReply(group uint64, memory *buffer.Buffer, done func(partition.SendReply)) func(partition.SendReply) {
 	return func(r partition.SendReply) {
 		b.open--
+		memory.Release()
 		if r.Code == galgo.CodeOK {
 			b.n.show(vsr.GroupID(group), vsr.Op(r.Op))
 		}

@@ -77,7 +77,7 @@ func (t *network) deliverInvalidBefore(to *node, frame []byte) {
 		s, _ := to.status(m.Group)
 		t.tampered, used = true, !m.Kind.NeedsMember() || s.State.Epoch == m.Epoch && s.Status != vsr.StatusLearner
 	})
-	to.engine.DeliverThen(m, func() {
+	to.engine.DeliverAll([]membership.Frame{m}, func() {
 		if _, here := to.status(m.Group); (here || m.Kind == vsr.MessageShardHeartbeat) && t.tampered && used {
 			w.fail("insane", "node %d accepts the invalid message %s", to.id, describe(&m))
 		}

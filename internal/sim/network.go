@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math/rand/v2"
 
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -70,6 +71,9 @@ func (p port) Send(m membership.Frame) {
 	head, body := vsr.AppendFrame(w.net.head[:0], &m.Message)
 	w.net.head = head
 	w.net.send(p.n, &m, bytes.Join([][]byte{head, body}, nil))
+	if m.Prepare != nil {
+		m.Prepare.Memory.Release()
+	}
 }
 
 func (t *network) send(from *node, m *membership.Frame, frame []byte) {
@@ -139,7 +143,14 @@ func (t *network) arrive(from membership.NodeID, to *node, frame []byte) {
 	w.checks.receives(to, &m)
 	w.transfers.receives(to, &m)
 	t.deliverInvalidBefore(to, frame)
-	to.engine.Deliver(m)
+	if m.Prepare == nil {
+		to.engine.Deliver(m)
+		return
+	}
+	received := *m.Prepare
+	received.Body, received.Memory = buffer.Join(received.Body)
+	m.Prepare = &received
+	to.engine.DeliverAll([]membership.Frame{m}, received.Memory.Release)
 }
 
 func decodeFrame(b []byte) (membership.Frame, error) {

@@ -230,6 +230,9 @@ func (n *node) start() {
 		Disk: n.admission.disk, MemberID: n.admission.memberID, Peers: n.peers, ChooseNodes: n.chooseNodes, RecordTimeout: 4 * duration(p.electionTimeout()),
 		Observe: func(p *vsr.Prepare) {
 			w.transfers.logged[n.id] += int64(p.Size) + vsr.HeaderSize
+			if p.Memory != nil { // The model keeps bodies.
+				p = &vsr.Prepare{Header: p.Header, Body: bytes.Clone(p.Body)}
+			}
 			w.model.applies(n, p)
 		},
 		Applied: w.queues.observer(n), QueueBytes: p.work.queues.bytes,

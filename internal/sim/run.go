@@ -3,6 +3,7 @@ package sim
 import (
 	"io"
 
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr/membership"
 )
 
@@ -78,6 +79,7 @@ func play(o Options, traced bool) (*world, error) {
 }
 
 func newWorld(o Options, p plan, traced bool) *world {
+	buffer.Poison()
 	w := &world{seed: o.Seed, plan: p}
 	w.trace.on, w.trace.out = traced, o.Trace
 	w.logf("seed %d: %v", o.Seed, &w.plan)

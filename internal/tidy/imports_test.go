@@ -65,6 +65,7 @@ var table = map[string]row{
 	"internal/config": {internal: own("storage/layout"), external: []string{toml},
 		why: "settings are plain values, which are passed to the packages that need them"},
 	"internal/sys/atomicvalue": {why: "it is a generic container"},
+	"internal/sys/buffer":      {why: "it is memory, whatever that holds"},
 	"internal/sys/clock":       {why: "it is an interface to time and concurrency"},
 	"internal/sys/socket":      {external: []string{xsys}, why: "it makes system calls on a connection, whatever that carries"},
 
@@ -75,7 +76,7 @@ var table = map[string]row{
 		why: "a codec knows bytes and values, not connections"},
 	"internal/protocol/iggy/classic": {internal: own(". message/batch message/codec metadata/schema protocol/iggy/wire"), external: []string{xxh3},
 		why: "a codec knows bytes and values; wire has what both versions share"},
-	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/... sys/clock api/longname mirror/source"), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
+	"internal/protocol/kafka": {internal: own(aboveBroker + "protocol/issuer protocol/transport protocol/kafka/... sys/clock api/longname mirror/source sys/buffer"), external: []string{xxh3, xsync, franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "kmsg is generated from Kafka's own definitions, and batches arrive compressed"},
 	"internal/protocol/kafka/coordinator": {internal: own("metadata metadata/schema"), external: []string{franz + "/pkg/kmsg", franz + "/pkg/kbin", franz + "/pkg/kerr"},
 		why: "it decides the membership of a Kafka group, without I/O"},
@@ -104,7 +105,7 @@ var table = map[string]row{
 		why: "it knows where a frame begins and ends, and hides the libraries of QUIC and WebSocket"},
 
 	// The broker decides what a request means, for every protocol.
-	"internal/broker": {internal: own(". storage/space partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname"), external: []string{xsync, xxh3},
+	"internal/broker": {internal: own(". storage/space partition/queue api/when api/adminapi broker/auth backend backup/archive message/batch broker/... sys/clock message/codec message/compression message/evolution message/payload vsr/membership metadata/... partition api/permission api/position observe/problem message/record api/topicname sys/buffer"), external: []string{xsync, xxh3},
 		why: "it reaches the shards through the backend, and reads the state machines' views and plans, because reads bypass a shard's loop"},
 	"internal/broker/brokertest": {internal: own(". message/batch api/adminapi broker/auth backend vsr/membership metadata/... partition storage/disk/memdisk storage/segment"),
 		why: "it makes a backend of the two state machines, for tests"},
@@ -148,15 +149,15 @@ var table = map[string]row{
 		why: "it plans the recovery from a lost majority, and applies that to stopped engines"},
 	"internal/cluster/services":  {internal: own("backend backup/... broker mirror tier sys/clock cluster/... engine vsr/membership metadata/..."), why: "it lists the services of a node, for the server and the simulator alike"},
 	"internal/cluster/formation": {why: "it decides from plain values, so that seeds reach every rule"},
-	"internal/cluster/peer": {internal: own("sys/atomicvalue sys/clock message/codec cluster/formation vsr/membership sys/socket vsr"), external: []string{xxh3},
+	"internal/cluster/peer": {internal: own("sys/atomicvalue sys/clock message/codec cluster/formation vsr/membership sys/socket vsr sys/buffer"), external: []string{xxh3},
 		why: "connections carry the messages of the consensus core and know nothing else of it"},
 	"internal/engine": {internal: own(". api/adminapi sys/atomicvalue vsr vsr/membership storage/... replica/... backend message/batch config metadata/... partition shard/..."),
 		why: "it joins the shards without sockets or goroutines, so that the simulator runs it unchanged"},
-	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/atomicvalue sys/clock"), external: []string{xxh3},
+	"internal/shard": {internal: own(". partition/queue vsr vsr/membership storage/... replica/... message/batch partition/compaction metadata/... partition shard/... sys/atomicvalue sys/clock sys/buffer"), external: []string{xxh3},
 		why: "a shard drives replicas and state machines, and knows neither clients nor connections"},
 	"internal/replica": {internal: own(". vsr vsr/membership storage/... replica/..."), external: []string{xxh3},
 		why: "a replica knows its state machine only through an interface"},
-	"internal/vsr":            {external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
+	"internal/vsr":            {internal: own("sys/buffer"), external: []string{xxh3}, why: "the consensus core is pure, and knows neither requests nor files"},
 	"internal/vsr/membership": {internal: own("vsr"), why: "it maps nodes to the replicas of the consensus core, which must not know node ids"},
 	"internal/metadata": {internal: own(". message/codec vsr/membership metadata/cow metadata/mirrors api/longname metadata/policy metadata/queues metadata/schema metadata/stored metadata/subjects metadata/topology metadata/txn api/permission api/topicname vsr"),
 		why: "a state machine knows its operations, its state and the members of groups; snapshots are copy-on-write trees"},
@@ -172,7 +173,7 @@ var table = map[string]row{
 		why: "it derives records from the state machine, and knows temporary sessions by their producer ids"},
 	"internal/metadata/schema": {internal: own(". message/codec"),
 		why: "clients link the operations of the metadata, so they must not need the state machine"},
-	"internal/partition": {internal: own(". partition/queue message/batch message/codec vsr/membership storage/segment"), external: []string{xxh3},
+	"internal/partition": {internal: own(". partition/queue message/batch message/codec vsr/membership storage/segment sys/buffer"), external: []string{xxh3},
 		why: "the state machine of a partition leaves files to the segment store"},
 	"internal/partition/queue": {internal: own("message/codec"), external: []string{xxh3}, why: "the state of a queue knows offsets, and neither messages nor files"},
 	"internal/partition/compaction": {internal: own("message/batch message/compression partition partition/queue message/record storage/disk storage/segment"), external: []string{xxh3},
@@ -181,7 +182,7 @@ var table = map[string]row{
 		why: "it opens data directories as a shard does, on an overlay, and compares the results"},
 
 	// Storage.
-	"internal/storage/segment": {internal: own("message/batch message/compression storage/cipher storage/disk storage/layout"), external: []string{xxh3},
+	"internal/storage/segment": {internal: own("message/batch message/compression storage/cipher storage/disk storage/layout sys/buffer"), external: []string{xxh3},
 		why: "it stores batches, and knows neither consumers nor producers"},
 	"internal/storage/wal": {internal: own("storage/cipher storage/disk storage/layout vsr"), external: []string{xxh3},
 		why: "the header of a prepare is one format, which vsr defines"},
@@ -215,7 +216,7 @@ var table = map[string]row{
 	// Programs.
 	"internal/node":        {internal: own(server + "node/host message/payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
 	"internal/node/extras": {internal: own("config mirror/kafkasource node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
-	"internal/sim": {internal: own(server + "message/record api/topicname"), external: []string{porcu, xxh3, franz + "/pkg/kmsg", franz + "/pkg/kerr"},
+	"internal/sim": {internal: own(server + "message/record api/topicname sys/buffer"), external: []string{porcu, xxh3, franz + "/pkg/kmsg", franz + "/pkg/kerr"},
 		why: "it takes the place of the node; porcupine checks histories, faults forge checksums, and group members speak Kafka's protocol"},
 	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
@@ -230,7 +231,7 @@ var table = map[string]row{
 		why: "it runs a node in the process, for users' tests"},
 
 	// Tests.
-	"internal/testutil/inprocess": {internal: own("broker/auth config node sys/freeport"),
+	"internal/testutil/inprocess": {internal: own("broker/auth config node sys/freeport sys/buffer"),
 		why: "it runs nodes for tests, and knows no protocol"},
 	"internal/testutil/subprocess": {
 		why: "it runs the binary of any release, so it links no part of the server"},

@@ -433,6 +433,9 @@ func (c *Core) send(m *Message) {
 	if m.Kind != MessageDoViewChange { // a vote carries the commit point of its own log
 		m.Commit = c.commitMax
 	}
+	if m.Prepare != nil {
+		m.Prepare.Memory.Hold()
+	}
 	c.out.Send = append(c.cfg.Spares.sends.orSpare(c.out.Send), *m)
 	if m.Kind.ofConsensus() {
 		c.out.Send[len(c.out.Send)-1].To = c.nodeOf(m.To)
@@ -457,6 +460,9 @@ func (c *Core) Step(m Message) {
 	}
 	if m.Group != c.cfg.Group || m.Incarnation != c.cfg.Incarnation || m.From == c.node() || m.View > viewMax {
 		return
+	}
+	if m.Prepare != nil {
+		m.Prepare.Memory.Hold() // for Ready.Commit, if the prepare gets that far
 	}
 	from, member := c.MemberOf(&m)
 	if !member || c.status == StatusLearner {

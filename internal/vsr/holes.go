@@ -119,6 +119,7 @@ func (c *Core) fillHole(p *Prepare) bool {
 	i := c.holeAt(p.Op, p.Identity)
 	if i >= 0 && !c.holes.ops[i].writing && c.transfer.stage != transferInstalling {
 		c.holes.ops[i].writing = true
+		p.Memory.Hold()
 		c.out.Repair = append(c.out.Repair, p)
 	}
 	return i >= 0

@@ -171,6 +171,7 @@ func (l *log) reset(o Offer) {
 func (c *Core) append(p *Prepare) {
 	c.declining = false
 	c.log.push(p)
+	p.Memory.Hold()
 	c.out.Append = append(c.cfg.Spares.appends.orSpare(c.out.Append), p)
 }
 

@@ -3,6 +3,8 @@ package vsr
 import (
 	"fmt"
 	"math/bits"
+
+	"galgo/internal/sys/buffer"
 )
 
 // Request is an operation to append to the log, from a client or from galgo itself. The primary
@@ -17,6 +19,7 @@ type Request struct {
 	Timestamp  uint64 // µs, from NextTimestamp
 	Offset     uint64
 	Body       []byte
+	Memory     *buffer.Buffer // see Prepare
 }
 
 // SetTransaction marks a batch as part of a transaction; see Header.Transaction.
@@ -50,9 +53,10 @@ func (c *Core) Propose(r Request) (Op, Identity, error) {
 			Timestamp: r.Timestamp, Session: r.Session, Request: r.Request, Offset: r.Offset,
 			View: c.view, User: r.User, Operation: r.Operation,
 		},
-		Body: r.Body,
+		Body: r.Body, Memory: r.Memory,
 	}
 	p.Finalize()
+	p.Memory.Hold() // for Ready.Commit
 	c.append(p)
 	c.verified, c.clocks.announced = p.Op, c.commitMax
 	c.broadcast(&Message{Kind: MessagePrepare, Op: p.Op, Identity: p.Identity, Prepare: p})

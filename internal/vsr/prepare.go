@@ -7,6 +7,8 @@ import (
 	"fmt"
 
 	"github.com/zeebo/xxh3"
+
+	"galgo/internal/sys/buffer"
 )
 
 type (
@@ -96,6 +98,9 @@ func (h *Header) Transaction() uint64 { return h.Session }
 type Prepare struct {
 	Header
 	Body []byte
+	// Memory has the body, and may be nil. The core holds it once for each place at which the prepare is in a Ready. The host
+	// may release these holds when it is done there. It must hold the memory itself during Propose and Step.
+	Memory *buffer.Buffer
 }
 
 // Errors of DecodeHeader and CheckBody.

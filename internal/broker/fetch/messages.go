@@ -58,7 +58,7 @@ func (m *Messages) release() {
 	if m.abandoned {
 		return
 	}
-	clear(m.Chunks)
+	m.Reset()
 	m.plan.Reset()
 	m.pool, m.charge, m.kept = nil, 0, false
 	freeMessages.Put(m)

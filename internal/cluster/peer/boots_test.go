@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -150,15 +152,22 @@ func TestRecordsOfAReplacedConnectionAreDropped(t *testing.T) {
 	k.connected(in, Joined)
 	frame, _ := vsr.AppendFrame(nil, &vsr.Message{Kind: vsr.MessageSuspect, From: 1, To: 0})
 	call := append(binary.LittleEndian.AppendUint64(nil, 7), 1, 'q')
-	if err := in.dispatch(recordFrame, frame); err != nil || len(n.frames) != 1 {
+	readFrame := func() error { return in.readFrame(bufio.NewReader(bytes.NewReader(frame)), len(frame)) }
+	err := readFrame()
+	in.deliverFrames()
+	if err != nil || len(n.frames) != 1 {
 		t.Fatalf("not delivered: %v", err)
 	}
+	err = readFrame()
 	now, _ := net.Pipe()
 	k.connected(newIncoming(k, Control, 200, now), Joined)
-	for kind, body := range map[recordKind][]byte{recordFrame: frame, recordCall: call} {
-		if err := in.dispatch(kind, body); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("a record of kind %d: %v", kind, err)
-		}
+	in.deliverFrames()
+	if err != nil || len(n.frames) != 1 {
+		t.Errorf("a frame that was read before the new connection: %v, and %d were delivered", err, len(n.frames))
+	}
+	err = in.dispatch(recordCall, call)
+	if !errors.Is(err, net.ErrClosed) {
+		t.Errorf("a request: %v", err)
 	}
 	if len(n.frames) != 1 || n.asked != 0 {
 		t.Errorf("%d frames, %d requests", len(n.frames), n.asked)

@@ -249,6 +249,12 @@ func (o *outgoing) write(ctx context.Context, conn net.Conn) error {
 			}
 		}
 		err := o.writeBatch(conn)
+		for i := range o.batch {
+			p := o.batch[i].message.Prepare
+			if p != nil {
+				p.Memory.Release()
+			}
+		}
 		clear(o.batch)
 		if err != nil {
 			return err
@@ -256,9 +262,12 @@ func (o *outgoing) write(ctx context.Context, conn net.Conn) error {
 	}
 }
 
-// bodyCopied is the size in bytes of the largest body that is copied behind its header. A larger
-// body is a separate buffer of the same vectored write.
-const bodyCopied = 4 << 10
+// bodyCopied is the size in bytes of the largest body that is copied behind its header. A larger body is a separate buffer of the
+// same vectored write. With TLS each buffer begins a record, which costs as much as the copy of two full ones.
+const (
+	bodyCopied    = 4 << 10
+	bodyCopiedTLS = 32 << 10
+)
 
 // writeBatch writes the batch with one system call if possible. The heartbeats of many groups are
 // due at the same time, and so need only one call.
@@ -268,14 +277,17 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 		body []byte
 	}
 	var pieces []piece
-	b, total := o.scratch[:0], 0
+	b, total, copied := o.scratch[:0], 0, bodyCopied
+	if isTLS(conn) {
+		copied = bodyCopiedTLS
+	}
 	for i := range o.batch {
 		if !o.batch[i].knownIn(o.version) {
 			continue
 		}
 		var body []byte
 		b, body = appendRecord(b, &o.batch[i])
-		if len(body) <= bodyCopied {
+		if len(body) <= copied {
 			b = append(b, body...)
 			continue
 		}
@@ -284,7 +296,7 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 	}
 	o.scratch = b
 	conn.SetWriteDeadline(time.Now().Add(writeTimeout + time.Duration(total+len(b))*time.Second>>20))
-	if len(pieces) == 0 {
+	if len(pieces) == 0 && len(b) <= tlsRecordMax {
 		_, err := conn.Write(b)
 		return err
 	}

@@ -47,6 +47,14 @@ type bufferedConn struct {
 func (c bufferedConn) NetConn() net.Conn          { return c.Conn }
 func (c bufferedConn) Read(b []byte) (int, error) { return c.r.Read(b) }
 
+// tlsRecordMax is the most bytes that one TLS record carries.
+const tlsRecordMax = 16 << 10
+
+func isTLS(conn net.Conn) bool {
+	_, is := conn.(*tls.Conn)
+	return is
+}
+
 // gatheredMax is the number of bytes at which gathered TLS records are written.
 const gatheredMax = 128 << 10
 
@@ -64,6 +72,9 @@ func (c *gatheringConn) NetConn() net.Conn { return c.Conn }
 func (c *gatheringConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if !c.gathering && len(c.records) == 0 && len(b) > 0 {
+		return c.Conn.Write(b)
+	}
 	c.records = append(c.records, b...)
 	if len(c.records) == 0 || c.gathering && len(c.records) < gatheredMax {
 		return len(b), nil

@@ -26,7 +26,14 @@ type leading struct {
 	pending map[vsr.Op]func([]byte)
 }
 
-func (h *leading) Deliver(m membership.Frame, done func()) {
+func (h *leading) Deliver(frames []membership.Frame, done func()) {
+	for _, m := range frames {
+		h.step(m)
+	}
+	done()
+}
+
+func (h *leading) step(m membership.Frame) {
 	switch m.Kind {
 	case vsr.MessagePrepare:
 		h.links.Send(membership.NewFrame(h.self, m.From(), vsr.Message{Kind: vsr.MessagePrepareOk, Op: m.Op}))
@@ -37,7 +44,6 @@ func (h *leading) Deliver(m membership.Frame, done func()) {
 		h.mu.Unlock()
 		respond([]byte("stored"))
 	}
-	done()
 }
 
 func (h *leading) HandleCall(_ membership.NodeID, _ uint8, request []byte, respond func([]byte)) {

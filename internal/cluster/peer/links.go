@@ -71,11 +71,15 @@ func (o *Options) configured(name string) (Node, bool) {
 	return Node{}, false
 }
 
+// DeliveredMax limits the frames that are delivered together. More would save little, and make the turns of a shard long.
+const DeliveredMax = 16
+
 // Handler receives messages and events from peers. Its methods are called on the goroutines of the
 // connections and must not block.
 type Handler interface {
-	// Deliver receives a consensus message. The handler calls done when it has finished with it.
-	Deliver(f membership.Frame, done func())
+	// Deliver receives up to DeliveredMax consensus messages, in order. The handler calls done when it has finished with them.
+	// It must then no longer use the slice, nor the body of a prepare unless it holds its Memory.
+	Deliver(frames []membership.Frame, done func())
 	// HandleCall receives a request. The handler calls respond exactly once, at any time.
 	HandleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte))
 	// StatusChanged reports that Links.Status of a peer may have changed.
@@ -192,15 +196,16 @@ func (l *Links) Run(ctx context.Context, listener net.Listener) error {
 // Send implements replica.Network. It never blocks: it drops the message if there is no connection
 // or the queue is full.
 func (l *Links) Send(f membership.Frame) {
-	if int(f.To()) >= len(l.peers) || l.peers[f.To()] == nil {
+	m := &f.Message
+	if int(m.To) >= len(l.peers) || l.peers[m.To] == nil {
 		return
 	}
-	out := l.peers[f.To()].out
-	channel, r := route(&f.Message, l.o.BulkChannels)
+	out := l.peers[m.To].out
+	channel, r := route(m, l.o.BulkChannels)
 	if channel > Bulk && !out[channel].queue.isOpen() { // The peer may run an earlier release.
 		channel = Bulk
 	}
-	out[channel].queue.put(frameEntry(f.Message), r)
+	out[channel].queue.putFrame(m, r)
 }
 
 // route returns the channel and the priority of a message. The prepares of a group share a channel, and so stay in order

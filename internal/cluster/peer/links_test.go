@@ -27,11 +27,20 @@ type recorder struct {
 	outlived uint64
 }
 
-func (r *recorder) Deliver(m membership.Frame, done func()) {
+func (r *recorder) Deliver(frames []membership.Frame, done func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.frames = append(r.frames, m.Message)
+	for _, f := range frames {
+		if f.Prepare != nil {
+			f.Prepare.Memory.Hold()
+		}
+		r.frames = append(r.frames, f.Message)
+	}
 	done()
+}
+
+func frameEntry(m vsr.Message) entry {
+	return entry{kind: recordFrame, message: m, size: frameSize(&m)}
 }
 
 func (r *recorder) HandleCall(_ membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
@@ -166,7 +175,7 @@ func prepare(op vsr.Op, size int) *vsr.Prepare {
 // Frames arrive unchanged, and in order on each channel.
 func TestFrames(t *testing.T) {
 	a, b := pair(t, nil)
-	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, allocFirst, 5 << 20}
+	sizes := []int{0, 100, bodyCopied, bodyCopied + 1, 16 << 10, bodyCopiedTLS + 1, readBuffer, allocFirst, 5 << 20}
 	for i, size := range sizes {
 		p := prepare(vsr.Op(i+1), size)
 		a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p}})

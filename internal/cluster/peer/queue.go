@@ -61,15 +61,16 @@ type entry struct {
 	size    int // Approximate encoded size in bytes.
 }
 
-func frameEntry(m vsr.Message) entry {
-	e := entry{kind: recordFrame, message: m, size: recordHeadSize + vsr.EnvelopeSize + 64}
+// frameSize returns the size of an entry with a frame.
+func frameSize(m *vsr.Message) int {
+	size := recordHeadSize + vsr.EnvelopeSize + 64
 	if m.Prepare != nil {
-		e.size += vsr.HeaderSize + len(m.Prepare.Body)
+		size += vsr.HeaderSize + len(m.Prepare.Body)
 	}
 	if m.Rest != nil {
-		e.size += len(m.Rest.Data) + len(m.Rest.Headers)*vsr.HeaderSize
+		size += len(m.Rest.Data) + len(m.Rest.Headers)*vsr.HeaderSize
 	}
-	return e
+	return size
 }
 
 func dataEntry(kind recordKind, head, body []byte) entry {
@@ -84,7 +85,8 @@ type queue struct {
 	bytes     [priorities]int
 	overtaken [priorities]int // Bytes of higher priorities that were sent since this priority's last turn.
 	open      bool
-	wake      chan struct{} // Signaled when an entry is added.
+	idle      bool          // The last take has found nothing, and nothing was added since.
+	wake      chan struct{} // Signaled when an entry is added to an idle queue.
 	nodeBytes *atomic.Int64 // Bytes in all queues of the node.
 	// prepareBytes are those with priorityConsensus. The bulk channels of a peer share them, and so their limit.
 	prepareBytes *atomic.Int64
@@ -98,15 +100,32 @@ func newQueue(nodeBytes *atomic.Int64) *queue {
 func (q *queue) put(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n, bytes := q.waiting[r].len(), q.bytes[r]+e.size
-	if r == priorityConsensus {
-		bytes = int(q.prepareBytes.Load()) + e.size
-	}
-	if !q.open || n > 0 && (n >= countMax(r) || bytes > queueBytesMax || bytes > queueBytesMin && q.nodeBytes.Load() >= nodeBytesMax) {
+	if !q.takes(e.size, r) {
 		return false
 	}
-	q.add(e, r)
+	*q.add(e.size, r) = e
 	return true
+}
+
+// putFrame is put for a frame, which it copies only once.
+func (q *queue) putFrame(m *vsr.Message, r priority) {
+	size := frameSize(m)
+	q.mu.Lock()
+	if q.takes(size, r) {
+		e := q.add(size, r)
+		e.kind, e.size = recordFrame, size
+		e.message = *m
+	}
+	q.mu.Unlock()
+}
+
+func (q *queue) takes(size int, r priority) bool {
+	n, bytes := q.waiting[r].len(), q.bytes[r]+size
+	if r == priorityConsensus {
+		bytes = int(q.prepareBytes.Load()) + size
+	}
+	full := n >= countMax(r) || bytes > queueBytesMax || bytes > queueBytesMin && q.nodeBytes.Load() >= nodeBytesMax
+	return q.open && (n == 0 || !full)
 }
 
 // isOpen reports whether there is a connection.
@@ -122,21 +141,22 @@ func (q *queue) force(e entry, r priority) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.open {
-		q.add(e, r)
+		*q.add(e.size, r) = e
 	}
 	return q.open
 }
 
-func (q *queue) add(e entry, r priority) {
-	q.waiting[r].push(e)
-	q.count(r, e.size)
-	if len(q.wake) > 0 { // The writer takes the lock after its signal.
-		return
+// add returns an empty entry at the end of a priority, which the caller fills before it unlocks.
+func (q *queue) add(size int, r priority) *entry {
+	q.count(r, size)
+	if q.idle {
+		q.idle = false
+		select {
+		case q.wake <- struct{}{}:
+		default:
+		}
 	}
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	return q.waiting[r].push()
 }
 
 // count adds to the queued bytes of a priority.
@@ -152,6 +172,11 @@ func (q *queue) count(r priority, bytes int) {
 func (q *queue) take(batch []entry) []entry {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.idle = q.bytesBefore(priorities) == 0
+	if q.idle {
+		clear(q.overtaken[:])
+		return batch
+	}
 	batch = q.write(batch, priorityMetadata, batchCountMax)
 	for r := priorityRepair; r > priorityConsensus; r-- {
 		count := 1
@@ -187,16 +212,15 @@ func (q *queue) write(batch []entry, r priority, count int) []entry {
 }
 
 func (q *queue) move(batch []entry, r priority, count int) []entry {
-	w, size := &q.waiting[r], 0
-	for n := 0; w.len() > 0 && n < count && (n == 0 || size+w.first().size <= batchBytesMax); n++ {
-		e := w.pop()
-		size += e.size
-		batch = append(batch, e)
+	w, n, size := &q.waiting[r], 0, 0
+	for count = min(count, w.len()); n < count && (n == 0 || size+w.at(n).size <= batchBytesMax); n++ {
+		size += w.at(n).size
 	}
-	if size > 0 {
-		q.count(r, -size)
+	if n == 0 {
+		return batch
 	}
-	return batch
+	q.count(r, -size)
+	return w.popInto(batch, n)
 }
 
 // reopen empties the queue, which from then on accepts entries if open is true.

@@ -10,23 +10,27 @@ type ring struct {
 
 func (r *ring) len() int { return r.count }
 
-func (r *ring) first() *entry { return &r.slots[r.head] }
+// at returns the entry that follows i others.
+func (r *ring) at(i int) *entry { return &r.slots[(r.head+i)&(len(r.slots)-1)] }
 
-func (r *ring) push(e entry) {
+// push adds an empty entry, and returns it.
+func (r *ring) push() *entry {
 	if r.count == len(r.slots) {
 		r.grow()
 	}
-	r.slots[(r.head+r.count)&(len(r.slots)-1)] = e
 	r.count++
+	return r.at(r.count - 1)
 }
 
-// pop removes the first entry. The ring must not be empty.
-func (r *ring) pop() entry {
-	e := r.slots[r.head]
-	r.slots[r.head] = entry{}
-	r.head = (r.head + 1) & (len(r.slots) - 1)
-	r.count--
-	return e
+// popInto moves the first n entries to batch. The ring must have them.
+func (r *ring) popInto(batch []entry, n int) []entry {
+	for n > 0 {
+		part := r.slots[r.head:min(r.head+n, len(r.slots))]
+		batch = append(batch, part...)
+		clear(part)
+		r.head, r.count, n = (r.head+len(part))&(len(r.slots)-1), r.count-len(part), n-len(part)
+	}
+	return batch
 }
 
 func (r *ring) grow() {

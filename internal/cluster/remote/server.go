@@ -144,7 +144,7 @@ func (s *Server) runPolls(n *servedNode) {
 	for p, ok := s.nextPoll(n); ok; p, ok = s.nextPoll(n) {
 		p.respond(s.poll(p.Read, buffers))
 		buffers.plan.Reset()
-		clear(buffers.reply.Chunks)
+		buffers.reply.Reset()
 	}
 	pollBuffers.Put(buffers)
 }

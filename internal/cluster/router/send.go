@@ -1,7 +1,6 @@
 package router
 
 import (
-	"slices"
 	"sync"
 
 	"galgo"
@@ -51,7 +50,7 @@ func newRoutedSend() *routedSend {
 
 func (s *routedSend) encodeFor(attempt uint64) (head, body []byte) {
 	if s.batch.Borrowed { // The queue of a connection may hold it beyond the reply.
-		s.batch.Batch, s.batch.Borrowed = slices.Clone(s.batch.Batch), false
+		s.batch.Own()
 	}
 	return appendSend(appendAttempt(nil, s.router.process, attempt), &s.batch, s.seen), s.batch.Batch
 }
@@ -61,7 +60,7 @@ func (s *routedSend) executeAgain(gate partition.Gate, done func(partition.SendR
 	req := s.batch
 	req.Gate = gate
 	if s.unknownOutcome { // The primary changes the batch, and the queue of a connection may still hold it.
-		req.Batch = slices.Clone(req.Batch)
+		req.Own()
 	}
 	s.router.Local.SendAll([]partition.Send{{SendRequest: req, Done: done}})
 }

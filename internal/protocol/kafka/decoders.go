@@ -7,6 +7,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/message/compression"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/sys/buffer"
 )
 
 var errNoCapacity = errors.New("timed out waiting for memory or for the partition's queue; the batch is not stored")
@@ -80,6 +81,11 @@ func (p *parsedBatch) convertWith(d *records.Decoder, limit int) error {
 		}
 	}
 	space := p.of.lend(size)
-	p.batch.Records, p.batch.Borrowed = d.Build(space, rand.Uint64(), p.of.begun.UnixMilli()), space != nil
+	p.memory = nil
+	if space == nil && buffer.Reuses(size) {
+		space, p.memory = buffer.Take(size)
+	}
+	p.batch.Borrowed, p.batch.Memory = space != nil, p.memory
+	p.batch.Records = d.Build(space[:0], rand.Uint64(), p.of.begun.UnixMilli())
 	return nil
 }

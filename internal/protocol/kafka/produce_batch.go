@@ -19,6 +19,7 @@ import (
 	"galgo/internal/metadata/policy"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
+	"galgo/internal/sys/buffer"
 )
 
 // delivery is one partition's batch in a Produce request.
@@ -34,6 +35,7 @@ type deliveryState struct {
 	sent               bool // If not, the response has the error.
 	group, base, first uint64
 	charge             int64
+	memory             *buffer.Buffer // held until the reply
 	window             *window
 	ticket             batchTicket
 	timed              *fetch.Log // nil unless the topic has LogAppendTime
@@ -206,6 +208,7 @@ func (d *delivery) takeReply(reply partition.SendReply) {
 	}
 	d.leaveWindow()
 	d.of.server.broker.Memory().Release(d.charge)
+	d.memory.Release()
 	d.reply = reply
 	d.replied.Store(true)
 	d.of.countDown()

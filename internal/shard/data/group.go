@@ -83,6 +83,7 @@ func entryOf(p *vsr.Prepare) partition.Entry {
 	return partition.Entry{
 		Op: uint64(p.Op), Operation: p.Operation, Timestamp: p.Timestamp, Offset: p.Offset,
 		Client: p.Client, Begun: p.Transaction(), Request: p.Request, Idempotent: p.RequestSum != [16]byte{}, Body: p.Body, BodySum: p.BodySum,
+		Memory: p.Memory,
 	}
 }
 

@@ -102,7 +102,7 @@ func (s *send) reply(r partition.SendReply) {
 
 func (s *send) end(r partition.SendReply) {
 	done := s.done
-	s.req.Batch, s.req.Gate = nil, nil
+	s.req.Batch, s.req.Memory, s.req.Gate = nil, nil, nil
 	s.d, s.g, s.done, s.verdict, s.stamped = nil, nil, nil, partition.Fresh, false
 	done(r)
 }

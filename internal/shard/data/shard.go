@@ -164,6 +164,9 @@ func (d *Shard) turnGroup(g *dataGroup) {
 		}
 		for _, a := range applied {
 			a.Respond()
+			if isSend(a.Prepare.Operation) { // The machine may keep any other body.
+				a.Prepare.Memory.Release()
+			}
 		}
 		g.runWaiting(false)
 		g.upkeepDue = true

@@ -1,11 +1,11 @@
 package data
 
 import (
-	"bytes"
 	"slices"
 
 	"galgo"
 	"galgo/internal/partition"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -85,7 +85,9 @@ func (sh *opSharing) propose(g *dataGroup, now uint64) {
 	}
 	g.queue = slices.Delete(g.queue, 0, taken) // This keeps the capacity for the next request.
 	if !admitted.IsEmpty() {
-		g.mustPropose(sh.requestOf(admitted, ts), admitted.first.applyAll, admitted.first.refuseAll)
+		r := sh.requestOf(admitted, ts)
+		g.mustPropose(r, admitted.first.applyAll, admitted.first.refuseAll)
+		r.Memory.Release()
 	}
 }
 
@@ -95,7 +97,8 @@ func (g *dataGroup) mayJoinOp(r *queuedRequest, rule *partition.Retention) bool 
 		!g.needsOpBefore(r, rule) && !g.replica.Flow.HoldsBack(r.queued)
 }
 
-// requestOf returns the op that stores the stamped batches among some sends, of which the last has the timestamp ts.
+// requestOf returns the op that stores the stamped batches among some sends, of which the last has the timestamp ts. The caller
+// holds its memory.
 func (sh *opSharing) requestOf(sends SendList, ts uint64) vsr.Request {
 	var first *send
 	parts, senders, transaction := sh.parts[:0], sh.senders[:0], uint64(0)
@@ -116,12 +119,14 @@ func (sh *opSharing) requestOf(sends SendList, ts uint64) vsr.Request {
 	case len(parts) > 1:
 		r.Operation, r.Offset, r.Request = partition.OpSends, first.base, uint64(len(parts))
 		parts = append(parts, senders)
-		r.Body = bytes.Join(parts, nil)
+		r.Body, r.Memory = buffer.Join(parts...)
 	case len(parts) == 1:
 		r.Operation, r.Offset, r.Body = partition.OpSend, first.base, parts[0]
 		r.Client, r.Request, r.User = first.req.Client, first.req.Request, first.req.User
-		if first.req.Borrowed {
-			r.Body = bytes.Clone(r.Body)
+		r.Memory = first.req.Memory
+		r.Memory.Hold()
+		if first.req.Borrowed && r.Memory == nil {
+			r.Body, r.Memory = buffer.Join(r.Body)
 		}
 		if first.req.Idempotent {
 			r.RequestSum = idempotentSum

@@ -3,6 +3,8 @@ package segment
 import (
 	"sync/atomic"
 	"time"
+
+	"galgo/internal/sys/buffer"
 )
 
 // Plan locates the messages of a poll, in files and in memory, as of the call of Store.Plan. It
@@ -31,8 +33,9 @@ type Plan struct {
 	search backSearch // completes want and count, before the read
 	count  uint32
 	bytes  int
-	spans  []span    // on disk, in order
-	memory []tailRun // whole records that follow those of the spans; only hidden and empty ones are left out
+	spans  []span       // on disk, in order
+	memory []tailRun    // whole records that follow those of the spans; only hidden and empty ones are left out
+	holds  buffer.Holds // of memory
 	cold   coldRead
 
 	received *Received // replaces spans and memory if another node has read the messages
@@ -79,6 +82,7 @@ func (s *segment) span(end uint64, sent, rewritten []tailRun) span {
 	for _, b := range sent {
 		if b.seg == s {
 			part.end, part.unwritten = min(part.end, b.pos), append(part.unwritten, b)
+			b.memory.Hold() // for ever, because this is rare, and a span has no end
 		}
 	}
 	n := len(s.memIndex)
@@ -172,6 +176,7 @@ func (p *Plan) takeMemory(runs []tailRun) {
 		}
 		r.prepareCheck()
 		p.memory = append(p.memory, *r)
+		p.holds.Add(r.memory)
 		if i == 0 && r.several && p.want.byTime { // Only the read finds out which of its batches are wanted.
 			continue
 		}
@@ -229,5 +234,6 @@ func (p *Plan) OnDisk() bool { return len(p.spans) > 0 }
 func (p *Plan) Reset() {
 	clear(p.spans)
 	clear(p.memory)
-	*p = Plan{spans: p.spans[:0], memory: p.memory[:0], cold: coldRead{segments: p.cold.segments[:0]}}
+	p.holds.Release()
+	*p = Plan{spans: p.spans[:0], memory: p.memory[:0], holds: p.holds, cold: coldRead{segments: p.cold.segments[:0]}}
 }

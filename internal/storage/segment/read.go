@@ -8,6 +8,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // replyBuffersMax bounds, in bytes, the read buffers that a Reply keeps for its next use.
@@ -15,7 +16,7 @@ const replyBuffersMax = 8 << 20
 
 // Reply holds the messages that a plan has read. Chunks, concatenated, are the batches of the
 // response. They share memory with the store's tail and with the reply's buffers, so they must not
-// be modified, and are valid only until the reply is reused.
+// be modified, and are valid only until the reply is reused or Reset.
 type Reply struct {
 	Chunks [][]byte
 	Bytes  int    // sum of their lengths
@@ -31,7 +32,8 @@ type Reply struct {
 	slices  int                        // headers in use
 	buffers [][]byte                   // reused for reading; buffers[:used] hold this reply
 	used    int
-	passed  int // bytes of hidden batches
+	holds   buffer.Holds // of the chunks from the tail
+	passed  int          // bytes of hidden batches
 
 	decompressed []byte // the unused end of a buffer, for the next decompressed batch
 }
@@ -44,11 +46,11 @@ type Reply struct {
 // the object store has yet to deliver, and otherwise an I/O error. After an error the reply is empty, so that a failure never looks like the end of
 // the partition.
 func (p *Plan) Read(r *Reply) error {
-	r.reset()
+	r.Reset()
 	err := p.read(r)
 	p.cold.release()
 	if err != nil {
-		r.reset()
+		r.Reset()
 	}
 	return err
 }
@@ -92,7 +94,11 @@ func (p *Plan) readMemory(runs []tailRun, r *Reply) (full bool, err error) {
 			full, err = r.add(p, b, &head)
 			rest = after
 		}
-		if len(r.Chunks) > at && p.sharesCheck(&runs[i]) {
+		if len(r.Chunks) == at {
+			continue
+		}
+		r.holds.Add(runs[i].memory)
+		if p.sharesCheck(&runs[i]) {
 			r.setMemo(at, &runs[i].check.memo)
 		}
 	}
@@ -105,7 +111,9 @@ func (p *Plan) corruptInMemory() error {
 	return ErrStale
 }
 
-func (r *Reply) reset() {
+// Reset empties the reply, so that it keeps no batch of the tail in memory.
+func (r *Reply) Reset() {
+	r.holds.Release()
 	clear(r.Chunks)
 	clear(r.Memos)
 	r.Memos = r.Memos[:0]
@@ -121,12 +129,15 @@ func (r *Reply) reset() {
 	r.Bytes, r.Count, r.First, r.Last, r.slices, r.used, r.passed = 0, 0, 0, 0, 0, 0, 0
 }
 
-// Trim frees the read buffers that the chunks do not use, and returns the size of the others.
+// Trim frees the read buffers that the chunks do not use, and returns the size of the memory that they keep.
 func (r *Reply) Trim() (bytes int) {
 	clear(r.buffers[r.used:])
 	r.buffers = r.buffers[:r.used]
 	for _, b := range r.buffers {
 		bytes += cap(b)
+	}
+	for _, b := range r.holds {
+		bytes += b.Size()
 	}
 	return bytes
 }

@@ -86,6 +86,6 @@ func (a *ReadAhead) AddMemos() {
 // Reset discards the plan and the messages, and keeps the buffers for reuse.
 func (a *ReadAhead) Reset() {
 	a.plan.Reset()
-	a.reply.reset()
+	a.reply.Reset()
 	a.whole = false
 }

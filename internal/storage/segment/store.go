@@ -3,6 +3,8 @@ package segment
 import (
 	"slices"
 	"sync/atomic"
+
+	"galgo/internal/sys/buffer"
 )
 
 // Store holds the messages of one partition: its segments, the newest batches in memory, and the state of the file
@@ -88,6 +90,8 @@ type Batch struct {
 	Body   []byte   // stamped and valid; the store keeps it and shares it with readers, so it must never change
 	Sum    [16]byte // XXH3-128 of Body; zero turns off the checks for memory corruption
 	Direct Extent   // where a direct write has stored Body; zero if it went through the write-ahead log
+	// Memory has Body, and may be nil. Append holds it for as long as the store uses Body.
+	Memory *buffer.Buffer
 
 	// OpSize is the size of the operation if Body is only a part of it. Body must then share its memory, with a capacity that
 	// reaches its end, and Sum is that of the operation. Follows says that the previous batch is from the same operation.
@@ -115,7 +119,7 @@ func (st *Store) Append(b Batch) {
 func (st *Store) beginRun(b *Batch, r *recordHead, seg *segment, pos uint64) {
 	run := tailRun{
 		op: b.Op, opSize: b.OpSize, evictFirst: b.Follows, body: b.Body, base: r.base, count: r.count, time: r.time, seg: seg, pos: pos,
-		direct: b.Direct.Size > 0,
+		direct: b.Direct.Size > 0, memory: b.Memory,
 	}
 	if !b.Follows {
 		run.sum = b.Sum

@@ -3,11 +3,15 @@ package segment
 import (
 	"fmt"
 	"sort"
+
+	"galgo/internal/sys/buffer"
 )
 
 // tailRun is a committed batch that the store keeps in memory, or several that share an operation and a segment; see tail.
 type tailRun struct {
-	body    []byte // shared with readers; never modified
+	body []byte // shared with readers; never modified
+	// memory has the body. The tail holds it, and so must whoever copies the run for later.
+	memory  *buffer.Buffer
 	base    uint64
 	count   uint32 // offsets
 	removed uint32 // those of them without a message
@@ -81,6 +85,7 @@ func (t *tail) push(r tailRun) {
 	if t.head > 0 && len(t.items) == cap(t.items) {
 		t.compact()
 	}
+	r.memory.Hold()
 	t.items = append(t.items, r)
 	t.bytes += len(r.body)
 	t.unwrittenBytes += uint64(len(r.body))
@@ -145,6 +150,7 @@ func (t *tail) pop() {
 	r := t.front()
 	t.before = max(t.before, r.time)
 	t.bytes -= len(r.body)
+	r.memory.Release()
 	*r = tailRun{}
 	t.head++
 	t.first++

@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/message/batch"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/buffer"
 )
 
 // WriteMax bounds the bytes of one WriteJob, unless a single batch is larger.
@@ -34,6 +35,7 @@ type WriteJob struct {
 	bufs       [][]byte     // bodies of the batches
 	direct     []bool       // for each body: a direct write has already stored it
 	unverified []tailRun    // the batches to write from memory, which are verified first
+	holds      buffer.Holds // of unverified
 	suspect    *atomic.Bool // points to Store.suspect
 	scratch    []byte       // encoded index entries
 	end        uint64       // tail number of the first batch that the job does not cover
@@ -97,7 +99,7 @@ func (st *Store) WriteDue(force bool) bool {
 func (j *WriteJob) collect(st *Store, limit int) {
 	*j = WriteJob{
 		cfg: &st.cfg, suspect: &st.suspect, mkdir: !st.dirMade, mkdirAgain: st.dirTried, tiered: st.tier.Enabled,
-		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], scratch: j.scratch[:0],
+		chunks: j.chunks[:0], bufs: j.bufs[:0], direct: j.direct[:0], unverified: j.unverified[:0], holds: j.holds, scratch: j.scratch[:0],
 	}
 	for _, r := range st.directRanges {
 		j.chunks = append(j.chunks, chunk{seg: r.seg, pos: r.end, end: r.end, directBytes: r.end - r.pos})
@@ -145,6 +147,7 @@ func (j *WriteJob) add(r tailRun) {
 	j.bufs, j.direct = append(j.bufs, r.body), append(j.direct, r.direct)
 	if !r.direct { // it is written from memory
 		j.unverified = append(j.unverified, r)
+		j.holds.Add(r.memory)
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
@@ -365,11 +368,12 @@ func (st *Store) written(j *WriteJob, complete bool) {
 		st.rewriter.tail.markWritten(j.rewriteEnd)
 		st.rewriter.tail.evict(0)
 	}
+	j.holds.Release()
 	clear(j.bufs)
 	clear(j.unverified)
 	clear(j.chunks)
 	if cap(j.bufs) > keptItems {
-		j.bufs, j.unverified = nil, nil
+		j.bufs, j.unverified, j.holds = nil, nil, nil
 	}
 }
 

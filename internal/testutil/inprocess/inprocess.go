@@ -10,8 +10,11 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/config"
 	"galgo/internal/node"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/freeport"
 )
+
+func init() { buffer.Poison() }
 
 // Options describes a single node that starts quickly, in a temporary directory and on free ports. Root has the well-known
 // name and password. There are no Extras, because they take long to compile.

@@ -1,0 +1,5 @@
+package peer
+
+import "galgo/internal/sys/buffer"
+
+func init() { buffer.Poison() }

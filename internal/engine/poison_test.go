@@ -1,0 +1,5 @@
+package engine
+
+import "galgo/internal/sys/buffer"
+
+func init() { buffer.Poison() }

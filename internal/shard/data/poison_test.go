@@ -1,0 +1,5 @@
+package data
+
+import "galgo/internal/sys/buffer"
+
+func init() { buffer.Poison() }

@@ -1,0 +1,5 @@
+package segment
+
+import "galgo/internal/sys/buffer"
+
+func init() { buffer.Poison() }
