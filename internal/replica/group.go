@@ -32,7 +32,7 @@ type StateMachine[R any] interface {
 }
 
 // Storage writes the records of one group to the log, in the order of the calls. Each done runs on the event loop once
-// the record is written or, with sync, durable.
+// the record is written or, with sync, durable. Those of prepares must run in that order too.
 type Storage interface {
 	AppendPrepare(p *vsr.Prepare, sync bool, done func())
 	Append(rec wal.Record, sync bool, done func())
@@ -62,6 +62,9 @@ type GroupConfig struct {
 
 	// Wake asks the shard to call Turn soon.
 	Wake func()
+	// WakeCore, unless it is nil, takes the place of Wake for the steps by which an op is proposed, replicated and committed. They
+	// concern the rest of the shard only once Turn applies an op.
+	WakeCore func()
 	// ResumeLater asks the shard to call Resume when it has the time, and Resumed reports that the group has stopped waiting
 	// for that, whatever woke it. Both may be nil if no group of the host quiesces.
 	ResumeLater, Resumed func()
@@ -83,6 +86,7 @@ type Group[R any] struct {
 	fatal       func(error) bool
 	bodyRemoved func(vsr.Op, error) bool
 	wake        func()
+	wakeCore    func()
 	later       func()
 	resumed     func()
 
@@ -93,6 +97,9 @@ type Group[R any] struct {
 
 	waiting []waiter[R]  // proposers of ops that are not applied yet, by ascending op
 	applied []Applied[R] // result of the current turn; the array is reused
+	// appending holds the prepares that the storage has not completed, in order. One callback does for all, so an op allocates none.
+	appending  []*vsr.Prepare
+	onAppended func()
 	// recovered holds the prepares that were in the log at startup and are not applied yet, in order. The VSR core has
 	// only their headers.
 	recovered []*vsr.Prepare
@@ -118,6 +125,10 @@ func NewGroup[R any](h *Host, cfg GroupConfig, machine StateMachine[R]) *Group[R
 		host: h, id: cfg.ID, incarnation: cfg.Incarnation, self: vsr.Member{Node: uint8(h.cfg.Node), ID: cfg.MemberID}, machine: machine,
 		log: cfg.Log, storage: cfg.Storage, sync: cfg.Sync, fatal: cfg.Fatal, wake: cfg.Wake,
 		bodyRemoved: cfg.BodyRemoved, later: cfg.ResumeLater, resumed: cfg.Resumed, coreTick: h.now,
+	}
+	g.wakeCore, g.onAppended = cfg.WakeCore, g.appended
+	if g.wakeCore == nil {
+		g.wakeCore = cfg.Wake
 	}
 	g.reporter = viewReporter{members: &g.members, note: h.cfg.Note, limit: &h.reports, events: &h.events}
 	g.quiescer = quiescer{links: &h.links, id: cfg.ID, of: g, members: &g.members}
@@ -187,7 +198,7 @@ func (g *Group[R]) Propose(r vsr.Request, done func(*vsr.Prepare, R), lost func(
 	}
 	g.Flow.noteProposed(vsr.HeaderSize + len(r.Body))
 	g.waiting = append(g.waiting, waiter[R]{g.rawCore.View().View, op, identity, done, lost})
-	g.Touch()
+	g.touchCore()
 	return nil
 }
 
@@ -247,7 +258,11 @@ func (g *Group[R]) Step(f *membership.Frame) {
 		if c := g.rawCore; c.IsPrimary() && g.id != vsr.MetadataGroup {
 			g.Flow.observe(m, c.View().Term(), c.CommitMax())
 		}
-		g.Touch()
+		if m.Kind.OfNormalCase() {
+			g.touchCore()
+		} else {
+			g.Touch()
+		}
 	case current:
 		g.quiescer.step(m)
 	}
@@ -329,6 +344,11 @@ func (g *Group[R]) Touch() {
 	g.wake()
 }
 
+func (g *Group[R]) touchCore() {
+	g.dirty = true
+	g.wakeCore()
+}
+
 // Turn carries out the work that the VSR core has produced, and returns the ops that it applied.
 // The caller publishes the new state, calls Respond on each op, and repeats Turn until it returns
 // none. The next Turn reuses the slice.
@@ -377,14 +397,8 @@ func (g *Group[R]) store(r *vsr.Ready) {
 	}
 	for _, p := range r.Append {
 		g.writing++
-		g.storage.AppendPrepare(p, g.sync, func() {
-			g.writing--
-			p.Memory.Release()
-			if !g.gone {
-				g.Core().AppendDone(p.Op, p.Identity)
-			}
-			g.Touch()
-		})
+		g.appending = append(g.appending, p)
+		g.storage.AppendPrepare(p, g.sync, g.onAppended)
 	}
 	if r.Persist != nil {
 		s := *r.Persist
@@ -395,6 +409,19 @@ func (g *Group[R]) store(r *vsr.Ready) {
 			g.Touch()
 		})
 	}
+}
+
+func (g *Group[R]) appended() {
+	p := g.appending[0]
+	g.appending = slices.Delete(g.appending, 0, 1) // This keeps the capacity for the next op.
+	g.writing--
+	p.Memory.Release()
+	if g.gone {
+		g.Touch()
+		return
+	}
+	g.Core().AppendDone(p.Op, p.Identity)
+	g.touchCore()
 }
 
 // Append writes a record of the group that the VSR core has not requested, in order with the core's records. done runs
@@ -453,7 +480,7 @@ func (g *Group[R]) commit(c *vsr.Committed) {
 	}
 	g.Core().Applied(c.Op)
 	g.followEpoch()
-	g.dirty = g.dirty || !g.Alone() // applying frees a slot, which lets the VSR core repair more ops
+	g.dirty = g.dirty || g.rawCore.Due() // applying frees a slot, which lets the VSR core repair more ops
 	g.applied = append(g.applied, Applied[R]{g.waiterOf(p), p, result})
 	g.comparer.applied(c.Op)
 }

@@ -112,6 +112,9 @@ const (
 // fieldsOfRest are the fields that Message.Rest holds.
 const fieldsOfRest = fieldCommitIdentity | fieldOffset | fieldOffer | fieldRange | fieldLink | fieldBoots | restHeaders | restRefs | restData
 
+// fieldsOfMost are all that a prepare or a prepare_ok has, so the codec need not try the others.
+const fieldsOfMost = fieldEpoch | fieldOp | restPrepare
+
 var fieldsOf = [...]fieldSet{
 	MessageSuspect:          0,
 	MessagePrepare:          fieldOp | restPrepare,
@@ -176,13 +179,12 @@ func AppendFrame(b []byte, m *Message) (head, body []byte) {
 	case fields&restData != 0:
 		body = m.Data
 	}
-	putEnvelope(b[start:], m, len(b)-start-EnvelopeSize+len(body))
-	sum := sum128(b[start+16:])
-	copy(b[start:], sum[:])
+	putEnvelope((*[EnvelopeSize]byte)(b[start:]), m, len(b)-start-EnvelopeSize+len(body))
+	putSum((*[16]byte)(b[start:]), b[start+16:])
 	return b, body
 }
 
-func putEnvelope(b []byte, m *Message, size int) {
+func putEnvelope(b *[EnvelopeSize]byte, m *Message, size int) {
 	le := binary.LittleEndian
 	le.PutUint32(b[16:], frameMagic)
 	b[20], b[21], b[23], b[24] = frameVersion, byte(m.Kind), m.From, m.To
@@ -214,6 +216,9 @@ func appendFields(b []byte, m *Message, fields fieldSet) []byte {
 	}
 	if fields&fieldOp != 0 {
 		b = append(le.AppendUint64(b, uint64(m.Op)), m.Identity[:]...)
+	}
+	if fields&^fieldsOfMost == 0 {
+		return b
 	}
 	if fields&fieldCommitIdentity != 0 {
 		b = append(b, m.CommitIdentity[:]...)
@@ -373,6 +378,9 @@ func (m *Message) decodeFields(b []byte, fields fieldSet, boots uint8) (sum [16]
 	}
 	if f := take(fieldOp, 24); f != nil {
 		m.Op, m.Identity = Op(le.Uint64(f)), Identity(f[8:])
+	}
+	if fields&^fieldsOfMost == 0 {
+		return sum
 	}
 	if f := take(fieldCommitIdentity, 16); f != nil {
 		m.CommitIdentity = Identity(f)

@@ -36,6 +36,9 @@ func (c *Core) skipTicks(ticks int) {
 		return
 	}
 	c.clocks.heartbeat += ticks
+	if c.commitMax < c.log.head {
+		c.clocks.retransmit -= ticks
+	}
 	if c.idle.quiesced {
 		c.clocks.silent = c.ticksWithoutQuorum()
 	}
@@ -61,13 +64,17 @@ func (c *Core) planIdle() {
 	}
 }
 
-// idleTicksOfPrimary returns the ticks until the next heartbeat. It is 0 while an op is unapplied,
+// idleTicksOfPrimary returns the ticks until the next heartbeat or retransmission. It is 0 while a committed op is unapplied,
 // the commit point is still to be announced, or contact with the quorum could time out before that
 // heartbeat.
 func (c *Core) idleTicksOfPrimary() int {
 	owes := c.timing.CommitTicks > 0 && c.commitMax > c.clocks.announced
-	if owes || c.log.base < c.log.head || !c.hearsQuorum(c.ticksAgo(c.timing.HeartbeatTicks)) {
+	if owes || c.log.base < c.commitMax || !c.hearsQuorum(c.ticksAgo(c.timing.HeartbeatTicks)) {
 		return 0
 	}
-	return c.timing.HeartbeatTicks - c.clocks.heartbeat - 1
+	ticks := c.timing.HeartbeatTicks - c.clocks.heartbeat
+	if c.commitMax < c.log.head {
+		ticks = min(ticks, c.clocks.retransmit)
+	}
+	return ticks - 1
 }

@@ -3,6 +3,7 @@ package vsr
 import (
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"testing"
 
 	"galgo/internal/testutil/testenv"
@@ -148,5 +149,32 @@ func TestTicksPassedAtOnce(t *testing.T) {
 	}
 	if dozed == 0 {
 		t.Error("nobody has dozed")
+	}
+}
+
+// A primary that waits for its quorum needs no ticks until it resends, and does that as early as one that is awake.
+func TestPrimaryIsIdleUntilItResends(t *testing.T) {
+	resends := func(awake bool) (at []int, dozed int) {
+		c := fresh(0, 3)
+		c.timing.HeartbeatTicks, c.timing.RetransmitTicks, c.heard = 40, 7, true
+		c.Step(told(MessagePrepareOk, 1, 0))
+		c.Tick()
+		propose(t, c, "a")
+		c.Ready()
+		for tick := range 30 {
+			if awake {
+				c.Wake()
+			}
+			dozed += min(c.idle.left, 1)
+			c.Tick()
+			if r := c.Ready(); slices.ContainsFunc(r.Send, func(m Message) bool { return m.Kind == MessagePrepare }) {
+				at = append(at, tick)
+			}
+		}
+		return at, dozed
+	}
+	want, _ := resends(true)
+	if got, dozed := resends(false); len(want) < 2 || !slices.Equal(got, want) || dozed < 20 {
+		t.Errorf("it dozes for %d of 30 ticks and resends at %v; awake it resends at %v", dozed, got, want)
 	}
 }

@@ -92,7 +92,8 @@ type pendingRecord struct {
 	logRecord
 	op    vsr.Op
 	write *segment.DirectWriteJob
-	waits bool // the write or the sync of its batch is outstanding
+	ref   wal.BodyRef // of rec, once the batch is written
+	waits bool        // the write or the sync of its batch is outstanding
 	// barrier means that the record waits until all direct writes are synced, whatever the durability of the topic.
 	barrier bool
 }
@@ -131,7 +132,7 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		p.Append(replica.PrepareRecord(prepare), sync, done)
 		return
 	}
-	j := &pendingRecord{logRecord{replica.PrepareRecord(prepare), sync, done}, prepare.Op, place, true, false}
+	j := &pendingRecord{logRecord: logRecord{replica.PrepareRecord(prepare), sync, done}, op: prepare.Op, write: place, waits: true}
 	p.pending = append(p.pending, j)
 	if place != nil {
 		if p.idle() {
@@ -253,7 +254,8 @@ func (p *directWriter) endWrite(j *pendingRecord, err error) {
 	}
 	if err == nil {
 		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
-		j.rec.BodyRef = &wal.BodyRef{Generation: j.write.Generation, Base: j.write.Base, Position: j.write.Pos, Synced: j.sync}
+		j.ref = wal.BodyRef{Generation: j.write.Generation, Base: j.write.Base, Position: j.write.Pos, Synced: j.sync}
+		j.rec.BodyRef = &j.ref
 	}
 }
 

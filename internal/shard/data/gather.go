@@ -43,6 +43,15 @@ type gathered struct {
 	records []*pendingRecord // While there are any, the group waits for its turn or has it.
 	since   int              // the tick at which it began to wait
 	bytes   int              // its part of gatherer.bytes
+
+	// undurable has those batches in order. One callback does for all, so a batch allocates none.
+	undurable []undurableBatch
+	onDurable func()
+}
+
+type undurableBatch struct {
+	size int
+	done func()
 }
 
 func (ga *gatherer) covers(prepare *vsr.Prepare) bool {
@@ -51,12 +60,12 @@ func (ga *gatherer) covers(prepare *vsr.Prepare) bool {
 
 // add stores a prepare that must be synced, in the way that is faster at present.
 func (ga *gatherer) add(p *directWriter, prepare *vsr.Prepare, done func()) {
-	size := len(prepare.Body)
-	ga.count(p, size)
-	rec := logRecord{replica.PrepareRecord(prepare), true, func() {
-		ga.count(p, -size)
-		done()
-	}}
+	if p.gather.onDurable == nil {
+		p.gather.onDurable = func() { ga.durable(p) }
+	}
+	ga.count(p, len(prepare.Body))
+	p.gather.undurable = append(p.gather.undurable, undurableBatch{len(prepare.Body), done})
+	rec := logRecord{replica.PrepareRecord(prepare), true, p.gather.onDurable}
 	var place *segment.DirectWriteJob
 	if ga.on {
 		place = p.beginDirectWrite(prepare)
@@ -71,6 +80,13 @@ func (ga *gatherer) add(p *directWriter, prepare *vsr.Prepare, done func()) {
 	if len(p.gather.records) == 1 {
 		ga.queue(p)
 	}
+}
+
+func (ga *gatherer) durable(p *directWriter) {
+	b := p.gather.undurable[0]
+	p.gather.undurable = slices.Delete(p.gather.undurable, 0, 1)
+	ga.count(p, -b.size)
+	b.done()
 }
 
 func (ga *gatherer) queue(p *directWriter) {

@@ -25,6 +25,7 @@ type dataGroup struct {
 	queue        []queuedRequest
 	active       bool
 	sleeps       bool // ticks skip it; see tickSchedule
+	scheduled    int  // its last known index there
 	inBlocked    bool // it is in throttle.blocked
 	awaitsLog    bool // it is in opSharing.waiting
 	upkeepDue    bool // see groupSet.activate

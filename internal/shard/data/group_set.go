@@ -146,6 +146,14 @@ func (s *tickSchedule) index(id vsr.GroupID) int {
 	return at
 }
 
+// dueOf returns the entry of a group. Its index changes only when other groups come or go, so most calls need no search.
+func (s *tickSchedule) dueOf(g *dataGroup) *uint64 {
+	if g.scheduled >= len(s.ids) || s.ids[g.scheduled] != g.spec.ID {
+		g.scheduled = s.index(g.spec.ID)
+	}
+	return &s.due[g.scheduled]
+}
+
 // insert adds a group that gets every tick, and returns its index.
 func (s *tickSchedule) insert(id vsr.GroupID) int {
 	at := s.index(id)
@@ -170,13 +178,13 @@ func (gs *groupSet) sleep(g *dataGroup) {
 		return
 	}
 	g.sleeps = true
-	gs.schedule.due[gs.schedule.index(g.spec.ID)] = until
+	*gs.schedule.dueOf(g) = until
 }
 
 // wake makes a group get every tick again.
 func (gs *groupSet) wake(g *dataGroup) {
 	if g.sleeps {
 		g.sleeps = false
-		gs.schedule.due[gs.schedule.index(g.spec.ID)], gs.schedule.earliest = 0, 0
+		*gs.schedule.dueOf(g), gs.schedule.earliest = 0, 0
 	}
 }

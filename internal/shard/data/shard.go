@@ -341,10 +341,6 @@ func (d *Shard) Deliver(msg membership.Frame) {
 		g.setDeclining(true)
 	case g != nil && msg.Kind == vsr.MessageChunk:
 		d.fetcher.deliver(g, new(msg))
-	case g != nil && msg.Kind.OfNormalCase():
-		due := g.upkeepDue
-		g.replica.Step(&msg)
-		g.upkeepDue = due
 	case g != nil:
 		g.replica.Step(&msg)
 	}

@@ -79,8 +79,17 @@ func (l *Log) BodyRefOf(id vsr.GroupID, op vsr.Op) (BodyRef, bool) {
 
 // directUpTo counts the ops up to and including op whose bodies are in segments.
 func (g *group) directUpTo(op vsr.Op) int {
-	n, _ := slices.BinarySearchFunc(g.direct, op+1, func(p DirectOp, op vsr.Op) int { return cmp.Compare(p.Op, op) })
-	return n
+	if len(g.direct) == 0 {
+		return 0
+	}
+	// Ops ascend, so no more entries can follow that of op than there are ops after it. Most calls are for a recent one.
+	last := g.direct[len(g.direct)-1].Op
+	least := len(g.direct) - int(min(last-min(op, last), vsr.Op(len(g.direct))))
+	if least == len(g.direct) || g.direct[least].Op > op {
+		return least
+	}
+	n, _ := slices.BinarySearchFunc(g.direct[least:], op+1, func(p DirectOp, op vsr.Op) int { return cmp.Compare(p.Op, op) })
+	return least + n
 }
 
 // pushDirect is push for an op whose body is in a segment.

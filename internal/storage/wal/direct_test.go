@@ -3,6 +3,7 @@ package wal
 import (
 	"bytes"
 	"errors"
+	"math/bits"
 	"slices"
 	"testing"
 
@@ -142,4 +143,20 @@ func FuzzDecodePlace(f *testing.F) {
 			t.Fatalf("accepted %x, encodes to %x", in, out)
 		}
 	})
+}
+
+func TestDirectUpToCountsTheOpsWithGaps(t *testing.T) {
+	for ops := range 1 << 7 {
+		var g group
+		for op := range vsr.Op(7) {
+			if ops>>op&1 != 0 {
+				g.direct = append(g.direct, DirectOp{Op: op + 1})
+			}
+		}
+		for op := range 9 {
+			if got, want := g.directUpTo(vsr.Op(op)), bits.OnesCount(uint(ops&(1<<op-1))); got != want {
+				t.Fatalf("%v has %d up to op %d, want %d", g.direct, got, op, want)
+			}
+		}
+	}
 }
