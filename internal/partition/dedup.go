@@ -24,11 +24,10 @@ type producerEntry struct {
 	anyForgotten bool
 	ring         []sent // once it is full, ring[start] is the oldest
 	start        int
-	highest      uint64  // No number in the ring is higher, so most batches need no search of it.
-	retiredAt    uint64  // µs; see retiredProducers
-	firstRing    [4]sent // the memory of a short ring
+	highest      uint64 // No number in the ring is higher, so most batches need no search of it.
+	retiredAt    uint64 // µs; see retiredProducers
 
-	newer, older *producerEntry // by lastOp
+	entryLinks
 }
 
 // producers is the deduplication table: it recognises retries of recent idempotent batches. Its
@@ -39,12 +38,11 @@ type producerEntry struct {
 // Sessionless producers may fill at most a quarter of the table. Each of their requests is a new
 // producer, so they would otherwise soon evict the long-lived clients.
 type producers struct {
-	byClient       clientIndex
-	newest, oldest *producerEntry
-	limit, ring    int
-	sessionless    int
-	byKey          map[uint64]*producerEntry // sessionless producers, by the hash of their idempotency key
-	retired        *retiredProducers         // nil before OpRaise
+	entries     producerEntries // by lastOp
+	limit, ring int
+	sessionless int
+	byKey       map[uint64]galgo.ClientID // sessionless producers, by the hash of their idempotency key
+	retired     *retiredProducers         // nil before OpRaise
 }
 
 // Verdict is the result of checking an idempotent batch against the earlier ones.
@@ -78,10 +76,10 @@ func newProducers(limit, ring int) producers {
 
 // find returns the entry of a client, retired or not; nil if there is none.
 func (t *producers) find(client galgo.ClientID) *producerEntry {
-	if p := t.byClient.get(client); p != nil || t.retired == nil {
+	if p := t.entries.get(client); p != nil || t.retired == nil {
 		return p
 	}
-	return t.retired.tableOf(client).byClient.get(client)
+	return t.retired.tableOf(client).entries.get(client)
 }
 
 // check returns the verdict on a batch of a client, given the result of find.
@@ -123,8 +121,7 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 	}
 	p.highest = max(p.highest, number)
 	if len(p.ring) < t.ring {
-		p.ring = append(p.ring, sent{number, base})
-		t.indexKey(p)
+		t.grow(p, sent{number, base})
 		return
 	}
 	p.floor, p.anyForgotten = max(p.floor, p.ring[p.start].number), true
@@ -132,79 +129,67 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 	p.start = (p.start + 1) % t.ring
 }
 
+// grow adds a batch to a ring that is not full.
+func (t *producers) grow(p *producerEntry, s sent) {
+	if len(p.ring) > 0 {
+		p.ring = append(p.ring, s)
+		return
+	}
+	p.ring = append(make([]sent, 0, firstRing), s)
+	t.indexKey(p)
+}
+
+// firstRing is the capacity of a new ring.
+const firstRing = 4
+
 // touch moves the entry of a client to the newest end of the list and returns it. It creates the
 // entry if necessary, which may evict another.
 func (t *producers) touch(op uint64, client galgo.ClientID) *producerEntry {
-	p := t.byClient.get(client)
+	if newest := t.entries.newest(); newest != nil && newest.lastOp > op {
+		panic(fmt.Sprintf("partition: producer table goes from op %d to op %d, but ops must ascend; this is a bug in galgo", newest.lastOp, op))
+	}
+	p := t.entries.get(client)
 	if p == nil {
-		p = t.retired.take(client)
+		e := t.retired.take(client)
 		t.evictIfFull(ProducerOf(client).Sessionless())
-		t.add(p)
-	} else {
-		t.unlink(p)
+		p = t.add(&e)
 	}
-	if t.newest != nil && t.newest.lastOp > op {
-		panic(fmt.Sprintf("partition: producer table goes from op %d to op %d, but ops must ascend; this is a bug in galgo", t.newest.lastOp, op))
-	}
+	t.entries.makeNewest(p)
 	p.lastOp = op
-	t.link(p)
 	return p
 }
 
-func (t *producers) add(p *producerEntry) {
-	t.byClient.add(p)
-	if ProducerOf(p.client).Sessionless() {
+// add copies an entry into the table, as its newest.
+func (t *producers) add(e *producerEntry) *producerEntry {
+	if ProducerOf(e.client).Sessionless() {
 		t.sessionless++
-		t.indexKey(p)
+		t.indexKey(e)
 	}
+	return t.entries.add(e)
 }
 
 // evictIfFull makes space for a new entry. It evicts the oldest sessionless producer if the new one
 // would exceed their quota, and otherwise the oldest entry if the table is full.
 func (t *producers) evictIfFull(forSessionless bool) {
-	gone := t.oldest
+	gone := t.entries.oldest()
 	switch {
 	case forSessionless && t.sessionless >= max(t.limit/4, 1):
 		for !ProducerOf(gone.client).Sessionless() {
-			gone = gone.newer
+			gone = t.entries.at(gone.newer)
 		}
-	case t.byClient.count < t.limit:
+	case t.entries.len() < t.limit:
 		return
 	}
-	t.remove(gone)
 	t.retired.put(gone)
+	t.remove(gone)
 }
 
 func (t *producers) remove(p *producerEntry) {
-	t.unlink(p)
-	t.byClient.remove(p)
 	if ProducerOf(p.client).Sessionless() {
 		t.sessionless--
 		delete(t.byKey, p.key())
 	}
-}
-
-func (t *producers) link(p *producerEntry) {
-	p.older, p.newer = t.newest, nil
-	if t.newest != nil {
-		t.newest.newer = p
-	} else {
-		t.oldest = p
-	}
-	t.newest = p
-}
-
-func (t *producers) unlink(p *producerEntry) {
-	if p.newer != nil {
-		p.newer.older = p.older
-	} else {
-		t.newest = p.older
-	}
-	if p.older != nil {
-		p.older.newer = p.newer
-	} else {
-		t.oldest = p.newer
-	}
+	t.entries.remove(p)
 }
 
 func (t *producers) clear() {
@@ -217,8 +202,8 @@ func (t *producers) clear() {
 
 // export copies the table, lowest lastOp first, each ring oldest first.
 func (t *producers) export() []producerState {
-	out := make([]producerState, 0, t.byClient.count)
-	for p := t.oldest; p != nil; p = p.newer {
+	out := make([]producerState, 0, t.entries.len())
+	for p := range t.entries.fromOldest {
 		ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
 		out = append(out, producerState{p.client, p.lastOp, p.floor, p.anyForgotten, ring, p.retiredAt})
 	}
@@ -236,7 +221,6 @@ func (t *producers) load(states []producerState) {
 			p.highest = max(p.highest, b.number)
 		}
 		t.add(p)
-		t.link(p)
 	}
 }
 

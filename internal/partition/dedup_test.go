@@ -39,8 +39,8 @@ func TestSessionlessProducersHaveAQuarterOfTheTable(t *testing.T) {
 		again.load(table.export())
 		return &again
 	}()} {
-		if got.byClient.count != 8 || got.sessionless != 2 {
-			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, got.byClient.count, got.sessionless)
+		if got.entries.len() != 8 || got.sessionless != 2 {
+			t.Errorf("%s: %d entries, %d of them guests; want 8 and 2", name, got.entries.len(), got.sessionless)
 		}
 		for n := range byte(6) {
 			if v, _ := got.verdictOn(galgo.ClientID{1, n}, 1); v != Duplicate {

@@ -38,7 +38,10 @@ func (m *Machine) EndedSessions(now uint64, ended func(session uint64) bool) (f 
 	if !m.raised() {
 		return nil
 	}
-	for p := m.producers.retired.sessions.oldest; p != nil && p.retiredAt+RetiredKeptLeast <= now && len(f) < forgetSessionsMax; p = p.newer {
+	for p := range m.producers.retired.sessions.entries.fromOldest {
+		if p.retiredAt+RetiredKeptLeast > now || len(f) >= forgetSessionsMax {
+			break
+		}
 		if session := ProducerOf(p.client).session(); ended(session) {
 			f = append(f, session)
 		}
@@ -53,7 +56,7 @@ func (m *Machine) applyForgetSessions(e *Entry) Result {
 	}
 	table := &m.producers.retired.sessions
 	for _, session := range sessions {
-		if p := table.byClient.get(NewSharedProducer(session).ID); p != nil {
+		if p := table.entries.get(NewSharedProducer(session).ID); p != nil {
 			table.remove(p)
 		}
 	}

@@ -45,9 +45,9 @@ func sendOf(client galgo.ClientID, number uint64) sendID {
 func (t *producers) indexKey(p *producerEntry) {
 	if key := p.key(); key != 0 {
 		if t.byKey == nil {
-			t.byKey = map[uint64]*producerEntry{}
+			t.byKey = map[uint64]galgo.ClientID{}
 		}
-		t.byKey[key] = p
+		t.byKey[key] = p.client
 	}
 }
 
@@ -62,9 +62,9 @@ func (p *producerEntry) key() uint64 {
 // isReused reports whether another producer has stored a batch under the same idempotency key.
 func (t *producers) isReused(client galgo.ClientID, number uint64) bool {
 	key, _ := splitNumber(client, number)
-	p := t.byKey[key]
-	if p == nil && t.retired != nil {
-		p = t.retired.sessionless.byKey[key]
+	owner, found := t.byKey[key]
+	if !found && t.retired != nil {
+		owner, found = t.retired.sessionless.byKey[key]
 	}
-	return p != nil && p.client != client
+	return found && owner != client
 }

@@ -11,7 +11,7 @@ type ProducerState struct {
 
 // Producers lists the sequenced producers that have not been retired, the most recent first.
 func Producers(m *Machine) (all []ProducerState) {
-	for p := m.producers.newest; p != nil; p = p.older {
+	for p := range m.producers.entries.fromNewest {
 		if ProducerOf(p.client).Kind != SequencedProducer || len(p.ring) == 0 {
 			continue
 		}

@@ -39,7 +39,7 @@ func (m *Machine) storeTime(e *Entry) uint64 {
 // ProducersNeedRaise reports whether OpRaise must precede the next batch, because that batch might
 // evict a producer.
 func (m *Machine) ProducersNeedRaise() bool {
-	return !m.frontier.raised && m.producers.byClient.count+len(m.frontier.inFlight) >= max(m.producers.limit/4, 1)
+	return !m.frontier.raised && m.producers.entries.len()+len(m.frontier.inFlight) >= max(m.producers.limit/4, 1)
 }
 
 // Raised reports whether OpRaise is applied or in the replicated log.

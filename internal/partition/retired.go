@@ -76,17 +76,20 @@ func (r *retiredProducers) expire(now uint64) {
 }
 
 func (t *producers) forgetRetired(now, kept uint64) {
-	for t.oldest != nil && t.oldest.retiredAt+kept <= now {
-		t.remove(t.oldest)
+	for t.entries.len() > 0 && t.entries.oldest().retiredAt+kept <= now {
+		t.removeOldest()
 	}
 }
 
-// put retires a producer, and keeps only its newest batches. A retry of an older batch gets the
+func (t *producers) removeOldest() { t.remove(t.entries.oldest()) }
+
+// put retires a copy of a producer, and keeps only its newest batches. A retry of an older batch gets the
 // verdict TooOld.
-func (r *retiredProducers) put(p *producerEntry) {
+func (r *retiredProducers) put(live *producerEntry) {
 	if r == nil {
 		return
 	}
+	p := *live
 	ring := slices.Concat(p.ring[p.start:], p.ring[:p.start])
 	lost := max(0, len(ring)-retiredRing)
 	for _, s := range ring[:lost] {
@@ -94,27 +97,25 @@ func (r *retiredProducers) put(p *producerEntry) {
 	}
 	p.ring, p.start, p.retiredAt = slices.Clone(ring[lost:]), 0, r.now
 	t := r.tableOf(p.client)
-	if t.byClient.count >= t.limit {
-		t.remove(t.oldest)
+	if t.entries.len() >= t.limit {
+		t.removeOldest()
 	}
-	t.add(p)
-	t.link(p)
+	t.add(&p)
 }
 
 // take removes and returns the entry of a retired client that sends again. For an unknown client it
 // returns a new entry.
-func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
+func (r *retiredProducers) take(client galgo.ClientID) producerEntry {
 	if r != nil {
 		t := r.tableOf(client)
-		if p := t.byClient.get(client); p != nil {
+		if p := t.entries.get(client); p != nil {
+			taken := *p
 			t.remove(p)
-			p.retiredAt = 0
-			return p
+			taken.retiredAt = 0
+			return taken
 		}
 	}
-	p := &producerEntry{client: client}
-	p.ring = p.firstRing[:0]
-	return p
+	return producerEntry{client: client}
 }
 
 // AdmitsProducer reports whether an idempotent batch of a client may be stored at time now. A new
@@ -123,17 +124,17 @@ func (r *retiredProducers) take(client galgo.ClientID) *producerEntry {
 // as full above retiredSpared entries. A new shared session waits until others have ended.
 func (m *Machine) AdmitsProducer(client galgo.ClientID, now uint64, crowded bool) bool {
 	r := m.producers.retired
-	if r == nil || r.clients.byClient.count+r.sessions.byClient.count <= retiredSpared || ProducerOf(client).Sessionless() {
+	if r == nil || r.clients.entries.len()+r.sessions.entries.len() <= retiredSpared || ProducerOf(client).Sessionless() {
 		return true
 	}
 	if ProducerOf(client).Shared() {
 		// The margin is for the sessions in the main table and in flight, which are retired without being admitted again.
-		n := r.sessions.byClient.count
+		n := r.sessions.entries.len()
 		return n < RetiredMax-2*ProducersMax && (!crowded || n <= retiredSpared) || m.producers.find(client) != nil
 	}
-	n := r.clients.byClient.count
+	n := r.clients.entries.len()
 	full := n >= RetiredMax || crowded && n > retiredSpared
-	return !full || r.clients.oldest.retiredAt+RetiredKeptLeast <= now || m.producers.find(client) != nil
+	return !full || r.clients.entries.oldest().retiredAt+RetiredKeptLeast <= now || m.producers.find(client) != nil
 }
 
 // Surplus counts the retired producers that OpForget and OpForgetSessions can remove.
@@ -142,7 +143,7 @@ func (m *Machine) Surplus() int {
 	if r == nil {
 		return 0
 	}
-	return max(r.clients.byClient.count-retiredSpared, 0) + r.sessionless.byClient.count + r.sessions.byClient.count
+	return max(r.clients.entries.len()-retiredSpared, 0) + r.sessionless.entries.len() + r.sessions.entries.len()
 }
 
 // Forget is the body of OpForget. It removes the producers that were retired up to a time, except
@@ -178,16 +179,16 @@ func (m *Machine) WouldForget(f Forget) bool {
 // hasRetired reports whether the table has more than spared entries, and the oldest was retired at
 // or before the time by.
 func (t *producers) hasRetired(by uint64, spared int) bool {
-	return t.byClient.count > spared && t.oldest.retiredAt <= by
+	return t.entries.len() > spared && t.entries.oldest().retiredAt <= by
 }
 
 func (m *Machine) applyForget(e *Entry) Result {
 	f, r := decoded(m, e, DecodeForget), m.producers.retired
 	for r != nil && r.clients.hasRetired(f.Clients, retiredSpared) {
-		r.clients.remove(r.clients.oldest)
+		r.clients.removeOldest()
 	}
 	for r != nil && r.sessionless.hasRetired(f.Sessionless, 0) {
-		r.sessionless.remove(r.sessionless.oldest)
+		r.sessionless.removeOldest()
 	}
 	return Result{}
 }

@@ -52,7 +52,7 @@ func TestFullTableOfRetiredProducers(t *testing.T) {
 	if m.producers.retired.expire(retiredKept - 1); m.producers.find(client(0)) == nil {
 		t.Error("a producer is forgotten early")
 	}
-	if m.producers.retired.expire(retiredKept); m.producers.retired.clients.byClient.count > 0 {
+	if m.producers.retired.expire(retiredKept); m.producers.retired.clients.entries.len() > 0 {
 		t.Error("producers outlive their time")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -197,30 +198,47 @@ func TestCheckpointKeepsTheOrderOfProducersWithOneLastOp(t *testing.T) {
 	}
 }
 
-func TestClientIndexAgainstAMap(t *testing.T) {
-	var index clientIndex
-	rng, want := seeded(1), map[galgo.ClientID]*producerEntry{}
+func TestProducerEntriesAgainstASlice(t *testing.T) {
+	var entries producerEntries
+	var want []galgo.ClientID // oldest first
+	rng := seeded(1)
 	clientOf := func(n int) (c galgo.ClientID) { binary.LittleEndian.PutUint16(c[:], uint16(n)); return c }
+	clientsOf := func(all iter.Seq[*producerEntry]) (clients []galgo.ClientID) {
+		for p := range all {
+			clients = append(clients, p.client)
+		}
+		return clients
+	}
 	const clients = 300
 	for phase := range 8 { // It grows and shrinks by turns.
 		for step := range 4000 {
 			client := clientOf(rng.IntN(clients))
-			switch p := want[client]; {
-			case p != nil:
-				index.remove(p)
-				delete(want, client)
+			at := slices.Index(want, client)
+			switch {
+			case at >= 0 && step%3 == 0:
+				entries.makeNewest(entries.get(client))
+				want = append(slices.Delete(want, at, at+1), client)
+			case at >= 0:
+				entries.remove(entries.get(client))
+				want = slices.Delete(want, at, at+1)
 			case phase%2 == 0:
-				want[client] = &producerEntry{client: client}
-				index.add(want[client])
+				entries.add(&producerEntry{client: client})
+				want = append(want, client)
+			}
+			backwards := clientsOf(entries.fromNewest)
+			slices.Reverse(backwards)
+			if entries.len() != len(want) || !slices.Equal(clientsOf(entries.fromOldest), want) || !slices.Equal(backwards, want) {
+				t.Fatalf("phase %d, step %d: %d entries are not the %d wanted ones, in their order", phase, step, entries.len(), len(want))
 			}
 			for n := step % 10; n < clients; n += 10 {
-				if index.get(clientOf(n)) != want[clientOf(n)] || index.count != len(want) {
-					t.Fatalf("phase %d, step %d: client %d is wrong, or the count %d is not %d", phase, step, n, index.count, len(want))
+				p := entries.get(clientOf(n))
+				if (p != nil) != slices.Contains(want, clientOf(n)) || p != nil && p.client != clientOf(n) {
+					t.Fatalf("phase %d, step %d: client %d has the entry %+v", phase, step, n, p)
 				}
 			}
 		}
 	}
-	if len(index.slots) > 16 {
-		t.Errorf("%d entries keep %d slots", index.count, len(index.slots))
+	if len(entries.slots) > 16 || cap(entries.all) > 16 {
+		t.Errorf("%d entries keep %d slots, and space for %d", entries.len(), len(entries.slots), cap(entries.all))
 	}
 }
