@@ -172,6 +172,13 @@ func (c *Conn) Send(s *Session, b Batch, done func(partition.SendReply)) {
 	outboxes.Put(out)
 }
 
+// replace takes the result of compressing the records. That is smaller, unless it is the same.
+func (b *Batch) replace(compressed batch.Batch) {
+	if len(compressed) < len(b.Records) {
+		b.Records, b.Borrowed, b.Memory = compressed, false, nil
+	}
+}
+
 // Outbox holds the batches of a request until Conn.Flush, so that each shard is woken once for them. The zero value is empty.
 type Outbox struct{ sends []partition.Send }
 
@@ -211,7 +218,7 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 	default:
 		c.broker.counters.received(b.Records)
 		if b.To.codec != compression.None {
-			b.Records = c.broker.compression.Compress(b.Records, b.To.codec)
+			b.replace(c.broker.compression.Compress(b.Records, b.To.codec))
 		}
 	}
 	out.sends = append(out.sends, partition.Send{})

@@ -153,7 +153,9 @@ func (l *log) cut(op Op) {
 func (l *log) applied(op Op) {
 	l.baseIdentity, _ = l.identity(op)
 	n := int(op - l.base)
-	clear(l.entries[:n])
+	for i := range n {
+		l.entries[i] = entry{} // For the usual one, clear would take five times as long.
+	}
 	if l.entries = l.entries[n:]; len(l.entries) == 0 {
 		l.entries = l.array[:0] // The front is still in the CPU cache.
 	}

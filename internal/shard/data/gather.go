@@ -84,7 +84,7 @@ func (ga *gatherer) add(p *directWriter, prepare *vsr.Prepare, done func()) {
 
 func (ga *gatherer) durable(p *directWriter) {
 	b := p.gather.undurable[0]
-	p.gather.undurable = slices.Delete(p.gather.undurable, 0, 1)
+	p.gather.undurable = replica.DropFirst(p.gather.undurable)
 	ga.count(p, -b.size)
 	b.done()
 }
