@@ -174,8 +174,16 @@ func (e *subscriptionEdit) find(topic topicKey) (int, bool) {
 }
 
 type editedGroup struct {
-	group        *ConsumerGroup
-	subscription *Subscription
+	group *ConsumerGroup
+	next  *subscribedGroup
+}
+
+// subscribedGroup is the memory for a consumer group after a commit. In one piece, it costs one allocation, and fewer misses
+// of the CPU cache when the next commit reads it.
+type subscribedGroup struct {
+	group        ConsumerGroup
+	subscription Subscription
+	onlyOffset   [1]schema.CommittedOffset
 }
 
 var noSubscription Subscription
@@ -183,10 +191,16 @@ var noSubscription Subscription
 func (e *subscriptionEdit) of(g *ConsumerGroup) *Subscription {
 	i, found := slices.BinarySearchFunc(e.edited, g.topicKey(), func(x editedGroup, t topicKey) int { return cmp.Compare(x.group.topicKey(), t) })
 	if !found {
-		k := cmp.Or(g.Subscription, &noSubscription).copied()
-		e.edited, k.Used = slices.Insert(e.edited, i, editedGroup{g, k}), e.s.timestamp
+		next := &subscribedGroup{subscription: *cmp.Or(g.Subscription, &noSubscription)}
+		k := &next.subscription
+		if len(k.Offsets) == 1 {
+			k.Offsets = append(next.onlyOffset[:0], k.Offsets[0])
+		} else {
+			k.Offsets = slices.Clone(k.Offsets)
+		}
+		e.edited, k.Used = slices.Insert(e.edited, i, editedGroup{g, next}), e.s.timestamp
 	}
-	return e.edited[i].subscription
+	return &e.edited[i].next.subscription
 }
 
 // groupIn finds or creates the consumer group in a partition's topic. It returns nil if the topic
@@ -284,7 +298,7 @@ func (e *subscriptionEdit) commit(c Commit, by schema.Actor) CommitResult {
 func (e *subscriptionEdit) finish() (sameTopics bool) {
 	sameTopics = true
 	for _, x := range e.edited {
-		g, k := x.group, x.subscription
+		g, k := x.group, &x.next.subscription
 		if cow.Len(e.s.groups.unused) > 0 {
 			cow.Delete(&e.s.groups.unused, g.key())
 		}
@@ -295,7 +309,8 @@ func (e *subscriptionEdit) finish() (sameTopics bool) {
 		case empty && k.Origin == OriginCoordinator && len(g.Members) == 0:
 			e.s.dropConsumerGroup(g)
 		default:
-			now = e.s.groups.setSubscription(g, k)
+			now = &x.next.group
+			e.s.groups.setSubscriptionIn(now, g, k)
 		}
 		i, known := e.find(g.topicKey())
 		if known && now != nil {

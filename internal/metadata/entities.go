@@ -90,6 +90,8 @@ type ConsumerGroup struct {
 	// is stored; they are empty if the group has no members.
 	owners      []owner
 	ownerEpochs []uint64 // see OwnerEpoch
+	// storedKey is the key that the table has. If each commit made a new one, every comparison in a search would miss the CPU cache.
+	storedKey groupKey
 }
 
 func (g *ConsumerGroup) topicKey() topicKey { return keyOfTopic(g.Stream, g.Topic) }

@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 
@@ -142,7 +143,8 @@ func (gt *groupTable) put(g *ConsumerGroup) {
 	if old != nil {
 		gt.owned -= len(old.owners)
 	}
-	cow.Set(&gt.records, g.key(), g)
+	g.storedKey = g.key()
+	cow.Set(&gt.records, g.storedKey, g)
 	if g.revoking() {
 		cow.Set(&gt.revoking, g.key(), struct{}{})
 	} else {
@@ -197,7 +199,7 @@ func (gt *groupTable) appendSubscriptions(list []*ConsumerGroup, k *CoordinatedG
 	if k.subscribed.edition != gt.edition {
 		k.subscribed = subscriptionKeys{edition: gt.edition}
 		for _, g := range gt.Subscriptions(k.Name) {
-			k.subscribed.keys = append(k.subscribed.keys, g.key())
+			k.subscribed.keys = append(k.subscribed.keys, g.storedKey)
 		}
 	}
 	for _, key := range k.subscribed.keys {
@@ -215,22 +217,29 @@ func (gt *groupTable) eachSubscription(name string, f func(*ConsumerGroup) bool)
 	})
 }
 
-// setSubscription replaces the subscription of a consumer group, or removes it if k is nil. It returns the new record.
-func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) *ConsumerGroup {
-	g := *old
+// setSubscription replaces the subscription of a stored consumer group, or removes it if k is nil.
+func (gt *groupTable) setSubscription(old *ConsumerGroup, k *Subscription) {
+	gt.setSubscriptionIn(new(ConsumerGroup), old, k)
+}
+
+// setSubscriptionIn is setSubscription with the memory for the new record.
+func (gt *groupTable) setSubscriptionIn(g, old *ConsumerGroup, k *Subscription) {
+	*g = *old
 	g.Subscription = k
-	cow.SetUntracked(&gt.records, g.key(), &g)
+	replaced := cow.SetUntracked(&gt.records, g.storedKey, g)
+	if replaced == nil {
+		panic(fmt.Sprintf("metadata: consumer group %q gets a subscription, but is not stored; this is a bug in galgo", g.Name))
+	}
 	if g.madeByCoordinator() && !old.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), 1)
 	}
 	if k == nil {
-		cow.Delete(&gt.subscriptions, subscriptionKey(&g))
+		cow.Delete(&gt.subscriptions, subscriptionKey(g))
 		gt.edition++
 	} else if old.Subscription == nil {
-		cow.Set(&gt.subscriptions, subscriptionKey(&g), g.key())
+		cow.Set(&gt.subscriptions, subscriptionKey(g), g.storedKey)
 		gt.edition++
 	}
-	return &g
 }
 
 func (gt *groupTable) hasMembers(k *CoordinatedGroup) bool {

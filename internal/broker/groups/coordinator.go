@@ -135,6 +135,9 @@ func (c *Coordinator[M]) resume() {
 func (c *Coordinator[M]) hostOf(name string) *Host[M] {
 	h := c.hosts[name]
 	if h == nil && c.ctx != nil && len(c.hosts) < metadata.CoordinatedGroupsMax {
+		if k, stored := c.service.cfg.Backend.View().CoordinatedGroup(name); stored {
+			name = k.Name // Strings with the same address are compared without a look at their bytes.
+		}
 		h = &Host[M]{ctx: c.ctx, coordinator: c, name: name}
 		c.hosts[name] = h
 	}

@@ -2,7 +2,9 @@ package kafka
 
 import (
 	"fmt"
+	"hash/maphash"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -94,22 +96,36 @@ const (
 
 // routineGroups are those in which a connection has committed as a non-member.
 type routineGroups struct {
-	last   string
-	others map[string]time.Time // when the connection left each
+	all   []routineGroup
+	begun time.Time // the first commit
+	last  int       // index of the group of the last commit
 }
+
+type routineGroup struct {
+	name uint64        // a hash, because a refused name may have filled its frame
+	left time.Duration // when the connection went on to another group, since begun
+}
+
+var routineSeed = maphash.MakeSeed()
 
 // enter notes a commit, and reports whether the connection is new in the group.
 func (g *routineGroups) enter(group string, now time.Time) (isNew bool) {
-	if group == g.last {
+	name := maphash.String(routineSeed, group)
+	switch {
+	case len(g.all) == 0:
+		g.begun = now
+	case g.all[g.last].name == name:
 		return false
+	default:
+		g.all[g.last].left = now.Sub(g.begun)
 	}
-	left, known := g.others[group]
-	if g.last != "" && len(g.last) <= metadata.NameMax { // A longer one was refused, and may have filled its frame.
-		if g.others == nil || len(g.others) > routineGroupsMax {
-			g.others = map[string]time.Time{}
-		}
-		g.others[g.last] = now
+	g.last = slices.IndexFunc(g.all, func(r routineGroup) bool { return r.name == name })
+	if g.last >= 0 {
+		return now.Sub(g.begun)-g.all[g.last].left > routineWithin
 	}
-	g.last = group
-	return !known || now.Sub(left) > routineWithin
+	if len(g.all) > routineGroupsMax {
+		g.all = g.all[:0]
+	}
+	g.last, g.all = len(g.all), append(g.all, routineGroup{name: name})
+	return true
 }

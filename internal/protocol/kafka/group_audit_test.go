@@ -2,11 +2,8 @@ package kafka
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
-
-	"galgo/internal/metadata"
 )
 
 func TestRoutineGroups(t *testing.T) {
@@ -32,21 +29,11 @@ func TestRoutineGroups(t *testing.T) {
 	}
 }
 
-// A commit is noted even if its group is refused, and a frame has room for a name of 2 MiB.
-func TestRoutineGroupsTakeLittleMemory(t *testing.T) {
-	for _, length := range []int{10, 10_000} {
-		var groups routineGroups
-		for i := range 3 * routineGroupsMax {
-			if !groups.enter(fmt.Sprint(i, strings.Repeat("x", length)), time.Time{}) {
-				t.Fatalf("group %d is not new", i)
-			}
-			size := 0
-			for name := range groups.others {
-				size += max(len(name), metadata.NameMax)
-			}
-			if size > (routineGroupsMax+1)*metadata.NameMax {
-				t.Fatalf("%d names take %d bytes", len(groups.others), size)
-			}
+func TestRoutineGroupsAreBounded(t *testing.T) {
+	var groups routineGroups
+	for i := range 3 * routineGroupsMax {
+		if !groups.enter(fmt.Sprint(i), time.Time{}) || len(groups.all) > routineGroupsMax+1 {
+			t.Fatalf("group %d is not new, or %d are kept", i, len(groups.all))
 		}
 	}
 }
