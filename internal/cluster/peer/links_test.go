@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"galgo/internal/sys/buffer"
 	"galgo/internal/sys/freeport"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -196,6 +197,25 @@ func TestFrames(t *testing.T) {
 			if m.Op != op || len(m.Prepare.Body) != sizes[op-1] {
 				t.Errorf("op %d with %d bytes, want %d", m.Op, len(m.Prepare.Body), op)
 			}
+		}
+	}
+}
+
+// Tests poison memory at its last release.
+func TestMemoryOfAPrepareIsReleasedOnBothSides(t *testing.T) {
+	a, b := pair(t, nil)
+	p := prepare(1, 16<<10)
+	p.Body, p.Memory = buffer.Join(p.Body)
+	p.Memory.Hold()
+	a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepare, To: 1, Op: p.Op, Identity: p.Identity, Prepare: p}})
+	b.holds(t, "the prepare is there", func() bool { return len(b.frames) == 1 })
+	a.Send(membership.Frame{Message: vsr.Message{Kind: vsr.MessageChunk, To: 1, Rest: &vsr.Rest{}}})
+	b.holds(t, "the next frame of its channel is there", func() bool { return len(b.frames) == 2 })
+	for side, p := range map[string]*vsr.Prepare{"sent": p, "received": b.frames[0].Prepare} {
+		held := p.CheckBody(p.Body)
+		p.Memory.Release()
+		if released := p.CheckBody(p.Body); held != nil || released == nil {
+			t.Errorf("the %s body: %v while the test holds it, and %v afterwards", side, held, released)
 		}
 	}
 }

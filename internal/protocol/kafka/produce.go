@@ -24,7 +24,8 @@ import (
 //  2. production.start finds each topic, which the connection has usually checked before (checkedTopics).
 //  3. delivery.start checks the CRC of a batch, and notes its sequence number (unconfirmedSequences). The batch enters the window
 //     of its partition, or waits for that behind the others (waitingBatches).
-//  4. parsedBatch.convert checks the records, and copies them behind galgo's header. broker.Conn.Add puts that into the outbox.
+//  4. parsedBatch.convert checks the records, and copies them behind galgo's header: into memory that the request lends, or a
+//     large batch into a buffer that the log and the tail will share. broker.Conn.Add puts that into the outbox.
 //  5. production.flush passes the outbox to the backend. In a cluster, the router forwards the batches whose primary is another node.
 //     The engine posts the rest to their shards, as one list for each. The request joins inFlight, and the reader reads the next one.
 //

@@ -91,6 +91,9 @@ func (c *idleCluster) exchange() (some bool) {
 			if some = true; !c.stopped[m.To] && (c.lost == nil || !c.lost(&m)) {
 				c.shards[m.To].Deliver(membership.Frame{Message: m})
 			}
+			if m.Prepare != nil {
+				m.Prepare.Memory.Release()
+			}
 		}
 	}
 	return some

@@ -13,6 +13,7 @@ import (
 	"galgo/internal/replica/sched"
 	"galgo/internal/shard"
 	"galgo/internal/storage/segment"
+	"galgo/internal/sys/buffer"
 	"galgo/internal/vsr"
 )
 
@@ -264,4 +265,25 @@ func TestCorruptBatchOfASharedOpIsReadFromTheLog(t *testing.T) {
 		}
 	}
 	s.wantStored()
+}
+
+// Tests poison memory at its last release. The replicas share one prepare here, so that takes the releases of all three.
+func TestMemoryOfABatchIsReusedAfterTheLastTail(t *testing.T) {
+	c := newIdleCluster(t, 1)
+	body, memory := buffer.Join(record(100))
+	c.shards[1].Send(partition.SendRequest{Group: 1, Batch: body, Borrowed: true, Memory: memory}, func(partition.SendReply) { memory.Release() })
+	c.run(3)
+	for i, d := range c.shards {
+		err := batch.Batch(body).ValidateStored()
+		if err != nil {
+			t.Fatalf("while %d tails have the batch: %v", len(c.shards)-i, err)
+		}
+		g := d.groups.byID[1]
+		d.segments.write(g, true)
+		drive(d, c.execs[i])
+		g.machine.Store().Evict(0)
+	}
+	if batch.Batch(body).ValidateStored() == nil {
+		t.Error("the memory is still held after the batch has left all tails")
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"galgo/internal/message/batch"
+	"galgo/internal/sys/buffer"
 )
 
 // sendShared appends batches to two stores: to the first with one op, and to the second with one each. It returns that op.
@@ -177,5 +178,63 @@ func TestReadByTimeSkipsHiddenBatchesIntoTheTail(t *testing.T) {
 	got := r.query(Query{ByTime: true, From: startTime, Count: 8, Hidden: Ranges{{From: 0, To: 7}}})
 	if len(got) != 1 || got[0].offset != 7 {
 		t.Errorf("got %v, want offset 7", got)
+	}
+}
+
+// Released memory is poisoned, so a user that did not hold it would fail its check.
+func TestMemoryStaysUntilItsLastUserHasEnded(t *testing.T) {
+	for name, begin := range map[string]func(r *rig, want []byte) (end func() error){
+		"plan": func(r *rig, _ []byte) func() error {
+			var p Plan
+			r.st.Plan(Query{Count: 1}, &p)
+			return func() error {
+				var reply Reply
+				defer p.Reset()
+				defer reply.Reset()
+				return p.Read(&reply)
+			}
+		},
+		"reply": func(r *rig, want []byte) func() error {
+			var p Plan
+			var reply Reply
+			r.st.Plan(Query{Count: 1}, &p)
+			r.must(p.Read(&reply))
+			p.Reset()
+			return func() error {
+				defer reply.Reset()
+				if reply.Trim() < len(want) || !bytes.Equal(reply.Chunks[0], want) {
+					return errors.New("it has other bytes, or does not count their memory")
+				}
+				return nil
+			}
+		},
+		"write": func(r *rig, _ []byte) func() error {
+			j := r.st.NextWrite(true)
+			return func() error {
+				err := j.Run()
+				r.st.WriteDone(j, err)
+				return err
+			}
+		},
+		"export": func(r *rig, _ []byte) func() error {
+			x := NewExport(r.st, true)
+			return func() error { return x.Read(0, 0, 0, x.Segments[0].Size, func(batch.Batch) error { return nil }) }
+		},
+	} {
+		r := newRig(t, smallConfig(newDisk()))
+		want := r.stamp(makeBatch(t, 0, 1, 8)).Body
+		body, memory := buffer.Join(want)
+		r.apply(entry{Batch: Batch{Body: body, Memory: memory, Sum: xxh3.Hash128(body).Bytes()}})
+		memory.Release()
+		end := begin(r, want)
+		r.sealEarly(0)
+		r.truncate(0)
+		err := end()
+		if err != nil {
+			t.Errorf("%s: after the tail has dropped the batch: %v", name, err)
+		}
+		if bytes.Equal(body, want) != (name == "export") { // An export has no end at which it could release.
+			t.Errorf("%s: at the end, the memory has %x", name, body[:8])
+		}
 	}
 }
