@@ -131,11 +131,10 @@ func (t *producers) record(op uint64, client galgo.ClientID, number, base uint64
 
 // grow adds a batch to a ring that is not full.
 func (t *producers) grow(p *producerEntry, s sent) {
-	if len(p.ring) > 0 {
-		p.ring = append(p.ring, s)
-		return
+	if len(p.ring) == 0 {
+		p.ring = make([]sent, 0, firstRing)
 	}
-	p.ring = append(make([]sent, 0, firstRing), s)
+	p.ring = append(p.ring, s)
 	t.indexKey(p)
 }
 

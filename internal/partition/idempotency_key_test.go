@@ -42,3 +42,17 @@ func TestIdempotencyKeyOfAnotherProducer(t *testing.T) {
 		t.Errorf("verdict %d for a key that is forgotten", verdict)
 	}
 }
+
+// Two requests with one key are both stored if they are in flight together.
+func TestIdempotencyKeyReturnsWithTheNextPart(t *testing.T) {
+	table := newProducers(8, 4) // two sessionless producers
+	table.record(1, sessionless(1), KeyedNumber(7), 10)
+	table.record(2, sessionless(2), KeyedNumber(7), 20)
+	table.record(3, sessionless(2), KeyedNumber(7)+1, 30)
+	table.record(4, sessionless(3), KeyedNumber(8), 40) // It evicts the first, and with it the key.
+	table.record(5, sessionless(2), KeyedNumber(7)+2, 50)
+	verdict, _ := table.verdictOn(sessionless(9), KeyedNumber(7))
+	if verdict != Reused {
+		t.Errorf("verdict %d for the key of a producer in the table", verdict)
+	}
+}
