@@ -25,7 +25,7 @@ const (
 // Buffer is memory from Take. A nil one stands for memory that is never reused. It is safe for concurrent use.
 type Buffer struct {
 	bytes   []byte
-	holders atomic.Int32
+	holders atomic.Int64 // Forgotten releases would overflow 32 bits.
 	class   int32
 }
 

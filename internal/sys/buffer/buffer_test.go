@@ -2,6 +2,7 @@ package buffer
 
 import (
 	"bytes"
+	"math"
 	"testing"
 )
 
@@ -63,4 +64,12 @@ func TestUseAfterTheLastReleasePanics(t *testing.T) {
 			use(&Buffer{bytes: make([]byte, 1)})
 		})
 	}
+}
+
+// A reader that never releases may come back for as long as a batch stays in the tail.
+func TestForgottenReleasesDoNotOverflow(t *testing.T) {
+	_, b := Take(sizeMin)
+	b.holders.Store(math.MaxInt32)
+	b.Hold()
+	b.Release()
 }
