@@ -2,8 +2,8 @@ package partition
 
 import (
 	"encoding/binary"
+	"hash/maphash"
 	"math/bits"
-	"math/rand/v2"
 	"slices"
 
 	"galgo"
@@ -28,7 +28,9 @@ type entryLinks struct{ self, older, newer entryNumber }
 const entrySlotsMin = 4
 
 // hashSeed keeps clients from choosing ids that collide. As with a map, no result depends on it.
-var hashSeed = [3]uint64{rand.Uint64(), rand.Uint64(), rand.Uint64() | 1}
+var hashSeed = [3]uint64{seedWord(), seedWord(), seedWord() | 1}
+
+func seedWord() uint64 { return maphash.Comparable(maphash.MakeSeed(), 0) }
 
 func (x *producerEntries) len() int { return len(x.all) }
 
