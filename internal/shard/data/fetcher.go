@@ -102,7 +102,7 @@ func (g *dataGroup) caughtUp() bool {
 // hasCatchUpToEnd reports whether a group has caught up, but is still counted by the meter, has staged files, or counts
 // missing segments as dropped. A tick can make a replica current, and an idle group may get no input afterwards.
 func (g *dataGroup) hasCatchUpToEnd() bool {
-	return (g.catchUp != nil || g.install.leftovers && g.install.unsaved == 0 || g.repair.droppedBelow != segment.Position{}) && g.caughtUp()
+	return (g.catchUp != nil || g.install.leftovers && g.install.unsaved == 0 || !g.repair.droppedBelow.IsZero()) && g.caughtUp()
 }
 
 // begin implements replica.TransferHooks.Fetch.

@@ -143,7 +143,7 @@ func (in *installer) turn(g *dataGroup) {
 	if k := &g.install; k.leftovers && g.catchUp == nil && k.unsaved == 0 && !g.gone && g.caughtUp() {
 		g.discardStaged(in.env, in.cfg)
 	}
-	if g.repair.droppedBelow != (segment.Position{}) && g.catchUp == nil && !g.gone && g.caughtUp() {
+	if !g.repair.droppedBelow.IsZero() && g.catchUp == nil && !g.gone && g.caughtUp() {
 		in.repairer.suspectKept(g)
 	}
 }

@@ -280,7 +280,7 @@ func TestQuiescedGroupsCompareTheirStates(t *testing.T) {
 	}
 }
 
-func TestSingleOpCostsTwoRoundTrips(t *testing.T) {
+func TestSingleOpCostsFiveMessagesForEachBackup(t *testing.T) {
 	c := newIdleCluster(t, 3)
 	c.shards[0].store(3, 10)
 	drive(c.shards[0], c.execs[0])

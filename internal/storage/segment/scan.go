@@ -25,6 +25,9 @@ type Position struct {
 	Edition          uint64 // of the segment
 }
 
+// IsZero is a comparison with the zero value that needs no call of the runtime, for each turn of a group.
+func (s Position) IsZero() bool { return s.Generation|s.Base|s.Pos|s.Offset|s.Edition == 0 }
+
 // SameSegment reports whether both positions are in the same segment.
 func (s Position) SameSegment(o Position) bool {
 	return s.Generation == o.Generation && s.Base == o.Base && s.Edition == o.Edition
