@@ -80,7 +80,7 @@ func (r *viewReporter) report(id vsr.GroupID, c *vsr.Core) {
 		if c.Primary() == r.members.self {
 			r.events.ElectionsWon++
 		}
-		r.write(ViewChangeCompleted, "group", id, "view", s.View, "primary", r.members.Node(c.Primary()), "leads", c.IsPrimary(), "head", c.Head(), "applied", c.CommitMin())
+		r.write(ViewChangeCompleted, "group", id, "view", s.View, "primary", r.members.Node(c.Primary()), "leads", c.Primary() == r.members.self, "head", c.Head(), "applied", c.CommitMin())
 	}
 	r.reportRepair(id, c)
 }
