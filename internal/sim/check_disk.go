@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"galgo/internal/storage/disk/memdisk"
@@ -33,13 +34,35 @@ var errNoState = errors.New("the WAL has no state record of the group")
 
 // durableState reads the view and log_view of a group from an image of the node's disk.
 func (n *node) durableState(d *memdisk.Disk, group vsr.GroupID) (vsr.State, error) {
-	s, err := stateRecord(d, logDirOf(group, n.shards), group)
+	dir := logDirOf(group, n.shards)
+	n.removeReturnedSpares(d, dir)
+	s, err := stateRecord(d, dir, group)
 	if errors.Is(err, errNoState) {
 		// The first view of a group needs no record, because it follows from the group ID.
 		first := n.w.firstView(group)
 		return vsr.State{View: first, LogView: first}, nil
 	}
 	return s, err
+}
+
+// removeReturnedSpares does to a copy of the durable disk what a start would tell the operator. A spare file that the node has
+// removed comes back if that sync of its directory has failed. Behind a gap, it hides the files that have the records.
+func (n *node) removeReturnedSpares(image *memdisk.Disk, dir string) {
+	if !n.w.plan.faults[faultSyncDir] {
+		return
+	}
+	isLog := func(name string) bool { return path.Dir(name) == dir && path.Ext(name) == ".wal" }
+	last := ""
+	for _, name := range n.disk.Names() {
+		if isLog(name) {
+			last = max(last, name)
+		}
+	}
+	for _, name := range image.Names() {
+		if isLog(name) && name > last {
+			_ = image.Remove(name) // If it stays, the check fails.
+		}
+	}
 }
 
 // logDirOf returns the directory of the WAL that holds a group. The superblock also has the state

@@ -44,6 +44,9 @@ type transferCheck struct {
 	logged [membership.NodesMax]int64 // bytes of the ops that each node has applied
 
 	oldestOffer map[vsr.GroupID]vsr.Op // that n has got while it catches up
+	lastOffer   map[vsr.GroupID]vsr.Op
+	// withdrawn counts the bytes that one offer had, and the next one lacked. What n has staged of them cannot be installed.
+	withdrawn int64
 	// failingUntil is when each node has retried its last failed write of a segment. Until then it keeps no log for peers (T2).
 	failingUntil [membership.NodesMax]int64
 
@@ -254,6 +257,7 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	lost, copies := int64(0), int64(1) // The rest of a segment is staged, and then copied to its place.
 	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
 	t.proposed, t.lastProposed, t.oldestOffer = 0, map[vsr.GroupID]vsr.Op{}, map[vsr.GroupID]vsr.Op{}
+	t.lastOffer, t.withdrawn = map[vsr.GroupID]vsr.Op{}, 0
 	old := t.batches
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
 	if missed < 1<<10 { // The limit also applies to what is sent before the first offer, which would take minutes at such a rate.
@@ -283,9 +287,10 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 		if replaced { // An empty disk has only the segments that a log repair or an earlier transfer has begun since.
 			rests = t.continued
 		}
-		if t.staged > missed+lost+2*fresh || t.written > missed+lost+copies*rests+replayed+4*fresh+t.proposed {
-			w.fail("transfer", "%v has staged %d bytes, %d of them to continue segments, and written %d in all, but it had missed %d, has lost %d in a restart, and %d are new",
-				n, t.staged, t.continued, t.written, missed, lost, fresh)
+		again := lost + t.withdrawn
+		if t.staged > missed+again+2*fresh || t.written > missed+again+copies*rests+replayed+4*fresh+t.proposed {
+			w.fail("transfer", "%v has staged %d bytes, %d of them to continue segments, and written %d in all, but it had missed %d, has lost %d to a restart or an older offer, and %d are new",
+				n, t.staged, t.continued, t.written, missed, again, fresh)
 		}
 		return behind()
 	})
@@ -362,7 +367,7 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 		t.proposed, t.lastProposed[m.Group] = t.proposed+int64(m.Prepare.Size), m.Op
 	}
 	if t.n != nil && m.To() == t.n.id && m.Kind == vsr.MessageOffer && m.Offer.Op > 0 {
-		t.oldestOffer[m.Group] = min(cmp.Or(t.oldestOffer[m.Group], m.Offer.Op), m.Offer.Op)
+		t.offered(m.Group, m.Offer.Op)
 	}
 	if !t.watches(m.To()) || m.Kind != vsr.MessageOffer && m.Kind != vsr.MessageGone {
 		return
@@ -380,6 +385,16 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 	case p.above > 0 && m.Op > max(p.above, t.n.commitMin(m.Group)) && m.Op <= m.Low:
 		t.w.fail("transfer", "%v has offered op %d of group %d, which %v requested %s s ago, and has already released op %d", source, p.above, m.Group, t.n, seconds(t.w.now-p.at), m.Op)
 	}
+}
+
+// offered notes an offer to the node that is catching up. After the loss of its source, the next may have an older checkpoint.
+func (t *transferCheck) offered(group vsr.GroupID, op vsr.Op) {
+	for _, b := range t.batches {
+		if b.group == group && b.op > op && b.op <= t.lastOffer[group] {
+			t.withdrawn += b.size
+		}
+	}
+	t.oldestOffer[group], t.lastOffer[group] = min(cmp.Or(t.oldestOffer[group], op), op), op
 }
 
 // alterTransfer returns a message of a transfer as it may leave its sender. A chunk of a partition may
