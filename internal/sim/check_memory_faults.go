@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"galgo/internal/replica"
+	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -34,6 +35,18 @@ func (s *memoryFaults) receives(n *node, m *membership.Frame) {
 		h.original = h.original.With(m.From())
 	}
 	s.heard[key] = h
+}
+
+// noted checks that no batch changes in memory unless a bit is flipped. The node would repair one that it has used after its
+// release, and so hide that bug.
+func (s *memoryFaults) noted(n *node, args []any) {
+	inMemory := func(arg any) bool {
+		file, _ := arg.(string)
+		return file == data.BatchesInMemory
+	}
+	if !s.w.plan.faults[faultTail] && slices.ContainsFunc(args, inMemory) {
+		s.w.fail("alarm", "%v finds a corrupt batch in memory, but no bit was flipped: %v", n, args)
+	}
 }
 
 // confirmable reports whether a replica has received enough hashes to treat its copied state as

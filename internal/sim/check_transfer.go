@@ -45,8 +45,9 @@ type transferCheck struct {
 
 	oldestOffer map[vsr.GroupID]vsr.Op // that n has got while it catches up
 	lastOffer   map[vsr.GroupID]vsr.Op
-	// withdrawn counts the bytes that one offer had, and the next one lacked. What n has staged of them cannot be installed.
-	withdrawn int64
+	// withdrawn has the bytes that n may have staged for an offer, and that the next one lacked. Only one source is lost, so
+	// only the first such offer of a group counts.
+	withdrawn map[vsr.GroupID]int64
 	// failingUntil is when each node has retried its last failed write of a segment. Until then it keeps no log for peers (T2).
 	failingUntil [membership.NodesMax]int64
 
@@ -257,7 +258,7 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 	lost, copies := int64(0), int64(1) // The rest of a segment is staged, and then copied to its place.
 	t.n, t.unlimited, t.offers = n, false, map[offerKey]promisedLog{}
 	t.proposed, t.lastProposed, t.oldestOffer = 0, map[vsr.GroupID]vsr.Op{}, map[vsr.GroupID]vsr.Op{}
-	t.lastOffer, t.withdrawn = map[vsr.GroupID]vsr.Op{}, 0
+	t.lastOffer, t.withdrawn = map[vsr.GroupID]vsr.Op{}, map[vsr.GroupID]int64{}
 	old := t.batches
 	began, before, rate := w.now, t.stored, pick(t.rng, 0, missed/2+1, missed+1)
 	if missed < 1<<10 { // The limit also applies to what is sent before the first offer, which would take minutes at such a rate.
@@ -287,7 +288,10 @@ func (t *transferCheck) catchUp(n *node, replaced bool) {
 		if replaced { // An empty disk has only the segments that a log repair or an earlier transfer has begun since.
 			rests = t.continued
 		}
-		again := lost + t.withdrawn
+		again := lost
+		for _, size := range t.withdrawn {
+			again += size
+		}
 		if t.staged > missed+again+2*fresh || t.written > missed+again+copies*rests+replayed+4*fresh+t.proposed {
 			w.fail("transfer", "%v has staged %d bytes, %d of them to continue segments, and written %d in all, but it had missed %d, has lost %d to a restart or an older offer, and %d are new",
 				n, t.staged, t.continued, t.written, missed, again, fresh)
@@ -389,10 +393,14 @@ func (t *transferCheck) sends(source *node, m *membership.Frame) {
 
 // offered notes an offer to the node that is catching up. After the loss of its source, the next may have an older checkpoint.
 func (t *transferCheck) offered(group vsr.GroupID, op vsr.Op) {
-	for _, b := range t.batches {
-		if b.group == group && b.op > op && b.op <= t.lastOffer[group] {
-			t.withdrawn += b.size
+	if op < t.lastOffer[group] && t.withdrawn[group] == 0 {
+		size := int64(0)
+		for _, b := range t.batches {
+			if b.group == group && b.op > op && b.op <= t.lastOffer[group] {
+				size += b.size
+			}
 		}
+		t.withdrawn[group] = min(size, t.staged)
 	}
 	t.oldestOffer[group], t.lastOffer[group] = min(cmp.Or(t.oldestOffer[group], op), op), op
 }

@@ -241,6 +241,7 @@ func (n *node) start() {
 			w.logf("n%d notes: %s %v", n.id, msg, args)
 			w.atlas.noted(n, msg, args)
 			w.transfers.noted(n, msg)
+			w.memoryFaults.noted(n, args)
 			w.notedCompaction(msg, args)
 			w.checks.contacts.noted(n, msg)
 		},

@@ -12,6 +12,9 @@ import (
 // marked as corrupt.
 const rereadFailuresMax = 8
 
+// BatchesInMemory stands for the file in the report of a corrupt tail.
+const BatchesInMemory = "(batches in memory)"
+
 // rereading counts the WAL reads that replace batches which have become corrupt in memory.
 type rereading struct{ underWay, failures int }
 
@@ -31,7 +34,7 @@ func (tc *tailCache) repair(g *dataGroup) {
 }
 
 func (tc *tailCache) repaired(g *dataGroup, how string) {
-	tc.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: "(batches in memory)", Detail: how})
+	tc.findings.Repaired(corruption.Finding{Kind: corruption.InState, Group: g.spec.ID, File: BatchesInMemory, Detail: how})
 }
 
 // reread reads a batch from the WAL again. After a failure, the next write or poll triggers a
