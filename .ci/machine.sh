@@ -77,7 +77,7 @@ install_from_conda() {
 	has cargo || conda_directory[cargo]=rust-1 # Any recent Rust will do.
 	for program; do
 		dir=${conda_directory[$program]:-}
-		if [ -z "$dir" ] || [ -e "$cache/$dir/complete" ]; then continue; fi
+		if [ -z "$dir" ] || { [ -e "$cache/$dir/complete" ] && has "$program"; }; then continue; fi
 		read -ra packages <<<"${conda_packages[$dir]}"
 		rm -rf "${cache:?}/$dir"
 		micromamba create -y -q -p "$cache/$dir" -c conda-forge "${packages[@]}"
