@@ -243,6 +243,7 @@ func (c *Core) advance() {
 				break
 			}
 			c.commitMax++
+			c.Wake() // The commit point must be announced, and the next op has its own time until it is resent.
 		}
 	}
 	if c.transfer.stage == transferInstalling || c.frozen {
