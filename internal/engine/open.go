@@ -47,18 +47,10 @@ const transferWindow = 32 << 20
 // plus half of it for the writes during the checkpoint.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
-// gatherConfig returns the value for data.Config.Gather, after the metadata is recovered.
-func (e *Engine) gatherConfig(o *Options) data.GatherConfig {
-	if o.Gather != nil {
-		return *o.Gather
-	}
+// neverGathered returns the value for data.Config.NeverGathered, after the metadata is recovered.
+func (e *Engine) neverGathered() bool {
 	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
-	c := data.GatherConfig{Allowed: e.has(schema.GatheredWrites), LevelKnown: s.Head == s.CommitMin}
-	// Whoever has raised write_once_from has a disk with slow syncs.
-	if p := o.Config.Partition; p.WriteOnce && p.WriteOnceFrom <= config.Default().Partition.WriteOnceFrom {
-		c.From = segment.GatherFloor
-	}
-	return c
+	return s.Head == s.CommitMin && !e.has(schema.GatheredWrites)()
 }
 
 // directFrom returns the value for data.Config.DirectFrom.
@@ -131,8 +123,6 @@ type Options struct {
 	SyncApart int
 	// TrustBodies is that of wal.Options, for the logs of partitions. Tests and the simulator leave it off.
 	TrustBodies bool
-	// Gather, unless it is nil, overrides data.Config.Gather.
-	Gather *data.GatherConfig
 	// SegmentSize, unless 0, overrides the segment size of every topic, so that a simulation fills
 	// many segments.
 	SegmentSize uint64
@@ -325,7 +315,7 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
-		MayMoveStaged: e.has(schema.MovedStaging), MayShareOps: e.has(schema.SharedOps), Gather: e.gatherConfig(&o),
+		MayMoveStaged: e.has(schema.MovedStaging), MayShareOps: e.has(schema.SharedOps), NeverGathered: e.neverGathered(),
 		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
 		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})

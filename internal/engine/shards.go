@@ -52,7 +52,7 @@ func convertShards(e *Engine, d disk.Disk, cluster [16]byte, o *Options) (int, e
 	o.Note("changing the number of shards; the node serves when their logs are copied, and may be stopped meanwhile", "from", found, "to", wanted)
 	cfg := data.Offline(data.Config{
 		Disk: d, Cluster: cluster, WALFileSize: int64(o.Config.WAL.FileSize), Salt: o.Random(), Vault: o.vault,
-		DirectFrom: directFrom(o.Config.Partition), Gather: e.gatherConfig(o), Producers: o.Producers, Ranges: o.Ranges, IsMemberIDIssued: e.View().IsMemberIDIssued,
+		DirectFrom: directFrom(o.Config.Partition), NeverGathered: e.neverGathered(), Producers: o.Producers, Ranges: o.Ranges, IsMemberIDIssued: e.View().IsMemberIDIssued,
 		Replication: replica.Replication{Node: o.Node, Founders: int(o.founders()), Rand: rand.New(rand.NewPCG(0, 0)), RepairLogs: o.inCluster()},
 	})
 	if o.Network != nil {

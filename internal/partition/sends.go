@@ -34,9 +34,8 @@ type Sent struct {
 //	 36     4  flags        1: idempotent
 type Sends struct{ batches, senders []byte }
 
-// SharedBatchMax is the size from which a primary gives a batch an op of its own. To copy it would cost about as much as that
-// op, and only then can it be written directly to its segment.
-const SharedBatchMax = segment.GatherFloor
+// SharedBatchMax is the size from which a primary gives a batch an op of its own. To copy it would cost about as much as that op.
+const SharedBatchMax = 8 << 10
 
 // SenderSize is the number of bytes that each batch adds to the body of OpSends, beside its own.
 const SenderSize = 40

@@ -412,7 +412,7 @@ func (g *Group[R]) store(r *vsr.Ready) {
 
 func (g *Group[R]) appended() {
 	p := g.appending[0]
-	g.appending = DropFirst(g.appending)
+	g.appending = dropFirst(g.appending)
 	g.writing--
 	p.Memory.Release()
 	if g.gone {
@@ -494,13 +494,13 @@ func (g *Group[R]) waiterOf(p *vsr.Prepare) func(*vsr.Prepare, R) {
 	if w.op != p.Op || w.identity != p.Identity {
 		panic(fmt.Sprintf("replica: group %d: op %d is applied as %v, but the oldest proposal is op %d, %v; this is a bug in galgo", g.id, p.Op, p.Identity, w.op, w.identity))
 	}
-	g.waiting = DropFirst(g.waiting)
+	g.waiting = dropFirst(g.waiting)
 	return w.done
 }
 
-// DropFirst is slices.Delete(s, 0, 1), which keeps the capacity for the next element. It spares the usual queue of one
+// dropFirst is slices.Delete(s, 0, 1), which keeps the capacity for the next element. It spares the usual queue of one
 // the calls of the runtime.
-func DropFirst[T any](s []T) []T {
+func dropFirst[T any](s []T) []T {
 	last := len(s) - 1
 	if last > 0 {
 		copy(s, s[1:])

@@ -154,7 +154,7 @@ func (w *world) cleanerStats() (all []shard.CleanerStats) {
 func (w *world) writesDirectly() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
 		return slices.ContainsFunc(n.loops, func(l *loop) bool {
-			return slices.ContainsFunc(slices.Concat(l.queues[sched.QueueDirectWrite:sched.QueueDirectSync], l.queues[sched.QueueGather:]), func(q ioQueue) bool { return q.busy })
+			return slices.ContainsFunc(l.queues[sched.QueueDirectWrite:sched.QueueDirectSync], func(q ioQueue) bool { return q.busy })
 		})
 	})
 }

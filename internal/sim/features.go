@@ -14,7 +14,7 @@ const (
 	featureSpread       feature = "spread"       // each partition is on some of the nodes
 	featureGrow         feature = "grow"         // nodes join and leave, and groups move among them
 	featureTransactions feature = "transactions" // transactional producers, ACLs and quotas
-	featureGather       feature = "gather"       // the waiting batches of a partition share a direct write
+	featureGather       feature = "gather"       // even small batches get direct writes, as in a shard of 0.4.0 that gathers them
 	featureRebalance    feature = "rebalance"    // the members of Kafka groups
 	featureSchemas      feature = "schemas"      // clients of the schema registry
 	featureQueues       feature = "queues"
@@ -101,7 +101,7 @@ var traits = [][]trait{
 		{"backup", func(w *world) bool { return w.plan.faults[faultBackup] }},
 		{"restore", func(w *world) bool { return w.plan.faults[faultRestore] }},
 		{"transactions", func(w *world) bool { return w.plan.work.transactions.producers > 0 }},
-		{"gather", func(w *world) bool { return w.plan.gather != nil }},
+		{"gather", func(w *world) bool { return w.plan.features[featureGather] }},
 		{"rebalance", func(w *world) bool { return w.plan.work.rebalances.groups > 0 }},
 		{"schemas", func(w *world) bool { return w.plan.schemas }},
 		{"queues", func(w *world) bool { return w.queues != nil }},

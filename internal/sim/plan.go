@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"galgo/internal/config"
-	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
 )
 
@@ -18,9 +17,8 @@ import (
 type plan struct {
 	cluster    clusterPlan
 	features   map[feature]bool
-	gather     *data.GatherConfig // nil unless the run forces it
-	replicas   int                // nodes
-	founders   int                // the first of them; the others join later
+	replicas   int // nodes
+	founders   int // the first of them; the others join later
 	grows      bool
 	schemas    bool // clients use the schema registry
 	mirrors    bool
@@ -225,7 +223,9 @@ func draw(o Options) (plan, error) {
 	p.drawSharedApps(o)
 	p.drawBackups(o)
 	p.drawTransactions(o)
-	p.drawGathering(o.Seed)
+	if p.features[featureGather] {
+		p.config.Partition.WriteOnce, p.config.Partition.WriteOnceFrom = true, 1
+	}
 	p.drawRebalances(o)
 	p.favorSchemas()
 	p.drawQueues(o)

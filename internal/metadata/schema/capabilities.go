@@ -69,7 +69,7 @@ var (
 	ChosenNodes      = since(Level5, "the choice of nodes for new partitions")
 	DeletionByID     = since(Level5, "the deletion of a topic by its id")
 	CompressedSends  = since(Level5, "a compressed send")
-	GatheredWrites   = since(Level5, "the gathering of writes")
+	GatheredWrites   = since(Level5, "the gathered writes of release 0.4.0")
 	MovedStaging     = since(Level5, "catching up without a second copy of a segment")
 	RemoteRanges     = since(Level5, "a count of the aborted messages on another node")
 

@@ -30,18 +30,12 @@ const (
 	QueueDirectSync = QueueDirectWrite + DirectQueues
 	// QueueCleaner reads and rewrites segments for compaction.
 	QueueCleaner = QueueDirectSync + DirectQueues
-	// QueueGather is the first of GatherQueues queues that write and sync what a partition has gathered.
-	QueueGather = QueueCleaner + 1
-	queueCount  = QueueGather + GatherQueues
+	queueCount   = QueueCleaner + 1
 )
 
 // DirectQueues is the number of direct writes, and of their syncs, that a shard runs concurrently.
 // A disk has a higher throughput with concurrent syncs than with sequential ones.
 const DirectQueues = 4
-
-// GatherQueues is the number of partitions of a shard that write their gathered batches concurrently. More would hide more of
-// the latency of a sync, and leave fewer batches to gather.
-const GatherQueues = 16
 
 // StagingQueues is the number of partitions of a shard that stage segments concurrently. A small
 // partition needs several syncs, and a filesystem merges concurrent ones.

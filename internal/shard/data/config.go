@@ -35,7 +35,8 @@ type Config struct {
 	// DirectFrom is the size in bytes of the smallest batch that is written directly to its
 	// segment, bypassing the WAL. 0 disables direct writes.
 	DirectFrom int
-	Gather     GatherConfig
+	// NeverGathered is that of segment.Config.
+	NeverGathered bool
 	// TailBytes limits the batches that one partition keeps in memory for polls, and TailsBytes
 	// those of the whole shard.
 	TailBytes  int
@@ -127,7 +128,7 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 		Config: segment.Config{
 			Group: uint64(s.ID), Partition: s.Partition,
 			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom,
-			GatherMin: c.Gather.From, NeverGathered: c.Gather.LevelKnown && !c.Gather.Allowed(), MayMoveStaged: c.MayMoveStaged,
+			NeverGathered: c.NeverGathered, MayMoveStaged: c.MayMoveStaged,
 			SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 		},
 	}

@@ -27,11 +27,10 @@ type directWrites struct {
 	bodies     *bodyStore
 	background *sched.Budget
 
-	writers  []*directWriter // writers with direct writes that are not synced yet
-	recent   []*dataGroup    // groups that have made a direct write recently
-	backlog  backlog
-	window   writeWindow
-	gatherer gatherer
+	writers []*directWriter // writers with direct writes that are not synced yet
+	recent  []*dataGroup    // groups that have made a direct write recently
+	backlog backlog
+	window  writeWindow
 }
 
 // tick starts the syncs that are due. diskTrouble says that the disk may be full.
@@ -45,7 +44,7 @@ func (dw *directWrites) tick(diskTrouble bool) {
 }
 
 func (dw *directWrites) ticking() bool {
-	return len(dw.writers) > 0 || len(dw.recent) > 0 || dw.window.writing > 0 || dw.gatherer.ticking()
+	return len(dw.writers) > 0 || len(dw.recent) > 0 || dw.window.writing > 0
 }
 
 // close syncs all direct writes when the node stops.
@@ -72,7 +71,6 @@ type directWriter struct {
 
 	pending  []*pendingRecord // records that wait for their own batch or for an earlier record
 	held     []heldWrite      // those of pending that wait for the writeWindow
-	gather   gathered
 	writing  int              // direct writes that run or are held
 	unsynced []*pendingRecord // written but not synced, oldest first
 	syncing  bool
@@ -122,11 +120,8 @@ func (p *directWriter) AppendPrepare(prepare *vsr.Prepare, sync bool, done func(
 		window.unpaced += uint64(len(prepare.Body))
 	}
 	var place *segment.DirectWriteJob
-	if p.wantsOwnWrite(prepare) {
+	if p.wantsDirectWrite(prepare) {
 		place = p.beginDirectWrite(prepare)
-	} else if sync && !paced && p.dw.gatherer.covers(prepare) {
-		p.dw.gatherer.add(p, prepare, done)
-		return
 	}
 	if place == nil && !paced {
 		p.Append(replica.PrepareRecord(prepare), sync, done)
@@ -179,8 +174,8 @@ func (dw *directWrites) leastUsedQueue() sched.Queue {
 	return sched.Queue(slices.Index(users[:], slices.Min(users[:])))
 }
 
-// wantsOwnWrite reports whether the body of a prepare is worth a direct write and a sync by itself.
-func (p *directWriter) wantsOwnWrite(prepare *vsr.Prepare) bool {
+// wantsDirectWrite reports whether the body of a prepare is worth a direct write and its sync.
+func (p *directWriter) wantsDirectWrite(prepare *vsr.Prepare) bool {
 	return appendsBody(prepare.Operation) && p.g.machine.Store().WantsDirectWrite(len(prepare.Body)) && (!p.idle() || len(p.dw.writers) < directWritersMax)
 }
 
@@ -235,19 +230,6 @@ func appendsBody(operation uint8) bool {
 // reports it.
 func (p *directWriter) written(j *pendingRecord, err error) {
 	p.writing--
-	p.endWrite(j, err)
-	if err == nil {
-		p.unsynced = append(p.unsynced, j)
-		if !j.sync {
-			p.dw.backlog.bytes += int64(j.write.Size)
-		}
-	}
-	j.waits = err == nil && j.sync
-	p.advance()
-}
-
-// endWrite gives the job of a direct write back to the store. Unless it has failed, the record then refers to the segment.
-func (p *directWriter) endWrite(j *pendingRecord, err error) {
 	p.g.machine.Store().DirectWriteDone(j.write)
 	if p.g.gone {
 		p.g.removeFiles(p.dw.env)
@@ -256,7 +238,13 @@ func (p *directWriter) endWrite(j *pendingRecord, err error) {
 		j.rec.Kind, j.rec.Body = wal.KindDirect, nil
 		j.ref = wal.BodyRef{Generation: j.write.Generation, Base: j.write.Base, Position: j.write.Pos, Synced: j.sync}
 		j.rec.BodyRef = &j.ref
+		p.unsynced = append(p.unsynced, j)
+		if !j.sync {
+			p.dw.backlog.bytes += int64(j.write.Size)
+		}
 	}
+	j.waits = err == nil && j.sync
+	p.advance()
 }
 
 // advance passes the records that are ready to the WAL, and starts a sync if one is due.

@@ -23,10 +23,6 @@ func (dw *directWrites) noteWrite(g *dataGroup) {
 	if g.sync {
 		g.machine.Store().KeepSpares()
 	}
-	dw.extendRun(g)
-}
-
-func (dw *directWrites) extendRun(g *dataGroup) {
 	if !g.run.listed {
 		dw.recent = append(dw.recent, g)
 	}
@@ -57,7 +53,7 @@ func (dw *directWrites) tickRuns(diskTrouble bool) {
 // WAL refers to nothing after the end of the segment.
 func (p *directWriter) settled() bool {
 	g := p.g
-	if g.install.ownsFiles() || p.writing > 0 || len(p.gather.records) > 0 {
+	if g.install.ownsFiles() || p.writing > 0 {
 		return false
 	}
 	return p.highest <= g.head.Op || !g.replica.Writing() && len(p.dw.log.DirectOpsAbove(g.spec.ID, g.head.Op)) == 0

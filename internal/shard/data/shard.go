@@ -88,7 +88,6 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.successions = &successions{env: e, cfg: cfg, leaving: map[vsr.GroupID][]*dataGroup{}, waiting: map[vsr.GroupID]successor{}}
 	d.direct = &directWrites{env: e, bodies: bodies, background: cfg.Background}
 	d.direct.window = writeWindow{budget: cfg.Background, size: writeWindowMin}
-	d.direct.gatherer = gatherer{dw: d.direct, cfg: cfg.Gather}
 	d.segments = &segmentWriter{env: e, unsyncedMax: cfg.UnsyncedMax}
 	d.memory = newTailCache(e, d.segments, cfg)
 	d.ckpt = &checkpointer{
@@ -149,7 +148,6 @@ func (d *Shard) Turn() {
 	}
 	d.memory.evict()
 	d.ckpt.turn()
-	d.direct.gatherer.turn()
 	d.writer.Flush()
 }
 
@@ -260,7 +258,6 @@ func (d *Shard) Groups() []vsr.GroupID { return d.groups.ids() }
 // Tick advances the shard's timers by one tick, which is about 10 ms.
 func (d *Shard) Tick() {
 	d.watchPauses(1)
-	d.direct.gatherer.tick(d.produced, d.memory.unwritten())
 	if d.produced > 0 {
 		d.cfg.Background.NoteProduced(d.produced)
 		d.produced = 0

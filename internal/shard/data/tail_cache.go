@@ -60,9 +60,6 @@ func (tc *tailCache) measure(g *dataGroup) {
 	tc.written.set(g, &g.memory.written, int64(resident-unwritten))
 }
 
-// unwritten returns the bytes of all tails that are not in segments yet.
-func (tc *tailCache) unwritten() int64 { return tc.all.bytes - tc.written.bytes }
-
 // remove stops counting a group.
 func (tc *tailCache) remove(g *dataGroup) {
 	tc.all.set(g, &g.memory.all, 0)

@@ -50,9 +50,7 @@ type Config struct {
 	TailBytes      int    // bytes of written batches that stay in memory for polls; 0 means 4 MiB, negative none
 	DirectWriteMin int    // size of the smallest batch that gets a direct write; 0 turns direct writes off
 
-	// GatherMin is the size of the smallest batch that may share a direct write with others; 0 means that none may.
-	GatherMin int
-	// NeverGathered tells Recover that no earlier process can have made such a write.
+	// NeverGathered tells Recover that no earlier process can have made a gathered write; see GatherFloor.
 	NeverGathered bool
 	// DirectWrites lists the batches above the checkpoint for which the write-ahead log has only a reference. Recover
 	// and Install keep their bytes.

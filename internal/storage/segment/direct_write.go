@@ -13,7 +13,8 @@ import (
 const (
 	// DirectWriteFloor is the smallest Config.DirectWriteMin that a server accepts.
 	DirectWriteFloor = 64 << 10
-	// GatherFloor is the Config.GatherMin of a server. It also bounds the number of direct writes that a start must read.
+	// GatherFloor is the smallest batch in a gathered write: a direct write of several batches, which release 0.4.0 makes
+	// whatever Config.DirectWriteMin is.
 	GatherFloor = 8 << 10
 )
 
@@ -29,11 +30,6 @@ func (st *Store) WantsDirectWrite(size int) bool { return st.cfg.wantsDirectWrit
 
 func (c *Config) wantsDirectWrite(size int) bool {
 	return c.DirectWriteMin > 0 && size >= c.DirectWriteMin
-}
-
-// allowsDirectWrite reports whether a batch of this size may get a direct write, alone or with others.
-func (c *Config) allowsDirectWrite(size int) bool {
-	return c.wantsDirectWrite(size) || c.GatherMin > 0 && size >= c.GatherMin
 }
 
 // directEnd returns the position at which the last extent of Config.DirectWrites in a segment ends,
@@ -75,11 +71,10 @@ type DirectWriteJob struct {
 // not yet applied. No purge or seal may be among those operations.
 func (st *Store) BeginDirectWrite(body []byte, ahead uint64) *DirectWriteJob {
 	s := st.segments.active()
-	if !st.cfg.allowsDirectWrite(len(body)) || s == nil || st.failure != nil || st.closed {
+	if !st.cfg.wantsDirectWrite(len(body)) || s == nil || st.failure != nil || st.closed {
 		return nil
 	}
 	pos := s.size + ahead
-	s.gathers = s.gathers || !st.cfg.wantsDirectWrite(len(body))
 	if pos >= st.cfg.SegmentSize || !s.nameDurable {
 		return nil
 	}
@@ -182,16 +177,10 @@ func (st *Store) markDirectWritten() {
 type directRange struct {
 	seg      *segment
 	pos, end uint64
-	idle     bool // see Quiesce
 }
 
 // directRanges is a list of such ranges, oldest first.
 type directRanges []directRange
-
-// needWrite reports whether the ranges are worth a WriteJob. Gathered writes are small, so they wait for more.
-func (d directRanges) needWrite() bool {
-	return len(d) > 0 && (d[0].seg.sealed || d[0].idle || !d[0].seg.gathers || d[0].end-d[0].pos >= WriteMax)
-}
 
 // drop removes the parts of the ranges that are in segment s and before position end.
 func (d *directRanges) drop(s *segment, end uint64) {

@@ -32,7 +32,6 @@ type openFile struct {
 	disk.File
 	files *FileCache
 
-	writing sync.Mutex
 	syncing sync.Mutex
 	failure error // the first failed sync; guarded by syncing
 
@@ -40,13 +39,6 @@ type openFile struct {
 	users       int
 	dropped     bool          // removed from FileCache.byName; the last user closes it
 	idleElement *list.Element // in FileCache.idle; nil while the file has users
-}
-
-// WritevAt may run concurrently, unlike that of a disk.File. A WriteJob and WriteGathered write to the same file.
-func (o *openFile) WritevAt(bufs [][]byte, off int64) error {
-	o.writing.Lock()
-	defer o.writing.Unlock()
-	return o.File.WritevAt(bufs, off)
 }
 
 // Sync keeps failing once it has failed. Checkpoints and direct writes sync the same file, and the

@@ -222,7 +222,7 @@ func (r *recovery) checkBeyond(f namedFile, pos, next, time uint64) error {
 // but it can hide only the loss of copied batches, which are copied again; see Importer.FinishCopy.
 func (r *recovery) mayBeUnlogged(f namedFile, size int) bool {
 	f.Index = true
-	gathered := !r.st.cfg.NeverGathered && (size >= GatherFloor || r.st.cfg.allowsDirectWrite(size))
+	gathered := !r.st.cfg.NeverGathered && size >= GatherFloor
 	reused := f.size >= r.st.cfg.SegmentSize && !r.st.cfg.Preallocate
 	return f.Edition == 0 && (reused || r.st.cfg.Importing || size >= DirectWriteFloor || r.st.cfg.wantsDirectWrite(size) || gathered) && !r.indexed[f.Name]
 }

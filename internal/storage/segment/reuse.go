@@ -37,9 +37,6 @@ func (st *Store) DropSpares() {
 func (st *Store) Quiesce() {
 	st.DropSpares()
 	st.reuse.begun = 0
-	for i := range st.directRanges { // Their index entries show recovery that they are committed.
-		st.directRanges[i].idle = true
-	}
 	if s := st.segments.active(); s != nil && s.hasExcess() {
 		s.truncateDue = true
 	}

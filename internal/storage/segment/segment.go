@@ -41,7 +41,6 @@ type segment struct {
 	memIndex        []indexEntry
 	memIndexWritten int
 	dirty           bool    // in Store.unsynced: written since the last sync
-	gathers         bool    // a batch has asked for a gathered write to it
 	nameDurable     bool    // the .log file exists, and its directory entry is durable
 	directEnd       uint64  // no direct write extends past this position
 	reused          bool    // the .log file belonged to an older segment, and may still hold its records

@@ -79,7 +79,7 @@ func (st *Store) WriteDue(force bool) bool {
 	if st.busy() {
 		return false
 	}
-	if st.directRanges.needWrite() || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
+	if len(st.directRanges) > 0 || st.idleTruncation() != nil || st.sealNeedsWrite() || st.rewriter.tail.unwrittenBytes > 0 {
 		return true
 	}
 	unwritten := st.tail.unwritten()
@@ -151,8 +151,7 @@ func (j *WriteJob) add(r tailRun) {
 	}
 	c.bufs[1] = len(j.bufs)
 	c.end = r.pos + uint64(len(r.body))
-	busy := c.end-c.pos >= reserveFrom // A shard may soon gather its batches.
-	expectsDirect := r.seg.gathers || j.cfg.wantsDirectWrite(max(len(r.body), r.opSize)) || busy && j.cfg.allowsDirectWrite(len(r.body))
+	expectsDirect := j.cfg.wantsDirectWrite(max(len(r.body), r.opSize))
 	c.syncName = c.syncName || !r.seg.nameDurable && !r.seg.sealed && r.seg.edition == 0 && expectsDirect
 }
 
