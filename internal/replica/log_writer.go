@@ -173,8 +173,15 @@ func (w *LogWriter) Flush() {
 		}
 	}
 	w.records, w.busy, w.idleTicks = recs, true, 0
-	sync = sync && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing && w.asyncSyncTicks == 0 // otherwise a background sync follows
-	w.exec.Go(sched.QueueLog, func() error { return w.log.Write(recs, sync) }, func(err error) { w.writeDone(urgent, n, sync, err) })
+	mayWait := sync && w.asyncSyncTicks == 0
+	inline := mayWait && bytes < cmp.Or(w.apart, syncApartFrom) && !w.syncing // otherwise a background sync follows
+	write := func() error {
+		if mayWait && !inline {
+			return w.log.WriteBeforeSync(recs)
+		}
+		return w.log.Write(recs, inline)
+	}
+	w.exec.Go(sched.QueueLog, write, func(err error) { w.writeDone(urgent, n, inline, err) })
 }
 
 // batch chooses the waiting records that follow the urgent ones in the next write. It returns their

@@ -96,6 +96,19 @@ func CreateReserved(d Disk, name string, size int64) (File, error) {
 	return d.Create(name, size)
 }
 
+// WriteUncached is WritevAt for bytes that are about to be synced, and seldom read. Where it can, it
+// bypasses the page cache, and so waits for the device. That saves the kernel's work for each page, and
+// changes no guarantee. It is fastest if each write ends with a whole block of 4 KiB, or in the block
+// in which the last one has ended.
+func WriteUncached(f File, bufs [][]byte, off int64) error {
+	if w, ok := f.(interface {
+		WriteUncached(bufs [][]byte, off int64) error
+	}); ok {
+		return w.WriteUncached(bufs, off)
+	}
+	return f.WritevAt(bufs, off)
+}
+
 // WriteBack starts asynchronous writeback of a range of f, so that a later Sync is faster. It
 // guarantees nothing, and does nothing if the File does not support it.
 func WriteBack(f File, off, n int64) {

@@ -55,3 +55,7 @@ func (f *observedFile) WriteBack(off, n int64) { WriteBack(f.File, off, n) }
 func (f *observedFile) Reserve(end int64)      { Reserve(f.File, end) }
 func (f *observedFile) Unreserve()             { Unreserve(f.File) }
 func (f *observedFile) Uncached() File         { return Uncached(f.File) }
+
+func (f *observedFile) WriteUncached(bufs [][]byte, off int64) error {
+	return WriteUncached(f.File, bufs, off)
+}

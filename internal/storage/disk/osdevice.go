@@ -10,12 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A direct read must have its position, length and buffer aligned to directBlock. It reads at most
-// directMax bytes.
-const (
-	directBlock = 4 << 10
-	directMax   = 512 << 10
-)
+// directMax is the most bytes of one read.
+const directMax = 512 << 10
 
 // directFile reads without the page cache. It is not safe for concurrent use.
 type directFile struct {
@@ -36,8 +32,8 @@ func (o *osFile) Uncached() File {
 func (f *directFile) ReadAt(p []byte, off int64) (n int, err error) {
 	for n < len(p) {
 		at := off + int64(n)
-		skip, got := int(at%directBlock), 0
-		size := min(directMax, (skip+len(p)-n+directBlock-1)/directBlock*directBlock)
+		skip, got := int(at%uncachedBlock), 0
+		size := min(directMax, roundUp(skip+len(p)-n))
 		err := retry(func() (err error) {
 			got, err = unix.Pread(int(f.f.Fd()), f.buf[:size], at-int64(skip))
 			return err

@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -15,10 +16,9 @@ import (
 // iovMax is the most buffers the system takes in one call (IOV_MAX).
 const iovMax = 1024
 
-// osFile is a file of an OS disk. It uses the page cache: O_DIRECT is faster only while the
-// system's memory is untouched, is slower afterwards, and makes reads from the device a third
-// slower. The arguments of a vectored write or a sync are stored here instead of in a closure, so
-// that neither allocates. That is safe because File allows only one of each at a time.
+// osFile is a file of an OS disk. It uses the page cache, except in WriteUncached. The arguments of a
+// vectored write or a sync are stored here instead of in a closure, so that neither allocates. That
+// is safe because File allows only one of each at a time.
 type osFile struct {
 	d    *OS
 	f    *os.File
@@ -37,6 +37,7 @@ type osFile struct {
 	reserved atomic.Int64 // Reserve has preallocated up to this offset
 	doWritev func(fd uintptr) bool
 	doSync   func(fd uintptr)
+	uncached uncachedWrites
 }
 
 func newOSFile(d *OS, f *os.File, name string) (*osFile, error) {
@@ -62,6 +63,8 @@ func (o *osFile) ReadAt(p []byte, off int64) (int, error) {
 }
 
 func (o *osFile) WriteAt(p []byte, off int64) error {
+	o.uncached.beginCached()
+	defer o.uncached.endCached()
 	if _, err := o.f.WriteAt(p, off); err != nil {
 		return o.wrapWrite(len(p), off, err)
 	}
@@ -69,6 +72,8 @@ func (o *osFile) WriteAt(p []byte, off int64) error {
 }
 
 func (o *osFile) WritevAt(bufs [][]byte, off int64) error {
+	o.uncached.beginCached()
+	defer o.uncached.endCached()
 	o.bufs = append(o.bufs[:0], bufs...)
 	defer func() { clear(o.bufs) }() // frees the buffers of the caller
 	at := off
@@ -85,14 +90,6 @@ func (o *osFile) WritevAt(bufs [][]byte, off int64) error {
 	return nil
 }
 
-// skipEmpty drops leading empty buffers.
-func skipEmpty(bufs [][]byte) [][]byte {
-	for len(bufs) > 0 && len(bufs[0]) == 0 {
-		bufs = bufs[1:]
-	}
-	return bufs
-}
-
 // advance drops the first n bytes of bufs. It changes the elements of bufs.
 func advance(bufs [][]byte, n int) [][]byte {
 	for n > 0 {
@@ -104,14 +101,6 @@ func advance(bufs [][]byte, n int) [][]byte {
 		bufs = bufs[1:]
 	}
 	return bufs
-}
-
-func total(bufs [][]byte) int {
-	n := 0
-	for _, b := range bufs {
-		n += len(b)
-	}
-	return n
 }
 
 // writev makes one system call; a short write is no error.
@@ -139,6 +128,8 @@ func (o *osFile) wrapWrite(n int, off int64, err error) error {
 }
 
 func (o *osFile) Truncate(size int64) error {
+	o.uncached.beginCached()
+	defer o.uncached.endCached()
 	if err := o.f.Truncate(size); err != nil {
 		return o.d.wrap(fmt.Sprintf("set to %d bytes", size), o.name, err)
 	}
@@ -176,7 +167,9 @@ func (o *osFile) Size() (int64, error) {
 }
 
 func (o *osFile) Close() error {
-	if err := o.f.Close(); err != nil {
+	o.uncached.mu.Lock()
+	defer o.uncached.mu.Unlock()
+	if err := errors.Join(o.uncached.close(), o.f.Close()); err != nil {
 		return o.d.wrap("close", o.name, err)
 	}
 	return nil

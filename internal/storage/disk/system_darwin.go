@@ -43,5 +43,11 @@ func bypassCache(fd uintptr, on bool) {
 	}
 }
 
+// macOS has no O_DIRECT, so all writes use the page cache.
+
+const uncachedFlag = 0
+
+func mixesUncachedWrites(int) bool { return false }
+
 // blockSize is the unit of the block counts in st. On macOS the preferred write size is in Iosize.
 func blockSize(st *unix.Statfs_t) uint64 { return uint64(st.Bsize) }

@@ -42,6 +42,19 @@ func bypassCache(fd uintptr, on bool) {
 	unix.FcntlInt(fd, unix.F_SETFL, flags)
 }
 
+// uncachedFlag opens a file for writes that bypass the page cache.
+const uncachedFlag = unix.O_DIRECT
+
+// mixesUncachedWrites reports whether readers of the page cache are known to see what has bypassed it. These filesystems
+// drop the cached pages before and after such a write. An overlay passes it on to a local filesystem.
+func mixesUncachedWrites(fd int) bool {
+	var st unix.Statfs_t
+	if unix.Fstatfs(fd, &st) != nil {
+		return false
+	}
+	return st.Type == unix.EXT4_SUPER_MAGIC || st.Type == unix.XFS_SUPER_MAGIC || st.Type == unix.OVERLAYFS_SUPER_MAGIC
+}
+
 // blockSize is the unit of the block counts in st. Bsize is the preferred write size, which is far
 // larger on some FUSE and virtiofs mounts.
 func blockSize(st *unix.Statfs_t) uint64 {

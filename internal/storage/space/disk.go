@@ -148,11 +148,18 @@ func (f *managedFile) WriteAt(p []byte, off int64) error {
 }
 
 func (f *managedFile) WritevAt(bufs [][]byte, off int64) error {
-	var n int64
+	return f.write(total(bufs), func() error { return f.File.WritevAt(bufs, off) })
+}
+
+func (f *managedFile) WriteUncached(bufs [][]byte, off int64) error {
+	return f.write(total(bufs), func() error { return disk.WriteUncached(f.File, bufs, off) })
+}
+
+func total(bufs [][]byte) (n int64) {
 	for _, b := range bufs {
 		n += int64(len(b))
 	}
-	return f.write(n, func() error { return f.File.WritevAt(bufs, off) })
+	return n
 }
 
 func (f *managedFile) write(n int64, call func() error) error {

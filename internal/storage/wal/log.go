@@ -117,6 +117,7 @@ type Log struct {
 	neededFrom uint64   // lowest file that is needed, as recorded in the last mark
 	unfinished unfinished
 	leaving    bool // the next record must start a new file; see Leave
+	uncached   bool // the last write of records has bypassed the page cache, and so do the log's own records
 	batch      batch
 	heads      headsWriter
 

@@ -51,6 +51,18 @@ type span struct {
 // itself. After any other error, such as disk.ErrNoSpace, nothing was written and the log remains
 // usable. Write panics if a record does not continue its group.
 func (l *Log) Write(recs []Record, sync bool) error {
+	l.uncached = sync
+	return l.accept(recs, sync)
+}
+
+// WriteBeforeSync is Write without sync, for records that wait for the next Sync. Like a Write with sync, it bypasses the
+// page cache, and so takes as long as the device does.
+func (l *Log) WriteBeforeSync(recs []Record) error {
+	l.uncached = true
+	return l.accept(recs, false)
+}
+
+func (l *Log) accept(recs []Record, sync bool) error {
 	for i := range recs {
 		if k := recs[i].Kind; k == 0 || k > KindDirectSynced || k.own() {
 			panic(fmt.Sprintf("wal: bug: Write cannot accept a record of kind %v", k))
@@ -149,8 +161,8 @@ func (l *Log) Mark() error {
 	return l.Sync()
 }
 
-// WriteSyncMarker is Mark without the fsync of the mark itself. Directly after a Sync it does not
-// wait for the device.
+// WriteSyncMarker is Mark without the fsync of the mark itself. Directly after a Sync it waits
+// for the device only as the last write did.
 func (l *Log) WriteSyncMarker() error {
 	if err := l.finish(); err != nil {
 		return err
@@ -292,7 +304,11 @@ func (l *Log) writeSpan(u *unfinished) error {
 		u.start, u.synced, u.encoded = l.end, l.progress.durableEnd(), true
 		l.encode(recs, u.synced)
 	}
-	if err := l.cur.f.WritevAt(l.batch.bufs, u.start); err != nil {
+	write := disk.File.WritevAt
+	if l.uncached {
+		write = disk.WriteUncached
+	}
+	if err := write(l.cur.f, l.batch.bufs, u.start); err != nil {
 		return l.poisonUnlessFull(err)
 	}
 	l.heads.flush()
@@ -334,8 +350,8 @@ func (l *Log) encode(recs []Record, synced Position) {
 	}
 	b.bufs = append(b.bufs, b.scratch[done:])
 	if end := min(roundUp(l.end, blockSize), l.cur.size); end > l.end && roundUp(start, blockSize) < l.end {
-		// The kernel reads a block from the device before it changes a part of it, unless the page cache has it. The
-		// block in which a write begins is cached, but that in which it ends was last used a whole cycle of the log ago.
+		// A block is read from the device before a part of it is changed, unless it is in memory. The
+		// block in which a write begins is, but that in which it ends was last used a whole cycle of the log ago.
 		b.bufs = append(b.bufs, zeros[:end-l.end])
 	}
 }
