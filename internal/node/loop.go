@@ -89,7 +89,7 @@ func (l *loop) runQueue(ctx context.Context, index int) {
 			return
 		case <-q.wake:
 		}
-		if which := sched.Queue(index); which == sched.QueueSegments || which == sched.QueueLog {
+		if which := sched.Queue(index); which >= sched.QueueSegments || which == sched.QueueLog {
 			// The loop wakes this goroutine last, so Go would run it first, and its system calls would
 			// keep the connections' writers off the CPU. Responses seldom wait for segment writes, and
 			// prepares that leave before the log's sync let the backups sync at the same time.

@@ -9,8 +9,6 @@ const (
 	QueueLog Queue = iota
 	// QueueSync syncs the write-ahead log while QueueLog keeps writing.
 	QueueSync
-	// QueueSegments owns the segment files of all groups of the shard.
-	QueueSegments
 	// QueueCheckpoint owns the superblock and the checkpoint files.
 	QueueCheckpoint
 	// QueueRepair reads ops for peers. They request hundreds at a time, so a chunk of a checkpoint
@@ -30,12 +28,25 @@ const (
 	QueueDirectSync = QueueDirectWrite + DirectQueues
 	// QueueCleaner reads and rewrites segments for compaction.
 	QueueCleaner = QueueDirectSync + DirectQueues
-	queueCount   = QueueCleaner + 1
+	// QueueSegments is the first of SegmentQueues queues that own segment files; see SegmentQueue.
+	QueueSegments = QueueCleaner + 1
+	queueCount    = QueueSegments + SegmentQueues
 )
 
 // DirectQueues is the number of direct writes, and of their syncs, that a shard runs concurrently.
 // A disk has a higher throughput with concurrent syncs than with sequential ones.
 const DirectQueues = 4
+
+// SegmentQueues is the number of partitions of a shard that change their segment files concurrently. While a checkpoint
+// waits for the sync of one, the others are written.
+const SegmentQueues = 4
+
+// SegmentQueue returns the queue that owns the segment files of a group.
+func SegmentQueue(group uint64) Queue {
+	// Shards divide the groups by their remainder too, so the queue depends on all bits.
+	const spread = 0x9e3779b97f4a7c15
+	return QueueSegments + Queue(group*spread>>32%SegmentQueues)
+}
 
 // StagingQueues is the number of partitions of a shard that stage segments concurrently. A small
 // partition needs several syncs, and a filesystem merges concurrent ones.

@@ -98,7 +98,7 @@ func (g *dataGroup) removeFiles(e *env) {
 	if j == nil {
 		return
 	}
-	e.exec.Go(sched.QueueSegments, j.Run, func(err error) {
+	e.exec.Go(g.segmentQueue(), j.Run, func(err error) {
 		g.machine.Store().RemoveDone(j, err)
 		g.filesRemoved = true
 		e.groups.activate(g)
@@ -141,3 +141,6 @@ func (s stateMachine) ProposeNoop() {
 		refuse: func(galgo.Code) {}, // the peer repeats its request
 	})
 }
+
+// segmentQueue returns the I/O queue of all jobs that change the group's segment files.
+func (g *dataGroup) segmentQueue() sched.Queue { return sched.SegmentQueue(uint64(g.spec.ID)) }

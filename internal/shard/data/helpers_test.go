@@ -53,7 +53,7 @@ func (m *manual) runAll() {
 type slow struct{ now, segments manual }
 
 func (s *slow) Go(l sched.Queue, job func() error, done func(error)) {
-	if l == sched.QueueSegments {
+	if l >= sched.QueueSegments {
 		s.segments.Go(l, job, done)
 		return
 	}

@@ -455,7 +455,7 @@ func (m *repairer) writePatches(g *dataGroup) {
 	if j == nil {
 		return
 	}
-	m.exec.Go(sched.QueueSegments, j.Run, func(err error) {
+	m.exec.Go(g.segmentQueue(), j.Run, func(err error) {
 		g.machine.Store().RepairDone(j, err)
 		m.patchesWritten(g, j, err)
 		m.due = true

@@ -164,7 +164,7 @@ func TestBusyGroupDoesNotStarveACheckpoint(t *testing.T) {
 	busy := spec(1)
 	busy.MessagesToSave = 1
 	p := newDirectShard(t, busy)
-	p.holds = func(l sched.Queue) bool { return l == sched.QueueSegments }
+	p.holds = func(l sched.Queue) bool { return l >= sched.QueueSegments }
 	p.store(1, 10)
 	p.drive()
 	done := false

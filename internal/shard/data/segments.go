@@ -121,7 +121,7 @@ func (sw *segmentWriter) runAnchored(g *dataGroup, job func() error, done func(e
 // run runs a job on the segment files of a group. done gets its result on the event loop, before
 // the group's next turn.
 func (sw *segmentWriter) run(g *dataGroup, job func() error, done func(error)) {
-	sw.exec.Go(sched.QueueSegments, job, func(err error) {
+	sw.exec.Go(g.segmentQueue(), job, func(err error) {
 		done(err)
 		sw.jobFailed(g, err)
 		if g.gone {

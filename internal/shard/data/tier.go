@@ -6,7 +6,6 @@ import (
 
 	"galgo"
 	"galgo/internal/partition"
-	"galgo/internal/replica/sched"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/space"
 	"galgo/internal/vsr"
@@ -201,7 +200,7 @@ func (t *Tier) EndRecall(begun partition.Recall, done func(ok bool)) {
 
 // run runs a job of a recall, and then resumes the removals and the installation that have waited for it.
 func (t *Tier) run(g *dataGroup, job func() error, done func(error)) {
-	t.exec.Go(sched.QueueSegments, job, func(err error) {
+	t.exec.Go(g.segmentQueue(), job, func(err error) {
 		if errors.Is(err, segment.ErrSync) {
 			t.fail(err)
 		}
