@@ -42,6 +42,11 @@ func NewWaiter(c clock.Clock, timeout time.Duration, isolated func() bool, outpu
 	return Waiter{clock: c, timeout: timeout, isolated: isolated, output: output}
 }
 
+// Background returns a waiter with the same timeout, from now on, for another goroutine.
+func (w *Waiter) Background() *Waiter {
+	return &Waiter{clock: w.clock, timeout: w.timeout, isolated: w.isolated, begun: w.clock.Now()}
+}
+
 // Begin restarts the timeout, for a new request or for the next step of a long one.
 func (w *Waiter) Begin() { w.begun = w.clock.Now() }
 

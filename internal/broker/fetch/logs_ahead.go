@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"time"
 
 	"galgo"
 	"galgo/internal/backend"
@@ -22,14 +23,15 @@ type ExpectedRead struct {
 	Prepare func(*partition.Reply)
 }
 
-// LogsAhead holds messages that were read between two requests, while the client was decoding a response. They take the
-// buffers that this response has freed. Like a partition.ReadAhead, it serves only reads that would return the same. A nil
-// value holds nothing.
+// LogsAhead holds messages that were read in the background, while the last response was written and decoded. Like a
+// partition.ReadAhead, it serves only reads that would return the same. A nil value holds nothing.
 type LogsAhead struct {
 	service *Service
 	charge  int64
+	ended   chan struct{} // closed when the reads have ended
+	cancel  context.CancelFunc
 
-	mu           sync.Mutex
+	mu           sync.Mutex  // guards what follows, once the reads have ended
 	expiry       clock.Timer // nil after Drop
 	held         []*logAhead
 	read, served int
@@ -43,27 +45,41 @@ type logAhead struct {
 // buffersPerByte limits the read buffers of an ExpectedRead to a multiple of its size.
 const buffersPerByte = 2
 
-// ReadLogsAhead does those of the reads that need a file of this node. It returns nil if the node is too busy.
+// ReadLogsAhead starts those of the reads that need a file of this node. Their logs must not change any more. It returns nil
+// if the node is too busy.
 func (f *Fetcher) ReadLogsAhead(ctx context.Context, reads []ExpectedRead) *LogsAhead {
-	a := &LogsAhead{service: f.service}
+	a := &LogsAhead{service: f.service, ended: make(chan struct{})}
 	for _, r := range reads {
 		a.charge += buffersPerByte * int64(r.Bytes)
 	}
 	if len(reads) == 0 || !f.service.beginReadAhead(a.charge) {
 		return nil
 	}
-	f.waiter.Begin()
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	ctx, a.cancel = context.WithCancel(ctx)
+	background := f.service.NewFetcher(f.waiter.Background())
+	f.service.cfg.Clock.Go(func() { a.run(ctx, &background, reads) })
+	return a
+}
+
+func (a *LogsAhead) run(ctx context.Context, f *Fetcher, reads []ExpectedRead) {
+	defer close(a.ended)
 	for _, r := range reads {
 		if l := f.planAhead(ctx, r); l != nil {
 			a.add(l, r)
 		}
 	}
-	if a.expiry = f.service.cfg.Clock.AfterFunc(readAheadTTL, func() { a.Drop() }); len(a.held) == 0 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.expiry = a.service.cfg.Clock.AfterFunc(readAheadTTL, func() { a.Drop() })
+	if len(a.held) == 0 {
 		a.release()
 	}
-	return a
+}
+
+// lock waits for the end of the reads, and locks mu.
+func (a *LogsAhead) lock() {
+	a.service.cfg.Clock.Wait(context.Background(), a.ended, time.Time{})
+	a.mu.Lock()
 }
 
 // planAhead returns nil unless the read is from a file.
@@ -114,7 +130,7 @@ func (a *LogsAhead) serve(m *Messages) bool {
 	if a == nil {
 		return false
 	}
-	a.mu.Lock()
+	a.lock()
 	defer a.mu.Unlock()
 	for i, l := range a.held {
 		if l.Serve(&m.plan, &m.Reply) {
@@ -131,7 +147,8 @@ func (a *LogsAhead) Drop() (wasted bool) {
 	if a == nil {
 		return false
 	}
-	a.mu.Lock()
+	a.cancel()
+	a.lock()
 	defer a.mu.Unlock()
 	if a.expiry != nil {
 		a.release()

@@ -19,9 +19,11 @@ type fetchAhead struct {
 	streak int // large responses in a row; negative during a pause
 }
 
-// follow is called with each complete response. It reads ahead once that is written, and has freed its memory.
+// follow is called with each complete response. It reads ahead while that is written.
 func (a *fetchAhead) follow(f *fetching, inSession bool) {
 	switch wasted := a.logs.Drop(); {
+	case !f.urgent: // The consumer has caught up. The last reads of any backlog are in vain, and say nothing about the next.
+		a.streak = 0
 	case wasted:
 		a.streak = -fetchAheadPause
 	case f.stored < fetch.ReadAheadMin:
@@ -30,9 +32,8 @@ func (a *fetchAhead) follow(f *fetching, inSession bool) {
 		a.streak++
 	}
 	a.logs = nil
-	if a.streak > 1 && f.urgent && !f.quotas.timed { // The time between requests is charged to nobody.
-		reads := f.expectedReads(inSession)
-		f.afterwards(func() { a.logs = f.conn.Fetcher().ReadLogsAhead(f.ctx, reads) })
+	if a.streak > 1 && !f.quotas.timed { // The time between requests is charged to nobody.
+		a.logs = f.conn.Fetcher().ReadLogsAhead(f.ctx, f.expectedReads(inSession))
 	}
 }
 

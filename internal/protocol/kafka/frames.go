@@ -292,16 +292,28 @@ func (c *connection) writeFrame(pieces net.Buffers, held int) error {
 	c.socket.SetWriteDeadline(time.Now().Add(frameTime))
 	c.stalls.begin(held)
 	defer c.stalls.end(held)
-	for left := totalSize(pieces); left > 0; left -= limits.WritePiece {
-		var first net.Buffers
-		n := min(left, limits.WritePiece)
-		first, pieces = cutPieces(pieces, n)
-		if err := c.socket.WriteFrames(&first); err != nil {
+	for left := totalSize(pieces); left > 0; {
+		n, rest, err := c.writeSome(pieces, left)
+		if err != nil {
 			return err
 		}
 		c.stalls.moved(n)
+		pieces, left = rest, left-n
 	}
 	return nil
+}
+
+// writeSome writes all that the socket takes at once, which costs far less than the same in parts. If that is nothing, it
+// waits for the client to take a part that is small enough to show whether the client stalls.
+func (c *connection) writeSome(pieces net.Buffers, size int) (n int, rest net.Buffers, _ error) {
+	n = transport.TryWritePieces(c.socket, pieces)
+	if n > 0 {
+		_, rest = cutPieces(pieces, n)
+		return n, rest, nil
+	}
+	n = min(size, limits.WritePiece)
+	first, rest := cutPieces(pieces, n)
+	return n, rest, c.socket.WriteFrames(&first)
 }
 
 // cutPieces divides pieces after n bytes, which they must have.

@@ -10,3 +10,11 @@ func TryWrite(conn Conn, frame []byte) int {
 	}
 	return 0
 }
+
+// TryWritePieces is TryWrite for a frame of any size, in pieces.
+func TryWritePieces(conn Conn, pieces [][]byte) int {
+	if s, ok := conn.(stream); ok {
+		return socket.TryWritePieces(s.Conn, pieces)
+	}
+	return 0
+}

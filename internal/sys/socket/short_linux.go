@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // shortMax limits the bytes of a raw call, because the garbage collector cannot stop a goroutine
@@ -113,6 +115,23 @@ func TryWrite(conn net.Conn, p []byte) int {
 	c.out.begin(p)
 	n, _ := c.end(&c.out, "write", c.raw.Control(c.tryOut)) // The write of the rest fails too.
 	return n
+}
+
+// piecesMax is the most buffers that the system takes in one call (IOV_MAX).
+const piecesMax = 1024
+
+// TryWritePieces is TryWrite for any number of bytes, in pieces. It makes an ordinary system call, and takes nothing after
+// the deadline.
+func TryWritePieces(conn net.Conn, pieces [][]byte) (n int) {
+	c, ok := conn.(*quickConn)
+	if !ok {
+		return 0
+	}
+	_ = c.raw.Write(func(fd uintptr) (done bool) { // After an error, the write of the rest fails too.
+		n, _ = unix.Writev(int(fd), pieces[:min(len(pieces), piecesMax)])
+		return true
+	})
+	return max(n, 0)
 }
 
 func (c *shortCall) begin(p []byte) {

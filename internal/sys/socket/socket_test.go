@@ -129,3 +129,18 @@ func TestTryWriteNeverWaits(t *testing.T) {
 		t.Errorf("%d bytes have arrived of %d: %v", len(got), written, err)
 	}
 }
+
+// There are more pieces than one system call takes.
+func TestTryWritePiecesNeverWaits(t *testing.T) {
+	near, far := socketPair(t)
+	all, written := make([]byte, 64<<20), 0
+	rand.NewChaCha8([32]byte{}).Read(all)
+	for n := 1; n > 0; written += n {
+		n = TryWritePieces(near, slices.Collect(slices.Chunk(all[written:][:2<<20], 999)))
+	}
+	near.Close()
+	_, plain := near.(*net.TCPConn)
+	if got, err := io.ReadAll(far); err != nil || !bytes.Equal(got, all[:written]) || (written == 0) != plain {
+		t.Errorf("%d bytes have arrived of %d: %v", len(got), written, err)
+	}
+}
