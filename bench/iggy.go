@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,23 +28,55 @@ type iggySends struct {
 	perSecond      float64 // messages for each second of a turn, because the tools take a count and not a time
 }
 
+// iggyRole is what the clients of a tool do.
+type iggyRole string
+
+const (
+	iggyProducer iggyRole = "producer"
+	iggyConsumer iggyRole = "consumer"
+)
+
 func (s iggySends) open(ctx context.Context, c *cluster) (load, error) {
 	if c.count {
 		return s.openCounted(ctx, c)
 	}
-	send := s.withIggyBench
-	if c.iggy == "" {
-		send = s.withGalgoBench
-	}
 	return load{run: func(ctx context.Context, d time.Duration) (outcome, error) {
-		batches := max(int(s.perSecond*d.Seconds())/(s.clients*s.batch), 2)
-		o, err := send(ctx, c, batches)
-		if want := int64(batches * s.clients * s.batch); err == nil && o.count != want {
-			err = fmt.Errorf("the client reports %d messages, want %d", o.count, want)
-		}
+		o, err := s.run(ctx, c, iggyProducer, max(int(s.perSecond*d.Seconds())/(s.clients*s.batch), 2))
 		o.stored = o.count * iggyMessageSize
 		return o, err
 	}}, nil
+}
+
+// iggyBacklog is clients that each read, once, the partition that was filled just before their turn.
+type iggyBacklog struct{ clients, batch, messages int }
+
+func (b iggyBacklog) open(_ context.Context, c *cluster) (load, error) {
+	s, batches := iggySends{clients: b.clients, batch: b.batch}, b.messages/(b.clients*b.batch)
+	return load{
+		prepare: func(ctx context.Context) error {
+			if c.iggy == "" {
+				_, _, _ = tool(ctx, iggyLogin(c), c.galgo, "stream", "delete", "bench", "--yes") // The first turn has none.
+			}
+			_, err := s.run(ctx, c, iggyProducer, batches, "--keep")
+			return errors.Join(err, c.awaitIdle(ctx, time.Second))
+		},
+		run: func(ctx context.Context, _ time.Duration) (outcome, error) {
+			return s.run(ctx, c, iggyConsumer, batches)
+		},
+	}, nil
+}
+
+// run lets each client send or read so many batches. The flags are for galgo bench.
+func (s iggySends) run(ctx context.Context, c *cluster, role iggyRole, batches int, flags ...string) (o outcome, err error) {
+	if c.iggy == "" {
+		o, err = s.galgoBench(ctx, c, iggyLogin(c), role, batches, flags...)
+	} else {
+		o, err = s.iggyBench(ctx, c, role, batches)
+	}
+	if want := int64(batches * s.clients * s.batch); err == nil && o.count != want {
+		err = fmt.Errorf("the client reports %d messages, want %d", o.count, want)
+	}
+	return o, err
 }
 
 // openCounted keeps the tool's own setup out of the count. It makes the stream beforehand, and a token, because the hash
@@ -55,21 +88,21 @@ func (s iggySends) openCounted(ctx context.Context, c *cluster) (load, error) {
 	}
 	env := []string{"GALGO_ADDRESS=" + c.addresses[0], "GALGO_TOKEN=" + strings.TrimSpace(token), "GALGO_HOME=" + c.data}
 	fixed := func(ctx context.Context, requests int) (int64, error) {
-		o, err := s.galgoBench(ctx, c, env, requests, "--keep", "--reuse")
+		o, err := s.galgoBench(ctx, c, env, iggyProducer, requests, "--keep", "--reuse")
 		return o.count / int64(s.batch), err
 	}
 	_, err = fixed(ctx, 1)
 	return load{fixed: fixed}, err
 }
 
-func (s iggySends) withIggyBench(ctx context.Context, c *cluster, batches int) (outcome, error) {
+func (s iggySends) iggyBench(ctx context.Context, c *cluster, role iggyRole, batches int) (outcome, error) {
 	out, err := os.MkdirTemp(c.data, "report-")
 	if err != nil {
 		return outcome{}, err
 	}
 	printed, cpu, err := tool(ctx, nil, filepath.Join(c.iggy, "iggy-bench"),
 		"--message-size", fmt.Sprint(iggyMessageSize), "--messages-per-batch", fmt.Sprint(s.batch), "--message-batches", fmt.Sprint(batches),
-		"pinned-producer", "--producers", fmt.Sprint(s.clients), "--streams", fmt.Sprint(s.clients), "tcp", "--server-address", c.addresses[0], "output", "--output-dir", out)
+		"pinned-"+string(role), "--"+string(role)+"s", fmt.Sprint(s.clients), "--streams", fmt.Sprint(s.clients), "tcp", "--server-address", c.addresses[0], "output", "--output-dir", out)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -111,12 +144,8 @@ func iggyLogin(c *cluster) []string {
 	return []string{"GALGO_ADDRESS=" + c.addresses[0], "GALGO_USERNAME=iggy", "GALGO_PASSWORD=iggy", "GALGO_HOME=" + c.data}
 }
 
-func (s iggySends) withGalgoBench(ctx context.Context, c *cluster, batches int) (outcome, error) {
-	return s.galgoBench(ctx, c, iggyLogin(c), batches)
-}
-
-func (s iggySends) galgoBench(ctx context.Context, c *cluster, env []string, batches int, flags ...string) (outcome, error) {
-	args := []string{"bench", "producer", "--clients", fmt.Sprint(s.clients), "--in-flight", "1", "--message-size", fmt.Sprint(iggyMessageSize),
+func (s iggySends) galgoBench(ctx context.Context, c *cluster, env []string, role iggyRole, batches int, flags ...string) (outcome, error) {
+	args := []string{"bench", string(role), "--clients", fmt.Sprint(s.clients), "--in-flight", "1", "--message-size", fmt.Sprint(iggyMessageSize),
 		"--messages-per-batch", fmt.Sprint(s.batch), "--count", fmt.Sprint(batches * s.clients * s.batch), "--output", "json", "--quiet"}
 	out, cpu, err := tool(ctx, env, c.galgo, append(args, flags...)...)
 	if err != nil {

@@ -76,6 +76,8 @@ var rows = []row{
 	{name: "iggy-one", what: "Iggy's protocol, not synced: 1 client sends batches", protocol: iggyProtocol, open: iggySends{clients: 1, batch: 1000, perSecond: 400_000}.open},
 	{name: "iggy-eight", what: "Iggy's protocol, not synced: 8 clients send batches", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1000, perSecond: 600_000}.open, counted: 50},
 	{name: "iggy-single", what: "Iggy's protocol, not synced: 8 clients send single messages", protocol: iggyProtocol, open: iggySends{clients: 8, batch: 1, perSecond: 20_000}.open, counted: 2000},
+	{name: "iggy-read-one", what: "Iggy's protocol: 1 client reads a backlog", protocol: iggyProtocol, open: iggyBacklog{clients: 1, batch: 1000, messages: 1_000_000}.open},
+	{name: "iggy-read-eight", what: "Iggy's protocol: 8 clients read a backlog", protocol: iggyProtocol, open: iggyBacklog{clients: 8, batch: 1000, messages: 1_000_000}.open},
 
 	{name: "mirror-backlog", what: "a mirror catches up on 16 partitions", protocol: mirrorProtocol, atSource: narrowBacklog, needsJar: true},
 	{name: "mirror-lag", what: "from send at the source to read of the copy at 5,000 records a second", protocol: mirrorProtocol, atSource: paced{perSecond: 5000}.atSource, latency: true, needsJar: true},
