@@ -72,6 +72,7 @@ func (c *conn012) sendChecked(r *request) galgo.Code {
 	b := broker.Batch{To: to, Records: m.Batch, Number: number, Idempotent: true}
 	topic.CheckSchemas(c.Conn, sender, &b)
 	w := c.sends.begin(r, to, fingerprint{})
+	w.lend(r, &b)
 	c.Send(sender, b, w.sentChecked)
 	return galgo.CodeOK
 }

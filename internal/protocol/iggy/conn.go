@@ -12,6 +12,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/buffer"
 )
 
 // conn is a connection of protocol 0.11 or 0.12, with the session that may be bound to it.
@@ -40,6 +41,8 @@ type conn struct {
 type request struct {
 	wire.RequestHeader
 	body []byte
+	// memory has the body of a produce request, and may be nil. It is released only after write.lend.
+	memory *buffer.Buffer
 	// whole is false if part of the body was discarded as unneeded.
 	whole bool
 	// session is the connection's session when the request arrived, or nil.
@@ -229,9 +232,13 @@ func (c *conn) readLocal(ctx context.Context, r *request, size int) error {
 	return c.serve(ctx, r)
 }
 
-// readBody reads the body into a new buffer, which the node may keep.
+// readBody reads the body into memory that the node may keep.
 func (c *conn) readBody(r *request, size int) error {
 	r.whole = true
-	r.body = make([]byte, size)
+	if r.Operation == wire.OperationSendMessages {
+		r.body, r.memory = buffer.Take(size)
+	} else {
+		r.body = make([]byte, size)
+	}
 	return c.fillCharged(r.body, size, r.charge)
 }

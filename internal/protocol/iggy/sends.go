@@ -13,6 +13,7 @@ import (
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/iggy/wire"
+	"galgo/internal/sys/buffer"
 )
 
 // sends tracks a connection's pending produce requests and offset writes, and its produce requests whose outcome was
@@ -45,8 +46,9 @@ type write struct {
 	begun       time.Time
 	kind        broker.Kind
 	target      broker.PartitionRef
-	fingerprint fingerprint // identifies a retry of this send; zero if the connection does not deduplicate it
-	charge      int64       // bytes reserved from the memory budget until the node is done
+	fingerprint fingerprint    // identifies a retry of this send; zero if the connection does not deduplicate it
+	charge      int64          // bytes reserved from the memory budget until the node is done
+	memory      *buffer.Buffer // of the batch; see lend
 	timer       *time.Timer
 	context     uint64               // of the reply
 	mismatch    *validation.Mismatch // nil unless the client can read it; see wire.ReplyHeader.Mismatch
@@ -120,6 +122,12 @@ func (s *sends) begin(r *request, place broker.PartitionRef, m fingerprint) *wri
 	return w
 }
 
+// lend lets the node share the memory of the request, which must have the batch. That is reused once the node is done.
+func (w *write) lend(r *request, b *broker.Batch) {
+	w.memory = r.memory
+	b.Borrowed, b.Memory = r.memory != nil, r.memory
+}
+
 // sent and stored are the completion callbacks of produce requests and offset writes.
 func (w *write) sent(r partition.SendReply) { w.finish(outcome{r.Code, r.Base, r.Op}) }
 func (w *write) stored(r partition.OffsetReply) {
@@ -139,6 +147,7 @@ func (w *write) finish(o outcome) {
 	}
 	s.mu.Unlock()
 	w.conn.Release(w.charge)
+	w.memory.Release()
 	if waiting {
 		w.count(o.code)
 		w.conn.respondToWrite(&head, w, o)

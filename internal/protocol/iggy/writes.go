@@ -73,6 +73,9 @@ func (c *conn) send(r *request) galgo.Code {
 	if c.throttleNotices {
 		w.mismatch = b.Verdict.Mismatch
 	}
+	if !sent.IsCompressed() {
+		w.lend(r, &b)
+	}
 	c.Send(r.session, to.KeepCompressed(b, sent), w.sent)
 	return galgo.CodeOK
 }
