@@ -24,6 +24,8 @@ type fleet struct {
 	batch      int // records in a batch
 	spread     int // batches in a request, if the leader has as many partitions
 	inFlight   int // requests of a producer
+
+	configs map[string]*string // of the topic
 }
 
 func (f fleet) open(ctx context.Context, c *cluster) (load, error) {
@@ -44,6 +46,25 @@ func (f fleet) open(ctx context.Context, c *cluster) (load, error) {
 			return o.count / int64(f.batch), err
 		},
 	}, err
+}
+
+// sustained is a fleet whose topic deletes records as fast as they arrive. It divides a turn into ten, to show a decline.
+type sustained struct{ fleet }
+
+func (s sustained) open(ctx context.Context, c *cluster) (load, error) {
+	s.configs = map[string]*string{"retention.ms": new("10000"), "segment.bytes": new("67108864")}
+	l, err := s.fleet.open(ctx, c)
+	return load{run: func(ctx context.Context, d time.Duration) (sum outcome, _ error) {
+		for range 10 {
+			o, err := l.run(ctx, d/10)
+			if err != nil {
+				return sum, err
+			}
+			sum.count, sum.stored, sum.took = sum.count+o.count, sum.stored+o.stored, sum.took+o.took
+			sum.tenths = append(sum.tenths, float64(o.count)/o.took.Seconds())
+		}
+		return sum, nil
+	}}, err
 }
 
 // quiet sends one record to each partition, in a request of its own, as librdkafka does.
@@ -69,7 +90,7 @@ func (q quiet) open(ctx context.Context, c *cluster) (load, error) {
 
 // connect creates a topic and its producers.
 func (f fleet) connect(ctx context.Context, c *cluster) (all []*producer, _ error) {
-	t, err := c.createTopic(ctx, f.partitions)
+	t, err := c.createTopicWith(ctx, f.partitions, f.configs)
 	if err != nil {
 		return nil, err
 	}

@@ -89,11 +89,22 @@ func (r result) notes() (notes []string) {
 		if share := s.median(func(s sample) float64 { return s.limited / s.written }); r.limitedDisk && share < 0.95 {
 			doubts = append(doubts, fmt.Sprintf("only %.0f %% of its written bytes passed through the limit", 100*share))
 		}
+		if tenths := s.turns[len(s.turns)-1].tenths; tenths != nil {
+			doubts = append(doubts, describeTenths(tenths))
+		}
 		if len(doubts) > 0 {
 			notes = append(notes, fmt.Sprintf("- %s/%d, %s: %s.\n", r.name, r.nodes, s.name, strings.Join(doubts, "; ")))
 		}
 	}
 	return notes
+}
+
+func describeTenths(rates []float64) string {
+	var shares []string
+	for _, rate := range rates {
+		shares = append(shares, fmt.Sprintf("%.2f", rate/rates[0]))
+	}
+	return "the tenths of its last turn had " + strings.Join(shares, ", ") + " of the first one's rate"
 }
 
 // writtenEach is of all turns together, because a median would miss the writes that a server puts off for several turns.

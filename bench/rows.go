@@ -46,21 +46,25 @@ type outcome struct {
 	stored    int64 // bytes that were acknowledged, without their replicas
 	took      time.Duration
 	p50, p99  time.Duration
-	clientCPU float64 // seconds, of a client in another process
+	clientCPU float64   // seconds, of a client in another process
+	tenths    []float64 // the rates in the course of the turn; only of a sustained load
 }
 
 // plainProducer sends requests of about 1 MiB, which is the default limit of most clients.
 var plainProducer = fleet{partitions: 16, batch: 180, spread: 16, inFlight: 5}
 
+var largeFleet = fleet{producers: 100, partitions: 64, batch: 48, spread: 4, inFlight: 1}
+
 // rows run in this order. Those that leave much state in a server are the last of their protocol.
 var rows = []row{
-	{name: "fleet-large", what: "100 producers, batches of 16 KiB", open: fleet{producers: 100, partitions: 64, batch: 48, spread: 4, inFlight: 1}.open, counted: 40},
+	{name: "fleet-large", what: "100 producers, batches of 16 KiB", open: largeFleet.open, counted: 40},
 	{name: "fleet-small", what: "100 producers, 3 records a batch", open: fleet{producers: 100, partitions: 256, batch: 3, spread: 16, inFlight: 1}.open, counted: 40},
 	{name: "fleet-single", what: "500 producers, single records", open: fleet{producers: 500, partitions: 64, batch: 1, spread: 1, inFlight: 1}.open, counted: 60},
 	{name: "commits-100", what: "100 groups commit", open: commits{groups: 100, connections: 100}.open, counted: 200},
 	{name: "produce", what: "one producer", open: plainProducer.open},
 	{name: "read-one", what: "one group reads a backlog", open: backlog{records: 1_000_000}.open},
 	{name: "read-ten", what: "ten groups read what one producer sends", open: followers{groups: 10}.open},
+	{name: "sustained", what: "100 producers, batches of 16 KiB, under retention", open: sustained{largeFleet}.open},
 	{name: "perf-test", what: "`kafka-producer-perf-test`, records of 1 KiB", open: openPerfTest, needsJar: true},
 	{name: "latency", what: "from send to read at 1,000 records a second", open: paced{perSecond: 1000}.open, latency: true},
 	{name: "commits-10000", what: "10,000 groups commit", open: commits{groups: 10_000, connections: 1000}.open},

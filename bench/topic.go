@@ -38,7 +38,12 @@ func (c *cluster) kgoClient(options ...kgo.Opt) (*kgo.Client, error) {
 }
 
 // createTopic returns when every partition has taken a record, and so has its leader and its files.
-func (c *cluster) createTopic(ctx context.Context, partitions int) (_ *topic, err error) {
+func (c *cluster) createTopic(ctx context.Context, partitions int) (*topic, error) {
+	return c.createTopicWith(ctx, partitions, nil)
+}
+
+// createTopicWith is createTopic with Kafka's topic configs.
+func (c *cluster) createTopicWith(ctx context.Context, partitions int, configs map[string]*string) (_ *topic, err error) {
 	if c.admin == nil {
 		if c.admin, err = c.kgoClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1), kgo.RequestTimeoutOverhead(time.Minute)); err != nil {
 			return nil, err
@@ -51,7 +56,7 @@ func (c *cluster) createTopic(ctx context.Context, partitions int) (_ *topic, er
 		if err := c.checkAllJoined(ctx); err != nil {
 			return err
 		}
-		_, err := kadm.NewClient(c.admin).CreateTopic(ctx, int32(partitions), int16(len(c.addresses)), nil, t.name)
+		_, err := kadm.NewClient(c.admin).CreateTopic(ctx, int32(partitions), int16(len(c.addresses)), configs, t.name)
 		if errors.Is(err, kerr.TopicAlreadyExists) { // after a timeout
 			return nil
 		}
