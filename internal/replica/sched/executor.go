@@ -42,11 +42,11 @@ const DirectQueues = 4
 const SegmentQueues = 4
 
 // SegmentQueue returns the queue that owns the segment files of a group.
-func SegmentQueue(group uint64) Queue {
-	// Shards divide the groups by their remainder too, so the queue depends on all bits.
-	const spread = 0x9e3779b97f4a7c15
-	return QueueSegments + Queue(group*spread>>32%SegmentQueues)
-}
+func SegmentQueue(group uint64) Queue { return QueueSegments + Spread(group, SegmentQueues) }
+
+// Spread assigns a group to one of n queues. It uses all bits of the id, because the ids of a shard are equal modulo the
+// number of shards.
+func Spread(group, n uint64) Queue { return Queue(group * 0x9e3779b97f4a7c15 >> 32 % n) }
 
 // StagingQueues is the number of partitions of a shard that stage segments concurrently. A small
 // partition needs several syncs, and a filesystem merges concurrent ones.

@@ -69,7 +69,7 @@ type installer struct {
 // the group has been removed meanwhile, it then calls done.
 func (g *dataGroup) stage(e *env, job func() error, done func(error)) {
 	g.install.jobs++
-	queue := sched.Queue(uint64(g.spec.ID) * 0x9e3779b97f4a7c15 >> 32 % sched.StagingQueues) // the ids of a shard are equal modulo the number of shards
+	queue := sched.Spread(uint64(g.spec.ID), sched.StagingQueues)
 	e.exec.Go(sched.QueueStaging+queue, job, func(err error) {
 		g.install.jobs--
 		switch {
