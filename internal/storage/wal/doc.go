@@ -17,6 +17,8 @@
 //     except to repair it, so a torn write cannot harm earlier records.
 //   - A write that enters a new block of 4096 bytes fills the rest of it with zeros, which the next
 //     write replaces.
+//   - A write that is about to be synced bypasses the page cache where the filesystem allows it. The
+//     device gets the same blocks either way; see disk.WriteUncached.
 //   - Each record holds the checksum of the previous record, also across files, so that a stale
 //     record cannot pass for the successor of a newer one.
 //   - Each record holds a sync marker (the field "synced"): the position up to which the log was
