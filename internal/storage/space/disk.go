@@ -148,14 +148,14 @@ func (f *managedFile) WriteAt(p []byte, off int64) error {
 }
 
 func (f *managedFile) WritevAt(bufs [][]byte, off int64) error {
-	return f.write(total(bufs), func() error { return f.File.WritevAt(bufs, off) })
+	return f.write(sizeOf(bufs), func() error { return f.File.WritevAt(bufs, off) })
 }
 
 func (f *managedFile) WriteUncached(bufs [][]byte, off int64) error {
-	return f.write(total(bufs), func() error { return disk.WriteUncached(f.File, bufs, off) })
+	return f.write(sizeOf(bufs), func() error { return disk.WriteUncached(f.File, bufs, off) })
 }
 
-func total(bufs [][]byte) (n int64) {
+func sizeOf(bufs [][]byte) (n int64) {
 	for _, b := range bufs {
 		n += int64(len(b))
 	}
