@@ -99,7 +99,8 @@ func userGrantCommand(to bool) *command {
 	return &command{
 		use: name + " USER [RIGHT[,RIGHT...] [STREAM [TOPIC]]]", short: short, args: between(1, 4), connects: true, flags: rights.register,
 		long: short + `. They apply globally, or to an
-existing stream or topic, which may be written as STREAM.TOPIC. -g and -s are those of
+existing topic, such as shop.orders, or to a whole stream, such as 'shop.*'. A name
+that both a stream and a topic have is refused. -g and -s are those of
 galgo user create. The change of each stream or topic is atomic, unless a node still
 runs an earlier release.
 
@@ -108,7 +109,7 @@ runs an earlier release.
 		run: func(ctx context.Context, e *env, args []string) error {
 			grants, err := rights.parse()
 			if err == nil && len(args) > 1 {
-				grants = append(grants, grantArgument{args[2:], permissionWords(args[1])})
+				grants = append(grants, grantArgument{path: args[2:], words: permissionWords(args[1])})
 				err = grants[len(grants)-1].check()
 			}
 			grants = slices.DeleteFunc(grants, func(g grantArgument) bool { return g.words == nil }) // the stream of STREAM#TOPIC:LIST
@@ -129,7 +130,7 @@ runs an earlier release.
 func changeAllPermissions(ctx context.Context, e *env, c *client.Client, user galgo.Identifier, grants []grantArgument, to bool) (err error) {
 	targets := make([]permission.Target, len(grants))
 	for i, g := range grants {
-		if targets[i], err = resolveTarget(ctx, c, g.path); err != nil {
+		if targets[i], err = resolveTarget(ctx, c, g); err != nil {
 			return err
 		}
 	}

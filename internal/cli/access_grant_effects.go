@@ -39,7 +39,11 @@ func restoringCommand(u client.UserDetails, names targetNames) string {
 			if slices.ContainsFunc(u.Permissions.Stream(on[0]).Topics, func(t galgo.TopicPermissions) bool { return names.topics[[2]uint32{on[0], t.TopicID}] == "" }) {
 				stream = "" // Only a path of ids may lead to a topic that does not exist.
 			}
-			words = append(words, "-s", strings.TrimSuffix(nameOrID(stream, on[0])+":"+list, ":"))
+			target := nameOrID(stream, on[0])
+			if target == stream && len(u.Permissions.Stream(on[0]).Topics) == 0 { // A topic may have the same name.
+				target += wholeStream
+			}
+			words = append(words, "-s", strings.TrimSuffix(target+":"+list, ":"))
 		case list != "":
 			words = append(words, "-g", list)
 		}
@@ -55,7 +59,10 @@ func aclsAllowing(ctx context.Context, admin client.Admin, user string, g grantA
 	check := client.AccessCheck{User: user, Resource: [...]string{"cluster", "stream", "topic"}[len(on)]}
 	path := names.path(on)
 	if slices.Contains(path, "") { // The caller may not see the target.
-		path = g.path
+		path = slices.Clone(g.path)
+		if len(on) == 1 {
+			path[0] = strings.TrimSuffix(path[0], wholeStream)
+		}
 	}
 	if check.Name = strings.Join(path, ""); len(path) == 2 {
 		check.Name = topicname.Join(path[0], path[1])

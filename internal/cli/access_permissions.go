@@ -19,8 +19,10 @@ func permissionWords(list string) []string {
 
 // grantArgument is permissions as the command line gives them.
 type grantArgument struct {
-	path  []string // nothing for the server, a stream or the full name of a topic, or a stream and a topic
-	words []string
+	path   []string // nothing for the server, a stream or the full name of a topic, or a stream and a topic
+	words  []string
+	ofFlag bool
+	exact  bool // a single name is that of a stream
 }
 
 // check refuses unknown permissions without a server. A single name may turn out to be a stream or a topic.
@@ -44,7 +46,7 @@ func (f *permissionFlags) register(fs *flagSet) {
 
 var permissionsHelp = permissionNamesHelp + `
 
--s takes STREAM:LIST, STREAM.TOPIC:LIST, or STREAM[:LIST]#TOPIC:LIST#TOPIC:LIST. A name
+-s takes 'STREAM.*:LIST', STREAM.TOPIC:LIST, or STREAM[:LIST]#TOPIC:LIST#TOPIC:LIST. A name
 must exist. Digits are an id, which need not exist; write name:7 for the name 7.`
 
 var permissionNamesHelp = func() string {
@@ -63,7 +65,7 @@ func (f *permissionFlags) parse() (all []grantArgument, _ error) {
 	for _, text := range f.streams {
 		var stream []string
 		for part := range strings.SplitSeq(text, "#") {
-			g := grantArgument{path: append(slices.Clone(stream), part)}
+			g := grantArgument{path: append(slices.Clone(stream), part), ofFlag: true, exact: strings.Contains(text, "#")}
 			if colon := strings.LastIndex(part, ":"); colon >= 0 {
 				g.path[len(stream)], g.words = part[:colon], permissionWords(part[colon+1:])
 			}
@@ -101,7 +103,7 @@ func resolvePermissions(ctx context.Context, c *client.Client, grants []grantArg
 	}
 	p := new(galgo.Permissions)
 	for _, g := range grants {
-		on, err := resolveFlagTarget(ctx, c, g.path)
+		on, err := resolveFlagTarget(ctx, c, g)
 		if err != nil {
 			return nil, err
 		}
@@ -113,22 +115,48 @@ func resolvePermissions(ctx context.Context, c *client.Client, grants []grantArg
 }
 
 // resolveFlagTarget is resolveTarget for a flag, in which digits are always an id, and need not exist.
-func resolveFlagTarget(ctx context.Context, c *client.Client, path []string) (on permission.Target, _ error) {
+func resolveFlagTarget(ctx context.Context, c *client.Client, g grantArgument) (on permission.Target, _ error) {
 	var explicit []string
-	for _, part := range path {
+	for _, part := range g.path {
 		if id, _ := parseID("", part); id.Kind == galgo.IdentifierNumeric { // parse has checked it.
 			on, part = append(on, id.ID), idPrefix+id.String()
 		}
 		explicit = append(explicit, part)
 	}
-	if len(on) == len(path) {
+	if len(on) == len(g.path) {
 		return on, nil
 	}
-	return resolveTarget(ctx, c, explicit)
+	g.path = explicit
+	return resolveTarget(ctx, c, g)
 }
 
-// resolveTarget returns the ids of what [STREAM [TOPIC]] names. A single name that is no stream's is the full name of a topic.
-func resolveTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
+// resolveTarget returns the ids of what [STREAM [TOPIC]] names. A single name may also be the full name of a topic.
+func resolveTarget(ctx context.Context, c *client.Client, g grantArgument) (permission.Target, error) {
+	if len(g.path) != 1 || g.exact {
+		return resolveExactTarget(ctx, c, g.path)
+	}
+	streams, topics, err := streamsAndTopicsNamed(ctx, c, g.path[0])
+	if err != nil {
+		return nil, err
+	}
+	if g.ofFlag && len(topics) > 0 {
+		topics[0].spelling = inFlagForm(g.path[0])
+	}
+	all := append(topics, streams...)
+	if len(all) > 1 {
+		return nil, ambiguous(g.path, all...)
+	}
+	return all[0].on, nil
+}
+
+// inFlagForm returns STREAM#TOPIC for a full name.
+func inFlagForm(name string) string {
+	stream, topic, _ := topicname.Split(name)
+	return shellWords(nameArgument(stream) + "#" + nameArgument(topic))
+}
+
+// resolveExactTarget is resolveTarget, where a single name is that of a stream.
+func resolveExactTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
 	on, err := resolveVisibleTarget(ctx, c, path)
 	if isDenied(err) {
 		if on, err := resolveHiddenTarget(ctx, c.Admin(), path); !isTooOld(err) {
@@ -144,15 +172,12 @@ func resolveHiddenTarget(ctx context.Context, a client.Admin, path []string) (pe
 	if err != nil {
 		return nil, err
 	}
-	var topic galgo.Identifier
 	if len(path) == 1 {
 		id, err := a.StreamID(ctx, stream)
-		s, t, isFullName := topicname.Split(path[0])
-		if !isMissing(err) || !isFullName {
-			return permission.Target{id}, err
-		}
-		stream, topic = galgo.NamedID(s), galgo.NamedID(t)
-	} else if topic, err = parseID("TOPIC", path[1]); err != nil {
+		return permission.Target{id}, err
+	}
+	topic, err := parseID("TOPIC", path[1])
+	if err != nil {
 		return nil, err
 	}
 	streamID, topicID, err := a.TopicID(ctx, stream, topic)
@@ -161,11 +186,6 @@ func resolveHiddenTarget(ctx context.Context, a client.Admin, path []string) (pe
 
 func resolveVisibleTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
 	given, err := resolvePath(ctx, c, path)
-	if len(path) == 1 && (isMissing(err) || isDenied(err)) {
-		if ref, err := c.FindTopic(ctx, path[0]); err == nil || strings.Contains(path[0], ".") {
-			return permission.Target{ref.StreamID, ref.TopicID}, err
-		}
-	}
 	if err != nil || len(path) == 0 {
 		return nil, err
 	}

@@ -140,8 +140,9 @@ func TestAMemberWithoutACommitIsBehind(t *testing.T) {
 	r.Do("GET /v1/overview", "").Want(200, `"lag":2,"lag_partial":true`)
 	r.Do("GET /metrics", "").Want(200, "galgo_consumer_group_partitions_uncounted 1\n")
 	for _, line := range lines {
-		wantExit(t, r.environ, line, ExitOK, "at least 2 messages behind")
-		wantOutput(t, r.environ, line+" -o words", "1 unknown - 4")
+		wantExit(t, r.environ, line, 1, "at least 2 messages behind, and may be more than 5")
+		wantExit(t, r.environ, line+" --over 6", ExitOK, "at least 2 messages behind")
+		wantOutput(t, r.environ, line+" --over 6 -o words", "1 unknown - 4")
 	}
 }
 

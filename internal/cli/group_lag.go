@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"galgo"
@@ -25,10 +25,12 @@ func groupLagCommand() *command {
 For each partition it prints the number of unread messages and the age of the oldest.
 Without a stored offset all messages are unread; messages that retention has deleted
 do not count. Where a group of Kafka clients has no commit, all messages count
-while a member has the partition. Otherwise the lag there is unknown and left out.
+while a member has the partition. Otherwise the lag there is unknown and left out,
+but --over takes all offsets there as unread.
 
-A single name that is no stream's is a group with all its topics, or else STREAM.TOPIC.
---over then applies to the total of all topics. --group always means a group.
+A single name is a group with all its topics, and --over then applies to their total.
+If there is no such group, it is a topic or a stream. It is refused if a stream shares
+it with either: write --group NAME, STREAM TOPIC, or 'STREAM.*'.
 
 A topic that is being restored is left out. One that was restored under another name
 counts for --over only once the group has been used there.`,
@@ -86,10 +88,19 @@ type lagView struct {
 type lagTotal struct {
 	messages        uint64
 	atMost, partial bool
+	unknownMax      uint64 // the most messages that are left out
 }
 
 func (t *lagTotal) add(v *lagView) {
-	t.messages, t.atMost, t.partial = t.messages+v.Lag, t.atMost || v.AtMost, t.partial || v.Unknown && (v.End == nil || *v.End > 0)
+	t.messages, t.atMost = t.messages+v.Lag, t.atMost || v.AtMost
+	if !v.Unknown {
+		return
+	}
+	most := uint64(math.MaxInt64) // An older server does not say where the partition ends.
+	if v.End != nil {
+		most = *v.End
+	}
+	t.partial, t.unknownMax = t.partial || most > 0, min(t.unknownMax+most, math.MaxInt64)
 }
 
 func (t lagTotal) String() string {
@@ -121,24 +132,14 @@ func lagCell(b client.Backlog) any {
 }
 
 func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []string) error {
+	group, args, err := lagSubject(ctx, c, args)
+	if err != nil {
+		return err
+	}
+	if group != nil {
+		return printWholeLag(e, *group, over)
+	}
 	ids, err := resolvePath(ctx, c, args)
-	notStream := isMissing(err) || isDenied(err) // Only then is the first argument read otherwise, because scripts rely on it.
-	noGroup := false
-	if notStream && len(args) == 1 {
-		g, err := c.Admin().Group(ctx, args[0])
-		if err == nil {
-			return printWholeLag(e, g, over)
-		}
-		noGroup = isMissing(err)
-	}
-	if notStream && len(args) < 3 && strings.Contains(args[0], ".") {
-		if stream, topic, ok := topicname.Split(args[0]); ok {
-			ids, err = resolvePath(ctx, c, append([]string{nameArgument(stream), nameArgument(topic)}, args[1:]...))
-		}
-	}
-	if isMissing(err) && noGroup {
-		return withHint(err, "No group has that name either: galgo group list shows the groups.")
-	}
 	if err != nil {
 		return err
 	}
@@ -167,10 +168,14 @@ func groupLag(ctx context.Context, e *env, c *client.Client, over int64, args []
 	return errors.Join(e.print(views, lagTable(views, e.humanized())), errors.Join(slow...))
 }
 
-// checkLag returns an error if the total lag of a group exceeds --over.
+// checkLag returns an error if the total lag of a group exceeds --over, or may do so.
 func checkLag(group string, total lagTotal, over int64) error {
-	if over < 0 || total.messages <= uint64(over) {
+	if over < 0 || total.messages+total.unknownMax <= uint64(over) {
 		return nil
+	}
+	if total.messages <= uint64(over) {
+		err := fmt.Errorf("group %s is %s behind, and may be more than %s: it has no commit in some partitions", escape.Text(group), total, human.Number(uint64(over)))
+		return withHint(err, "Start its consumers, or give it offsets there with galgo group seek.")
 	}
 	return fmt.Errorf("group %s is %s behind, more than %s", escape.Text(group), total, human.Number(uint64(over)))
 }

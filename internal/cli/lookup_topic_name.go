@@ -49,10 +49,8 @@ func (e *env) splitTopicArgument(ctx context.Context, c *command, args []string)
 	}
 	i := c.topicIndex()
 	if len(args) >= c.args.min && !e.namedByFlag { // The count fits both forms.
-		if !strings.Contains(args[i], ".") {
-			return args, nil
-		}
-		if isStream, err := e.namesStream(ctx, args[i:]); err != nil || isStream {
+		isStream, err := e.namesStream(ctx, args[i:])
+		if err != nil || isStream {
 			return args, err
 		}
 	}
@@ -71,26 +69,50 @@ func (e *env) splitTopicArgument(ctx context.Context, c *command, args []string)
 	return slices.Concat(args[:i], []string{nameArgument(stream), nameArgument(topic)}, args[i+1:]), nil
 }
 
-// namesStream reports whether the first argument, which has a dot, is a stream. That reading goes first, because
-// scripts relied on it before there were full names.
+// namesStream reports whether the first of two or more arguments is a stream, and not the full name of a topic.
 func (e *env) namesStream(ctx context.Context, args []string) (is bool, err error) {
-	stream, topic, err := parseStreamTopic(args)
-	if stream.Validate() != nil {
-		return false, nil
+	hasDot := strings.Contains(args[0], ".")
+	if _, err := parseID("STREAM", args[0]); err != nil {
+		return !hasDot, nil
 	}
-	isTopic := err == nil
-	err = e.with(ctx, func(ctx context.Context, c *client.Client) error {
-		_, err := c.Stream(ctx, stream)
-		if isDenied(err) && isTopic {
-			_, err = c.FindTopicIn(ctx, stream, topic)
-		}
-		is = err == nil
-		if isMissing(err) || isDenied(err) {
-			return nil
-		}
+	err = e.with(ctx, func(ctx context.Context, c *client.Client) (err error) {
+		is, err = beginsWithStream(ctx, c, args)
 		return err
 	})
+	if !hasDot && err != nil && exitOf(err) == ExitUnreachable { // The command may have a wrong flag to report first.
+		return true, nil
+	}
 	return is, err
+}
+
+// beginsWithStream prefers the stream, because scripts relied on it before there were full names. If nothing exists, a dot
+// decides.
+func beginsWithStream(ctx context.Context, c *client.Client, args []string) (bool, error) {
+	_, noFullName := c.FindTopic(ctx, args[0])
+	if noFullName != nil && !strings.Contains(args[0], ".") {
+		return true, nil
+	}
+	stream, topic, noTopic := parseStreamTopic(args)
+	var inStream client.TopicRef
+	if noTopic == nil {
+		inStream, noTopic = c.FindTopicIn(ctx, stream, topic)
+	}
+	_, noStream := c.Stream(ctx, stream)
+	switch {
+	case noTopic != nil && (isMissing(noStream) || isDenied(noStream)):
+		return false, nil
+	case noTopic != nil && noStream != nil:
+		return false, noStream
+	case noFullName != nil:
+		return true, nil
+	case isMissing(noTopic): // It may be a typing error, or a deleted topic, so the other reading is no safe guess.
+		return false, withHint(noTopic, shellWords(args[0])+" is both a stream and a topic. For the topic, write "+inTwoWords(args[0])+".")
+	case noTopic == nil && isID(args[1]): // The number may also be a partition.
+		return false, ambiguous(args[:2],
+			meaning{what: "the topic " + args[0], spelling: inTwoWords(args[0]) + " " + args[1]},
+			meaning{what: "the topic " + inStream.Name, spelling: shellWords(args[0], nameArgument(inStream.Topic))})
+	}
+	return true, nil
 }
 
 // nameArgument returns the argument that is read as this name, and never as an id.

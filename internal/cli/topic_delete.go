@@ -34,8 +34,9 @@ with such names, write --topic before each.`,
 
 func topicDelete(ctx context.Context, e *env, yes, ifExists bool, args []string) (err error) {
 	isOne := len(args) == 1 || len(args) == 2 && !e.namedByFlag
-	if isOne && len(args) == 2 && strings.Contains(args[0], ".") {
-		if isOne, err = e.namesStream(ctx, args); err != nil {
+	if isOne && len(args) == 2 {
+		isOne, err = e.namesOneTopic(ctx, args)
+		if err != nil {
 			return err
 		}
 	}
@@ -54,6 +55,30 @@ func topicDelete(ctx context.Context, e *env, yes, ifExists bool, args []string)
 		return withHint(err, hint)
 	}
 	return err
+}
+
+// namesOneTopic reports whether two arguments are STREAM TOPIC, and not two topics.
+func (e *env) namesOneTopic(ctx context.Context, args []string) (is bool, err error) {
+	is = true
+	if strings.Contains(args[0], ".") {
+		is, err = e.namesStream(ctx, args)
+	}
+	stream, topic, malformed := parseStreamTopic(args)
+	if err != nil || !is || malformed != nil {
+		return is, err
+	}
+	err = e.with(ctx, func(ctx context.Context, c *client.Client) error {
+		one, noOne := c.FindTopicIn(ctx, stream, topic)
+		first, noFirst := c.FindTopic(ctx, args[0])
+		second, noSecond := c.FindTopic(ctx, args[1])
+		if noOne != nil || noFirst != nil || noSecond != nil || first.StreamID == second.StreamID && first.TopicID == second.TopicID {
+			return nil
+		}
+		return ambiguous(args,
+			meaning{what: "the topic " + one.Name, spelling: shellWords(one.Name)},
+			meaning{what: "two topics", spelling: shellWords("--topic", args[0], "--topic", args[1])})
+	})
+	return true, err
 }
 
 func deleteTopics(ctx context.Context, e *env, yes, ifExists bool, names []string) error {
