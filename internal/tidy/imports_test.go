@@ -70,7 +70,7 @@ var table = map[string]row{
 	"internal/sys/socket":      {external: []string{xsys}, why: "it makes system calls on a connection, whatever that carries"},
 
 	// Protocols translate, and reach the node only through the broker.
-	"internal/protocol/iggy": {internal: own(aboveBroker + "protocol/iggy/... protocol/listener protocol/transport"), external: []string{xxh3},
+	"internal/protocol/iggy": {internal: own(aboveBroker + "protocol/iggy/... protocol/listener protocol/transport sys/buffer"), external: []string{xxh3},
 		why: "sessions run over any transport"},
 	"internal/protocol/iggy/wire": {internal: own(". api/adminapi message/batch message/codec metadata/schema"), external: []string{xxh3},
 		why: "a codec knows bytes and values, not connections"},
