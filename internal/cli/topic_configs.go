@@ -17,7 +17,7 @@ import (
 // isConfig tells an assignment with Kafka's name of a config from one with an option. The server knows which names exist.
 func isConfig(assignment string) bool {
 	name, _, ok := strings.Cut(assignment, "=")
-	return ok && (strings.Contains(name, ".") || strings.TrimSpace(name) == "preallocate")
+	return ok && schema.IsConfigName(strings.TrimSpace(name))
 }
 
 // configs returns the configs of --set, and nil for each of deleted.
@@ -72,7 +72,7 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 	}
 	warnOfConfigsWithoutEffect(e, configs)
 	ref, _ := c.FindTopic(ctx, name) // Only the notes need it.
-	if ref.KeyHash == galgo.KeyHashKafka && f.keyHash == "" && ref.Partitions > 1 {
+	if ref.KeyHash == galgo.KeyHashKafka && f.keyHash == "" && ref.Partitions > 1 && !f.byFullName {
 		e.say("The topic places keys as Kafka's Java client does; --key-hash changes that.")
 	}
 	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {

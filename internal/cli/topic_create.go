@@ -9,7 +9,9 @@ import (
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/api/topicname"
+	"galgo/internal/cli/escape"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata/schema"
 )
@@ -22,12 +24,12 @@ type topicSettings struct {
 }
 
 func (s *topicSettings) register(fs *flagSet) {
-	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted, as 7d, "12 hours" or never`)
+	fs.StringVar(&s.retention, "retention", "", `age at which messages are deleted once consumers have read them, as 7d, "12 hours" or never`)
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
 	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
 	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
-	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms (repeat)")
+	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms=7d (repeat)")
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")
 	_ = fs.MarkHidden("replication-factor") // It cannot fail, because the flag exists.
@@ -87,6 +89,7 @@ type topicCreation struct {
 	topicSettings
 	partitions  string
 	ifNotExists bool
+	byFullName  bool // and not as STREAM TOPIC
 	fs          *flagSet
 }
 
@@ -98,12 +101,15 @@ func topicCreateCommand() *command {
 created too. A name without a dot is in the stream kafka. A topic has one
 partition unless you give more, and the server's default retention.
 
-NAME may also be two arguments, STREAM TOPIC, of which the stream must exist.
-COMPRESSION is none or gzip, and EXPIRY is the same as --retention.
+Keys go to the partitions that Kafka's Java client chooses. --set retention.ms=7d
+deletes all messages at that age; --retention keeps those that are unread.
+With a config of Kafka, or with -r REPLICAS, the topic gets the defaults that it
+would get from a Kafka client.
 
-With a config of Kafka, or with -r REPLICAS, the topic gets the defaults and the
-key hash that it would get from a Kafka client.`,
-		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --retention 7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
+NAME may also be two arguments, STREAM TOPIC. The stream must then exist, and keys
+go where Iggy's SDKs put them. COMPRESSION is none or gzip, and EXPIRY is the same
+as --retention.`,
+		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --set retention.ms=7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
 		args:     atLeast(1),
 		connects: true,
 		flags: func(fs *flagSet) {
@@ -117,8 +123,8 @@ key hash that it would get from a Kafka client.`,
 }
 
 func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err error) {
-	fullName := e.namedByFlag || f.hasFullName(args)
-	if fullName {
+	f.byFullName = e.namedByFlag || f.hasFullName(args)
+	if f.byFullName {
 		stream, topic, ok := topicname.Split(args[0])
 		if !ok {
 			return usagef("NAME %q: want STREAM.TOPIC", args[0])
@@ -130,14 +136,14 @@ func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err err
 		return err
 	}
 	create := func(ctx context.Context, c *client.Client, stream galgo.Identifier) error {
-		if !fullName && f.isDeclared() { // A declaration would create a missing stream.
+		if !f.byFullName && f.isDeclared() { // A declaration would create a missing stream.
 			if _, err := c.Stream(ctx, stream); isMissing(err) {
 				return err
 			}
 		}
 		return f.create(ctx, e, c, stream, spec)
 	}
-	if !fullName {
+	if !f.byFullName {
 		err = e.inStream(ctx, args[0], create)
 		if code, _ := galgo.CodeOf(err); code == galgo.CodeStreamIDNotFound {
 			return withHint(err, "galgo topic create "+args[0]+"."+args[1]+" creates the stream too.")
@@ -152,10 +158,8 @@ func (f *topicCreation) run(ctx context.Context, e *env, args []string) (err err
 		if err := checkOptions(spec.Options, checkForNewTopic(spec)); err != nil { // A refused topic must leave no stream behind.
 			return explainOptions(err, spec.Options, checkForNewTopic(spec))
 		}
-		switch _, err := c.CreateStream(ctx, args[0]); {
-		case err == nil:
-			e.say("Stream %s is created.", args[0])
-		case exitOf(err) != ExitExists:
+		_, err := c.CreateStream(ctx, args[0])
+		if err != nil && exitOf(err) != ExitExists {
 			return err
 		}
 		return create(ctx, c, stream)
@@ -202,7 +206,7 @@ func (f *topicCreation) isDeclared() bool {
 // store returns the details of the new topic, unless it was declared.
 func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (d client.TopicDetails, refusal error) {
 	if !f.isDeclared() {
-		d, refusal = c.CreateTopic(ctx, stream, spec)
+		d, refusal = f.createWithOptions(ctx, c, stream, spec)
 		refusal = explainOptions(refusal, spec.Options, checkForNewTopic(spec))
 		if code, _ := galgo.CodeOf(refusal); code != galgo.CodeInvalidReplicationFactor || f.factor == "" {
 			return d, refusal
@@ -220,6 +224,20 @@ func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, str
 		return d, refusal
 	}
 	return d, err
+}
+
+// createWithOptions gives a topic with a full name Kafka's key hash, unless the server is too old for that option. Scripts
+// rely on the hash that the form STREAM TOPIC has always given.
+func (f *topicCreation) createWithOptions(ctx context.Context, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (client.TopicDetails, error) {
+	if f.byFullName && f.keyHash == "" {
+		preferred := spec
+		preferred.Options = adminapi.WithKafkaKeyHash(spec.Options)
+		d, err := c.CreateTopic(ctx, stream, preferred)
+		if code, _ := galgo.CodeOf(err); code != galgo.CodeUnsupportedOptionKey {
+			return d, err
+		}
+	}
+	return c.CreateTopic(ctx, stream, spec)
 }
 
 func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
@@ -242,8 +260,25 @@ func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, st
 		}
 	}
 	name, err := fullNameOf(ctx, c, stream, d.Topic)
+	if created && err == nil {
+		e.say("Topic %s is created.", escape.Text(name))
+		f.noteKeptMessages(e, d.Topic)
+	}
 	t := namedTopic{Topic: d.Topic, fullName: name}
 	return errors.Join(err, e.print(topicOf(t), topicTable(e.humanized(), t)))
+}
+
+// noteKeptMessages says that an age limit of galgo is not the one that users of Kafka know.
+func (f *topicCreation) noteKeptMessages(e *env, t client.Topic) {
+	configs, _ := f.configs(nil)
+	if f.retention != "" && t.MessageExpiry != galgo.Never && configs[schema.ConfigKeepUnread] == nil {
+		e.say("%s", keepsUnreadNote(f.retention))
+	}
+}
+
+func keepsUnreadNote(age string) string {
+	return "By default, --retention keeps what a consumer with a stored offset has not read. To delete that too, use " +
+		shellWords("--set", schema.ConfigRetentionMs+"="+age) + " instead."
 }
 
 // warnOfMoreReplicas is for a cluster with fixed members, which stores the option replicas for the time after its upgrade.

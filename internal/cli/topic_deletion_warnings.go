@@ -39,11 +39,20 @@ func warnOfKeptMessages(ctx context.Context, e *env, c *client.Client, stream, t
 	has := func(key string) bool {
 		return slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == key })
 	}
-	warnOfHolders(ctx, e, c, stream, topic, changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)})
+	changed := changedLimits{age: has(galgo.OptionMessageExpiry), size: has(galgo.OptionMaxTopicSize)}
+	for _, o := range options {
+		if o.Key.String() == galgo.OptionMessageExpiry {
+			changed.expiry = shownOption(o)
+		}
+	}
+	warnOfHolders(ctx, e, c, stream, topic, changed)
 }
 
 // changedLimits says which limits of retention an update has set, as options or as Kafka's configs.
-type changedLimits struct{ age, size bool }
+type changedLimits struct {
+	age, size bool
+	expiry    string // the value of the option for the age, if that is given
+}
 
 func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, changed changedLimits) {
 	if !changed.age && !changed.size {
@@ -67,6 +76,8 @@ func warnOfHolders(ctx context.Context, e *env, c *client.Client, stream, topic 
 	if last.Lag > 0 {
 		e.say("Retention keeps unread messages, unless keep_unread is off: %s %s is %s behind in partition %d. See galgo offset list and galgo offset delete.",
 			last.Kind, escape.Text(last.Name), lagTotal{messages: last.Lag, atMost: last.AtMost}, last.Partition)
+	} else if _, err := galgo.ParseDuration(changed.expiry); err == nil {
+		e.say("%s", keepsUnreadNote(changed.expiry))
 	}
 }
 

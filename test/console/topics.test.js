@@ -46,6 +46,27 @@ test('retention is changed and partitions are added, also by the commands that a
   await tab.sees('8 partitions');
 });
 
+test("Kafka's configs are set and removed, also by the commands that are shown", async (t) => {
+  const topic = await node.topic('configured', 'orders');
+  const configs = async () => (await node.ask('GET', '/v1/topics/configured.orders')).kafka_configs?.map(({ name, value }) => `${name}=${value}`) ?? [];
+  const tab = await visit(t, `${topic.address}/details`);
+  await tab.click("Kafka's configs…");
+  await tab.field('max.message.bytes').fill('huge');
+  await tab.click('Save');
+  await tab.sees('max.message.bytes', tab.dialog.getByRole('alert'));
+  await tab.field('max.message.bytes').fill('2 MiB');
+  await tab.click('Save');
+  await tab.sees('Kafka: max.message.bytes');
+  assert.deepEqual(await configs(), ['max.message.bytes=2097152']);
+
+  await tab.click("Kafka's configs…");
+  await tab.field('max.message.bytes').fill('');
+  await tab.field('retention.ms').fill('1 hour');
+  await tab.sees('This applies to stored messages too');
+  await node.shell((await tab.commands())[0]);
+  assert.deepEqual(await configs(), ['retention.ms=3600000']);
+});
+
 test('a copy of a message goes to another topic', async (t) => {
   const dead = await node.topic('copies', 'dead', 3);
   const retry = await node.topic('copies', 'retry');
@@ -100,12 +121,12 @@ test('Topics creates a topic by its full name, and sorts by the names shown', as
   const tab = await visit(t, '#/topics');
   for (const name of ['word-named', 'new.named', 'a-named']) {
     await tab.click('New topic');
-    await tab.field('Key hash').selectOption('kafka');
     await tab.field('Keep messages for').fill('7 days');
     await tab.field('Name').fill(name);
     if (name === 'a-named') await node.shell((await tab.commands())[0]).then(() => tab.press('Escape'));
     else await tab.click('Create').then(() => tab.sees(`${name} · 0 messages`));
-    const { options } = await node.ask('GET', `/v1/topics/${name}`);
+    const { options, kafka_configs } = await node.ask('GET', `/v1/topics/${name}`);
+    assert.deepEqual(kafka_configs.map((config) => config.name), ['retention.ms']);
     assert.deepEqual([options.key_hash, options.message_expiry], ['kafka', '7d']);
     await tab.go('#/topics?q=named');
   }

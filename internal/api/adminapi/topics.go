@@ -1,6 +1,10 @@
 package adminapi
 
-import "galgo"
+import (
+	"slices"
+
+	"galgo"
+)
 
 // These calls do what requests of Kafka's protocol do.
 var (
@@ -51,4 +55,13 @@ type TopicRef struct {
 	TopicID    uint32        `json:"topic_id"`
 	Partitions uint32        `json:"partitions"`
 	KeyHash    galgo.KeyHash `json:"key_hash"`
+}
+
+// WithKafkaKeyHash adds Kafka's key hash to the options of a new topic, unless they choose one. A key then has the same
+// partition whichever client sends it, because Kafka's clients cannot be told to use another hash.
+func WithKafkaKeyHash(options []galgo.Header) []galgo.Header {
+	if slices.ContainsFunc(options, func(o galgo.Header) bool { return o.Key.String() == galgo.OptionKeyHash }) {
+		return options
+	}
+	return append(slices.Clip(options), galgo.Header{Key: galgo.StringValue(galgo.OptionKeyHash), Value: galgo.StringValue(galgo.KeyHashKafka.String())})
 }

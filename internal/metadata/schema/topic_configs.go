@@ -107,6 +107,12 @@ var configEffects = map[string]string{
 	ConfigSegmentMs:                       "the age at which a segment is sealed, if the topic has a retention or remote storage, or is compacted",
 }
 
+// IsConfigName tells the name of a config from that of an option, whether or not it exists.
+func IsConfigName(name string) bool { return strings.Contains(name, ".") || name == "preallocate" }
+
+// ConfigsWithEffect returns the configs that galgo acts on, in order, without the several spellings for schema validation.
+func ConfigsWithEffect() []string { return slices.Sorted(maps.Keys(configEffects)) }
+
 // ConfigEffect describes what galgo does with a config. It is empty for a config that is only
 // stored.
 func ConfigEffect(name string) string { return cmp.Or(configEffects[name], validationEffect(name)) }

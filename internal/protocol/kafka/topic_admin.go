@@ -15,6 +15,7 @@ import (
 	"galgo/internal/broker/admin"
 	"galgo/internal/broker/quota"
 	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 )
 
 // topicAdmin runs the handlers of Kafka's requests without a connection of that protocol.
@@ -41,7 +42,7 @@ func (a topicAdmin) Declare(by admin.Delegation, t adminapi.TopicDeclaration) er
 	}
 	item := kmsg.CreateTopicsRequestTopic{Topic: t.Topic, NumPartitions: t.Partitions, ReplicationFactor: t.Factor}
 	for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
-		item.Configs = append(item.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(t.Configs[name])})
+		item.Configs = append(item.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(schema.PlainConfig(name, t.Configs[name]))})
 	}
 	_, d := declareTopic(r, &item, native, false)
 	return d.native()
@@ -53,9 +54,9 @@ func (a topicAdmin) AlterConfigs(by admin.Delegation, c adminapi.ConfigsAlterati
 		if _, known := topicConfigs[name]; !known { // The deletion of a mistyped name would succeed.
 			return topicConfigs.unknown(name).native()
 		}
-		edit := configEdit{Name: name, Op: kmsg.IncrementalAlterConfigOpSet, Value: c.Configs[name]}
-		if edit.Value == nil {
-			edit.Op = kmsg.IncrementalAlterConfigOpDelete
+		edit := configEdit{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}
+		if value := c.Configs[name]; value != nil {
+			edit.Op, edit.Value = kmsg.IncrementalAlterConfigOpSet, new(schema.PlainConfig(name, *value))
 		}
 		alteration.edits = append(alteration.edits, edit)
 	}

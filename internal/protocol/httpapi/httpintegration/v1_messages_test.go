@@ -28,7 +28,7 @@ func TestPayloadsAreStoredAsTheyAreSent(t *testing.T) {
 	equal(t, "download", a.Body+a.Header.Get("Content-Type")+a.Header.Get("Content-Disposition"), `<script>ü</script>application/octet-streamattachment; filename="message-1-4.bin"`)
 	n.Do(get+"5", "").Want(404, "message_not_found")
 	for _, key := range []string{"a", "b", "c", "d"} {
-		want := fmt.Sprint(`[{"partition":`, galgo.KeyPartition([]byte(key), 3))
+		want := fmt.Sprint(`[{"partition":`, galgo.KeyHashKafka.Partition([]byte(key), 3))
 		n.Do("POST "+topic+"/payloads?key="+key, "1").Want(200, want)
 		n.Do("POST "+topic+"/messages", `{"messages":[{"json":1},{"text":"x","key":"`+key+`"}]}`).Want(200, want, `"count":2}]`)
 	}

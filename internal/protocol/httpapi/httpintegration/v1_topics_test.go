@@ -31,6 +31,37 @@ func TestRetentionAndOptionsAreChanged(t *testing.T) {
 	reader.Do("GET "+topic, "").Want(200, `"retention":{"message_expiry":"unlimited","max_topic_size":"2 GiB"`, `"changeable_options":[`)
 }
 
+func TestKafkasConfigsAreOptions(t *testing.T) {
+	n := start(t)
+	n.Do("POST /v1/streams", `{"name":"my shop"}`).Want(201)
+	const topics, orders = "/v1/streams/my%20shop/topics", `{"name":"orders","options":{"retention.ms":"7 days","max_topic_size":"2 GiB"}}`
+	reader := addUser(t, n, "reader", &galgo.Permissions{Global: galgo.GlobalPermissions{ReadStreams: true}})
+	reader.Do("POST "+topics, orders).Want(403)
+	n.Do("POST /v1/streams/none/topics", orders).Want(404)
+	n.Do("POST "+topics, orders).Want(201, `{"name":"orders"}`)
+	n.Do("POST "+topics, orders).Want(409)
+	n.Do("GET "+topics+"/orders", "").Want(200, `"key_hash":"kafka"`, `"message_expiry":"7d","max_topic_size":"2 GiB"`, `"name":"retention.ms","value":"604800000"`)
+	for body, cause := range map[string]string{
+		`{"options":{"retention.ms":"soon"}}`:                   "retention.ms",
+		`{"options":{"retention.hours":"default"}}`:             "Unknown topic config",
+		`{"options":{"retention.ms":"1h","compaction":"true"}}`: "in one step",
+	} {
+		n.Do("POST "+topics+"/orders/options", body).Want(400, cause)
+	}
+	reader.Do("POST "+topics+"/orders/options", `{"options":{"retention.ms":"1s"}}`).Want(403)
+	n.Do("POST "+topics+"/orders/options", `{"options":{"retention.ms":"default","max.message.bytes":"2 MiB"}}`).Want(204)
+	n.Do("GET "+topics+"/orders", "").Want(200, `"message_expiry":"unlimited"`, `"name":"max.message.bytes","value":"2097152"`, `"changeable_configs":[{"name":"cleanup.policy"`)
+}
+
+func TestNewTopicsHaveKafkasKeyHash(t *testing.T) {
+	n := start(t)
+	n.Do("POST /v1/streams", `{"name":"shop"}`).Want(201)
+	n.Do("POST /v1/streams/shop/topics", `{"name":"a"}`).Want(201)
+	n.Do("POST /v1/streams/shop/topics", `{"name":"b","options":{"key_hash":"iggy"}}`).Want(201)
+	n.Do("GET /v1/topics/shop.a", "").Want(200, `"key_hash":"kafka"`)
+	n.Do("GET /v1/topics/shop.b", "").Want(200, `"key_hash":"iggy"`)
+}
+
 func TestPartitionsAreAddedOnce(t *testing.T) {
 	n := start(t)
 	for range 2 {

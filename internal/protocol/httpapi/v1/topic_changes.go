@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -54,6 +55,10 @@ func createTopic(r *request) error {
 	if err != nil {
 		return err
 	}
+	entries, configs := cutConfigs(entries)
+	if r.Conn.View().Level() >= schema.OptionLevel(galgo.OptionKeyHash) {
+		entries = adminapi.WithKafkaKeyHash(entries)
+	}
 	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
 	if err == nil {
 		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())
@@ -67,6 +72,9 @@ func createTopic(r *request) error {
 	}
 	if err != nil {
 		return invalidOptions(err)
+	}
+	if len(configs) > 0 {
+		return r.declareTopic(in.Name, adminapi.TopicDeclaration{Configs: configs, Options: options, Partitions: int32(in.Partitions), Factor: -1})
 	}
 	return r.create("topic", in.Name, schema.OperationCreateTopic, schema.CreateTopicRequest{
 		Stream: galgo.NamedID(r.path.Stream), Partitions: in.Partitions, Name: in.Name, Options: options,
@@ -100,6 +108,13 @@ func setTopicOptions(r *request) error {
 	_, e, err := r.find()
 	if err != nil {
 		return err
+	}
+	entries, configs := cutConfigs(entries)
+	switch {
+	case len(configs) > 0 && len(entries) > 0:
+		return httpapi.Invalid("options", "Kafka's configs and galgo's options cannot change in one step").Advise("send a request for each kind")
+	case len(configs) > 0:
+		return r.alterConfigs(e.FullName(), configs)
 	}
 	options, err := checkUpdate(e.Topic, entries, r.Conn.View().Level())
 	if err != nil {

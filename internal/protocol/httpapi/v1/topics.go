@@ -15,27 +15,28 @@ import (
 )
 
 type topic struct {
-	Stream         string            `json:"stream"`
-	StreamID       uint32            `json:"stream_id"`
-	ID             uint32            `json:"id"`
-	Name           string            `json:"name"`
-	FullName       string            `json:"full_name"`
-	CreatedAt      timestamp         `json:"created_at"`
-	PartitionCount uint32            `json:"partition_count"`
-	KeyHash        string            `json:"key_hash"`
-	Replicas       int               `json:"replicas,omitempty"`
-	Groups         uint32            `json:"group_count"`
-	Messages       uint64            `json:"message_count"`
-	Size           uint64            `json:"size"`
-	CatchingUp     bool              `json:"catching_up,omitempty"`
-	Restoring      bool              `json:"restoring,omitempty"`
-	Mirror         string            `json:"mirror,omitempty"`
-	Paused         bool              `json:"retention_paused,omitempty"`
-	Rate           *rate             `json:"rate,omitempty"`
-	Retention      retention         `json:"retention"`
-	Options        map[string]string `json:"options,omitzero"`
-	Changeable     []string          `json:"changeable_options,omitzero"`
-	Partitions     []topicPartition  `json:"partitions,omitzero"`
+	Stream            string             `json:"stream"`
+	StreamID          uint32             `json:"stream_id"`
+	ID                uint32             `json:"id"`
+	Name              string             `json:"name"`
+	FullName          string             `json:"full_name"`
+	CreatedAt         timestamp          `json:"created_at"`
+	PartitionCount    uint32             `json:"partition_count"`
+	KeyHash           string             `json:"key_hash"`
+	Replicas          int                `json:"replicas,omitempty"`
+	Groups            uint32             `json:"group_count"`
+	Messages          uint64             `json:"message_count"`
+	Size              uint64             `json:"size"`
+	CatchingUp        bool               `json:"catching_up,omitempty"`
+	Restoring         bool               `json:"restoring,omitempty"`
+	Mirror            string             `json:"mirror,omitempty"`
+	Paused            bool               `json:"retention_paused,omitempty"`
+	Rate              *rate              `json:"rate,omitempty"`
+	Retention         retention          `json:"retention"`
+	Options           map[string]string  `json:"options,omitzero"`
+	Changeable        []string           `json:"changeable_options,omitzero"`
+	ChangeableConfigs []changeableConfig `json:"changeable_configs,omitzero"`
+	Partitions        []topicPartition   `json:"partitions,omitzero"`
 	broker.TopicRetention
 	Compaction *topicCompaction `json:"compaction,omitempty"` // hides that of TopicRetention
 	Can        rights           `json:"can"`
@@ -126,6 +127,7 @@ func getTopic(r *request) error {
 		return err
 	}
 	t.TopicRetention, t.Changeable, t.Partitions = q.Retention(e.Topic), changeableOptions(), []topicPartition{}
+	t.ChangeableConfigs = changeableConfigs()
 	replicas := q.Replicas(e)
 	t.Replicas = replicas.Replicas
 	for f := range q.PartitionStats(e) {

@@ -4,6 +4,7 @@ import { fromText, toBase64 } from '../lib/payload.js';
 import { galgo, quote } from '../lib/shell.js';
 import { splitName } from '../lib/topic.js';
 
+const assignments = (options) => Object.entries(options).map(([key, value]) => `${key}=${value}`);
 const topicArgs = (topic) => [streamOf(topic), topic];
 const groupArgs = (group) => [...topicArgs(topicOf(group)), group];
 const partPath = (group) => [...topicPath(topicOf(group)), 'groups', group.name];
@@ -51,20 +52,30 @@ export const createGroup = (topic, name) => post([...topicPath(topic), 'groups']
 
 /** Without a stream, name is a full name, and the action has a prerequisite for the case that its stream is missing. */
 export function createTopic(stream, { name, partitions, expiry, size, compaction, hash }) {
-  const given = { message_expiry: expiry, max_topic_size: size, compaction, key_hash: hash };
-  const options = Object.fromEntries(Object.entries(given).filter(([, value]) => value));
-  const flags = { 'max-topic-size': size, 'key-hash': hash, set: compaction && `compaction=${compaction}` };
+  // Kafka's age limit deletes unread messages too, which is what people expect of one. It needs a policy that deletes.
+  const policy = expiry ? { 'retention.ms': expiry, 'cleanup.policy': compaction && 'compact,delete' } : { compaction };
+  const given = (all) => Object.fromEntries(Object.entries(all).filter(([, value]) => value));
+  const options = given({ ...policy, max_topic_size: size, key_hash: hash });
+  const flags = { 'max-topic-size': size, 'key-hash': hash, set: assignments(given(policy)) };
   const command = stream
-    ? galgo('topic create', [stream, name, partitions, ...(expiry ? ['none', expiry] : [])], flags)
-    : galgo('topic create', [name], { partitions, retention: expiry, ...flags });
+    ? galgo('topic create', [stream, name, partitions], { ...flags, 'key-hash': hash || 'kafka' })
+    : galgo('topic create', [name], { partitions, ...flags });
   const place = stream ? { stream: stream.name, name } : splitName(name);
   const action = post(['streams', place.stream, 'topics'], { name: place.name, partition_count: partitions, options }, command);
   return stream ? action : { ...action, prerequisite: createStream(place.stream) };
 }
 
 export function setTopicOptions(topic, options) {
-  const set = Object.entries(options).map(([key, value]) => `${key}=${value}`);
-  return post([...topicPath(topic), 'options'], { options }, galgo('topic update', [...topicArgs(topic), topic.name], { set }));
+  return post([...topicPath(topic), 'options'], { options }, galgo('topic update', [...topicArgs(topic), topic.name], { set: assignments(options) }));
+}
+
+/** An empty value returns a config to its default. */
+export function setTopicConfigs(topic, configs) {
+  const all = Object.entries(configs);
+  const options = Object.fromEntries(all.map(([name, value]) => [name, value || 'default']));
+  const set = assignments(Object.fromEntries(all.filter(([, value]) => value)));
+  const deleted = all.filter(([, value]) => !value).map(([name]) => name);
+  return post([...topicPath(topic), 'options'], { options }, galgo('topic update', topicArgs(topic), { set, 'delete-config': deleted }));
 }
 
 export const addPartitions = (topic, count) =>

@@ -13,7 +13,8 @@
 /** @typedef {{stream: string, name: string, full_name: string}} TopicName */
 /** @typedef {{message_expiry: string, max_topic_size: string, compaction: boolean}} Retention */
 /** @typedef {TopicName & {partition_count: number, retention: Retention, can: Record<string, boolean>}} TopicRow */
-/** @typedef {TopicRow & {options: Record<string, string>, changeable_options: string[]}} Topic */
+/** @typedef {{kafka_configs?: {name: string, value: string}[], changeable_configs: {name: string, effect: string}[]}} TopicConfigs */
+/** @typedef {TopicRow & TopicConfigs & {options: Record<string, string>, changeable_options: string[]}} Topic */
 
 /** @typedef {'messages_in' | 'messages_out' | 'bytes_in' | 'bytes_out'} Counter */
 /**

@@ -67,6 +67,7 @@ function grantCommand(user, target, steps) {
     { name: target.topic, id: target.topic_id },
   ].filter(({ name, id }) => name !== undefined || id !== undefined);
   if (parts.some(({ name }) => name === undefined)) return undefined;
+  if (parts.length === 1) parts[0].name += '.*'; // A topic may have the name of the stream.
   return steps.map(([verb, names]) => galgo(`user ${verb}`, [user, names.join(), ...parts])).join(' &&\n  ');
 }
 

@@ -29,7 +29,7 @@ export const compactions = [
   ['true', 'Keep only the last message of each key'],
 ];
 
-const hashes = Object.entries({ '': 'Default', kafka: "Kafka's, as its Java client", iggy: "Iggy's" });
+const hashes = Object.entries({ '': "Kafka's, as its Java client", iggy: "Iggy's" });
 
 /** Without a stream it asks for a full name. */
 export function NewTopic({ stream }) {

@@ -3,6 +3,7 @@ import { get, purge, remove } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { go, href } from '../lib/address.js';
 import { contents, count, label } from '../lib/format.js';
+import { joinName } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { ActionDialog, opens } from '../ui/dialog.js';
@@ -16,9 +17,15 @@ const losses = {
   group: (group) => `the offsets of the group in this topic, where it has ${count(group.member_count, 'member')}. The messages stay.`,
 };
 
+const names = {
+  stream: (stream) => stream.name,
+  topic: (topic) => joinName(topic.stream, topic.name),
+  group: (group) => `${group.name} in ${joinName(group.stream, group.topic)}`,
+};
+
 function Destroy({ verb, kind, thing, action, loss, done }) {
   const { data = thing } = useData(get(kind, thing));
-  const fullName = [thing.stream, thing.topic, thing.name].filter(Boolean).map(label).join(' / ');
+  const fullName = label(names[kind](thing));
   return html`
     <${ActionDialog} title="${verb} ${fullName}" verb="${verb} ${kind}" confirm=${thing.name} build=${() => action(kind, thing)} done=${done}>
       <${Notice} tone="critical" title="This cannot be undone">You lose ${loss(data)}<//>

@@ -6,6 +6,7 @@ import { useData } from '../api/changes.js';
 import { getUser, listRights, rightsOn, setRights } from '../api/users.js';
 import { label } from '../lib/format.js';
 import { scopeOf, targetText } from '../lib/grant.js';
+import { splitName } from '../lib/topic.js';
 import { html, useState } from '../lib/view.js';
 import { Field, SuggestingField, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
@@ -22,8 +23,8 @@ function targetOf(scope, name, topics) {
   if (scope === 'server') return {};
   if (scope === 'stream') return name ? { stream: name } : undefined;
   const listed = topics.find((one) => one.full_name === name);
-  const [, stream, topic] = /^([^.]+)\.(.+)$/s.exec(name) ?? [];
-  return listed ? { stream: listed.stream, topic: listed.name } : topic ? { stream, topic } : undefined;
+  const { stream, name: topic } = listed ?? splitName(name);
+  return name ? { stream, topic } : undefined;
 }
 
 /** @param {{value: string}} props The other properties are those of a Field. */
@@ -59,7 +60,7 @@ export function ChangeRights({ user: opened, grant }) {
   const held = rights.map((right) => right.name).filter((name) => clicked[name] ?? before.includes(name));
   const changed = rights.some(({ name }) => held.includes(name) !== before.includes(name));
   const build = () => {
-    if (!target) throw new Error(values.scope === 'stream' ? 'Name a stream.' : 'Name a topic with its stream, as in shop.orders.');
+    if (!target) throw new Error(values.scope === 'stream' ? 'Name a stream.' : 'Name a topic, as in shop.orders.');
     if (!changed) throw new Error('Nothing is changed yet.');
     return setRights(user, target, held);
   };

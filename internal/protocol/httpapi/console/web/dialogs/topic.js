@@ -1,7 +1,7 @@
 // @ts-check
 // Changes of a topic that exists.
 /** @import {Topic} from '../api/types.js' */
-import { addPartitions, setTopicOptions } from '../api/actions.js';
+import { addPartitions, setTopicConfigs, setTopicOptions } from '../api/actions.js';
 import { count, label, parseWhole } from '../lib/format.js';
 import { topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
@@ -40,6 +40,27 @@ export function ChangeOptions({ topic }) {
         <div class="fields">${topic.changeable_options.filter((key) => !(key in mainFields)).map(field)}</div>
       </details>
       ${mayDelete && html`<${Notice} tone="warning" title="This applies to stored messages too">Those that the new options do not keep are deleted for good.<//>`}
+    <//>`;
+}
+
+/** @param {{topic: Topic}} props */
+export function ChangeConfigs({ topic }) {
+  const stored = (/** @type {string} */ name) => topic.kafka_configs?.find((config) => config.name === name)?.value ?? '';
+  const [values, bind] = useForm(Object.fromEntries(topic.changeable_configs.map(({ name }) => [name, stored(name)])));
+  const changed = Object.keys(values).filter((name) => values[name].trim() !== stored(name));
+  const build = () => {
+    if (changed.length === 0) throw new Error('Nothing is changed yet.');
+    return setTopicConfigs(topic, Object.fromEntries(changed.map((name) => [name, values[name].trim()])));
+  };
+  const mayDelete = changed.some((name) => /^(retention\.|cleanup\.policy|keep\.unread)/.test(name));
+  const field = (/** @type {{name: string, effect: string}} */ { name, effect }) =>
+    html`<${Field} label=${name} title=${effect} placeholder="default" ...${bind(name)} />`;
+  const done = () => tell(`The configs of ${label(topicTitle(topic))} are changed.`);
+  return html`
+    <${ActionDialog} title="Kafka's configs of ${label(topicTitle(topic))}" verb="Save" ready=${changed.length > 0} build=${build} done=${done}>
+      <p class="dim">Ages and sizes may have units, as 7 days or 10 MiB. An empty field has the default.</p>
+      <div class="fields">${topic.changeable_configs.map(field)}</div>
+      ${mayDelete && html`<${Notice} tone="warning" title="This applies to stored messages too">Those that the new configs do not keep are deleted for good.<//>`}
     <//>`;
 }
 

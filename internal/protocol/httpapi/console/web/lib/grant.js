@@ -1,6 +1,7 @@
 // @ts-check
 // How pages write what a permission is granted on, and what an ACL is about.
 /** @import {ACL, Target} from '../api/types.js' */
+import { joinName } from './topic.js';
 
 /** @param {Target} target It comes from the server, so it has ids. */
 export const scopeOf = ({ stream_id, topic_id }) => (stream_id === undefined ? 'server' : topic_id === undefined ? 'stream' : 'topic');
@@ -11,7 +12,7 @@ export function targetText(target) {
   const texts = {
     server: 'everything',
     stream: `stream ${stream}`,
-    topic: topic === undefined ? `topic id ${target.topic_id} of stream ${stream}` : `topic ${stream}.${topic}`,
+    topic: topic === undefined ? `topic id ${target.topic_id} of stream ${stream}` : `topic ${joinName(stream, topic)}`,
   };
   return texts[scopeOf(target)];
 }

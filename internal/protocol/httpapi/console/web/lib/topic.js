@@ -18,6 +18,15 @@ export function splitName(full) {
   return { stream, name: stream === 'kafka' ? full : name };
 }
 
+/**
+ * The inverse of splitName, or both names if no full name without escapes leads to the topic.
+ * @type {(stream: string, name: string) => string}
+ */
+export function joinName(stream, name) {
+  const full = stream === 'kafka' ? name : `${stream}.${name}`;
+  return splitName(full).stream === stream ? full : `${stream} / ${name}`;
+}
+
 /** @param {Retention} retention */
 export function retentionText({ message_expiry, max_topic_size, compaction }) {
   const limits = [message_expiry.replace(/^(\d+)(\D+)$/, '$1 $2').replace(/ m$/, ' min'), max_topic_size].filter((limit) => limit !== 'unlimited');

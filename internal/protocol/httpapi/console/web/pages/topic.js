@@ -3,7 +3,7 @@ import { useData } from '../api/changes.js';
 import { NewGroup } from '../dialogs/create.js';
 import { DestroyButtons } from '../dialogs/destroy.js';
 import { SendMessage } from '../dialogs/send.js';
-import { AddPartitions, ChangeOptions } from '../dialogs/topic.js';
+import { AddPartitions, ChangeConfigs, ChangeOptions } from '../dialogs/topic.js';
 import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
 import { contents, count, label, localTime, number, sentence, shortTime, size } from '../lib/format.js';
 import { retentionText } from '../lib/topic.js';
@@ -93,7 +93,7 @@ function Details({ topic }) {
         <${Compaction} topic=${topic} />
         <${Tier} sizes=${topic.tier} />
       </div>
-      <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />${change('Change…', ChangeOptions)}`}>
+      <${Card} title="Options" tools=${html`<${ShowCommand} action=${get('topic', topic)} />${change('Change…', ChangeOptions)}${change("Kafka's configs…", ChangeConfigs)}`}>
         <div class="padded"><${Facts} pairs=${facts} /></div>
         <div class="bottom row buttons"><${DestroyButtons} kind="topic" thing=${topic} /></div>
       <//>

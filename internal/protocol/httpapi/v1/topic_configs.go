@@ -1,0 +1,79 @@
+package v1
+
+import (
+	"errors"
+	"net/http"
+
+	"galgo"
+	"galgo/internal/api/adminapi"
+	"galgo/internal/api/topicname"
+	"galgo/internal/broker/admin"
+	"galgo/internal/metadata/schema"
+	"galgo/internal/protocol/httpapi"
+)
+
+const (
+	// defaultConfig is the value that returns a config to its default.
+	defaultConfig = "default"
+	seeConfigs    = "changeable_configs of any topic lists the configs that have an effect"
+)
+
+// cutConfigs separates Kafka's configs from galgo's options.
+func cutConfigs(entries []galgo.Header) (options []galgo.Header, configs map[string]string) {
+	configs = map[string]string{}
+	for _, e := range entries {
+		if name := e.Key.String(); schema.IsConfigName(name) {
+			configs[name] = e.Value.String()
+		} else {
+			options = append(options, e)
+		}
+	}
+	return options, configs
+}
+
+// declareTopic creates a topic as a Kafka client would, but only in a stream that exists.
+func (r *request) declareTopic(name string, t adminapi.TopicDeclaration) error {
+	r.checkName("name", name)
+	if r.paramErr != nil {
+		return r.paramErr
+	}
+	_, _, err := r.find()
+	if err != nil {
+		return err
+	}
+	t.Topic = topicname.Join(r.path.Stream, name)
+	err = r.administer(r.Query, http.StatusCreated, seeConfigs, func(c admin.Caller) (any, error) {
+		_, err := admin.HandlerOf(adminapi.DeclareTopic.Call).Serve(c, &t)
+		return named{name}, err
+	})
+	if e, refused := errors.AsType[*httpapi.Error](err); refused && e.Code == galgo.CodeTopicNameAlreadyExists {
+		e.Status = http.StatusConflict
+	}
+	return err
+}
+
+func (r *request) alterConfigs(topic string, configs map[string]string) error {
+	change := adminapi.ConfigsAlteration{Topic: topic, Configs: map[string]*string{}}
+	for name, value := range configs {
+		change.Configs[name] = &value
+		if value == defaultConfig {
+			change.Configs[name] = nil
+		}
+	}
+	return r.administer(r.Query, http.StatusNoContent, seeConfigs, func(c admin.Caller) (any, error) {
+		return admin.HandlerOf(adminapi.AlterConfigs.Call).Serve(c, &change)
+	})
+}
+
+// changeableConfig is a config of Kafka that has an effect.
+type changeableConfig struct {
+	Name   string `json:"name"`
+	Effect string `json:"effect"`
+}
+
+func changeableConfigs() (all []changeableConfig) {
+	for _, name := range schema.ConfigsWithEffect() {
+		all = append(all, changeableConfig{name, schema.ConfigEffect(name)})
+	}
+	return all
+}
