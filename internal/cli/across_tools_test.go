@@ -146,6 +146,13 @@ func TestAMemberWithoutACommitIsBehind(t *testing.T) {
 	}
 }
 
+func TestStatusBeginsWithAVerdict(t *testing.T) {
+	t.Parallel()
+	if said := must(t, startNode(t), "cluster status").stderr; !strings.HasPrefix(said, "The cluster of 1 node is healthy") {
+		t.Error(said)
+	}
+}
+
 func TestOneTimeGivesOneOffset(t *testing.T) {
 	r := newToolsRig(t, 1)
 	c := r.producer()

@@ -27,9 +27,10 @@ func clusterStatusCommand() *command {
 	var f statusFilter
 	return &command{
 		use: "status", aliases: []string{"s"}, short: "Show each node's view of the cluster and of its consensus groups", args: exactly(0), connects: true,
-		long: `Query every node for its view of the cluster and its state in each consensus group: role,
-view, log view, commit point and replication lag. Group 0 is the metadata; every partition
-has its own group. JSON output has nodes, groups and problems. A cluster without a majority
+		long: `Say whether the cluster is healthy. Then show each node's view of the cluster and its state
+in each consensus group: role, view, log view, commit point and replication lag. Group 0 is
+the metadata; every partition has its own group.
+JSON output has nodes, groups and problems. A cluster without a majority
 accepts no logins: then the command shows which addresses of --tcp-server-address respond.
 
 Below the table, each node reports its last complete scrub, the corruption that it has found,
@@ -101,6 +102,7 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 			a.Groups, a.Problems = f.choose(a.Groups), problems.where(func(p client.Problem) bool { return p.Node == "" || p.Node == a.Name })
 		}
 		level, tier := levelLines(statuses), queryTier(ctx, c, statuses)
+		e.say("%s", problems.verdict(len(statuses)))
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
 		err = e.print(shown, f.table(shown))
 		e.printCorruption(shown)

@@ -10,6 +10,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
+	"galgo/internal/cli/human"
 	"galgo/internal/observe/problem"
 )
 
@@ -62,6 +63,19 @@ func (l problemList) report(e *env, heading string) error {
 		return errors.New(heading + ":\n- " + strings.Join(lines, "\n- "))
 	}
 	return nil
+}
+
+// verdict sums up what report says.
+func (l problemList) verdict(nodes int) string {
+	cluster, unhealthy := "The cluster of "+human.Count(uint64(nodes), "node"), len(l.unhealthy().lines())
+	warnings := len(l.where(func(p client.Problem) bool { return !p.Unhealthy }).lines())
+	switch {
+	case unhealthy > 0:
+		return cluster + " has " + human.Count(uint64(unhealthy), "problem") + "; see the last lines."
+	case warnings > 0:
+		return cluster + " is healthy, with " + human.Count(uint64(warnings), "warning") + "; see the last lines."
+	}
+	return cluster + " is healthy."
 }
 
 // queryProblems returns nil only from a server that has no such list. Any other failure is a problem.

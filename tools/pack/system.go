@@ -17,8 +17,9 @@ import (
 )
 
 const description = summary + `
-galgo keeps streams, topics, partitions and consumer groups on one node, or
-replicated on three or five. Clients of Apache Iggy work with it.
+galgo has partitioned topics, consumer groups and job queues, on one node or
+replicated on many. Unmodified clients of Apache Kafka and Apache Iggy, and
+plain HTTP, all work on the same topics.
 This package has the server, its command line and a unit for systemd.`
 
 func makeDeb(t target, c contents) ([]byte, error) {
