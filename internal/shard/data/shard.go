@@ -147,6 +147,7 @@ func (d *Shard) Turn() {
 		}
 	}
 	d.memory.evict()
+	d.memory.reportUnwritten()
 	d.ckpt.turn()
 	d.writer.Flush()
 }
