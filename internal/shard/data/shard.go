@@ -147,7 +147,6 @@ func (d *Shard) Turn() {
 		}
 	}
 	d.memory.evict()
-	d.memory.reportUnwritten()
 	d.ckpt.turn()
 	d.writer.Flush()
 }

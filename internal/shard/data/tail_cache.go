@@ -1,10 +1,6 @@
 package data
 
-import (
-	"container/list"
-
-	"galgo/internal/storage/space"
-)
+import "container/list"
 
 // cachedTails limits the batches that stay in memory after they are written, to this multiple of Config.TailBytes. The
 // page cache has the others, and memory that is kept longer only leaves the CPU caches.
@@ -18,10 +14,6 @@ type tailCache struct {
 
 	all     tailTotal // limited by Config.TailsBytes
 	written tailTotal // the part that is in segments too
-
-	space    *space.Manager
-	shard    uint32
-	reported int64 // see reportUnwritten
 }
 
 // tailTotal adds up bytes of the tails.
@@ -40,7 +32,7 @@ type tailShare struct {
 }
 
 func newTailCache(e *env, segments *segmentWriter, cfg *Config) *tailCache {
-	tc := &tailCache{env: e, segments: segments, space: cfg.Space, shard: cfg.Shard, reported: -1}
+	tc := &tailCache{env: e, segments: segments}
 	tc.all.limit, tc.written.limit = cfg.TailsBytes, cfg.TailsBytes
 	if cfg.TailBytes > 0 {
 		tc.written.limit = cachedTails * int64(cfg.TailBytes)
@@ -66,18 +58,6 @@ func (tc *tailCache) measure(g *dataGroup) {
 	resident, unwritten, _ := g.machine.Store().Usage().Load()
 	tc.all.set(g, &g.memory.all, int64(resident))
 	tc.written.set(g, &g.memory.written, int64(resident-unwritten))
-}
-
-// unwrittenStep is the precision in bytes with which the manager of the disk space knows the unwritten batches.
-const unwrittenStep = 32 << 10
-
-// reportUnwritten keeps disk space free for the batches that are not in a segment yet.
-func (tc *tailCache) reportUnwritten() {
-	unwritten := (tc.all.bytes - tc.written.bytes) / unwrittenStep * unwrittenStep
-	if unwritten != tc.reported {
-		tc.reported = unwritten
-		tc.space.SetUnwritten(tc.shard, unwritten)
-	}
 }
 
 // remove stops counting a group.

@@ -124,19 +124,6 @@ func TestWhichMessagesAFullReplicaDrops(t *testing.T) {
 	}
 }
 
-// A backup is not asked before the primary admits a batch, and its disk shows nothing of those that wait in memory.
-func TestUnwrittenMessagesCountAgainstTheDisk(t *testing.T) {
-	cluster := newIdleCluster(t, 1)
-	backup, primary := cluster.shards[0], cluster.shards[1]
-	m := spaceAtLevel(t, space.Low)
-	backup.memory.space = m
-	primary.store(1, 100<<10)
-	cluster.run(2 * idleHeartbeat)
-	if m.Level() != space.Full {
-		t.Errorf("the level is %d", m.Level())
-	}
-}
-
 // The metadata may already have recorded a shorter list of members, which has no place for the index of the old primary.
 func TestFullReplicaOfAnEarlierEpochDeclines(t *testing.T) {
 	backup := newIdleCluster(t, 1).shards[0]

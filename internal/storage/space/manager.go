@@ -56,9 +56,8 @@ type Options struct {
 // Manager measures the free space, and decides who may use it. It is safe for concurrent use. A nil Manager stands for
 // a disk without a limit, in the methods that shards call.
 type Manager struct {
-	o         Options
-	reserve   reserve
-	unwritten unwritten
+	o       Options
+	reserve reserve
 
 	level       atomic.Int32
 	free, total atomic.Int64 // at the last measurement
@@ -83,22 +82,12 @@ func New(o Options) *Manager {
 	return &Manager{o: o, reserve: reserve{disk: o.Disk, isSparse: o.IsSparse}}
 }
 
-// Level returns the result of the last measurement, as it will be once the unwritten messages are in their segments. It
-// does not block.
+// Level returns the result of the last measurement. It does not block.
 func (m *Manager) Level() Level {
 	if m == nil {
 		return Ample
 	}
-	level, total := Level(m.level.Load()), uint64(m.total.Load())
-	owed := m.unwritten.sum.Load()
-	left := m.free.Load() - owed
-	if owed == 0 || total == 0 || left >= int64(LowMark(total)) {
-		return level
-	}
-	if left < 0 && -left >= m.spendable() {
-		return Exhausted
-	}
-	return max(level, m.levelOf(uint64(max(left, 0)), total))
+	return Level(m.level.Load())
 }
 
 // Headroom returns the free bytes above the watermark at the last measurement, or 0 if there was none. It does not block.
@@ -167,7 +156,6 @@ func (m *Manager) roomFor(use Use) (free, kept uint64, limited bool) {
 	if use == Freeing {
 		free += uint64(m.spendable())
 	}
-	free -= min(free, uint64(m.unwritten.sum.Load()))
 	return free, [...]uint64{Copying: Watermark(total), Freeing: Watermark(total) / 5, Replay: 0}[use], err == nil && total > 0
 }
 
