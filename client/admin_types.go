@@ -173,7 +173,8 @@ type WholeGroupPartition struct {
 	Next      *uint64 `json:"next_offset,omitempty"` // nil if that is unknown
 	End       *uint64 `json:"end_offset,omitempty"`
 	Backlog
-	NoCommit bool `json:"no_commit,omitempty"` // Kafka's clients choose where they start
+	NoCommit bool   `json:"no_commit,omitempty"`    // Kafka's clients choose where they start
+	First    uint64 `json:"first_offset,omitempty"` // only with NoCommit
 }
 
 // WholeGroupMember is a member of a group. Address and Node need the permission read_servers.

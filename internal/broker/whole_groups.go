@@ -140,6 +140,9 @@ func (q *Query) ReportPartitions(lag *groups.Lag) []adminapi.WholeGroupPartition
 		if l.Known && !l.NoCommit {
 			p.Next = &l.Offset
 		}
+		if l.NoCommit {
+			p.First = l.Offset
+		}
 		if l.Known || l.NoCommit {
 			p.End = &l.End
 		}

@@ -26,7 +26,7 @@ For each partition it prints the number of unread messages and the age of the ol
 Without a stored offset all messages are unread; messages that retention has deleted
 do not count. Where a group of Kafka clients has no commit, all messages count
 while a member has the partition. Otherwise the lag there is unknown and left out,
-but --over takes all offsets there as unread.
+but --over takes all messages there as unread.
 
 A single name is a group with all its topics, and --over then applies to their total.
 If there is no such group, it is a topic or a stream. It is refused if a stream shares
@@ -82,6 +82,8 @@ type lagView struct {
 	End       *uint64 `json:"end_offset,omitempty"`                // only with NoCommit, and not from an older server
 	Oldest    string  `json:"oldest_unread,omitempty"`             // its server timestamp
 	Age       *int64  `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
+
+	first uint64 // the first offset; only with NoCommit
 }
 
 // lagTotal is the sum of the lags of a group.
@@ -98,7 +100,7 @@ func (t *lagTotal) add(v *lagView) {
 	}
 	most := uint64(math.MaxInt64) // An older server does not say where the partition ends.
 	if v.End != nil {
-		most = *v.End
+		most = *v.End - min(v.first, *v.End)
 	}
 	t.partial, t.unknownMax = t.partial || most > 0, min(t.unknownMax+most, math.MaxInt64)
 }
@@ -201,7 +203,7 @@ func printWholeLag(e *env, g client.WholeGroup, over int64) error {
 				v.Lag, v.AtMost = *p.Lag, p.AtMost
 			}
 			if p.NoCommit {
-				v.End = p.End
+				v.End, v.first = p.End, p.First
 			}
 			if v.Age != nil {
 				v.Oldest = when.Timestamp(uint64(p.OldestUnread.UnixMicro()))
@@ -359,6 +361,7 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 			v := lagView{Stream: g.stream.Name, Topic: g.topic.Name, Group: g.group.Name, Partition: some[i]}
 			if _, listed := slices.BinarySearch(uncommitted, v.Partition); listed && !stored[i] {
 				v.NoCommit, v.End, v.Unknown = true, new(next.End), !assigned[v.Partition]
+				v.first = next.Offset
 			}
 			if v.Unknown {
 				next.Offset = next.End

@@ -10,3 +10,11 @@ func TestALagWithoutCommitAndEndIsPartial(t *testing.T) {
 		}
 	}
 }
+
+func TestOverCountsOnlyWhatRetentionHasLeft(t *testing.T) {
+	var total lagTotal
+	total.add(&lagView{NoCommit: true, Unknown: true, first: 990, End: new(uint64(1000))})
+	if checkLag("g", total, 10) != nil || checkLag("g", total, 9) == nil {
+		t.Errorf("%+v", total)
+	}
+}

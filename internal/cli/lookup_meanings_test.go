@@ -97,6 +97,7 @@ func TestANameWithoutADotIsATopicUnlessAStreamHasIt(t *testing.T) {
 	must(t, environ, "topic create orders")
 	must(t, environ, "message send orders hello")
 	wantOutput(t, environ, "message poll orders 0 --first", "hello")
+	wantExit(t, environ, "topic update orders eu --retention 1h", ExitUsage, "write kafka orders eu")
 	must(t, environ, "topic create orders.DLT")
 	wantExit(t, environ, "message send orders hello", ExitNotFound, "For the topic, write kafka orders.")
 	must(t, environ, "message send orders DLT dead")

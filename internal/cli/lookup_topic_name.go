@@ -89,7 +89,8 @@ func (e *env) namesStream(ctx context.Context, args []string) (is bool, err erro
 // decides.
 func beginsWithStream(ctx context.Context, c *client.Client, args []string) (bool, error) {
 	_, noFullName := c.FindTopic(ctx, args[0])
-	if noFullName != nil && !strings.Contains(args[0], ".") {
+	hasDot := strings.Contains(args[0], ".")
+	if noFullName != nil && !hasDot {
 		return true, nil
 	}
 	stream, topic, noTopic := parseStreamTopic(args)
@@ -99,6 +100,8 @@ func beginsWithStream(ctx context.Context, c *client.Client, args []string) (boo
 	}
 	_, noStream := c.Stream(ctx, stream)
 	switch {
+	case noTopic != nil && isDenied(noStream) && !hasDot: // The stream may exist, and be what is meant.
+		return false, withHint(noTopic, "For the topic "+shellWords(args[0])+", write "+inTwoWords(args[0])+".")
 	case noTopic != nil && (isMissing(noStream) || isDenied(noStream)):
 		return false, nil
 	case noTopic != nil && noStream != nil:
