@@ -128,7 +128,7 @@ var codeTable = []codeInfo{
 	{CodeCannotOpenTopicInfo, "CannotOpenTopicInfo", "topic info file could not be opened"},
 	{CodeCannotReadTopicInfo, "CannotReadTopicInfo", "topic info file could not be read"},
 	{CodeCannotCreateTopic, "CannotCreateTopic", "topic could not be created on disk"},
-	{CodeCannotDeleteTopic, "CannotDeleteTopic", "topic could not be deleted on disk"},
+	{CodeCannotDeleteTopic, "CannotDeleteTopic", "a topic is protected against deletion"},
 	{CodeCannotDeleteTopicDirectory, "CannotDeleteTopicDirectory", "topic directory could not be deleted"},
 	{CodeCannotPollTopic, "CannotPollTopic", "topic could not be polled"},
 	{CodeTopicIDNotFound, "TopicIdNotFound", "topic not found"},

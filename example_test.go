@@ -60,6 +60,7 @@ func ExampleTopicOptionCatalogue() {
 	// value_schema_validation
 	// key_schema_validation
 	// local_retention
+	// protected
 }
 
 // A user header of a message has a typed key and a typed value.

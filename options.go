@@ -57,6 +57,10 @@ const (
 // each partition keeps on the disks: an age, a size, or both, as in "7d,10GB". It needs feature level 5.
 const OptionLocalRetention = "local_retention"
 
+// OptionProtected is the key of the topic option that refuses every request to delete the topic or its messages, with
+// [CodeTopicProtected]. Retention and compaction go on. It needs feature level 6.
+const OptionProtected = "protected"
+
 // The other values of OptionLocalRetention.
 const (
 	LocalRetentionOff       = "off"       // the disks keep all messages
@@ -77,6 +81,10 @@ const CodeSchemaMismatch = CodeCannotReadMessagePayload
 // CodeTopicMirrored refuses a send to a topic that a mirror copies from another cluster, and a change that would make it differ
 // from its source. It too has the number of a code that galgo sends for nothing else.
 const CodeTopicMirrored = CodeCannotAppendMessage
+
+// CodeTopicProtected refuses the deletion of a topic with [OptionProtected], of its stream, or of any of its messages. It too has
+// the number of a code that galgo sends for nothing else.
+const CodeTopicProtected = CodeCannotDeleteTopic
 
 // The values of OptionDurability and OptionConsumerOffsetDurability.
 const (
@@ -171,5 +179,7 @@ func TopicOptionCatalogue() []TopicOption {
 			"the same for keys; needs level 5"},
 		{OptionLocalRetention, StringValue(LocalRetentionOff), true,
 			"what each partition keeps on the disks, while older segments are only in store.url: an age, a size, both as \"7d,10GB\", unlimited for all that fits, or off; needs level 5"},
+		{OptionProtected, BoolValue(false), true,
+			"true: refuse to delete, purge or trim the topic, and to delete its partitions or its stream; retention and compaction go on; needs level 6"},
 	}
 }

@@ -81,6 +81,9 @@ func (q *Query) Retention(t *metadata.Topic) TopicRetention {
 	if configs.Compacted() && !q.view.Level().Has(schema.Compaction) {
 		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionCompaction)
 	}
+	if configs.Protected() && !q.view.IsProtected(t) {
+		r.WithoutEffect = append(r.WithoutEffect, galgo.OptionProtected)
+	}
 	return r
 }
 

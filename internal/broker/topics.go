@@ -41,6 +41,9 @@ const (
 	RestoringAdvice = "try again when the restore has ended; galgo restore status shows its progress"
 )
 
+// ProtectedAdvice follows the text of galgo.CodeTopicProtected, where a protocol has one.
+const ProtectedAdvice = "if the deletion is meant, first run galgo topic update TOPIC --set protected=false"
+
 // MirrorRefusal explains galgo.CodeTopicMirrored for a topic, or for a whole stream if it has no such topic. It returns nil if
 // the view has no mirror there.
 func MirrorRefusal(view *metadata.View, s *Session, stream, topic galgo.Identifier) error {

@@ -150,7 +150,7 @@ func (e *env) withConnection(ctx context.Context, login client.Option, do func(c
 	if cause := restoreBehind(ctx, e, c, err); cause != nil {
 		return cause
 	}
-	return explainStall(ctx, c, withMirrorHint(ctx, e, c, err))
+	return explainStall(ctx, c, withMirrorHint(ctx, e, c, withProtectionHint(err)))
 }
 
 type credentials struct{ token, username, password string }

@@ -154,6 +154,7 @@ var optionForms = map[string]string{
 	galgo.OptionReplicas:                     "1, 3, 5 or auto",
 	galgo.OptionReplicationFactor:            "a number from 1 to the number of nodes",
 	galgo.OptionCompaction:                   "true or false",
+	galgo.OptionProtected:                    "true or false",
 	galgo.OptionCompactionDirtyRatio:         "a number from 0 to 1 such as 0.5, or server_default",
 	galgo.OptionCompactionMinLag:             ageForms,
 	galgo.OptionTombstoneRetention:           ageForms,

@@ -52,6 +52,8 @@ func (m *Machine) deletePartitions(c call, req schema.PartitionsRequest) result 
 		return rejected(CodeRestoring)
 	case s.isMirrored(old):
 		return rejected(galgo.CodeTopicMirrored)
+	case s.isProtected(old):
+		return rejected(galgo.CodeTopicProtected)
 	case old.Options.FixedPartitions:
 		return rejected(galgo.CodePartitionResizeDisabled)
 	case count > old.Partitions:

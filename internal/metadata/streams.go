@@ -70,6 +70,9 @@ func (m *Machine) deleteStream(c call, req schema.StreamRequest) result {
 	if !s.authorizer().mayManageStream(c.user, stream, RuleDeleteTopic) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if s.hasProtectedTopic(stream) {
+		return rejected(galgo.CodeTopicProtected)
+	}
 	return result{changes: s.dropStream(stream)}
 }
 
@@ -98,6 +101,9 @@ func (m *Machine) purgeStream(c call, req schema.StreamRequest) result {
 	}
 	if _, mirrored := s.mirrors.ReadOnlyIn(stream.ID); mirrored {
 		return rejected(galgo.CodeTopicMirrored)
+	}
+	if s.hasProtectedTopic(stream) {
+		return rejected(galgo.CodeTopicProtected)
 	}
 	var changes []Change
 	for _, t := range slices.Collect(s.catalog.Topics(stream)) {

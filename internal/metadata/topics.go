@@ -98,6 +98,9 @@ func (m *Machine) deleteTopic(c call, req schema.TopicRequest) result {
 	if !s.authorizer().allows(c.user, RuleDeleteTopic, t.Stream, t.ID) && !s.authorizer().mayDeleteAnyTopic(c.user) {
 		return rejected(galgo.CodeUnauthorized)
 	}
+	if s.isProtected(t) {
+		return rejected(galgo.CodeTopicProtected)
+	}
 	return result{changes: s.dropTopic(t, nil)}
 }
 
@@ -126,6 +129,9 @@ func (m *Machine) purgeTopic(c call, req schema.TopicRequest) result {
 	}
 	if s.isMirrored(t) {
 		return rejected(galgo.CodeTopicMirrored)
+	}
+	if s.isProtected(t) {
+		return rejected(galgo.CodeTopicProtected)
 	}
 	changes := s.purge(t, nil)
 	if len(changes) > 0 {

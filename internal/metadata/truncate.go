@@ -58,6 +58,9 @@ func (m *Machine) truncatePartition(c call, req Truncation) result {
 	if s.isMirrored(t) {
 		return rejected(galgo.CodeTopicMirrored)
 	}
+	if s.isProtected(t) {
+		return rejected(galgo.CodeTopicProtected)
+	}
 	old, ok := s.catalog.Partition(t, req.PartitionID)
 	if !ok {
 		return rejected(galgo.CodePartitionNotFound)

@@ -37,9 +37,11 @@ func followedConfigs(o *schema.TopicOptions) map[string]string {
 	return configs
 }
 
-// Overwrites reports whether options differ in anything that follows the source.
+// Overwrites reports whether options differ in anything that follows the source, or in their protection: a mirror deletes
+// what its source has deleted, and its removal deletes its topics.
 func Overwrites(a, b *schema.TopicOptions) bool {
 	return a.MessageExpiry != b.MessageExpiry || a.MaxTopicSize != b.MaxTopicSize || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
+		a.Configs.Protected() != b.Configs.Protected() ||
 		a.Configs != b.Configs && !maps.Equal(followedConfigs(a), followedConfigs(b))
 }
 

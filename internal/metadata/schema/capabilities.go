@@ -73,7 +73,8 @@ var (
 	MovedStaging     = since(Level5, "catching up without a second copy of a segment")
 	RemoteRanges     = since(Level5, "a count of the aborted messages on another node")
 
-	SharedOps = since(Level6, "one operation for the waiting batches of a partition")
+	SharedOps  = since(Level6, "one operation for the waiting batches of a partition")
+	Protection = since(Level6, "the protection of a topic")
 )
 
 // operationNeeds has the operations that the levels from Level3 on have added.

@@ -130,13 +130,16 @@ func setPolicy(configs map[string]string, compacted, limited bool) {
 // give them. The state machine caches such responses, and replicas compare their states.
 func (o *TopicOptions) ShownExplicit() codec.Options {
 	block := codec.Options(o.AppendExplicit(nil))
-	if !o.Configs.Compacted() && !o.Configs.MayValidate() && !o.Configs.Tiered() {
+	if !o.Configs.Compacted() && !o.Configs.MayValidate() && !o.Configs.Tiered() && !o.Configs.Protected() {
 		return block
 	}
 	entries, _ := block.Entries() // AppendExplicit writes a well-formed block.
 	entries = append(entries, o.Configs.shownValidation()...)
 	if r := o.Configs.LocalRetention(); r.Enabled {
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionLocalRetention), Value: galgo.StringValue(r.String())})
+	}
+	if o.Configs.Protected() {
+		entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionProtected), Value: galgo.BoolValue(true)})
 	}
 	if o.Configs.Compacted() {
 		entries = append(entries, galgo.Header{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.BoolValue(true)})

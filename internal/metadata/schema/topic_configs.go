@@ -66,10 +66,13 @@ func (o *TopicOptions) checkRetention() error {
 	return o.Configs.checkTier()
 }
 
-// configSetter returns nil unless an option of Level5 is stored only as configs.
+// configSetter returns nil unless an option is stored only as configs, and is not about compaction.
 func configSetter(key string) func(*TopicOptions, galgo.Header) error {
 	if key == galgo.OptionLocalRetention {
 		return setLocalRetention
+	}
+	if key == galgo.OptionProtected {
+		return setProtected
 	}
 	if part := partOfOption(key); part != nil {
 		return part.set

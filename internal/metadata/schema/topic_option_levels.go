@@ -15,6 +15,8 @@ func OptionLevel(key string) Level {
 		return optionSpecs[i].level
 	case IsCompactionOption(key):
 		return Compaction.Level
+	case key == galgo.OptionProtected:
+		return Protection.Level
 	case configSetter(key) != nil:
 		return Level5
 	}

@@ -91,7 +91,8 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodeInvalidCredentials:               {next: "check the name and the password"},
 	galgo.CodeUnauthorized:                     {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant; if the user has it, galgo acl check shows whether an ACL denies it"},
 
-	galgo.CodeTopicMirrored: {status: http.StatusConflict, reason: "a mirrored topic is read-only until galgo mirror promote", next: "galgo mirror list shows the mirrors and their sources"},
+	galgo.CodeTopicMirrored:  {status: http.StatusConflict, reason: "a mirrored topic is read-only until galgo mirror promote", next: "galgo mirror list shows the mirrors and their sources"},
+	galgo.CodeTopicProtected: {status: http.StatusConflict, next: broker.ProtectedAdvice},
 
 	galgo.CodeStreamIDNotFound:            missing("stream", "stream_id"),
 	galgo.CodeStreamNameNotFound:          missing("stream", "stream_id"),

@@ -65,6 +65,9 @@ func (r *request) brokerError(code galgo.Code, name string) apiError {
 	if code == galgo.CodeTooManyPartitions { // the per-request limit was checked earlier, so this is the cluster's limit
 		return newAPIError(kerr.PolicyViolation, "topic %.249q: the cluster has reached the limit %s; delete topics, or see metadata.partitions_max", name, metadata.LimitPartitions)
 	}
+	if code == galgo.CodeTopicProtected {
+		return protectedError(name)
+	}
 	if errorCode == kerr.UnknownServerError.Code {
 		return newAPIError(kerr.PolicyViolation, "topic %.249q: %v", name, code)
 	}

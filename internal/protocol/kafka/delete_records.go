@@ -43,6 +43,10 @@ func (r *request) deleteBelow(n partitionName, below int64) (first int64, errorC
 		audit(code)
 		return -1, r.code(code)
 	}
+	if code := checkNotProtected(r, l.Group()); code != galgo.CodeOK {
+		audit(code)
+		return -1, r.code(code)
+	}
 	if l.topic.Options.Configs.KeepsAll() {
 		audit(galgo.CodeInvalidCommand)
 		return -1, kerr.PolicyViolation.Code

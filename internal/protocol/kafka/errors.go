@@ -31,6 +31,7 @@ var kafkaErrors = map[galgo.Code]*kerr.Error{
 	galgo.CodeTransientNotCommitted:    kerr.RequestTimedOut,
 	galgo.CodeSchemaMismatch:           kerr.InvalidRecord,
 	galgo.CodeTopicMirrored:            kerr.PolicyViolation,
+	galgo.CodeTopicProtected:           kerr.PolicyViolation,
 	galgo.CodeInvalidOffset:            kerr.OffsetOutOfRange,
 	galgo.CodeTopicNameAlreadyExists:   kerr.TopicAlreadyExists,
 	galgo.CodeInvalidOptionValue:       kerr.InvalidConfig,

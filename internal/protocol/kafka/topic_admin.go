@@ -89,6 +89,9 @@ func (a topicAdmin) Trim(by admin.Delegation, t adminapi.Trim) (first uint64, _ 
 	if d.code != kerr.TopicAuthorizationFailed.Code {
 		r.server.broker.AuditLog().Sync()
 	}
+	if r.outcome == galgo.CodeTopicProtected {
+		return 0, broker.ErrorOf(r.outcome)
+	}
 	return first, d.native()
 }
 

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+func TestAProtectedTopicIsKeptInEveryProtocol(t *testing.T) {
+	r := newToolsRig(t, 2)
+	r.send(r.producer(), 0, "a b c")
+	must(t, r.environ, "topic update s.t --set protected=true")
+	kafka := kadm.NewClient(r.Kafka())
+	replaced, err := kafka.AlterTopicConfigsState(t.Context(), []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("100000")}}, "s.t")
+	noError(t, errors.Join(err, replaced[0].Err))
+
+	for _, line := range []string{
+		"topic delete s.t", "topic purge s.t", "stream delete s", "stream purge s", "partition delete s.t 1", "segment delete s.t 0 1", "topic trim s.t --offset 2 --partition 0",
+	} {
+		wantExit(t, r.environ, line, ExitError, "protected=false")
+	}
+	for _, request := range []string{"DELETE" + toolsTopic, "POST" + toolsTopic + "/purge", "DELETE /v1/streams/s", "DELETE /streams/s/topics/t"} {
+		r.Do(request, "").Want(409, "protected")
+	}
+	if _, err := kafka.DeleteTopic(t.Context(), "s.t"); !errors.Is(err, kerr.PolicyViolation) {
+		t.Errorf("DeleteTopics: %v", err)
+	}
+	trimmed, err := kafka.DeleteRecords(t.Context(), kadm.Offsets{"s.t": {0: {Topic: "s.t", At: 2}}})
+	if noError(t, err); !errors.Is(trimmed["s.t"][0].Err, kerr.PolicyViolation) {
+		t.Errorf("DeleteRecords: %+v", trimmed)
+	}
+	r.wantValues("--from start", "a b c")
+	wantOutput(t, r.environ, "topic get s.t", "protected true")
+
+	r.Do("POST"+toolsTopic+"/options", `{"options":{"protected":"false"}}`).Want(204)
+	must(t, r.environ, "topic delete s.t")
+}
+
+func TestATopicIsProtectedFromItsCreation(t *testing.T) {
+	t.Parallel()
+	environ := startNode(t)
+	for name, flags := range map[string]string{"plain": "", "declared": " --set retention.ms=1d"} {
+		must(t, environ, "topic create "+name+" --set protected=true"+flags)
+		wantExit(t, environ, "topic delete "+name, ExitError, "protected")
+	}
+	wantExit(t, environ, "topic update plain --set protected=maybe", ExitError, "true or false")
+}

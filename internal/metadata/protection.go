@@ -1,0 +1,20 @@
+package metadata
+
+import "galgo/internal/metadata/schema"
+
+// IsProtected reports whether requests to delete the topic or its messages are refused.
+func (v *View) IsProtected(t *Topic) bool { return v.s.isProtected(t) }
+
+// A restore can bring the option to a level whose earlier releases ignore it, and all replicas must decide alike.
+func (s *state) isProtected(t *Topic) bool {
+	return s.level.Has(schema.Protection) && t.Options.Configs.Protected()
+}
+
+func (s *state) hasProtectedTopic(stream *Stream) bool {
+	for t := range s.catalog.Topics(stream) {
+		if s.isProtected(t) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,29 @@
+package schema
+
+import (
+	"maps"
+
+	"galgo"
+)
+
+// noteProtected is set in a topic with galgo.OptionProtected. It is a note and no config, so that a Kafka client which
+// replaces all configs of a topic does not lift the protection without knowing.
+const noteProtected = notePrefix + "protected"
+
+// Protected reports whether the topic has galgo.OptionProtected.
+func (k TopicConfigs) Protected() bool { return k.Get(noteProtected) != "" }
+
+func setProtected(o *TopicOptions, e galgo.Header) error {
+	var protected bool
+	_, err := setBool(&protected, e.Value)
+	if err != nil {
+		return invalidValue(e, err)
+	}
+	configs := maps.Collect(o.Configs.All)
+	delete(configs, noteProtected)
+	if protected {
+		configs[noteProtected] = "true"
+	}
+	o.Configs = NewTopicConfigs(configs)
+	return o.Configs.CheckSize()
+}
