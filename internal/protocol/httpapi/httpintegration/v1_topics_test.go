@@ -39,7 +39,7 @@ func TestKafkasConfigsAreOptions(t *testing.T) {
 	reader.Do("POST "+topics, orders).Want(403)
 	n.Do("POST /v1/streams/none/topics", orders).Want(404)
 	n.Do("POST "+topics, orders).Want(201, `{"name":"orders"}`)
-	n.Do("POST "+topics, orders).Want(409)
+	n.Do("POST "+topics, orders).Want(409, "another name")
 	n.Do("GET "+topics+"/orders", "").Want(200, `"key_hash":"kafka"`, `"message_expiry":"7d","max_topic_size":"2 GiB"`, `"name":"retention.ms","value":"604800000"`)
 	for body, cause := range map[string]string{
 		`{"options":{"retention.ms":"soon"}}`:                   "retention.ms",

@@ -65,16 +65,21 @@ func (r *request) create(kind, name string, op schema.Operation, fields schema.B
 	}
 	r.SetPathValue(kind, name) // for error responses
 	_, err := r.Change(op, fields)
+	if err != nil {
+		return asConflict(err)
+	}
+	return r.JSON(http.StatusCreated, named{name})
+}
+
+// asConflict gives the refusal of a name that is taken the status 409.
+func asConflict(err error) error {
 	if e, refused := errors.AsType[*httpapi.Error](err); refused {
 		switch e.Code {
 		case galgo.CodeStreamNameAlreadyExists, galgo.CodeTopicNameAlreadyExists, galgo.CodeConsumerGroupNameAlreadyExists:
 			e.Status = http.StatusConflict
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return r.JSON(http.StatusCreated, named{name})
+	return err
 }
 
 // operate returns the route of an operation whose only argument is the resource in the path.

@@ -47,7 +47,8 @@ func (r *request) declareTopic(name string, t adminapi.TopicDeclaration) error {
 		return named{name}, err
 	})
 	if e, refused := errors.AsType[*httpapi.Error](err); refused && e.Code == galgo.CodeTopicNameAlreadyExists {
-		e.Status = http.StatusConflict
+		r.SetPathValue("topic", name)
+		return asConflict(r.Refusal(e.Code))
 	}
 	return err
 }
