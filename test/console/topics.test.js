@@ -48,7 +48,8 @@ test('retention is changed and partitions are added, also by the commands that a
 
 test("Kafka's configs are set and removed, also by the commands that are shown", async (t) => {
   const topic = await node.topic('configured', 'orders');
-  const configs = async () => (await node.ask('GET', '/v1/topics/configured.orders')).kafka_configs?.map(({ name, value }) => `${name}=${value}`) ?? [];
+  const configs = async () =>
+    (await node.ask('GET', '/v1/topics/configured.orders')).kafka_configs?.map(({ name, value }) => `${name}=${value}`) ?? [];
   const tab = await visit(t, `${topic.address}/details`);
   await tab.click("Kafka's configs…");
   await tab.field('max.message.bytes').fill('huge');
@@ -126,7 +127,10 @@ test('Topics creates a topic by its full name, and sorts by the names shown', as
     if (name === 'a-named') await node.shell((await tab.commands())[0]).then(() => tab.press('Escape'));
     else await tab.click('Create').then(() => tab.sees(`${name} · 0 messages`));
     const { options, kafka_configs } = await node.ask('GET', `/v1/topics/${name}`);
-    assert.deepEqual(kafka_configs.map((config) => config.name), ['retention.ms']);
+    assert.deepEqual(
+      kafka_configs.map((config) => config.name),
+      ['retention.ms'],
+    );
     assert.deepEqual([options.key_hash, options.message_expiry], ['kafka', '7d']);
     await tab.go('#/topics?q=named');
   }

@@ -55,11 +55,12 @@ export function ChangeConfigs({ topic }) {
   const mayDelete = changed.some((name) => /^(retention\.|cleanup\.policy|keep\.unread)/.test(name));
   const field = (/** @type {{name: string, effect: string}} */ { name, effect }) =>
     html`<${Field} label=${name} title=${effect} placeholder="default" ...${bind(name)} />`;
+  const setFirst = [...topic.changeable_configs].sort((a, b) => Number(!stored(a.name)) - Number(!stored(b.name)));
   const done = () => tell(`The configs of ${label(topicTitle(topic))} are changed.`);
   return html`
     <${ActionDialog} title="Kafka's configs of ${label(topicTitle(topic))}" verb="Save" ready=${changed.length > 0} build=${build} done=${done}>
       <p class="dim">Ages and sizes may have units, as 7 days or 10 MiB. An empty field has the default.</p>
-      <div class="fields">${topic.changeable_configs.map(field)}</div>
+      <div class="fields">${setFirst.map(field)}</div>
       ${mayDelete && html`<${Notice} tone="warning" title="This applies to stored messages too">Those that the new configs do not keep are deleted for good.<//>`}
     <//>`;
 }
