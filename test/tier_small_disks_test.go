@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -93,6 +94,8 @@ func (o *overfilled) report() {
 		if s.cmd != nil {
 			s.kill()
 		}
+		files, _ := exec.Command("du", "--all", "--threshold=20K", o.disks[i].dir).Output()
+		o.t.Logf("the disk of n%d, in KiB:\n%s", i, files)
 		o.t.Logf("n%d:\n%s", i, s.output.Bytes()[max(0, s.output.Len()-5000):])
 	}
 }
