@@ -59,6 +59,8 @@ type Membership struct {
 	Nodes   []Node
 	Self    int
 	Levels  Levels
+	// LevelAllowed is the highest level that the release and the settings of this node allow.
+	LevelAllowed schema.Level
 }
 
 // Lacking returns the names of the nodes whose release keeps the cluster from supporting a feature level.

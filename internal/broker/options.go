@@ -39,8 +39,8 @@ type Options struct {
 	Diagnostics Diagnostics
 	// Resizer serves the requests about the nodes; nil on a single node.
 	Resizer backend.Resizer
-	// UpgradeSingle raises the level of a node without a Resizer; nil: that is refused.
-	UpgradeSingle func(context.Context, schema.Level) error
+	// Upgrade raises the cluster to a level, or refuses with a *galgo.Error if a node does not allow it. It may be nil.
+	Upgrade func(context.Context, schema.Level) error
 	// MinReplicas is schema.ReplicaRules.Floor. The broker uses it only to explain refusals.
 	MinReplicas int
 	// Restorer serves the requests to restore; nil: they are refused.

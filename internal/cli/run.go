@@ -12,7 +12,7 @@ import (
 )
 
 // Version is the version of galgo. The Makefile reads this line, and sets the version of its builds.
-var Version = "0.5.0-dev"
+var Version = "0.6.0-dev"
 
 // RunServer runs a server until ctx ends, then stops it gracefully and returns nil. The server logs
 // to stderr.

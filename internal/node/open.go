@@ -152,8 +152,13 @@ func (n *Node) makeBroker() error {
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing, FullDisks: n.engine.Replicas().FullDisks, ExpiryFailure: n.backups.expiryFailure,
 		FindSeries: n.backups.findSeries, ConfirmMount: n.backups.confirmMount, StoreUse: n.tier.use, SkipLost: n.tier.skipLost,
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
-		UpgradeSingle: func(ctx context.Context, target schema.Level) error { return upgradeSingle(ctx, n, target) },
-		Connections:   n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
+		Upgrade: func(ctx context.Context, target schema.Level) error {
+			if n.cluster == nil {
+				return upgradeSingle(ctx, n, target)
+			}
+			return n.cluster.services.Load().Resize.Upgrade(ctx, target)
+		},
+		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,
 		LoginsUnthrottled: !l.LoginSlowdown, HeartbeatInterval: heartbeat(n.cfg.Heartbeat), Home: n.cluster.home(),

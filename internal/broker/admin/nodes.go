@@ -106,25 +106,17 @@ func (c Caller) setBalance(request adminapi.BalanceChange) (b adminapi.Balance, 
 	return b, err
 }
 
-// upgradeCluster raises the cluster to a level that all nodes allow. 0 means schema.Level4, because callers that name
-// no level rely on keeping their way back to the release which introduced that one.
+// upgradeCluster raises the cluster to the highest level, unless the request names a lower one.
 func (c Caller) upgradeCluster(request adminapi.TargetLevel) error {
-	level := min(cmp.Or(request.Level, int(schema.Level4)), int(schema.LevelKnown))
+	level := min(cmp.Or(request.Level, adminapi.HighestLevel), int(schema.LevelKnown))
 	return c.change("upgrade cluster", []slog.Attr{slog.Int("target_level", level)}, func() error {
-		if level < int(schema.Level4) {
-			return galgo.Errorf(galgo.CodeInvalidCommand, "cannot upgrade to level %d, which needs no request; ask for %d or more", level, schema.Level4)
+		switch {
+		case level < 0:
+			return galgo.Errorf(galgo.CodeInvalidCommand, "there is no level %d; leave it out to get the highest", level)
+		case c.Options().Upgrade == nil:
+			return galgo.Errorf(galgo.CodeFeatureUnavailable, "this node cannot be upgraded")
 		}
-		target, upgradeSingle := schema.Level(level), c.Options().UpgradeSingle
-		switch r, err := c.resizer(); {
-		case err == nil && request.Level == adminapi.HighestLevel:
-			return r.UpgradeFully(c.Context())
-		case err == nil:
-			return r.Upgrade(c.Context(), target)
-		case upgradeSingle != nil && target.Has(schema.SingleNode):
-			return upgradeSingle(c.Context(), target)
-		default:
-			return err
-		}
+		return c.Options().Upgrade(c.Context(), schema.Level(level))
 	})
 }
 

@@ -16,9 +16,16 @@ const (
 	Level4
 	Level5
 	Level6
+	Level7
 
+	// LevelServed is the lowest level at which a node serves clients: that of the previous release, for a rolling upgrade.
+	// A cluster below it is raised first.
+	LevelServed = Level6
 	// LevelAutomatic is the highest level to which a cluster that has served raises itself. It takes galgo cluster upgrade to go beyond.
 	LevelAutomatic = Level3
 	// LevelKnown is the highest level that the state machine can apply. A new cluster begins there.
-	LevelKnown = Level6
+	LevelKnown = Level7
 )
+
+// IsServed reports whether a node serves clients at this level.
+func (l Level) IsServed() bool { return l >= LevelServed }
