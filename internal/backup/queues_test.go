@@ -50,7 +50,6 @@ func TestACutLeavesOutOnlyTheLargestQueues(t *testing.T) {
 	node := brokertest.NewNode(t)
 	node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	node.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 4})
-	node.RaiseToLevel5()
 	topic, _ := node.View().Topic(galgo.NamedID("s"), galgo.NamedID("t"))
 	node.AsRoot(t, schema.OperationAlterQueue, queues.Change{Action: queues.Create, TopicCreatedAt: topic.CreatedAt, Definition: queues.Definition{Name: "q"}})
 

@@ -22,9 +22,8 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// withReader returns a user of an upgraded cluster who has only an ACL to read the topic.
+// withReader returns a user who has only an ACL to read the topic.
 func (r *rig) withReader() authn.Identity {
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	r.makeTopic(1)
 	r.node.AddUser(r.t, "app", "secret", true, nil)
 	r.node.AsRoot(r.t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Add: reading(policy.ACLOnTopic, "s.t")})
@@ -104,7 +103,6 @@ func TestTheReportForgetsWhatAPrefixOrPermissionAllows(t *testing.T) {
 func TestListsHeedHostsAndDenialsOfGroups(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)
-	r.node.RaiseToLevel5()
 	who := r.node.UserWith(t, "ann", galgo.GlobalPermissions{ReadServers: true, ReadTopics: true},
 		policy.ACL{Resource: policy.ACLOnCluster, Name: policy.ACLCluster, Operation: policy.ACLDescribe, Host: "192.0.2.1"},
 		policy.ACL{Resource: policy.ACLOnGroup, Name: "g", Operation: policy.ACLDescribe, Deny: true})
@@ -122,7 +120,6 @@ func TestListsHeedHostsAndDenialsOfGroups(t *testing.T) {
 func TestAPollerOwnsALimitedNumberOfConsumers(t *testing.T) {
 	r := newRig(t)
 	r.makeTopic(1)
-	r.node.RaiseToLevel5()
 	c, _ := r.connect()
 	s := r.signedIn(c, galgo.ClientID{1})
 	r.send(s, galgo.ToPartition(0), 1, "m")

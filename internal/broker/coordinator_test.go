@@ -106,14 +106,9 @@ func (r *coordinatorRig) writeElsewhere(group string) {
 	r.node.Apply(metadata.Input{Operation: schema.OperationGroupWrite, Body: w.Encode()})
 }
 
-func TestWaitingCommitsShareAnOperationFromLevel5(t *testing.T) {
+func TestWaitingCommitsShareAnOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newCoordinatorRig(t)
-		r.commitMany()
-		if n := r.finish(); n != 100 {
-			t.Errorf("%d operations below level 5, want one for each group", n)
-		}
-		r.node.RaiseToLevel5()
 		results := r.commitMany()
 		if slices.ContainsFunc(results, func(c <-chan groups.Refusal) bool { return len(c) > 0 }) {
 			t.Error("a commit has a response before its operation")
@@ -131,7 +126,6 @@ func TestOneGroupOfABatchFailsNoOther(t *testing.T) {
 	for want, text := range map[groups.Refusal]string{groups.NotCoordinator: "", groups.TooLarge: strings.Repeat("x", schema.CommitTextMax+1)} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newCoordinatorRig(t)
-			r.node.RaiseToLevel5()
 			results, bad := r.commitMany(), r.commit("bad", 1, text)
 			r.writeElsewhere("bad")
 			r.finish()
@@ -167,7 +161,6 @@ func TestAHostKeepsTheOrderAndEndsWhenIdle(t *testing.T) {
 func TestBatchedCommitsEndWithATimeoutOrAStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newCoordinatorRig(t)
-		r.node.RaiseToLevel5()
 		wantRefused := func(results ...<-chan groups.Refusal) {
 			for _, result := range results {
 				if got := <-result; got != groups.NotCoordinator {

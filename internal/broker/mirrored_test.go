@@ -15,7 +15,6 @@ import (
 
 func TestSendToAMirroredTopicIsRefusedOnFreshMetadata(t *testing.T) {
 	r := newRig(t)
-	r.node.RaiseToLevel5()
 	s := r.signedIn(r.conn, galgo.ClientID{1})
 	apply := func(mirror uint64, c mirrors.Change) (op uint64) {
 		body, _ := r.node.View().Place(schema.OperationMirror, mirrors.Op{Mirror: mirror, Change: c}.Append(nil),
@@ -47,7 +46,6 @@ func TestSendToAMirroredTopicIsRefusedOnFreshMetadata(t *testing.T) {
 
 func TestACopyFarBeyondItsRetentionIsAProblem(t *testing.T) {
 	r := newRig(t)
-	r.node.RaiseToLevel5()
 	m := r.node.AddMirror(t, "old", schema.Actor{})
 	put, _, _ := r.node.View().PlanMirroredTopic(m.ID, metadata.SourceTopic{Name: "s.t", Firsts: []uint64{0, 0}}, metadata.Defaults{})
 	r.node.ChangeMirror(t, m.ID, put)

@@ -49,7 +49,6 @@ type mirrorRig struct {
 func newMirrorRig(t *testing.T) *mirrorRig {
 	r := &mirrorRig{rig: newRig(t)}
 	r.makeTopic(1)
-	r.node.RaiseToLevel5()
 	r.fake.status = adminapi.Mirror{
 		Name: "m", Settings: adminapi.MirrorSettings{Topics: []string{"private"}, Exclude: []string{"private"}}, Delays: []string{"private"},
 		Topics:    []adminapi.MirroredTopic{{Name: "s.t", State: adminapi.MirrorFollowing}, {Name: "s.private", State: adminapi.MirrorPromoted}},

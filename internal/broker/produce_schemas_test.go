@@ -25,7 +25,6 @@ type schemaRig struct {
 func newSchemaRig(t *testing.T, validation string) *schemaRig {
 	r := &schemaRig{rig: newRig(t)}
 	r.makeTopic(1)
-	r.node.RaiseToLevel5()
 	r.session = r.signedIn(r.conn, galgo.ClientID{1})
 	r.update("t", galgo.OptionValueSchemaValidation, validation)
 	to, _ := r.conn.Destination(r.session, stream, topic, galgo.Balanced())

@@ -13,7 +13,6 @@ func TestChangesOfAQueueOutliveTheLossOfTheirResponses(t *testing.T) {
 	r := newRig(t)
 	r.node.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "shop"})
 	r.node.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("shop"), Name: "jobs", Partitions: 1})
-	r.node.RaiseToLevel5()
 	topic, _ := r.node.View().Topic(galgo.NamedID("shop"), galgo.NamedID("jobs"))
 	ops := 0
 	r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {

@@ -15,7 +15,6 @@ import (
 
 func TestAutoCommitNamesWhatWasRead(t *testing.T) {
 	r := newRig(t)
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	r.makeTopic(1)
 	c, _ := r.connect()
 	s, poll := r.signedIn(c, galgo.ClientID{1}), first(0, 1)
@@ -72,7 +71,6 @@ func TestEverySendNamesThePurgeThatItFollows(t *testing.T) {
 		return false
 	}
 	r.send(s, galgo.ToPartition(0), 1, "m")
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	r.send(s, galgo.ToPartition(0), 2, "m")
 	if !slices.Equal(named, []uint32{0, 1}) {
 		t.Errorf("the sends name the purges %v, want 0 below level 3, and then 1", named)

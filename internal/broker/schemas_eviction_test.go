@@ -11,7 +11,6 @@ import (
 
 func TestARegistrationOutlivesTheEvictionOfItsSession(t *testing.T) {
 	r := newRig(t)
-	r.node.RaiseToLevel5()
 	r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
 		if req.Operation != schema.OperationAlterSubject {
 			return false

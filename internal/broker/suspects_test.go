@@ -9,7 +9,6 @@ import (
 	"galgo"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/message/codec"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
@@ -17,7 +16,6 @@ import (
 // newCompactedRig has a compacted topic of three partitions.
 func newCompactedRig(t *testing.T) *rig {
 	r := newRig(t)
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	options, err := codec.NewOptions([]galgo.Header{{Key: galgo.StringValue(galgo.OptionCompaction), Value: galgo.StringValue("true")}})
 	if err != nil {
 		t.Fatal(err)

@@ -24,7 +24,6 @@ func newTierRig(t *testing.T, backups broker.BackupSettings) (*rig, *broker.Sess
 	r.broker = broker.New(r.options, halfFullNode{r.node})
 	r.conn, r.link = r.connect()
 	r.makeTopic(2)
-	r.node.RaiseToLevel5()
 	return r, r.signedIn(r.conn, galgo.ClientID{1})
 }
 

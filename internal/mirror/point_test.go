@@ -78,7 +78,6 @@ func newRig(t *testing.T) *rig { return newRigOf(t, true) }
 
 func newRigOf(t *testing.T, isGalgo bool) *rig {
 	r := &rig{Node: brokertest.NewNode(t), t: t, from: new(scriptedSource), now: time.Now(), beforeOp: func() {}}
-	r.RaiseToLevel5()
 	r.ChangeMirror(t, 0, mirrors.Create{Name: "m", IsGalgo: isGalgo, Settings: `{"brokers":["b"]}`})
 	r.service = New(Options{Backend: r, Local: r, Clock: clock.System{}, Log: slog.New(slog.DiscardHandler)})
 	r.addTopic(rigTopic)

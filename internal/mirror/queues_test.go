@@ -7,14 +7,12 @@ import (
 	"time"
 
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 	"galgo/internal/partition/queue"
 )
 
 func TestAShareGroupKeepsItsPlaceWhileTheSourceTellsNone(t *testing.T) {
 	r := newRigOf(t, false)
-	r.RaiseTo(schema.Level6)
 	at := func(p source.QueuePartition) source.Queue {
 		return source.Queue{Name: "q", Topics: []source.QueueTopic{{Topic: rigTopic, Definition: queues.Definition{Name: "q"}, Partitions: []source.QueuePartition{p}}}}
 	}

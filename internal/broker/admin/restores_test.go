@@ -11,7 +11,6 @@ import (
 
 func TestARestoreHeedsDenials(t *testing.T) {
 	n := brokertest.NewNode(t)
-	n.RaiseToLevel5()
 	who := n.UserWith(t, "ann", galgo.GlobalPermissions{ManageStreams: true},
 		policy.ACL{Resource: policy.ACLOnSubject, Name: "hr.pay-value", Operation: policy.ACLRead, Deny: true},
 		policy.ACL{Resource: policy.ACLOnTopic, Name: "s.secret", Operation: policy.ACLRead, Deny: true},

@@ -70,7 +70,14 @@ type fakePartition struct {
 // jobsMax exceeds the number of jobs that any test queues.
 const jobsMax = 1 << 14
 
+// NewNode returns a node of a new cluster.
 func NewNode(t testing.TB) *Node {
+	t.Helper()
+	return NewNodeAt(t, schema.LevelKnown)
+}
+
+// NewNodeAt is NewNode for a cluster whose level is held back.
+func NewNodeAt(t testing.TB, level schema.Level) *Node {
 	t.Helper()
 	n := &Node{
 		meta: metadata.New(), feed: feed.NewLog(feed.Capacity{Resources: 1024, Activity: 1024}), time: 1_700_000_000_000_000,
@@ -78,6 +85,7 @@ func NewNode(t testing.TB) *Node {
 		jobs: make(chan func(), jobsMax), done: make(chan struct{}),
 	}
 	n.feed.Restart(n.meta, [16]byte{}, 0)
+	n.RaiseTo(level)
 	body, err := metadata.Bootstrap{
 		Username: "iggy", PasswordHash: rootHash, Settings: metadata.Settings{ClientsMax: metadata.ClientsDefault, TokensMax: metadata.TokensDefault},
 	}.Encode()
@@ -241,9 +249,9 @@ func (n *Node) Fresh(done func(bool)) {
 func (n *Node) Cluster(netip.Addr) backend.Membership {
 	view := n.View()
 	return backend.Membership{
-		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level(), Lowest: schema.LevelAutomatic, Unknown: slices.ContainsFunc(n.Others, func(o backend.Node) bool { return o.Level == 0 })},
+		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level()}, LevelAllowed: schema.LevelKnown,
 		Nodes: append([]backend.Node{{
-			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092, Level: schema.LevelKnown,
+			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092,
 		}}, n.Others...),
 	}
 }
@@ -628,10 +636,7 @@ func (n *Node) Corruption(done func(adminapi.NodeDamage)) {
 	})
 }
 
-// RaiseToLevel5 raises the feature level. Create topics before, because this node does not place partitions.
-func (n *Node) RaiseToLevel5() { n.RaiseTo(schema.Level5) }
-
-// RaiseTo is RaiseToLevel5 for a later level.
+// RaiseTo raises the feature level.
 func (n *Node) RaiseTo(level schema.Level) {
 	raise := metadata.RaiseLevel{Level: level, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
 	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})

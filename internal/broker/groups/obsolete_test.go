@@ -12,7 +12,6 @@ import (
 // A node whose metadata is that far behind can lead the restored partition, and would delete its offsets and queues.
 func TestAGroupThatARestoreHasYetToAddIsNotDeleted(t *testing.T) {
 	n := brokertest.NewNode(t)
-	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	step := func(o metadata.RestoreOp) {
 		o.Number = 1
 		n.Between(func() { n.Apply(metadata.Input{Operation: schema.OperationRestore, Body: o.Encode()}) })

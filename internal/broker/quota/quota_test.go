@@ -12,10 +12,8 @@ import (
 
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/broker/limits"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 )
 
@@ -27,8 +25,6 @@ func (set setQuota) rate(bytes float64) { set(policy.Wildcard, policy.Quota{Valu
 func withMeter(t *testing.T, test func(t *testing.T, m *Meter, set setQuota)) {
 	synctest.Test(t, func(t *testing.T) {
 		node, log := brokertest.NewNode(t), slog.New(slog.DiscardHandler)
-		raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
-		node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 		test(t, NewMeter(node.View, clock.System{}, limits.New(log, clock.System{}), log), func(principal string, q policy.Quota) {
 			c := policy.PrincipalChange{Name: principal}
 			c.SetQuota(q)

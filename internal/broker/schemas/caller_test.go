@@ -29,7 +29,6 @@ type testConn struct {
 
 func newTestConn(t *testing.T) *testConn {
 	n := brokertest.NewNode(t)
-	n.RaiseToLevel5()
 	root, _ := n.View().User(galgo.NumericID(metadata.RootUser))
 	return &testConn{t: t, node: n, user: root, view: n.View()}
 }

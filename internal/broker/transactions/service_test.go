@@ -38,7 +38,6 @@ func (n *slowPartitions) Write(_ partition.WriteHeader, _ partition.WriteBody, d
 
 func newSlowPartitions(t *testing.T) (_ *slowPartitions, _ Call, partitions []uint64) {
 	n := &slowPartitions{Node: brokertest.NewNode(t)}
-	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	n.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	n.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 1})
 	for p := range n.View().AllPartitions() {

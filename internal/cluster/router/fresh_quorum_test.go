@@ -60,7 +60,6 @@ func isFresh(t *testing.T, nodes ...*fakeNode) (fresh bool) {
 func TestFreshNeedsAPrimaryThatAQuorumFollows(t *testing.T) {
 	const none, silent = -1, -2
 	state := brokertest.NewNode(t)
-	state.RaiseToLevel5()
 	for _, c := range []struct {
 		followed []int
 		want     bool
@@ -84,7 +83,6 @@ func TestFreshNeedsAPrimaryThatAQuorumFollows(t *testing.T) {
 func TestFreshDuringAnUpgrade(t *testing.T) {
 	state := brokertest.NewNode(t)
 	before := state.View()
-	state.RaiseToLevel5()
 	for name, c := range map[string]struct {
 		view   *metadata.View
 		others *fakeNode

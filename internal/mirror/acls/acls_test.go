@@ -61,7 +61,6 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	n := brokertest.NewNode(t)
-	n.RaiseToLevel5()
 	m := n.AddMirror(t, "m", n.UserWith(t, "admin", galgo.GlobalPermissions{ManageUsers: true}))
 	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	b := broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, n)

@@ -94,7 +94,6 @@ func newRig(t *testing.T, partitions int, there, here string) *rig {
 func newRigWith(t *testing.T, policy string, partitions int, there, here string) *rig {
 	r := &rig{t: t, node: brokertest.NewNode(t), log: there, first: base, onFetch: func(*source.Fetched) {}}
 	r.described.Topics = []source.Topic{{Name: "s.t", Leaders: make([]source.Leader, partitions)}}
-	r.node.RaiseToLevel5()
 	m := r.node.AddMirror(t, "m", schema.Actor{})
 	change, _, err := r.node.View().PlanMirroredTopic(m.ID, metadata.SourceTopic{
 		Name: "s.t", Firsts: slices.Repeat([]uint64{base}, partitions), Configs: map[string]string{"message.timestamp.type": "LogAppendTime", schema.ConfigCleanupPolicy: policy},

@@ -19,7 +19,6 @@ import (
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/mirror/creator"
 )
@@ -42,7 +41,6 @@ type rig struct {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{T: t, node: brokertest.NewNode(t)}
-	r.node.RaiseToLevel5()
 	root, _ := r.node.View().User(galgo.NumericID(metadata.RootUser))
 	hasher, _ := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	r.mirror, r.Copier = r.node.AddMirror(t, "m", root.Actor()), New(broker.New(broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler)}, r.node))
@@ -175,19 +173,8 @@ func TestAReadOnlySubjectMakesRecordsUndecodable(t *testing.T) {
 	}
 }
 
-func TestCopiesValidateNewSchemasOrSaysSo(t *testing.T) {
+func TestCopiesValidateNewSchemas(t *testing.T) {
 	r := newRig(t)
-	r.add("a", 1, 1, "")
-	r.add("b", 1, 2, "")
-	r.answers.Store("/config", `{"validateNewSchemas":true}`)
-	r.answers.Store("/config/a", `{"validateNewSchemas":false}`)
-	if got := r.follow(false); !slices.Equal(got, []string{"a"}) {
-		t.Errorf("at level 5 it omits %v", got)
-	}
-	r.want("a", 1)
-
-	r = newRig(t)
-	r.node.RaiseTo(schema.Level6)
 	r.add("a", 1, 1, "")
 	r.add("b", 1, 2, "")
 	r.answers.Store("/config", `{"validateNewSchemas":false}`)

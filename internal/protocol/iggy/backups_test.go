@@ -34,7 +34,7 @@ func TestNoErrorIsExplainedAsSuccess(t *testing.T) {
 // Classic clients retry after StatusDisconnected, and would take an empty response for the truth.
 func TestClassicClientsRetryWhileATopicIsRestored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).raise()
+		r := newRig(t)
 		step := func(o metadata.RestoreOp) {
 			o.Number = 1
 			r.node.Between(func() { r.node.Apply(metadata.Input{Operation: schema.OperationRestore, Body: o.Encode()}) })

@@ -10,14 +10,12 @@ import (
 	"galgo"
 	"galgo/internal/message/codec"
 	"galgo/internal/message/codec/codectest"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// bothProtocols raises the level, and signs a user in with the protocols 0.11 and 0.12.
+// bothProtocols signs a user in with the protocols 0.11 and 0.12.
 func (r *rig) bothProtocols(user, password string) (old, v012 *peer) {
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 	old, v012 = r.connect(), r.connect()
 	old.login(user, password)
 	payload, code := v012.parsed(v012.ask(registerHeader(v012.client), wire.RegisterRequest{

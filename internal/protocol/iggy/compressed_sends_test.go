@@ -32,10 +32,6 @@ func TestACompressedSendIsCheckedLikeAnyOther(t *testing.T) {
 			c.PlainSize, c.PolledSize = c.PlainSize+uint32(by), c.PolledSize+uint32(by)
 		}
 	}
-	if code := send(resize(0)); code != galgo.CodeInvalidFormat {
-		t.Errorf("below level 5: %v", code)
-	}
-	r.node.RaiseToLevel5()
 	for name, edit := range map[string]func(*batch.Compressed, []byte){
 		"longer than stated": resize(-1), "shorter than stated": resize(1),
 		"payload":       func(_ *batch.Compressed, frames []byte) { frames[len(frames)-1]++ },

@@ -35,7 +35,7 @@ func (p *sharedPeer) cancel(h wire.RequestHeader) {
 
 func TestPollThatWaitsHoldsUpNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).raise()
+		r := newRig(t)
 		old, p := r.signedIn(), r.root012()
 		old.makeTopic(1)
 		at, start := p.route(0), time.Now()
@@ -61,7 +61,7 @@ func TestPollThatWaitsHoldsUpNothing(t *testing.T) {
 // A client that has closed its end of the connection may be gone, so it must not commit what arrives later.
 func TestClosedConnectionCommitsNothing(t *testing.T) {
 	c := overCarrier(t, carriers[0])
-	c.raise()
+	c
 	old := c.signedIn()
 	old.makeTopic(1)
 	conn, err := net.Dial("tcp", c.addr)
@@ -83,7 +83,7 @@ func TestClosedConnectionCommitsNothing(t *testing.T) {
 func TestConcurrentRequestsOverEachTransport(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, over carrier) {
 		c := overCarrier(t, over)
-		c.raise()
+		c
 		c.signedIn().makeTopic(1)
 		p := shared(c.connect()).as("iggy", "iggy")
 		at := p.route(0)
@@ -109,7 +109,7 @@ func TestConcurrentRequestsOverEachTransport(t *testing.T) {
 
 func TestLimitsOfWaitingPolls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, func(o *rigOptions) { o.Polls = groups.PollLimits{Waiting: 8, WaitingPerSession: 4} }).raise()
+		r := newRig(t, func(o *rigOptions) { o.Polls = groups.PollLimits{Waiting: 8, WaitingPerSession: 4} })
 		r.signedIn().makeTopic(1)
 		r.node.AddUser(t, "ann", "secret", true, &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}})
 		// waiting starts polls, and checks that the last one is the first that is refused.
@@ -139,7 +139,7 @@ func TestLimitsOfWaitingPolls(t *testing.T) {
 }
 
 func TestBusyPartitionKeepsNoOtherOut(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(50)
 	old.sendTo(0, "busy", "busy", "busy")
@@ -158,7 +158,7 @@ func TestBusyPartitionKeepsNoOtherOut(t *testing.T) {
 }
 
 func TestTargetsOfAFetchFailAlone(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(4)
 	old.sendTo(0, strings.Repeat("large", 200))
@@ -186,7 +186,7 @@ func TestTargetsOfAFetchFailAlone(t *testing.T) {
 }
 
 func TestPositionsAreChecked(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeGroup(1)
 	group := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: galgo.NumericID(0)}
@@ -223,7 +223,7 @@ func TestPositionsAreChecked(t *testing.T) {
 }
 
 func TestExternalGroups(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(1)
 	external, at := galgo.Consumer{Kind: galgo.ConsumerExternal, ID: consumer7.ID}, p.route(0)
@@ -240,7 +240,7 @@ func TestExternalGroups(t *testing.T) {
 }
 
 func TestRightsOfTheCommandsOf012(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	r.signedIn().makeTopic(1)
 	root := r.root012()
 	at, fetch := root.route(0), root.fetchRequest(0).Append(nil)
@@ -262,7 +262,7 @@ func TestRightsOfTheCommandsOf012(t *testing.T) {
 }
 
 func TestFetchPassesAMessageAboveTheLimitOfTheNode(t *testing.T) {
-	r := newRig(t, func(o *rigOptions) { o.Polls.BytesMax = 1 << 10 }).raise()
+	r := newRig(t, func(o *rigOptions) { o.Polls.BytesMax = 1 << 10 })
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(1)
 	old.sendTo(0, strings.Repeat("x", 2<<10), "next")
@@ -273,7 +273,7 @@ func TestFetchPassesAMessageAboveTheLimitOfTheNode(t *testing.T) {
 
 func TestPollCommitsNothingAfterTheClientHasGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).raise()
+		r := newRig(t)
 		old, p := r.signedIn(), r.root012()
 		old.makeTopic(1)
 		old.sendTo(0, "a")
@@ -291,7 +291,7 @@ func TestPollCommitsNothingAfterTheClientHasGivenUp(t *testing.T) {
 // Thousands of such polls would otherwise slow down every message of the partition.
 func TestPollForManyMessagesIsNotWokenByEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).raise()
+		r := newRig(t)
 		old, p := r.signedIn(), r.root012()
 		old.makeTopic(2)
 		request := p.fetchRequest(0, 1)
@@ -314,7 +314,7 @@ func TestPollForManyMessagesIsNotWokenByEach(t *testing.T) {
 
 // The partition has applied a purge, and the metadata of this node has not.
 func TestOffsetKeepsTheGenerationOfItsPosition(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(1)
 	at := p.route(0)

@@ -105,7 +105,6 @@ func TestAPollWhoseClientLeavesDuringTheCommitSkipsNothing(t *testing.T) {
 		staying, leaving := c.signedIn(), c.signedIn()
 		_, served := <-opened, <-opened
 		staying.makeTopic(1)
-		c.node.Between(c.node.RaiseToLevel5)
 		staying.sendTo(0, "a")
 		held := c.holdNextStore()
 		leaving.send(leaving.commandHeader(wire.CommandPollMessages), committing)

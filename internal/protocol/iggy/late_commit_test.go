@@ -48,7 +48,7 @@ func TestALargePollCommitsOnlyWhatIsRead(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t).raise()
+				r := newRig(t)
 				p := r.signedIn()
 				p.makeTopic(1)
 				p.sendTo(0, largePayload, largePayload, largePayload)
@@ -97,7 +97,7 @@ func TestEachTransportCommitsALargePoll(t *testing.T) {
 }
 
 func TestALargeFetchCommitsOnePartition(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	producer := r.signedIn()
 	producer.makeTopic(3)
 	p := r.root012()
@@ -139,7 +139,6 @@ func TestNextPollWaitsForTheRevertOfAnAbandonedOne(t *testing.T) {
 		r := newRig(t)
 		staying := r.signedIn()
 		staying.makeTopic(2)
-		r.node.Between(r.node.RaiseToLevel5)
 		staying.sendTo(0, "a")
 		staying.sendTo(1, "b")
 		leaving := r.root012()

@@ -7,8 +7,6 @@ import (
 	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/codec"
-	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -19,12 +17,6 @@ type sharedPeer struct {
 	*peer
 	secret  [wire.SecretSize]byte
 	numbers *uint64
-}
-
-// raise brings the node to the level that has shared sessions.
-func (r *rig) raise() *rig {
-	r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
-	return r
 }
 
 func shared(p *peer) *sharedPeer {

@@ -19,7 +19,6 @@ func TestSchemaIsDemandedInEveryDialect(t *testing.T) {
 	}
 	present := r.signedIn()
 	present.makeTopic(1)
-	r.node.RaiseToLevel5()
 	demand := schema.AppendOption(nil, galgo.OptionValueSchemaValidation, galgo.StringValue("id"))
 	present.must(wire.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: s0, Topic: t0, Name: "t", Options: demand}.Append(nil))
 

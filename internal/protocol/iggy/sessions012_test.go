@@ -19,7 +19,6 @@ func TestVersionsOf012(t *testing.T) {
 	if e := early.wantEviction(early.register(password("iggy", "iggy")), wire.EvictionIncompatibleProtocol); e.VersionMax >= wire.Version012 {
 		t.Errorf("at level 2, the server offers %v", e.VersionMax)
 	}
-	r.raise()
 	for v, accepted := range map[wire.ClientVersion]bool{
 		{Protocol: 12288, SDKVersion: "0.10.0"}:        true,
 		{Protocol: 12289, SDKVersion: "0.10.0"}:        true,
@@ -36,7 +35,7 @@ func TestVersionsOf012(t *testing.T) {
 }
 
 func TestEachDialectHasItsCommands(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	old, p := r.signedIn(), r.root012()
 	old.makeTopic(1)
 	for c := range wire.Command(700) {
@@ -56,7 +55,7 @@ func TestEachDialectHasItsCommands(t *testing.T) {
 }
 
 func TestSessionOnSeveralConnections(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	first := r.root012()
 	second, code := first.bindTo(r.connect())
 	if code != galgo.CodeOK {
@@ -87,7 +86,7 @@ func TestSessionOnSeveralConnections(t *testing.T) {
 }
 
 func TestOnlyTheSecretOpensASession(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	p, old := r.root012(), r.signedIn()
 	for name, c := range map[string]struct {
 		change func(*sharedPeer)
@@ -118,7 +117,7 @@ func TestOnlyTheSecretOpensASession(t *testing.T) {
 }
 
 func TestDeletingATokenEndsItsSharedSessions(t *testing.T) {
-	r := newRig(t).raise()
+	r := newRig(t)
 	admin := r.root012()
 	token, err := wire.DecodeCreatedToken(admin.ok(wire.CommandCreateToken, wire.CreateTokenRequest{Name: "ci"}.Append(nil)))
 	if err != nil {
@@ -139,7 +138,7 @@ func TestDeletingATokenEndsItsSharedSessions(t *testing.T) {
 func TestSharedSessionOutlivesItsConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout = 36 * time.Second
-		r := newRig(t, func(o *rigOptions) { o.HeartbeatInterval = 30 * time.Second }).raise()
+		r := newRig(t, func(o *rigOptions) { o.HeartbeatInterval = 30 * time.Second })
 		admin := r.signedIn()
 		admin.makeGroup(2)
 		returning, gone, silent, idle := r.root012(), r.root012(), r.root012(), r.root012()
@@ -180,7 +179,7 @@ func TestSharedSessionOutlivesItsConnections(t *testing.T) {
 // A client that has fetched ahead never commits those messages once it knows that the partition moves.
 func TestPartitionMovesSoonAfterItsOwnerKnows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t).raise()
+		r := newRig(t)
 		r.signedIn().makeGroup(2)
 		owner, joiner := r.root012(), r.root012()
 		assigned := func(p *sharedPeer) int {
@@ -206,7 +205,7 @@ func TestPartitionMovesSoonAfterItsOwnerKnows(t *testing.T) {
 
 // The second change would overtake the first, which hashes a password.
 func TestPipelinedChangesRunInOrder(t *testing.T) {
-	p := newRig(t).raise().root012()
+	p := newRig(t).root012()
 	user, stream := p.next(wire.CommandCreateUser, anywhere), p.next(wire.CommandCreateStream, anywhere)
 	p.write(stream.AppendFrame(user.AppendFrame(nil, wire.CreateUserRequest{Username: "ann", Password: "secret"}.Append(nil)), createStream("s")))
 	for _, h := range []wire.RequestHeader{user, stream} {
@@ -220,7 +219,7 @@ func TestPipelinedChangesRunInOrder(t *testing.T) {
 func TestBindAfterTheDataWasReplaced(t *testing.T) {
 	for _, others := range [][]backend.Node{nil, {{Replica: 1}, {Replica: 2}}} {
 		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t).raise()
+			r := newRig(t)
 			r.node.Others = others
 			p := shared(r.connect())
 			bind := wire.BindRequest{Version: version012, SessionRef: wire.SessionRef{Client: p.client, Session: 900, Position: 1000}}

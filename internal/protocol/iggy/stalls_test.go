@@ -63,7 +63,7 @@ func TestStalledClientsDelayNobody(t *testing.T) {
 func TestUnreadResponsesBehindAShortOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const large = 1 << 20
-		r := newRig(t, func(o *rigOptions) { o.FrameMax = 2 * large; o.ByteBudget = 8 * large }).raise()
+		r := newRig(t, func(o *rigOptions) { o.FrameMax = 2 * large; o.ByteBudget = 8 * large })
 		good := r.signedIn()
 		good.makeTopic(2)
 		for range 8 {

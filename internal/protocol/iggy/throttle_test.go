@@ -25,7 +25,7 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 		t.Run(over.name, func(t *testing.T) {
 			t.Parallel()
 			r, id := overCarrier(t, over), galgo.NumericID(0)
-			r.raise().signedIn().makeTopic(1)
+			r.signedIn().makeTopic(1)
 			setByteRates(t, r.rig, 10)
 			dial := func() *client.Client {
 				c, err := client.Dial(t.Context(), r.addr, client.WithPassword("iggy", "iggy"), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) { return over.dial(ctx, addr, r.client) }))
@@ -70,7 +70,7 @@ func TestTheGoClientNamesTheQuota(t *testing.T) {
 
 func TestOtherClientsGetNoThrottleNotice(t *testing.T) {
 	t.Parallel()
-	r := newRig(t).raise()
+	r := newRig(t)
 	p := r.signedIn()
 	p.makeTopic(1)
 	setByteRates(t, r, 10_000)

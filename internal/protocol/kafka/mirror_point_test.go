@@ -22,7 +22,6 @@ func TestCommitsInPartitionsAreReadBeforeTheOpOfAPoint(t *testing.T) {
 	n.AsRoot(t, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"})
 	n.AsRoot(t, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: 1})
 	n.AsRoot(t, schema.OperationCreateConsumerGroup, schema.CreateGroupRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Name: "g"})
-	n.RaiseToLevel5()
 	// Each commit rests on an op that this node learns only when it catches up, and has the number of that op.
 	n.OnFresh = func() {
 		n.AsRoot(t, schema.OperationUpdateStream, schema.UpdateStreamRequest{Stream: galgo.NamedID("s"), Name: "s"})

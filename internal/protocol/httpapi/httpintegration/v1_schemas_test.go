@@ -196,8 +196,6 @@ func TestARenameKeepsADenialThroughEverySuffix(t *testing.T) {
 func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
 	inRig(t, false, func(r *rig) {
 		r.addTopic("u")
-		r.node.RaiseToLevel5()
-		r.signIn()                                    // The cluster has got an id, which tokens must have.
 		for _, name := range []string{"s.t", "s.u"} { // The registry is unused, and then used.
 			path := "/v1/topics/" + name
 			refreshes := 0
@@ -223,8 +221,6 @@ func TestANodeThatLagsEncodesAfterItHasCaughtUp(t *testing.T) {
 
 func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
 	inRig(t, false, func(r *rig) {
-		r.node.RaiseToLevel5()
-		r.signIn()
 		r.node.OnFresh = func() {
 			r.node.OnFresh = nil
 			r.do("POST /v1/subjects/s.t-value/versions", `{"schema":"\"int\""}`)
@@ -236,8 +232,6 @@ func TestANodeThatDoesNotKnowThatItLagsEncodes(t *testing.T) {
 
 func TestARecreatedTopicWithALongNameIsEncodedByItsOwnSubject(t *testing.T) {
 	inRig(t, false, func(r *rig) {
-		r.node.RaiseToLevel5()
-		r.signIn()
 		name := strings.Repeat("n", topicname.Max)
 		path := "/v1/topics/s." + name
 		create := func(avroType string) {

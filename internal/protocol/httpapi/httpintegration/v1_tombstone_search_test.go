@@ -6,14 +6,12 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
 func TestTombstonesWaitForTheirSearch(t *testing.T) {
 	inRig(t, false, func(r *rig) {
-		r.node.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
 		compacted := schema.AppendOption(nil, galgo.OptionCompaction, galgo.StringValue("true"))
 		r.node.AsRoot(r.T, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "table", Partitions: 3, Options: compacted})
 		var lost atomic.Int64
