@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,27 +17,86 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// A golden is an archive in testdata with the data directories of a cluster, and from level 3 on with its backups. The
-// stream "saved" is in the checkpoints, and "logged" in the logs of the killed nodes. From level 5 on, the store also has
-// cold messages, and the directory "source" is the server that the mirrors follow. An archive is never written again.
+// A golden is an archive in testdata with the data directories of a server or a cluster, as a release has left them. An
+// archive is never written again. Beside it are the descriptions of what release 0.5.0 has shown of it.
 type golden struct {
-	level int
-	name  string
+	path  string // in testdata, without .tar.gz
 	nodes int
+	level int // 0 if the archive is older than the stream "saved"; see TestDataOfEarlierReleases
+	began int // the level of the stream "saved", if the cluster was raised after that was filled
+	// source is the port that holdPort locks for the server "source", which the mirrors follow from level 5 on.
+	source int
+	env    []string
 }
 
+// From level 2 on, the stream "saved" is in the checkpoints, and "logged" in the logs of the killed nodes. From level 3 on,
+// an archive has the store with the backups, and from level 5 on that has cold messages too.
 var goldens = []golden{
-	{2, "single", 1}, {2, "cluster", 3}, // of commit 752f789
-	{3, "single", 1}, {3, "cluster", 3}, {4, "cluster", 3}, {4, "grown", 4}, // of commit 6c9edd1
-	{5, "single", 1}, {5, "cluster", 3}, // of commit 918296be
+	{path: "data-1/stopped", nodes: 1}, // 0.1.0
+	{path: "data-1/killed", nodes: 1},
+	{path: "data-1/sealed", nodes: 1, env: sealed},
+	{path: "data-1/cluster", nodes: 3},
+	{path: "data-2/logged", nodes: 1}, // between releases
+	{path: "data-2/placed", nodes: 1},
+	{path: "data-3/quiet", nodes: 1},
+	{path: "data-4/compacted", nodes: 1, env: []string{"GALGO_SYSTEM_SHARDS=1"}},
+	{path: "data-kafka/groups", nodes: 1},
+	{path: "data-kafka/records", nodes: 1},
+	{path: "level-2/single", nodes: 1, level: 2}, // 0.2.0
+	{path: "level-2/cluster", nodes: 3, level: 2},
+	{path: "level-3/single", nodes: 1, level: 3}, // 0.3.0
+	{path: "level-3/cluster", nodes: 3, level: 3},
+	{path: "level-4/cluster", nodes: 3, level: 4},
+	{path: "level-4/grown", nodes: 4, level: 4},
+	{path: "level-5/single", nodes: 1, level: 5, source: 10192}, // 0.4.0
+	{path: "level-5/cluster", nodes: 3, level: 5, source: 10196},
+	{path: "0.5.0/level-2-single", nodes: 1, level: 2},
+	{path: "0.5.0/level-2-cluster", nodes: 3, level: 2},
+	{path: "0.5.0/level-3-single", nodes: 1, level: 3},
+	{path: "0.5.0/level-3-cluster", nodes: 3, level: 3},
+	{path: "0.5.0/level-4-cluster", nodes: 3, level: 4},
+	{path: "0.5.0/level-5-single", nodes: 1, level: 5, source: 10200},
+	{path: "0.5.0/level-5-cluster", nodes: 3, level: 5, source: 10202},
+	{path: "0.5.0/level-6-single", nodes: 1, level: 6, source: 10204},
+	{path: "0.5.0/level-6-cluster", nodes: 3, level: 6, source: 10206},
+	{path: "0.5.0/raised-single", nodes: 1, level: 6, began: 3, source: 10208},
+	{path: "0.5.0/raised-cluster", nodes: 3, level: 6, began: 3, source: 10210},
 }
 
-func (g golden) String() string { return fmt.Sprintf("level-%d/%s", g.level, g.name) }
+var sealed = []string{"GALGO_SYSTEM_ENCRYPTION_ENABLED=true", "GALGO_SYSTEM_ENCRYPTION_KEY=a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="}
 
-func (g golden) archiveIn(dir string) string { return filepath.Join(dir, g.String()+".tar.gz") }
+// The files of a golden.
+const (
+	archiveFile  = ".tar.gz"
+	ledgerFile   = ".ledger.json"  // what was acknowledged, if it was killed under load
+	shownFile    = ".shown.txt"    // its description at 0.5.0, which has raised a cluster below level 3 to that level
+	restoredFile = ".restored.txt" // the description of its last backup, after a restore by 0.5.0
+)
+
+func (g golden) file(suffix string) string { return filepath.Join("testdata", g.path+suffix) }
 
 // grown reports whether the cluster began as a single node, which the others have joined.
-func (g golden) grown() bool { return g.name == "grown" }
+func (g golden) grown() bool { return strings.HasSuffix(g.path, "grown") }
+
+// loaded reports whether the nodes were killed under load. Such an archive has the limitedTopics too.
+func (g golden) loaded() bool { return !strings.HasPrefix(g.path, "data-") && !strings.HasPrefix(g.path, "level-") }
+
+// levelOf returns the level at which a stream was filled.
+func (g golden) levelOf(stream string) int {
+	if stream == "saved" && g.began != 0 {
+		return g.began
+	}
+	return g.level
+}
+
+// open unpacks the archive, and returns its servers. Only the source of its mirrors is started.
+func (g golden) open(t *testing.T) *release {
+	r := g.serversIn(t, unpack(t, g.file(archiveFile)))
+	if r.source != nil {
+		r.source.start()
+	}
+	return r
+}
 
 // serversIn returns the servers for the archive's files in a directory.
 func (g golden) serversIn(t *testing.T, root string) *release {
@@ -48,12 +106,17 @@ func (g golden) serversIn(t *testing.T, root string) *release {
 	} else {
 		r = newRelease(t, g.nodes)
 	}
+	r.root = root
 	for i, s := range r.fleet {
 		s.dir = filepath.Join(root, fmt.Sprint("n", i))
+		if g.level == 0 && g.nodes == 1 {
+			s.dir = root
+		}
+		s.env = slices.Concat(s.env, forLevel3, g.env)
 		if g.level >= 5 { // The cold tier needs a schedule.
-			s.env = append(s.env, storeIn(root).scheduled(forLevel3...)...)
+			s.env = append(s.env, storeIn(root).scheduled()...)
 		} else if g.level >= 3 {
-			s.env = append(s.env, storeIn(root).onRequest(forLevel3...)...)
+			s.env = append(s.env, storeIn(root).onRequest()...)
 		}
 	}
 	if g.level >= 5 {
@@ -64,20 +127,19 @@ func (g golden) serversIn(t *testing.T, root string) *release {
 
 // sourceIn has a fixed port, because a mirror keeps the address of its source.
 func (g golden) sourceIn(t *testing.T, root string) *release {
-	lock := sourceLockPort + 2*g.nodes
-	holdPort(t, lock)
+	holdPort(t, g.source)
 	r := newRelease(t, 1)
 	s := r.fleet[0]
-	r.kafka[0] = freeport.Loopback(lock + 1)
+	r.kafka[0] = freeport.Loopback(g.source + 1)
 	s.dir, s.env = filepath.Join(root, "source"), append(s.env, "IGGY_KAFKA_ADDRESS="+r.kafka[0])
 	return r
 }
 
 func storeIn(root string) testStore { return testStore{url: "file://" + filepath.Join(root, "store")} }
 
-// The metadata has the addresses of a grown cluster's nodes and of a mirror's source, so their ports are fixed: they follow
-// these, below those of package freeport.
-const grownLockPort, sourceLockPort = 10170, 10190
+// The metadata has the addresses of a grown cluster's nodes, so their ports are fixed: they follow this one, below those
+// of package freeport.
+const grownLockPort = 10170
 
 // holdPort listens until the test ends, which keeps other runs on this machine from using the ports after that one.
 func holdPort(t *testing.T, port int) {
@@ -110,7 +172,7 @@ func newGrownRelease(t *testing.T, size int) *release {
 func (g golden) wantFilled(r *release, earlierChecks int) {
 	r.t.Helper()
 	for _, stream := range []string{"saved", "logged"} {
-		r.useLevel(g.level, stream, earlierChecks)
+		r.useLevel(g.levelOf(stream), stream, earlierChecks)
 	}
 }
 
@@ -118,9 +180,12 @@ func TestDataOfEachLevel(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, g := range goldens {
-		t.Run(g.String(), func(t *testing.T) {
+		if g.level == 0 {
+			continue
+		}
+		t.Run(g.path, func(t *testing.T) {
 			t.Parallel()
-			root := unpack(t, g.archiveIn("testdata"))
+			root := unpack(t, g.file(archiveFile))
 			g.wantRestored(t, root, 0)
 			r := g.serversIn(t, root)
 			if r.source != nil {
@@ -131,7 +196,9 @@ func TestDataOfEachLevel(t *testing.T) {
 				r.start()
 				r.awaitLevel(max(g.level, levelMax), "saved")
 				if g.level >= 5 {
-					r.awaitCold("saved")
+					if g.began == 0 {
+						r.awaitCold("saved")
+					}
 					r.awaitCold("logged")
 				}
 				g.wantFilled(r, start)
@@ -154,8 +221,8 @@ func TestDataOfEachLevel(t *testing.T) {
 func TestColdDataOfABackupIsAdopted(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	g := golden{5, "cluster", 3}
-	store, r := storeIn(unpack(t, g.archiveIn("testdata"))), newRelease(t, 1)
+	g := golden{path: "level-5/cluster", level: 5}
+	store, r := storeIn(unpack(t, g.file(archiveFile))), newRelease(t, 1)
 	r.fleet[0].env = append(r.fleet[0].env, store.scheduled(forLevel3...)...)
 	r.start()
 	verifyAndRestore(t, r.dial(0), store.url)
@@ -210,86 +277,15 @@ func (g golden) wantRestored(t *testing.T, root string, earlierChecks int) {
 	r.killAndVerify(t)
 }
 
-// TestWriteDataOfTheEarlierRelease writes the archives of that release's levels into the directory TEST_WRITE_DATA:
-//
-//	TEST_WRITE_DATA=testdata TEST_EARLIER_RELEASE=$PWD/bin/earlier/918296be/galgo TEST_EARLIER_LEVEL=5 go test ./test -run WriteData
-//
-// It leaves out the store's record of where the directories were. With that, unpacked nodes would take themselves for a
-// copy, and begin another series.
-func TestWriteDataOfTheEarlierRelease(t *testing.T) {
-	target := os.Getenv("TEST_WRITE_DATA")
-	if target == "" || earlierRelease == "" {
-		t.Skip("needs TEST_WRITE_DATA and TEST_EARLIER_RELEASE")
-	}
-	for _, g := range goldens {
-		if g.level != earlierLevel && (g.level != 3 || earlierLevel != 4) { // Levels 3 and 4 came with one release.
-			continue
-		}
-		t.Run(g.String(), func(t *testing.T) {
-			root, archive := t.TempDir(), g.archiveIn(target)
-			if _, err := os.Stat(archive); err == nil {
-				t.Skipf("%s exists", archive)
-			}
-			g.write(g.serversIn(t, root), root)
-			check(t, os.MkdirAll(filepath.Dir(archive), 0o755))
-			pack := exec.Command("tar", "-czf", archive, "--owner=0", "--group=0", "--exclude=runtime", "--exclude=reserve", "--exclude=places", "-C", root, ".")
-			if out, err := pack.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
-		})
-	}
-}
-
-func (g golden) write(r *release, root string) {
-	fill := func(stream string) {
-		r.fillLevel(g.level, stream)
-		if g.level >= 3 {
-			r.backUp()
-		}
-	}
-	if r.source != nil {
-		r.source.fleet[0].binary = earlierRelease
-		r.source.start()
-		defer r.source.fleet[0].stop()
-	}
-	for _, s := range r.fleet {
-		s.binary = earlierRelease
-	}
-	all, addresses := r.fleet, r.kafka
-	if g.grown() {
-		r.fleet, r.kafka = all[:1], addresses[:1]
-	}
+// restoreWith starts a new server, restores the last backup of an unpacked archive, and lets retention go on.
+func restoreWith(t *testing.T, program, root string) *release {
+	r := newRelease(t, 1)
+	r.fleet[0].env = append(r.fleet[0].env, forLevel3...)
+	r.use(program)
 	r.start()
-	if g.level == 3 || g.level == 4 {
-		r.eventually(0, "cluster status", "level 3 of")
-	}
-	fill("saved")
-	if g.grown() {
-		r.raiseToLevel4()
-		admin := r.dial(0)
-		list, err := admin.Admin().Nodes(r.t.Context())
-		r.check(err)
-		for _, s := range all[1:] {
-			startWith(s, "--join", list.Nodes[0].PeerAddress)
-		}
-		settles(r.t, admin, len(all), 3, 3*list.Nodes[0].Replicas)
-		r.fleet, r.kafka = all, addresses
-	}
-	for _, s := range all {
-		s.stop()
-	}
-	r.start()
-	if g.grown() { // These ops are in the logs.
-		r.eventually(0, "partition move saved.ledger 0 n3 n2 n1", "")
-		until(r.t, "the partition has moved", func() bool { return strings.Contains(r.layout(g.level), "[1 2 3]") })
-	} else if g.level == 4 {
-		r.raiseToLevel4()
-	}
-	fill("logged")
-	if g.level >= 3 {
-		r.check(os.WriteFile(filepath.Join(root, layoutFile), []byte(r.layout(g.level)), 0o644))
-	}
-	for _, s := range all {
-		s.kill()
-	}
+	c := r.dial(0)
+	verifyAndRestore(t, c, storeIn(root).url)
+	_, err := c.Admin().ResumeRetention(t.Context(), "", "")
+	r.check(err)
+	return r
 }

@@ -45,6 +45,7 @@ type release struct {
 	t      *testing.T
 	kafka  []string
 	source *release // of its mirrors, from level 5 on
+	root   string   // of the files of a golden
 }
 
 func newRelease(t *testing.T, size int) *release {
@@ -196,6 +197,8 @@ func (r *release) awaitLevel(level int, user string) {
 // fillLevel stores one of each thing that a level has, in a stream of this name.
 func (r *release) fillLevel(level int, name string) {
 	switch {
+	case level >= 6:
+		r.fillLevel6(name)
 	case level >= 5:
 		r.fillLevel5(name)
 	case level >= 3:
@@ -209,6 +212,8 @@ func (r *release) fillLevel(level int, name string) {
 func (r *release) useLevel(level int, name string, earlierChecks int) {
 	r.t.Helper()
 	switch {
+	case level >= 6:
+		r.useLevel6(name, earlierChecks)
 	case level >= 5:
 		r.useLevel5(name, earlierChecks)
 	case level >= 3:

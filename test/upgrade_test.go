@@ -50,7 +50,6 @@ func TestDataOfEarlierReleases(t *testing.T) {
 		all := []string{large("a"), large("b"), "small", large("c")}
 		return map[string][]string{"synced/0": all, "memory/0": all}
 	}
-	sealed := []string{"GALGO_SYSTEM_ENCRYPTION_ENABLED=true", "GALGO_SYSTEM_ENCRYPTION_KEY=a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="}
 	for _, test := range []struct {
 		archive  string
 		nodes    []string // directories in the archive
