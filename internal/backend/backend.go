@@ -105,7 +105,7 @@ type PollRequest struct {
 	OwnerEpoch   uint64         // The generation of the group since which the member owns the partition.
 	Strategy     galgo.PollingStrategy
 	Below        uint64 // See partition.PollRequest.
-	Uploads      bool   // See partition.PollRequest. Count must be 0, and the cluster at level 5.
+	Uploads      bool   // See partition.PollRequest. Count must be 0.
 	Uncommitted  bool   // See partition.PollRequest.
 	EarlyCommits bool   // See partition.PollRequest. A node without the partition ignores it.
 	Count        uint32

@@ -43,7 +43,7 @@ const (
 	ReadMessages
 	// ReadArrival waits a short time for new messages, if the last applied op is Value.
 	ReadArrival
-	// ReadUploads runs a PollRequest with Uploads, from level 5 on.
+	// ReadUploads runs a PollRequest with Uploads.
 	ReadUploads
 )
 

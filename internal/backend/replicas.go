@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -29,14 +28,13 @@ func (s *ReplicaSet) Future() []membership.NodeID { return s.Nodes[:len(s.Nodes)
 
 // ReplicaMap finds the replicas of consensus groups, without asking another node.
 type ReplicaMap struct {
-	view     *metadata.View
-	founders int
-	keepUp   membership.NodeSet
+	view   *metadata.View
+	keepUp membership.NodeSet
 }
 
 // ReplicaMap combines the health of the nodes with a view of the metadata.
 func (r Membership) ReplicaMap(view *metadata.View) ReplicaMap {
-	m := ReplicaMap{view: view, founders: len(r.Nodes)}
+	m := ReplicaMap{view: view}
 	for i, n := range r.Nodes {
 		if (n.Status == NodeHealthy || i == r.Self) && !n.CatchingUp {
 			m.keepUp = m.keepUp.With(n.Replica)
@@ -47,10 +45,6 @@ func (r Membership) ReplicaMap(view *metadata.View) ReplicaMap {
 
 // Of returns the replicas of a group. Those of group 0 are the voters of the metadata. A deleted partition may have none.
 func (m ReplicaMap) Of(group uint64) ReplicaSet {
-	if !m.view.Level().Has(schema.Membership) {
-		all := membership.All(m.founders)
-		return ReplicaSet{Nodes: all.PreferredFirst(vsr.GroupID(group)), InSync: all.Set().Intersect(m.keepUp)}
-	}
 	a, _ := m.view.Assignment(group)
 	future := a.Recorded
 	if a.Reassigning() && !a.Cancelled {

@@ -120,15 +120,11 @@ func printRecovery(e *env, r *recovery.Report) error {
 // skipWarnings says why a consumer may miss the messages that are sent after a recovery.
 func skipWarnings(r *recovery.Report) (warnings []string) {
 	const skips = ", so a consumer that keeps its own position may skip them. "
-	if r.ReusesOffsets && len(r.Partitions) > 0 {
-		warnings = append(warnings, "at the level of this cluster, new messages get the offsets of lost ones"+skips+
-			"To prevent that, run galgo cluster upgrade after the recovery and before producers return.")
-	}
 	if r.ClockBehind {
 		warnings = append(warnings, "the clock is behind the last write, and new messages may get the offsets of lost ones"+skips+
 			"Correct the clocks before producers return, or reset such positions.")
 	}
-	if !r.ReusesOffsets && slices.ContainsFunc(r.Partitions, func(g recovery.Group) bool { return g.Action == recovery.Emptied }) {
+	if slices.ContainsFunc(r.Partitions, func(g recovery.Group) bool { return g.Action == recovery.Emptied }) {
 		warnings = append(warnings, "if an emptied partition had gaps from earlier restores or recoveries, new messages may get lower offsets than the lost ones"+skips+
 			"In that case, reset such positions before consumers return.")
 	}

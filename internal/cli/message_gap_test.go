@@ -116,10 +116,8 @@ func TestClientsCrossGaps(t *testing.T) {
 func TestARecoveryWarnsIfConsumersMaySkip(t *testing.T) {
 	forced := []recovery.Group{{Action: recovery.Forced}}
 	for want, r := range map[string]recovery.Report{
-		"cluster upgrade":    {Partitions: forced, ReusesOffsets: true},
 		"Correct the clocks": {Partitions: forced, ClockBehind: true},
 		"had gaps":           {Partitions: []recovery.Group{{Action: recovery.Emptied}}},
-		"offsets of lost":    {Partitions: []recovery.Group{{Action: recovery.Emptied}}, ReusesOffsets: true},
 	} {
 		if got := skipWarnings(&r); len(got) != 1 || !strings.Contains(got[0], want) {
 			t.Errorf("got %q, want %q", got, want)

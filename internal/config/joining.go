@@ -71,8 +71,8 @@ func (v *validation) joining(c *Cluster) {
 	if self, ok := c.Self(); ok && c.PeerAddress != "" && c.PeerAddress != self.PeerAddress() {
 		v.add(peerAddressSetting, c.PeerAddress, "want either this or cluster.nodes, which says "+self.PeerAddress())
 	}
-	if c.AwaitRecovery && (!c.Enabled || !c.Auth.Enabled || c.LevelMax != 0 && c.LevelMax < 4) {
-		v.add(awaitRecoverySetting, "true", "a recovery raises the cluster to level 4, so it needs cluster.auth.enabled, the same cluster.auth.shared_secret on all survivors, and no lower cluster.level_max")
+	if c.AwaitRecovery && (!c.Enabled || !c.Auth.Enabled) {
+		v.add(awaitRecoverySetting, "true", "a recovery needs cluster.auth.enabled, and the same cluster.auth.shared_secret on all survivors")
 	}
 	for _, address := range c.Join {
 		if err := checkPeerAddress(address); err != nil {

@@ -208,7 +208,7 @@ func (l *loader) finish() {
 }
 
 // fitHeartbeatTimeout raises the default of cluster.heartbeat_timeout to what the heartbeat interval requires.
-// Earlier releases had a longer default, so a configuration may set only a long interval.
+// So a configuration may set only a long interval.
 func (l *loader) fitHeartbeatTimeout() {
 	const name = "cluster.heartbeat_timeout"
 	t := &l.cfg.Cluster.Timing

@@ -231,12 +231,15 @@ func (v *validation) cluster(c *Cluster) {
 // allNodes is the replication factor that keeps each partition on every node.
 const allNodes = "all"
 
-// checkLevelMax refuses a limit below 2, because every cluster has at least feature level 2. 0
-// means no limit.
+// LevelMaxMin is the lowest value of cluster.level_max: the lowest feature level that a node serves.
+const LevelMaxMin = 6
+
+// checkLevelMax takes 0 for no limit.
 func checkLevelMax(text string) error {
 	level, err := strconv.Atoi(text)
-	if err != nil || level != 0 && level < 2 {
-		return errors.New("want the highest feature level that the cluster may use, at least 2, or 0 for no limit")
+	if err != nil || level != 0 && level < LevelMaxMin {
+		return fmt.Errorf("want 0 for no limit, or at least %d, because this release raises a cluster to that level before it serves; "+
+			"to keep the way back to an earlier release, copy the data directories first", LevelMaxMin)
 	}
 	return nil
 }

@@ -76,9 +76,9 @@ type Engine struct {
 	disk    shard.Disk
 	fail    func(error) // see Options
 
-	supports  func(schema.Level) bool // see Options
-	published func()                  // see Options
-	revoking  func()                  // see Options
+	levelServed schema.Level // see Options
+	published   func()       // see Options
+	revoking    func()       // see Options
 
 	node           membership.NodeID
 	durable        bool          // partition.durability, for topics that do not set their own
@@ -119,8 +119,11 @@ func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 
 // publish makes a metadata view visible to the broker.
 func (e *Engine) publish(v *metadata.View, op vsr.Op) {
-	e.view.Store(v)
+	before := e.view.Swap(v)
 	e.commit.Store(uint64(op))
+	if before != nil && before.Level() < e.levelServed && v.Level() >= e.levelServed {
+		e.replicas.onEachShard((*data.Shard).Raised)
+	}
 	if e.published != nil {
 		e.published()
 	}
@@ -309,14 +312,11 @@ func (e *Engine) Feed() *feed.Snapshot { return e.meta.Feed() }
 
 // Metadata implements backend.Backend.
 func (e *Engine) Metadata(req metadata.Request, done func(metadata.Response)) {
-	switch {
-	case req.Operation == schema.OperationDeleteSegments:
+	if req.Operation == schema.OperationDeleteSegments {
 		e.resolveSegments(req, func(req metadata.Request) { e.submit(req, done) }, done)
-	case req.Operation == schema.OperationBundle && e.supports != nil && !e.supports(schema.Bundles.Level):
-		done(metadata.Response{Outcome: metadata.OutcomeStatus, Operation: req.Operation, Code: galgo.CodeFeatureUnavailable})
-	default:
-		e.submit(req, done)
+		return
 	}
+	e.submit(req, done)
 }
 
 func (e *Engine) submit(req metadata.Request, done func(metadata.Response)) {
@@ -348,12 +348,9 @@ func (e *Engine) SendAll(sends []partition.Send) {
 	view, byShard := e.View(), append(usual[:0], make([]data.SendList, len(e.data))...)
 	for i := range sends {
 		s := &sends[i]
-		if isAboveLevel(s.Client, view) || view.IsRestoringGroup(s.Group) || view.IsMirroredGroup(s.Group) {
+		if view.IsRestoringGroup(s.Group) || view.IsMirroredGroup(s.Group) {
 			s.Done(partition.SendReply{Code: galgo.CodeTransientNotAccepted})
 			continue
-		}
-		if !view.Level().Has(schema.PurgeFences) {
-			s.Generation = 0 // A node of the first release forwards a message count in its place.
 		}
 		shard := e.shardOf(s.Group)
 		byShard[shard].Add(e.data[shard], s)
@@ -365,15 +362,9 @@ func (e *Engine) SendAll(sends []partition.Send) {
 	}
 }
 
-// isAboveLevel reports whether a write must not be proposed yet, because of its producer's kind. A node of an earlier
-// release lets a client log in with any such id, and forwards its writes.
-func isAboveLevel(client galgo.ClientID, view *metadata.View) bool {
-	return !view.Level().Has(schema.RaisedPartitions) && partition.ProducerOf(client).NeedsRaise()
-}
-
 // Write implements backend.Backend.
 func (e *Engine) Write(req partition.WriteHeader, body partition.WriteBody, done func(partition.OffsetReply)) {
-	if view := e.View(); isAboveLevel(req.Client, view) || view.IsRestoringGroup(req.Group) {
+	if e.View().IsRestoringGroup(req.Group) {
 		done(partition.OffsetReply{Code: galgo.CodeTransientNotAccepted})
 		return
 	}

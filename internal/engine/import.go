@@ -3,7 +3,6 @@ package engine
 import (
 	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -29,17 +28,6 @@ func (im imports) CheckImportSpace(n uint64) error {
 
 // Import is data.Importer.Import. Requests for one partition keep their order.
 func (im imports) Import(req partition.ImportRequest, done func(error)) {
-	needed := schema.Backups
-	if req.IsOfCopy() {
-		needed = schema.Mirrors
-	} else if req.Adopt != nil {
-		needed = schema.ColdTier
-	}
-	err := im.engine.View().Level().Require(needed)
-	if err != nil {
-		done(err)
-		return
-	}
 	im.engine.onData(req.Group, func(d *data.Shard) { data.Importer{Shard: d}.Import(req, done) }, func() {
 		done(galgo.Errorf(galgo.CodeTransientNotAccepted, "the node is stopping"))
 	})

@@ -7,7 +7,6 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -65,7 +64,7 @@ func (l *Locator) serves(s *partition.Stats) bool {
 
 // mayLack reports whether a node may be without a replica of a partition. If not, it reads from no other node.
 func (l *Locator) mayLack() bool {
-	return l.engine.disk.MemberID > 0 || !l.single && l.View().Level().Has(schema.Membership)
+	return l.engine.disk.MemberID > 0 || !l.single && l.View().HasFounders()
 }
 
 // IsRemote reports whether the reads of a partition go to another node.
@@ -152,7 +151,7 @@ func (l *Locator) Progress(group uint64) (backend.Progress, bool) {
 	}
 	op := s.op.Load()
 	if local != nil {
-		op = max(op, local.Snapshot().Applied, local.Expected.Load()) // Only Expected has what was acknowledged below level 4.
+		op = max(op, local.Snapshot().Applied, local.Expected.Load()) // Only Expected has what was acknowledged before the metadata stored the nodes.
 	}
 	return backend.Progress{Op: op, Generation: p.PurgeGeneration, Deleted: partition.Bound{Below: p.DeletedBelow, Until: p.DeletedUntil}}, true
 }

@@ -80,6 +80,5 @@ func Force(d disk.Disk, o Options, state *metadata.View, ofMetadata *replica.For
 // offline returns the options of an engine whose event loops never run. For its disk that is a crash right after the start.
 func (o Options) offline() Options {
 	o.Loop, o.Network, o.Boot = func() Loop { return replica.Inert{} }, replica.Inert{}, math.MaxInt64
-	o.ChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }
 	return o
 }

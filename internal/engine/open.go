@@ -47,10 +47,12 @@ const transferWindow = 32 << 20
 // plus half of it for the writes during the checkpoint.
 func spares(c config.WAL) int { return int(c.Limit/c.FileSize)*3/2 + 2 }
 
-// neverGathered returns the value for data.Config.NeverGathered, after the metadata is recovered.
+// neverGathered returns the value for data.Config.NeverGathered, after the metadata is recovered. Only release 0.4.0 gathers,
+// at level 5. It can also have stored the raise to level 6 before it stopped at that op, but no later raise.
 func (e *Engine) neverGathered() bool {
-	s := e.meta.Status() // An op that is not applied yet may raise the level, and may have been applied before a crash.
-	return s.Head == s.CommitMin && !e.has(schema.GatheredWrites)()
+	s, level := e.meta.Status(), e.View().Level()
+	settled := s.Head == s.CommitMin // An op that is not applied yet may raise the level, and may have been applied before a crash.
+	return level >= schema.Level7 || level < schema.Level5 && settled
 }
 
 // directFrom returns the value for data.Config.DirectFrom.
@@ -115,8 +117,6 @@ type Options struct {
 	// SegmentFiles is how many idle segment files stay open. UnsyncedSegments is how many segments
 	// may keep unsynced files open until a checkpoint.
 	SegmentFiles, UnsyncedSegments int
-	// LeastElectionTicks: see vsr.Config.
-	LeastElectionTicks func(primary membership.NodeID) int
 	// ResumedMax: see data.Config.
 	ResumedMax int
 	// SyncApart: see data.Config.
@@ -154,9 +154,8 @@ type Options struct {
 	Published func()
 	// Refused, if set, is called on an event loop for each invalid message from a peer.
 	Refused func(from membership.NodeID, err error)
-	// Supports, if set, reports whether the operations of a feature level may be proposed. See
-	// backend.Levels.
-	Supports func(schema.Level) bool
+	// LevelServed, unless 0, overrides schema.LevelServed, so that a simulation can write the logs of an earlier release.
+	LevelServed schema.Level
 	// Fail is called with the reason why the node must stop. Note is called with warnings to log.
 	Fail func(error)
 	Note func(string, ...any)
@@ -197,7 +196,7 @@ func Open(d disk.Disk, o Options) (*Engine, error) {
 func openShards(d disk.Disk, o Options) (*Engine, error) {
 	c := o.Config
 	cluster := ClusterID(c.Cluster.IDName())
-	e := &Engine{node: o.Node, supports: o.Supports, revoking: o.Revoking, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
+	e := &Engine{node: o.Node, levelServed: cmp.Or(o.LevelServed, schema.LevelServed), revoking: o.Revoking, published: o.Published, segmentSize: o.SegmentSize, durable: c.Partition.Durability != config.DurabilityMemory, files: segment.NewFileCache(d, o.SegmentFiles),
 		members: o.Members, retention: retention{enabled: c.DataMaintenance.Messages.Enabled, hold: c.DataMaintenance.Messages.Hold, configs: o.CompactionConfigs}}
 	e.transfers = shard.NewTransferMeter(o.Clock, uint64(c.Cluster.TransferRate))
 	e.replicas.engine, e.imports.engine = e, e
@@ -222,7 +221,7 @@ func openShards(d disk.Disk, o Options) (*Engine, error) {
 	for i := 0; i < o.Config.System.Shards && err == nil; i++ {
 		err = e.openData(d, cluster, i, o)
 	}
-	if err == nil && !e.meta.BehindGroups() && e.View().Level().Has(schema.Membership) {
+	if err == nil && !e.meta.BehindGroups() && e.View().HasFounders() {
 		err = e.sweepGroups(d, o, true)
 	}
 	if err == nil {
@@ -271,7 +270,7 @@ func (e *Engine) openMetadata(d disk.Disk, cluster [16]byte, o Options) (err err
 		Disk: d, Clock: o.Clock, Executor: e.metaLoop, Cluster: cluster, Replication: o.replication(&e.replicas), Owner: &e.disk, Pipeline: c.Metadata.PrepareQueueDepth,
 		WALFileSize: int64(c.WAL.FileSize), WALSpare: walSpares, Salt: o.Random(), SyncApart: o.SyncApart, Vault: o.vault,
 		CheckpointSlots: uint64(c.Metadata.JournalSlots), CheckpointMargin: uint64(c.Metadata.CheckpointMargin),
-		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes, Single: !o.inCluster(), MinReplicas: c.Cluster.ReplicasFloor(),
+		CheckpointBytes: int64(c.Metadata.CheckpointBytes), PartitionsMax: c.Metadata.PartitionsMax, ChooseNodes: o.ChooseNodes, LevelServed: e.levelServed, Single: !o.inCluster(), MinReplicas: c.Cluster.ReplicasFloor(),
 		Feed:    feed.Capacity{Resources: c.Metadata.ChangeLogResources, Activity: c.Metadata.ChangeLogActivity},
 		Publish: e.publish, Changed: e.applyChanges, Busy: func(g *metadata.ConsumerGroup) []uint32 { return e.members.Busy(e.meta.View(), g) }, HandOvers: e.members.HandOvers, AbsenceTicks: absenceTicks(c.Heartbeat.Interval, o.Timing), Absent: e.replicas.absent.Load, Installed: e.reconcileGroups, CaughtUp: func() { e.recoverLate(d, o) }, OnPrimary: e.setLeader, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
@@ -292,11 +291,6 @@ func absenceTicks(heartbeat time.Duration, t vsr.Timing) uint64 {
 	return uint64(max(int(backend.SessionTimeout(heartbeat)/Tick), 2*t.Election()))
 }
 
-// has returns a function that reports whether the cluster has a capability by now.
-func (e *Engine) has(c schema.Capability) func() bool {
-	return func() bool { return e.View().Level().Has(c) }
-}
-
 func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error {
 	c, l := o.Config, o.Loop()
 	var sh *data.Shard
@@ -315,9 +309,8 @@ func (e *Engine) openData(d disk.Disk, cluster [16]byte, i int, o Options) error
 		Ranges:           o.Ranges, TransactionForgotten: limits{e}.transactionForgotten,
 		Cleaners: &e.retention.cleaners, CleanerMemory: int(c.DataMaintenance.Compaction.Memory), Post: l.Post, Random: o.Random, IsRemote: e.Locator.IsRemote, Histories: o.histories(e),
 		Clocks: o.Clocks, QueueBytes: o.QueueBytes, Applied: o.Applied,
-		MayMoveStaged: e.has(schema.MovedStaging), MayShareOps: e.has(schema.SharedOps), NeverGathered: e.neverGathered(),
-		MayDowngrade: func() bool { return e.View().Level() < schema.Level3 },
-		UnsyncedMax:  max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
+		NeverGathered: e.neverGathered(), AwaitsRaise: func() bool { return e.View().Level() < e.levelServed },
+		UnsyncedMax: max(1, o.UnsyncedSegments/c.System.Shards), Moved: func(id vsr.GroupID) { e.keepStats(sh, id) }, Observe: o.Observe, Fail: o.Fail, Note: o.Note,
 	})
 	if err != nil {
 		return err
@@ -389,7 +382,7 @@ func (e *Engine) recoverLate(d disk.Disk, o Options) {
 
 // histories returns data.Config.Histories.
 func (o *Options) histories(e *Engine) *data.Histories {
-	h := &data.Histories{Enabled: e.has(schema.Gaps), Cache: o.cache.ID, NoteLoss: o.cache.NoteLoss, Gap: partition.GapSize}
+	h := &data.Histories{Cache: o.cache.ID, NoteLoss: o.cache.NoteLoss, Gap: partition.GapSize}
 	h.Mirrored = func(id vsr.GroupID) bool { return e.View().IsMirroredGroup(uint64(id)) }
 	h.AtPoint = func(id vsr.GroupID) bool { return isPromotedAtPoint(e.View(), uint64(id)) }
 	if gap := o.Gap; gap > 0 {
@@ -406,7 +399,7 @@ func (o *Options) replication(r *Replicas) replica.Replication {
 	}
 	return replica.Replication{
 		Peers: peers, IsFounder: func() bool { return r.engine.disk.IsNamed(r.engine.View()) && !r.engine.meta.Unproven() }, RecordTicks: uint64(o.RecordTimeout / Tick),
-		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background, LeastElectionTicks: o.LeastElectionTicks,
+		Liveness: r.currentLiveness, Lagging: &r.lagging, Background: r.background,
 		Node: o.Node, Founders: int(o.founders()), Boot: o.Boot, Network: o.Network, Timing: o.Timing, Pauses: o.pauseLimits(), Refused: o.Refused, RepairLogs: o.inCluster(),
 		Rand:           rand.New(rand.NewPCG(o.Random(), o.Random())),
 		HeartbeatLimit: (2 * time.Duration(o.Timing.Heartbeat()) * Tick).Microseconds(),

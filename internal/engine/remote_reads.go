@@ -3,7 +3,6 @@ package engine
 import (
 	"galgo"
 	"galgo/internal/backend"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/shard/data"
 	"galgo/internal/vsr"
@@ -133,9 +132,6 @@ func (l *Locator) serve(d *data.Shard, r *backend.Read, lenient bool) (result ba
 	id := vsr.GroupID(r.Group)
 	served := data.RemoteReads{Shard: d}.HasReached(id, vsr.Op(r.After.Op), r.After.Generation, r.After.Deleted) && !l.mustRefuseReads(r.Group)
 	result = backend.ReadResult{Outcome: backend.ReadBehind, Stats: l.localStats(r.Group).Snapshot()}
-	if !l.View().Level().Has(schema.RemoteRanges) { // An older node would refuse the response.
-		result.Stats.Ranges, result.Stats.BacklogBytes = 0, 0
-	}
 	switch {
 	case !served:
 	case r.What == backend.ReadOffset:

@@ -38,7 +38,7 @@ type retention struct {
 	passes atomic.Uint64
 }
 
-// Pass holds the clocks and the cluster's capabilities for one retention pass over all partitions.
+// Pass holds the clocks for one retention pass over all partitions.
 type Pass struct {
 	// Now is the time with which timestamps are compared, in µs. It is 0 until the wall clock is
 	// trusted.
@@ -46,8 +46,6 @@ type Pass struct {
 	// Uptime reads a monotonic clock, in µs. Each event loop calls it itself, because an earlier
 	// reading would make the messages that arrived since then look older than they are.
 	Uptime func() uint64
-	// Seal says that every node can apply partition.OpSeal.
-	Seal bool
 }
 
 // Retain applies retention to the partitions of which this node is the primary. The primary decides
@@ -97,9 +95,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		t, ok := view.TopicOf(p)
 		if ok && e.retention.enabled && !view.IsRetentionPaused(t) {
 			r = topicRetention(t, e.retention.hold)
-			if view.Level().Has(schema.Compaction) {
-				addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
-			}
+			addCompaction(&r, cmp.Or(e.retention.configs, t.Options.Configs), t.Options.SegmentSize)
 		} else if ok && !view.IsRestoring(t) {
 			r.RollBytes = configuredRollBytes(&t.Options) // Sealing deletes nothing.
 		}
@@ -112,12 +108,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		r.Mirrored = view.IsMirroredGroup(p.Group)
 		r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
 		r.GroupsExpire = ok && t.CreatedAtLevel5
-		r.Seal = view.Level() >= schema.Level3 || pass != nil && pass.Seal
 	}
-	// Raising a partition's feature level deletes nothing, and the partition forgets producers
-	// until its level is raised. So the raise proceeds even if the metadata may be corrupt.
-	r.Raise = view.Level().Has(schema.RaisedPartitions)
-	r.OffsetQuotas = view.Level().Has(schema.SharedCharges)
 	// The clocks are set even if no limit applies, because each pass records the uptime at which new
 	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.
 	if pass != nil {

@@ -11,11 +11,11 @@ import (
 )
 
 // bootstrap creates the root user at the first start, and at every start updates the replicated
-// settings from the configuration. Both are operations of the metadata log. A new node or cluster
-// raises its feature level first, so that no client sees a lower level.
+// settings from the configuration. Both are operations of the metadata log. They wait for a
+// feature level that the node serves.
 func (n *Node) bootstrap(ctx context.Context) error {
 	settings := metadata.Settings{ClientsMax: uint32(n.cfg.Metadata.ClientsTableMax), TokensMax: uint32(n.cfg.Tokens.MaxPerUser)}
-	if err := n.checkLevel(); err != nil {
+	if err := n.awaitServedLevel(ctx); err != nil {
 		return err
 	}
 	if n.cluster != nil {
@@ -79,19 +79,13 @@ func (n *Node) configure(ctx context.Context, settings metadata.Settings) error 
 func (n *Node) bootstrapCluster(ctx context.Context, settings metadata.Settings) error {
 	again := time.NewTicker(bootstrapRetry)
 	defer again.Stop()
-	logged := time.Now()
 	for !n.engine.View().Bootstrapped() || n.engine.View().IsSingle() || !n.cluster.hasMetadata() {
 		switch {
 		case !n.leads():
 		case n.engine.View().IsSingle():
 			n.cluster.services.Load().Resize.Announce(ctx)
 		case !n.engine.View().Bootstrapped():
-			if err := n.cluster.beginLevel(ctx); err != nil {
-				if time.Since(logged) >= 10*time.Second {
-					logged = time.Now()
-					n.log.Warn("a new cluster needs all its nodes once; waiting", "err", err)
-				}
-			} else if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {
+			if err := n.makeRoot(ctx, settings); err != nil && !retriable(err) {
 				return err
 			}
 		}

@@ -17,7 +17,6 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
@@ -54,6 +53,9 @@ type cluster struct {
 	engine   atomic.Pointer[engine.Engine]
 	broker   atomic.Pointer[broker.Broker]
 	services atomic.Pointer[services.Services]
+
+	// knowsLevel is false while a new disk catches up, because its metadata then passes through levels that the cluster has left.
+	knowsLevel atomic.Bool
 
 	addresses   addressChanges
 	generations generations
@@ -151,27 +153,9 @@ func (c *cluster) setOptions(o *engine.Options) {
 		return
 	}
 	o.Observe = func(*vsr.Prepare) { notify(c.generations.due) }
-	o.Refused, o.LeastElectionTicks, o.Revoking = c.logInvalid, c.leastElectionTicks, func() { notify(c.revoking) }
-	o.Supports = func(level schema.Level) bool { return c.node.levels().Supports(level) }
+	o.Refused, o.Revoking = c.logInvalid, func() { notify(c.revoking) }
 	o.Boot, o.Timing = c.boot, timing(&c.node.cfg.Cluster.Timing)
 	o.Peers, o.ChooseNodes, o.RecordTimeout, o.Published = c.links.Peers, c.chooseNodes, recordTimeout, func() { notify(c.published) }
-}
-
-// The default and the minimum of cluster.heartbeat_timeout in releases below peer.VersionQuiesce.
-const (
-	earlierTimeout    = 5 * time.Second
-	earlierTimeoutMin = 2 * time.Second
-)
-
-// leastElectionTicks gives a primary of an earlier release the timeout that it expects, unless this node is configured
-// with one that such a release could have too. Its heartbeats are rarer and fall behind under load, and it misses
-// pauses of up to a second, after which it would serve stale reads if it had been replaced.
-func (c *cluster) leastElectionTicks(primary membership.NodeID) int {
-	version := c.links.Status(primary).Version
-	if version == 0 || version >= peer.VersionQuiesce || c.node.cfg.Cluster.Timing.HeartbeatTimeout >= earlierTimeoutMin {
-		return 0
-	}
-	return int(earlierTimeout / engine.Tick)
 }
 
 // home identifies this node and its boot number, so it is valid only after the node has joined. The
@@ -245,9 +229,9 @@ func (c *cluster) connect(e *engine.Engine) *router.Router {
 		Self: c.self, Engine: e, Peers: c.links, Clock: clock.System{}, Random: rand.Uint64, Note: c.node.note, Timeout: cfg.Timing.HeartbeatTimeout,
 		Balancer: balancer.Options{Enabled: cfg.Rebalance.Enabled, MovesPerMinute: cfg.Rebalance.MovesPerMinute, Periods: balancer.PeriodsOf(cfg.Rebalance.Settled)},
 		Resize:   c.resizeOptions(), Cold: c.node.tier.cache, Revoking: c.revoking, Revoked: c.node.members.NewScanner(),
-
-		LinkVersion: func(id membership.NodeID) uint16 { return c.links.Status(id).Version },
 	})
+	own, _ := e.Status(vsr.MetadataGroup)
+	c.knowsLevel.Store(own.State.Doubt == 0 && c.hasMetadata())
 	c.updateTable() // The engine must get no frame of a disk that its metadata has removed.
 	c.engine.Store(e)
 	c.services.Store(s)
@@ -273,7 +257,7 @@ func (c *cluster) HandleCall(from membership.NodeID, subject uint8, question []b
 	case subject == peer.SubjectReport:
 		c.serveReport(question, answer)
 	case subject == peer.SubjectSurvey:
-		answer(router.SurveyResponse{Clock: c.node.clock.wall(), Level: c.node.allowedLevel()}.Append(nil))
+		answer(router.SurveyResponse{Clock: c.node.clock.wall()}.Append(nil))
 	case s != nil:
 		s.HandleCall(from, subject, question, answer)
 	case subject == peer.SubjectProbe:

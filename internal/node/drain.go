@@ -43,8 +43,8 @@ func lastCheckpoint(d engine.Driver, done func(error)) {
 	}
 }
 
-// logCheckpointed logs whether ops remain outside the checkpoints, because an earlier release may
-// be unable to replay them. It runs after the loops have stopped, since peers can replicate ops
+// logCheckpointed logs whether ops remain outside the checkpoints, which the next start must
+// replay. It runs after the loops have stopped, since peers can replicate ops
 // until then.
 func (n *Node) logCheckpointed() {
 	for _, d := range n.engine.Drivers() {

@@ -94,7 +94,7 @@ func (s *startup) finish(work context.Context, step formation.Step, found uint64
 	if !s.listening.IsZero() {
 		return takePart()
 	}
-	// Below level 5 a new boot number hides the age of an old copy, so a start that cannot bind its address must not store one.
+	// Without the file GENERATIONS a new boot number hides the age of an old copy, so a start that cannot bind its address must not store one.
 	return s.listen(work, takePart)
 }
 

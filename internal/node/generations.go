@@ -10,7 +10,6 @@ import (
 
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/clock"
@@ -67,7 +66,7 @@ func (g *generations) store() error {
 func (g *generations) keepStoring(work context.Context) {
 	const warning = "cannot update " + generationsFile + ", so after a restart this node may not notice that the disk of another was reverted"
 	store := func() error {
-		if !g.cluster.node.engine.View().Level().Has(schema.Generations) {
+		if !g.cluster.node.engine.View().Level().IsServed() { // An earlier release would leave the file out of date.
 			return nil
 		}
 		return g.store()

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/storage/disk"
 )
 
-// The file GENERATIONS exists from level 5 on. It has no second copy, because its loss makes no node refuse another.
+// The file GENERATIONS exists once the node has served. It has no second copy, because its loss makes no node refuse another.
 //
 //	off  size  field
 //	  0     8  magic        "GALGOGEN"

@@ -97,7 +97,7 @@ func (n *Node) Ready(ctx context.Context) httpapi.Status {
 	case !s.OK:
 	case s.Phase == "stopping":
 		s.WaitsFor = append(s.WaitsFor, "the end of the process, which was asked to stop")
-	case r == nil && what != nil && *what != "":
+	case s.Phase == "starting" && what != nil && *what != "":
 		s.WaitsFor = append(s.WaitsFor, *what)
 	case r == nil:
 		s.WaitsFor = append(s.WaitsFor, "the recovery of the data directory")

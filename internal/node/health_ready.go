@@ -110,7 +110,7 @@ func (r *readiness) check(ctx context.Context) (waits, warnings []string) {
 // are down, clients would find none.
 func (r *readiness) isColdStart(down membership.NodeSet) bool {
 	for id, report := range r.node.problems.Load().allReports() {
-		if !down.Has(id) && (report == nil || !report.Supported || report.Settled) {
+		if !down.Has(id) && (report == nil || report.Settled) {
 			return false
 		}
 	}

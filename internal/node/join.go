@@ -69,7 +69,7 @@ func (c *cluster) seekAdmission(ctx context.Context, file joinFile, o *engine.Op
 		case a == formation.RefuseUnfinished, a == formation.RefuseNotAdmitted:
 			return c.refuse(a, d)
 		case c.denial != nil:
-			c.node.log.Info("the request to join was denied; trying to rejoin as an original member with a new disk, which works only below level 4", "reason", c.denial)
+			c.node.log.Info("the request to join was denied; trying to rejoin as an initial member with a new disk, which works until the metadata stores the nodes", "reason", c.denial)
 			return removeJoinFile(c.disk)
 		default:
 			return nil
@@ -153,7 +153,7 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 			case err == nil:
 				return a, nil
 			case errors.Is(err, peer.ErrVersion):
-				denial = fmt.Errorf("%w: %s runs an earlier release", peer.ErrDenied, address)
+				err = fmt.Errorf("upgrade it first: %w", err)
 			case errors.Is(err, peer.ErrDenied):
 				denial = fmt.Errorf("%s: %w", address, err)
 			}
@@ -222,7 +222,7 @@ func (c *cluster) refused(err error) {
 
 // hasMetadata is false while a node that has joined still applies the ops from before its admission. The engine must be open.
 func (c *cluster) hasMetadata() bool {
-	return c.memberID == 0 || c.engine.Load().View().IsMemberIDIssued(c.memberID)
+	return c.memberID == 0 || c.node.engine.View().IsMemberIDIssued(c.memberID)
 }
 
 // asRemoval returns nil unless an error says that the cluster has removed or replaced this disk.

@@ -18,7 +18,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		bound, servesHTTP = n.bound, n.http != nil && n.http.open.Load()
 	}
 	view, names := n.engine.View(), n.resolved()
-	members.Name, members.Unnamed, members.ID, members.Levels = names.ClusterName, n.cfg.Cluster.Name == "", view.ClusterID(), n.levels()
+	members.Name, members.Unnamed, members.ID = names.ClusterName, n.cfg.Cluster.Name == "", view.ClusterID()
 	members.LevelAllowed = highestLevel(&n.cfg.Cluster)
 	var advertised []config.Member
 	if n.cluster != nil {
@@ -30,14 +30,12 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		members.Name, advertised[0].Name = config.AloneClusterName, names.SingleName
 	}
 	for i, m := range advertised {
-		role, status, level := backend.RoleLeader, backend.NodeHealthy, highestLevel(&n.cfg.Cluster)
+		role, status := backend.RoleLeader, backend.NodeHealthy
 		var movedAt time.Time
 		if n.cluster != nil {
 			movedAt = n.cluster.addresses.last(membership.NodeID(m.ReplicaID))
 			if m.ReplicaID == int(n.cluster.self) {
 				members.Self = i
-			} else {
-				level = n.cluster.levelOf(m.ReplicaID)
 			}
 			role, status = n.cluster.memberState(m.ReplicaID)
 		}
@@ -45,7 +43,7 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 		members.Nodes = append(members.Nodes, backend.Node{
 			Zone: zone, BrokerExternal: external, MovedAt: movedAt,
 			Name: m.Name, Replica: membership.NodeID(m.ReplicaID), Address: m.Host, TCP: uint16(m.Ports.TCP), QUIC: uint16(m.Ports.QUIC),
-			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Broker: uint16(m.Ports.Kafka), Role: role, Status: status, Level: level,
+			HTTP: uint16(m.Ports.HTTP), WebSocket: uint16(m.Ports.WebSocket), Broker: uint16(m.Ports.Kafka), Role: role, Status: status,
 			CatchingUp: n.cluster != nil && n.cluster.catchingUp(membership.NodeID(m.ReplicaID)),
 		})
 	}

@@ -19,6 +19,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/services"
+	"galgo/internal/cluster/upgrade"
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/mirror"
@@ -90,28 +91,29 @@ type Node struct {
 	kafkaPorts     kafka.PortMap
 	failOnFullDisk bool
 
-	cfg     config.Config
-	network Network // nil for the machine's network
-	log     *slog.Logger
-	version string
-	owned   *disk.OS       // the data directory, if the node opened it
-	space   *space.Manager // nil unless the node opened the data directory
-	engine  *engine.Engine
-	members *groups.Members
-	backend backend.Backend // The router in a cluster, otherwise the engine.
-	cluster *cluster        // nil for a single node
-	loops   []*loop         // The event loop of the metadata, then one for each data shard.
-	backups *backups
-	tier    *coldTier
-	mirrors *mirror.Service
-	sealer  *mirrorKeys
-	broker  *broker.Broker
-	iggy    *iggy.Server
-	issuers *issuer.Set
-	http    *httpListener        // nil without HTTP
-	kafka   []transport.Listener // none without Kafka's protocol
-	addr    net.Addr             // address of the first listener
-	bound   config.Bound         // addresses of all listeners
+	cfg      config.Config
+	network  Network // nil for the machine's network
+	log      *slog.Logger
+	version  string
+	owned    *disk.OS       // the data directory, if the node opened it
+	space    *space.Manager // nil unless the node opened the data directory
+	engine   *engine.Engine
+	members  *groups.Members
+	backend  backend.Backend // The router in a cluster, otherwise the engine.
+	cluster  *cluster        // nil for a single node
+	loops    []*loop         // The event loop of the metadata, then one for each data shard.
+	upgrades *upgrade.Service
+	backups  *backups
+	tier     *coldTier
+	mirrors  *mirror.Service
+	sealer   *mirrorKeys
+	broker   *broker.Broker
+	iggy     *iggy.Server
+	issuers  *issuer.Set
+	http     *httpListener        // nil without HTTP
+	kafka    []transport.Listener // none without Kafka's protocol
+	addr     net.Addr             // address of the first listener
+	bound    config.Bound         // addresses of all listeners
 
 	announced atomic.Bool // The listeners are open, so other goroutines may read http and bound.
 
@@ -246,9 +248,6 @@ func (n *Node) start(work context.Context) *sync.WaitGroup {
 	n.engine.Replicas().EraseInheritedLogs()
 	running.Go(func() { n.applyRetention(work, func() { n.retain(work) }) })
 	running.Go(func() { retainShortLived(work, n.cfg.DataMaintenance, n.engine, n.clock.uptime) })
-	if c := n.cluster; c != nil {
-		running.Go(func() { c.watchEarlierDisks(work) })
-	}
 	running.Go(func() { n.cluster.followNodes(work) })
 	running.Go(func() { n.scrub(work) })
 	n.broker.SampleRates()
@@ -279,7 +278,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	defer context.AfterFunc(work, stop)()
 	defer context.AfterFunc(ctx, n.beginStop)()
 	if err := n.bootstrap(ctx); err != nil {
-		if ctx.Err() != nil { // The node was stopped while it waited for disk space.
+		if ctx.Err() != nil { // The node was stopped while it waited for disk space or for other nodes.
 			return nil
 		}
 		return err
@@ -288,9 +287,6 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	listeners, err := n.listen()
 	if err != nil {
 		return err
-	}
-	if n.cluster == nil { // The feature level is raised only now, so that a failed start still allows a downgrade.
-		n.raiseLevel(ctx)
 	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
@@ -302,7 +298,6 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { n.readiness.awaitSettled(ctx) })
 	jobs.Go(func() { n.sweepTokens(ctx) })
-	jobs.Go(func() { n.keepRaisingLevel(ctx) })
 	for _, job := range append(n.parts.ServingJobs(), n.parts.BackupJobs()...) {
 		jobs.Go(func() { job(ctx) })
 	}

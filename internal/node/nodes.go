@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"net"
 	"slices"
@@ -17,7 +16,6 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
@@ -74,7 +72,7 @@ func entryOf(info *topology.NodeInfo) config.Node {
 // wins over what its node has stored.
 func (c *cluster) nodes() []config.Node {
 	cfg, e := &c.node.cfg.Cluster, c.engine.Load()
-	if c.memberID == 0 && (e == nil || !e.View().Level().Has(schema.Membership)) {
+	if c.memberID == 0 && (e == nil || !e.View().HasFounders()) {
 		return cfg.Nodes
 	}
 	self, _ := cfg.Self()
@@ -123,9 +121,10 @@ func (c *cluster) followNodes(work context.Context) {
 func (c *cluster) updateTable() {
 	c.addresses.observe(c.node.engine.View())
 	t := resize.TableOf(c.node.engine)
+	t.VersionMin = c.linkVersionMin(c.node.engine.View())
 	// A snapshot may cover both the admission and the removal of a node that has connected meanwhile.
 	hasStrangers := len(t.Members) > 0 && c.links.Peers().Len() >= len(t.Members)
-	if t.Applied >= c.admission.Applied && (hasStrangers || t.ClusterID != c.table.ClusterID || t.JoinVersion != c.table.JoinVersion || !slices.Equal(t.Members, c.table.Members)) {
+	if t.Applied >= c.admission.Applied && (hasStrangers || t.ClusterID != c.table.ClusterID || t.VersionMin != c.table.VersionMin || !slices.Equal(t.Members, c.table.Members)) {
 		c.table = t
 		c.links.SetTable(t)
 		notify(c.resized)
@@ -143,9 +142,6 @@ func (c *cluster) resizeOptions() resize.Options {
 	o.Limits.Down = cmp.Or(n.cfg.Cluster.Rebalance.ReplaceAfter, math.MaxInt64)
 	if n.owned != nil {
 		o.Free = n.owned.Free
-	}
-	if !o.Level.Has(schema.Membership) {
-		o.Obstacle = fmt.Sprintf("its cluster.level_max is %d", n.cfg.Cluster.LevelMax)
 	}
 	return o
 }

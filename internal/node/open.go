@@ -15,7 +15,6 @@ import (
 	"galgo/internal/cluster/services"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
 	"galgo/internal/protocol/iggy"
 	"galgo/internal/protocol/iggy/wire"
@@ -107,6 +106,7 @@ func (n *Node) recover(ctx, work context.Context, d disk.Disk) error {
 	if n.cluster != nil {
 		n.backend = n.cluster.connect(e)
 	}
+	n.upgrades = n.newUpgrades()
 	n.backups = newBackups(n)
 	n.tier.makeService(n)
 	n.sealer = newMirrorKeys(n, d)
@@ -152,12 +152,7 @@ func (n *Node) makeBroker() error {
 		RequestReport: n.cluster.requestReport, IsRebalancing: kafka.IsRebalancing, FullDisks: n.engine.Replicas().FullDisks, ExpiryFailure: n.backups.expiryFailure,
 		FindSeries: n.backups.findSeries, ConfirmMount: n.backups.confirmMount, StoreUse: n.tier.use, SkipLost: n.tier.skipLost,
 		Resizer: n.cluster.resizer(), MinReplicas: n.cfg.Cluster.ReplicasFloor(), Restorer: restorer{n.backups.restore}, Mirrors: n.mirrors, Backups: backupSettings(&n.cfg),
-		Upgrade: func(ctx context.Context, target schema.Level) error {
-			if n.cluster == nil {
-				return upgradeSingle(ctx, n, target)
-			}
-			return n.cluster.services.Load().Resize.Upgrade(ctx, target)
-		},
+		Upgrade:     n.upgrades.Upgrade,
 		Connections: n.files.connections, ByteBudget: int64(n.cfg.System.MemoryBudget), ResponseMax: int64(n.cfg.MessageBus.MaxMessageSize),
 		OwnStats: n.engine.Locator.OwnStats, Encrypted: n.cfg.System.Encryption.Enabled, SCRAM: func() bool { return n.resolved().SCRAM }, Cold: n.tier.cache,
 		IndependentTokens: n.cfg.Tokens.Independent, ExpiryGrace: expiryGrace,

@@ -20,8 +20,7 @@ const (
 	reportTimeout = 2 * time.Second
 	// problemsTimeout limits the whole list. A scrape waits 3 s for it.
 	problemsTimeout = 2700 * time.Millisecond
-	// problemsRequest asks for a problem.Report, under peer.SubjectReport. Earlier releases respond with an empty object,
-	// or with no bytes.
+	// problemsRequest asks for a problem.Report, under peer.SubjectReport.
 	problemsRequest = `{"problems":true}`
 )
 
@@ -95,7 +94,7 @@ func (f *problemFinder) allReports() reports {
 func (f *problemFinder) reportOf(id membership.NodeID) *problem.Report {
 	b, ok := peer.Caller(f.node.cluster.links.Call).Ask(f.work, clock.System{}, time.Now().Add(reportTimeout), id, peer.SubjectReport, []byte(problemsRequest))
 	r := new(problem.Report)
-	if !ok || len(b) > 0 && json.Unmarshal(b, &r) != nil {
+	if !ok || json.Unmarshal(b, &r) != nil {
 		return nil
 	}
 	return r

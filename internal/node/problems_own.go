@@ -101,7 +101,7 @@ func (f *problemFinder) examine() *problem.Report {
 		}
 	}
 
-	r := &problem.Report{Supported: true, Problems: x.List, Settled: n.readiness.settled.Load(), Allowed: n.reachableLevel()}
+	r := &problem.Report{Supported: true, Problems: x.List, Settled: n.readiness.settled.Load(), Allowed: highestLevel(&n.cfg.Cluster)}
 	for _, other := range m.Nodes {
 		if other.Status == backend.NodeUnreachable {
 			r.Unreachable = append(r.Unreachable, other.Name)

@@ -43,7 +43,7 @@ func (c *cluster) detachRemoved(work context.Context) {
 // view, so it does no harm to a new node that gets the same id.
 func departureOfRemoved(view *metadata.View) (_ metadata.Departure, any bool) {
 	for id := range membership.NodeID(membership.NodesMax) {
-		if _, exists := view.Node(id); exists || !view.Level().Has(schema.Membership) {
+		if _, exists := view.Node(id); exists || !view.HasFounders() {
 			continue
 		}
 		if d, any := view.DepartureOf(id, math.MaxUint64); any {

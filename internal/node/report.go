@@ -17,7 +17,7 @@ func (c *cluster) requestReport(replica membership.NodeID, request []byte, done 
 func (c *cluster) serveReport(request []byte, respond func([]byte)) {
 	if string(request) == problemsRequest {
 		go func() {
-			response, _ := json.Marshal(c.node.problems.Load().ownReport()) // No report is null, which no earlier release sends.
+			response, _ := json.Marshal(c.node.problems.Load().ownReport()) // No report is null.
 			respond(response)
 		}()
 		return

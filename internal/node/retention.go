@@ -9,7 +9,6 @@ import (
 	"galgo/internal/cluster/router"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/node/host"
 	"galgo/internal/sys/clock"
 )
@@ -23,11 +22,11 @@ const firstPassAfter = time.Minute
 // retain runs one pass of retention.
 func (n *Node) retain(work context.Context) {
 	// The record does not say that the clock was ahead of the others, so it counts only once they have all responded.
-	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links.Call) > 0
+	surveyed := n.cluster == nil || n.cluster.survey(work, n.cluster.links.Call)
 	if n.owned != nil && surveyed && n.clock.earliest() == 0 {
 		n.clock.settleByRecord(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), clockRecordName), host.Boot(), host.Uptime())
 	}
-	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime, Seal: n.levels().Confirms(schema.EarlySeals.Level)})
+	n.engine.Retain(engine.Pass{Now: n.clock.earliest(), Uptime: n.clock.uptime})
 }
 
 // retainShortLived follows the topics' own times, unless the operator has chosen another interval than the default.
@@ -41,17 +40,16 @@ func retainShortLived(work context.Context, c config.DataMaintenance, e *engine.
 	}
 }
 
-// survey compares the clocks of the other nodes with that of this one. It returns the highest
-// feature level that all of them allow; 0 if a node has not responded.
-func (c *cluster) survey(work context.Context, call peer.Caller) schema.Level {
-	level := schema.LevelAutomatic
+// survey compares the clocks of the other nodes with that of this one, and reports whether all have responded.
+func (c *cluster) survey(work context.Context, call peer.Caller) bool {
+	all := true
 	for replica := range c.links.Peers().Nodes() {
 		b, _ := call.Ask(work, clock.System{}, time.Now().Add(surveyTimeout), replica, peer.SubjectSurvey, nil) // A failure gives no bytes.
 		response, ok := router.DecodeSurveyResponse(b)
 		if ok {
 			c.node.clock.recordPeer(c.links.Name(replica), response.Clock)
 		}
-		level = min(level, response.Level)
+		all = all && ok
 	}
-	return level
+	return all
 }

@@ -497,8 +497,8 @@ func (c *Checkpoint) validateProducers(table []producerState, clients map[galgo.
 	return nil
 }
 
-// version returns the lowest format version that can hold the checkpoint, so that earlier releases
-// can read it whenever possible.
+// version returns the lowest format version that can hold the checkpoint, because the replicas
+// compare hashes of it with those of the previous release.
 func (c *Checkpoint) version() uint32 {
 	switch {
 	case c.HasUploads():

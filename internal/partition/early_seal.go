@@ -32,7 +32,7 @@ func (r *Retention) leastRolled(bytes uint64) uint64 {
 func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 	s, ok := m.log.active()
 	switch {
-	case !r.Seal || !ok:
+	case !ok:
 		return 0, false
 	case s.Last < m.log.deletedBelow:
 		return s.Base, true
@@ -56,7 +56,7 @@ func (m *Machine) Sealable(r Retention) (base uint64, due bool) {
 // fast producers send. The caller appends the OpSeal to the replicated log.
 func (m *Machine) Roll(r *Retention) (base uint64, due bool) {
 	open := m.frontier.open
-	return open.base, r.Seal && r.RollBytes > 0 && open.size >= max(r.RollBytes, r.leastRolled(m.log.store.Bytes()))
+	return open.base, r.RollBytes > 0 && open.size >= max(r.RollBytes, r.leastRolled(m.log.store.Bytes()))
 }
 
 func (m *Machine) applySeal(e *Entry) Result {

@@ -105,9 +105,6 @@ func numbered(kind ProducerKind, number uint64) Producer {
 // session returns the session number of a SharedProducer.
 func (p Producer) session() uint64 { return binary.LittleEndian.Uint64(p.ID[8:]) }
 
-// NeedsRaise reports whether OpRaise must precede the writes of the producer.
-func (p Producer) NeedsRaise() bool { return p.Kind == SharedProducer || p.Kind == StrictProducer }
-
 // Shared reports whether the producer is a SharedProducer.
 func (p Producer) Shared() bool { return p.Kind == SharedProducer }
 

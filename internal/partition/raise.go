@@ -9,11 +9,10 @@ import (
 	"galgo"
 )
 
-// A partition cannot read the cluster's feature level, which is in the metadata. OpRaise records in
-// the partition's own log that every replica implements feature level 3. From that op on, stored
-// offsets have a timestamp, evicted producers are retired instead of forgotten, batches may be
-// compressed or compacted, and checkpoints have version 3. An earlier release refuses the op and such a checkpoint by
-// name; it would take a compressed batch for corruption. The primary proposes OpRaise only when one of these changes makes a difference.
+// A partition cannot read the cluster's feature level, which is in the metadata, so an op of its own log switches its rules.
+// From OpRaise on, stored offsets have a timestamp, evicted producers are retired instead of forgotten, batches may be
+// compressed or compacted, and checkpoints have at least version 3. A primary proposes it before any other op. The rules
+// without it remain for the logs and checkpoints of earlier releases.
 
 func (m *Machine) raised() bool { return m.producers.retired != nil }
 
@@ -34,12 +33,6 @@ func (m *Machine) storeTime(e *Entry) uint64 {
 		return 0
 	}
 	return e.Timestamp
-}
-
-// ProducersNeedRaise reports whether OpRaise must precede the next batch, because that batch might
-// evict a producer.
-func (m *Machine) ProducersNeedRaise() bool {
-	return !m.frontier.raised && m.producers.entries.len()+len(m.frontier.inFlight) >= max(m.producers.limit/4, 1)
 }
 
 // Raised reports whether OpRaise is applied or in the replicated log.

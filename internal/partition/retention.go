@@ -19,10 +19,6 @@ const offsetExpiry = 7 * 24 * 60 * 60 * 1e6
 type Retention struct {
 	Now    uint64 // wall clock in µs; 0 if the time is unknown
 	Uptime uint64 // µs on the node's monotonic clock, as given to Observe
-	Seal   bool   // every replica can apply OpSeal
-	Raise  bool   // every replica can apply OpRaise
-	// OffsetQuotas means that every replica can apply StoreOffset.Payer.
-	OffsetQuotas bool
 	// GroupsExpire ends the hold of an idle consumer group like that of a single consumer.
 	GroupsExpire bool
 	// Mirrored keeps the messages from Stats.SourceFirst on, whatever Expiry and Bytes say.

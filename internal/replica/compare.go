@@ -122,7 +122,6 @@ func (c *comparer) tick() {
 	c.tickVerdicts()
 	if *c.now >= c.next {
 		c.startRound()
-		c.replaceWithoutResponse()
 	}
 }
 

@@ -23,8 +23,8 @@ type StateMachine[R any] interface {
 	// ProposeNoop proposes an op that changes nothing, so that the log advances.
 	ProposeNoop()
 	// Checkpoint calls done with the newest checkpoint. It takes a new one unless the newest covers an op after above.
-	// With verify, it first verifies all files of the checkpoint. Nil parts mean that no checkpoint can be offered.
-	Checkpoint(above vsr.Op, verify bool, done func(head vsr.Header, p Parts))
+	// Nil parts mean that no checkpoint can be offered.
+	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
 	// Install replaces the state by the staged checkpoint. With reset, it must first restart the log after the
 	// checkpoint. It ends by calling Group.Installed or Transfer.Reject.
 	Install(o vsr.Offer, reset bool)

@@ -35,8 +35,6 @@ type Replication struct {
 	// HeartbeatLimit is the longest time between two heartbeats, in µs of the monotonic clock of Pauses, however slow
 	// the ticks are. 0 means no limit.
 	HeartbeatLimit int64
-	// LeastElectionTicks extends the election timeout for some primaries; see vsr.Config. It may be nil.
-	LeastElectionTicks func(primary membership.NodeID) int
 	// Liveness guides elections; see vsr.Config. It may be nil.
 	Liveness func() membership.Liveness
 	// Lagging, unless it is nil, counts the groups that are far behind; see vsr.Core.FarBehind.
@@ -208,9 +206,6 @@ func (h *Host) LinkDown(node membership.NodeID) {
 		h.links.nodes[node].heardAt = 0
 	}
 }
-
-// Quiesces reports whether the current process of a node is known to let its groups quiesce.
-func (h *Host) Quiesces(node membership.NodeID) bool { return len(h.links.nodes[node].links) > 0 }
 
 // Paused ends the quiescence of all groups after a pause of the event loop. They may have lost their views meanwhile,
 // so the next heartbeat must not confirm them. The shard then calls Group.Paused for each.

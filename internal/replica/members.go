@@ -102,9 +102,6 @@ func (g *Group[R]) coreConfig(m *vsr.Membership) vsr.Config {
 			return vsr.Liveness{Responsive: g.members.Replicas(l.Responsive), Degraded: g.members.Replicas(l.Degraded)}
 		}
 	}
-	if cfg.LeastElectionTicks != nil {
-		c.LeastElectionTicks = func(primary uint8) int { return g.host.cfg.LeastElectionTicks(g.members.Node(primary)) }
-	}
 	return c
 }
 

@@ -40,7 +40,7 @@ type offered struct {
 
 // transferable is the part of a StateMachine that a Transfer uses.
 type transferable interface {
-	Checkpoint(above vsr.Op, verify bool, done func(head vsr.Header, p Parts))
+	Checkpoint(above vsr.Op, done func(head vsr.Header, p Parts))
 	Install(o vsr.Offer, reset bool)
 }
 
@@ -104,7 +104,7 @@ func (c *Transfer) Run(job func() error, done func(error)) {
 }
 
 func (c *Transfer) offer(t vsr.Transfer) {
-	c.machine.Checkpoint(t.Offer.Op, !t.NoSum, func(head vsr.Header, p Parts) {
+	c.machine.Checkpoint(t.Offer.Op, func(head vsr.Header, p Parts) {
 		if c.of.removed() {
 			return
 		}

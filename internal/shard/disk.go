@@ -21,7 +21,7 @@ type Disk struct {
 
 // Assignment returns that of a group, which is empty if there is no such group.
 func (d *Disk) Assignment(v *metadata.View, group vsr.GroupID) membership.Assignment {
-	if v.Level().Has(schema.Membership) {
+	if v.HasFounders() {
 		a, _ := v.Assignment(uint64(group))
 		return a.Assignment
 	}
@@ -40,7 +40,7 @@ func (d *Disk) MemberOf(v *metadata.View, group vsr.GroupID) (uint64, bool) {
 	if _, exists := v.PartitionOf(uint64(group)); !exists {
 		return 0, false
 	}
-	if !v.Level().Has(schema.Membership) {
+	if !v.HasFounders() {
 		return 0, d.ReplicaCount > 0 && d.Assignment(v, group).Recorded.Set().Has(membership.NodeID(d.Replica))
 	}
 	id, ok := v.MemberID(uint64(group), membership.NodeID(d.Replica))
@@ -71,7 +71,7 @@ func (d *Disk) CheckInherited(v *metadata.View, op vsr.Op) error {
 
 // Check returns an error if the metadata shows that this disk is no longer part of the cluster.
 func (d *Disk) Check(v *metadata.View) error {
-	if !v.Level().Has(schema.Membership) || d.IsNamed(v) || !v.IsMemberIDIssued(d.MemberID) {
+	if !v.HasFounders() || d.IsNamed(v) || !v.IsMemberIDIssued(d.MemberID) {
 		return nil
 	}
 	if removed, ok := v.RemovedDisk(d.Node); ok {

@@ -27,9 +27,7 @@ func (p *plan) drawBackups(o Options) {
 		p.faults[faultBackup] = oneIn(rng, 4)
 		p.faults[faultRestore] = p.faults[faultBackup] && oneIn(rng, 2)
 	}
-	if p.faults[faultBackup] = p.faults[faultBackup] || p.faults[faultRestore]; p.faults[faultBackup] {
-		p.work.raiseAt = min(p.work.raiseAt, p.steps/16)
-	}
+	p.faults[faultBackup] = p.faults[faultBackup] || p.faults[faultRestore]
 }
 
 // backups runs the schedulers of all nodes, and plays their operator.
@@ -110,7 +108,7 @@ func (b *backups) operate() {
 			return
 		}
 		switch r := b.records(); {
-		case !b.wanted || b.w.clientSet.copier == nil || !b.w.nemesis.allowsRequests() || b.w.model.metadata.View().Level() < schema.Level3:
+		case !b.wanted || b.w.clientSet.copier == nil || !b.w.nemesis.allowsRequests():
 		case r.Created && b.abandoned == r.Series:
 			b.propose(metadata.BackupOp{Step: metadata.BackupInit, Series: r.Series})
 		case b.w.tier != nil && r.Created && !b.w.faultsEnded && !oneIn(b.rng, 8): // Backups would take most of the steps.
@@ -134,7 +132,7 @@ func (b *backups) propose(op metadata.BackupOp) {
 func (w *world) primaryOf(group vsr.GroupID) (primary *node) {
 	highest := vsr.Term(0)
 	for _, n := range w.nodes {
-		if n.engine == nil || n.paused {
+		if !n.open || n.paused {
 			continue
 		}
 		if s, _ := n.status(group); s.Primary && s.State.Term() >= highest {
@@ -144,9 +142,6 @@ func (w *world) primaryOf(group vsr.GroupID) (primary *node) {
 	return primary
 }
 
-// mustSucceed reports whether backups must succeed once the faults have ended.
-func (b *backups) mustSucceed() bool { return b.w.model.metadata.View().Level() >= schema.Level3 }
-
 // mayBePartial reports whether a backup may then still be partial. A single node cannot repair a segment.
 func (b *backups) mayBePartial() bool {
 	return b.w.excused(excuseOnlyCopy, len(b.w.nodes) == 1 && b.w.atlas.mayBeCorrupt(b.w.nodes[0]))
@@ -155,7 +150,7 @@ func (b *backups) mayBePartial() bool {
 // progress checks that a restore ends and a backup completes while the load goes on, once the faults have ended.
 func (b *backups) progress() {
 	b.store.endFaults()
-	if !b.w.excused(excuseSpoiled, len(b.w.memoryFaults.groups) > 0) && b.restoreEnds() && b.mustSucceed() {
+	if !b.w.excused(excuseSpoiled, len(b.w.memoryFaults.groups) > 0) && b.restoreEnds() {
 		b.w.awaitUnderLoad(b.completes())
 	}
 	b.wanted = false
@@ -187,7 +182,7 @@ func (b *backups) completes() func() string {
 // finish checks that a backup of the idle cluster leaves no garbage in the store, and stops the schedulers.
 func (b *backups) finish() {
 	w := b.w
-	if b.restoreEnds() && b.mustSucceed() && w.tier.settles() && w.runFor(max(0, b.store.lateUntil-w.now)) && b.leavesNoGarbage() {
+	if b.restoreEnds() && w.tier.settles() && w.runFor(max(0, b.store.lateUntil-w.now)) && b.leavesNoGarbage() {
 		b.forge()
 		w.tier.await(galgo.LocalRetentionOff)
 	}

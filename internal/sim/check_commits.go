@@ -68,8 +68,8 @@ func (l *kafkaLedger) learn(m *model, p *vsr.Prepare, before *metadata.View, out
 		l.bodies[uint64(p.Op)] = p.Body
 		batch, _ := metadata.DecodeGroupBatch(p.Body)
 		results, err := batch.Results(outcomes)
-		if err != nil || before.Level() < schema.Level5 {
-			m.w.fail("kafka groups", "the batch at op %d is below level 5, or its results do not fit: level %d, %v", p.Op, before.Level(), err)
+		if err != nil {
+			m.w.fail("kafka groups", "the results of the batch at op %d do not fit: %v", p.Op, err)
 		}
 		m.w.cover.GroupsBatched += len(batch) - 1
 		for i := range batch {
@@ -109,7 +109,7 @@ func (l *kafkaLedger) learnWrite(m *model, w *metadata.GroupWrite, before *metad
 
 // surviving returns the offset commits that remain after an op. It drops those of deleted topics
 // and groups, and resets those of purged partitions to 0. Commits of a removed partition are
-// dropped below feature level 3, and reset to 0 from level 3 on.
+// reset to 0.
 func (c commits) surviving(before, after *metadata.View, deletesGroup bool) commits {
 	left := commits{}
 	for key, o := range c { // order-free: the entries are independent.
@@ -120,9 +120,6 @@ func (c commits) surviving(before, after *metadata.View, deletesGroup bool) comm
 		}
 		was, existed := before.PartitionAt(key.stream, key.topic, key.partition)
 		p, exists := after.Partition(t, key.partition)
-		if !exists && after.Level() < schema.Level3 {
-			continue
-		}
 		if !exists || existed && was.PurgeGeneration != p.PurgeGeneration {
 			o = schema.CommittedOffset{Partition: key.partition, Epoch: metadata.NoEpoch}
 		}

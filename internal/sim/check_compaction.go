@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/layout"
 	"galgo/internal/vsr"
 )
@@ -13,7 +12,7 @@ import (
 // mayCompact reports whether the partitions of a run must get compacted. A single node cannot repair a segment, and does
 // not compact its partition.
 func (w *world) mayCompact() bool {
-	return w.plan.work.compaction.keys > 0 && w.model.metadata.View().Level() >= schema.Level3 && !w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0]))
+	return w.plan.work.compaction.keys > 0 && !w.excused(excuseOnlyCopy, len(w.nodes) == 1 && w.atlas.mayBeCorrupt(w.nodes[0]))
 }
 
 // viewChangesMax is the number of view changes of a group after which disks stop stalling. In some runs one job in fifty takes

@@ -9,7 +9,6 @@ import (
 	"galgo/internal/cluster/recovery"
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -129,8 +128,8 @@ func (l *lostMajority) checkPartition(view *metadata.View, p *metadata.Partition
 			}
 		}
 	}
-	if skips, must := sent.Base >= planned.End+gapOffsets, view.Level() >= schema.Level5; planned.Action == recovery.Forced && skips != must {
-		w.fail("recovery", "group %d ends at offset %d, and goes on at %d; that it must leave a gap is %t", g.id, planned.End, sent.Base, must)
+	if planned.Action == recovery.Forced && sent.Base < planned.End+gapOffsets {
+		w.fail("recovery", "group %d ends at offset %d, and goes on at %d without a gap", g.id, planned.End, sent.Base)
 	}
 }
 

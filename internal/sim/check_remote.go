@@ -9,7 +9,6 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -78,7 +77,7 @@ func (b *checkedBackend) Stats(group uint64) (partition.Snapshot, bool) {
 	switch end := g.readableEnd(vsr.Op(s.Applied)); {
 	case !ok && exists && !n.isMember(g.id):
 		n.w.fail("remote", "%v takes group %d for empty, because it has no replica", n, group)
-	case ok && exists && !s.Remote && s.CatchingUp && b.View().Level() >= schema.Level4:
+	case ok && exists && !s.Remote && s.CatchingUp && b.View().HasFounders():
 		n.w.fail("remote", "%v reads group %d from its own replica, which is catching up", n, group)
 	case !s.Remote || s.Unknown:
 	case s.EndOffset != end || s.Segments == 0:

@@ -6,7 +6,6 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -25,7 +24,7 @@ type sessionPhase struct {
 }
 
 func (w *world) sessionsWhenIdle() {
-	if w.plan.work.sharedApps == 0 || w.model.metadata.View().Level() < schema.Level3 {
+	if w.plan.work.sharedApps == 0 {
 		return
 	}
 	w.plan.nodes.stall = 0

@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr"
@@ -17,7 +16,7 @@ import (
 // settles checks the tier of the idle cluster, and reports whether the run goes on. It ends with the option off, so that the later
 // checks find all files. t may be nil.
 func (t *coldTier) settles() bool {
-	if t == nil || t.view().Level() < schema.Level5 {
+	if t == nil {
 		return true
 	}
 	w := t.w
@@ -95,7 +94,7 @@ func (t *coldTier) outlastsOutage(g *groupModel) {
 
 // await gives all topics a local retention, and waits until all replicas follow it. t may be nil.
 func (t *coldTier) await(retention string) {
-	if t == nil || t.view().Level() < schema.Level5 {
+	if t == nil {
 		return
 	}
 	w := t.w

@@ -21,10 +21,8 @@ type workPlan struct {
 	payloadMax   int   // bytes in a message
 	big          int   // one message in this many has up to 300 KiB
 	saved        uint32
-	seals        bool // retention seals segments early, so few of them fill up
 	bundles      bool // clients send several changes in one request
 	forwarded    bool // the primary handles changes as if another node had forwarded them
-	raiseAt      int  // the step at which the cluster's level is raised
 	compression  bool // see world.compresses
 	compaction   compactionPlan
 	transactions transactionPlan
@@ -98,7 +96,6 @@ func drawWork(rng *rand.Rand) workPlan {
 
 // clientSet holds all clients and a record of every batch that they have sent.
 type clientSet struct {
-	raising bool // a client has started to raise the cluster's level
 	w       *world
 	clients []*client
 	sends   []*sendRecord // by serial - 1
@@ -144,6 +141,10 @@ func (c *clientSet) begin() {
 	for _, cl := range c.clients {
 		cl.keepActing()
 	}
+}
+
+// beginPrograms starts the clients that go through the broker.
+func (c *clientSet) beginPrograms() {
 	if c.w.mirrors == nil { // They would wait for the promotion.
 		c.beginProducers()
 	}
@@ -158,9 +159,6 @@ func (c *client) keepActing() {
 		if c.w.loadEnded {
 			return
 		}
-		if c.w.nemesis.allowsRequests() {
-			c.raiseLevelWhenDue()
-		}
 		if c.mayAct() {
 			c.act()
 		}
@@ -173,11 +171,7 @@ func (n *nemesis) allowsRequests() bool {
 	return n.scenario == nil || !n.scenario.noRequests && !n.scenario.onlyReads
 }
 
-func (c *client) mayAct() bool {
-	// Below feature level 3, a partition with a full producer table forgets producers, and would
-	// store retries twice.
-	return c.w.nemesis.allowsRequests() && (c.w.plan.work.producers == 0 || c.w.model.metadata.View().Level() >= schema.Level3)
-}
+func (c *client) mayAct() bool { return c.w.nemesis.allowsRequests() }
 
 // act starts a random action.
 func (c *client) act() {
@@ -196,6 +190,9 @@ func (c *client) act() {
 }
 
 func (c *client) do(kind work) {
+	if (kind == workCoordinate || kind == workTier) && !c.w.level().IsServed() { // The broker knows no earlier level.
+		return
+	}
 	switch kind {
 	case workSend, workSendIdempotent:
 		c.send(kind == workSendIdempotent)
@@ -320,7 +317,7 @@ func try[R any](c *client, what string, call func(*engine.Engine, func(R)), end 
 		}
 	}
 	w.after(between(c.rng, 1, p.latency), func() {
-		if n.engine == nil {
+		if !n.open {
 			finish(none, unsent)
 			return
 		}

@@ -9,7 +9,6 @@ import (
 	"galgo/internal/cluster/balancer"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/services"
-	"galgo/internal/engine"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -24,9 +23,8 @@ func (n *node) startCluster(members *groups.Members, revoking <-chan struct{}, r
 		Balancer: balancer.Options{Nodes: w.plan.replicas, Enabled: true, Periods: w.plan.balancerPeriods()}, Resize: n.resizeOptions(),
 		Revoking: revoking, Revoked: members.NewScanner(),
 		Taps: services.Taps{
-			Replicas: releasedReplicas{e.Replicas(), n}, Locator: checkedLocator{&e.Locator, n}, Resizes: n.submitForResize,
-			Reads:    func(r backend.Remote) backend.Remote { return checkedRemote{r, n} },
-			Balances: func() bool { return !n.isReleased() },
+			Locator: checkedLocator{&e.Locator, n}, Resizes: n.submitForResize,
+			Reads: func(r backend.Remote) backend.Remote { return checkedRemote{r, n} },
 		},
 	})
 }
@@ -38,21 +36,6 @@ func (w *world) allAreHealthy() bool {
 			return other != n && !n.cluster.Monitor.Responsive(other.id) || n.cluster.Monitor.Lagging(other.id)
 		})
 	})
-}
-
-// isReleased reports whether the node behaves as an earlier release; see failoverPlan.
-func (n *node) isReleased() bool { return n.w.plan.failover.released>>n.id&1 != 0 }
-
-// releasedReplicas keeps the results of the failure detector from the elections of a node that isReleased.
-type releasedReplicas struct {
-	*engine.Replicas
-	n *node
-}
-
-func (r releasedReplicas) SetLiveness(l membership.Liveness) {
-	if !r.n.isReleased() {
-		r.Replicas.SetLiveness(l)
-	}
 }
 
 // electionTimeout is in µs.
@@ -83,12 +66,9 @@ func (r *rpc) Reset(membership.NodeID) {}
 
 // handleCall serves a request of another node.
 func (n *node) handleCall(from membership.NodeID, subject uint8, request []byte, respond func([]byte)) {
-	switch {
-	case subject == peer.SubjectProbe && n.isReleased():
-		n.cluster.Router.HandleCall(from, subject, request, respond)
-	case subject == peer.SubjectBackup:
+	if subject == peer.SubjectBackup {
 		n.w.backups.faults.deliver(n, func() { n.cluster.HandleCall(from, subject, request, respond) })
-	default:
-		n.cluster.HandleCall(from, subject, request, respond)
+		return
 	}
+	n.cluster.HandleCall(from, subject, request, respond)
 }

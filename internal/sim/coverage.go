@@ -78,7 +78,8 @@ type Coverage struct {
 	AbortedRestored                                                     int // ranges of aborted or open transactions in restored partitions
 	EarlyCommitsRead                                                    int // that include a transaction before its end is applied
 	Swaps, RewritesOutdated, Compacted, TombstonesRemoved               int // segments replaced; ops that came too late; messages removed
-	Oversized, Raises                                                   int // truncations by size; partitions that switched to level 3
+	Oversized, Raises                                                   int // truncations by size; partitions with partition.OpRaise
+	OldClustersRaised, CrashesInRaise                                   int // raises of a cluster that this release does not serve; crashes during any raise
 	Changes, ChangesAcked, Recreated, Purges, Bundles                   int
 	AnsweredFromTable, Evictions, Fenced, Logins                        int
 	NotAccepted, NotCommitted, TimeOuts, ConnectionsLost                int

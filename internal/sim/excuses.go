@@ -20,7 +20,6 @@ const (
 	excuseVolatile   excuse = "lost tail"      // a single node has lost messages of a topic that waits for no sync
 	excuseOwnWord    excuse = "limit lifted"   // a node says that a silent peer or a failed write has suspended a rule of transfers
 	excuseLateCommit excuse = "late commit"    // a member drops a commit that protocol 0.11 cannot tell from a seek
-	excuseOldPurge   excuse = "old purge"      // a retry is stored again after a purge below level 5
 	excuseTransfer   excuse = "in transfer"    // a failover may pass over a replica that fetches a checkpoint
 	excuseFailedIO   excuse = "failed call"    // a stop, or a read for a backup, fails on a node with a fault of its disk or memory
 	excuseLeftFile   excuse = "file left"      // a node whose disk has failed a call keeps a file until its next start
@@ -33,7 +32,7 @@ var excusedMax = map[excuse]int{
 	excuseOrder: 12, excuseStalls: 3, excuseSpoiled: 16, excuseDamaged: 14, excuseOnlyCopy: 8,
 	excuseDeletion: 3, excuseNoReserve: 6, excuseMadeRoom: 4, excuseLostMarker: 3,
 	excuseRefusal: 18, excuseFatal: 65, excuseShortLog: 3, excuseVolatile: 10, excuseOwnWord: 5,
-	excuseLateCommit: 15, excuseOldPurge: 4, excuseTransfer: 3, excuseFailedIO: 5, excuseLeftFile: 3, excuseLostMember: 4,
+	excuseLateCommit: 15, excuseTransfer: 3, excuseFailedIO: 5, excuseLeftFile: 3, excuseLostMember: 4,
 }
 
 // excused returns its condition, and counts the run if that holds.

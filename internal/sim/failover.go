@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/replica"
 	"galgo/internal/vsr"
 )
@@ -14,19 +13,8 @@ import (
 // else fails meanwhile, so its checks can bound the time that a failover takes.
 const faultFailover fault = "failover"
 
-// failoverPlan describes how the nodes of a run choose their primaries.
-type failoverPlan struct {
-	// released has a bit for each node that behaves as releases without a failure detector do: it responds to
-	// probes with no bytes, elects the next view, and moves no primary.
-	released uint32
-}
-
 func (p *plan) drawFailover(o Options) {
 	rng := stream(o.Seed, partFailover)
-	p.failover.released = pick(rng, 0, 0, rng.Uint32(), ^uint32(0))
-	if p.faults[faultFull] || p.cluster.level > schema.Level3 { // A release without the failure detector has no watermark, and no such level.
-		p.failover.released = 0
-	}
 	if len(o.Faults) == 0 {
 		p.faults[faultFailover] = oneIn(rng, 8)
 	}
@@ -47,7 +35,7 @@ func (w *world) failOver() {
 	if !w.plan.faults[faultFailover] || w.model.metadata.View().Counts().Partitions == 0 {
 		return
 	}
-	w.plan.failover.released, w.plan.work.big = 0, 0
+	w.plan.work.big = 0
 	w.plan.nodes.stall, w.plan.nodes.jobMax = 0, min(w.plan.nodes.jobMax, millisecond)
 	f := &failover{w: w, timeout: w.plan.electionTimeout(), excused: map[replicaID]bool{}}
 	f.run(micros(w.plan.balancerPeriods().Settled)+f.timeout, nil)

@@ -14,7 +14,7 @@ const (
 	featureSpread       feature = "spread"       // each partition is on some of the nodes
 	featureGrow         feature = "grow"         // nodes join and leave, and groups move among them
 	featureTransactions feature = "transactions" // transactional producers, ACLs and quotas
-	featureGather       feature = "gather"       // even small batches get direct writes, as in a shard of 0.4.0 that gathers them
+	featureGather       feature = "gather"       // even small batches get direct writes
 	featureRebalance    feature = "rebalance"    // the members of Kafka groups
 	featureSchemas      feature = "schemas"      // clients of the schema registry
 	featureQueues       feature = "queues"
@@ -22,48 +22,39 @@ const (
 	featureTier         feature = "tier"    // topics have local_retention, and the cluster makes backups
 )
 
-// features says how often a seed draws each feature, and which level that needs. No draw depends on another, so that every
+// features says how often a seed draws each feature. No draw depends on another, so that every
 // combination occurs. A feature takes most steps of its run, so about a third of the runs have none of the last five: those
 // reach the rare states of consensus and storage.
 var features = []struct {
 	name  feature
 	oneIn int
-	level schema.Level
 }{
-	{featureSpread, 8, schema.Level4},
-	{featureGrow, 6, schema.Level4},
-	{featureTransactions, 6, schema.Level3},
-	{featureGather, 8, schema.Level3},
-	{featureRebalance, 10, schema.Level3},
-	{featureSchemas, 5, schema.Level5},
-	{featureQueues, 4, schema.Level5},
-	{featureMirrors, 8, schema.Level5},
-	{featureTier, 5, schema.Level5},
+	{featureSpread, 8},
+	{featureGrow, 6},
+	{featureTransactions, 6},
+	{featureGather, 8},
+	{featureRebalance, 10},
+	{featureSchemas, 5},
+	{featureQueues, 4},
+	{featureMirrors, 8},
+	{featureTier, 5},
 }
 
-// takeCluster removes the names of features and origins from the faults, and returns what the run has of both. Only options
-// without any name draw features, because a run with names is aimed at something that they would dilute.
-func (o *Options) takeCluster() (clusterPlan, map[feature]bool) {
+// takeFeatures removes the names of features from the faults, and returns those of the run. Only options without any name draw
+// features, because a run with names is aimed at something that they would dilute.
+func (o *Options) takeFeatures() map[feature]bool {
 	draws, rng := len(o.Faults) == 0, stream(o.Seed, partFeatures)
-	has, needed := map[feature]bool{}, schema.Level3
+	has := map[feature]bool{}
 	for _, f := range features {
-		if o.takeFault(string(f.name)) {
-			has[f.name], needed = true, max(needed, f.level)
-		}
-	}
-	if o.Shuffle {
-		needed = max(needed, schema.Level4)
-	}
-	cluster := o.takeOrigin(needed)
-	for _, f := range features {
-		if oneIn(rng, f.oneIn) && draws && f.level <= cluster.level {
+		drawn := oneIn(rng, f.oneIn) && draws
+		if o.takeFault(string(f.name)) || drawn {
 			has[f.name] = true
 		}
 	}
 	if draws && (o.Replicas > 0 || o.Shuffle) { // They would replace the number and the order of the nodes.
 		has[featureSpread], has[featureGrow] = false, false
 	}
-	return cluster, has
+	return has
 }
 
 // preferSmall gives a run with the tier or a mirror few nodes, so that the same steps move more segments and records.
@@ -87,8 +78,9 @@ type trait struct {
 // drawn: one feature may displace another.
 var traits = [][]trait{
 	append(levelTraits(),
-		trait{"a new cluster", func(w *world) bool { return w.plan.cluster.isNew }},
-		trait{"an upgrade", func(w *world) bool { return !w.plan.cluster.isNew && w.level() > schema.Level2 }},
+		trait{"a new cluster", func(w *world) bool { return w.plan.cluster.isNew() }},
+		trait{"an upgrade", func(w *world) bool { return !w.plan.cluster.isNew() }},
+		trait{"a crash during the raise", func(w *world) bool { return w.cover.CrashesInRaise > 0 }},
 	),
 	{
 		{"one node", func(w *world) bool { return w.plan.replicas == 1 }},
@@ -111,7 +103,7 @@ var traits = [][]trait{
 }
 
 func levelTraits() (all []trait) {
-	for level := schema.Level2; level <= schema.LevelKnown; level++ {
+	for level := schema.LevelServed; level <= schema.LevelKnown; level++ {
 		all = append(all, trait{fmt.Sprint("level ", level), func(w *world) bool { return w.level() == level }})
 	}
 	return all

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"testing"
-
-	"galgo/internal/metadata/schema"
 )
 
 // TestWhatSeedsDraw keeps most runs on the cluster that users get, and each pair of features in some of them.
@@ -21,7 +19,7 @@ func TestWhatSeedsDraw(t *testing.T) {
 		if p.cluster == newCluster && p.replicas >= 3 && !p.grows && p.faults[faultHoles] && p.faults[faultDecay] {
 			fixed++
 		}
-		if p.cluster.level < schema.Level4 {
+		if !p.cluster.from.IsServed() {
 			old++
 		}
 		for _, a := range features {
@@ -33,7 +31,7 @@ func TestWhatSeedsDraw(t *testing.T) {
 		}
 	}
 	if newClusters < seeds*77/100 || fixed < seeds/50 || old < seeds/20 {
-		t.Errorf("of %d seeds, %d have a new cluster, %d of those with fixed members and corrupt logs and segments, and %d stay at an old level", seeds, newClusters, fixed, old)
+		t.Errorf("of %d seeds, %d have a new cluster, %d of those with fixed members and corrupt logs and segments, and %d begin at a level that is not served", seeds, newClusters, fixed, old)
 	}
 	for _, a := range features {
 		for _, b := range features {

@@ -3,7 +3,6 @@ package sim
 import (
 	"slices"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -13,7 +12,7 @@ const gapOffsets = 40
 
 // machineBoot returns engine.Options.MachineBoot. Only a single node has topics that do not sync.
 func (n *node) machineBoot() uint64 {
-	if n.w.plan.replicas > 1 || n.w.plan.cluster.level < schema.Level5 {
+	if n.w.plan.replicas > 1 {
 		return 0
 	}
 	return 1 + uint64(n.w.cover.PowerLosses)
@@ -23,8 +22,6 @@ func (n *node) machineBoot() uint64 {
 type gapModel struct {
 	histories []storedHistory
 	skipped   []storedGap
-	// level5 is set if the partition was created at level 5, so that each of its primaries has known that level.
-	level5 bool
 	// lost has the generations in which the partition has lost messages, and has stored none since.
 	lost []uint64
 }
@@ -39,14 +36,7 @@ type storedGap struct {
 	generation, from, to uint64
 }
 
-func (m *model) checkLevel5(g *groupModel, p *vsr.Prepare) {
-	if level := m.metadata.View().Level(); level < schema.Level5 || !g.raised {
-		m.w.fail("level", "op %d of group %d has operation %d at level %d, or before the partition's raise", p.Op, g.id, p.Operation, level)
-	}
-}
-
 func (m *model) learnHistory(g *groupModel, p *vsr.Prepare) error {
-	m.checkLevel5(g, p)
 	h, err := partition.DecodeHistory(p.Body)
 	if mayHaveLost := m.w.plan.replicas == 1 && (m.w.cover.PowerLosses > 0 || m.w.nodes[0].troubled); h.ResumeAt > g.next && g.imports.ended == 0 && (g.copy == nil || !g.copy.lost) && !mayHaveLost {
 		m.w.fail("gaps", "op %d of group %d skips from offset %d to %d, but nothing can have been lost", p.Op, g.id, g.next, h.ResumeAt)
@@ -67,7 +57,7 @@ func (m *model) learnGap(g *groupModel, p *vsr.Prepare) {
 		m.w.cover.Gaps++
 		gaps.skipped = append(gaps.skipped, storedGap{p.Op, generation, g.next, to})
 		g.next = to
-	case gaps.level5 && slices.Contains(gaps.lost, generation) && exists && described.PurgeGeneration == generation:
+	case slices.Contains(gaps.lost, generation) && exists && described.PurgeGeneration == generation:
 		m.w.fail("gaps", "op %d of group %d gives out offset %d, which a lost message may have had", p.Op, g.id, g.next)
 	}
 	gaps.lost = slices.DeleteFunc(gaps.lost, func(lost uint64) bool { return lost <= generation })
@@ -87,15 +77,4 @@ func (g *groupModel) isSkipped(op vsr.Op, offset uint64) bool {
 func (gaps *gapModel) forget(op vsr.Op) {
 	gaps.histories = slices.DeleteFunc(gaps.histories, func(h storedHistory) bool { return h.op > op })
 	gaps.skipped = slices.DeleteFunc(gaps.skipped, func(s storedGap) bool { return s.op > op })
-}
-
-// producersFrom returns the op of the last purge that has made the partition forget its producers, or 0. Only a purge below
-// level 5 does that.
-func (g *groupModel) producersFrom() vsr.Op {
-	for _, p := range slices.Backward(g.purges) {
-		if !p.keepsProducers {
-			return p.op
-		}
-	}
-	return 0
 }

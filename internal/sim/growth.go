@@ -48,13 +48,6 @@ func (p *plan) drawGrowth(o Options) {
 	}
 }
 
-// fitGrowth raises the level early.
-func (p *plan) fitGrowth() {
-	if p.grows {
-		p.work.raiseAt %= max(p.steps/16, 1)
-	}
-}
-
 // mayCorrupt reports whether faults may corrupt a copy of something. A move to a single member could leave only that copy.
 func (w *world) mayCorrupt() bool { return !w.plan.grows || w.plan.spread.keepers.Empty() }
 
@@ -120,14 +113,14 @@ func (g *growth) emptied(n *node) {
 	case known && g.view().IsFixedPair():
 		n.admission = admission{disk: former.Disk, inherited: true}
 		g.w.cover.Inheritances++
-	case g.view().Level() >= schema.Level4:
+	case g.view().HasFounders():
 		g.awaitAdmission(n)
 	}
 }
 
-// isNeeded reports whether the cluster has, or is to have, members that only the metadata can replace.
+// isNeeded reports whether the cluster has several nodes.
 func (g *growth) isNeeded() bool {
-	return g.w.plan.replicas > 1 && g.w.plan.cluster.level >= schema.Level4
+	return g.w.plan.replicas > 1
 }
 
 func (g *growth) begin() {
@@ -148,7 +141,7 @@ func (g *growth) begin() {
 }
 
 func (g *growth) step() {
-	if g.view().Level() < schema.Level4 {
+	if !g.view().HasFounders() {
 		return
 	}
 	g.changeNodes()
@@ -283,7 +276,7 @@ func (g *growth) nodesChanged() {
 		if g.w.plan.grows {
 			g.w.plan.steps += g.w.plan.steps / 2
 		}
-		if g.w.plan.grows || g.w.plan.cluster.isNew {
+		if g.w.plan.grows || g.w.plan.cluster.from.IsServed() {
 			g.w.plan.steps += g.w.steps
 		}
 	}
@@ -416,7 +409,7 @@ func (g *growth) waitsFor() string {
 	switch {
 	case !g.isNeeded():
 		return ""
-	case g.view().Level() < schema.Level4:
+	case !g.view().HasFounders():
 		return "the level is not raised"
 	case g.changing != nil:
 		return fmt.Sprintf("%v joins or leaves", g.changing)

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
 )
@@ -33,8 +32,7 @@ func (p *plan) drawMembers(o Options) {
 		return
 	case p.features[featureSpread] && o.Replicas != 1 && o.Replicas != 2:
 		p.drawSpread(o)
-	case p.cluster.level < schema.Level4:
-	case p.replicas > 2 && p.replicas%2 == 0: // From that level on, a new partition has an odd number of members.
+	case p.replicas > 2 && p.replicas%2 == 0: // A new partition has an odd number of members.
 		p.shuffle, p.spread.sizes = rng.Uint64()|1, []int{3, p.replicas - 1}
 	case o.Shuffle || oneIn(rng, 4):
 		p.shuffle = rng.Uint64() | 1

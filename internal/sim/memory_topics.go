@@ -15,7 +15,6 @@ import (
 // topic may change its durability, but takes effect only at a node's next start.
 func (m *model) groupMade(id uint64) {
 	v := m.metadata.View()
-	m.group(vsr.GroupID(id)).gaps.level5 = v.Level() >= schema.Level5
 	if p, ok := v.PartitionOf(id); ok {
 		if t, ok := v.TopicOf(p); ok {
 			m.group(vsr.GroupID(id)).volatile = t.Options.Durability() == schema.DurabilityMemory

@@ -24,7 +24,7 @@ func (p *plan) favorMirrors(o Options) {
 	}
 	p.faults[faultRestore] = false // The model of a restored partition knows no copied records.
 	w := &p.work
-	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big, w.window = 2, 0, 0, 0, 0, 1
+	p.clients, w.apps, w.sharedApps, w.big, w.window = 2, 0, 0, 0, 1
 	w.compaction = compactionPlan{} // It would replace the configs of the source.
 	w.streams, w.topics, w.partitions, w.think = 1, 1, 1, max(w.think, 40*millisecond)
 	w.weights = [works]int{workSend: 4, workSendIdempotent: 4, workPoll: 20, workStore: 1, workOffset: 2, workCreate: 1, workRetain: 8}

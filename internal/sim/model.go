@@ -23,7 +23,7 @@ type model struct {
 	groups map[vsr.GroupID]*groupModel
 	order  []*groupModel // in order of their first op
 
-	// epochs has the members of each epoch of the groups that were created at level 4, or have been reconfigured.
+	// epochs has the members of each epoch of the groups that were placed by the metadata, or have been reconfigured.
 	epochs map[vsr.GroupID][]membership.List
 
 	metadata *metadata.Machine
@@ -99,9 +99,8 @@ type storedSend struct {
 }
 
 type storedPurge struct {
-	op             vsr.Op
-	generation     uint64
-	keepsProducers bool
+	op         vsr.Op
+	generation uint64
 }
 
 type consumerKey struct {
@@ -169,11 +168,13 @@ func (m *model) applies(n *node, p *vsr.Prepare) {
 		}
 	default:
 		g.chosen = append(g.chosen, fingerprintOf(p))
+		m.w.upgrader.checkCommit(n, p)
 		before := m.metadata.View()
 		if p.Operation == vsr.OperationReconfigure {
 			m.learnReconfiguration(n, g, p)
 		}
 		m.learn(g, p)
+		m.w.upgrader.raised(before.Level())
 		if m.w.backups != nil {
 			m.w.backups.check.learn(p, before)
 		}
@@ -186,12 +187,12 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		m.learnMetadata(p)
 		return
 	}
+	if !g.raised && p.Operation != partition.OpRaise && p.Operation != vsr.OperationReconfigure {
+		m.w.fail("level", "op %d of group %d has operation %d, and precedes the partition's raise", p.Op, g.id, p.Operation)
+	}
 	if p.Operation == partition.OpSends {
 		m.learnSends(g, p)
 		return
-	}
-	if kind := partition.ProducerOf(p.Client).Kind; !g.raised && (kind == partition.SharedProducer || kind == partition.StrictProducer) {
-		m.w.fail("level", "op %d of group %d comes from a producer of level 3, before the partition's raise", p.Op, g.id)
 	}
 	var err error
 	switch p.Operation {
@@ -224,14 +225,15 @@ func (m *model) learn(g *groupModel, p *vsr.Prepare) {
 		if c, err = partition.DecodeFence(p.Body); err == nil {
 			g.fence(p.Op, galgo.ConsumerGroup, c.Key, c.OwnerEpoch)
 		}
-	case partition.OpPurge, partition.OpPurgeMessages:
+	case partition.OpPurgeMessages:
 		err = m.learnPurge(g, p)
 	case partition.OpDeleteRecords:
 		err = m.learnDeleteRecords(g, p)
 	case partition.OpEndTransaction:
 		err = m.learnEnd(g, p)
 	case partition.OpRaise:
-		m.learnRaise(g, p.Op)
+		g.raised = true
+		m.w.cover.Raises++
 	case partition.OpForgetSessions:
 		err = m.sessions.learnForgotten(g, p)
 	case partition.OpRewrite:
@@ -309,8 +311,8 @@ func sum64(b []byte) uint64 {
 // learnSends takes a shared op for the sends that it stands for.
 func (m *model) learnSends(g *groupModel, p *vsr.Prepare) {
 	all, err := partition.DecodeSends(p.Body, p.Request)
-	if level := m.metadata.View().Level(); err != nil || !level.Has(schema.SharedOps) {
-		m.w.fail("level", "op %d of group %d is shared at level %d, or invalid: %v", p.Op, g.id, level, err)
+	if err != nil {
+		m.w.fail("level", "op %d of group %d is shared, and invalid: %v", p.Op, g.id, err)
 		return
 	}
 	m.w.cover.SharedOps++
@@ -379,20 +381,16 @@ func (g *groupModel) generationAt(op vsr.Op) uint64 {
 }
 
 func (m *model) learnPurge(g *groupModel, p *vsr.Prepare) error {
-	keepsProducers := p.Operation == partition.OpPurgeMessages
-	if keepsProducers {
-		m.checkLevel5(g, p)
-	}
 	generation, err := partition.DecodePurge(p.Body)
-	g.purge(p.Op, generation, keepsProducers || g.gaps.level5)
+	g.purge(p.Op, generation)
 	return err
 }
 
-func (g *groupModel) purge(op vsr.Op, generation uint64, keepsProducers bool) {
+func (g *groupModel) purge(op vsr.Op, generation uint64) {
 	if generation <= g.generation() {
 		return
 	}
-	g.purges = append(g.purges, storedPurge{op, generation, keepsProducers})
+	g.purges = append(g.purges, storedPurge{op, generation})
 	g.next = 0
 	// order-free: each consumer gets an entry of its own.
 	for k := range g.offsets {

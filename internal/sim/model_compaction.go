@@ -78,9 +78,6 @@ func (g *groupModel) hasInputs(op vsr.Op, r partition.Rewrite) bool {
 
 func (m *model) learnRewrite(g *groupModel, p *vsr.Prepare) error {
 	r, err := partition.DecodeRewrite(p.Body)
-	if !g.raised {
-		m.w.fail("level", "op %d of group %d begins a rewrite, but the partition is not at level 3", p.Op, g.id)
-	}
 	if m.w.plan.work.transactions.producers == 0 { // Aborted messages go even then, so checkRewritten looks at each message.
 		m.checkNotPaused(g, p.Op)
 	}

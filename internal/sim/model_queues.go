@@ -218,7 +218,6 @@ func (a *appliedOp) fail(rule, format string, args ...any) {
 func (a *appliedOp) learn(reply *queue.Reply) {
 	switch a.p.Operation {
 	case partition.OpQueue:
-		a.w.model.checkLevel5(a.g, a.p)
 		a.learnQueueOp(reply)
 	case partition.OpTruncate:
 		a.truncate()

@@ -69,9 +69,6 @@ func (l *sessionLedger) learn(p *vsr.Prepare, before, after *metadata.View) {
 		l.follow(p, was, before, after)
 	}
 	if c, ok := after.Client(p.Client); ok && c.IsShared() && l.all[c.Epoch] == nil {
-		if after.Level() < schema.Level3 {
-			l.w.fail("level", "op %d begins a shared session at level %d", p.Op, after.Level())
-		}
 		l.all[c.Epoch], l.clients[partition.NewSharedProducer(c.Epoch).ID] = &sessionRecord{client: c.ID}, c.ID
 	}
 }

@@ -81,7 +81,7 @@ func (t *network) send(from *node, m *membership.Frame, frame []byte) {
 	w.markBytes(markFrame, uint64(from.id)<<8|uint64(to), frame[:min(len(frame), vsr.EnvelopeSize)])
 	p := &w.plan.network
 	w.echoes.passes(m, frame)
-	if t.cut[[2]membership.NodeID{from.id, to}] || w.nemesis.scenario != nil && w.nemesis.scenario.observe(m) || w.atlas.apart != nil && w.atlas.apart(m) {
+	if t.isCut(from, w.nodes[to]) || w.nemesis.scenario != nil && w.nemesis.scenario.observe(m) || w.atlas.apart != nil && w.atlas.apart(m) {
 		w.cover.FramesCut++
 		return
 	}
@@ -121,7 +121,7 @@ func (t *network) keepPreparesInOrder() {
 // deliver passes a frame to the current process of its receiver, unless the link has been cut
 // meanwhile.
 func (t *network) deliver(from membership.NodeID, to *node, frame []byte) {
-	if !t.cut[[2]membership.NodeID{from, to.id}] {
+	if !t.isCut(t.w.nodes[from], to) {
 		t.arrive(from, to, frame)
 	}
 }
@@ -166,7 +166,7 @@ func (t *network) down(n *node) {
 			continue
 		}
 		t.w.after(between(t.rng, 0, 50*millisecond), func() {
-			if other.engine != nil && !t.cut[[2]membership.NodeID{n.id, other.id}] {
+			if other.engine != nil && !t.isCut(n, other) {
 				other.cluster.LinkDown(n.id)
 			}
 		})
@@ -183,6 +183,8 @@ func (t *network) sever(from, to membership.NodeID) {
 	}
 }
 
-func (t *network) isCut(from, to *node) bool { return t.cut[[2]membership.NodeID{from.id, to.id}] }
+func (t *network) isCut(from, to *node) bool {
+	return t.cut[[2]membership.NodeID{from.id, to.id}] || from.servesOldLevel() != to.servesOldLevel()
+}
 
 func (t *network) heal() { clear(t.cut) }

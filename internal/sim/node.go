@@ -63,6 +63,8 @@ type node struct {
 	boots   uint64
 
 	admission admission
+	upgraded  bool // Its next start is one of this release, in a cluster that is not new.
+	old       bool // Its last start was one of an earlier release.
 
 	keys          *cipher.Ring // nil if its disk is not encrypted
 	disk          *memdisk.Disk
@@ -199,6 +201,7 @@ func (n *node) start() {
 	}
 	n.process++
 	n.boots++
+	n.old = !w.plan.cluster.isNew() && !n.upgraded
 	w.atlas.mayBeCorrupt(n)
 	n.troubled = n.troubled || n.faulted || n.corrupt || n.isCramped()
 	n.failing, n.faulted, n.paused, n.held = nil, false, false, nil
@@ -215,7 +218,7 @@ func (n *node) start() {
 	revoking := make(chan struct{}, 1)
 	d, eraseAfter := n.manageSpace()
 	e, err := engine.Open(d, engine.Options{
-		Members: members, MachineBoot: n.machineBoot(), Gap: gapOffsets,
+		Members: members, MachineBoot: n.machineBoot(), Gap: gapOffsets, LevelServed: n.levelServed(),
 		Revoking: func() {
 			select {
 			case revoking <- struct{}{}:
@@ -418,6 +421,7 @@ func (n *node) die(how ending) {
 // ended discards the volatile state of the process.
 func (n *node) ended() {
 	w := n.w
+	w.upgrader.processEnds(n)
 	n.process++
 	for _, l := range n.loops {
 		l.dead = true
@@ -474,8 +478,8 @@ func (n *node) resume() {
 
 // missing describes what a recovering node still lacks, or returns "" if it has caught up.
 func (n *node) missing() string {
-	if n.w.growth.raising && n.replaced && !n.admission.inherited {
-		return n.w.growth.missing(n)
+	if g := n.w.growth; g.raising && n.replaced && !n.admission.inherited && !(g.raised && g.isFounder(n)) {
+		return g.missing(n)
 	}
 	meta, _ := n.status(vsr.MetadataGroup)
 	if n.trusted == 0 && meta.State.Doubt == 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"galgo"
 	"galgo/internal/config"
 	"galgo/internal/vsr"
 )
@@ -42,10 +43,9 @@ type plan struct {
 	// every is the mean time between two faults, in µs.
 	every int64
 
-	network  networkPlan
-	nodes    nodePlan
-	work     workPlan
-	failover failoverPlan
+	network networkPlan
+	nodes   nodePlan
+	work    workPlan
 }
 
 // fault is a class of faults.
@@ -131,7 +131,7 @@ func FaultNames() []string {
 	for _, f := range features {
 		names = append(names, string(f.name))
 	}
-	return append(names, recoverName, oldName, upgradedName)
+	return append(names, recoverName, upgradedName)
 }
 
 // takeFault removes a name from the faults, and reports whether it was among them.
@@ -144,7 +144,8 @@ func (o *Options) takeFault(name string) bool {
 // draw derives the plan from a seed. It also draws the values that options override, so that an
 // option does not change the rest of the plan.
 func draw(o Options) (plan, error) {
-	cluster, has := o.takeCluster()
+	upgraded := o.takeFault(upgradedName)
+	has := o.takeFeatures()
 	o.preferSmall(has)
 	rng := stream(o.Seed, partPlan)
 	p := plan{
@@ -156,7 +157,6 @@ func draw(o Options) (plan, error) {
 		files:    2 + rng.IntN(30),
 		unsynced: 1 + rng.IntN(30),
 		faults:   map[fault]bool{},
-		cluster:  cluster,
 		features: has,
 		grows:    has[featureGrow],
 		schemas:  has[featureSchemas],
@@ -202,7 +202,6 @@ func draw(o Options) (plan, error) {
 	p.network = drawNetwork(rng, p.faults)
 	p.nodes = drawNodes(rng, p.faults)
 	p.work = drawWork(rng)
-	p.work.seals = !oneIn(settings, 3)
 	if p.segments == 4<<10 {
 		p.churn()
 	}
@@ -218,7 +217,7 @@ func draw(o Options) (plan, error) {
 	}
 	p.drawApps(o.Seed)
 	p.work.compression = oneIn(stream(o.Seed, partCompression), 5)
-	p.drawRaise(o.Seed)
+	p.drawLimits(o.Seed)
 	p.drawCompaction(o)
 	p.drawSharedApps(o)
 	p.drawBackups(o)
@@ -231,8 +230,13 @@ func draw(o Options) (plan, error) {
 	p.drawQueues(o)
 	p.favorMirrors(o)
 	p.favorTier(o)
-	p.fitGrowth()
+	p.drawOrigin(o.Seed, upgraded)
 	return p, nil
+}
+
+func (p *plan) drawLimits(seed uint64) {
+	rng := stream(seed, partLevel)
+	p.work.maxSize, p.work.producers = pick[uint64](rng, 0, galgo.SegmentSizeMin), pick(rng, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2)
 }
 
 func (p *plan) drawApps(seed uint64) {

@@ -36,7 +36,7 @@ func (p *plan) drawQueues(o Options) {
 		p.faults[faultFork] = oneIn(rng, 5) && p.faults[faultFork] // Clients rest during most of a scenario.
 		p.faults[faultFull] = oneIn(rng, 12) || p.faults[faultFull]
 	}
-	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big = 2, min(w.apps, 1), 0, 0, 0
+	p.clients, w.apps, w.sharedApps, w.big = 2, min(w.apps, 1), 0, 0
 	w.streams, w.topics, w.partitions, w.think = 1, min(w.topics, 2), min(w.partitions, 2), max(w.think, 10*millisecond)
 	for _, rare := range []work{workRemove, workShrink, workPurge, workGrow} {
 		w.weights[rare] = min(w.weights[rare], rng.IntN(2))

@@ -35,7 +35,7 @@ func (p *plan) drawRebalances(o Options) {
 	}
 	// Sessions take seconds to expire, so the other work must leave steps for many of them, and the faults time for rebalances.
 	p.clients, p.every = 2, max(p.every, 2*second)
-	w.apps, w.sharedApps, w.window, w.raiseAt = 0, 0, 1, 0
+	w.apps, w.sharedApps, w.window = 0, 0, 1
 	w.think, w.timeout = max(w.think, 50*millisecond), second
 	w.weights[workCoordinate], w.weights[workCreate] = 0, 8*w.weights[workCreate]
 	p.faults[faultFork] = p.faults[faultFork] && len(o.Faults) > 0

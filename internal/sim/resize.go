@@ -21,9 +21,9 @@ func (n *node) resizeOptions() resize.Options {
 	limits.Up, limits.Down, limits.Stall, limits.Rest = timeout/2, 4*timeout, 4*timeout, 4*timeout
 	id, _ := superblock.ReadIdentity(n.disk.Clone()) // The clone has no injected faults.
 	return resize.Options{
-		Self:   topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)},
-		Name:   func(id membership.NodeID) string { return fmt.Sprint("n", id) },
-		Limits: limits, Interval: 250 * time.Millisecond, Log: slog.New(slog.DiscardHandler),
+		Self:  topology.NodeInfo{ID: n.id, Name: n.String(), Disk: id.Node, Zone: p.growth.zoneOf(n.id)},
+		Name:  func(id membership.NodeID) string { return fmt.Sprint("n", id) },
+		Level: n.levelAllowed(), Limits: limits, Interval: 250 * time.Millisecond, Log: slog.New(slog.DiscardHandler),
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/backup/restore"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/vsr"
 )
@@ -88,7 +87,7 @@ func (r *restores) operate() {
 // call makes a request at a random node, unless the previous one is still running. The model shows its outcome.
 func (r *restores) call(what string, f func(context.Context, *restore.Service) error) {
 	n := pick(r.rng, r.w.nodes...)
-	if n.engine == nil || r.busy.n != nil && r.busy.n.process == r.busy.process {
+	if !n.open || r.busy.n != nil && r.busy.n.process == r.busy.process {
 		return
 	}
 	r.busy = replicaInProcess{n, n.process}
@@ -109,7 +108,7 @@ func (r *restores) resumeRetention() {
 // begin requests a restore. Without pin, its backup may expire before the restore has begun.
 func (r *restores) begin(pin bool) {
 	req, ok := r.drawRequest(pin)
-	if last := r.view().Restore(); !ok || last.Running() || r.view().Level() < schema.Level3 || !r.view().Bootstrapped() || r.w.tier != nil && r.view().Level() < schema.Level5 {
+	if last := r.view().Restore(); !ok || last.Running() || !r.view().Bootstrapped() || !r.w.level().IsServed() {
 		return
 	}
 	r.call(fmt.Sprintf("%+v", req), func(ctx context.Context, s *restore.Service) error {
@@ -203,7 +202,7 @@ func (r *restores) playSecondCluster(o Options, traced bool) {
 	}
 	p, _ := draw(o)                                             // It has accepted these options before.
 	p.faults[faultFork], p.faults[faultFailover] = false, false // Scenarios create streams.
-	p.steps, p.cluster, p.work.raiseAt, p.failover.released = p.steps/3, newCluster, 0, 0
+	p.steps, p.cluster = p.steps/3, newCluster
 
 	w := &world{seed: mix(first.seed), plan: p, now: first.now, latestWall: first.latestWall, trace: first.trace}
 	w.trace.on = traced

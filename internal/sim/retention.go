@@ -15,7 +15,7 @@ func (n *node) retain() {
 	if n.engine == nil {
 		return
 	}
-	pass := engine.Pass{Uptime: func() uint64 { return uint64(w.now) }, Seal: w.plan.work.seals}
+	pass := engine.Pass{Uptime: func() uint64 { return uint64(w.now) }}
 	if !w.plan.faults[faultClock] {
 		pass.Now = n.Now()
 	}
@@ -93,16 +93,6 @@ func (m *model) keepsItsQuota(g *groupModel, op vsr.Op, upTo uint64) bool {
 		}
 	}
 	return m.w.plan.work.maxSize > 0 && left >= m.w.plan.work.maxSize/uint64(m.partitionsMax)/4*3
-}
-
-// learnRaise fails the run if a partition switches to a feature level that the cluster has not
-// reached.
-func (m *model) learnRaise(g *groupModel, op vsr.Op) {
-	m.w.cover.Raises++
-	g.raised = true
-	if level := m.metadata.View().Level(); level < schema.Level3 {
-		m.w.fail("level", "op %d raises the feature level of group %d, but the cluster is still at level %d", op, g.id, level)
-	}
 }
 
 // partitionNumber identifies a partition by the IDs that clients use. Topic IDs are reused, so it

@@ -91,6 +91,7 @@ func newWorld(o Options, p plan, traced bool) *world {
 func (w *world) assemble() {
 	w.net, w.nemesis, w.echoes, w.model, w.checks = newNetwork(w), newNemesis(w), newEchoes(w), newModel(w), newChecks(w)
 	w.rebalances, w.schemas, w.queues, w.mirrors = newRebalances(w), newSchemaCheck(w), newQueueCheck(w), newMirrorCheck(w)
+	w.upgrader = newUpgrader(w)
 	w.reshards = reshards{w, stream(w.seed, partReshards+1)}
 	w.fullDisks = fullDisks{w, stream(w.seed, partFullDisks+1)}
 	w.memoryFaults, w.transfers = newMemoryFaults(w), newTransferCheck(w)
@@ -109,9 +110,8 @@ func (w *world) begin() {
 		for _, n := range w.nodes {
 			n.start()
 		}
-		first := w.clientSet.clients[0]
-		first.bootstrap()
-		first.raiseLevelWhenDue()
+		w.clientSet.clients[0].bootstrap()
+		w.upgrader.begin()
 		if !w.plan.faults[faultRestore] || w.backups.restores.whole == nil {
 			w.beginLoad()
 		}
@@ -130,7 +130,7 @@ func (w *world) run() {
 	w.begin()
 	for w.steps < w.plan.steps && w.step() {
 	}
-	for _, phase := range []func(){w.endFaults, w.mirrorCompletes, w.withBackups((*backups).progress), w.progressUnderLoad, w.schemas.progress, w.queuesDeliver, w.rebalances.endChurn, w.converge} {
+	for _, phase := range []func(){w.endFaults, w.upgrader.ends, w.mirrorCompletes, w.withBackups((*backups).progress), w.progressUnderLoad, w.schemas.progress, w.queuesDeliver, w.rebalances.endChurn, w.converge} {
 		if w.failure == nil && !w.over {
 			phase()
 		}
@@ -139,6 +139,13 @@ func (w *world) run() {
 
 func (w *world) beginLoad() {
 	w.clientSet.begin()
+	if w.plan.cluster.from.IsServed() {
+		w.beginFeatures()
+	}
+}
+
+func (w *world) beginFeatures() {
+	w.clientSet.beginPrograms()
 	if w.backups != nil {
 		w.clientSet.beginCopier()
 	}

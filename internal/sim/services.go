@@ -13,8 +13,8 @@ import (
 	"galgo/internal/broker/auth"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/services"
+	"galgo/internal/cluster/upgrade"
 	"galgo/internal/engine"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka"
 	"galgo/internal/vsr/membership"
@@ -22,6 +22,8 @@ import (
 
 // serving has the parts of a process above its engine.
 type serving struct {
+	open        bool // Clients can connect.
+	upgrades    *upgrade.Service
 	tasks       *scheduler
 	rpc         *rpc
 	backend     *checkedBackend
@@ -65,12 +67,25 @@ func (n *node) startServices(members *groups.Members, revoking <-chan struct{}) 
 	n.parts = services.Parts{Cluster: n.cluster, Broker: n.broker, Mirrors: n.newMirrors(rng)}
 	if w.backups != nil {
 		w.backups.addParts(n)
-		n.runJobs(w.backups.ctx, n.parts.BackupJobs())
 	}
 	if n.cluster != nil {
 		n.cluster.Attach(&n.parts)
 	}
-	n.runJobs(context.Background(), append(n.parts.EngineJobs(), n.parts.ServingJobs()...))
+	n.runJobs(context.Background(), n.parts.EngineJobs())
+	n.upgrades = n.newUpgrades(rng)
+	n.passGate(n.openPorts)
+}
+
+// openPorts lets clients in, and starts the jobs of a node that serves.
+func (n *node) openPorts() {
+	n.open = true
+	if n.servesOldLevel() { // They know no earlier level.
+		return
+	}
+	if b := n.w.backups; b != nil {
+		n.runJobs(b.ctx, n.parts.BackupJobs())
+	}
+	n.runJobs(context.Background(), n.parts.ServingJobs())
 }
 
 func (n *node) runJobs(ctx context.Context, jobs []services.Job) {
@@ -94,9 +109,9 @@ func (n *node) stopServices() {
 	}
 }
 
-// membership describes the cluster as an engine of this node knows it. All nodes run this release.
+// membership describes the cluster as an engine of this node knows it.
 func (n *node) membership(e *engine.Engine) backend.Membership {
-	r := backend.Membership{Self: int(n.id), Levels: backend.Levels{Recorded: e.View().Level(), Lowest: schema.LevelAutomatic}}
+	r := backend.Membership{Self: int(n.id), LevelAllowed: n.levelAllowed()}
 	r.Nodes = make([]backend.Node, 0, len(n.w.nodes))
 	leader, known := e.MetadataLeader()
 	for _, other := range n.w.nodes {
@@ -104,7 +119,7 @@ func (n *node) membership(e *engine.Engine) backend.Membership {
 		if len(n.w.nodes) == 1 || known && leader == other.id {
 			role = backend.RoleLeader
 		}
-		r.Nodes = append(r.Nodes, backend.Node{Name: other.String(), Replica: other.id, Role: role, Level: schema.LevelAutomatic})
+		r.Nodes = append(r.Nodes, backend.Node{Name: other.String(), Replica: other.id, Role: role})
 	}
 	return r
 }

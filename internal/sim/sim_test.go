@@ -55,6 +55,7 @@ var aims = []aim{
 	{"^UploadsForged|^HoldsLate|^ManifestsLate|^Clones", "backup,decay", 3, nil},
 	{"^MoveScenarios/|^ReconfigurationsCorrupt", "grow,fork,holes", 4, nil},
 	{"^EarlyCommitsRead|^LateEndsRefused", "transactions,none", 3, nil},
+	{"^OldClustersRaised|^CrashesInRaise", "upgraded,crash", 3, nil},
 	{"^Inheritances", "replace", 2, nil},
 	{"^ForgedMoves", "grow,decay", 4, nil},
 	{"^AbortedRestored", "transactions,restore", 1, nil},

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"galgo/internal/api/topicname"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 )
 
@@ -74,7 +73,7 @@ func (s *sourceCluster) after(most int64, f func()) {
 func (s *sourceCluster) repeat(most int64, f func()) {
 	s.after(most, func() {
 		if !s.w.mirrors.admin.finished {
-			if s.w.model.metadata.View().Level() >= schema.Level5 {
+			if s.w.level().IsServed() {
 				f()
 			}
 			s.repeat(most, f)

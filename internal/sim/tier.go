@@ -12,7 +12,6 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/storage/objstore"
 	"galgo/internal/tier"
@@ -40,7 +39,7 @@ func (p *plan) favorTier(o Options) {
 	p.steps = cmp.Or(o.Steps, min(p.replicas, 2)*int(between(rng, 6_000, 11_000)))
 	p.uploadsMax = cmp.Or(o.Steps, 60)
 	p.segments, p.tails = pick[uint64](rng, 2<<10, 4<<10, 8<<10), min(p.tails, pick[int64](rng, 4<<10, 4<<10, 1<<20))
-	p.clients, w.apps, w.sharedApps, w.raiseAt, w.big = 2, min(w.apps, 1), min(w.sharedApps, pick(rng, 0, 0, 0, 1)), 0, 0
+	p.clients, w.apps, w.sharedApps, w.big = 2, min(w.apps, 1), min(w.sharedApps, pick(rng, 0, 0, 0, 1)), 0
 	w.streams, w.topics, w.partitions = 1, min(w.topics, 2), min(w.partitions, 2)
 	w.think, w.payloadMax = min(max(w.think, 20*millisecond), 50*millisecond), min(w.payloadMax, 128)
 	w.transactions.producers, w.batchMax = min(w.transactions.producers, 2), min(w.batchMax, 12)
@@ -137,7 +136,7 @@ func (t *coldTier) operate() {
 		if w.cover.TierUploaded >= w.plan.uploadsMax {
 			w.plan.steps = w.steps
 		}
-		if !w.nemesis.allowsRequests() || t.view().Level() < schema.Level5 {
+		if !w.nemesis.allowsRequests() {
 			return
 		}
 		all := slices.Collect(t.view().AllPartitions())

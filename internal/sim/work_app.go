@@ -48,7 +48,7 @@ func (c *client) reconnect(connect func()) {
 		c.node = c.w.nodes[c.rng.IntN(len(c.w.nodes))]
 		switch {
 		case c.w.loadEnded:
-		case c.node.engine == nil || !c.mayAct():
+		case !c.node.open || !c.mayAct():
 			c.reconnect(connect)
 		default:
 			// The node's process may end before the task starts, and then the task never runs.
@@ -213,7 +213,7 @@ func (a *appConn) checkPipeline(sends []*sendRecord, replies []partition.SendRep
 			if !found {
 				continue
 			}
-			// The first copies count. Only a purge below level 5 lets the router's retry store another.
+			// The first copies count.
 			if ok && !a.w.model.group(s.group).forgot && s.stored[0].op < last.send.stored[0].op {
 				a.w.fail("order", "batch %d (%s) of group %d has overtaken batch %d (%s) of the same connection", s.serial, s.locations(), s.group, last.send.serial, last.send.locations())
 			}

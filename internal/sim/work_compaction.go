@@ -30,7 +30,6 @@ func (p *plan) drawCompaction(o Options) {
 	})
 	p.work.compaction = c
 	p.work.weights[workRetain] = max(p.work.weights[workRetain], pick(rng, 3, 20))
-	p.work.raiseAt = min(p.work.raiseAt, p.steps/4)
 	p.config.DataMaintenance.Compaction.Memory = pick[config.ByteSize](rng, 400, 1<<20) // The first takes 18 keys.
 	if p.segments == 0 || oneIn(rng, 2) {                                               // Most runs with small segments expire them at once.
 		p.segments, p.work.expiry = pick[uint64](rng, 0, 4<<10, 32<<10), pick(rng, 0, 0, p.work.expiry)

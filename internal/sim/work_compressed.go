@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -17,7 +16,7 @@ const simulatedCodec = compression.Zstd
 
 // compresses decides whether a new batch is sent compressed. It draws no random number, so it leaves other runs unchanged.
 func (w *world) compresses(serial uint64) bool {
-	return w.plan.work.compression && serial%3 > 0 && w.model.metadata.View().Level() >= schema.Level3
+	return w.plan.work.compression && serial%3 > 0
 }
 
 // compressed returns a batch as the node that receives it would compress it. Kafka's producers send records, with a codec or without.
@@ -54,15 +53,12 @@ func appendRecordFields(r []byte, fields ...[]byte) []byte {
 	return r
 }
 
-// decompressed returns a committed batch as a poll does. It fails the run unless OpRaise precedes a compressed one.
+// decompressed returns a committed batch as a poll does.
 func (m *model) decompressed(g *groupModel, op vsr.Op, b batch.Batch) (_ batch.Batch, err error) {
 	if !b.IsCompressed() {
 		return b, nil
 	}
 	m.w.cover.Compressed++
-	if !g.raised {
-		m.w.fail("level", "op %d of group %d is a compressed batch, but the partition is not at level 3", op, g.id)
-	}
 	b, _, err = (*compression.Pool)(nil).Append(nil, b, compression.Selection{To: b.MessageCount(), Bytes: math.MaxInt})
 	return b, err
 }

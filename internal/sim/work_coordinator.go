@@ -70,7 +70,7 @@ func (m *singleMember) RemoveAll()                { m.set("") }
 // coordinate sends a request about a coordinated group: a join, a leave, commits or its deletion.
 func (c *client) coordinate() {
 	n := c.node
-	if n.engine == nil {
+	if !n.open {
 		c.move()
 		return
 	}
@@ -100,7 +100,7 @@ func (c *client) coordinate() {
 	}
 	c.begun()
 	request(c, "coordinate", func(ctx context.Context, _ *broker.Conn) groups.Refusal {
-		if view.Level() >= schema.Level5 && c.w.seed%2 == 1 && view.Op()%3 == 0 {
+		if c.w.seed%2 == 1 && view.Op()%3 == 0 {
 			commitInManyGroups(n, c.actor)
 		}
 		var sent sentCommits

@@ -173,19 +173,14 @@ func (p *producer) take(s *sendRecord, r partition.SendReply) bool {
 	return false
 }
 
-// remembers reports whether a partition must still know all its producers: it was never purged below level 5, and
-// has lost no ops.
-func (g *groupModel) remembers() bool { return g.producersFrom() == 0 && !g.forgot }
+// remembers reports whether a partition must still know all its producers: it has lost no ops.
+func (g *groupModel) remembers() bool { return !g.forgot }
 
 // inSequence checks that a batch which has just been stored continues the last one of its producer.
 func (k *checks) inSequence(g *groupModel, op vsr.Op, s *sendRecord) {
 	is := s.sequence
 	ok := is.first == 0 || g.forgot || g.generation() != is.unknownIn
-	from := g.producersFrom()
 	for _, e := range slices.Backward(g.sends[:len(g.sends)-1]) {
-		if e.op < from {
-			break
-		}
 		if was := e.send.sequence; e.send.client == s.client {
 			ok = is.epoch > was.epoch && is.first == 0 || is.epoch == was.epoch && is.first == was.first+int32(e.send.count)
 			break

@@ -13,7 +13,6 @@ import (
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/coordinator"
 )
 
@@ -85,7 +84,7 @@ func (m *groupMember) turn() {
 		g.settled = true
 		w.cover.RebalancesSettled++
 	}
-	ready := view.Bootstrapped() && view.Level() >= schema.Level3
+	ready := view.Bootstrapped()
 	m.inStep = m.inStep && slices.Equal(m.topics, w.rebalances.topics)
 	if oneIn(m.rng, 3) {
 		m.release()

@@ -63,7 +63,7 @@ func (a *mirrorAdmin) note(call string, result any, err error) {
 }
 
 func (a *mirrorAdmin) act(ctx context.Context) {
-	if a.finished || a.node.engine.View().Level() < schema.Level5 {
+	if a.finished {
 		return
 	}
 	if _, exists := a.w.model.metadata.View().Mirrors().Named(mirrorName); !exists {

@@ -10,7 +10,6 @@ import (
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/vsr"
 )
@@ -26,7 +25,7 @@ type queueOperator struct {
 // operate creates a queue that is missing, or does something to one that exists.
 func (k *queueWorker) operate() {
 	view, p := k.node.engine.View(), k.anyGroup()
-	if p == nil || view.Level() < schema.Level5 || !view.Bootstrapped() {
+	if p == nil || !view.Bootstrapped() {
 		return
 	}
 	o := queueOperator{workerConn: k.open(nil), source: dispatch.Source{Partition: p}}
@@ -54,7 +53,7 @@ func (k *queueWorker) operate() {
 }
 
 func (o *queueOperator) hasControls() bool {
-	return o.w.plan.work.queues.controls && o.conn.View().Level().Has(schema.QueueControls)
+	return o.w.plan.work.queues.controls
 }
 
 // drawControls returns settings that go together.

@@ -6,7 +6,6 @@ import (
 
 	"galgo/internal/broker/schemas"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -21,7 +20,7 @@ func (p *plan) favorSchemas() {
 		return
 	}
 	w := &p.work
-	p.clients, w.apps, w.window, w.raiseAt = 2, min(w.apps, 1), 1, 0
+	p.clients, w.apps, w.window = 2, min(w.apps, 1), 1
 	w.streams, w.topics, w.partitions = 1, min(w.topics, 2), min(w.partitions, 2)
 }
 
@@ -42,9 +41,6 @@ func (c *clientSet) beginSchemaClients() {
 }
 
 func (s *schemaClient) connect() {
-	if s.node.engine.View().Level() < schema.Level5 {
-		return
-	}
 	a := s.dial()
 	defer a.hangUp()
 	for left := 1 + s.rng.IntN(8); left > 0 && a.pause(); left-- {

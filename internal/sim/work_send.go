@@ -305,7 +305,7 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 		k.w.fail("order", "batch %d is op %d of group %d, but op %d was acknowledged before the batch was sent", s.serial, op, g.id, s.floor)
 	case generation < s.purges:
 		k.w.fail("positions", "batch %d was sent after purge %d of group %d, but is stored before it, as op %d", s.serial, s.purges, g.id, op)
-	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return at.op > g.producersFrom() && !k.mayHaveForgottenCopy(g, at) }):
+	case s.number > 0 && slices.ContainsFunc(s.stored, func(at storedSend) bool { return !k.mayHaveForgottenCopy(g, at) }):
 		k.w.fail("once", "batch %d, request number %d, is stored again as op %d of group %d; the earlier copy: %s", s.serial, s.number, op, g.id, s.locations())
 	case s.sequence != nil:
 		k.inSequence(g, op, s)
@@ -317,12 +317,9 @@ func (k *checks) stored(g *groupModel, op vsr.Op, s *sendRecord, base uint64) {
 
 // attempted checks that a batch is stored at most once for each attempt that was not refused.
 func (k *checks) attempted(s *sendRecord) {
-	// The router retries an idempotent batch by itself, and a purge below level 5 between two of its attempts
-	// forgets the first. The check "once" allows one copy between two purges.
-	forgotten := s.routed && s.number > 0 && s.refused < s.attempts && len(s.stored) > 0 && s.stored[0].op < k.w.model.group(s.group).producersFrom()
-	// Such a retry can also repeat the copy of a dead letter, which "once" allows only if the partition may have forgotten it.
+	// The router retries an idempotent batch by itself. That can repeat the copy of a dead letter, which "once" allows only if the partition may have forgotten it.
 	repeatedCopy := !s.exporter.IsZero() && s.number > 0 && s.refused < s.attempts
-	if len(s.stored) > s.attempts-s.refused && !repeatedCopy && !k.w.excused(excuseOldPurge, forgotten) {
+	if len(s.stored) > s.attempts-s.refused && !repeatedCopy {
 		k.w.fail("refused", "batch %d to group %d was tried %d times and refused %d times, but is stored %d times: %s",
 			s.serial, s.group, s.attempts, s.refused, len(s.stored), s.locations())
 	}

@@ -15,7 +15,7 @@ type session struct {
 	request uint64 // number of the newest metadata operation
 }
 
-// bootstrap creates the root user, as a node does at its first start. A new cluster raises its level first.
+// bootstrap creates the root user, as a node does at its first start. This release and the previous one raise the level first.
 func (c *client) bootstrap() {
 	c.begun()
 	c.tryBootstrap()
@@ -26,7 +26,7 @@ func (c *client) tryBootstrap() {
 		c.done()
 		return
 	}
-	if c.w.plan.cluster.isNew && !c.w.hasLevel() {
+	if c.w.plan.cluster.from.IsServed() && !c.w.level().IsServed() {
 		c.w.after(c.backoff(), c.tryBootstrap)
 		return
 	}

@@ -37,7 +37,7 @@ func (p *plan) drawTransactions(o Options) {
 	if t.ids = pick(rng, t.producers, t.producers, max(t.producers-1, 1)); p.work.compaction.keys > 0 {
 		t.ranges = partition.RangeLimits{Transaction: 3, Partition: 24, Shard: 48, Aborted: 4, Few: 4}
 	}
-	p.work.transactions, p.work.raiseAt = t, min(p.work.raiseAt, p.steps/8)
+	p.work.transactions = t
 	if !oneIn(rng, 4) {
 		p.favorTransactions()
 		p.steps = cmp.Or(o.Steps, 2*p.steps)
@@ -47,7 +47,7 @@ func (p *plan) drawTransactions(o Options) {
 // favorTransactions leaves more of the run's steps to transactions, each of which takes a dozen requests in a row.
 func (p *plan) favorTransactions() {
 	w := &p.work
-	p.clients, w.apps, w.window, w.raiseAt = 2, min(w.apps, 1), 1, 0
+	p.clients, w.apps, w.window = 2, min(w.apps, 1), 1
 	w.timeout, p.every = min(w.timeout, second), max(p.every, 300*millisecond)
 	for _, rare := range []work{workRemove, workShrink, workPurge} {
 		w.weights[rare] = min(w.weights[rare], 1)
@@ -330,7 +330,7 @@ func (t *transactor) end(x *sentTransaction, commit, failed bool) {
 // sendLateEnd sends a copy of an end that is delayed on a connection which the program has given up.
 func (t *transactor) sendLateEnd(x *sentTransaction, commit bool) {
 	n, on, delay := t.node, t.connection(t.w.model.metadata.View().Op()), duration(between(t.rng, 1, 20*t.w.plan.work.think))
-	if n.engine == nil {
+	if !n.open {
 		return
 	}
 	n.tasks.Go(func() {

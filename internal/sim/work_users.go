@@ -89,7 +89,7 @@ func (c *client) drawPrincipal() policy.PrincipalChange {
 	}
 }
 
-// drawCredential draws a change of the password or the tokens of a user other than root. Below Level3 it is refused.
+// drawCredential draws a change of the password or the tokens of a user other than root.
 func (c *client) drawCredential(user galgo.Identifier) (schema.Operation, schema.Body) {
 	token := c.drawToken()
 	switch c.rng.IntN(4) {

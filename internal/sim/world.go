@@ -60,6 +60,7 @@ type world struct {
 	mirrors      *mirrorCheck // nil unless the run has a mirror
 	tier         *coldTier    // nil unless the run has one
 	growth       *growth
+	upgrader     *upgrader
 	history      history
 
 	cover       Coverage

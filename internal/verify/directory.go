@@ -261,7 +261,6 @@ func (p *directory) openMetadata() *groupCopy {
 	p.meta, err = meta.Open(meta.Config{
 		Disk: p.disk, Vault: p.vault, Clock: replica.Inert{}, Executor: replica.Inert{}, Cluster: p.id.Cluster, Replication: p.replication(), Pipeline: vsr.PipelineCeiling,
 		Owner: p.owner(), Observe: p.observe, Fail: func(error) {}, Note: func(string, ...any) {},
-		ChooseNodes: func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }, // It allows level 4, and is never called.
 	})
 	if err != nil {
 		p.meta = nil

@@ -18,7 +18,7 @@ type Report struct {
 // Directory describes one of the verified data directories in a Report.
 type Directory struct {
 	Name     string `json:"directory"`
-	Node     string `json:"node,omitempty"` // its name, from level 4 on
+	Node     string `json:"node,omitempty"` // its name, if the metadata has it
 	Cluster  string `json:"cluster"`
 	Replica  uint8  `json:"replica"`
 	Replicas uint8  `json:"replica_count"` // of the founders; 0 if the node has joined later

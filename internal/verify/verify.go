@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/shard"
 	"galgo/internal/storage/cipher"
 	"galgo/internal/storage/disk"
@@ -203,7 +202,7 @@ func (r *run) fillReport() {
 		r.report.Directories = append(r.report.Directories, d)
 		own = append(own, p.problems...)
 	}
-	if newest != nil && newest.Level().Has(schema.Membership) {
+	if newest != nil && newest.HasFounders() {
 		r.report.Elsewhere = r.countElsewhere(newest)
 	}
 	slices.SortStableFunc(r.report.Directories, func(a, b Directory) int { return cmp.Compare(a.Replica, b.Replica) })

@@ -73,9 +73,6 @@ type Config struct {
 	Boot   uint64
 	Rand   Random // jitter; nil for none
 	Timing Timing
-	// LeastElectionTicks, if set, returns how long a backup waits at least before it suspects a
-	// silent primary. It still stops serving reads after Timing.ElectionTicks.
-	LeastElectionTicks func(primary uint8) int
 	// Liveness, if set, guides the choice of the next primary.
 	Liveness func() Liveness
 	// Spares may be nil, which gives the core its own.

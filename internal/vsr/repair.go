@@ -19,8 +19,7 @@ const followBodyMax = requestedBytesMax / windowMax
 // readsMax limits the outstanding reads that the host performs for other replicas: those of the log, and those of checkpoints.
 const readsMax = 256
 
-// Limits of the prepares that a repair has requested and not received. Earlier releases drop the
-// requests beyond 64 reads.
+// Limits of the prepares that a repair has requested and not received.
 const (
 	requestedMax      = 64
 	requestedBytesMax = 16 << 20

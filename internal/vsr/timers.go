@@ -17,7 +17,7 @@ type Timing struct {
 	// heartbeat.
 	CommitTicks int
 	// ContactTicks is the delay after which the replicas of a new group contact each other. 0 means with the first
-	// heartbeat, as in earlier releases.
+	// heartbeat.
 	ContactTicks int
 }
 
@@ -327,9 +327,6 @@ func (c *Core) tickBackup() {
 	c.tickBehind()
 	c.clocks.silent++
 	if c.clocks.silent < c.clocks.electionTimeout || c.doubt == DoubtAll {
-		return
-	}
-	if least := c.cfg.LeastElectionTicks; least != nil && c.clocks.silent < least(c.Primary()) {
 		return
 	}
 	if c.election.observed > c.view && c.clocks.probes < c.timing.ProbeAttempts {

@@ -65,22 +65,6 @@ func TestTimeoutBackoffEndsWhenAViewRuns(t *testing.T) {
 	})
 }
 
-// A longer timeout for one primary delays the suspicion, but not the end of reads.
-func TestLeastElectionTicks(t *testing.T) {
-	cfg := config(1, 3)
-	cfg.LeastElectionTicks = func(uint8) int { return 200 }
-	c := New(cfg, Recovered{Fresh: true})
-	beat := told(MessageCommit, 0, 0)
-	beat.Beat = 1
-	c.Step(beat)
-	if c.Advance(199); c.Current() || c.election.suspecting {
-		t.Errorf("after 199 ticks: current %v, suspecting %v", c.Current(), c.election.suspecting)
-	}
-	if c.Tick(); !c.election.suspecting {
-		t.Error("no suspicion after 200 ticks")
-	}
-}
-
 // An idle group quiesces right after a view change, without a heartbeat. Its backups took each such view for one that had
 // failed, so after a few moves of its primary the group needed eight election timeouts to fail over.
 func TestQuiescenceEndsTheBackoff(t *testing.T) {

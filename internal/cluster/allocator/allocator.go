@@ -165,7 +165,7 @@ type Decision struct {
 }
 
 // Decide returns the next steps towards the wanted members of all groups. It takes time in proportion to the number of
-// groups, so it should not run on an event loop. The decision is empty below level 4.
+// groups, so it should not run on an event loop.
 func Decide(v *metadata.View, in Input) Decision {
 	r := newRound(v, &in)
 	r.reviewReassignments()

@@ -97,7 +97,6 @@ type Monitor struct {
 	nodes       [membership.NodesMax]node // This node's entry has its own report.
 	lagging     int                       // consecutive rounds in which a replica of this node was far behind
 	stale       int                       // consecutive rounds in which the metadata of this node was not current
-	foundFull   membership.NodeSet        // see SetFull
 	state       State
 	cutNoted    bool // The log has a line about the current cut.
 	lagNoted    bool // The log has a line about the current lag.
@@ -113,7 +112,6 @@ type node struct {
 	seen       bool     // It has been up since this node started.
 	unheard    int      // rounds since that response, or since the last sign that it is stopped or starting
 	missed     int      // consecutive rounds in which it was not responsive, but another node reached it
-	monitored  bool     // Its last response had a report, so its release sends clients away while it is isolated.
 	unreached  int      // consecutive rounds in which this node was part of a quorum, and knew that nobody in it reached that node
 	healthier  int      // consecutive rounds in which it reported that it is healthy, while this node reported that it lags or is full
 }
@@ -171,25 +169,6 @@ func (m *Monitor) Lagging(id membership.NodeID) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.nodes[id].report.flags&flagLagging != 0
-}
-
-// AssumedToHaveSpace returns the other nodes that respond, and do not report a full disk. It returns
-// none unless some node does report one, because only then does anything depend on them.
-func (m *Monitor) AssumedToHaveSpace() membership.NodeSet {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	full := m.where(isFull)
-	if full.Empty() {
-		return full
-	}
-	return m.where(isResponsive).Minus(full).Without(m.o.Self)
-}
-
-// SetFull names the nodes whose disks are full, but whose release does not report that.
-func (m *Monitor) SetFull(nodes membership.NodeSet) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.foundFull = nodes
 }
 
 // Run probes until ctx ends, and passes the result of each round to observe.
@@ -251,7 +230,7 @@ func (m *Monitor) record(from membership.NodeID, response []byte, err error) {
 	n.report = decodeReport(response, m.all)
 	n.up = err == nil && n.report.flags&flagStarting == 0
 	if n.up {
-		n.silent, n.seen, n.monitored = 0, true, reports(n)
+		n.silent, n.seen = 0, true
 	}
 	if err == nil || errors.Is(err, peer.ErrStopped) && m.mayBeRestarting(n) {
 		n.unheard = 0
@@ -284,7 +263,7 @@ func (m *Monitor) endRound() State {
 		}
 	}
 	healthy := responsive.Minus(m.degraded(responsive)).Minus(m.where(inMinority)).Intersect(m.where(reports))
-	// A node of an earlier release may reach another without reporting it.
+	// A node that has responded without a report may reach another.
 	informed := m.votes(responsive) >= m.quorums.ViewChange && responsive.Minus(m.where(reports)).Empty()
 	for r := range m.all.Nodes() {
 		n := &m.nodes[r]
@@ -327,7 +306,7 @@ func isResponsive(n *node) bool { return n.up && n.silent <= responsiveRounds }
 func isFull(n *node) bool       { return n.report.flags&flagFull != 0 }
 func inMinority(n *node) bool   { return n.report.flags&flagMinority != 0 }
 
-// reports is false for a node that does not respond, or runs a release without a monitor.
+// reports is false for a node that does not respond, or is too busy to give its report.
 func reports(n *node) bool { return !n.report.reaches.Empty() }
 
 // where returns the set of the nodes for which a condition holds.
@@ -346,7 +325,7 @@ func (m *Monitor) publish() {
 	isolated := m.isIsolated()
 	m.reportSelf(responsive, isolated)
 	m.state = State{
-		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive), Full: responsive.Intersect(m.where(isFull).Union(m.foundFull))},
+		Liveness: membership.Liveness{Responsive: responsive, Degraded: m.degraded(responsive), Full: responsive.Intersect(m.where(isFull))},
 		Down:     silent.Union(m.where(func(n *node) bool { return !n.up })), Better: m.better(responsive),
 	}
 	m.responsive.Store(responsive)
@@ -398,7 +377,7 @@ func (m *Monitor) degraded(responsive membership.NodeSet) (set membership.NodeSe
 		case !responsive.Has(r):
 		case !n.report.cut.Empty() && !inMinority(n):
 			set = set.With(r).Union(n.report.cut)
-		case n.report.flags&(flagLagging|flagIsolated|flagFull) != 0, m.foundFull.Has(r):
+		case n.report.flags&(flagLagging|flagIsolated|flagFull) != 0:
 			set = set.With(r)
 		}
 	}
@@ -416,7 +395,7 @@ func (m *Monitor) better(responsive membership.NodeSet) membership.NodeSet {
 
 // isAbsent reports whether a node has been out of reach of this node's quorum for so long that it is isolated, if it runs.
 func (m *Monitor) isAbsent(n *node) bool {
-	return n.monitored && n.silent > 2*m.timeout && n.unreached >= m.timeout
+	return n.seen && n.silent > 2*m.timeout && n.unreached >= m.timeout
 }
 
 // isIsolated decides whether this node is isolated. While its metadata is current, it hears the primary of

@@ -7,8 +7,7 @@ import (
 )
 
 // report is the response to a probe: what a node says about itself. The sets have a bit for each node.
-// Later releases may append more. Earlier ones respond with no bytes, which shows only that they are
-// reachable.
+// Later releases may append more. A response with no bytes shows only that the node is reachable.
 //
 //	off  size  field
 //	  0     4  reaches  the nodes that respond to it and are in no minority, and itself

@@ -107,7 +107,8 @@ func (l *Links) admit(ctx context.Context, conn net.Conn, pending *pendingConn) 
 	defer ended()
 	removed := context.AfterFunc(h.term, in.close)
 	defer removed()
-	in.link.setVersion(commonVersion(h.versionMin, h.versionMax))
+	outdated := context.AfterFunc(l.whileAccepted(h.version), in.close)
+	defer outdated()
 	if h.term.Err() != nil || !in.link.connected(in, h.phase) {
 		return
 	}
@@ -149,7 +150,7 @@ func (l *Links) logRefusal(conn net.Conn, h *hello, err error) {
 // reason returns the text of the sentinel error in err. The full text cannot serve as a
 // deduplication key, since it may contain bytes from an unauthenticated client.
 func reason(err error) string {
-	for _, kind := range append([]error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrNoTLS, ErrTooManyHandshakes}, statusErrors[statusAccepted+1:]...) {
+	for _, kind := range append([]error{ErrHandshake, ErrVersion, ErrProof, ErrNoProof, ErrTooManyHandshakes}, statusErrors[statusAccepted+1:]...) {
 		if errors.Is(err, kind) {
 			return kind.Error()
 		}

@@ -88,7 +88,7 @@ const (
 type transcript struct {
 	hello, challenge, verdict []byte
 	binding                   []byte   // empty without TLS
-	introductions             [][]byte // of the dialer, then of the acceptor; none below VersionNodes
+	introductions             [][]byte // of the dialer, then of the acceptor
 }
 
 // proof returns the HMAC of the transcript. Each part is prefixed with its length, so that

@@ -76,6 +76,23 @@ func (o *outgoing) run(ctx context.Context) {
 	}
 }
 
+// shouldConnect reports whether the channel should be connected. Those after Bulk follow the control channel, so that a node which
+// is down is dialed and logged less often.
+func (o *outgoing) shouldConnect() bool {
+	return o.channel <= Bulk || o.link.links.Status(o.link.id).Accepted
+}
+
+// awaitShouldConnect waits until shouldConnect holds. It returns false if ctx ends.
+func (o *outgoing) awaitShouldConnect(ctx context.Context) bool {
+	for ctx.Err() == nil && !o.shouldConnect() {
+		select {
+		case <-ctx.Done():
+		case <-o.retry:
+		}
+	}
+	return ctx.Err() == nil
+}
+
 func (o *outgoing) keepConnected(ctx context.Context) {
 	var backoff clock.Backoff
 	for o.awaitShouldConnect(ctx) {
@@ -194,7 +211,6 @@ func (o *outgoing) connect(ctx context.Context) (_ net.Conn, process uint64, err
 	conn.SetDeadline(time.Time{})
 	l.handshakes.learn(nodeAddress{o.link.id, true}, conn.RemoteAddr())
 	o.version = v.version
-	o.link.setVersion(v.version)
 	o.link.accepted(o.channel)
 	return v.conn, v.own, nil
 }
@@ -212,6 +228,8 @@ func (o *outgoing) serve(ctx context.Context, conn net.Conn, process uint64) err
 	}
 	closed := context.AfterFunc(ctx, end)
 	defer closed()
+	outdated := context.AfterFunc(o.link.links.whileAccepted(o.version), func() { cancel(errOutdated) })
+	defer outdated()
 	gone := make(chan struct{})
 	go func() { // The peer never writes to this connection, so the read returns when it closes.
 		defer close(gone)
@@ -282,9 +300,6 @@ func (o *outgoing) writeBatch(conn net.Conn) error {
 		copied = bodyCopiedTLS
 	}
 	for i := range o.batch {
-		if !o.batch[i].knownIn(o.version) {
-			continue
-		}
 		var body []byte
 		b, body = appendRecord(b, &o.batch[i])
 		if len(body) <= copied {

@@ -5,7 +5,7 @@ import (
 	"galgo/internal/message/codec"
 )
 
-// DialerState is the body of the introduction of a member that dials. Earlier releases send none, and ignore it.
+// DialerState is the body of the introduction of a member that dials.
 //
 //	size  field
 //	   1  has quorum  0 or 1

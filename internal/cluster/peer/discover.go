@@ -22,7 +22,6 @@ func (l *Links) Discover(ctx context.Context, address string) error {
 	defer stop()
 	defer conn.Close()
 	h := l.newHello(l.o.Self, Control)
-	h.versionMin = VersionNodes
 	_, other, err := l.greet(conn, &h, l.introduceTo(Node{}))
 	if !errors.Is(err, ErrReplica) {
 		return explainClose(err)

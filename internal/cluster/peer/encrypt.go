@@ -27,7 +27,7 @@ var anonymous = &TLS{Certificate: sync.OnceValue(func() *tls.Certificate {
 // startsTLS reports whether a handshake that has begun without TLS continues with it after the challenge. The proofs
 // cover both messages, so a man in the middle cannot change the outcome.
 func startsTLS(h *hello, c *challenge, t *transcript) bool {
-	return t.binding == nil && c.version >= VersionEncrypted && c.proves && !(h.plaintext && c.plaintext)
+	return t.binding == nil && c.proves && !(h.plaintext && c.plaintext)
 }
 
 func (t *TLS) dial(conn net.Conn, n Node) *tls.Conn {

@@ -36,7 +36,7 @@ func bindingOf(conn net.Conn) ([]byte, error) {
 
 func (l *Links) newHello(to membership.NodeID, channel Channel) hello {
 	h := hello{
-		versionMin: VersionMin, versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext,
+		versionMin: l.floor.get(), versionMax: VersionMax, channel: channel, from: l.o.Self, to: to, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext,
 		cluster: l.o.Cluster, membership: l.membership, clusterName: l.o.ClusterName, name: l.self.Name,
 	}
 	l.mu.Lock()
@@ -89,21 +89,20 @@ func (l *Links) greet(conn net.Conn, h *hello, own introduction) (v verdict, oth
 		}
 		r.Reset(conn) // This discards what anybody has sent ahead without TLS.
 	}
-	version := c.version
-	if _, err := conn.Write(l.signed(&t, sideDialed, version, &own)); err != nil {
+	if _, err := conn.Write(l.signed(&t, sideDialed, &own)); err != nil {
 		return v, other, err
 	}
 	t.verdict = make([]byte, verdictSize)
 	if err := readAll(r, t.verdict); err != nil {
 		return v, other, err
 	}
-	if other, err = l.readSigned(r, &t, sideVerdict, version); err != nil {
+	if other, err = l.readSigned(r, &t, sideVerdict); err != nil {
 		return v, other, err
 	}
 	if v, err = decodeVerdict(t.verdict); err != nil {
 		return v, other, err
 	}
-	v.version, v.conn = version, conn
+	v.version, v.conn = c.version, conn
 	return v, other, v.status.because(other.body)
 }
 
@@ -124,30 +123,26 @@ func (l *Links) readChallenge(r io.Reader, h *hello, t *transcript) (c challenge
 	if err := l.keys.Load().verify(t, sideAccepted, proof); err != nil {
 		return c, err
 	}
-	if c.version != commonVersion(c.versionMin, min(c.versionMax, h.versionMax)) || c.version < h.versionMin {
+	if c.version == 0 || c.version != commonVersion(h, &c) {
 		return c, fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, h.versionMin, h.versionMax, c.versionMin, c.versionMax)
 	}
 	return c, nil
 }
 
-// signed returns this node's introduction, if the version has one, followed by a proof that covers it.
-func (l *Links) signed(t *transcript, s side, version uint16, own *introduction) (b []byte) {
-	if version >= VersionNodes {
-		b = own.encode()
-		t.introductions = append(t.introductions, b)
-	}
+// signed returns this node's introduction, followed by a proof that covers it.
+func (l *Links) signed(t *transcript, s side, own *introduction) []byte {
+	b := own.encode()
+	t.introductions = append(t.introductions, b)
 	return append(b, l.keys.Load().sign(t, s)...)
 }
 
 // readSigned reads and verifies what the other node has made with signed.
-func (l *Links) readSigned(r io.Reader, t *transcript, s side, version uint16) (_ introduction, err error) {
-	var b []byte
-	if version >= VersionNodes {
-		if b, err = readIntroduction(r); err != nil {
-			return introduction{}, err
-		}
-		t.introductions = append(t.introductions, b)
+func (l *Links) readSigned(r io.Reader, t *transcript, s side) (introduction, error) {
+	b, err := readIntroduction(r)
+	if err != nil {
+		return introduction{}, err
 	}
+	t.introductions = append(t.introductions, b)
 	proof := make([]byte, macSize)
 	if err := readAll(r, proof); err != nil {
 		return introduction{}, err
@@ -170,8 +165,9 @@ func readAll(r io.Reader, parts ...[]byte) error {
 // dialer is the other end of an accepted connection.
 type dialer struct {
 	hello
-	conn net.Conn        // See verdict.conn.
-	term context.Context // See link.term. It is nil unless the dialer is accepted as a peer.
+	version uint16          // of the challenge
+	conn    net.Conn        // See verdict.conn.
+	term    context.Context // See link.term. It is nil unless the dialer is accepted as a peer.
 }
 
 // acceptorHandshake performs the acceptor's side of the handshake. A client that does not prove
@@ -191,11 +187,9 @@ func (l *Links) acceptorHandshake(conn net.Conn) (d dialer, err error) {
 	if l.keys.Load().prove() && !d.proves {
 		return d, ErrNoProof
 	}
-	version := commonVersion(d.versionMin, d.versionMax)
-	c := challenge{version: version, versionMin: VersionMin, versionMax: VersionMax, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext}
-	if l.o.TLS != nil && t.binding == nil && !startsTLS(&d.hello, &c, &t) {
-		return d, ErrNoTLS
-	}
+	c := challenge{versionMin: l.floor.get(), versionMax: VersionMax, proves: l.keys.Load().prove(), plaintext: l.o.Plaintext}
+	c.version = commonVersion(&d.hello, &c)
+	d.version = c.version
 	if err := l.sendChallenge(conn, &d.hello, &c, &t); err != nil {
 		return d, err
 	}
@@ -206,7 +200,7 @@ func (l *Links) acceptorHandshake(conn net.Conn) (d dialer, err error) {
 		}
 		r.Reset(conn) // This discards what anybody has sent ahead without TLS.
 	}
-	other, err := l.readSigned(r, &t, sideDialed, version)
+	other, err := l.readSigned(r, &t, sideDialed)
 	if err != nil {
 		return d, err
 	}
@@ -214,11 +208,8 @@ func (l *Links) acceptorHandshake(conn net.Conn) (d dialer, err error) {
 	v, body := l.verdictOn(&d, &other)
 	own := l.introduce()
 	own.body = body
-	if version < VersionNodes && v.status > statusOutdatedDisk { // The dialer knows no later status.
-		v.status = statusMembership
-	}
 	t.verdict = v.append(nil)
-	if _, err := conn.Write(append(t.verdict, l.signed(&t, sideVerdict, version, &own)...)); err != nil {
+	if _, err := conn.Write(append(t.verdict, l.signed(&t, sideVerdict, &own)...)); err != nil {
 		return d, err
 	}
 	if d.isDiscovery(&other) && v.status == statusReplica {
@@ -248,7 +239,7 @@ func (l *Links) sendChallenge(conn net.Conn, h *hello, c *challenge, t *transcri
 	}
 	switch {
 	case c.version == 0:
-		return fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, VersionMin, VersionMax, h.versionMin, h.versionMax)
+		return fmt.Errorf("%w: this node supports %d..%d, the other %d..%d", ErrVersion, c.versionMin, c.versionMax, h.versionMin, h.versionMax)
 	case c.proves != h.proves:
 		return ErrNoProof
 	}
@@ -267,7 +258,7 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 		v.status, body = l.verdictOnRecovery(d, in)
 		return v, body
 	case d.joins:
-		v.status, body = l.verdictOnJoin(d, in)
+		v.status, body = l.verdictOnJoin(in)
 		return v, body
 	}
 	state, credible := in.dialerState(), *in
@@ -304,9 +295,7 @@ func (l *Links) verdictOn(d *dialer, in *introduction) (v verdict, body string) 
 	case formation.OutdatedDisk:
 		v.status = statusOutdatedDisk
 	case formation.Current:
-		if d.versionMax >= VersionEncrypted {
-			body = string(binary.LittleEndian.AppendUint64(nil, seen.GenerationOf(in.disk)))
-		}
+		body = string(binary.LittleEndian.AppendUint64(nil, seen.GenerationOf(in.disk)))
 	}
 	return v, body
 }

@@ -15,20 +15,10 @@ import (
 // support, which allows rolling upgrades. The version also covers the encoding of frames and
 // requests.
 const (
-	VersionMin = 1
-	// VersionSequences adds the kinds of frames, requests and operations that the Kafka protocol needs.
-	VersionSequences = 2
-	// VersionBundles adds the metadata operation that bundles several changes.
-	VersionBundles = 3
-	// VersionQuiesce adds the kinds of frames above hash, such as those that quiesce idle groups.
-	VersionQuiesce = 4
-	// VersionNodes adds the introduction to the handshake, the request to join, the frames of learners, and more bulk channels.
-	VersionNodes = 5
-	// VersionEncrypted starts TLS after the challenge, and adds the generations of disks.
-	VersionEncrypted = 6
-	// VersionSchemas is that of the first release with a schema registry.
-	VersionSchemas = VersionEncrypted
-	VersionMax     = VersionEncrypted
+	// VersionMin is that of the previous release.
+	VersionMin = 6
+	// VersionMax has the encoding of VersionMin. It tells that a node serves no cluster of an old level; see Table.VersionMin.
+	VersionMax = 7
 )
 
 // Phase is a node's progress in joining its cluster, which it reports to its peers.
@@ -52,7 +42,7 @@ const (
 	channels = Bulk + bulkChannelsMax
 )
 
-// bulkChannelsMax limits Options.BulkChannels. Those after Bulk need VersionNodes, and carry only prepares of partitions.
+// bulkChannelsMax limits Options.BulkChannels. Those after Bulk carry only prepares of partitions.
 const bulkChannelsMax = 4
 
 // String returns the name of the channel.
@@ -142,7 +132,7 @@ type challenge struct {
 //	  1     7  reserved     zero
 //	  8     8  boot         the highest boot number seen of the dialer; 0: none
 //	 16     8  own boot     the sender's boot number
-//	 24    32  proof        zero without a secret; from VersionNodes on, the introduction precedes it
+//	 24    32  proof        zero without a secret; the introduction precedes it
 type verdict struct {
 	version   uint16   // Copied from the challenge. It is not encoded in the verdict.
 	conn      net.Conn // The connection after the handshake, which may have started TLS. It is not encoded either.
@@ -176,7 +166,7 @@ const bootMax = 1 << 62
 // Errors of the handshake.
 var (
 	ErrHandshake         = errors.New("peer: the other end does not speak galgo's cluster protocol")
-	ErrVersion           = errors.New("peer: the nodes have no version of the cluster protocol in common; upgrade one release at a time")
+	ErrVersion           = errors.New("peer: the nodes have no version of the cluster protocol in common; upgrade galgo on the one with the lower version")
 	ErrProof             = errors.New("peer: authentication failed: the other node has a different cluster.auth.shared_secret")
 	ErrNoProof           = errors.New("peer: cluster.auth.enabled is set on only one of the two nodes")
 	ErrCluster           = errors.New("peer: the other node belongs to another cluster; check cluster.name and the address of the node")
@@ -188,7 +178,6 @@ var (
 	ErrRemoved           = errors.New("peer: the data directory is no longer part of the cluster")
 	ErrNotAdmitted       = errors.New("peer: the cluster has never admitted the data directory; attach the right one, or start with an empty one and --replace, and with --join unless cluster.nodes lists the others")
 	ErrUnknownDisk       = errors.New("peer: the metadata of one node does not name the data directory of the other")
-	ErrNoTLS             = errors.New("peer: cluster.tls.enabled is set, and the other node runs an earlier release without it; upgrade that node first")
 	ErrDenied            = errors.New("peer: the cluster refuses to admit the node")
 	ErrLater             = errors.New("peer: the other node cannot admit a node now")
 	ErrSecondCluster     = errors.New("peer: the other node has founded a second cluster, and has stopped; its log says what to do")
@@ -312,10 +301,10 @@ func decodeVerdict(b []byte) (verdict, error) {
 	return v, nil
 }
 
-// commonVersion returns the highest version that both nodes support, or 0 if there is none.
-func commonVersion(least, most uint16) uint16 {
-	v := min(most, VersionMax)
-	if v < max(least, VersionMin) {
+// commonVersion returns the highest version that both nodes accept, or 0 if there is none.
+func commonVersion(h *hello, c *challenge) uint16 {
+	v := min(h.versionMax, c.versionMax)
+	if v < max(h.versionMin, c.versionMin) {
 		return 0
 	}
 	return v

@@ -12,7 +12,7 @@ import (
 // of a node have 450 bytes on average.
 const introductionMax = 60 << 10
 
-// introduction is what each side says about itself from VersionNodes on. It precedes the proof of the dialer, and that of
+// introduction is what each side says about itself. It precedes the proof of the dialer, and that of
 // the verdict.
 //
 //	off  size  field
@@ -57,11 +57,7 @@ func readIntroduction(r io.Reader) ([]byte, error) {
 	return b, readAll(r, b[2:])
 }
 
-// decodeIntroduction returns the zero introduction for no bytes, which is what earlier versions send.
 func decodeIntroduction(b []byte) (introduction, error) {
-	if len(b) == 0 {
-		return introduction{}, nil
-	}
 	r := codec.NewReader("introduction", b)
 	size := int(r.Uint16("size"))
 	in := introduction{readID(&r), readID(&r), r.Uint64("admitted"), readNode(&r), ""}

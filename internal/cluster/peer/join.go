@@ -74,7 +74,7 @@ func Join(ctx context.Context, o Options, address string, disk DiskID, request [
 	defer stop()
 	defer conn.Close()
 	h := l.newHello(0, Control)
-	h.versionMin, h.from, h.joins = VersionNodes, 0, true
+	h.from, h.joins = 0, true
 	_, other, err := l.greet(conn, &h, introduction{disk: disk, Node: l.self, body: string(request)})
 	if errors.Is(err, ErrNoProof) {
 		return Admission{}, fmt.Errorf("%w: %w", ErrDenied, ErrNeedsSecret)
@@ -107,15 +107,9 @@ type denied struct{ error }
 func Deny(err error) error { return denied{err} }
 
 // verdictOnJoin returns the status and the body of the response to a request to join, which is authenticated if this node has a secret.
-func (l *Links) verdictOnJoin(d *dialer, in *introduction) (status, string) {
-	l.nodes.Lock()
-	versionMin := l.table.JoinVersion
-	l.nodes.Unlock()
-	switch {
-	case d.versionMax < versionMin:
-		return statusDenied, "the release of the new node does not know the level of the cluster; upgrade galgo on it"
-	case l.o.Admit == nil:
-		return statusDenied, "the release of the other node admits no nodes"
+func (l *Links) verdictOnJoin(in *introduction) (status, string) {
+	if l.o.Admit == nil {
+		return statusDenied, "the other node admits no nodes"
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), admitTimeout)
 	defer cancel()

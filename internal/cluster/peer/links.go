@@ -49,7 +49,7 @@ type Options struct {
 	// rotation. Without a secret, every node that connects is trusted.
 	Secret, Previous []byte
 	// TLS, if set, is used from the first byte on, and requires a Secret. Without it, nodes with a secret start TLS
-	// during the handshake, unless one runs an earlier release or both have Plaintext.
+	// during the handshake, unless both have Plaintext.
 	TLS       *TLS
 	Plaintext bool
 	// BulkChannels is the number of connections to each peer over which the prepares of the partitions are spread, because
@@ -111,6 +111,7 @@ type Links struct {
 	handshakes *pendingHandshakes
 
 	refusals refusalLog
+	floor    versionFloor
 
 	nodes sync.Mutex // Guards these fields, and who the peer of each link is. It is taken before link.mu.
 	disk  DiskID
@@ -149,6 +150,7 @@ func New(o Options, h Handler) (*Links, error) {
 	}
 	k.trusted, k.retire = context.WithCancel(context.Background())
 	l.keys.Store(&k)
+	l.floor.set(VersionMin)
 	for i := range l.peers {
 		if membership.NodeID(i) != o.Self {
 			l.peers[i] = newLink(l, membership.NodeID(i))
@@ -202,7 +204,7 @@ func (l *Links) Send(f membership.Frame) {
 	}
 	out := l.peers[m.To].out
 	channel, r := route(m, l.o.BulkChannels)
-	if channel > Bulk && !out[channel].queue.isOpen() { // The peer may run an earlier release.
+	if channel > Bulk && !out[channel].queue.isOpen() { // It opens later than Bulk.
 		channel = Bulk
 	}
 	out[channel].queue.putFrame(m, r)
@@ -255,7 +257,6 @@ type Status struct {
 	Boot       uint64 // The highest boot number with which the peer has joined; 0 if none was seen.
 	Generation uint64 // The highest that the peer has told; see SetGeneration.
 	Accepted   bool   // The peer has accepted this node and checked its boot number; see Handler.NewerBootSeen.
-	Version    uint16 // The protocol version of the last handshake; 0 if there was none.
 }
 
 // Status returns this node's view of a peer.
@@ -266,7 +267,7 @@ func (l *Links) Status(replica membership.NodeID) Status {
 	k := l.peers[replica]
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.seen.Boot, Generation: k.seen.Generation, Accepted: k.acceptedUs, Version: k.version}
+	return Status{Connected: k.in[Control] != nil, Phase: k.phase, Boot: k.seen.Boot, Generation: k.seen.Generation, Accepted: k.acceptedUs}
 }
 
 // link holds all connections between this node and the peer that has one node id.
@@ -287,11 +288,10 @@ type link struct {
 	term    context.Context
 	endTerm context.CancelFunc
 
-	mu      sync.Mutex
-	in      [channels]*incoming // The newest connection of each channel.
-	phase   Phase
-	seen    formation.LastSeen
-	version uint16 // See Status.Version.
+	mu    sync.Mutex
+	in    [channels]*incoming // The newest connection of each channel.
+	phase Phase
+	seen  formation.LastSeen
 	// acceptedUs is set while the peer has accepted the control connection that this node dialed.
 	acceptedUs bool
 	// process is the boot number on the peer's newest connection, whether or not the peer has

@@ -26,8 +26,8 @@ type Table struct {
 	Applied uint64
 	// Members is empty below the level that stores the nodes. The founders are then recognized by their configuration.
 	Members []Member
-	// JoinVersion is the lowest version of the links whose releases know the level of the cluster.
-	JoinVersion uint16
+	// VersionMin, unless it is 0, is the lowest version of the protocol that a peer or a new node must have.
+	VersionMin uint16
 	// Removed returns why a disk has left the cluster for good, or nil. It may be nil itself.
 	Removed func(DiskID) error
 	// Lost is Removed for a disk that the metadata may not have stored, by the name of its node. It may be nil.
@@ -59,6 +59,7 @@ func (l *Links) SetTable(t Table) {
 	l.nodes.Lock()
 	defer l.nodes.Unlock()
 	l.table = t
+	l.floor.set(t.VersionMin)
 	if len(t.Members) == 0 {
 		return
 	}

@@ -24,6 +24,7 @@ func AwaitRecovery(ctx context.Context, o Options, listener net.Listener, serve 
 		return err
 	}
 	l.serveRecovery = serve
+	l.floor.set(VersionMax) // The command may raise the level, and must know the one that this node serves.
 	return l.acceptOnly(ctx, listener)
 }
 
@@ -57,7 +58,7 @@ func DialRecovery(ctx context.Context, o Options, to Node) (_ net.Conn, name str
 	}
 	defer stop()
 	h := l.newHello(0, Control)
-	h.versionMin, h.from, h.joins = VersionNodes, 0, true
+	h.versionMin, h.from, h.joins = VersionMax, 0, true
 	v, other, err := l.greet(conn, &h, introduction{Node: l.self, body: recoveryRequest})
 	if err == nil {
 		conn.SetDeadline(time.Time{})

@@ -31,9 +31,8 @@ func (l *Links) StopCluster(ctx context.Context, listener net.Listener) error {
 }
 
 // noteStopped counts a dialer as told, unless it has yet to read its members, and so cannot know that it is meant.
-// Nor does one of an earlier release count, which sends no DialerState and does not know the verdict.
 func (l *Links) noteStopped(d *dialer, in *introduction) {
-	if d.joins || d.isDiscovery(in) || in.admitted == 0 || in.body == "" || !l.isMember(in.disk) {
+	if d.joins || d.isDiscovery(in) || in.admitted == 0 || !l.isMember(in.disk) {
 		return
 	}
 	s := l.stopping.Load()

@@ -3,7 +3,7 @@ package peer
 // A subject is the type of a request between nodes. The numbers are part of the peer protocol, and the package that serves a
 // subject defines its bodies. A node that does not know a subject, or cannot serve it yet, responds at once with no bytes.
 const (
-	// Package router serves these. Version 1 of the peer protocol knows none from 16 on.
+	// Package router serves these.
 	SubjectMetadata       uint8 = 1
 	SubjectSend           uint8 = 2
 	SubjectStoreOffset    uint8 = 3
@@ -12,14 +12,13 @@ const (
 	SubjectFence          uint8 = 6
 	SubjectDeleteRecords  uint8 = 16
 	SubjectReadBarrier    uint8 = 17
-	SubjectEndTransaction uint8 = 18 // needs feature level 3
-	SubjectQueue          uint8 = 19 // needs feature level 5
-	SubjectFreshSchemas   uint8 = 20 // only 0.4.0 sends it; served as SubjectFresh
-	SubjectFollowed       uint8 = 21 // from VersionSchemas on
+	SubjectEndTransaction uint8 = 18
+	SubjectQueue          uint8 = 19
+	SubjectFollowed       uint8 = 21
 	SubjectApplied        uint8 = 32 // responds once a given metadata op is applied
 
 	// Package node serves these.
-	SubjectSurvey uint8 = 7  // empty; asks for clock and level, before a retention pass or a feature upgrade
+	SubjectSurvey uint8 = 7  // empty; asks for the clock, before a retention pass
 	SubjectReport uint8 = 34 // asks for the connections, audit records, load or problems of a node
 
 	SubjectProbe  uint8 = 33 // empty; package connectivity must respond at once

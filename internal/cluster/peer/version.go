@@ -2,45 +2,51 @@ package peer
 
 import (
 	"context"
-
-	"galgo/internal/vsr"
+	"errors"
+	"sync"
 )
 
-// lastKinds has the highest kind of frame of each earlier version of the protocol.
-var lastKinds = [VersionNodes]vsr.MessageKind{
-	VersionMin: vsr.MessageHeaders, VersionSequences: vsr.MessageHash, VersionBundles: vsr.MessageHash, VersionQuiesce: vsr.MessageShardHeartbeat,
+// errOutdated is the cause with which connections are closed when Table.VersionMin rises above their version.
+var errOutdated = errors.New("peer: the node runs an earlier release, which this one does not link to at the level of the cluster; upgrade galgo on it")
+
+// versionFloor is the lowest version of the protocol that the links accept now.
+type versionFloor struct {
+	mu  sync.Mutex
+	min uint16
+	// previous ends when VersionMin is no longer accepted.
+	previous    context.Context
+	endPrevious context.CancelFunc
 }
 
-// knownIn reports whether a peer with this protocol version can decode the entry. A peer closes the
-// connection when it receives an unknown kind of frame.
-func (e *entry) knownIn(version uint16) bool {
-	if e.kind == recordGeneration {
-		return version >= VersionEncrypted
+// set takes 0 for VersionMin.
+func (f *versionFloor) set(version uint16) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	version = max(version, VersionMin)
+	if version == f.min {
+		return
 	}
-	return version >= VersionNodes || e.kind != recordFrame || e.message.Kind <= lastKinds[version]
-}
-
-// setVersion records the protocol version that a handshake has negotiated.
-func (k *link) setVersion(version uint16) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.version = version
-}
-
-// shouldConnect reports whether the channel should be connected. Those after Bulk follow the control channel, whose handshake tells
-// whether the peer knows them.
-func (o *outgoing) shouldConnect() bool {
-	s := o.link.links.Status(o.link.id)
-	return o.channel <= Bulk || s.Accepted && s.Version >= VersionNodes
-}
-
-// awaitShouldConnect waits until shouldConnect holds. It returns false if ctx ends.
-func (o *outgoing) awaitShouldConnect(ctx context.Context) bool {
-	for ctx.Err() == nil && !o.shouldConnect() {
-		select {
-		case <-ctx.Done():
-		case <-o.retry:
-		}
+	if f.min == 0 || version == VersionMin {
+		f.previous, f.endPrevious = context.WithCancel(context.Background())
 	}
-	return ctx.Err() == nil
+	if version > VersionMin {
+		f.endPrevious()
+	}
+	f.min = version
+}
+
+func (f *versionFloor) get() uint16 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.min
+}
+
+// whileAccepted returns a context that ends when connections of a version must be closed.
+func (l *Links) whileAccepted(version uint16) context.Context {
+	if version == VersionMax {
+		return context.Background()
+	}
+	l.floor.mu.Lock()
+	defer l.floor.mu.Unlock()
+	return l.floor.previous
 }

@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/shard"
@@ -31,8 +30,6 @@ type Report struct {
 	// Backup is nil if none was found. BackupError says why the store may have a newer one.
 	Backup      *Backup `json:"backup,omitempty"`
 	BackupError string  `json:"backup_error,omitempty"`
-	// ReusesOffsets means that the cluster's level is too low to skip the offsets of lost messages.
-	ReusesOffsets bool `json:"reuses_offsets,omitempty"`
 	// ClockBehind means that a winner has an op from the future, so the time does not tell how many offsets to skip.
 	ClockBehind bool `json:"clock_behind,omitempty"`
 }
@@ -87,7 +84,7 @@ type Group struct {
 // planner decides on the groups of the best metadata.
 type planner struct {
 	*Request
-	machine   *metadata.Machine // at level 4
+	machine   *metadata.Machine // at a level that is served
 	survivors []*survey         // by ascending node id
 	lost      membership.NodeSet
 	attempt   uint32
@@ -121,7 +118,6 @@ func (p *planner) run() error {
 		p.planPartition(q, byGroup[vsr.GroupID(q.Group)])
 	}
 	p.report.TransactionalIDs = p.view.CountTransactionalIDs()
-	p.report.ReusesOffsets = !p.view.Level().Has(schema.Gaps)
 	p.change.LostOps = p.report.Metadata.Action == Forced || p.report.Metadata.Corrupt > 0
 	p.change.NewSeries = p.report.Metadata.Action == Forced || p.report.BackupError != "" || p.report.Backup != nil && p.report.Backup.Ahead > 0
 	p.change.NewSeries = p.change.NewSeries || usesTier(p.view, byGroup)

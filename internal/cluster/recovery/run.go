@@ -12,6 +12,7 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
+	"galgo/internal/cluster/upgrade"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
@@ -34,7 +35,7 @@ type Request struct {
 	Yes, Cancel bool
 	// Addresses are those of survivors. The metadata has those of the others.
 	Addresses []string
-	// Configured are the nodes of the settings. Below level 4 they must be the founders, in the order of their ids.
+	// Configured are the nodes of the settings. Unless the metadata has nodes, they must be the founders, in the order of their ids.
 	Configured []topology.NodeInfo
 	// Dial is peer.DialRecovery.
 	Dial func(context.Context, peer.Node) (conn net.Conn, name string, err error)
@@ -72,7 +73,7 @@ type command struct {
 	failures map[string]error // of dialing, by address
 
 	winner  *session          // of the metadata
-	machine *metadata.Machine // its state, at level 4
+	machine *metadata.Machine // its state, at a level that is served
 }
 
 // Run surveys the survivors and plans their recovery. With Request.Yes it also carries that out, or finishes an earlier one.
@@ -317,28 +318,39 @@ func (c *command) loadMetadata() error {
 	return c.raiseLevel()
 }
 
-// raiseLevel does what galgo cluster upgrade would have done. The disks of the founders that are missing are unknown,
-// and get random ids.
-func (c *command) raiseLevel() error {
+// raiseLevel does what the next start would have done, because only a cluster that serves skips the offsets of lost messages.
+func (c *command) raiseLevel() (err error) {
 	v := c.machine.View()
-	if v.Level().Has(schema.Membership) {
+	if v.Level().IsServed() {
 		return nil
 	}
-	if founders := c.winner.Metadata.Members.Len(); len(c.Configured) != founders {
-		return fmt.Errorf("the cluster has %d founders, and these settings have %d; run the command with those of a survivor", founders, len(c.Configured))
-	}
-	raise := metadata.RaiseLevel{Level: schema.Level4, Founders: slices.Clone(c.Configured)}
+	raise := metadata.RaiseLevel{Level: schema.LevelServed, Founders: upgrade.IgnoredFounders()}
 	rand.Read(raise.ID[:])
-	for i := range raise.Founders {
-		n := &raise.Founders[i]
+	if !v.HasFounders() {
+		raise.Founders, err = c.founders()
+	}
+	if err != nil {
+		return err
+	}
+	c.machine.Apply(metadata.Input{Op: v.Op() + 1, Timestamp: c.winner.Metadata.Timestamp, Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	return nil
+}
+
+// founders returns the nodes of a cluster whose metadata has none. The disks of those that are missing are unknown, and get random ids.
+func (c *command) founders() ([]topology.NodeInfo, error) {
+	if count := c.winner.Metadata.Members.Len(); len(c.Configured) != count {
+		return nil, fmt.Errorf("the cluster has %d founders, and these settings have %d; run the command with those of a survivor", count, len(c.Configured))
+	}
+	founders := slices.Clone(c.Configured)
+	for i := range founders {
+		n := &founders[i]
 		if s := c.sessionOf(n.Name); s != nil && s.Node == n.ID {
 			n.Disk = s.Disk
 		} else {
 			rand.Read(n.Disk[:])
 		}
 	}
-	c.machine.Apply(metadata.Input{Op: v.Op() + 1, Timestamp: c.winner.Metadata.Timestamp, Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	return nil
+	return founders, nil
 }
 
 // checkNodes returns the nodes that the recovery removes (F1).

@@ -107,8 +107,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	off  size  field
 //	  0     1  outcome   0 absent, 1 behind, 2 served
 //	  1     1  flags     1: the replica has heard the primary recently; 2: an import has filled the partition;
-//	                     4, from level 5 on: it has ranges of open or aborted transactions; 8: it has had a gap;
-//	                     16, from level 5 on: it has sealed segments
+//	                     4: it has ranges of open or aborted transactions; 8: it has had a gap;
+//	                     16: it has sealed segments
 //	  2     1  primary   its node id
 //	  3     1  reserved  0
 //	  4     4  view
@@ -127,8 +127,8 @@ func counters(s *partition.Snapshot) [16]*uint64 {
 //	kind 3  below u64, until u64
 //	kind 5  for each: kind u8, key u32, offset u64, held bytes u64, abandoned u8
 //	kind 6  code u32, messages u32, selected u32, first u64, last u64, earliest u64, then the batches;
-//	        from level 5 on, code 58 means that the node is loading the first message from the object store
-//	kind 8  from level 5 on, for each uploaded segment: base u64, next u64, newest i64, stored u64
+//	        code 58 means that the node is loading the first message from the object store
+//	kind 8  for each uploaded segment: base u64, next u64, newest i64, stored u64
 func appendResult(b []byte, what backend.ReadKind, r *backend.ReadResult, chunks [][]byte) []byte {
 	s := &r.Stats
 	sealed := s.UploadedBytes|s.BacklogBytes != 0

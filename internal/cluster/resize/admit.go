@@ -11,7 +11,6 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/engine"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
@@ -34,9 +33,6 @@ func TableOf(e *engine.Engine) peer.Table {
 	t := peer.Table{Applied: e.CommitOp()} // The view is read afterwards, so that it is not older.
 	v := e.View()
 	t.ClusterID = v.ClusterID()
-	if v.Level() > schema.Level4 {
-		t.JoinVersion = peer.VersionEncrypted
-	}
 	for n := range v.Nodes() {
 		t.Applied = max(t.Applied, n.AdmittedOp)
 		t.Members = append(t.Members, peer.Member{Node: peer.Node{Name: n.Name, Address: PeerAddress(&n.NodeInfo)}, ID: n.ID, Disk: n.Disk, Admitted: n.AdmittedOp})
@@ -86,8 +82,8 @@ func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, er
 		return peer.Admission{}, errors.New("it is starting")
 	case s.o.NoSecret && !(known && o.Replace) && v.HasFounders():
 		return peer.Admission{}, peer.Deny(peer.ErrNeedsSecret)
-	case !v.Level().Has(schema.Membership):
-		return peer.Admission{}, peer.Deny(errors.New(schema.Membership.Refusal()))
+	case !v.HasFounders(): // One of them then replaces its disk by rule 23.
+		return peer.Admission{}, peer.Deny(errors.New("the cluster has only its initial members until all of them have started this release"))
 	case known && o.Replace && former.FirstMemberID == 0 && v.CountNodes() == 2 && v.IsFixedPair():
 		return s.replaceFounder(ctx, v, former)
 	case known && former.Disk != o.Disk && !o.Replace && !former.IsLost() && voters.Recorded.Set() == membership.SetOf(former.ID):

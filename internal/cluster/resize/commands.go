@@ -7,7 +7,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
@@ -20,10 +19,7 @@ const codeRefused = topology.CodeNodeInUse
 
 func named(v *metadata.View, name string) (*topology.Node, error) {
 	n, ok := v.NodeNamed(name)
-	switch {
-	case !v.Level().Has(schema.Membership):
-		return nil, v.Level().Require(schema.Membership)
-	case !ok:
+	if !ok {
 		return nil, errNoNode(name)
 	}
 	return n, nil
@@ -84,7 +80,7 @@ func (s *Service) setState(ctx context.Context, n *topology.Node, state topology
 	return s.changeNode(ctx, o)
 }
 
-// Nodes describes the nodes. Below schema.Level4 those are the founders.
+// Nodes describes the nodes.
 func (s *Service) Nodes(ctx context.Context) adminapi.NodeList {
 	return fromPrimary(ctx, s, listOfNodes, &s.nodeLists)
 }
@@ -98,20 +94,19 @@ func (s *Service) surveyNodes(ctx context.Context) adminapi.NodeList {
 	list := adminapi.NodeList{Level: int(v.Level())}
 	all, voters := s.o.Engine.Replicas().Nodes()
 	for id := range all.Nodes() {
+		n, known := v.Node(id)
+		if !known { // It has joined since the survey.
+			continue
+		}
 		l := adminapi.ListedNode{
-			ID: int(id), Name: s.o.Name(id), State: topology.NodeActive.String(), Voter: voters.Has(id), Replicas: int(v.Counts().Partitions), WaitsFor: string(waits[id]),
+			ID: int(id), Name: n.Name, Zone: n.Zone, PeerAddress: PeerAddress(&n.NodeInfo), State: n.State.String(), Voter: voters.Has(id),
+			Replicas: v.ReplicasOn(id).Recorded, WaitsFor: string(waits[id]),
+		}
+		if a, _ := v.Assignment(0); a.Recorded.Set().Has(id) {
+			l.Replicas--
 		}
 		if r := reports[id]; r != nil {
-			l.Up, l.Zone, l.PeerAddress, l.DiskUsedBytes, l.DiskBytes = true, r.Node.Zone, PeerAddress(&r.Node), r.Used, r.Capacity
-			l.ReplicaBytes, l.Primaries = r.ReplicaBytes, r.Primaries
-		}
-		if n, ok := v.Node(id); ok {
-			l.Name, l.Zone, l.PeerAddress, l.State, l.Replicas = n.Name, n.Zone, PeerAddress(&n.NodeInfo), n.State.String(), v.ReplicasOn(id).Recorded
-			if a, _ := v.Assignment(0); a.Recorded.Set().Has(id) {
-				l.Replicas--
-			}
-		} else if v.Level().Has(schema.Membership) { // It has joined since the survey.
-			continue
+			l.Up, l.DiskUsedBytes, l.DiskBytes, l.ReplicaBytes, l.Primaries = true, r.Used, r.Capacity, r.ReplicaBytes, r.Primaries
 		}
 		list.Nodes = append(list.Nodes, l)
 	}

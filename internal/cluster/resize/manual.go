@@ -99,9 +99,6 @@ func (s *Service) pauseBefore(ctx context.Context, deadline time.Time) bool {
 // tryMoves returns errMoving for each partition that is on its way to other nodes.
 func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) []error {
 	v, in, _ := s.survey(ctx)
-	if !v.Level().Has(schema.Membership) {
-		return slices.Repeat([]error{v.Level().Require(schema.Membership)}, len(moves))
-	}
 	errs, entries, manual := make([]error, len(moves)), make([]topology.ReassignEntry, len(moves)), allocator.NewManual(v, in)
 	byStep := map[topology.ReassignStep][]int{}
 	for i, m := range moves {
@@ -116,7 +113,7 @@ func (s *Service) tryMoves(ctx context.Context, moves []backend.PartitionMove) [
 			for _, i := range part {
 				op.Groups = append(op.Groups, entries[i])
 			}
-			err := s.submit(ctx, metadata.Request{Operation: schema.OperationReassign, Body: op.Encode()})
+			err := s.Submit(ctx, metadata.Request{Operation: schema.OperationReassign, Body: op.Encode()})
 			for _, i := range part {
 				errs[i] = err
 				if err == nil && len(entries[i].Nodes) > 0 && !isHeadedFor(s.o.Engine.View(), moves[i]) {

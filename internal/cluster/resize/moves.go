@@ -41,7 +41,7 @@ func (s *Service) HandleList(question []byte, respond func([]byte)) {
 // and moves have made no progress.
 func fromPrimary[T any](ctx context.Context, s *Service, which string, own *sharedSurvey[T]) T {
 	leader, known := s.o.Engine.MetadataLeader()
-	if !known || leader == s.o.Self.ID || !s.o.Engine.View().Level().Has(schema.Membership) {
+	if !known || leader == s.o.Self.ID {
 		return own.get(ctx)
 	}
 	b, _ := s.o.Call.Ask(ctx, s.o.Clock, s.o.Clock.Now().Add(2*surveyTimeout+time.Second), leader, peer.SubjectList, []byte(which))
@@ -63,7 +63,7 @@ const (
 func balanceOf(v *metadata.View) adminapi.Balance {
 	stored := v.Balance()
 	b := adminapi.Balance{Paused: stored.Paused}
-	if v.Level().Has(schema.Membership) && stored.Rate != rateNone {
+	if stored.Rate != rateNone {
 		b.RateLimit = cmp.Or(stored.Rate, rateDefault)
 	}
 	if throttle := v.Throttle(); throttle != galgo.Never && hasRequestedMove(v) {
@@ -85,10 +85,6 @@ func hasRequestedMove(v *metadata.View) bool {
 
 // SetBalance pauses, resumes or throttles the moves. Every node applies the rate within Options.Interval.
 func (s *Service) SetBalance(ctx context.Context, c adminapi.BalanceChange) (adminapi.Balance, error) {
-	refusal := s.o.Engine.View().Level().Require(schema.Membership)
-	if refusal != nil {
-		return adminapi.Balance{}, refusal
-	}
 	var o metadata.BalanceOp
 	if c.Paused != nil {
 		o.SetsPaused, o.Paused = true, *c.Paused
@@ -103,7 +99,7 @@ func (s *Service) SetBalance(ctx context.Context, c adminapi.BalanceChange) (adm
 		}
 		o.SetsRate, o.Rate = true, cmp.Or(*rate, rateNone)
 	}
-	err := s.submit(ctx, metadata.Request{Operation: schema.OperationBalance, Body: o.Encode()})
+	err := s.Submit(ctx, metadata.Request{Operation: schema.OperationBalance, Body: o.Encode()})
 	return balanceOf(s.o.Engine.View()), err
 }
 
@@ -227,7 +223,7 @@ func (s *Service) listMoves(c *replicaStates, in *allocator.Input, d *allocator.
 	for _, w := range d.WaitingGroups {
 		add(w.Group, membership.List{}, adminapi.MoveWaiting, w.Cause, string(w.For))
 	}
-	for a := range s.assignments(c.view) {
+	for a := range c.view.Assignments() {
 		if a.Group != uint64(vsr.MetadataGroup) && c.isUnderReplicated(a) {
 			list.UnderReplicated++
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr"
@@ -50,14 +49,7 @@ func (s *Service) surveyReplicas(ctx context.Context) (groups []problem.Replicas
 		return nil
 	}
 	c := s.replicaStatesOf(s.o.Engine.View(), &reports)
-	all, _ := s.o.Engine.Replicas().Nodes()
-	for id := range all.Nodes() {
-		// Releases below this level send no report. If they counted as down, a rolling upgrade would look like an outage.
-		if c.view.Level() < schema.Level3 && reports[id] == nil && s.responds(id) {
-			c.up = c.up.With(id)
-		}
-	}
-	for a := range s.assignments(c.view) {
+	for a := range c.view.Assignments() {
 		members := c.memberLists(a)[0]
 		groups = append(groups, problem.Replicas{Group: a.Group, Members: members.Set(), CaughtUp: c.caughtUp(a, members)})
 	}

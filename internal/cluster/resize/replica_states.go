@@ -2,13 +2,11 @@ package resize
 
 import (
 	"context"
-	"iter"
 	"slices"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -51,25 +49,6 @@ func (s *Service) nameOf(v *metadata.View, id membership.NodeID) string {
 		return n.Name
 	}
 	return s.o.Name(id)
-}
-
-// assignments also has those below schema.Level4, where all nodes are members of all groups.
-func (s *Service) assignments(v *metadata.View) iter.Seq[topology.Assignment] {
-	if v.Level().Has(schema.Membership) {
-		return v.Assignments()
-	}
-	return func(yield func(topology.Assignment) bool) {
-		all, _ := s.o.Engine.Replicas().Nodes()
-		a := topology.Assignment{Assignment: membership.Assignment{Recorded: membership.All(all.Len())}}
-		if !yield(a) {
-			return
-		}
-		for p := range v.AllPartitions() {
-			if a.Group = p.Group; !yield(a) {
-				return
-			}
-		}
-	}
 }
 
 func (c *replicaStates) of(group uint64, m vsr.Member) groupReport {
@@ -170,7 +149,7 @@ func (s *Service) CheckStop(ctx context.Context, name string) (adminapi.StopChec
 			check.Silent = append(check.Silent, c.name(id))
 		}
 	}
-	for a := range s.assignments(c.view) {
+	for a := range c.view.Assignments() {
 		if g, atRisk := c.riskWithout(a, ids[at]); atRisk {
 			check.Total++
 			if check.Total <= groupsListed {

@@ -40,8 +40,6 @@ type Options struct {
 	Self topology.NodeInfo
 	// Level is the highest that this node allows.
 	Level schema.Level
-	// Obstacle says why this node does not allow schema.Level4. It is empty if the node does.
-	Obstacle string
 	// NoSecret makes the node admit only the new disks of the nodes that the cluster has, because anybody could ask.
 	NoSecret bool
 	Engine   *engine.Engine
@@ -111,7 +109,7 @@ func (s *Service) Run(ctx context.Context) {
 		if !s.leads() {
 			s.lastMoves.Store(nil)
 		}
-		current := v.Level().Has(schema.Membership) && s.o.Engine.Current()
+		current := s.o.Engine.Current()
 		s.mu.Lock()
 		s.silences.update(v.Nodes(), s.responds, current, s.o.Clock.Now())
 		s.mu.Unlock()
@@ -229,13 +227,13 @@ func requestOf(o topology.NodeOp) metadata.Request {
 
 // try submits an op that the next round repeats if necessary.
 func (s *Service) try(ctx context.Context, req metadata.Request) {
-	if err := s.submit(ctx, req); err != nil {
+	if err := s.Submit(ctx, req); err != nil {
 		s.o.Log.Debug("cannot change the nodes or the members of groups yet; retrying", "err", err)
 	}
 }
 
-// submit returns once this node has applied an op, or with a *galgo.Error.
-func (s *Service) submit(ctx context.Context, req metadata.Request) error {
+// Submit returns once this node has applied an op, or with a *galgo.Error.
+func (s *Service) Submit(ctx context.Context, req metadata.Request) error {
 	r, ok := clock.Await(ctx, s.o.Clock, s.o.Clock.Now().Add(opTimeout), func(done func(metadata.Response)) { s.o.Metadata(req, done) })
 	code := r.Code
 	switch {
@@ -255,7 +253,7 @@ func (s *Service) changeNode(ctx context.Context, o topology.NodeOp) error {
 	if err := s.o.Engine.View().CheckNodeOp(o); err != nil {
 		return err
 	}
-	err := s.submit(ctx, requestOf(o))
+	err := s.Submit(ctx, requestOf(o))
 	if reason := s.o.Engine.View().CheckNodeOp(o); err != nil && reason != nil {
 		return reason
 	}

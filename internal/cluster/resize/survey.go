@@ -10,6 +10,7 @@ import (
 
 	"galgo/internal/cluster/allocator"
 	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/upgrade"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
@@ -30,9 +31,9 @@ const (
 // report is the response to peer.SubjectUsage, as JSON.
 type report struct {
 	Node topology.NodeInfo `json:"node"`
-	// Obstacle says why the cluster cannot be raised to schema.Level4 now.
-	Obstacle string `json:"obstacle,omitempty"`
-	// Level is Options.Level. The release that introduced schema.Level4 reports none.
+	// Recovering is that of upgrade.Node.
+	Recovering bool `json:"recovering,omitempty"`
+	// Level is Options.Level.
 	Level schema.Level `json:"level,omitempty"`
 	// Ready means that the node has the metadata up to the admission of its disk.
 	Ready        bool          `json:"ready"`
@@ -82,9 +83,10 @@ func (s *Service) HandleCall(respond func([]byte)) {
 // report calls done, on any goroutine, unless the node stops first.
 func (s *Service) report(done func(*report)) {
 	e := s.o.Engine
+	current := e.Current() // The view is read afterwards, so that it is current too.
 	v, loops := e.View(), len(e.Drivers())
 	_, named := v.NodeWithDisk(s.o.Self.Disk)
-	r := &report{Node: s.o.Self, Obstacle: s.o.Obstacle, Level: s.o.Level, Ready: named || !v.Level().Has(schema.Membership) && e.Current(), Uptime: s.o.Clock.Now().Sub(s.started)}
+	r := &report{Node: s.o.Self, Level: s.o.Level, Ready: named, Uptime: s.o.Clock.Now().Sub(s.started)}
 	var mu sync.Mutex
 	left, trusted, exists := loops, 0, map[uint64]bool{}
 	visit := func(st replica.Status) {
@@ -104,19 +106,17 @@ func (s *Service) report(done func(*report)) {
 		if st.State.Doubt == 0 {
 			trusted++
 		} else {
-			r.Ready = r.Ready && v.Level().Has(schema.Membership)
+			r.Recovering = true
 		}
 	}
 	finish := func() {
-		for a := range s.assignments(v) {
+		for a := range v.Assignments() {
 			if !exists[a.Group] && a.Nodes().Has(s.o.Self.ID) {
 				r.Groups = append(r.Groups, groupReport{Group: a.Group, Behind: true, Missing: true})
 			}
 		}
 		// A partition that a replaced disk has not created yet may still begin in doubt.
-		if r.Obstacle == "" && (!r.Ready || trusted < 1+int(v.Counts().Partitions) || v.Level() < schema.Level3) {
-			r.Obstacle = "it is recovering or catching up"
-		}
+		r.Recovering = r.Recovering || !current || trusted < 1+int(v.Counts().Partitions)
 		if s.o.Free != nil {
 			if free, total, err := s.o.Free(); err == nil {
 				r.Capacity, r.Used = total, total-min(free, total)
@@ -167,6 +167,20 @@ func (s *Service) collect(ctx context.Context) (reports [membership.NodesMax]*re
 	mu.Lock()
 	defer mu.Unlock()
 	return arrived
+}
+
+// SurveyForUpgrade implements upgrade.Options.Survey.
+func (s *Service) SurveyForUpgrade(ctx context.Context) (nodes []upgrade.Node) {
+	reports := s.collect(ctx)
+	all, _ := s.o.Engine.Replicas().Nodes()
+	for id := range all.Nodes() {
+		n := upgrade.Node{NodeInfo: topology.NodeInfo{Name: s.nameOf(s.o.Engine.View(), id)}}
+		if r := reports[id]; r != nil {
+			n = upgrade.Node{NodeInfo: r.Node, Responded: true, Allowed: r.Level, Recovering: r.Recovering}
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
 }
 
 func decodeReport(b []byte, from membership.NodeID) *report {

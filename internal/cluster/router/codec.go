@@ -71,9 +71,8 @@ const (
 )
 
 const (
-	flagNoAck = 1 << iota // Earlier releases set it. No release acts on it.
-	flagMonotone
-	flagRevert // From level 5 on, it makes a store a partition.RevertOffset, whose op is in the place of the offset.
+	flagMonotone = 2 << iota
+	flagRevert   // It makes a store a partition.RevertOffset, whose op is in the place of the offset.
 )
 
 // appendMetadata encodes a request without its body, which follows on the wire. The fields and
@@ -151,7 +150,7 @@ const (
 	sendSequenced
 	sendFollowing
 
-	sendTransactional = 1 << 7 // a flag on the last two, from feature level 3 on
+	sendTransactional = 1 << 7 // a flag on the last two
 )
 
 func kindOf(r *partition.SendRequest) byte {
@@ -227,7 +226,7 @@ func wireFormOf(body partition.WriteBody) (subject uint8, fields partition.Store
 
 // appendWrite encodes a write other than a send. The fields and their bytes: 8 group, 1 kind, 4 key, 8
 // offset, 1 flags, 16 client, 8 request, 4 user, 8 op that created the user, 16 member, 8 last
-// metadata op applied by the forwarding node, 8 owner epoch. From feature level 3 on, 8 bytes of
+// metadata op applied by the forwarding node, 8 owner epoch. Then, 8 bytes of
 // purge generation may follow, or the 17 bytes of the end of a transaction. The op of a queue has only the group, and its body.
 func appendWrite(b []byte, r *partition.WriteHeader, body partition.WriteBody) []byte {
 	subject, f := wireFormOf(body)
@@ -274,7 +273,7 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 		}
 		b = b[:writeSize]
 	}
-	if len(b) != writeSize && len(b) != writeSize+8 || b[21]&^(flagNoAck|flagMonotone|flagRevert) != 0 {
+	if len(b) != writeSize && len(b) != writeSize+8 || b[21]&^(flagMonotone|flagRevert) != 0 {
 		return r, nil, errMalformed
 	}
 	le := binary.LittleEndian
@@ -287,7 +286,7 @@ func decodeWrite(subject uint8, b []byte) (r partition.WriteHeader, _ partition.
 	kind, key, offset, ownerEpoch := galgo.ConsumerKind(b[8]), le.Uint32(b[9:]), le.Uint64(b[13:]), le.Uint64(b[82:])
 	switch subject {
 	case peer.SubjectStoreOffset:
-		switch b[21] &^ flagNoAck {
+		switch b[21] {
 		case flagRevert | flagMonotone:
 			return r, nil, errMalformed
 		case flagRevert:

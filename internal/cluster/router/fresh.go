@@ -7,7 +7,6 @@ import (
 
 	"galgo"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -113,25 +112,13 @@ func (r *Router) confirm(voters membership.NodeSet, done func(confirmed bool)) {
 	timeout := r.clock.AfterFunc(confirmTimeout, func() { done(false) })
 	for id := range others.Nodes() {
 		r.peers.Call(id, peer.Control, peer.SubjectFollowed, nil, nil, func(primary []byte, err error) {
-			follows := err == nil && (r.namesThisNode(primary) || r.cannotTell(id))
+			follows := err == nil && r.namesThisNode(primary)
 			decides := follows && int(yes.Add(1)) == needed || !follows && int(no.Add(1)) == others.Len()-needed+1
 			if decides && timeout.Stop() {
 				done(follows)
 			}
 		})
 	}
-}
-
-// cannotTell reports whether a voter that has just responded runs a release without peer.SubjectFollowed. It counts as a
-// follower, because no read could be served during an upgrade otherwise. Level 5 needs a later release on every node.
-// Neither the response nor the version suffices alone: a silent node may have been upgraded since its last handshake, and one
-// that is starting or overloaded also responds with no bytes.
-func (r *Router) cannotTell(responder membership.NodeID) bool {
-	if r.View().Level() >= schema.Level5 || r.linkVersion == nil {
-		return false
-	}
-	version := r.linkVersion(responder)
-	return version != 0 && version < peer.VersionSchemas
 }
 
 // encodeFollowed encodes the response to peer.SubjectFollowed.

@@ -97,7 +97,6 @@ type Router struct {
 	random       func() uint64
 	partitions   Remote
 	voters       func() membership.NodeSet
-	linkVersion  func(membership.NodeID) uint16
 	stopped      atomic.Bool
 	process      uint64 // A random number that distinguishes this process from earlier ones of the node.
 
@@ -119,14 +118,12 @@ type Options struct {
 	Remote       Remote        // May be nil if this node has every partition.
 
 	Voters func() membership.NodeSet // The members of the metadata group.
-	// LinkVersion returns peer.Status.Version. It may be nil if all nodes run this release.
-	LinkVersion func(membership.NodeID) uint16
 }
 
 // New returns a router between the engine of a node and its peers.
 func New(local Local, o Options) *Router {
 	r := &Router{Local: local, self: o.Self, peers: o.Peers, connectivity: o.Connectivity, clock: o.Clock, random: o.Random, partitions: o.Remote, process: o.Random()}
-	r.voters, r.linkVersion = o.Voters, o.LinkVersion
+	r.voters = o.Voters
 	r.readIndexes.clock, r.readIndexes.run = o.Clock, r.requestReadIndex
 	return r
 }

@@ -32,8 +32,8 @@ func (r *Router) HandleCall(from membership.NodeID, subject uint8, body []byte, 
 	case peer.SubjectFollowed:
 		respond(r.encodeFollowed())
 		return
-	case peer.SubjectFresh, peer.SubjectFreshSchemas:
-		if len(body) == 0 || subject == peer.SubjectFreshSchemas && len(body) == 1 {
+	case peer.SubjectFresh:
+		if len(body) == 0 {
 			r.readIndex(func(v freshness) {
 				r.AnnounceCommit()
 				respond(appendFreshness(nil, &v))

@@ -38,8 +38,6 @@ type Options struct {
 	Random func() uint64
 	Note   func(msg string, args ...any)
 
-	LinkVersion func(membership.NodeID) uint16 // see router.Options
-
 	// Revoking has the signals of engine.Options.Revoking. Revoked returns the revocations that this node's members have finished.
 	Revoking <-chan struct{}
 	Revoked  func() []metadata.Completion
@@ -54,11 +52,9 @@ type Options struct {
 
 // Taps let the simulator check or withhold what passes between the services. Each may be nil.
 type Taps struct {
-	Replicas connectivity.Local
-	Locator  remote.Local
-	Reads    func(backend.Remote) backend.Remote
-	Resizes  func(metadata.Request, func(metadata.Response)) // takes the place of Router.Metadata
-	Balances func() bool
+	Locator remote.Local
+	Reads   func(backend.Remote) backend.Remote
+	Resizes func(metadata.Request, func(metadata.Response)) // takes the place of Router.Metadata
 }
 
 // Services are those of one process. They are safe for concurrent use.
@@ -78,7 +74,7 @@ func New(o Options) *Services {
 	s.Attach(new(Parts))
 	s.Monitor = connectivity.New(connectivity.Options{
 		Self: o.Self, Nodes: e.Replicas().Nodes, Timeout: o.Timeout, Peers: o.Peers, Clock: o.Clock, Note: o.Note,
-		Local: cmp.Or[connectivity.Local](o.Taps.Replicas, e.Replicas()),
+		Local: e.Replicas(),
 	})
 	s.Remote = remote.New(remote.Options{Self: o.Self, Local: cmp.Or[remote.Local](o.Taps.Locator, &e.Locator), Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Cold: o.Cold})
 	var reads backend.Remote = s.Remote
@@ -88,7 +84,7 @@ func New(o Options) *Services {
 	e.Locator.Connect(reads)
 	s.Router = router.New(e, router.Options{
 		Self: o.Self, Peers: o.Peers, Connectivity: s.Monitor, Clock: o.Clock, Random: o.Random, Remote: s.Remote,
-		Voters: e.Replicas().Voters, LinkVersion: o.LinkVersion,
+		Voters: e.Replicas().Voters,
 	})
 
 	r := o.Resize
@@ -105,11 +101,7 @@ func (s *Services) watch(ctx context.Context) {
 	o := s.o.Balancer
 	o.Nodes, o.Local, o.Interval, o.Self, o.Draining = cmp.Or(o.Nodes, membership.NodesMax), s.o.Engine.Replicas(), s.Monitor.Interval(), s.o.Self, s.draining
 	b := balancer.New(o)
-	s.Monitor.Run(ctx, func(state connectivity.State) {
-		if s.o.Taps.Balances == nil || s.o.Taps.Balances() {
-			b.Step(state)
-		}
-	})
+	s.Monitor.Run(ctx, b.Step)
 }
 
 func (s *Services) draining() (nodes membership.NodeSet) {

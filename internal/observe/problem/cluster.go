@@ -15,13 +15,13 @@ import (
 
 // Report is what a node says about itself, as JSON.
 type Report struct {
-	// Supported is false in the response of an earlier release.
+	// Supported is always set. Release 0.5.0 needs it during a rolling upgrade.
 	Supported   bool     `json:"supported"`
 	Problems    List     `json:"problems,omitempty"`
 	Unreachable []string `json:"unreachable,omitempty"` // the nodes that it has no contact with
 	// Settled means that the node has been caught up in all its replicas at some time since its start.
 	Settled bool `json:"settled"`
-	// Allowed is the highest level that the node can reach. Releases before 0.5.0 report none.
+	// Allowed is the highest level that the node can reach.
 	Allowed schema.Level `json:"allowed_level,omitempty"`
 }
 
@@ -90,8 +90,6 @@ func (c *Cluster) checkNode(l *List, n *backend.Node) {
 		l.Add(NodeStopping, n.Name, "node %q is stopping", n.Name)
 	case asked && r == nil:
 		l.Add(Unknown, n.Name, "node %q does not respond with its state", n.Name)
-	case asked && !r.Supported:
-		l.Add(NodeOutdated, n.Name, "node %q runs an earlier release, which does not report the problems of its disk and its certificates", n.Name)
 	}
 	isSelf := n == &c.Nodes[c.Self]
 	catchesUp := n.CatchingUp && n.Status == backend.NodeHealthy && !isSelf

@@ -80,7 +80,6 @@ var (
 	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/reference/limits.md, which says how to free or raise it")
 	NoFailover         = advisory("no_failover", "add a third node")
 	NodeWaits          = advisory("node_waiting", "galgo node list and galgo cluster moves show the progress")
-	NodeOutdated       = advisory("node_outdated", "upgrade it; until then, watch its own overview and its log")
 	LevelOutdated      = advisory("level_outdated", "once you need no way back to an earlier release, run galgo cluster upgrade; to stay at this level, set cluster.level_max")
 	StrandedClients    = advisory("clients_without_failover", "restart them before this node stops, or they may hang; galgo client list shows them")
 	ACLsNotEnforced    = advisory("acls_not_enforced", "galgo acl report lists the missing ACLs; add those that are needed, and then run galgo acl enforce")

@@ -360,7 +360,6 @@ func (p *cleaning) enqueue(req vsr.Request, applied *vsr.Op, over func(error)) {
 				over(nil)
 			}
 		},
-		refuse:     func(galgo.Code) { over(errInterrupted) },
-		needsRaise: true,
+		refuse: func(galgo.Code) { over(errInterrupted) },
 	})
 }

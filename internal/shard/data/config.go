@@ -54,12 +54,10 @@ type Config struct {
 	Space *space.Manager
 	// EraseAfter is the number of passes of retention after which deleted messages are erased from the WAL; 0 means never.
 	EraseAfter int
-	// MayDowngrade reports whether a release that ignores staged files may open the directory next. It may be nil.
-	MayDowngrade func() bool
-	// MayMoveStaged is that of segment.Config. It runs on any goroutine.
-	MayMoveStaged func() bool
-	// MayShareOps reports whether all nodes know partition.OpSends. It may be nil.
-	MayShareOps func() bool
+	// AwaitsRaise reports whether the cluster is below the feature level that this release serves. The shard then proposes
+	// nothing, and leaves no file that an earlier release could not handle. It runs on any goroutine, and may be nil.
+	// Shard.Raised must follow its change.
+	AwaitsRaise func() bool
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation
 	// reaches it.
@@ -112,6 +110,8 @@ type Config struct {
 	offline bool // set by Offline
 }
 
+func (c *Config) awaitsRaise() bool { return c.AwaitsRaise != nil && c.AwaitsRaise() }
+
 // logOptions returns the options for the log of a shard.
 func (c *Config) logOptions(shard uint32) wal.Options {
 	return wal.Options{
@@ -128,7 +128,7 @@ func (c *Config) machineConfig(s shard.GroupSpec) partition.Config {
 		Config: segment.Config{
 			Group: uint64(s.ID), Partition: s.Partition,
 			Disk: c.Disk, Files: c.Files, Vault: c.Vault, TailBytes: c.TailBytes, DirectWriteMin: c.DirectFrom,
-			NeverGathered: c.NeverGathered, MayMoveStaged: c.MayMoveStaged,
+			NeverGathered: c.NeverGathered, MayMoveStaged: func() bool { return !c.awaitsRaise() },
 			SegmentSize: s.SegmentSize, MessagesToSave: s.MessagesToSave, BytesToSave: s.BytesToSave, Preallocate: s.Preallocate,
 		},
 	}

@@ -12,7 +12,6 @@ import (
 type deleter struct {
 	groupDeleted  func(partition vsr.GroupID, group uint32) bool // see Config
 	metadataSound func() bool
-	histories     *Histories
 }
 
 // deletions is the deleter's state for one group.
@@ -218,17 +217,13 @@ func (dl *deleter) purge(g *dataGroup) {
 	if generation <= g.machine.Frontier().Generation() {
 		return
 	}
-	operation := partition.OpPurge
-	if dl.histories.enabled() {
-		operation = partition.OpPurgeMessages
-	}
 	undone := func(galgo.Code) { g.purged = 0 }
 	g.queue = append(g.queue, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			g.machine.Frontier().NotePurge(generation)
-			return vsr.Request{Operation: operation, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
+			return vsr.Request{Operation: partition.OpPurgeMessages, Timestamp: ts, Body: partition.AppendPurge(nil, generation)}, true
 		},
-		refuse: undone, needsRaise: operation == partition.OpPurgeMessages, kind: barrierRequest,
+		refuse: undone, kind: barrierRequest,
 	})
 }
 

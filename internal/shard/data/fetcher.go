@@ -361,7 +361,7 @@ func (fr *fetcher) endCatchUp(g *dataGroup) {
 
 // close keeps the progress of the fetches when the node stops. It blocks.
 //
-// While the node may be downgraded, it removes the files of the transfers instead, except those that a start
+// Until the raise the node may return to an earlier release. So it then removes the files of the transfers instead, except those that a start
 // needs to complete an installation. An earlier release would neither use nor remove them, and they may
 // take the room that its own transfer needs.
 func (fr *fetcher) close() (err error) {
@@ -369,7 +369,7 @@ func (fr *fetcher) close() (err error) {
 		if t := g.install.transfer; t != nil {
 			err = errors.Join(err, t.Close())
 		}
-		if k := &g.install; (k.leftovers || k.jobs > 0) && !k.active && k.unsaved == 0 && fr.cfg.MayDowngrade != nil && fr.cfg.MayDowngrade() {
+		if k := &g.install; (k.leftovers || k.jobs > 0) && !k.active && k.unsaved == 0 && fr.cfg.awaitsRaise() {
 			err = errors.Join(err, g.discardJob(fr.cfg)())
 		}
 	}

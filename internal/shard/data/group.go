@@ -128,8 +128,8 @@ func (s stateMachine) Install(o vsr.Offer, reset bool) {
 	s.d.installer.begin(s.g, o, reset, s.g.catchUp.fetched)
 }
 
-func (s stateMachine) Checkpoint(above vsr.Op, verify bool, done func(vsr.Header, replica.Parts)) {
-	s.d.offers.newestCheckpoint(s.g, above, verify, done)
+func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Parts)) {
+	s.d.offers.newestCheckpoint(s.g, above, done)
 }
 
 func (s stateMachine) ProposeNoop() {

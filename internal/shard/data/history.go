@@ -9,8 +9,6 @@ import (
 
 // Histories is what primaries need so that partitions do not reuse the offsets of lost messages; see partition.Lineage.
 type Histories struct {
-	// Enabled reports whether the cluster has feature level 5.
-	Enabled func() bool
 	// Cache returns datadir.PageCache.ID.
 	Cache func() uint64
 	// NoteLoss is datadir.PageCache.NoteLoss. It may be nil.
@@ -22,8 +20,6 @@ type Histories struct {
 	// AtPoint reports whether only its mirror may end a copy, because that hides messages (M23). It may be nil.
 	AtPoint func(vsr.GroupID) bool
 }
-
-func (hs *Histories) enabled() bool { return hs != nil && hs.Enabled() }
 
 func (hs *Histories) isMirrored(g *dataGroup) bool {
 	return hs.Mirrored != nil && hs.Mirrored(g.spec.ID)
@@ -40,14 +36,14 @@ func (hs *Histories) circumstances(g *dataGroup, now uint64) partition.Circumsta
 // gapDue reports whether the next message of a group follows a gap. A new primary may have yet to apply the end of an import.
 // A consumer that is ahead of a mirror must wait in the same way.
 func (hs *Histories) gapDue(g *dataGroup) bool {
-	return hs.enabled() && (g.lacksImport() || hs.isMirrored(g) || hs.circumstances(g, 0).GapDue(g.machine))
+	return hs != nil && (g.lacksImport() || hs.isMirrored(g) || hs.circumstances(g, 0).GapDue(g.machine))
 }
 
 // propose proposes an op that must precede the next send, and reports whether there was one.
 func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 	f := g.machine.Frontier()
 	// A purge that was lost with the messages is repeated, and would undo the gap.
-	if !hs.enabled() || f.Generation() < g.spec.PurgeGeneration {
+	if hs == nil || f.Generation() < g.spec.PurgeGeneration {
 		return false
 	}
 	h, due := f.DueHistory(hs.circumstances(g, now))
@@ -55,10 +51,6 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 		return false
 	}
 	ts := g.replica.Core().NextTimestamp(now)
-	if !f.Raised() {
-		g.mustPropose(g.raise(ts), nil, func(galgo.Code) {})
-		return true
-	}
 	if h.ResumeAt > f.NextBase() {
 		e.note("a partition skips offsets, because consumers may have read messages that a restore, a recovery or a crash of the machine has taken from it",
 			"group", g.spec.ID, "from", f.NextBase(), "to", h.ResumeAt)
@@ -73,7 +65,7 @@ func (hs *Histories) propose(e *env, g *dataGroup, now uint64) bool {
 // before, so a recovery has taken it, and perhaps messages too.
 func (hs *Histories) endCopy(d *Shard, g *dataGroup, now uint64) bool {
 	f := g.machine.Frontier()
-	if !f.Copying() || !hs.enabled() || hs.isMirrored(g) || d.cfg.MetadataSound != nil && !d.cfg.MetadataSound() {
+	if !f.Copying() || hs == nil || hs.isMirrored(g) || d.cfg.MetadataSound != nil && !d.cfg.MetadataSound() {
 		return false
 	}
 	if hs.AtPoint != nil && hs.AtPoint(g.spec.ID) {

@@ -85,7 +85,7 @@ func (im Importer) Import(req partition.ImportRequest, done func(error)) {
 			return vsr.Request{Operation: operation, Timestamp: max(ts, op.Time()), Offset: req.After, Body: body}, true
 		},
 		done:   func(_ *vsr.Prepare, r partition.Result) { done(importError(r.Code)) },
-		refuse: refuse, needsRaise: true, kind: kind,
+		refuse: refuse, kind: kind,
 	})
 }
 

@@ -22,28 +22,21 @@ type offers struct {
 	fullScanner *fullScanner
 }
 
-// newestCheckpoint implements replica.StateMachine.Checkpoint. Only peers of earlier releases need
-// verify, because they do not compare what they get with a third replica.
-func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, verify bool, done func(vsr.Header, replica.Parts)) {
-	respond := func(sound bool) {
+// newestCheckpoint implements replica.StateMachine.Checkpoint. It reads no segment, because the peer compares what it gets with
+// a third replica.
+func (of *offers) newestCheckpoint(g *dataGroup, above vsr.Op, done func(vsr.Header, replica.Parts)) {
+	respond := func(error) {
 		var p replica.Parts
-		if sound && g.synced.head.Op > above {
+		if g.intact() && g.synced.head.Op > above {
 			p = partsOf(of.cfg.machineConfig(g.spec), g)
 		}
 		done(g.synced.head, p)
 	}
-	found := func() {
-		if verify {
-			of.fullScanner.whenVerified(g, respond)
-		} else {
-			respond(g.intact())
-		}
-	}
 	if g.synced.head.Op > above {
-		found()
+		respond(nil)
 		return
 	}
-	of.ckpt.start(func(error) { found() })
+	of.ckpt.start(respond)
 }
 
 // offerUnreadable starts a full scan after a file of an offered checkpoint could not be read,
@@ -116,7 +109,7 @@ func encodeOffered(row tableRow) []byte {
 }
 
 // membershipSum protects the only part of an offered row that has no checksum of its own. It takes the place of the member id,
-// which releases before 0.4.0 send as 0, and ignore.
+// which is 0 in what releases before 0.4.0 have staged.
 func membershipSum(m *vsr.Membership) uint64 {
 	if m == nil {
 		return 0

@@ -68,6 +68,6 @@ func (d *Shard) WriteQueue(group uint64, op queue.Op, done func(partition.Offset
 			return vsr.Request{}, false
 		},
 		done:   func(p *vsr.Prepare, r partition.Result) { respond(uint64(p.Op), r) },
-		refuse: refuse, needsRaise: true, endsCopy: true,
+		refuse: refuse, endsCopy: true,
 	})
 }

@@ -50,13 +50,12 @@ type repairer struct {
 
 // groupRepair is the state of repairs and full scans for one group.
 type groupRepair struct {
-	ranges        int
-	disputed      int  // ranges on which the replicas disagree without a majority
-	patching      bool // the group is in repairer.patching
-	failures      int  // consecutive failures to write patches
-	paused        bool // writing patches is paused after a failure
-	fullScan      *fullScan
-	verifiedUntil uint64 // tick until which the last full scan is valid
+	ranges   int
+	disputed int  // ranges on which the replicas disagree without a majority
+	patching bool // the group is in repairer.patching
+	failures int  // consecutive failures to write patches
+	paused   bool // writing patches is paused after a failure
+	fullScan *cursor
 	// keptDistrusted means that files have stayed from a state that may have misplaced batches.
 	keptDistrusted bool
 	droppedBelow   segment.Position  // a peer's checkpoint may have dropped the segments before it, and a fetch may remove their files
@@ -151,7 +150,6 @@ func (m *repairer) suspectMissing(g *dataGroup) {
 func (m *repairer) suspectKept(g *dataGroup) {
 	below := g.repair.droppedBelow
 	g.repair.droppedBelow, g.repair.wanted = segment.Position{}, nil
-	g.repair.verifiedUntil = 0 // A scan has ignored what it found in those segments.
 	for _, at := range g.machine.Store().Missing() {
 		if at.Before(below) {
 			m.suspect(g, at)

@@ -12,7 +12,7 @@ import (
 
 // Timeouts of a range request, in ticks, that apply in special cases instead of rangeTimeout.
 const (
-	silentTicks  = 5  // only replicas that missed the last request are outstanding; they are down or run an older release
+	silentTicks  = 5  // only replicas that missed the last request are outstanding, and are probably down
 	hurriedTicks = 20 // a poll is waiting, and one complete copy has arrived
 )
 
@@ -54,10 +54,6 @@ type rangeClient struct {
 	open   []*rangeRequest
 	sent   uint32
 	silent membership.NodeSet // the nodes that let a request time out
-	nodes  [membership.NodesMax]struct {
-		boot      uint64
-		responses bool // in this boot it has sent a range message, so its release supports them
-	}
 }
 
 func rangeOf(at segment.Position, end uint64) vsr.Range {
@@ -114,19 +110,8 @@ func (s *rangeClient) review(q *rangeRequest) {
 	}
 }
 
-// heard is called for every message. A node stops counting as silent if it is known to support
-// range requests or has restarted.
-func (s *rangeClient) heard(m *membership.Frame) {
-	if int(m.From()) >= len(s.nodes) {
-		return
-	}
-	p := &s.nodes[m.From()]
-	restarted := m.Boot > p.boot
-	p.boot, p.responses = max(p.boot, m.Boot), m.Kind.AboutRange() || p.responses && !restarted
-	if restarted || p.responses {
-		s.silent = s.silent.Without(m.From())
-	}
-}
+// heard is called for every message. Its sender no longer counts as silent.
+func (s *rangeClient) heard(m *membership.Frame) { s.silent = s.silent.Without(m.From()) }
 
 func (s *rangeClient) tick() {
 	for _, q := range slices.Clone(s.open) {

@@ -18,9 +18,7 @@ type queuedRequest struct {
 	admit func(ts uint64) (vsr.Request, bool)
 	done  func(*vsr.Prepare, partition.Result)
 	// refuse responds if this replica will not see the request applied.
-	refuse func(galgo.Code)
-	// needsRaise is set if partition.OpRaise must precede the op, as for a compressed batch.
-	needsRaise    bool
+	refuse        func(galgo.Code)
 	afterPins     bool // admit must see all that earlier ops pin, so it waits until they are applied
 	endsCopy      bool // a copy cannot take it; see Histories.endCopy
 	transactional bool // a batch of a transaction, or its end
@@ -63,7 +61,7 @@ type Allowed func() galgo.Code
 
 // StoreOffset commits a consumer's offset through the group's log.
 func (d *Shard) StoreOffset(req partition.WriteHeader, body partition.StoreOffset, allowed Allowed, done func(partition.OffsetReply)) {
-	body.Payer = d.retention.payerOf(&req)
+	body.Payer = d.payerOf(&req)
 	check := func(g *dataGroup) galgo.Code {
 		if g.purgedSince(&req) {
 			return galgo.CodeInvalidOffset
@@ -115,7 +113,6 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 	}
 	idempotent := partition.ProducerOf(req.Client).Shared()
 	store, isStore := body.(partition.StoreOffset)
-	kind, _ := partition.ConsumerOf(body)
 	d.groups.enqueue(g, queuedRequest{
 		admit: func(ts uint64) (vsr.Request, bool) {
 			if idempotent && g.respondIfDuplicate(&partition.SendRequest{Client: req.Client, Request: req.Request}, func(r partition.SendReply) {
@@ -156,7 +153,7 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 		done: func(p *vsr.Prepare, r partition.Result) {
 			done(partition.OffsetReply{Code: r.Code, Op: uint64(p.Op)})
 		},
-		refuse: refuse, needsRaise: idempotent || kind == galgo.ConsumerExternal || store.Payer != 0, client: req.Client,
+		refuse: refuse, client: req.Client,
 	})
 }
 
@@ -164,7 +161,7 @@ func (d *Shard) write(req partition.WriteHeader, body partition.WriteBody, allow
 // error.
 func (d *Shard) ready(id vsr.GroupID, refuse func(galgo.Code)) (*dataGroup, bool) {
 	g := d.requested(id)
-	if g == nil || g.gone || d.pauses.Overdue() || d.writer.Full() || d.throttle.failing() && d.throttle.tooFarBehind(g) || !g.replica.Core().Serving() {
+	if g == nil || g.gone || d.pauses.Overdue() || d.cfg.awaitsRaise() || d.writer.Full() || d.throttle.failing() && d.throttle.tooFarBehind(g) || !g.replica.Core().Serving() {
 		refuse(galgo.CodeTransientNotAccepted)
 		return nil, false
 	}
@@ -199,14 +196,14 @@ func (d *Shard) propose(g *dataGroup) {
 		g.refuseQueue(galgo.CodeTransientNotAccepted)
 	}
 	now := uint64(0)
-	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.Cutter.holds(g) && !d.throttle.blocks(g) && g.selectNext() {
+	for len(g.queue) > 0 && g.replica.Core().Capacity() > 0 && !d.cfg.awaitsRaise() && !d.Cutter.holds(g) && !d.throttle.blocks(g) && g.selectNext() {
 		if now == 0 {
 			now = d.clock.Now() // once per turn, because reading the clock costs as much as a small message
 		}
-		if g.queue[0].endsCopy && d.cfg.Histories.endCopy(d, g, now) {
+		if g.proposeRaise(now) || g.queue[0].endsCopy && d.cfg.Histories.endCopy(d, g, now) {
 			continue
 		}
-		if d.retention.proposeFirst(g, now) || g.queue[0].kind == sendRequest && d.cfg.Histories.propose(d.env, g, now) {
+		if d.retention.proposeSeal(g, now) || g.queue[0].kind == sendRequest && d.cfg.Histories.propose(d.env, g, now) {
 			continue
 		}
 		if g.queue[0].kind == sendRequest {

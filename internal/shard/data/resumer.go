@@ -49,15 +49,14 @@ func (r *resumer) turn() {
 }
 
 // sheds reports whether a message must be dropped, because it would resume a group while far too many are awake. The
-// sender retries. A prepare is exempt, because a client waits for it. So are the messages of an earlier release, all of
-// whose groups are always awake.
+// sender retries. A prepare is exempt, because a client waits for it.
 //
 // The limit here is more than the resumers of all nodes allow together. Suppose that an overload
 // has left 50,000 groups awake. Their ticks and retransmissions then keep the nodes overloaded. A pause stops them on one
 // node, but the messages of the other nodes would wake them again at once.
 func (r *resumer) sheds(g *dataGroup, m *membership.Frame) bool {
 	overloaded := len(r.resumed) >= r.limit*(g.replica.Members().Len()+1)
-	return overloaded && g.replica.AwaitsResume() && m.Kind != vsr.MessagePrepare && r.host.Quiesces(m.From())
+	return overloaded && g.replica.AwaitsResume() && m.Kind != vsr.MessagePrepare
 }
 
 // count records that a group has resumed.

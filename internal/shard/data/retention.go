@@ -36,6 +36,7 @@ const (
 type retention struct {
 	*env
 	ckpt         *checkpointer
+	awaitsRaise  func() bool
 	transactions *transactions
 	limits       Limits                                // may be nil
 	onPass       func(*dataGroup, partition.Retention) // a pass has visited the group
@@ -100,6 +101,9 @@ func (d *Shard) RetainSome(ids []vsr.GroupID) {
 }
 
 func (rt *retention) visit(g *dataGroup, r partition.Retention) {
+	if rt.awaitsRaise() {
+		return
+	}
 	r.Aborted = rt.transactions.abortedMax()
 	rt.transactions.abortOrphans(g)
 	g.machine.Observe(r.Uptime)
@@ -110,7 +114,7 @@ func (rt *retention) visit(g *dataGroup, r partition.Retention) {
 	if rt.mayRetain(g) {
 		rt.dropSegments(g, r)
 		rt.sealEarly(g, r)
-		rt.raiseForConsumers(g, r)
+		rt.groups.raiseForConsumers(g, r)
 	}
 	rt.onPass(g, r)
 }
@@ -134,16 +138,6 @@ func (rt *retention) findUnread(g *dataGroup, r *partition.Retention) (groups in
 		r.Unread, groups = rt.limits.Unread(g.spec.ID, r.Now)
 	}
 	return groups
-}
-
-// needsOpBefore reports whether proposeFirst would propose an op before a request, under a rule.
-func (g *dataGroup) needsOpBefore(next *queuedRequest, r *partition.Retention) bool {
-	_, roll := g.machine.Roll(r)
-	return roll || g.needsRaiseBefore(next, r)
-}
-
-func (g *dataGroup) needsRaiseBefore(next *queuedRequest, r *partition.Retention) bool {
-	return !g.machine.Frontier().Raised() && (next.needsRaise || r.Raise && g.machine.ProducersNeedRaise())
 }
 
 // limitsOf returns the rule of a group, without Unread.
@@ -196,7 +190,7 @@ func (rt *retention) currentRule(g *dataGroup) partition.Retention {
 }
 
 func (rt *retention) mayRetain(g *dataGroup) bool {
-	return g.truncated == 0 && !g.gone && g.replica.Core().Serving() && !rt.writer.Full()
+	return g.truncated == 0 && !g.gone && g.replica.Core().Serving() && !rt.writer.Full() && !rt.awaitsRaise()
 }
 
 // warnOfOvertaking reports a removal of messages that a queue has not seen, and so cannot count.
@@ -246,39 +240,11 @@ func (g *dataGroup) seal(base, ts uint64) vsr.Request {
 	return vsr.Request{Operation: partition.OpSeal, Timestamp: ts, Body: partition.AppendSeal(nil, base)}
 }
 
-func (g *dataGroup) raise(ts uint64) vsr.Request {
-	g.machine.Frontier().NoteRaise()
-	return vsr.Request{Operation: partition.OpRaise, Timestamp: ts}
-}
-
-// raiseForConsumers queues partition.OpRaise if the offsets of consumers can keep messages
-// from deletion, so that those offsets can expire.
-func (rt *retention) raiseForConsumers(g *dataGroup, r partition.Retention) {
-	if !r.Raise || !r.HoldExpiry && !r.HoldBytes {
-		return
+// proposeSeal seals the open segment if that is due before the next request, and reports whether it was.
+func (rt *retention) proposeSeal(g *dataGroup, now uint64) bool {
+	base, due := g.machine.Roll(rt.limitsOf(g))
+	if due {
+		g.mustPropose(g.seal(base, g.replica.Core().NextTimestamp(now)), nil, func(galgo.Code) {})
 	}
-	g.takeOver()
-	if g.machine.ConsumersNeedRaise(&r) {
-		rt.groups.enqueue(g, queuedRequest{
-			admit:  func(ts uint64) (vsr.Request, bool) { return g.raise(ts), true },
-			refuse: func(galgo.Code) {}, // the next pass tries again
-		})
-	}
-}
-
-// proposeFirst proposes an op that must precede the next request, and reports whether there was
-// one.
-func (rt *retention) proposeFirst(g *dataGroup, now uint64) bool {
-	r := rt.limitsOf(g)
-	var req vsr.Request
-	switch base, roll := g.machine.Roll(r); {
-	case roll:
-		req = g.seal(base, g.replica.Core().NextTimestamp(now))
-	case g.needsRaiseBefore(&g.queue[0], r):
-		req = g.raise(g.replica.Core().NextTimestamp(now))
-	default:
-		return false
-	}
-	g.mustPropose(req, nil, func(galgo.Code) {})
-	return true
+	return due
 }

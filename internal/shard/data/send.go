@@ -4,7 +4,6 @@ import (
 	"sync"
 
 	"galgo"
-	"galgo/internal/message/batch"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 )
@@ -119,7 +118,7 @@ func (s *send) enqueue() {
 	if !ok {
 		return
 	}
-	if uint64(req.Generation) > g.machine.Generation() { // This precedes the check for duplicates, which a purge below level 5 resets.
+	if uint64(req.Generation) > g.machine.Generation() {
 		d.groups.retryAfterPurge(g, uint64(req.Generation), s.enqueueAll, s.refuseAll)
 		return
 	}
@@ -129,7 +128,7 @@ func (s *send) enqueue() {
 	s.g = g
 	d.sharing.enqueue(g, queuedRequest{
 		send: s, refuse: s.refuseAll, kind: sendRequest, client: req.Client,
-		needsRaise: sendNeedsRaise(req), endsCopy: true, transactional: req.Transaction.Begun > 0,
+		endsCopy: true, transactional: req.Transaction.Begun > 0,
 	})
 }
 
@@ -223,10 +222,6 @@ func (s *send) replyAfter(op vsr.Op) partition.SendReply {
 	}
 	s.g.respondIfDuplicate(&s.req, func(r partition.SendReply) { reply = r })
 	return reply
-}
-
-func sendNeedsRaise(req *partition.SendRequest) bool {
-	return batch.Batch(req.Batch).IsCompressed() || req.Transaction.Begun > 0 || partition.ProducerOf(req.Client).NeedsRaise()
 }
 
 func isSend(operation uint8) bool {

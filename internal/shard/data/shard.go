@@ -98,9 +98,9 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 
 	d.throttle = &throttle{env: e, segments: d.segments, memory: d.memory, ckpt: d.ckpt, window: &d.direct.window}
 	d.surplus = &surplusProducers{env: e, ended: endedSessions{now: cfg.EndedSessions}}
-	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound, histories: cfg.Histories}
+	d.deleter = &deleter{groupDeleted: cfg.GroupDeleted, metadataSound: cfg.MetadataSound}
 	d.transactions = newTransactions(e, cfg)
-	d.retention = &retention{env: e, ckpt: d.ckpt, limits: cfg.Limits, transactions: d.transactions}
+	d.retention = &retention{env: e, ckpt: d.ckpt, awaitsRaise: d.cfg.awaitsRaise, limits: cfg.Limits, transactions: d.transactions}
 	d.sharing = &opSharing{env: e, cfg: cfg, retention: d.retention}
 	d.queueMemory = &queueMemory{cfg: cfg, groups: e.groups, retention: d.retention}
 	d.queueOps = &queueOps{cfg: cfg, memory: d.queueMemory}
@@ -109,7 +109,7 @@ func newShard(cfg *Config, host *replica.Host, bodies *bodyStore) *Shard {
 	d.repairer = &repairer{env: e, ckpt: d.ckpt, peers: d.peers, inCluster: cfg.InCluster(), background: cfg.Background}
 	d.Cutter = &Cutter{env: e, repairer: d.repairer}
 	checker := &rangeChecker{exec: e.exec, peers: d.peers, repairer: d.repairer}
-	d.fullScanner = &fullScanner{host: host, checker: checker, ckpt: d.ckpt}
+	d.fullScanner = &fullScanner{checker: checker, ckpt: d.ckpt}
 	d.scrub = &scrubber{env: e, checker: checker, repairer: d.repairer, disk: cfg.Disk, shard: cfg.Shard, share: sched.Share{Budget: cfg.Background}}
 	d.offers = &offers{cfg: cfg, ckpt: d.ckpt, fullScanner: d.fullScanner}
 	d.fetcher = &fetcher{env: e, cfg: cfg, meter: cfg.Transfers, ckpt: d.ckpt, peers: d.peers, share: sched.Share{Budget: cfg.Background}}

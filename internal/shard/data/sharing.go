@@ -28,9 +28,7 @@ type opSharing struct {
 	senders []byte
 }
 
-func (sh *opSharing) mayShare(s *send) bool {
-	return len(s.req.Batch) < partition.SharedBatchMax && sh.cfg.MayShareOps != nil && sh.cfg.MayShareOps()
-}
+func (s *send) mayShare() bool { return len(s.req.Batch) < partition.SharedBatchMax }
 
 // enqueue is groupSet.enqueue for a send.
 func (sh *opSharing) enqueue(g *dataGroup, call queuedRequest) {
@@ -41,7 +39,7 @@ func (sh *opSharing) enqueue(g *dataGroup, call queuedRequest) {
 	call.queued = sh.groups.now()
 	g.queue = append(g.queue, call)
 	switch {
-	case !sh.writer.Busy(), len(g.queue) >= sh.cfg.Pipeline, !sh.mayShare(call.send):
+	case !sh.writer.Busy(), len(g.queue) >= sh.cfg.Pipeline, !call.send.mayShare():
 		sh.groups.activateCore(g)
 	case !g.awaitsLog:
 		g.awaitsLog, sh.waiting = true, append(sh.waiting, g)
@@ -70,7 +68,7 @@ func (sh *opSharing) release() {
 // all have had their reply.
 func (sh *opSharing) propose(g *dataGroup, now uint64) {
 	var admitted SendList
-	next, shares, rule := g.replica.Core().NextTimestamp(now), sh.mayShare(g.queue[0].send), sh.retention.limitsOf(g)
+	next, shares, rule := g.replica.Core().NextTimestamp(now), g.queue[0].send.mayShare(), sh.retention.limitsOf(g)
 	ts, taken, hasRoom := next, 0, sh.cfg.hasRoom(g)
 	for taken == 0 || shares && taken < len(g.queue) && g.mayJoinOp(&g.queue[taken], rule) {
 		s := g.queue[taken].send
@@ -93,8 +91,9 @@ func (sh *opSharing) propose(g *dataGroup, now uint64) {
 
 // mayJoinOp reports whether a request may share the op of the sends before it.
 func (g *dataGroup) mayJoinOp(r *queuedRequest, rule *partition.Retention) bool {
-	return r.kind == sendRequest && len(r.send.req.Batch) < partition.SharedBatchMax && g.machine.Frontier().InFlight() < sharedInFlightMax &&
-		!g.needsOpBefore(r, rule) && !g.replica.Flow.HoldsBack(r.queued)
+	_, mustSeal := g.machine.Roll(rule)
+	return r.kind == sendRequest && r.send.mayShare() && g.machine.Frontier().InFlight() < sharedInFlightMax &&
+		!mustSeal && !g.replica.Flow.HoldsBack(r.queued)
 }
 
 // requestOf returns the op that stores the stamped batches among some sends, of which the last has the timestamp ts. The caller

@@ -87,7 +87,7 @@ func (t *Tier) stateOf(g *dataGroup) partition.TierState {
 // RecordUpload ignores the limits of the queue and of the disk, because it is what frees a full one.
 func (t *Tier) RecordUpload(u partition.Uploaded, done func(ok bool)) {
 	g, body := t.settled(vsr.GroupID(u.Upload.Group)), u.Append(nil)
-	if _, err := partition.DecodeUploaded(body); err != nil || !t.leads(g) || !t.cfg.Histories.enabled() {
+	if _, err := partition.DecodeUploaded(body); err != nil || !t.leads(g) {
 		done(false)
 		return
 	}
@@ -100,7 +100,7 @@ func (t *Tier) RecordUpload(u partition.Uploaded, done func(ok bool)) {
 			s, _ := g.tier().At(u.Upload.Start())
 			done(s.Upload == u.Upload)
 		},
-		refuse: func(galgo.Code) { done(false) }, needsRaise: true,
+		refuse: func(galgo.Code) { done(false) },
 	})
 }
 

@@ -37,7 +37,7 @@ func (t *Tier) Skip(id vsr.GroupID, at segment.Position, u partition.Upload, don
 					done(false)
 				}
 			},
-			refuse: func(galgo.Code) { done(false) }, needsRaise: true,
+			refuse: func(galgo.Code) { done(false) },
 		})
 	}
 	begin := partition.Rewrite{Generation: g.machine.Generation(), Base: s.Base, Inputs: []segment.Input{{Last: s.Last, Edition: s.Edition}}}

@@ -81,7 +81,7 @@ func (t *transactions) enqueueEnd(g *dataGroup, end partition.TransactionEnd, do
 			g.machine.Frontier().NoteEnd(end, ts)
 			return vsr.Request{Operation: partition.OpEndTransaction, Timestamp: ts, Body: end.Append(nil)}, true
 		},
-		done: done, refuse: refuse, needsRaise: true, transactional: true,
+		done: done, refuse: refuse, transactional: true,
 	})
 	t.groups.activate(g)
 }

@@ -49,7 +49,7 @@ func (s stateMachine) Membership() *vsr.Membership          { return s.m.ckpt.he
 func (s stateMachine) Intact() bool                         { return true }
 func (s stateMachine) Install(o vsr.Offer, reset bool)      { s.m.beginInstall(o, reset) }
 
-func (s stateMachine) Checkpoint(above vsr.Op, _ bool, done func(vsr.Header, replica.Parts)) {
+func (s stateMachine) Checkpoint(above vsr.Op, done func(vsr.Header, replica.Parts)) {
 	s.m.newestSnapshot(above, done)
 }
 
@@ -65,5 +65,6 @@ func (s stateMachine) Hash(done func(vsr.Identity)) {
 
 // ProposeNoop removes expired tokens, which is correct at any time and which every release can apply.
 func (s stateMachine) ProposeNoop() {
-	s.m.Submit(metadata.Request{Operation: schema.OperationSweepTokens}, func(metadata.Response) {})
+	// The raise may wait for the replica that needs this op, which every release knows.
+	s.m.submitAtAnyLevel(metadata.Request{Operation: schema.OperationSweepTokens}, func(metadata.Response) {})
 }

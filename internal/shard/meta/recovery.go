@@ -6,8 +6,6 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/feed"
-	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/stored"
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
 	"galgo/internal/storage/layout"
@@ -175,9 +173,6 @@ func (m *Shard) replay(base position, state superblock.State, promised *vsr.Memb
 	}, func(p *vsr.Prepare) { m.apply(p) })
 	if err != nil {
 		return r, err
-	}
-	if level := m.View().Level(); !m.cfg.supports(level) {
-		return r, fmt.Errorf("%w: the cluster is at level %d, and this release supports levels up to %d; upgrade galgo on this node", stored.ErrVersion, level, schema.LevelAutomatic)
 	}
 	if m.cfg.Single && m.View().NeedsLinks() {
 		return r, datadir.ErrNeedsLinks

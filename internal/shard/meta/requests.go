@@ -14,6 +14,14 @@ import (
 
 // Submit proposes a request. It calls done exactly once, on the event loop.
 func (m *Shard) Submit(req metadata.Request, done func(metadata.Response)) {
+	if m.machine.View().Level() < m.cfg.LevelServed && req.Operation != schema.OperationRaiseLevel {
+		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
+		return
+	}
+	m.submitAtAnyLevel(req, done)
+}
+
+func (m *Shard) submitAtAnyLevel(req metadata.Request, done func(metadata.Response)) {
 	if m.pauses.Overdue() || !m.group.Core().Serving() {
 		done(resultOf(req.Operation, galgo.CodeTransientNotAccepted))
 		return
@@ -73,9 +81,6 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		if err != nil {
 			return req, statusOf(req.Operation, galgo.CodeInvalidCommand), true
 		}
-		if by.Secret != (metadata.SecretHash{}) && !view.Level().Has(schema.SharedSessions) {
-			return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), true
-		}
 		reply, refused := responseOfLogin(view.CheckRegister(req.Client, req.User, by))
 		return req, reply, refused
 	case schema.OperationLogout, schema.OperationDetach:
@@ -88,8 +93,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		_, err := metadata.DecodeSessionReport(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBackup:
-		o, err := metadata.DecodeBackupOp(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil || view.Level() < o.Level()
+		_, err := metadata.DecodeBackupOp(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationRestore:
 		_, err := metadata.DecodeRestoreOp(req.Body)
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
@@ -119,8 +124,8 @@ func (m *Shard) preflight(req metadata.Request) (metadata.Request, metadata.Resp
 		return req, statusOf(req.Operation, galgo.CodeFeatureUnavailable), err != nil
 	case schema.OperationRaiseLevel:
 		// A node of a newer release may forward a feature level that this release cannot apply.
-		o, err := metadata.DecodeRaiseLevel(req.Body)
-		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil || !m.cfg.supports(o.Level)
+		_, err := metadata.DecodeRaiseLevel(req.Body)
+		return req, statusOf(req.Operation, galgo.CodeInvalidCommand), err != nil
 	case schema.OperationBootstrap, schema.OperationConfigure, schema.OperationSweepTokens, schema.OperationDepart, schema.OperationCompleteGroupRevocation:
 		return req, metadata.Response{}, false
 	}
@@ -185,9 +190,6 @@ func responseOf(v metadata.Verdict, op schema.Operation) (metadata.Response, boo
 // propose moves queued requests into the pipeline while it has capacity.
 func (m *Shard) propose() {
 	for len(m.queue.calls) > 0 && (m.group.Core().Capacity() > 0 || !m.group.Core().IsPrimary()) && !m.writer.Full() && !m.Cutter.holding {
-		if awaitsPipeline(m, &m.queue.calls[0].req) {
-			return
-		}
 		call := m.queue.pop()
 		if !m.group.Verdict().Sound() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
@@ -202,12 +204,7 @@ func (m *Shard) propose() {
 			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, galgo.CodeTooManyPartitions)))
 			continue
 		}
-		body, code := m.machine.View().WholePermissions(call.req.Operation, call.req.Body)
-		if code != galgo.CodeOK {
-			m.queue.finish(call, m.refusal(call.req, statusOf(call.req.Operation, code)))
-			continue
-		}
-		body, ok := m.machine.View().Place(call.req.Operation, body, m.cfg.ChooseNodes)
+		body, ok := m.machine.View().Place(call.req.Operation, call.req.Body, m.cfg.ChooseNodes)
 		if !ok {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 			continue
@@ -230,12 +227,6 @@ func (m *Shard) propose() {
 			m.queue.finish(call, resultOf(call.req.Operation, galgo.CodeTransientNotAccepted))
 		}
 	}
-}
-
-// awaitsPipeline reports whether the op of a request is derived from the state, and the log has ops that are not applied yet.
-func awaitsPipeline(m *Shard, req *metadata.Request) bool {
-	core := m.group.Core()
-	return core.IsPrimary() && core.Head() > core.CommitMin() && metadata.NeedsWholePermissions(m.machine.View().Level(), req.Operation, req.Body)
 }
 
 // admitPartitions enforces Config.PartitionsMax. It runs after the lookup in the client table, so

@@ -56,8 +56,10 @@ type Config struct {
 	// Busy lists the partitions of a consumer group whose owners may have polled messages that they
 	// have not committed yet. It may be nil.
 	Busy func(*metadata.ConsumerGroup) []uint32
-	// ChooseNodes chooses the nodes of new partitions. If it is nil, the shard supports no level above schema.LevelAutomatic.
+	// ChooseNodes chooses the nodes of new partitions. A shard that never runs needs none.
 	ChooseNodes metadata.ChooseNodes
+	// LevelServed is the feature level below which the shard takes no request but the raise.
+	LevelServed schema.Level
 	MinReplicas int // see schema.ReplicaRules.Floor
 	// Single says that the node is going to serve without links, which the metadata of a cluster does not allow.
 	Single bool
@@ -82,10 +84,6 @@ type Config struct {
 	Fail func(error)
 	// Note logs an event for the operator.
 	Note func(msg string, args ...any)
-}
-
-func (c *Config) supports(level schema.Level) bool {
-	return level <= schema.LevelAutomatic || c.ChooseNodes != nil
 }
 
 // Shard drives the metadata group. Unless stated otherwise, its methods must run on its event loop.
