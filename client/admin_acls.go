@@ -42,7 +42,8 @@ func (a Admin) ACLReport(ctx context.Context) (ACLReport, error) {
 	return ask[ACLReport](ctx, a.c, "get ACL report", adminapi.GetACLReport, adminapi.None{})
 }
 
-// EnforceACLs sets whether ACLs allow only what they allow in Kafka. It needs manage_users and feature level 5.
+// EnforceACLs sets whether ACLs allow only what they allow in Kafka. It needs manage_users.
+// After [Admin.UpgradeCluster], and in a new cluster, they always do, and false is refused.
 func (a Admin) EnforceACLs(ctx context.Context, on bool) error {
 	return tell(ctx, a.c, "set the enforcement of ACLs", adminapi.EnforceACLs, adminapi.Enforcement{Enforced: &on})
 }

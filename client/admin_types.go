@@ -462,9 +462,17 @@ type MirrorVerification struct {
 	Differences []string `json:"differences,omitempty"`
 }
 
+// Upgrade asks to raise the feature level of the cluster.
+type Upgrade struct {
+	// Level is 0 for the highest. One that the cluster has reached changes nothing.
+	Level int `json:"level,omitempty"`
+	// AcceptLostAccess lets the upgrade go on although users lose what the report on ACLs lists.
+	AcceptLostAccess bool `json:"accept_lost_access,omitempty"`
+}
+
 // NodeList describes the nodes of a cluster.
 type NodeList struct {
-	Level int          `json:"level"` // Nodes can join and leave from level 4 on.
+	Level int          `json:"level"`
 	Nodes []ListedNode `json:"nodes"`
 	// Unnamed says that cluster.name is not set, so that a node which joins must not set it either.
 	Unnamed bool `json:"unnamed,omitempty"`
@@ -831,6 +839,14 @@ type ACLReport struct {
 	Enforced bool            `json:"enforced"`
 	Missing  []MissingACL    `json:"missing"`
 	Nodes    []ReportingNode `json:"nodes"`
+	// Lost follows from the stored users, ACLs and owners, whether or not a request has needed it. It has at most 1,000 users.
+	Lost []LostAccess `json:"lost_access,omitempty"`
+}
+
+// LostAccess is what a user may do only while ACLs are not enforced.
+type LostAccess struct {
+	User   string   `json:"user"`
+	Access []string `json:"access"` // in words
 }
 
 // MissingACL is an ACL that requests will need once ACLs are enforced. The name "*" stands for more names than a node keeps.
@@ -982,7 +998,7 @@ type TopicSetting struct {
 	Alias       string `json:"alias,omitempty"` // its other name
 	Value       string `json:"value"`           // with units, in a form that a change accepts
 	Default     string `json:"default"`         // likewise; it applies if neither the topic nor the cluster sets one
-	Origin      string `json:"origin"`          // "topic" if a client has set it, or else "cluster", "node" or "default"
+	Origin      string `json:"origin"`          // "topic" if a client has set it, or else "cluster", "node", "kept" or "default"
 	HasEffect   bool   `json:"has_effect"`
 	Changeable  bool   `json:"changeable"`
 	Note        string `json:"note,omitempty"` // what the value means for this topic

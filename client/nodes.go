@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"galgo/internal/api/adminapi"
@@ -17,15 +18,20 @@ func (a Admin) Moves(ctx context.Context) (MoveList, error) {
 	return ask[MoveList](ctx, a.c, "list the moves", adminapi.ListMoves, adminapi.None{})
 }
 
-// UpgradeCluster raises the cluster to level 4, from which nodes can join and leave. It cannot be undone.
-func (a Admin) UpgradeCluster(ctx context.Context) error {
-	return tell(ctx, a.c, "upgrade the cluster", adminapi.UpgradeCluster, adminapi.TargetLevel{})
+// UpgradeCluster raises a cluster or a single node to the highest level that the server knows. It cannot be undone.
+// The upgrade enforces ACLs, and is refused if a user could lose access by that; see [Admin.UpgradeClusterWith].
+func (a Admin) UpgradeCluster(ctx context.Context) error { return a.UpgradeClusterWith(ctx, Upgrade{}) }
+
+// UpgradeClusterTo is [Admin.UpgradeCluster] up to a level. A level that is reached changes nothing. A server goes no
+// further than the levels that it knows, so [Client.Level] tells the result.
+func (a Admin) UpgradeClusterTo(ctx context.Context, level int) error {
+	return a.UpgradeClusterWith(ctx, Upgrade{Level: level})
 }
 
-// UpgradeClusterTo raises the cluster to a level, of 4 or more, if all its nodes allow that. A server goes no further than
-// the levels that it knows, so [Client.Level] tells the result. From level 5 on it also raises a single node. It cannot be undone.
-func (a Admin) UpgradeClusterTo(ctx context.Context, level int) error {
-	return tell(ctx, a.c, "upgrade the cluster", adminapi.UpgradeCluster, adminapi.TargetLevel{Level: level})
+// UpgradeClusterWith is [Admin.UpgradeCluster] with options. [Admin.ACLReport] shows the access that would be lost.
+func (a Admin) UpgradeClusterWith(ctx context.Context, u Upgrade) error {
+	u.Level = cmp.Or(u.Level, adminapi.HighestLevel)
+	return tell(ctx, a.c, "upgrade the cluster", adminapi.UpgradeCluster, adminapi.Upgrade(u))
 }
 
 // RemoveNode makes the replicas of a node move away, after which the node leaves the cluster. It does not wait for that.

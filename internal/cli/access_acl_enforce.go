@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"galgo/client"
+	"galgo/internal/cli/escape"
 )
 
-const enforcementHelp = `In an upgraded cluster, ACLs allow what they did in earlier releases, which is more than in
-Kafka. galgo acl report lists the requests that have depended on this since each node started,
-and galgo acl enforce ends it. That needs feature level 5, and a cluster that begins at that level
-enforces ACLs from the start. While they are enforced, a name that an ACL allows something
-becomes a user at its first login with a certificate or an issuer's token.`
+const enforcementHelp = `A new cluster enforces ACLs, and galgo cluster upgrade does so for good. Before that upgrade, ACLs
+may allow more than they do in Kafka. galgo acl report lists what each user would lose, and the
+requests that have depended on it since each node started. galgo acl enforce tries the enforcement
+while it can still be undone. While ACLs are enforced, a name that an ACL allows something becomes
+a user at its first login with a certificate or an issuer's token.`
 
 func aclReport(ctx context.Context, e *env, _ []string) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
@@ -35,6 +36,12 @@ func showACLReport(e *env, r client.ACLReport) error {
 		e.say("ACLs are enforced.")
 		return nil
 	}
+	for _, lost := range r.Lost {
+		e.say("User %s would lose:", escape.Text(lost.User))
+		for _, access := range lost.Access {
+			e.say("  %s", escape.Text(access))
+		}
+	}
 	sayMissingNodes(e, r.Nodes)
 	if len(r.Missing) == 0 {
 		e.say("No request since the start of the nodes would have been refused.")
@@ -56,7 +63,7 @@ func aclEnforceCommand() *command {
 	return &command{
 		use: "enforce", short: "Let ACLs allow only what they allow in Kafka", long: enforcementHelp, args: exactly(0), connects: true,
 		flags: func(fs *flagSet) {
-			fs.BoolVar(&off, "off", false, "allow again what earlier releases did")
+			fs.BoolVar(&off, "off", false, "end the enforcement; refused after galgo cluster upgrade")
 			fs.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; implied without a terminal")
 		},
 		run: func(ctx context.Context, e *env, _ []string) error {
@@ -77,8 +84,8 @@ func aclEnforceCommand() *command {
 					lost += ", and any that only the missing nodes know of"
 				}
 				loss := func(context.Context) (string, error) { return lost, nil }
-				return e.confirmThen(ctx, limited, yes || len(r.Missing) == 0 && !incomplete, loss, func(ctx context.Context) error {
-					r.Enforced = true
+				return e.confirmThen(ctx, limited, yes || len(r.Missing)+len(r.Lost) == 0 && !incomplete, loss, func(ctx context.Context) error {
+					r.Enforced, r.Lost = true, nil
 					return setEnforcement(ctx, e, c, r)
 				})
 			})
@@ -92,7 +99,7 @@ func setEnforcement(ctx context.Context, e *env, c *client.Client, r client.ACLR
 		return err
 	}
 	if r.Enforced {
-		e.say("ACLs are enforced. To undo it: galgo acl enforce --off")
+		e.say("ACLs are enforced. Until galgo cluster upgrade, galgo acl enforce --off undoes that.")
 	} else {
 		e.say("ACLs are not enforced.")
 	}

@@ -8,7 +8,7 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// queryLevel fetches a node's feature level. Releases below feature level 3 do not report it.
+// queryLevel fetches a node's feature level. Apache Iggy's server has none.
 func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	level, err := c.Level(ctx)
 	if isUnknownCommand(err) {
@@ -39,20 +39,27 @@ func levelLines(statuses []nodeStatus, brief bool) (lines []string) {
 		first += ", cluster id " + escape.Text(cluster.ClusterID)
 	}
 	lines = []string{first}
+	if cluster.Level == cluster.Known {
+		return lines
+	}
 	for i := range statuses {
-		if reason := statuses[i].blocksLevel(cluster.Level); reason != "" && cluster.Level < cluster.Known {
+		reason := statuses[i].blocksLevel(cluster.Level)
+		if reason != "" {
 			lines = append(lines, fmt.Sprintf("%s keeps the level from being raised: %s", escape.Text(statuses[i].Name), reason))
 		}
+	}
+	if len(lines) == 1 {
+		lines = append(lines, "all nodes allow the upgrade: galgo cluster upgrade raises the level, and ends the way back to the previous release")
 	}
 	return lines
 }
 
 func (a *nodeStatus) blocksLevel(level int) string {
 	switch {
-	case a.Level == nil && a.Error != "":
+	case a.Level == nil:
 		return "it does not respond"
-	case a.Level == nil || a.Level.Known <= level:
-		return "it runs an earlier release"
+	case a.Level.Known <= level:
+		return "it still runs the previous release"
 	case a.Level.Allowed <= level:
 		return fmt.Sprintf("its cluster.level_max is %d", a.Level.Allowed)
 	}

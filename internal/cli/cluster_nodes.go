@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,10 +9,8 @@ import (
 	"strings"
 
 	"galgo/client"
-	"galgo/internal/api/adminapi"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 )
 
@@ -126,44 +123,6 @@ func (d *drain) progress(ctx context.Context, c *client.Client) (string, error) 
 	return "", err
 }
 
-func upgradeClusterCommand() *command {
-	level := 0
-	return &command{
-		use: "upgrade", short: "Raise the cluster to the highest level that its nodes allow, or to --level", args: exactly(0), connects: true,
-		example: "  galgo cluster upgrade\n  galgo cluster upgrade --level 4",
-		flags: func(fs *flagSet) {
-			fs.IntVar(&level, "level", 0, "the level to reach, instead of the highest; a single node has no level 4")
-		},
-		long: `Raise the cluster to the highest level that the release and the cluster.level_max of every node allow,
-or to --level. The level is never lowered, and releases that lack it no longer open the data.
-From level 4 on, the metadata stores the nodes, and the cluster places and moves
-the replicas: each partition gets three from three nodes on, and else one. Topics that have five
-or more keep five. All nodes must be up, and not be recovering. Needs manage_servers.`,
-		run: func(ctx context.Context, e *env, _ []string) error {
-			if level != 0 && (level < int(schema.Level4) || level > int(schema.LevelKnown)) {
-				return usagef("--level %d: want %d to %d", level, schema.Level4, schema.LevelKnown)
-			}
-			return e.with(ctx, func(ctx context.Context, c *client.Client) error {
-				if err := c.Admin().UpgradeClusterTo(ctx, cmp.Or(level, adminapi.HighestLevel)); err != nil {
-					return err
-				}
-				l, err := c.Level(ctx)
-				if err != nil {
-					return fmt.Errorf("the upgrade has succeeded, but its level cannot be read: %w", err)
-				}
-				if l.Level < level {
-					return fmt.Errorf("the cluster is at level %d; for level %d, all nodes need this release, and no lower cluster.level_max", l.Level, level)
-				}
-				e.say("The cluster is at level %d. galgo node join-command HOST prints the line that adds a node.", l.Level)
-				if l.Level < int(schema.LevelKnown) {
-					e.say("The highest is %d. galgo cluster status names any node that keeps galgo cluster upgrade from reaching it.", schema.LevelKnown)
-				}
-				return nil
-			})
-		},
-	}
-}
-
 func canStopCommand() *command {
 	return &command{
 		use: "can-stop NAME", short: "Check that no consensus group would lose its quorum without a node", args: exactly(1), connects: true,
@@ -257,9 +216,6 @@ no node. The Helm chart runs it when the value nodes changes. Needs manage_serve
 
 // removeSurplus begins the removal of the nodes whose names end in a number from nodes on, and returns them.
 func removeSurplus(ctx context.Context, a client.Admin, nodes int, fewerReplicas bool) (surplus []string, err error) {
-	if err := a.UpgradeCluster(ctx); err != nil {
-		return nil, err
-	}
 	list, err := a.Nodes(ctx)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,9 @@ import (
 
 const noEffect = " (no effect)"
 
-var originRemarks = map[topics.Origin]string{topics.OriginCluster: "default of the cluster", topics.OriginNode: "default of the node", topics.OriginDefault: "default"}
+var originRemarks = map[topics.Origin]string{
+	topics.OriginCluster: "default of the cluster", topics.OriginNode: "default of the node", topics.OriginKept: "since its creation", topics.OriginDefault: "default",
+}
 
 // addSettings adds a topic's settings to its properties, for people.
 func addSettings(t *table, settings []client.TopicSetting) {

@@ -40,8 +40,12 @@ func parseSwitch(text string) (Switch, error) {
 	return s, nil
 }
 
-// Resolved has the settings whose defaults depend on the age of the cluster. A new cluster is ready for Kafka's
-// applications. One that an earlier release has made keeps its names, opens no further port and stores no further keys.
+// ClusterDefaults says how the defaults that a cluster stores differ from those of a new one; see metadata.NodeDefaults.
+type ClusterDefaults struct {
+	NoRegistry, NoSCRAM, IggyNames bool
+}
+
+// Resolved has the settings whose defaults the cluster decides.
 type Resolved struct {
 	ClusterName string // as reported to clients, if cluster.enabled is set
 	SingleName  string // of a single node
@@ -50,10 +54,13 @@ type Resolved struct {
 }
 
 // Resolve needs a fact of the metadata, so a node can call it only when it has that.
-func (c *Config) Resolve(isNewCluster bool) Resolved {
-	r := Resolved{ClusterName: unnamedCluster, SingleName: "iggy-node"}
-	if isNewCluster {
-		r = Resolved{ClusterName: shownName, SingleName: "galgo-node", SCRAM: true, Registry: c.registryBesideHTTP()}
+func (c *Config) Resolve(d ClusterDefaults) Resolved {
+	r := Resolved{ClusterName: shownName, SingleName: "galgo-node", SCRAM: !d.NoSCRAM}
+	if d.IggyNames {
+		r.ClusterName, r.SingleName = unnamedCluster, "iggy-node"
+	}
+	if !d.NoRegistry {
+		r.Registry = c.registryBesideHTTP()
 	}
 	r.ClusterName = cmp.Or(c.Cluster.Name, r.ClusterName)
 	if c.Kafka.SCRAM != SwitchAuto {
@@ -68,8 +75,8 @@ func (c *Config) Resolve(isNewCluster bool) Resolved {
 // IDName returns the name from which the id of the cluster derives.
 func (c Cluster) IDName() string { return cmp.Or(c.Name, unnamedCluster) }
 
-// ExplainName adds the likely cause to an error which says that this node is of another cluster. The commands of release
-// 0.4.0 put the name that is shown into the line that adds a node.
+// ExplainName adds the likely cause to an error which says that this node is of another cluster. An operator may have
+// copied the name that is shown into the settings.
 func (c Cluster) ExplainName(err error) error {
 	if c.Name != shownName {
 		return err

@@ -26,7 +26,7 @@ func TestDefaultsFollowTheAgeOfTheCluster(t *testing.T) {
 	} {
 		cfg, _ := mustLoad(t, LoadInput{File: writeFile(t, c.file), Set: strings.Fields(c.set)})
 		for isNew, want := range map[bool]string{true: c.whenNew, false: c.whenOld} {
-			if got := fmt.Sprint(cfg.Resolve(isNew)); !strings.Contains(got, want) {
+			if got := fmt.Sprint(cfg.Resolve(ClusterDefaults{NoRegistry: !isNew, NoSCRAM: !isNew, IggyNames: !isNew})); !strings.Contains(got, want) {
 				t.Errorf("%q with %q, new %t: got %s, want %s", c.file, c.set, isNew, got, want)
 			}
 		}

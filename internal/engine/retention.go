@@ -107,7 +107,7 @@ func (e *Engine) retentionOf(id vsr.GroupID, pass *Pass) (r partition.Retention)
 		}
 		r.Mirrored = view.IsMirroredGroup(p.Group)
 		r.Point.Stable, r.Point.Next, r.Point.Kept = view.KeptPoint(p.Group)
-		r.GroupsExpire = ok && t.CreatedAtLevel5
+		r.GroupsExpire = ok && !t.IdleGroupsHold()
 	}
 	// The clocks are set even if no limit applies, because each pass records the uptime at which new
 	// messages were first seen. With 0 they would count as old as the process, and expire in the next pass.

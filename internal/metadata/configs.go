@@ -26,7 +26,8 @@ const (
 // what the others have left.
 const ConfigSetsMax = 10_000
 
-// The configs of a node that limit the bytes per second of moves. Its other configs are defaults, under the names that they have in a topic.
+// The configs of a node that limit the bytes per second of moves. Apart from these and those in node_defaults.go, its configs
+// are defaults of topics, under the names that they have there.
 const (
 	ConfigLeaderThrottle   = "leader.replication.throttled.rate"
 	ConfigFollowerThrottle = "follower.replication.throttled.rate"
@@ -76,13 +77,14 @@ func (ct *ConfigTable) Share(who schema.Actor) (owned, limit int) {
 
 // TopicDefaults returns the defaults of the cluster for the configs of topics.
 func (ct *ConfigTable) TopicDefaults() schema.TopicConfigs {
-	return withoutThrottles(ct.Of(ConfigsOfNode, ""))
+	return portableConfigs(ct.Of(ConfigsOfNode, ""))
 }
 
-func withoutThrottles(all schema.TopicConfigs) schema.TopicConfigs {
+// portableConfigs leaves out the configs that concern the nodes of one cluster, and neither its topics nor its groups.
+func portableConfigs(all schema.TopicConfigs) schema.TopicConfigs {
 	others := map[string]string{}
 	for name, value := range all.All {
-		if name != ConfigLeaderThrottle && name != ConfigFollowerThrottle {
+		if name != ConfigLeaderThrottle && name != ConfigFollowerThrottle && !IsNodeDefault(name) {
 			others[name] = value
 		}
 	}
@@ -154,7 +156,7 @@ func (c *ConfigChange) Check(v *View, who schema.Actor) (exempt []*Topic, err er
 func (c *ConfigChange) affectedTopics(s *state, who schema.Actor) (topics, exempt []*Topic, err error) {
 	var from, to schema.TopicConfigs
 	if c.Scope == ConfigsOfNode && c.Name == "" {
-		from, to = withoutThrottles(c.From), withoutThrottles(c.Values)
+		from, to = portableConfigs(c.From), portableConfigs(c.Values)
 	}
 	switch owned, limit := s.configs.Share(who); {
 	case !c.isAllowed(s, who.User, from != to):
@@ -224,7 +226,7 @@ func (s *state) alterConfigs(c call, change ConfigChange) (res result) {
 //	   4  sets      count; each, ascending by scope and name:
 //	   1    scope   1: a node; 2: a consumer group
 //	 1+n    name    empty for all nodes
-//	 4+n    values  lines of name=value, 1 to 8192 bytes
+//	 4+n    values  lines of name=value, 1 to 8192 bytes, and from level 7 those of keptDefaults
 //	   8    owner   born of the user who has created the set; 0 after a restore
 func (s *state) appendConfigs(b []byte) []byte {
 	b = le.AppendUint32(b, uint32(s.configs.Len()))
@@ -251,7 +253,7 @@ func readConfigSet(r *stored.Reader) ConfigSet {
 }
 
 func readConfigValues(r *stored.Reader) schema.TopicConfigs {
-	return schema.TopicConfigs(r.Bytes(uint64(r.Count(schema.TopicConfigsMax, 1))))
+	return schema.TopicConfigs(r.Bytes(uint64(r.Count(schema.TopicConfigsMax+uint64(len(keptDefaults)), 1))))
 }
 
 func (s *state) decodeConfigs(r *stored.Reader) {

@@ -117,7 +117,7 @@ func (g *ConsumerGroup) isIdle(now uint64) bool {
 
 // HoldsMessages reports whether retention waits for a group that keeps its offsets in the metadata. now is in µs.
 func (v *View) HoldsMessages(g *ConsumerGroup, now uint64) bool {
-	if !v.TopicOfGroup(g).CreatedAtLevel5 {
+	if v.TopicOfGroup(g).IdleGroupsHold() {
 		return !g.isAbandoned(now)
 	}
 	return !g.isIdle(now)

@@ -85,6 +85,9 @@ func (s *state) decodeState(b []byte) error {
 	if s.level.Has(schema.Membership) && !s.topology.HasFounders() {
 		r.Fail(stored.ErrCorrupt, "a snapshot of level %d has no nodes", s.level)
 	}
+	if s.level.Has(schema.UniformRules) && !s.principals.ACLsEnforced() {
+		r.Fail(stored.ErrCorrupt, "a snapshot of level %d does not enforce ACLs", s.level)
+	}
 	if version == stateVersionCreatedOps || version == stateVersionSections && r.Left() > 0 {
 		s.decodeCreatedOps(r)
 	}
@@ -201,7 +204,7 @@ func (s *state) decodeTopics(r *stored.Reader, stream *Stream) {
 }
 
 func readTopic(r *stored.Reader, stream, topicsMax uint32, level schema.Level) *Topic {
-	t := &Topic{Stream: stream, ID: r.Uint32()}
+	t := &Topic{Stream: stream, ID: r.Uint32(), hasOldRules: true}
 	if t.ID >= topicsMax {
 		r.Fail(stored.ErrCorrupt, "topic id %d, at most %d", t.ID, topicsMax-1)
 	}
@@ -209,8 +212,8 @@ func readTopic(r *stored.Reader, stream, topicsMax uint32, level schema.Level) *
 	t.CreatedAt = r.Uint64()
 	if level >= schema.Level5 {
 		flags := r.Uint8()
-		t.CreatedAtLevel5, t.LostEpochs = flags&topicCreatedAtLevel5 != 0, flags&topicLostEpochs != 0
-		if flags != t.flags() {
+		t.hasOldRules, t.LostEpochs = flags&topicCreatedAtLevel5 == 0 && !level.Has(schema.ExplicitRules), flags&topicLostEpochs != 0
+		if flags != t.flags(level) {
 			r.Fail(stored.ErrCorrupt, "topic %q has the unknown flags %#x", t.Name, flags)
 		}
 	}

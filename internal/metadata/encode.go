@@ -146,7 +146,7 @@ func (s *state) appendStream(b []byte, stream *Stream) []byte {
 //	   4  id
 //	 1+n  name
 //	   8  created_at
-//	   1  flags           from level 5: 1 groups expire, 2 lost epochs
+//	   1  flags           from level 5: 1 groups expire, only below level 7; 2 lost epochs
 //	44+n  options         schema.TopicOptions.AppendState
 //	   4  offset_epoch    from version 3
 //	   4  partitions      count; each, ids from 0 up:
@@ -168,7 +168,7 @@ func (s *state) appendTopic(b []byte, t *Topic) []byte {
 	b = stored.AppendName(b, t.Name)
 	b = le.AppendUint64(b, t.CreatedAt)
 	if s.level >= schema.Level5 {
-		b = append(b, t.flags())
+		b = append(b, t.flags(s.level))
 	}
 	b = appendEpoch(s.level, t.Options.AppendState(b), t.OffsetEpoch)
 	b = le.AppendUint32(b, t.Partitions)
@@ -272,8 +272,8 @@ const (
 	topicLostEpochs
 )
 
-func (t *Topic) flags() (flags uint8) {
-	if t.CreatedAtLevel5 {
+func (t *Topic) flags(level schema.Level) (flags uint8) {
+	if !t.hasOldRules && !level.Has(schema.ExplicitRules) {
 		flags |= topicCreatedAtLevel5
 	}
 	if t.LostEpochs {

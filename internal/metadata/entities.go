@@ -36,9 +36,8 @@ type Topic struct {
 	// LostEpochs says that a restore or a recovery has raised OffsetEpoch above the epochs of a lost history. A purge then
 	// takes each partition at least that far. It needs level 5.
 	LostEpochs bool
-	// CreatedAtLevel5 is set if the topic was created from level 5 on, and not by a restore. It selects the rules that have
-	// changed with that level, because the owners of other topics may count on the earlier ones.
-	CreatedAtLevel5 bool
+	// hasOldRules is set below Level7 in a topic that was created below Level5, or by a restore; see old_topics.go.
+	hasOldRules bool
 	// Options holds the effective values, and records which of them clients have set.
 	Options schema.TopicOptions
 }

@@ -5,6 +5,7 @@ import (
 
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 	"galgo/internal/metadata/topology"
@@ -75,6 +76,7 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		return Output{Body: schema.AppendResultError(nil, galgo.CodeInvalidCommand)}
 	}
 	first, reachesLevel5 := s.level < schema.Level3, s.level < schema.Level5 && o.Level >= schema.Level5
+	reachesLevel7 := s.level < schema.Level7 && o.Level >= schema.Level7
 	s.level = o.Level
 	if first {
 		s.id = o.ID
@@ -93,10 +95,36 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 		s.keepReplicas(len(o.Founders))
 		out.Changes = []Change{{Kind: NodesChanged}}
 	}
+	if reachesLevel7 {
+		out.Changes = append(out.Changes, s.reachLevel7()...)
+	}
 	return out
 }
 
-// enforcementMayLockOut reports whether there is an ACL, or a user who would be confined or could lose a shared single consumer.
+// reachLevel7 leaves nothing that depends on the level at which a topic or the cluster was created. It changes neither what
+// retention may delete nor which records a topic accepts. The proposer has made sure that lost access is accepted.
+func (s *state) reachLevel7() []Change {
+	s.storeNodeDefaults()
+	if !s.principals.ACLsEnforced() {
+		s.principals.Enforce(true)
+		s.endLostMemberships(policy.Wildcard)
+	}
+	return s.storeOldTopicRules()
+}
+
+// CheckRoomForRaise returns a *galgo.Error if the raise to Level7 could take the state beyond StateMax. The op cannot fail,
+// so its proposer must ask.
+func (v *View) CheckRoomForRaise() error {
+	added := len(v.s.oldTopics()) * (4 + schema.KeptRulesMax)
+	if added > 0 && v.s.size()+added > StateMax {
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the upgrade adds up to %d bytes to the settings of topics, which would exceed the limit %s of %d MiB; delete unused topics first",
+			added, LimitStateBytes, StateMax>>20)
+	}
+	return nil
+}
+
+// enforcementMayLockOut decides for the raise to Level5, and so cannot change. It reports whether
+// there is an ACL, or a user who would be confined or could lose a shared single consumer.
 // What an inactive user may do is not known.
 func (s *state) enforcementMayLockOut() bool {
 	a := s.authorizer()

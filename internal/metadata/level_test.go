@@ -58,7 +58,7 @@ func TestRaiseLevelBody(t *testing.T) {
 	const id = "0102030405060708090a0b0c0d0e0f10"
 	for body, want := range map[string]error{
 		"0103" + id:                            nil,
-		"0107" + id:                            stored.ErrVersion,
+		"0108" + id:                            stored.ErrVersion,
 		"0203" + id:                            stored.ErrVersion,
 		"0102" + id:                            stored.ErrCorrupt,
 		"010300000000000000000000000000000000": stored.ErrCorrupt,

@@ -30,7 +30,7 @@ type Defaults = mirrors.Defaults
 // not created yet. omitted describes the configs that cannot follow, and the error says why the topic cannot.
 func (v *View) PlanMirroredTopic(mirror uint64, source SourceTopic, d Defaults) (_ mirrors.Change, omitted []string, err error) {
 	c := mirrors.PutTopic{Topic: mirrors.TopicRef{Name: source.Name}, SourceID: source.ID}
-	configs := mirrors.Translation{Defaults: d, Rules: v.ReplicaRules(1, d.MinReplicas), Values: source.Configs, Set: source.Set, LocalRetention: source.LocalRetention}
+	configs := mirrors.Translation{Defaults: d, Level: v.s.level, Rules: v.ReplicaRules(1, d.MinReplicas), Values: source.Configs, Set: source.Set, LocalRetention: source.LocalRetention}
 	switch e, exists := v.s.mirrors.Topic(mirror, source.Name); {
 	case !exists:
 		if c.From, err = configs.Initial(); err != nil {
@@ -142,7 +142,7 @@ func (s *state) createMirroredTopic(mirror uint64, c *mirrors.PutTopic) {
 	if old, ok := s.catalog.Stream(galgo.NamedID(in)); ok {
 		stream = *old
 	}
-	t := &Topic{Stream: stream.ID, ID: s.catalog.lowestFreeTopic(&stream), Name: name, CreatedAt: s.timestamp, CreatedOp: s.applied, CreatedAtLevel5: true, Options: c.To}
+	t := &Topic{Stream: stream.ID, ID: s.catalog.lowestFreeTopic(&stream), Name: name, CreatedAt: s.timestamp, CreatedOp: s.applied, Options: c.To}
 	stream.Topics++
 	s.catalog.putStream(&stream)
 	s.catalog.putTopic(t)

@@ -20,7 +20,7 @@ func (m *Machine) alterPrincipal(c call, change policy.PrincipalChange) result {
 	if !a.allows(c.user, rule, 0, 0) || change.ChangesQuotas() && !a.allows(c.user, RuleManageQuotas, 0, 0) {
 		return rejected(galgo.CodeUnauthorized)
 	}
-	if change.Level() > max(m.s.level, schema.Level3) {
+	if change.Level() > max(m.s.level, schema.Level3) || change.CheckEnforcement(m.s.level) != nil {
 		return rejected(galgo.CodeFeatureUnavailable)
 	}
 	var before *state

@@ -27,7 +27,7 @@ type RestoreBatch struct {
 	Groups []RestoredGroup
 	// Principals has at most one. Only its denials count if the cluster had a user or a principal of that name before.
 	Principals []policy.PrincipalChange
-	// Configs count only for groups and nodes that have none. They change no topic.
+	// Configs count only for groups and nodes that have none, apart from defaults of the nodes. They change no topic.
 	Configs []ConfigSet
 	Queues  []RestoredQueue
 	Schemas *subjects.Batch // may be nil
@@ -49,6 +49,8 @@ type RestoredTopic struct {
 	// Epochs are the offset epochs of the partitions from First on.
 	First  uint32
 	Epochs []uint32
+	// RulesInOptions says that Options has all rules of the topic, and needs Level7. Otherwise the topic gets those from below Level5.
+	RulesInOptions bool
 }
 
 // RestoredUser is a new user. It is skipped if its name exists, and gets the first free id from SpareID on if its own is taken.
@@ -112,11 +114,7 @@ func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, e
 		err = s.addRestoredPrincipal(&b.Principals[i])
 	}
 	for i := 0; err == nil && i < len(b.Configs); i++ {
-		c := b.Configs[i]
-		c.Values = withoutThrottles(c.Values) // They were for moves in the other cluster.
-		if err = s.level.Require(schema.Configs); err == nil && s.configs.Of(c.Scope, c.Name) == "" {
-			s.configs.put(c)
-		}
+		err = s.addRestoredConfigs(b.Configs[i])
 	}
 	for i := 0; err == nil && i < len(b.Queues); i++ {
 		err = s.addRestoredQueue(&b.Queues[i])
@@ -128,6 +126,23 @@ func (s *state) addBatch(b *RestoreBatch, placed placement) (changes []Change, e
 		err = exceeds(galgo.CodeInvalidOptionValue, LimitStateBytes, StateMax)
 	}
 	return changes, err
+}
+
+// addRestoredConfigs leaves the throttles and the defaults of the nodes as this cluster has them.
+func (s *state) addRestoredConfigs(c ConfigSet) error {
+	err := s.level.Require(schema.Configs)
+	if err != nil {
+		return err
+	}
+	present := s.configs.Of(c.Scope, c.Name)
+	for name := range present.All {
+		if !IsNodeDefault(name) {
+			return nil
+		}
+	}
+	c.Values = joinConfigs(present, portableConfigs(c.Values))
+	s.configs.put(c)
+	return nil
 }
 
 func exceeds(code galgo.Code, limit string, most int) error {
@@ -200,6 +215,12 @@ func (s *state) createRestoredTopic(stream Stream, e *RestoredTopic) error {
 		return galgo.Errorf(galgo.CodeTopicNameAlreadyExists, "a client has created a topic with the id %d in stream %q, which topic %q needs; stop the client and delete that stream", e.ID, stream.Name, e.Name)
 	}
 	t.Options.Configs = t.Options.Configs.CopiedUntil(s.timestamp)
+	switch {
+	case !s.level.Has(schema.ExplicitRules):
+		t.hasOldRules = true
+	case !e.RulesInOptions: // The backup is old, or the batch was planned before the raise.
+		t.storeOldRules()
+	}
 	stream.Topics++
 	s.catalog.putStream(&stream)
 	s.catalog.putTopic(t)

@@ -115,7 +115,8 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 // appendRestoreBatch appends these lists, each after its count as u32. Names and other fields are encoded as in a snapshot.
 //
 //	streams  id, name
-//	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32)
+//	topics   stream, name, id, offset_epoch, next_consumer_group, options, first, epochs (count; each u32);
+//	         from level 7 after a 0 if the options have all rules of the topic
 //	users    id, spare_id, name, created_at, password, active, permissions
 //	tokens   user, name, hash, expires_at; from level 5 perhaps after a 0 and the origin
 //	groups   stream, topic, name, id, unused, origin, owner, creator, payer, offsets (count; each as AppendCommittedOffset says)
@@ -126,6 +127,9 @@ func readRestoreSource(r *stored.Reader) RestoreSource {
 func appendRestoreBatch(b []byte, batch *RestoreBatch) []byte {
 	b = stored.AppendList(b, batch.Streams, func(b []byte, e RestoredStream) []byte { return stored.AppendName(le.AppendUint32(b, e.ID), e.Name) })
 	b = stored.AppendList(b, batch.Topics, func(b []byte, e RestoredTopic) []byte {
+		if e.RulesInOptions {
+			b = append(b, 0) // No name of a stream is empty.
+		}
 		b = le.AppendUint32(le.AppendUint32(stored.AppendNames(b, e.Stream, e.Name), e.ID), e.OffsetEpoch)
 		b = e.Options.AppendState(le.AppendUint64(b, e.NextConsumerGroup))
 		return stored.AppendList(le.AppendUint32(b, e.First), e.Epochs, le.AppendUint32)
@@ -198,7 +202,12 @@ func readBelow(r *stored.Reader, limit uint32) uint32 {
 }
 
 func readRestoredTopic(r *stored.Reader) RestoredTopic {
-	e := RestoredTopic{r.Name(1, NameMax), r.Name(1, NameMax), readBelow(r, TopicsMax), r.Uint32(), r.Uint64(), stored.ReadTopicOptions(r), r.Uint32(), stored.ReadList(r, RestoreBatchMax, 4, r.Uint32)}
+	ahead := *r
+	rulesInOptions := ahead.Uint8() == 0
+	if rulesInOptions {
+		r.Uint8()
+	}
+	e := RestoredTopic{r.Name(1, NameMax), r.Name(1, NameMax), readBelow(r, TopicsMax), r.Uint32(), r.Uint64(), stored.ReadTopicOptions(r), r.Uint32(), stored.ReadList(r, RestoreBatchMax, 4, r.Uint32), rulesInOptions}
 	if e.NextConsumerGroup > ConsumerGroupsMax {
 		r.Fail(stored.ErrCorrupt, "the next consumer group id is %d, at most %d", e.NextConsumerGroup, uint64(ConsumerGroupsMax))
 	}

@@ -131,7 +131,7 @@ func (m *Machine) onBootstrap(in *Input) Output {
 	}
 	all := galgo.AllPermissions()
 	m.s.rooted = true
-	if m.s.level.Has(schema.OpenDefaults) {
+	if m.s.level == schema.Level6 {
 		m.s.firstLevel = m.s.level
 	}
 	m.s.settings = o.Settings

@@ -333,6 +333,7 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(golden(f, "state.v1.hex"))
 	f.Add(golden(f, "state.v3.hex"))
 	f.Add(golden(f, "state.v5.hex"))
+	f.Add(golden(f, "state.level7.hex"))
 	f.Add(copyRig(f).m.View().EncodeState())
 	f.Add(membershipRig(f).m.View().EncodeState())
 	f.Add(New().View().EncodeState())

@@ -24,7 +24,7 @@ type state struct {
 	id    ClusterID
 	// rooted is set by Bootstrap. Before that there is no user and no session.
 	rooted bool
-	// firstLevel is the level at Bootstrap, or 0 if that was below Level6.
+	// firstLevel is Level6 if Bootstrap ran at that level, until the next raise. Otherwise it is 0.
 	firstLevel schema.Level
 	// revision grows with each op that makes, deletes, purges or truncates partitions, deletes a
 	// consumer group, hands partitions over, or ends memberships with their session. New partitions

@@ -138,9 +138,12 @@ func (ut *userTable) promoteSuccessor(u *User, old *Token, by uint64) {
 	}
 }
 
-// withdrawPassword is setPassword for a password that others may know. The tokens that logins have made end with it.
+// withdrawPassword is setPassword for a password that others may know. The tokens that logins have made end with it,
+// and from Level7 on also those that a login may have made.
 func (s *state) withdrawPassword(c call, u *User, hash string) result {
-	s.users.withdrawTokens(u, func(t *Token) bool { return t.Origin.Maker == MadeByLogin })
+	s.users.withdrawTokens(u, func(t *Token) bool {
+		return t.Origin.Maker == MadeByLogin || t.Origin.Maker == MadeByUnknown && s.level.Has(schema.UniformRules)
+	})
 	u, _ = s.users.User(galgo.NumericID(u.ID))
 	return s.setPassword(c, *u, hash)
 }

@@ -31,7 +31,7 @@ func (m *Machine) createTopic(c call, req newTopic, partitionsMax uint32) result
 	}
 	t := &Topic{
 		Stream: owner.ID, ID: s.catalog.lowestFreeTopic(owner), Name: req.Name,
-		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: req.Options, CreatedAtLevel5: s.level >= schema.Level5,
+		CreatedAt: c.timestamp, CreatedOp: s.createdOp(), Options: req.Options, hasOldRules: s.level < schema.Level5,
 	}
 	stream := *owner
 	stream.Topics++

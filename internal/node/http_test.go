@@ -105,10 +105,10 @@ func TestOnlyTheDefaultPortOfTheRegistryMayBeTaken(t *testing.T) {
 	for _, isSet := range []bool{false, true} {
 		c, warned := config.Default(), false
 		if isSet {
-			c.Schemas.Address = c.Resolve(true).Registry
+			c.Schemas.Address = c.Resolve(config.ClusterDefaults{}).Registry
 		}
 		h := httpListener{server: &httpapi.Server{Config: &c, Log: slog.New(onMessage{slog.DiscardHandler, func(string) { warned = true }})}}
-		bound, err := h.listenRegistry(c.Resolve(true).Registry, taken)
+		bound, err := h.listenRegistry(c.Resolve(config.ClusterDefaults{}).Registry, taken)
 		if bound != "" || (err != nil) != isSet || warned == isSet {
 			t.Errorf("set: %t; got %q, %v, and a warning: %t", isSet, bound, err, warned)
 		}

@@ -26,9 +26,10 @@ func highestLevel(c *config.Cluster) schema.Level {
 	return schema.Level(c.LevelMax)
 }
 
-// resolved is final once the root user exists, which is before any client is served.
+// resolved is valid once the root user exists, which is before any client is served.
 func (n *Node) resolved() config.Resolved {
-	return n.cfg.Resolve(n.engine.View().BeganWith(schema.OpenDefaults))
+	d := n.engine.View().NodeDefaults()
+	return n.cfg.Resolve(config.ClusterDefaults{NoRegistry: d.NoRegistry, NoSCRAM: d.NoSCRAM, IggyNames: d.IggyNames})
 }
 
 // checkLevel refuses a cluster.level_max below the cluster's feature level. The operator would

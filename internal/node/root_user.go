@@ -28,7 +28,7 @@ func newRootUser(ctx context.Context, cfg *config.Config, cost auth.Params, leve
 		return nil, err
 	}
 	hash, err := hasher.Hash(ctx, []byte(password))
-	if err == nil && cfg.Resolve(level.Has(schema.OpenDefaults)).SCRAM {
+	if err == nil && cfg.Resolve(config.ClusterDefaults{NoSCRAM: !level.IsServed()}).SCRAM {
 		hash, err = auth.AddSCRAMKeys(hash, []byte(password))
 	}
 	if err != nil {

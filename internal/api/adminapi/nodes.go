@@ -12,7 +12,7 @@ var (
 		Command: 9071, Name: "cluster.moves", Needs: permission.ReadServers,
 		Routes: []string{"GET /v1/cluster/moves"}, Advice: seeNodes,
 	})
-	UpgradeCluster = define[TargetLevel, None](Call{
+	UpgradeCluster = define[Upgrade, None](Call{
 		Command: 9072, Name: "cluster.upgrade", Needs: permission.ManageServers,
 		Routes: []string{"POST /v1/cluster/upgrade"}, Advice: seeNodes,
 	})
@@ -41,19 +41,24 @@ type NamedNode struct {
 	Name string `json:"name"`
 }
 
-// HighestLevel asks for the highest feature level that all nodes allow. Release 0.4.0 takes it for level 5.
+// HighestLevel asks for the highest feature level that the server knows. Release 0.5.0 does not take 0 for that.
 const HighestLevel = 255
 
-// TargetLevel asks for a feature level. 0 means 4.
-type TargetLevel struct {
+// Upgrade asks to raise the feature level of the cluster.
+//
+//client:copy
+type Upgrade struct {
+	// Level is 0 for the highest. One that the cluster has reached changes nothing.
 	Level int `json:"level,omitempty"`
+	// AcceptLostAccess lets the upgrade go on although users lose what the report on ACLs lists.
+	AcceptLostAccess bool `json:"accept_lost_access,omitempty"`
 }
 
 // NodeList describes the nodes of a cluster.
 //
 //client:copy
 type NodeList struct {
-	Level int          `json:"level"` // Nodes can join and leave from level 4 on.
+	Level int          `json:"level"`
 	Nodes []ListedNode `json:"nodes"`
 	// Unnamed says that cluster.name is not set, so that a node which joins must not set it either.
 	Unnamed bool `json:"unnamed,omitempty"`

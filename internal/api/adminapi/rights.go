@@ -94,6 +94,16 @@ type ACLReport struct {
 	Enforced bool            `json:"enforced"`
 	Missing  []MissingACL    `json:"missing"`
 	Nodes    []ReportingNode `json:"nodes"`
+	// Lost follows from the stored users, ACLs and owners, whether or not a request has needed it. It has at most 1,000 users.
+	Lost []LostAccess `json:"lost_access,omitempty"`
+}
+
+// LostAccess is what a user may do only while ACLs are not enforced.
+//
+//client:copy
+type LostAccess struct {
+	User   string   `json:"user"`
+	Access []string `json:"access"` // in words
 }
 
 // MissingACL is an ACL that requests will need once ACLs are enforced. The name "*" stands for more names than a node keeps.

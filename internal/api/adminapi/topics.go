@@ -78,7 +78,7 @@ type TopicSetting struct {
 	Alias       string `json:"alias,omitempty"` // its other name
 	Value       string `json:"value"`           // with units, in a form that a change accepts
 	Default     string `json:"default"`         // likewise; it applies if neither the topic nor the cluster sets one
-	Origin      string `json:"origin"`          // "topic" if a client has set it, or else "cluster", "node" or "default"
+	Origin      string `json:"origin"`          // "topic" if a client has set it, or else "cluster", "node", "kept" or "default"
 	HasEffect   bool   `json:"has_effect"`
 	Changeable  bool   `json:"changeable"`
 	Note        string `json:"note,omitempty"` // what the value means for this topic

@@ -54,6 +54,9 @@ type planner struct {
 }
 
 func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) (*plan, error) {
+	if t.from.View.Level().Has(schema.ExplicitRules) && !target.Level().Has(schema.ExplicitRules) { // The previous release could not read what it brings.
+		return nil, target.Level().Require(schema.ExplicitRules.For("the restore of a backup from an upgraded cluster"))
+	}
 	p := &planner{
 		timeline: t, source: source, target: target,
 		restoredStreams: make(map[*metadata.Stream]bool), restoredTopics: make(map[*metadata.Topic]bool), fullNames: make(map[*metadata.Topic]string),
@@ -117,6 +120,7 @@ func (p *planner) addStream(s versions[metadata.Stream]) error {
 func (p *planner) addTopic(stream string, t versions[metadata.Topic]) {
 	first := t.first()
 	topic := plannedTopic{RestoredTopic: metadata.RestoredTopic{Stream: stream, Name: cmp.Or(p.source.AsTopic, t.name), ID: first.ID, Options: first.Options}}
+	topic.RulesInOptions = p.target.RestoresRulesOf(first)
 	last := cmp.Or(t.from, t.earlier) // Both counters only grow.
 	topic.OffsetEpoch, topic.NextConsumerGroup = last.OffsetEpoch, last.NextConsumerGroup
 	for _, part := range p.partitions(t) {

@@ -78,7 +78,7 @@ func (c Caller) explainAction(u *metadata.User, host netip.Addr, x policy.Action
 	return c.View().Explain(u, host, x), nil
 }
 
-// getACLReport is Tolerated in words.
+// getACLReport is Tolerated in words, with all that users could lose.
 func (c Caller) getACLReport(adminapi.None) (adminapi.ACLReport, error) {
 	all, nodes, err := c.Tolerated()
 	r := adminapi.ACLReport{Enforced: c.View().ACLsEnforced(), Missing: []adminapi.MissingACL{}, Nodes: nodes}
@@ -87,5 +87,22 @@ func (c Caller) getACLReport(adminapi.None) (adminapi.ACLReport, error) {
 		host, _ := t.Host.MarshalText() // It never fails, and is empty for an unknown host.
 		r.Missing = append(r.Missing, adminapi.MissingACL{ACL: aclRowOf(c.View(), b), LastHost: string(host), LastTime: adminapi.Time{Time: t.Time}})
 	}
-	return r, err
+	if err != nil {
+		return r, err
+	}
+	r.Lost = c.lostAccess()
+	return r, nil
+}
+
+// lostUsersMax limits the users that a report lists as losing access.
+const lostUsersMax = 1000
+
+func (c Caller) lostAccess() (all []adminapi.LostAccess) {
+	for lost := range c.View().LostAccess() {
+		all = append(all, adminapi.LostAccess(lost))
+		if len(all) == lostUsersMax {
+			break
+		}
+	}
+	return all
 }

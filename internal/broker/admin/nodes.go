@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/observe/problem"
 )
 
@@ -104,20 +102,6 @@ func (c Caller) setBalance(request adminapi.BalanceChange) (b adminapi.Balance, 
 		return err
 	})
 	return b, err
-}
-
-// upgradeCluster raises the cluster to the highest level, unless the request names a lower one.
-func (c Caller) upgradeCluster(request adminapi.TargetLevel) error {
-	level := min(cmp.Or(request.Level, adminapi.HighestLevel), int(schema.LevelKnown))
-	return c.change("upgrade cluster", []slog.Attr{slog.Int("target_level", level)}, func() error {
-		switch {
-		case level < 0:
-			return galgo.Errorf(galgo.CodeInvalidCommand, "there is no level %d; leave it out to get the highest", level)
-		case c.Options().Upgrade == nil:
-			return galgo.Errorf(galgo.CodeFeatureUnavailable, "this node cannot be upgraded")
-		}
-		return c.Options().Upgrade(c.Context(), schema.Level(level))
-	})
 }
 
 // removeNode begins to drain a node, which then leaves the cluster.

@@ -131,7 +131,7 @@ func (c Caller) enforceACLs(r adminapi.Enforcement) error {
 		return err
 	}
 	change := policy.EnforceACLs(*r.Enforced)
-	if err := change.CheckLevel(c.View().Level()); err != nil {
+	if err := change.CheckEnforcement(c.View().Level()); err != nil {
 		return err
 	}
 	return broker.ErrorOf(c.changeRights("", schema.OperationAlterPrincipal, change))

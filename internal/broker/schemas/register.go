@@ -30,8 +30,8 @@ type candidate struct {
 	parsed *payload.Schema
 	// unparsed is why parsed is nil. Only an import stores such a text, as it is, and then the text finds that version.
 	unparsed error
-	// ofOlderCluster means that the cluster began with a release that took any namespace.
-	ofOlderCluster bool
+	// anyNamespace is metadata.NodeDefaults.AnyNamespace.
+	anyNamespace bool
 }
 
 // checkNew refuses what is not fit for a new version.
@@ -42,7 +42,7 @@ func (k *candidate) checkNew() error {
 	if k.unparsed != nil || k.Checked.ValidateNew == subjects.Off || k.Checked.Mode == subjects.Import {
 		return k.unparsed
 	}
-	if err := k.parsed.CheckNew(k.ofOlderCluster && k.Checked.ValidateNew == 0); err != nil {
+	if err := k.parsed.CheckNew(k.anyNamespace && k.Checked.ValidateNew == 0); err != nil {
 		return invalid(k.Type, fmt.Errorf("%w. The config validateNewSchemas=false allows that, but readers in Java may fail", err))
 	}
 	return nil
@@ -81,7 +81,7 @@ func (c *Caller) candidateOf(p *Proposal) (*candidate, error) {
 		return nil, err
 	}
 	k := &candidate{Registration: subjects.Registration{Name: p.Name, Seen: c.view.Op(), Checked: c.Table().Settings(p.Name), ID: p.ID, Version: p.Version, GUID: p.GUID}}
-	k.ofOlderCluster = !c.view.BeganWith(schema.OpenDefaults)
+	k.anyNamespace = c.view.NodeDefaults().AnyNamespace
 	return k, c.inTurn(func() error {
 		sources, err := Sources(c.Table(), s)
 		if err = cmp.Or(err, invalid(s.Type, payload.CheckSources(sources))); err != nil {

@@ -17,10 +17,10 @@ func (e Editor) PlanConfigs(t broker.Entry, edit func(own map[string]string) err
 	own := schema.OwnConfigs(configs)
 	err := edit(own)
 	if err == nil {
-		err = checkLevel(own, o.Configs, rules.view.Level())
+		err = checkLevel(own, rules.view.Level())
 	}
 	if err == nil {
-		configs = rules.withOwn(configs, own)
+		configs = rules.Defaults().WithOwn(configs, own)
 		err = rules.checkGuarantees(configs, o)
 	}
 	if err != nil {

@@ -34,7 +34,8 @@ func (r Rules) checkGuarantees(configs map[string]string, o *schema.TopicOptions
 		case name == schema.ConfigInSync && n > majority && r.replicas.Nodes == 1:
 			warn("a single node has the only replica") // Kafka too waits for no more replicas than there are.
 		case name == schema.ConfigSegmentBytes && min(n, galgo.SegmentSizeMax)-int64(o.SegmentSize) >= galgo.SegmentSizeUnit:
-			if schema.OwnConfigs(configs)[name] != "" && schema.NewTopicConfigs(configs).FollowsDefaults() { // Programs rely on success in older topics.
+			strict := r.view.Level().Has(schema.UniformRules) || schema.NewTopicConfigs(configs).FollowsDefaults()
+			if strict && schema.OwnConfigs(configs)[name] != "" {
 				return schema.InvalidConfig("%s=%d: the topic was created with a %s of %d bytes, which is fixed; ask for at most that, or copy the messages to a new topic",
 					name, n, galgo.OptionSegmentSize, o.SegmentSize)
 			}
@@ -48,14 +49,12 @@ func (r Rules) checkGuarantees(configs map[string]string, o *schema.TopicOptions
 	return nil
 }
 
-// checkLevel refuses new values for the configs that nodes of an earlier release would ignore.
-func checkLevel(configs map[string]string, old schema.TopicConfigs, level schema.Level) error {
+// checkLevel refuses the configs that nodes of the previous release would ignore.
+func checkLevel(configs map[string]string, level schema.Level) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		if !level.Has(schema.SchemaValidation) && schema.IsValidationConfig(name) && configs[name] != old.Get(name) {
-			return schema.InvalidConfig("%s", schema.SchemaValidation.For(name).Refusal())
-		}
+		err = cmp.Or(err, schema.CheckConfigLevel(name, level))
 	}
-	return nil
+	return err
 }
 
 // checkTier checks the configs of remote storage in the next options of a topic. For a new one t is nil.

@@ -128,7 +128,11 @@ func (r Rules) initialConfigs(declared []Config, compact bool) (map[string]strin
 			return nil, err
 		}
 	}
-	return r.withOwn(maps.Collect(r.Defaults().Initial().All), own), checkLevel(own, "", r.view.Level())
+	defaults := r.Defaults()
+	if own[schema.ConfigFollowDefaults] == "false" {
+		defaults.Cluster = ""
+	}
+	return defaults.WithOwn(maps.Collect(defaults.Initial().All), own), checkLevel(own, r.view.Level())
 }
 
 // initialOptions returns the options of a new topic, including the durability and the segment size, which cannot change

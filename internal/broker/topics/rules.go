@@ -1,10 +1,7 @@
 package topics
 
 import (
-	"maps"
-	"math"
 	"strconv"
-	"time"
 
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -36,15 +33,6 @@ func (r Rules) Defaults() schema.Defaults {
 	return d
 }
 
-// withOwn is schema.Defaults.WithOwn. Below level 5 there are no notes, so an inherited value becomes the topic's own.
-func (r Rules) withOwn(all, own map[string]string) map[string]string {
-	configs := r.Defaults().WithOwn(all, own)
-	if !r.view.Level().Has(schema.StrictTopics) {
-		return maps.Collect(schema.NewTopicConfigs(configs).WithoutNotes().All)
-	}
-	return configs
-}
-
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster they always are.
 func (r Rules) syncs(o *schema.TopicOptions) bool {
 	return r.replicas.Placed || r.replicas.Nodes > 1 || o.Syncs(!r.node.Unsynced)
@@ -70,13 +58,4 @@ func ShownCount(stored, declared int, repeats bool) int {
 func DefaultFactor(rules schema.ReplicaRules) int {
 	o, _ := rules.Complete(schema.DefaultTopicOptions()) // It fails only while the nodes are too few for the floor.
 	return max(rules.Of(&o), rules.Floor)
-}
-
-// DefaultTimeAhead returns the default of message.timestamp.after.max.ms. Topics from before level 5 have no limit, because
-// their producers may rely on that.
-func DefaultTimeAhead(t *metadata.Topic) uint64 {
-	if t.CreatedAtLevel5 {
-		return uint64(time.Hour.Milliseconds())
-	}
-	return math.MaxInt64
 }

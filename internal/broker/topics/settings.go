@@ -19,6 +19,7 @@ const (
 	OriginTopic   Origin = "topic"   // a client has set it
 	OriginCluster Origin = "cluster" // a default that a Kafka client has set for all brokers
 	OriginNode    Origin = "node"    // a setting of a node
+	OriginKept    Origin = "kept"    // the server has stored it when it created or upgraded the topic
 	OriginDefault Origin = "default"
 )
 
@@ -61,10 +62,14 @@ func (r Rules) Resolve(t *metadata.Topic) Settings {
 			v.AsConfig, v.Origin = value, OriginTopic
 		case stored && value == s.Defaults.Cluster.Get(v.Config):
 			v.AsConfig, v.Origin = value, OriginCluster
+		case stored && t.Options.Configs.IsKept(v.Config):
+			v.AsConfig, v.Origin = value, OriginKept
 		case stored:
 			v.AsConfig, v.Origin = value, OriginNode
 		case v.Config == schema.ConfigKeepUnread && KeepsUnread(r.node, t):
 			v.AsConfig, v.Origin = "true", OriginNode
+		case v.Config == schema.ConfigFollowDefaults && !t.Options.Configs.FollowsDefaults() && v.HasEffect(t.Options.Configs, r.view.Level()):
+			v.AsConfig, v.Origin = "false", OriginKept
 		default:
 			v.AsConfig, v.Origin = v.BuiltIn, OriginDefault
 		}
@@ -75,7 +80,7 @@ func (r Rules) Resolve(t *metadata.Topic) Settings {
 
 // ResolveNew is Resolve for a topic that would be created now.
 func (r Rules) ResolveNew(o schema.TopicOptions, partitions uint32) Settings {
-	return r.Resolve(&metadata.Topic{Options: o, Partitions: partitions, CreatedAtLevel5: r.view.Level() >= schema.Level5})
+	return r.Resolve(&metadata.Topic{Options: o, Partitions: partitions})
 }
 
 // builtIn returns the value of a config that a topic neither sets nor inherits.
@@ -84,7 +89,7 @@ func (r Rules) builtIn(t *metadata.Topic, s *schema.Setting) string {
 	case schema.ConfigMessageBytes:
 		return strconv.FormatInt(r.node.RequestMax, 10)
 	case schema.ConfigTimeAhead:
-		return cmp.Or(o.Configs.Get(schema.ConfigTimeDifference), strconv.FormatUint(DefaultTimeAhead(t), 10))
+		return cmp.Or(o.Configs.Get(schema.ConfigTimeDifference), strconv.FormatUint(t.DefaultTimeAhead(), 10))
 	case schema.ConfigInSync: // Monitors compare it with the replicas that Metadata shows.
 		hidden := max(r.replicas.Of(o)-r.ShownFactor(o), 0)
 		return strconv.Itoa(max(r.replicas.Of(o)/2+1-hidden, 1))

@@ -35,7 +35,7 @@ func followedConfigs(o *schema.TopicOptions) map[string]string {
 // what its source has deleted, and its removal deletes its topics.
 func Overwrites(a, b *schema.TopicOptions) bool {
 	return a.MessageExpiry != b.MessageExpiry || a.MaxTopicSize != b.MaxTopicSize || a.KeyHash != b.KeyHash || a.Compression != b.Compression ||
-		a.Configs.Protected() != b.Configs.Protected() ||
+		a.Configs.Protected() != b.Configs.Protected() || a.Configs.FollowsDefaults() != b.Configs.FollowsDefaults() ||
 		a.Configs != b.Configs && !maps.Equal(followedConfigs(a), followedConfigs(b))
 }
 
@@ -50,6 +50,7 @@ type Defaults struct {
 // Translation derives the options of a topic from the configs of its source.
 type Translation struct {
 	Defaults
+	Level  schema.Level
 	Rules  schema.ReplicaRules
 	Values map[string]string
 	Set    []string // the names that somebody has set
@@ -134,8 +135,10 @@ func (t *Translation) copyConfig(into map[string]string, name string, o *schema.
 		return fmt.Errorf("a batch is acknowledged here when %d of the %d replicas have it", majority, t.Rules.Of(o))
 	case name == schema.ConfigRemoteStorage && value == "true" && !o.Configs.Tiered() && !t.getsLocalRetention():
 		return errors.New("the disks here keep all records, until you give the mirror or this cluster's topic --local-retention")
-	case isAboutStorage(name), slices.Contains(NativeOptions, name):
+	case isAboutStorage(name), slices.Contains(NativeOptions, name), name == schema.ConfigFollowDefaults:
 		return nil
+	case schema.CheckConfigLevel(name, t.Level) != nil:
+		return errors.New(schema.ExplicitRules.For("it").Refusal())
 	case !slices.Contains(t.Set, name) && (schema.SettingOf(name).Effect == "" || isFlush(name) || schema.IsValidationConfig(name)):
 		return nil
 	case t.asksForSyncs(name) && !t.Rules.Placed && !o.Syncs(!t.Unsynced):

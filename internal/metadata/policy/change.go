@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"galgo"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
@@ -35,6 +36,16 @@ func EnforceACLs(on bool) PrincipalChange { return PrincipalChange{Name: enforce
 
 // Enforcement reports whether the change is from EnforceACLs, and its argument.
 func (c PrincipalChange) Enforcement() (on, is bool) { return c.enforce, c.Name == enforcedMark }
+
+// CheckEnforcement returns a *galgo.Error if the change would end the enforcement at a level that always has it.
+func (c PrincipalChange) CheckEnforcement(level schema.Level) error {
+	on, is := c.Enforcement()
+	if is && !on && level.Has(schema.UniformRules) {
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "the enforcement of ACLs cannot be switched off in this cluster; "+
+			"give a user what it lacks with galgo acl add or galgo user grant, and see galgo acl check for the reason of a refusal")
+	}
+	return nil
+}
 
 // Level returns the lowest feature level that has the change.
 func (c PrincipalChange) Level() schema.Level {

@@ -85,6 +85,9 @@ var (
 	Superseding    = since(Level6, "the removal of a deleted version whose schema is registered again")
 	OpenDefaults   = since(Level6, "the defaults of a new cluster")
 	QueueControls  = since(Level6, "order by key, a pause, an age of dead letters, or cancelling or hurrying a message in a queue")
+
+	ExplicitRules = since(Level7, "a setting in place of a rule that depended on the age of a topic or cluster")
+	UniformRules  = since(Level7, "the same rules for all topics, users and tokens")
 )
 
 // operationNeeds has the operations that the levels from Level3 on have added.

@@ -14,6 +14,7 @@ func TestEveryOperationHasItsLevel(t *testing.T) {
 		Level4: "[105 106 107]",
 		Level5: "[108 114 116 117 118 123 124 125 126]",
 		Level6: "[]",
+		Level7: "[]",
 	}
 	for level := Level2; level <= LevelKnown; level++ {
 		var added []int

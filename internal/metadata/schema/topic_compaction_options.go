@@ -95,8 +95,8 @@ func (c *compactionChange) apply(o, old *TopicOptions) error {
 	switch {
 	case o.Configs.LagsConflict(old.Configs):
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s is above %s", galgo.OptionCompactionMinLag, galgo.OptionCompactionMaxLag)
-	case len(o.Configs) > TopicConfigsMax:
-		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the Kafka configs of the topic would take %d bytes together, want at most %d", len(o.Configs), TopicConfigsMax)
+	case o.Configs.CheckSize() != nil:
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the Kafka configs of the topic would take %d bytes together, want at most %d", len(o.Configs), o.Configs.sizeMax())
 	}
 	return nil
 }

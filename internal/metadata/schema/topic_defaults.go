@@ -65,7 +65,27 @@ func (d Defaults) WithOwn(all, own map[string]string) map[string]string {
 		delete(configs, noteInherited+name)
 		delete(configs, noteStatic+name)
 	}
+	d.settleFollowing(configs)
 	return configs
+}
+
+// settleFollowing turns ConfigFollowDefaults into its note. A topic that begins to follow takes the present defaults, and
+// one that stops keeps the values that it has.
+func (d Defaults) settleFollowing(configs map[string]string) {
+	asked := configs[ConfigFollowDefaults]
+	delete(configs, ConfigFollowDefaults)
+	switch {
+	case asked == "false":
+		delete(configs, noteFollows)
+	case asked == "true" && configs[noteFollows] == "":
+		configs[noteFollows] = "true"
+		own := OwnConfigs(configs)
+		for name := range d.Cluster.All {
+			if _, isOwn := own[name]; !isOwn {
+				Defaults{Cluster: d.Cluster}.inherit(configs, name)
+			}
+		}
+	}
 }
 
 // FollowsDefaults reports whether the defaults of the cluster apply to a topic.

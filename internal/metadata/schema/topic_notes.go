@@ -48,8 +48,8 @@ func (k TopicConfigs) with(name, value string) TopicConfigs {
 
 // CheckSize returns an error if the configs cannot be stored.
 func (k TopicConfigs) CheckSize() error {
-	if len(k) > TopicConfigsMax {
-		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the configs take %d bytes together, want at most %d", len(k), TopicConfigsMax)
+	if len(k) > TopicConfigsMax && len(k) > k.sizeMax() {
+		return galgo.Errorf(galgo.CodeInvalidOptionValue, "the configs take %d bytes together, want at most %d", len(k), k.sizeMax())
 	}
 	return nil
 }

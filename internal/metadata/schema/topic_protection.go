@@ -19,7 +19,8 @@ func (o *TopicOptions) KeepsLessThan(old *TopicOptions, partitions uint32) bool 
 	age, size := o.careForUnread(partitions)
 	oldAge, oldSize := old.careForUnread(partitions)
 	return isLower(o.MessageExpiry, old.MessageExpiry) || isLower(o.MaxTopicSize, old.MaxTopicSize) ||
-		o.Configs.Compacted() && !old.Configs.Compacted() || age < oldAge || size < oldSize
+		o.Configs.Compacted() && !old.Configs.Compacted() || age < oldAge || size < oldSize ||
+		old.Configs.IdleGroupsHold() && !o.Configs.IdleGroupsHold()
 }
 
 // careForUnread ranks how surely each limit spares unread messages. The middle rank depends on a setting of the nodes, which the

@@ -51,7 +51,7 @@ func (o *TopicOptions) ConfiguredRetention(partitions uint32) (expiry, size uint
 		return galgo.Never, galgo.Never
 	}
 	least := o.SegmentSize
-	if o.Configs.FollowsDefaults() { // It is from Level5, where the size of its segments is only an upper bound.
+	if o.Configs.FollowsDefaults() { // The size of its segments is only an upper bound.
 		least = galgo.SegmentSizeMin
 	}
 	return max(o.Configs.Scaled(ConfigRetentionMs, 1000), 1), max(o.Configs.Scaled(ConfigRetentionBytes, uint64(max(partitions, 1))), least)

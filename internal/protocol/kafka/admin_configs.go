@@ -133,7 +133,7 @@ func describeSettings(settings topics.Settings) []describedConfig {
 				orFrom(defaults.Cluster, name, ofBroker, kmsg.ConfigSourceDynamicDefaultBrokerConfig).orFrom(defaults.Static, name, ofBroker, kmsg.ConfigSourceStaticBrokerConfig)
 		case topics.OriginCluster:
 			values = values.or(ofBroker, v.AsConfig, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
-		case topics.OriginNode:
+		case topics.OriginNode, topics.OriginKept:
 			values = values.or(ofBroker, v.AsConfig, kmsg.ConfigSourceStaticBrokerConfig)
 		}
 		c := values.or(ofBroker, v.BuiltIn, kmsg.ConfigSourceDefaultConfig).describe(name, v.Kind, topicDocumentation(v.Setting))

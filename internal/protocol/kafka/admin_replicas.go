@@ -55,20 +55,13 @@ type reassignedTopic struct {
 	factor     int
 	results    []kmsg.AlterPartitionAssignmentsResponseTopicPartition
 	unchanged  []unchangedAssignment
-	ignored    bool  // an assignment has succeeded without effect
 	ofFactor   []int // the indexes of the results whose lists have that length
 	// tolerated are the results that succeed even without effect.
 	tolerated []*kmsg.AlterPartitionAssignmentsResponseTopicPartition
 }
 
-// isStrict reports whether the topic was created from level 5 on, by a client of Kafka or of another protocol.
-func (t *reassignedTopic) isStrict() bool {
-	return t.Topic.Options.Configs.FollowsDefaults() || t.Topic.CreatedAtLevel5
-}
-
-// alterReassignments moves partitions from level 4 on. In a topic from level 5 on, an assignment reads back as it was given, or
-// is refused. In an older one it succeeds if its nodes have the partition, even without effect, because programs that declare a
-// replication factor send one at every start, and stop if it fails.
+// alterReassignments moves partitions. An assignment reads back as it was given, or is refused, unless its topic still tolerates
+// reassignments without effect.
 func alterReassignments(r *request, q *kmsg.AlterPartitionAssignmentsRequest) kmsg.Response {
 	r.refresh()
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
@@ -121,10 +114,6 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 	if all.mayMove && slices.ContainsFunc(all.moves[topic.first:], func(m backend.PartitionMove) bool { return m.Step == topology.ReassignPin }) {
 		all.pinUnchanged(e, topic.unchanged)
 	}
-	if topic.ignored {
-		all.conn.Warn("a reassignment by a Kafka client has no effect: its nodes have the partition already, and to show them as asked takes level 5; see galgo cluster upgrade",
-			slog.String("topic", item.Topic))
-	}
 	topic.end = len(all.moves)
 	all.topics = append(all.topics, topic)
 	return t
@@ -133,11 +122,11 @@ func (all *reassignments) addTopic(item *kmsg.AlterPartitionAssignmentsRequestTo
 // addPartition refuses the assignment of one partition, or adds what it takes. Without ids it is a cancellation.
 func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition, ids []int32, result *kmsg.AlterPartitionAssignmentsResponseTopicPartition) apiError {
 	view, set, o := all.conn.View(), all.nodes.replicas.Of(p.Group), &t.Topic.Options
-	current, placed, declares := set.Future(), all.rules.Placed && !all.rules.TwoFounders, view.Level().Has(schema.StrictTopics)
+	current, placed, lenient := set.Future(), all.rules.Placed && !all.rules.TwoFounders, t.Topic.ToleratesReassignments()
 	nodes, d := all.nodesOf(t.Entry, p, ids)
 	shorter := len(nodes) < len(current) && membership.SetOf(nodes...).Minus(membership.SetOf(current...)).Empty()
 	satisfied := !placed || shorter && all.keepsReplicas(t.Entry, len(nodes)) || slices.Equal(nodes, current) && len(nodes) <= all.rules.Of(o)
-	if declares && !t.isStrict() && satisfied && ids != nil && !d.failed() && (all.anyFactor || len(nodes) == len(current)) {
+	if lenient && satisfied && ids != nil && !d.failed() && (all.anyFactor || len(nodes) == len(current)) {
 		t.tolerated = append(t.tolerated, result)
 	}
 	switch {
@@ -151,16 +140,14 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 		return d
 	case !all.anyFactor && len(ids) != topics.ShownCount(len(current), o.DeclaredFactor(), all.nodes.repeats):
 		return otherFactor
-	case all.anyFactor && declares && len(ids) < t.factor && (t.isStrict() || satisfied):
+	case all.anyFactor && len(ids) < t.factor && (!lenient || satisfied):
 		return mixedFactors
 	case placed && all.anyFactor && len(nodes) > all.rules.Of(o) && view.IsPinned(p.Group):
 		return all.addMove(t.Entry, p, nodes, result) // An earlier attempt may have begun the move, and failed to raise the topic.
 	case placed && shorter && !all.keepsReplicas(t.Entry, len(nodes)):
 		return fewerReplicas
-	case slices.Equal(nodes, current), declares && shorter && slices.Equal(nodes, current[:len(nodes)]):
+	case slices.Equal(nodes, current), shorter && slices.Equal(nodes, current[:len(nodes)]):
 		t.unchanged = append(t.unchanged, unchangedAssignment{p, current, result})
-	case !declares && (shorter || !placed):
-		t.ignored = true
 	case !placed:
 		return fixedOrder
 	case shorter && !all.mayMove && !view.IsPinned(p.Group):
@@ -171,7 +158,7 @@ func (all *reassignments) addPartition(t *reassignedTopic, p *metadata.Partition
 	return apiError{}
 }
 
-// isTolerable reports whether a code is a definite refusal by a rule that came with level 5. After any other error the
+// isTolerable reports whether a code is a definite refusal. After any other error the
 // assignment may still take effect, or would at a retry, so the client must learn of it.
 func isTolerable(code int16) bool {
 	switch code {
@@ -192,7 +179,7 @@ func (all *reassignments) tolerate(t reassignedTopic) {
 		}
 	}
 	if reason != nil {
-		all.conn.Warn("a reassignment by a Kafka client succeeds without effect: its nodes have the partition already, and the topic is from before level 5",
+		all.conn.Warn("a reassignment by a Kafka client succeeds without effect: its nodes have the partition already, and until galgo cluster upgrade this topic tolerates that",
 			slog.String("topic", t.FullName()), slog.String("reason", *reason))
 	}
 }
@@ -297,7 +284,7 @@ func (all *reassignments) changeFactor(t reassignedTopic) {
 	if replicas > 0 {
 		to = to.WithReplicas(replicas)
 	}
-	if all.conn.View().Level().Has(schema.StrictTopics) && all.anyFactor && t.factor != topics.RulesOf(all.conn).ShownFactor(&to) {
+	if all.anyFactor && t.factor != topics.RulesOf(all.conn).ShownFactor(&to) {
 		to = to.WithDeclaredFactor(t.factor)
 		d = apiErrorOf(to.Configs.CheckSize())
 	}

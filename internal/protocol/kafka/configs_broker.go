@@ -28,6 +28,16 @@ var throttleConfigs = schema.ConfigSpecs{
 	metadata.ConfigFollowerThrottle: {Kind: schema.ConfigLong},
 }
 
+// nodeDefaultConfigs are set for all brokers, and replace defaults of the nodes' settings.
+var nodeDefaultConfigs = map[string]struct {
+	schema.ConfigSpec
+	documentation string
+}{
+	metadata.ConfigRegistryAddress: {schema.ConfigSpec{Kind: schema.ConfigString, OneOf: "off auto"}, "off keeps the port of the schema registry closed at nodes whose setting of this name is auto; a node reads it when it starts"},
+	metadata.ConfigSCRAM:           {schema.ConfigSpec{Kind: schema.ConfigBoolean, OneOf: "true false"}, "false turns SCRAM and the storage of its keys off at nodes whose setting of this name is auto"},
+	metadata.ConfigAnyNamespace:    {schema.ConfigSpec{Kind: schema.ConfigBoolean, OneOf: "true false"}, "true lets a new Avro schema have any namespace where validateNewSchemas is not set"},
+}
+
 // describeNode returns this node's settings under Kafka's names or, without a name, what was set for all nodes.
 func describeNode(r *request, name string) (all []describedConfig, _ apiError) {
 	s, self, view := r.server, r.cluster().self, r.conn.View()
@@ -55,6 +65,12 @@ func describeNode(r *request, name string) (all []describedConfig, _ apiError) {
 		}
 		if values = values.orFrom(ofAll, config, config, kmsg.ConfigSourceDynamicDefaultBrokerConfig); len(values) > 0 {
 			all = append(all, values.describe(config, spec.Kind, "bytes a second for moves; the lowest throttle of any broker applies to all"))
+		}
+	}
+	for config, spec := range nodeDefaultConfigs {
+		values := synonyms{}.orFrom(ofAll, config, config, kmsg.ConfigSourceDynamicDefaultBrokerConfig)
+		if len(values) > 0 {
+			all = append(all, values.describe(config, spec.Kind, spec.documentation))
 		}
 	}
 	if name != "" {
@@ -119,12 +135,22 @@ func alterNodeConfigs(r *request, a *configAlteration) apiError {
 				specs[s.OfBroker], brokerNames[s.Config], storedNames[s.OfBroker] = s.ConfigSpec, s.OfBroker, s.Config
 			}
 		}
+		if view.Level().Has(schema.ExplicitRules) { // A node of the previous release would take them for defaults of topics.
+			for config, spec := range nodeDefaultConfigs {
+				specs[config] = spec.ConfigSpec
+			}
+		}
 	} else if !slices.ContainsFunc(slices.Collect(r.cluster().all.Nodes()), func(id membership.NodeID) bool { return strconv.Itoa(int(id)) == a.name }) {
 		return newAPIError(kerr.InvalidRequest, "there is no broker %.20q", a.name)
 	}
 	configs := renamed(from, brokerNames)
 	if d := a.apply(specs, configs, ""); d.failed() {
 		return newAPIError(kerr.InvalidRequest, "%s; defaults of topics are set for all brokers, and a node reads its other settings when it starts", *d.text)
+	}
+	for name, value := range from.All { // A request that does not know them must not open a port.
+		if a.replaces && metadata.IsNodeDefault(name) && configs[name] == "" {
+			configs[name] = value
+		}
 	}
 	configs = renamed(schema.NewTopicConfigs(configs), storedNames)
 	if d := apiErrorOf(topics.RulesOf(r.conn).CheckDefaults(from, configs)); d.failed() {

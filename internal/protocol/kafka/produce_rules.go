@@ -8,7 +8,6 @@ import (
 
 	"galgo"
 	"galgo/internal/broker"
-	"galgo/internal/broker/topics"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
@@ -57,7 +56,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 	}
 	s := &sendRules{
 		topic: t, level: view.Level(), batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(), mayValidate: configs.MayValidate(),
-		before: span("message.timestamp.before.max.ms", math.MaxInt64), after: span("message.timestamp.after.max.ms", topics.DefaultTimeAhead(t)),
+		before: span("message.timestamp.before.max.ms", math.MaxInt64), after: span("message.timestamp.after.max.ms", t.DefaultTimeAhead()),
 		targets: make([]atomic.Pointer[target], t.Partitions),
 	}
 	if size, err := strconv.Atoi(configs.Get("max.message.bytes")); err == nil {

@@ -17,7 +17,7 @@ import (
 // readAdminRequest fills the request of an admin call. It is the JSON body, unless its type has a case here.
 func (r *request) readAdminRequest(request any) (err error) {
 	switch in := request.(type) {
-	case *adminapi.None, *adminapi.TargetLevel: // The route of an upgrade takes no level.
+	case *adminapi.None:
 	case *adminapi.NamedNode:
 		in.Name = r.name("node")
 	case *adminapi.NodeRemoval:
@@ -27,7 +27,7 @@ func (r *request) readAdminRequest(request any) (err error) {
 		}
 		err = r.decode(&body)
 		in.Name, in.Dead, in.FewerReplicas = r.name("node"), body.Dead, body.FewerReplicas
-	case *adminapi.StoreInit:
+	case *adminapi.StoreInit, *adminapi.Upgrade:
 		if r.ContentLength != 0 {
 			err = r.decode(in)
 		}

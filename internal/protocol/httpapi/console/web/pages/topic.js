@@ -59,7 +59,7 @@ function InSync({ partition }) {
     ${missing.length > 0 && html`<div class="dim">not ${label(missing.join(', '))}</div>`}`;
 }
 
-const origins = { cluster: 'default of the cluster', node: 'default of the node', default: 'default' };
+const origins = { cluster: 'default of the cluster', node: 'default of the node', kept: 'since its creation', default: 'default' };
 
 function settingFact({ name, alias, value, origin, has_effect, note, description }) {
   const remark = [origins[origin], has_effect ? note : 'no effect'].filter(Boolean).join('; ');

@@ -1,0 +1,55 @@
+package schema
+
+import "maps"
+
+// Two of galgo's own configs of a topic. They need ExplicitRules.
+const (
+	// ConfigIdleGroupsHold makes retention wait for a consumer group however long it has been idle.
+	ConfigIdleGroupsHold = "idle.groups.hold"
+	// ConfigFollowDefaults is how clients see and change noteFollows. It is never stored under this name.
+	ConfigFollowDefaults = "follow.defaults"
+)
+
+// keptRules are the configs that give a topic the rules which all topics had below Level5. A topic stores them as it does
+// the defaults of a node, and not as its own. So a client that replaces all configs of the topic does not remove them
+// without knowing, and MirrorMaker does not copy them to a Kafka that would reject them.
+var keptRules = Defaults{Static: NewTopicConfigs(map[string]string{ConfigIdleGroupsHold: "true", ConfigTimeAhead: longest})}
+
+// KeptRulesMax is the most bytes that WithKeptRules adds.
+var KeptRulesMax = len(TopicConfigs("").WithKeptRules())
+
+// WithKeptRules returns the configs with which a topic from below Level5 goes on keeping and accepting the same messages.
+func (k TopicConfigs) WithKeptRules() TopicConfigs {
+	configs := maps.Collect(k.All)
+	keptRules.inherit(configs, ConfigIdleGroupsHold)
+	if k.Get(ConfigTimeAhead) == "" && k.Get(ConfigTimeDifference) == "" {
+		keptRules.inherit(configs, ConfigTimeAhead)
+	}
+	return NewTopicConfigs(configs)
+}
+
+// IsKept reports whether WithKeptRules has stored a config, and no client has set it since.
+func (k TopicConfigs) IsKept(name string) bool {
+	return keptRules.Static.Get(name) != "" && k.Get(noteStatic+name) != ""
+}
+
+// sizeMax leaves room for the kept rules, because the raise must also succeed for a topic whose configs are full.
+func (k TopicConfigs) sizeMax() int {
+	if k.IsKept(ConfigIdleGroupsHold) || k.IsKept(ConfigTimeAhead) {
+		return TopicConfigsMax + KeptRulesMax
+	}
+	return TopicConfigsMax
+}
+
+// IdleGroupsHold returns the value of ConfigIdleGroupsHold.
+func (k TopicConfigs) IdleGroupsHold() bool { return k.Get(ConfigIdleGroupsHold) == "true" }
+
+// CheckConfigLevel refuses a config that the nodes of the previous release would ignore.
+func CheckConfigLevel(name string, level Level) error {
+	if (name == ConfigIdleGroupsHold || name == ConfigFollowDefaults) && !level.Has(ExplicitRules) {
+		return InvalidConfig("%s", ExplicitRules.For(name).Refusal())
+	}
+	return nil
+}
+
+func ifExplicit(_ TopicConfigs, level Level) bool { return level.Has(ExplicitRules) }
