@@ -104,7 +104,7 @@ var others = map[string]string{
 	"cluster.zone":                              "b",
 	"cluster.rebalance.disk_percent_max":        "90",
 	"cluster.rebalance.replace_after":           "1h",
-	"cluster.level_max":                         "2",
+	"cluster.level_max":                         "6",
 	"cluster.rebalance.enabled":                 "false",
 	"cluster.rebalance.moves_per_minute":        "3",
 	"cluster.rebalance.settled":                 "30s",

@@ -4,7 +4,7 @@ var clusterKeys = []key{
 	{name: "cluster.enabled", def: "false", at: func(c *Config) any { return &c.Cluster.Enabled },
 		help: "run as a member of the cluster in cluster.nodes, not as a single node"},
 	{name: "cluster.name", def: "", check: optional(checkName), at: func(c *Config) any { return &c.Cluster.Name },
-		help: "name of the cluster; it is the same on all nodes, and cannot be set or changed after the first start. A cluster without one is shown as galgo-cluster, or as iggy-cluster if it began below level 6"},
+		help: "name of the cluster; it is the same on all nodes, and cannot be set or changed after the first start. A cluster without one is shown as galgo-cluster"},
 	{name: hostSetting, def: "", check: optional(CheckHost), at: func(c *Config) any { return &c.Cluster.Host },
 		help: "IP address or host name at which clients and nodes reach this one. Each listener whose address is not set binds all interfaces, or only this address if it is a loopback one. With a shared secret and no entry in cluster.nodes, cluster.peer_address defaults to its port 9090, and an empty node needs --join or --new-cluster"},
 	{name: peerAddressSetting, def: "", check: optional(checkPeerAddress), at: func(c *Config) any { return &c.Cluster.PeerAddress },

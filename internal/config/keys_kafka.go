@@ -36,7 +36,7 @@ var kafkaKeys = []key{
 	{name: "kafka.anonymous_user", def: "", at: func(c *Config) any { return &c.Kafka.AnonymousUser },
 		help: "the user that Kafka clients without SASL act as; empty: they are refused. Anyone who can reach the port gets this user's permissions"},
 	{name: "kafka.scram", def: auto, at: func(c *Config) any { return &c.Kafka.SCRAM },
-		help: "offer SCRAM-SHA-256 and SCRAM-SHA-512, and store their keys with each password that is set from now on. Whoever reads the data directory can guess passwords faster from these keys. auto: true, unless the cluster began below level 6"},
+		help: "offer SCRAM-SHA-256 and SCRAM-SHA-512, and store their keys with each password that is set from now on. Whoever reads the data directory can guess passwords faster from these keys. auto: true, unless a config of all brokers with this name, which an upgrade may store, says otherwise"},
 	{name: "kafka.auto_create_topics", def: "true", at: func(c *Config) any { return &c.Kafka.AutoCreateTopics },
 		help: "create a missing topic if the client allows auto-creation and its user has the permission"},
 	{name: "kafka.partitions", def: "1", min: "1", max: "1000", at: func(c *Config) any { return &c.Kafka.Partitions },

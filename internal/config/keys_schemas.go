@@ -25,7 +25,7 @@ const schemasSetting = "schemas.address"
 
 var schemaKeys = []key{
 	{name: schemasSetting, def: auto, check: optional(checkRegistryAddress), at: func(c *Config) any { return &c.Schemas.Address },
-		help: "host and port at which galgo's schema registry serves Confluent's API, such as 0.0.0.0:8081, with the TLS, logins and limits of http; off or empty: none. auto: port 8081 at the host of http.address if it is free, unless HTTP is off or the cluster began below level 6"},
+		help: "host and port at which galgo's schema registry serves Confluent's API, such as 0.0.0.0:8081, with the TLS, logins and limits of http; off or empty: none. auto: port 8081 at the host of http.address if it is free, unless HTTP is off or a config of all brokers with this name, which an upgrade may store, says off"},
 	{name: "schemas.anonymous_user", def: "", at: func(c *Config) any { return &c.Schemas.AnonymousUser },
 		help: "the user that requests without credentials act as at schemas.address; empty: they are refused. Anyone who can reach the port gets this user's rights on schemas"},
 	{name: "schemas.files", def: "[]", at: func(c *Config) any { return &c.Schemas.Files },

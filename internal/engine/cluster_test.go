@@ -13,6 +13,7 @@ import (
 	"galgo/internal/config"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/disk/memdisk"
@@ -35,6 +36,9 @@ type cluster struct {
 	boot  uint64
 	lives [8]uint64 // number of each node's present life
 	cfg   config.Config
+	// levelServed is Level1 unless a test changes it. The members then stay fixed, and a new disk needs no admission, which
+	// is the work of package resize.
+	levelServed schema.Level
 	// restarts has a node that decides to stop started again; stopped counts how often.
 	restarts bool
 	stopped  int
@@ -51,7 +55,7 @@ var clusterTiming = vsr.Timing{
 }
 
 func newCluster(t testing.TB, n int, cfg config.Config) *cluster {
-	c := &cluster{t: t, nodes: make([]*world, n), disks: make([]*memdisk.Disk, n), lost: func(vsr.Message) bool { return false }, boot: 1, cfg: cfg}
+	c := &cluster{t: t, nodes: make([]*world, n), disks: make([]*memdisk.Disk, n), lost: func(vsr.Message) bool { return false }, boot: 1, cfg: cfg, levelServed: schema.Level1}
 	c.kinds, c.data = make(map[vsr.MessageKind]int), make(map[vsr.MessageKind]int)
 	for i := range n {
 		c.disks[i] = memdisk.New(memdisk.Options{})
@@ -76,6 +80,7 @@ func (c *cluster) startOn(i int, d disk.Disk, replace bool) error {
 		Keys:    keysOf(i),
 		Config:  c.cfg, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
 		Node: membership.NodeID(i), Nodes: len(c.nodes), Boot: c.boot, Replace: replace, Network: clusterNetwork{c}, Timing: clusterTiming, ChooseNodes: worldChooseNodes,
+		LevelServed: c.levelServed,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)
@@ -236,6 +241,15 @@ func (c *cluster) all(group uint64, want int) {
 	}
 }
 
+// raise gives the cluster the newest level, at which the metadata stores its nodes.
+func (c *cluster) raise() {
+	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: metadata.ClusterID{1}}
+	for i, w := range c.nodes {
+		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: w.engine.disk.Node})
+	}
+	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+}
+
 func (c *cluster) begin() (admin *session, group func(topic string, partition uint32) uint64) {
 	c.t.Helper()
 	body, err := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64}}.Encode()
@@ -244,7 +258,7 @@ func (c *cluster) begin() (admin *session, group func(topic string, partition ui
 	}
 	c.metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: body})
 	id := galgo.ClientID{9}
-	r := c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword()})
+	r := c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword(1)})
 	admin = &session{id: id, epoch: r.Op}
 	c.call(admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "s"}.Append(nil))
 	return admin, func(topic string, partition uint32) (found uint64) {

@@ -12,26 +12,18 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// votersAtLevel5 returns a cluster of three, and the metadata's primary with one of its followers.
-func votersAtLevel5(t *testing.T) (c *cluster, admin *session, primary, follower *world) {
-	c, admin = votersBelowLevel4(t)
-	c.raiseToLevel5()
+// storedVoters returns a cluster of three, and the metadata's primary with one of its followers.
+func storedVoters(t *testing.T) (c *cluster, admin *session, primary, follower *world) {
+	c, admin = fixedVoters(t)
+	c.raise()
 	return c, admin, c.nodes[c.leader(0)], c.nodes[(c.leader(0)+1)%3]
 }
 
-func votersBelowLevel4(t *testing.T) (c *cluster, admin *session) {
+func fixedVoters(t *testing.T) (c *cluster, admin *session) {
 	worldChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return nil }
 	t.Cleanup(func() { worldChooseNodes = nil })
 	c, admin, _ = topicOf(t)
 	return c, admin
-}
-
-func (c *cluster) raiseToLevel5() {
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}
-	for i, name := range []string{"a", "b", "c"} {
-		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: c.nodes[i].engine.disk.Node})
-	}
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 }
 
 func (c *cluster) commitPoint(w *world) (point uint64, leads bool) {
@@ -41,7 +33,7 @@ func (c *cluster) commitPoint(w *world) (point uint64, leads bool) {
 }
 
 func TestTheCommitPointOfASlowPrimaryCoversWhatItsFollowersHaveApplied(t *testing.T) {
-	c, admin, primary, follower := votersAtLevel5(t)
+	c, admin, primary, follower := storedVoters(t)
 	hasChange := func(w *world) bool { return w.engine.View().Registry().ChangedOp() > 0 }
 	primary.diskHung = true
 	change := &subjects.Configuration{To: subjects.Settings{Compatibility: subjects.Full}}
@@ -61,7 +53,7 @@ func TestTheCommitPointOfASlowPrimaryCoversWhatItsFollowersHaveApplied(t *testin
 }
 
 func TestASlowPrimaryDoesNotLeadAnEpochThatItsFollowersHaveLeft(t *testing.T) {
-	c, _, primary, follower := votersAtLevel5(t)
+	c, _, primary, follower := storedVoters(t)
 	assignment := func() topology.Assignment { a, _ := primary.engine.View().Assignment(0); return a }
 	request := topology.ReassignOp{Step: topology.ReassignRequest, Groups: []topology.ReassignEntry{assignment().Entry(membership.NodeID((c.leader(0) + 1) % 3))}}
 	primary.engine.Metadata(metadata.Request{Operation: schema.OperationReassign, Body: request.Encode()}, func(metadata.Response) {})

@@ -48,12 +48,9 @@ func TestRulesOfACompactedTopic(t *testing.T) {
 }
 
 // newCompactedShelf has a message with the key x, and then 19 with the key a. No pass has run.
-func newCompactedShelf(t *testing.T, level schema.Level) *shelf {
+func newCompactedShelf(t *testing.T) *shelf {
 	s := &shelf{cluster: newCluster(t, 3, worldConfig()), t: t}
 	admin, group := s.begin()
-	if level >= schema.Level3 {
-		s.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: level, ID: metadata.ClusterID{1}}.Encode()})
-	}
 	o := schema.DefaultTopicOptions()
 	o.Configs = schema.NewTopicConfigs(map[string]string{"cleanup.policy": "compact", "segment.ms": "1"})
 	s.call(admin, schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: galgo.NamedID("s"), Partitions: 1, Name: "t", Options: o}.Append(nil))
@@ -80,7 +77,7 @@ func (s *shelf) retainAll() (least, most uint64) {
 	var counts []uint64
 	for _, w := range s.nodes {
 		w.now += 1000
-		w.retain(true)
+		w.retain()
 		f, _ := w.engine.Stats(s.group)
 		counts = append(counts, f.Messages)
 	}
@@ -118,20 +115,16 @@ func (s *shelf) wantCompacted(want ...uint64) {
 	}
 }
 
-func TestNoCompactionBelowLevel3(t *testing.T) {
-	newCompactedShelf(t, schema.Level3-1).wantNoCompaction()
-}
-
 // The primary has a batch with valid checksums and the wrong key x. A pass over it would delete the only message of x
 // on all nodes.
 func TestWrongBatchAtThePrimaryIsNotCompacted(t *testing.T) {
-	s := newCompactedShelf(t, schema.Level3)
+	s := newCompactedShelf(t)
 	s.forge(s.leader(s.group), 7)
 	s.wantCompacted(0, 19)
 }
 
 func TestCompactionNeedsAMajorityOfSums(t *testing.T) {
-	s := newCompactedShelf(t, schema.Level3)
+	s := newCompactedShelf(t)
 	primary := s.leader(s.group)
 	s.lost = func(m vsr.Message) bool { return m.Kind.AboutRange() }
 	s.wantNoCompaction()
@@ -141,7 +134,7 @@ func TestCompactionNeedsAMajorityOfSums(t *testing.T) {
 
 func TestAPassOutlastsOnlyAFewLostSums(t *testing.T) {
 	for lostRounds, failures := range []uint64{0, 0, 0, 1} {
-		s := newCompactedShelf(t, schema.Level3)
+		s := newCompactedShelf(t)
 		primary, left := s.leader(s.group), 2*lostRounds
 		s.lost = func(m vsr.Message) bool {
 			if m.Kind == vsr.MessageSum && int(m.To) == primary {
@@ -163,7 +156,7 @@ func TestAPassOutlastsOnlyAFewLostSums(t *testing.T) {
 }
 
 func TestCompactionWaitsForANodeThatIsBehind(t *testing.T) {
-	s := newCompactedShelf(t, schema.Level3)
+	s := newCompactedShelf(t)
 	behind := uint8(s.leader(s.group)+1) % 3
 	s.lost = func(m vsr.Message) bool {
 		return uint64(m.Group) == s.group && !m.Kind.AboutRange() && (m.To == behind || m.From == behind)

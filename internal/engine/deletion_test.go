@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
@@ -333,28 +332,5 @@ func TestDeleteWhileRolling(t *testing.T) {
 	}
 	if r, ok := again.send(again.group("s", "t", 0), galgo.ClientID{}, 0, "on"); !ok || r.Code != galgo.CodeOK {
 		t.Errorf("send after the restart: %+v", r)
-	}
-}
-
-// The first release forwards a message count where later ones have the purge that a send must follow.
-func TestNoSendWaitsForAPurgeBelowLevel3(t *testing.T) {
-	w, err := open(t, memdisk.New(memdisk.Options{}), worldConfig(), 1, 1_000_000)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := &scriptClient{}
-	for _, s := range script[:5] {
-		if !s.run(w, c) {
-			t.Fatalf("step %q", s.name)
-		}
-	}
-	if level := w.engine.View().Level(); level >= schema.Level3 {
-		t.Fatalf("the node has level %d", level)
-	}
-	records, _ := batch.Append(nil, []galgo.Message{{Payload: []byte("m")}})
-	reply := partition.SendReply{Code: galgo.CodeError}
-	w.engine.Send(partition.SendRequest{Group: w.group("s", "t", 0), Batch: records, Generation: 1}, func(r partition.SendReply) { reply = r })
-	if w.settle(); reply.Code != galgo.CodeOK {
-		t.Errorf("the send gets %v", reply.Code)
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // retain begins a pass of retention, with a clock that is right.
-func (w *world) retain(seal bool) { w.engine.Retain(Pass{Now: w.now, Uptime: w.Now, Seal: seal}) }
+func (w *world) retain() { w.engine.Retain(Pass{Now: w.now, Uptime: w.Now}) }
 
 const (
 	minute = uint64(time.Minute / time.Microsecond)
@@ -37,7 +37,6 @@ type expiring struct {
 	*world
 	files      *memdisk.Disk
 	id, uptime uint64
-	seal       bool
 }
 
 func newExpiring(t *testing.T) *expiring {
@@ -45,14 +44,14 @@ func newExpiring(t *testing.T) *expiring {
 	g := openGrouped(t, d, 1)
 	g.must(0, schema.OperationCreateTopic, tenMinutes(t))
 	g.now += 2 * year
-	return &expiring{world: g.world, files: d, id: g.group("s", "r", 0), seal: true}
+	return &expiring{world: g.world, files: d, id: g.group("s", "r", 0)}
 }
 
 // minutes lets them pass, each with a pass of retention at its end.
 func (e *expiring) minutes(n int) {
 	for range n {
 		e.now, e.uptime = e.now+minute, e.uptime+minute
-		e.engine.Retain(Pass{Now: e.now, Uptime: func() uint64 { return e.uptime }, Seal: e.seal})
+		e.engine.Retain(Pass{Now: e.now, Uptime: func() uint64 { return e.uptime }})
 		e.settle()
 	}
 }
@@ -87,7 +86,7 @@ func TestPassWithoutLimitsDoesNotAgeMessages(t *testing.T) {
 	e := newExpiring(t)
 	e.minutes(60)
 	e.sendAt(0)
-	pass := Pass{Now: e.now, Uptime: func() uint64 { return e.uptime }, Seal: true}
+	pass := Pass{Now: e.now, Uptime: func() uint64 { return e.uptime }}
 	const unknown = 1 << 40
 	e.engine.dataLoops[0].Post(func() {
 		e.engine.data[0].Retain(func(vsr.GroupID) partition.Retention { return e.engine.retentionOf(unknown, &pass) })
@@ -157,17 +156,6 @@ func TestUnreadMessagesOfAQuietTopicStay(t *testing.T) {
 	e.want(0, 0)
 }
 
-func TestNoSealUntilAllNodesKnowIt(t *testing.T) {
-	e := newExpiring(t)
-	e.seal = false
-	e.sendAt(0)
-	e.minutes(30)
-	e.want(1, 1)
-	e.seal = true
-	e.minutes(1)
-	e.want(0, 0)
-}
-
 func TestExpiryIgnoresTheWallClock(t *testing.T) {
 	for name, clock := range map[string]struct{ atSend, later uint64 }{
 		"jumps ahead": {2 * year, 3 * year}, "jumps back": {2 * year, year}, "was in 1970": {0, 2 * year},
@@ -197,7 +185,7 @@ func TestExpiryOutlivesThePrimary(t *testing.T) {
 		pass := func(uptime uint64) {
 			for _, w := range c.nodes {
 				if w != nil {
-					w.engine.Retain(Pass{Uptime: func() uint64 { return uptime }, Seal: true})
+					w.engine.Retain(Pass{Uptime: func() uint64 { return uptime }})
 				}
 			}
 			c.round()

@@ -63,7 +63,8 @@ func TestDeposedPrimaryAnswersWhatWaits(t *testing.T) {
 	replies := make([]partition.SendReply, 2*c.cfg.Partition.PrepareQueueDepth)
 	for i := range replies {
 		replies[i].Code = unanswered
-		c.numbered(old, g, uint64(i+1), &replies[i])
+		large := batchOf(big("m", partition.SharedBatchMax)) // It shares no op, so that the pipeline fills.
+		c.nodes[old].engine.Send(partition.SendRequest{Group: g, Batch: large}, func(r partition.SendReply) { replies[i] = r })
 	}
 	c.until("the others have another primary", func() bool {
 		return c.status((old+1)%3, g).Primary || c.status((old+2)%3, g).Primary
@@ -163,7 +164,7 @@ func TestBackupsDecideNothing(t *testing.T) {
 			continue
 		}
 		for name, req := range map[string]metadata.Request{
-			"a login":            {Operation: schema.OperationRegister, Client: galgo.ClientID{8}, Body: rootPassword()},
+			"a login":            {Operation: schema.OperationRegister, Client: galgo.ClientID{8}, Body: rootPassword(1)},
 			"a logout":           {Operation: schema.OperationLogout, Client: admin.id, Session: admin.epoch},
 			"no session":         {Operation: schema.OperationCreateStream, Client: galgo.ClientID{8}, Session: 1, Request: 1},
 			"a new request":      {Operation: schema.OperationCreateStream, Client: admin.id, Session: admin.epoch, Request: admin.request + 1},

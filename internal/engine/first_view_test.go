@@ -61,7 +61,7 @@ func TestPrimaryOfTheFirstViewThatForgets(t *testing.T) {
 	c.nodes[primary].engine.Send(partition.SendRequest{Group: g, Batch: batchOf("first")}, func(partition.SendReply) {})
 	c.nodes[primary].turn(1)
 	c.nodes[primary].hold(1, sched.QueueLog) // the op never reaches its own disk
-	c.until("one backup has the op", func() bool { return c.status(int(backup), g).Head == 1 })
+	c.until("one backup has the op, after the raise", func() bool { return c.status(int(backup), g).Head == 2 })
 	c.nodes[primary] = nil
 	c.disks[primary] = c.disks[primary].PowerLoss(rand.New(rand.NewPCG(1, 1)))
 	c.lost = func(vsr.Message) bool { return false }

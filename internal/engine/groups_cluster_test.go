@@ -24,7 +24,7 @@ func TestGroupsOverManyPrimaries(t *testing.T) {
 	members := []*session{admin}
 	for n := range 2 {
 		id := galgo.ClientID{byte(20 + n)}
-		members = append(members, &session{id: id, epoch: c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword()}).Op})
+		members = append(members, &session{id: id, epoch: c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword(1)}).Op})
 	}
 	for _, m := range members {
 		c.call(m, schema.OperationJoinConsumerGroup, namedGroup())
@@ -128,16 +128,17 @@ func TestSegmentsGoOnEveryNode(t *testing.T) {
 	}
 	first(2)
 	for _, w := range c.nodes {
-		w.retain(false) // sees the messages
-		w.retain(false)
+		w.retain() // sees the messages
+		w.retain()
 	}
-	first(6)
+	first(7)
+	c.send(g, "later")
 	var plan partition.Plan
 	c.until("it can be read", func() bool {
 		read := false
 		c.nodes[0].engine.Poll(backend.PollRequest{Group: g, Strategy: galgo.FromOffset(0), Count: 9, Plan: &plan}, func(r backend.PollReply) {
 			if r.Code == galgo.CodeOK {
-				got, err := payloadsOf(&plan, 6)
+				got, err := payloadsOf(&plan, 7)
 				read = err == nil && len(got) == 1
 			}
 		})

@@ -109,13 +109,13 @@ func TestHolesOfStoppedNodes(t *testing.T) {
 }
 
 func TestOpThatIsDamagedEverywhereStopsItsGroupAlone(t *testing.T) {
-	for _, op := range []int{2, 3} { // only the first is known to be committed
+	for _, op := range []int{3, 4} { // only the first is known to be committed
 		c, admin, g := topicOf(t)
 		c.createTopic(admin, "other")
 		sent := c.sendMarked(g, 3, 0)
 		c.killAll()
 		for i := range 3 {
-			c.rotText(i, ".wal", sent[op-1])
+			c.rotText(i, ".wal", sent[op-2]) // The first op is the raise.
 		}
 		c.startAll()
 		c.send(c.nodes[0].group("s", "other", 0), "goes on")
@@ -125,7 +125,7 @@ func TestOpThatIsDamagedEverywhereStopsItsGroupAlone(t *testing.T) {
 				return f.Group == vsr.GroupID(g) && strings.HasPrefix(f.Detail, fmt.Sprintf("op %d ", op))
 			}
 			waiting := w.engine.data[w.engine.shardOf(g)].Stats().Findings.Unrepaired
-			if s := c.status(i, g); s.Readable || s.Primary || s.Head != 3 || !slices.ContainsFunc(waiting, named) {
+			if s := c.status(i, g); s.Readable || s.Primary || s.Head != 4 || !slices.ContainsFunc(waiting, named) {
 				t.Errorf("op %d, node %d: %+v, findings %v", op, i, s, waiting)
 			}
 		}

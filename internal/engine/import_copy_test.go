@@ -3,7 +3,6 @@ package engine
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"galgo"
@@ -11,7 +10,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/vsr"
 	"galgo/internal/vsr/membership"
@@ -24,11 +22,7 @@ func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
 	defer func() { worldChooseNodes = nil }()
 	c := newCluster(t, 3, worldConfig())
 	_, group := c.begin()
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}
-	for i, w := range c.nodes {
-		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: w.engine.disk.Node})
-	}
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	c.raise()
 	change := func(id uint64, change mirrors.Change) uint64 {
 		return c.metadata(metadata.Request{Operation: schema.OperationMirror, Body: mirrors.Op{Mirror: id, Change: change}.Append(nil)}).Op
 	}
@@ -86,16 +80,4 @@ func TestACopyOutlastsATransferAndAFailover(t *testing.T) {
 	reaches("a gap", func(s partition.Snapshot) bool {
 		return s.Imported && s.Losses.From == next && s.EndOffset == s.Losses.To+1
 	})
-}
-
-func TestTheEndOfACopyNeedsLevel5(t *testing.T) {
-	c := newCluster(t, 3, worldConfig())
-	c.begin()
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
-	req := partition.ImportRequest{Group: 1, SourceVersion: 1, End: &partition.ImportEnd{Next: 1, Aborted: partition.Ranges{{To: 1}}}}
-	var refusal error
-	c.nodes[0].engine.Import(req, func(err error) { refusal = err })
-	if !strings.Contains(fmt.Sprint(refusal), "needs a cluster at level 5") {
-		t.Errorf("the result is %v", refusal)
-	}
 }

@@ -1,33 +1,36 @@
 package engine
 
 import (
-	"errors"
+	"slices"
 	"testing"
 
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/stored"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/vsr/membership"
 )
 
-// worldChooseNodes lets the nodes that a test opens go to level 4.
+// worldChooseNodes, if set, places the partitions of the nodes that a test opens.
 var worldChooseNodes metadata.ChooseNodes
 
-func raiseToLevel4(e *Engine) metadata.Request {
-	raise := metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: e.disk.Node}}}
-	return metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()}
+func chooseFirstNode(_ *metadata.View, topics []metadata.NewPartitions) (nodes [][]membership.NodeID) {
+	for _, t := range topics {
+		nodes = append(nodes, slices.Repeat([][]membership.NodeID{{0}}, t.Count)...)
+	}
+	return nodes
 }
 
 func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
-	var chosen [][]membership.NodeID
-	worldChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID { return chosen }
+	chosen := [][]membership.NodeID{{0}}
+	worldChooseNodes = func(_ *metadata.View, topics []metadata.NewPartitions) [][]membership.NodeID {
+		return slices.Repeat(chosen, topics[0].Count)
+	}
 	defer func() { worldChooseNodes = nil }()
 	d := memdisk.New(memdisk.Options{})
 	g := openGrouped(t, d, 1)
-	g.metadata(raiseToLevel4(g.engine))
+	chosen = nil
 	b := topology.NodeInfo{Name: "b", Disk: topology.DiskID{2}}
 	g.metadata(metadata.Request{Operation: schema.OperationNode, Body: topology.NodeOp{Step: topology.NodeAdmit, NodeInfo: b}.Encode()})
 
@@ -50,19 +53,7 @@ func TestPrimaryChoosesTheNodesOfNewPartitions(t *testing.T) {
 	}
 	chosen = [][]membership.NodeID{{0}}
 	g.metadata(create)
-	if a, _ := g.engine.View().Assignment(g.group("s", "r", 0)); a.Recorded.String() != "[{0 2}]" {
+	if a, _ := g.engine.View().Assignment(g.group("s", "r", 0)); a.Recorded.String() != "[{0 4}]" {
 		t.Errorf("the retry has created %+v", a)
-	}
-
-	worldChooseNodes = nil
-	if _, err := open(t, d, worldConfig(), 2, 2_000_000); !errors.Is(err, stored.ErrVersion) {
-		t.Errorf("a node that does not support level 4 opens the data: %v", err)
-	}
-}
-
-func TestNodeRefusesALevelThatItDoesNotSupport(t *testing.T) {
-	g := openGrouped(t, memdisk.New(memdisk.Options{}), 1)
-	if r, _ := g.metadata(raiseToLevel4(g.engine)); r.Outcome != metadata.OutcomeStatus || g.engine.View().Level() == schema.Level4 {
-		t.Errorf("the raise has the response %+v", r)
 	}
 }

@@ -69,6 +69,7 @@ func (l *lives) check(g *lifeGroup, settled bool) {
 	for payload, s := range g.sends {
 		offset, there := at[payload]
 		maybe, surely := g.purged(s.submitted, s.answered)
+		maybe = maybe || s.beforePurge
 		switch {
 		case there && (s.refused && s.number == 0 || surely && s.stored):
 			l.failf("group %d: %.20q is at offset %d; refused %v, purged %v", g.id, payload, offset, s.refused, surely)
@@ -84,7 +85,7 @@ func (l *lives) check(g *lifeGroup, settled bool) {
 		case there:
 			*s = lifeSend{submitted: l.now(), answered: l.now(), stored: true, base: offset, number: s.number}
 		case s.number > 0 && !s.stored && !s.refused: // will be repeated
-			s.submitted, s.answered = 0, 0
+			s.submitted, s.answered, s.beforePurge = 0, 0, maybe
 		default:
 			s.stored, s.refused = false, true
 		}

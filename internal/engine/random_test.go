@@ -86,6 +86,9 @@ type lifeGroup struct {
 }
 
 type lifeSend struct {
+	// beforePurge means that a purge may have removed a first attempt. The partition then acknowledges the retry as a duplicate.
+	beforePurge bool
+
 	submitted, answered int
 	stored, refused     bool
 	base                uint64

@@ -18,12 +18,12 @@ func (r *heldDeletions) AwaitDeletions(_ backend.Read, done func()) { r.done = d
 // From level 4 on, a purge stops waiting for a local replica that is catching up. That includes one that began before.
 func TestPurgeDuringAnUpgradeWaitsForTheOtherNodes(t *testing.T) {
 	const group = 1
-	c, _ := votersBelowLevel4(t)
+	c, _ := fixedVoters(t)
 	locator, others, acknowledged := &c.nodes[0].engine.Locator, new(heldDeletions), false
 	leaveReplica := locator.afterPurges(group, func() { acknowledged = true })
 
-	c.raiseToLevel5()
-	c.until("the node has the level", func() bool { return locator.View().Level() == schema.Level5 })
+	c.raise()
+	c.until("the node has the level", func() bool { return locator.View().Level() == schema.LevelKnown })
 	locator.Connect(others)
 	locator.localStats(group).CatchingUp.Store(true)
 	leaveReplica()
@@ -39,10 +39,10 @@ func TestPurgeDuringAnUpgradeWaitsForTheOtherNodes(t *testing.T) {
 // From level 4 on, the reads of a replica that is catching up go to other nodes, which must know what to include.
 func TestReadAfterAnUpgradeIncludesWhatWasAcknowledgedBefore(t *testing.T) {
 	const group, op = 1, 1000
-	c, _ := votersBelowLevel4(t)
+	c, _ := fixedVoters(t)
 	e := c.nodes[0].engine
 	e.Acknowledged(group, op)
-	c.raiseToLevel5()
+	c.raise()
 	if progress, ok := e.Locator.Progress(group); !ok || progress.Op != op {
 		t.Errorf("a read must include op %d (%t), want %d", progress.Op, ok, op)
 	}

@@ -168,7 +168,7 @@ func TestNothingShowsBeforeItIsDurable(t *testing.T) {
 	group := w.group("s", "t", 0)
 	answers := map[string]int{}
 	note := func(what string) { answers[what]++ }
-	w.engine.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: galgo.ClientID{7}, Body: rootPassword()}, func(metadata.Response) { note("login") })
+	w.engine.Metadata(metadata.Request{Operation: schema.OperationRegister, Client: galgo.ClientID{7}, Body: rootPassword(2)}, func(metadata.Response) { note("login") })
 	created := w.submit(c.admin, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "late"}.Append(nil))
 	w.engine.Send(partition.SendRequest{Group: group, Batch: batchOf("late")}, func(partition.SendReply) { note("send") })
 	w.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 2, Offset: 1}, func(partition.OffsetReply) { note("offset") })

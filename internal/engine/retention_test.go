@@ -28,11 +28,11 @@ func TestRetention(t *testing.T) {
 	}{
 		"nothing asked":         {nil, nil, 100 * time.Hour, 0},
 		"too young":             {expiry(10 * hour), nil, time.Hour, 0},
-		"too old":               {expiry(10 * hour), nil, 11 * time.Hour, 4},
+		"too old":               {expiry(10 * hour), nil, 11 * time.Hour, 5},
 		"held":                  {expiry(10 * hour), func(g *grouped) { g.storeOffset(g.group("s", "r", 0), 5, 1) }, 11 * time.Hour, 2},
 		"held by a group":       {expiry(10 * hour), func(g *grouped) { g.unfenced(g.group("s", "r", 0), 0, 3) }, 11 * time.Hour, 4},
 		"held by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 11 * time.Hour, 2},
-		"left by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 8 * 24 * time.Hour, 4},
+		"left by Kafka clients": {expiry(10 * hour), func(g *grouped) { g.commitAsKafka("k", 3) }, 8 * 24 * time.Hour, 5},
 		"read on by Kafka clients": {expiry(10 * hour), func(g *grouped) {
 			g.unfenced(g.group("s", "r", 0), 0, 0)
 			g.commitAsKafka("g", 2)
@@ -62,10 +62,10 @@ func TestRetention(t *testing.T) {
 			if tt.prepare != nil {
 				tt.prepare(g)
 			}
-			g.retain(false)
+			g.retain()
 			g.settle()
 			g.pass(tt.pass)
-			g.retain(false)
+			g.retain()
 			g.settle()
 			for _, when := range []string{"after it", "after a restart"} {
 				f, _ := g.engine.Stats(group)
@@ -250,7 +250,7 @@ func TestRewindMeetsADeletion(t *testing.T) {
 	back := func(g *grouped, group uint64) {
 		code := galgo.CodeError
 		g.engine.Write(partition.WriteHeader{Group: group}, partition.StoreOffset{Kind: galgo.ConsumerSingle, Key: 1}, func(r partition.OffsetReply) { code = r.Code })
-		g.retain(false)
+		g.retain()
 		g.settle()
 		if code != galgo.CodeOK {
 			g.t.Fatalf("store: %v", code)
@@ -287,7 +287,7 @@ func TestRewindMeetsADeletion(t *testing.T) {
 			t.Fatal(err)
 		}
 		g.must(0, schema.OperationUpdateTopic, schema.UpdateTopicRequest{Stream: galgo.NamedID("s"), Topic: galgo.NamedID("t"), Name: "t", Options: options}.Append(nil))
-		g.retain(false)
+		g.retain()
 		g.settle()
 		g.now += 1000
 		back(g, group)

@@ -98,6 +98,7 @@ func secretLife(t *testing.T, w *world) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.raise()
 	if _, ok := w.metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: body}); !ok {
 		t.Fatal("no bootstrap")
 	}

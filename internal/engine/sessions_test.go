@@ -53,7 +53,7 @@ func TestRepeatAfterEviction(t *testing.T) {
 	}
 	// A login tells the client whether the table still has its earlier requests.
 	born := func(id galgo.ClientID) uint64 {
-		r, _ := w.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword()})
+		r, _ := w.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword(2)})
 		return r.Born
 	}
 	kept, anew := galgo.ClientID{12}, a.id

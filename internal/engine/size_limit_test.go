@@ -14,14 +14,6 @@ import (
 	"galgo/internal/storage/disk/memdisk"
 )
 
-// openRaised is a node whose cluster has the highest level.
-func openRaised(t *testing.T, d *memdisk.Disk) *grouped {
-	g := openGrouped(t, d, 1)
-	raise := metadata.RaiseLevel{Level: schema.LevelAutomatic, ID: metadata.ClusterID{1}}
-	g.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	return g
-}
-
 // topicR makes the topic s/r with segments of 1 MiB, and returns the group of its first partition.
 func (g *grouped) topicR(partitions uint32, options ...galgo.Header) uint64 {
 	g.t.Helper()
@@ -63,7 +55,7 @@ func (g *grouped) wantSize(group, least, most uint64) {
 // The limit holds without a pass of retention, and also where a share is smaller than a segment.
 func TestMaxTopicSizeIsACeiling(t *testing.T) {
 	const share = 512 << 10
-	g := openRaised(t, healthy())
+	g := openGrouped(t, healthy(), 1)
 	group := g.topicR(4, size(4*share)...)
 	g.burst(group, 12, 32<<10)
 	for range 20 {
@@ -74,7 +66,7 @@ func TestMaxTopicSizeIsACeiling(t *testing.T) {
 
 func TestRetentionBytesIsAFloor(t *testing.T) {
 	const floor, segment, batch = 500_000, 300_000, 40_000
-	g := openRaised(t, healthy())
+	g := openGrouped(t, healthy(), 1)
 	group := g.kafkaTopicR(map[string]string{"retention.bytes": "500000", "segment.bytes": "300000"}, galgo.Never, galgo.SegmentSizeDefault)
 	g.burst(group, 1, batch)
 	g.storeOffset(group, 1, 0)
@@ -87,12 +79,12 @@ func TestRetentionBytesIsAFloor(t *testing.T) {
 
 func TestReadersHoldAKafkaRetentionOnlyOnRequest(t *testing.T) {
 	for keepUnread, first := range map[string]uint64{"": 3, "false": 3, "true": 0} {
-		g := openRaised(t, healthy())
+		g := openGrouped(t, healthy(), 1)
 		group := g.kafkaTopicR(map[string]string{"retention.ms": "2000", "keep.unread": keepUnread}, 2_000_000, galgo.Never)
 		g.burst(group, 3, 100)
 		g.commitAsKafka("peek", 1)
 		for range 2 {
-			g.retain(true)
+			g.retain()
 			g.settle()
 			g.pass(3 * time.Second)
 		}
@@ -137,14 +129,14 @@ func TestDeletedFilesGoOnAQuietNode(t *testing.T) {
 		}, 2},
 		"trim":     {trim(4), 1},
 		"trim all": {trim(partition.DeleteAllRecords), 0},
-		"expiry":   {func(g *grouped, _ uint64) { g.pass(time.Hour); g.retain(false) }, 0},
+		"expiry":   {func(g *grouped, _ uint64) { g.pass(time.Hour); g.retain() }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := healthy()
-			g := openRaised(t, d)
+			g := openGrouped(t, d, 1)
 			group := g.topicR(1, expiry(60_000_000)...)
 			g.burst(group, 5, 600<<10)
-			g.retain(false)
+			g.retain()
 			g.checkpoint()
 			tt.delete(g, group)
 			g.settle()
@@ -159,7 +151,7 @@ func TestDeletedFilesGoOnAQuietNode(t *testing.T) {
 func TestForgottenOffsetStopsHolding(t *testing.T) {
 	const day = 24 * time.Hour
 	d := healthy()
-	g := openRaised(t, d)
+	g := openGrouped(t, d, 1)
 	group := g.topicR(1, expiry(60_000_000)...)
 	g.burst(group, 6, 600<<10)
 	g.storeOffset(group, 1, 0)
@@ -167,7 +159,7 @@ func TestForgottenOffsetStopsHolding(t *testing.T) {
 	after := func(d time.Duration, first uint64) {
 		t.Helper()
 		g.pass(d)
-		g.retain(true)
+		g.retain()
 		if g.settle(); g.first(group) != first {
 			t.Fatalf("the partition begins at %d, want %d", g.first(group), first)
 		}
@@ -193,7 +185,7 @@ func TestForgottenOffsetStopsHolding(t *testing.T) {
 
 func TestRepeatedSendAfterManyOtherWriters(t *testing.T) {
 	d := healthy()
-	g := openRaised(t, d)
+	g := openGrouped(t, d, 1)
 	group := g.topicR(1)
 	first := []struct {
 		client galgo.ClientID

@@ -9,7 +9,6 @@ import (
 
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/storage/segment"
 	"galgo/internal/storage/superblock"
@@ -24,20 +23,12 @@ type uploadedShelf struct {
 	upload partition.Upload
 }
 
-func raiseToLevel5(c *cluster) {
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}}
-	for i, w := range c.nodes {
-		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: w.engine.disk.Node})
-	}
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-}
-
 func newUploadedShelf(t *testing.T, nodes int) *uploadedShelf {
 	worldChooseNodes = func(*metadata.View, []metadata.NewPartitions) [][]membership.NodeID {
 		return [][]membership.NodeID{[]membership.NodeID{0, 1, 2}[:nodes]}
 	}
 	t.Cleanup(func() { worldChooseNodes = nil })
-	s := &uploadedShelf{shelf: newShelf(t, nodes, 100, raiseToLevel5)}
+	s := &uploadedShelf{shelf: newShelf(t, nodes, 100, (*cluster).raise)}
 	s.upload = partition.Upload{Series: 1, Group: s.group, Pieces: 1, Layout: partition.UploadLayout{BlockShift: 10, PieceShift: 12}}
 	return s
 }

@@ -407,13 +407,12 @@ func TestSnapshotOfAPeerWhoseNameIsInDoubt(t *testing.T) {
 	b.caughtUp()
 }
 
-// A release of level 2 would never remove staged files, so a node at that level leaves none when it stops.
-func TestStopRemovesStagedFilesBelowLevel3(t *testing.T) {
+// An earlier release may never remove staged files, so a node that awaits the raise leaves none when it stops.
+func TestStopRemovesStagedFilesBeforeTheRaise(t *testing.T) {
 	for _, raised := range []bool{false, true} {
 		b := newBehind(t)
-		if raised {
-			raise := metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}
-			b.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+		if !raised {
+			b.levelServed = schema.LevelServed
 		}
 		b.disks[2].Inject(memdisk.Fault{Class: memdisk.NoSpace, Ops: memdisk.OpCreate, Match: named(".index", ".staged"), Times: memdisk.Forever})
 		b.start(2, false)
@@ -424,8 +423,9 @@ func TestStopRemovesStagedFilesBelowLevel3(t *testing.T) {
 			t.Fatal(err)
 		}
 		if kept := slices.ContainsFunc(b.disks[2].Names(), named(".staged")); kept != raised {
-			t.Errorf("level 3 is %v, and staged files are kept is %v", raised, kept)
+			t.Errorf("the level is served: %v; staged files are kept: %v", raised, kept)
 		}
+		b.levelServed = schema.Level1
 		b.kill(2)
 		b.start(2, false)
 		b.caughtUp()

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
@@ -94,10 +95,14 @@ func open(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) (
 // start recovers a node. None of its loops has run when it returns.
 func start(t testing.TB, d disk.Disk, c config.Config, seed uint64, now uint64) (*world, error) {
 	w := &world{t: t, disk: d, rng: rand.New(rand.NewPCG(seed, 1)), now: now, patience: 4}
+	choose := worldChooseNodes
+	if choose == nil {
+		choose = chooseFirstNode
+	}
 	e, err := Open(d, Options{
 		Members: groups.NewMembers(metadata.Home{}, c.ConsumerGroup.RebalancingTimeout),
 		Keys:    worldKeys, Config: c, Clock: w, Random: w.rng.Uint64, Tails: worldTails, SegmentFiles: 64, UnsyncedSegments: 64, SyncApart: worldApart,
-		ChooseNodes: worldChooseNodes,
+		ChooseNodes: choose,
 		Loop: func() Loop {
 			l := &inlineLoop{}
 			w.loops = append(w.loops, l)
@@ -238,10 +243,23 @@ func (w *world) checkpoint() (ok bool) {
 
 func (w *world) close() error { return w.engine.Close() }
 
+// raise gives a new node the newest level.
+func (w *world) raise() (ok bool) {
+	if w.engine.View().Level() == schema.LevelKnown {
+		return true
+	}
+	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{topology.SingleNode(w.engine.disk.Node)}}
+	_, ok = w.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	return ok
+}
+
 // bootstrap makes the root user of a new node.
 func (w *world) bootstrap() bool {
 	if w.engine.View().Bootstrapped() {
 		return true
+	}
+	if !w.raise() {
+		return false
 	}
 	body, err := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64}}.Encode()
 	if err != nil {
@@ -251,10 +269,10 @@ func (w *world) bootstrap() bool {
 	return ok
 }
 
-// rootPassword is the credential that the broker passes on when root signs in with the first
-// password.
-func rootPassword() []byte {
-	return metadata.Credential{Kind: metadata.CredentialPassword, Op: 1}.Append(nil)
+// rootPassword is the credential that the broker passes on when root signs in with the password of an op. That is 1 in a
+// cluster with fixed members, and 2 after a raise.
+func rootPassword(op uint64) []byte {
+	return metadata.Credential{Kind: metadata.CredentialPassword, Op: op}.Append(nil)
 }
 
 // session is a signed-in client as the broker knows it.
@@ -265,7 +283,7 @@ type session struct {
 }
 
 func (w *world) login(id galgo.ClientID) (*session, bool) {
-	r, ok := w.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword()})
+	r, ok := w.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: rootPassword(2)})
 	return &session{id: id, epoch: r.Op}, ok && r.Outcome == metadata.OutcomeReply
 }
 

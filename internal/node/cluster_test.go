@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,7 +15,6 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/config"
 	"galgo/internal/engine"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/storage/disk/memdisk"
 	"galgo/internal/storage/superblock"
 	"galgo/internal/sys/freeport"
@@ -361,14 +359,4 @@ func clusterOfThree(t *testing.T, n *Node) *cluster {
 		t.Fatal(err)
 	}
 	return &cluster{node: n, links: links}
-}
-
-// withFixedMembers gives the nodes the disks of a cluster that has begun below level 4.
-func (d *disaster) withFixedMembers() *disaster {
-	held := slices.Clone(d.cfg)
-	for i := range held {
-		held[i].Cluster.LevelMax = int(schema.Level3)
-	}
-	d.disks = together(d.T, held)
-	return d
 }

@@ -17,7 +17,6 @@ import (
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/replica"
 	"galgo/internal/testutil/testenv"
@@ -76,25 +75,6 @@ func wantRefusal(t *testing.T, err error, text string) {
 	if !strings.Contains(fmt.Sprint(err), text) {
 		t.Errorf("got %v, want %q", err, text)
 	}
-}
-
-func TestUpgradeNeedsAllNodes(t *testing.T) {
-	c := members(t, 3)
-	for i := range c {
-		c[i].Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", peer.SecretMin)}
-	}
-	c[1].Cluster.LevelMax = int(schema.Level3)
-	disks := together(t, c)
-	a, b := begin(t, c[0], disks[0]), begin(t, c[1], disks[1])
-	a.serves(t)
-	b.serves(t)
-	eventuallyNil(t, func() error {
-		err := a.node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
-		if text := fmt.Sprint(err); !strings.Contains(text, "n1: its cluster.level_max is 3; n2: it does not respond") {
-			return errors.New(text)
-		}
-		return nil
-	})
 }
 
 func TestNodeIDsRunOut(t *testing.T) {
@@ -223,9 +203,6 @@ func TestFounderLearnsWhyItsDiskIsNotAdmitted(t *testing.T) {
 	t.Parallel()
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error {
-		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
-	})
 	d.must(d.dial(0).CreateStream(t.Context(), "s"))
 	single := []galgo.Header{{Key: galgo.StringValue(galgo.OptionReplicas), Value: galgo.StringValue("1")}}
 	d.must(d.dial(0).CreateTopic(t.Context(), streamS, client.TopicSpec{Name: "t", Partitions: 1, Options: single}))
@@ -249,7 +226,6 @@ func TestTwoFoundersKeepTwoReplicas(t *testing.T) {
 	d := newDisaster(t, append(cfg, joiner))
 	d.start(0, 1)
 	s := d.nodes[0].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	d.createTopic(c, 2)
 	d.send(c, 0, "ab")
@@ -283,9 +259,6 @@ func TestDisputedLearnerIsConfirmedAfterARestart(t *testing.T) {
 		d.cfg[i].Cluster.Timing.Compare = time.Minute
 	}
 	d.start(0) // Its log stays whole, so the learner gets no checkpoint, which would name the members.
-	eventuallyNil(t, func() error {
-		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
-	})
 	d.start(1)
 	d.must(d.dial(1).CreateStream(t.Context(), "s"))
 	d.kill(1)

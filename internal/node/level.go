@@ -8,7 +8,6 @@ import (
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/upgrade"
 	"galgo/internal/config"
-	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
@@ -73,8 +72,8 @@ func (n *Node) awaitServedLevel(ctx context.Context) error {
 
 // linkVersionMin returns peer.Table.VersionMin. The previous release is a peer only at its own level. Below that it would
 // serve clients and this node could not, and it has no link version of its own that tells it from the release before.
-func (c *cluster) linkVersionMin(v *metadata.View) uint16 {
-	if v.Level() > schema.LevelServed || v.Level() < schema.LevelServed && c.knowsLevel.Load() {
+func (c *cluster) linkVersionMin(level schema.Level) uint16 {
+	if level > schema.LevelServed || level < schema.LevelServed && c.knowsLevel.Load() {
 		return peer.VersionMax
 	}
 	return peer.VersionMin

@@ -1,15 +1,21 @@
 package node
 
 import (
-	"encoding/binary"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"galgo/internal/api/adminapi"
+	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
+	"galgo/internal/config"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk/memdisk"
@@ -28,29 +34,130 @@ func (p *running) stopped(t *testing.T) *memdisk.Disk {
 	return d
 }
 
-func TestSingleNodeRaisesItsLevelUnlessHeld(t *testing.T) {
+func TestLevelMaxMinIsTheLevelThatIsServed(t *testing.T) {
+	if config.LevelMaxMin != schema.LevelServed {
+		t.Errorf("cluster.level_max may be %d, and a node serves level %d", config.LevelMaxMin, schema.LevelServed)
+	}
+}
+
+func TestOldSingleNodeRaisesItself(t *testing.T) {
 	free, held := runConfig(), runConfig()
-	held.Cluster.LevelMax = 2
-	p := begin(t, held, empty())
-	p.serves(t)
-	if p.level() != schema.Level2 {
-		t.Fatalf("level %d with cluster.level_max 2", p.level())
+	held.Cluster.LevelMax = int(schema.LevelServed)
+	for _, level := range []schema.Level{schema.Level2, schema.Level3, schema.Level5} {
+		old := oldDisks(t, []config.Config{free}, level)[0]
+		p := begin(t, held, old.Clone())
+		p.serves(t)
+		if p.level() != schema.LevelServed {
+			t.Errorf("from level %d, a node with cluster.level_max serves level %d", level, p.level())
+		}
+		p = begin(t, free, p.stopped(t))
+		p.serves(t)
+		if p.level() != schema.LevelServed {
+			t.Errorf("a start has ended the way back to the previous release, with level %d", p.level())
+		}
+		p = begin(t, free, old)
+		p.serves(t)
+		if p.level() != schema.LevelKnown {
+			t.Errorf("from level %d, a node serves level %d", level, p.level())
+		}
+		_, err := begin(t, held, p.stopped(t)).ends(t)
+		if !errors.Is(err, ErrLevelAboveMax) {
+			t.Errorf("cluster.level_max below the level: %v", err)
+		}
 	}
-	p = begin(t, free, p.stopped(t))
-	p.serves(t)
-	other := begin(t, free, empty())
-	other.serves(t)
-	if id := p.node.engine.View().ClusterID(); p.level() != schema.LevelAutomatic || id == other.node.engine.View().ClusterID() {
-		t.Fatalf("level %d; the id %s must differ from that of another node", p.level(), id)
+}
+
+// withOldDisks returns the disks of an old cluster that has the configuration of w.
+func (w *watched) withOldDisks(level schema.Level) []*memdisk.Disk {
+	w.options.Config.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
+	return oldDisks(w.T, slices.Repeat([]config.Config{w.options.Config}, len(w.options.Config.Cluster.Nodes)), level)
+}
+
+// awaitGate waits until the health of a node names the nodes that it waits for, and checks that it takes no clients.
+func (w *watched) awaitGate(node int, missing string) {
+	w.Helper()
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return w.network.Host("client").Dial(ctx, network, address)
 	}
-	if _, err := begin(t, held, p.stopped(t)).ends(t); !errors.Is(err, ErrLevelAboveMax) {
-		t.Errorf("cluster.level_max below the level: %v", err)
+	health := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
+	w.until(func() error {
+		response, err := health.Get("http://" + hostOf(node) + ":9600/readyz")
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		text, _ := io.ReadAll(response.Body)
+		if response.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(text), "on an earlier release: "+missing+`"`) {
+			return fmt.Errorf("%s: %s", response.Status, text)
+		}
+		return nil
+	})
+	time.Sleep(time.Minute) // of virtual time
+	if conn, err := dial(w.Context(), "tcp", hostOf(node)+":8090"); err == nil {
+		conn.Close()
+		w.Fatalf("n%d takes clients while it waits for %s", node, missing)
+	}
+}
+
+func TestOldClusterServesOnlyAfterTheRaise(t *testing.T) {
+	for level := schema.Level2; level < schema.LevelServed; level++ {
+		watch(t, 3, func(w *watched) {
+			disks := w.withOldDisks(level)
+			nodes := []*running{w.start(0, disks[0])}
+			w.awaitGate(0, "n1, n2")
+			nodes = append(nodes, w.start(1, disks[1]))
+			if level < schema.Level4 {
+				w.awaitGate(0, "n2")
+				w.awaitGate(1, "n2")
+			} else {
+				nodes[0].serves(w.T)
+				nodes[1].serves(w.T)
+			}
+			nodes = append(nodes, w.start(2, disks[2]))
+			w.awaitReady(nodes...)
+			for _, p := range nodes {
+				if v := p.node.engine.View(); v.Level() != schema.LevelServed || v.CountNodes() != 3 {
+					w.Errorf("from level %d, a node serves level %d with %d nodes", level, v.Level(), v.CountNodes())
+				}
+			}
+		})
+	}
+}
+
+func TestOldClusterIsRaisedWithALostDisk(t *testing.T) {
+	for level := schema.Level2; level < schema.LevelServed; level++ {
+		for size := 2; size <= 3; size++ {
+			watch(t, size, func(w *watched) {
+				var nodes []*running
+				for i, d := range w.withOldDisks(level)[:size-1] {
+					nodes = append(nodes, w.start(i, d))
+				}
+				w.options.Config.Replace = true
+				w.awaitReady(append(nodes, w.start(size-1, empty()))...)
+			})
+		}
+	}
+}
+
+func TestWhichReleasesANodeLinksTo(t *testing.T) {
+	for _, c := range []struct {
+		level        schema.Level
+		knowsLevel   bool
+		withPrevious bool
+	}{
+		{schema.Level5, true, false}, {schema.Level5, false, true}, {schema.LevelServed, true, true}, {schema.LevelKnown, true, false},
+	} {
+		var node cluster
+		node.knowsLevel.Store(c.knowsLevel)
+		if got := node.linkVersionMin(c.level); (got == peer.VersionMin) != c.withPrevious {
+			t.Errorf("%+v: links from version %d on", c, got)
+		}
 	}
 }
 
 func TestNewClusterServesAtTheHighestLevel(t *testing.T) {
 	for _, size := range []int{2, 3} {
-		for limit, want := range map[int]schema.Level{0: schema.LevelKnown, 3: schema.Level3, 4: schema.Level4} {
+		for limit, want := range map[int]schema.Level{0: schema.LevelKnown, 6: schema.Level6} {
 			watch(t, size, func(w *watched) {
 				var nodes []*running
 				for i := range size {
@@ -80,7 +187,7 @@ func TestClusterWithoutASecretAdmitsNoNewNode(t *testing.T) {
 // The warning is for an operator who can act on it, and has not said that the level is meant.
 func TestLowLevelIsAProblemUnlessItIsHeld(t *testing.T) {
 	watch(t, 3, func(w *watched) {
-		w.options.Config.Cluster.LevelMax = 3
+		w.options.Config.Cluster.LevelMax = 6
 		nodes := w.startAll()
 		c := w.openShop()
 		restart := func(i, limit int) {
@@ -103,81 +210,20 @@ func TestLowLevelIsAProblemUnlessItIsHeld(t *testing.T) {
 		upgrade := func() error { return c.Admin().UpgradeClusterTo(w.Context(), adminapi.HighestLevel) }
 		restart(0, 0)
 		restart(1, 0)
-		want(3, 0)
-		wantRefusal(w.T, upgrade(), "n2: its cluster.level_max is 3")
-		restart(2, 4)
-		want(3, 1)
-		w.until(upgrade)
-		want(4, 0)
-		restart(2, 0)
-		want(4, 1)
+		want(6, 0)
+		wantRefusal(w.T, upgrade(), "n2 runs an earlier release, or has a lower cluster.level_max")
+		disk := w.halt(nodes[2])
+		w.until(func() error { // It may return with the previous release.
+			if err := upgrade(); !strings.Contains(fmt.Sprint(err), "n2 does not respond") {
+				return fmt.Errorf("the upgrade without a node: %v", err)
+			}
+			return nil
+		})
+		w.options.Config.Cluster.LevelMax = 0
+		nodes[2] = w.start(2, disk)
+		w.awaitReady(nodes...)
+		want(6, 1)
 		w.until(upgrade)
 		want(int(schema.LevelKnown), 0)
 	})
-}
-
-func TestOneNodeHoldsTheLevelAlsoWhileItIsDown(t *testing.T) {
-	t.Parallel()
-	c := members(t, 3)
-	held := c[2]
-	held.Cluster.LevelMax = 2
-	all := []*running{begin(t, c[0], empty()), begin(t, c[1], empty()), begin(t, held, empty())}
-	attempt := func(when string, nodes []*running) {
-		for tried := false; !tried; time.Sleep(10 * time.Millisecond) {
-			for _, p := range nodes {
-				tried = tried || p.node.leads()
-				p.node.raiseLevel(t.Context())
-				if p.level() != schema.Level2 {
-					t.Fatalf("level %d while the node that holds it is %s", p.level(), when)
-				}
-			}
-		}
-	}
-	for _, p := range all {
-		p.serves(t)
-	}
-	attempt("up", all)
-	disk := all[2].stopped(t)
-	attempt("down", all[:2])
-	all[2] = begin(t, c[2], disk)
-	for _, p := range all {
-		p.serves(t)
-		for p.level() != schema.LevelAutomatic {
-			time.Sleep(10 * time.Millisecond)
-		}
-		if id := p.node.engine.View().ClusterID(); id != all[0].node.engine.View().ClusterID() {
-			t.Errorf("id %s differs from that of the first node", id)
-		}
-	}
-}
-
-func TestSurveyOfTheReleaseBeforeLevels(t *testing.T) {
-	watching(t, 24*time.Hour, func(clock *settable) {
-		c := clusterOfThree(t, &Node{clock: clock.clockWatch})
-		clockOnly := oddPeer(func(done func([]byte, error)) { done(binary.LittleEndian.AppendUint64(nil, fromNow(0)), nil) })
-		if level := c.survey(clock.t.Context(), clockOnly.Call); level != schema.Level2 {
-			clock.t.Errorf("level %d", level)
-		}
-	})
-}
-
-func TestLevelOfLinks(t *testing.T) {
-	for version, want := range []schema.Level{0, schema.Level1, schema.Level1, schema.Level2} {
-		if got := levelOfLinks(uint16(version)); got != want {
-			t.Errorf("version %d of the links proves level %d, want %d", version, got, want)
-		}
-	}
-}
-
-func TestStartThatFailsDoesNotRaiseTheLevel(t *testing.T) {
-	held, broken := runConfig(), runConfig()
-	held.Cluster.LevelMax = 2
-	broken.TCP.TLS.Enabled, broken.TCP.TLS.SelfSigned, broken.TCP.TLS.CertFile, broken.TCP.TLS.KeyFile = true, false, "missing", "missing"
-	p := begin(t, held, empty())
-	p.serves(t)
-	disk, err := begin(t, broken, p.stopped(t)).ends(t)
-	if err == nil {
-		t.Fatal("the node has started without its certificate")
-	}
-	begin(t, held, disk).serves(t)
 }

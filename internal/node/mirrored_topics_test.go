@@ -18,7 +18,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/sys/clock"
 )
@@ -43,10 +42,6 @@ func TestMirroredTopicInEachProtocol(t *testing.T) {
 		}
 	}
 	e, bound := p.node.engine, p.node.Bound()
-	if e.View().Level() < schema.Level5 {
-		raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "n0", Disk: topology.DiskID{1}}}}
-		must(nil, backup.Propose(ctx, clock.System{}, e, schema.OperationRaiseLevel, raise.Encode()))
-	}
 	c, err := client.Dial(ctx, bound.TCP, client.WithPassword("iggy", "iggy"))
 	must(c, err)
 	defer c.Close()

@@ -121,7 +121,7 @@ func (c *cluster) followNodes(work context.Context) {
 func (c *cluster) updateTable() {
 	c.addresses.observe(c.node.engine.View())
 	t := resize.TableOf(c.node.engine)
-	t.VersionMin = c.linkVersionMin(c.node.engine.View())
+	t.VersionMin = c.linkVersionMin(c.node.engine.View().Level())
 	// A snapshot may cover both the admission and the removal of a node that has connected meanwhile.
 	hasStrangers := len(t.Members) > 0 && c.links.Peers().Len() >= len(t.Members)
 	if t.Applied >= c.admission.Applied && (hasStrangers || t.ClusterID != c.table.ClusterID || t.VersionMin != c.table.VersionMin || !slices.Equal(t.Members, c.table.Members)) {

@@ -8,14 +8,9 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/backup"
 	"galgo/internal/cluster/recovery"
-	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
-	"galgo/internal/sys/clock"
 )
 
 func (d *disaster) backUp(c *client.Client) {
@@ -88,12 +83,8 @@ func TestConsumerSkipsNothingAfterARecoveryAndRestores(t *testing.T) {
 	if e.View().Backups().Series == r.Backup.Metadata.Backups().Series {
 		t.Error("the recovery continues the series of the lost nodes")
 	}
-	if topic, _ := e.View().Topic(streamS, topicT); topic.LostEpochs == r.ReusesOffsets {
+	if topic, _ := e.View().Topic(streamS, topicT); !topic.LostEpochs {
 		t.Errorf("at level %d the recovery leaves the topic %+v", e.View().Level(), topic)
-	}
-	if r.ReusesOffsets {
-		raise := metadata.RaiseLevel{Level: schema.Level5, ID: e.View().ClusterID(), Founders: []topology.NodeInfo{{Name: "n0", Disk: topology.DiskID{1}}}}
-		d.must(nil, backup.Propose(t.Context(), clock.System{}, e, schema.OperationRaiseLevel, raise.Encode()))
 	}
 	c = d.dial(2)
 	d.send(c, 0, "Efg")

@@ -190,10 +190,10 @@ var threeLost = []string{"n2", "n3", "n4"}
 
 const ofTwoSurvivors = ", s.t:0 forced n1 4, s.t:1 forced n0 0, s.late:0 forced n1 0"
 
-// twoOfFive leaves the founders n0 and n1 below level 4. n0 has missed two messages and a topic, and only the lost nodes have
+// twoOfFive leaves the founders n0 and n1. n0 has missed two messages and a topic, and only the lost nodes have
 // the last message.
 func twoOfFive(t *testing.T) *disaster {
-	d := newDisaster(t, members(t, 5)).withFixedMembers()
+	d := newDisaster(t, members(t, 5))
 	d.start(0, 1, 2, 3, 4)
 	c := d.dial(4)
 	d.createTopic(c, 2)
@@ -270,7 +270,6 @@ func TestPartitionWithoutACopy(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	s := d.nodes[0].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	d.start(1)
 	eventuallyNil(t, func() error {
 		if n := s.Nodes(t.Context()).Nodes[1]; n.State != "active" {
@@ -315,7 +314,6 @@ func TestRecoveryFromLearners(t *testing.T) {
 	d := newDisaster(t, strangers(t, 2))
 	d.start(0)
 	founder := d.nodes[0].node
-	eventuallyNil(t, func() error { return founder.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	d.createTopic(c, 1)
 	d.send(c, 0, "aB")
@@ -356,9 +354,6 @@ func TestRecoveryKeepsUncommittedOps(t *testing.T) {
 		d.cfg[i].System.Encryption, d.cfg[i].Cluster.Timing.HeartbeatTimeout = config.Encryption{}, time.Minute
 	}
 	d.start(0, 1, 2)
-	eventuallyNil(t, func() error {
-		return d.nodes[0].node.cluster.services.Load().Resize.Upgrade(t.Context(), schema.LevelKnown)
-	})
 	c := d.dial(0)
 	d.must(c.CreateStream(t.Context(), "s"))
 	for _, backup := range d.disks[1:] {
@@ -387,7 +382,6 @@ func TestLostNodeCannotExpelASurvivor(t *testing.T) {
 	d := newDisaster(t, members(t, 3))
 	d.start(0, 1, 2)
 	s := d.nodes[1].node.cluster.services.Load().Resize
-	eventuallyNil(t, func() error { return s.Upgrade(t.Context(), schema.LevelKnown) })
 	c := d.dial(0)
 	c.Close()
 	d.kill(0)
@@ -633,7 +627,7 @@ func TestInterruptedRecovery(t *testing.T) {
 func TestRecoveryWithSeveralPlans(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	d := newDisaster(t, members(t, 7)).withFixedMembers()
+	d := newDisaster(t, members(t, 7))
 	d.start(0, 1, 2, 3, 4, 5, 6)
 	c := d.dial(6)
 	d.createTopic(c, 1)

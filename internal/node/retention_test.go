@@ -8,7 +8,6 @@ import (
 
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/router"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr/membership"
 )
 
@@ -19,20 +18,20 @@ func (p oddPeer) Call(to membership.NodeID, _ peer.Channel, _ uint8, _, _ []byte
 	if to == 1 {
 		p(done)
 	} else {
-		done(router.SurveyResponse{Clock: fromNow(0), Level: schema.LevelAutomatic}.Append(nil), nil)
+		done(router.SurveyResponse{Clock: fromNow(0)}.Append(nil), nil)
 	}
 	return func() {}
 }
 
 func TestSurveyWantsAllNodes(t *testing.T) {
 	for name, odd := range map[string]oddPeer{
-		"of an earlier release": func(done func([]byte, error)) { done(nil, nil) },
-		"down":                  func(done func([]byte, error)) { done(nil, peer.ErrNotSent) },
-		"silent":                func(func([]byte, error)) {},
+		"overloaded": func(done func([]byte, error)) { done(nil, nil) },
+		"down":       func(done func([]byte, error)) { done(nil, peer.ErrNotSent) },
+		"silent":     func(func([]byte, error)) {},
 	} {
 		watching(t, 24*time.Hour, func(clock *settable) {
 			c := clusterOfThree(t, &Node{clock: clock.clockWatch})
-			if c.survey(clock.t.Context(), odd.Call) != 0 {
+			if c.survey(clock.t.Context(), odd.Call) {
 				clock.t.Errorf("a node that is %s counts", name)
 			}
 			clock.wantTold("clock skew")
@@ -46,7 +45,7 @@ func TestSurveyIsAnswered(t *testing.T) {
 	a.serves(t)
 	b.serves(t)
 	for range 600 {
-		if a.node.cluster.survey(t.Context(), a.node.cluster.links.Call) == schema.LevelAutomatic {
+		if a.node.cluster.survey(t.Context(), a.node.cluster.links.Call) {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

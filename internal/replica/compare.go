@@ -122,6 +122,7 @@ func (c *comparer) tick() {
 	c.tickVerdicts()
 	if *c.now >= c.next {
 		c.startRound()
+		c.replaceWithoutResponse()
 	}
 }
 

@@ -240,6 +240,22 @@ func (c *comparer) replaceFrom(peer uint8, applied vsr.Op) {
 	c.of.Touch()
 }
 
+// replaceWithoutResponse does the work of replaceFrom if the peers do not compare states, and so
+// ignore hash requests.
+func (c *comparer) replaceWithoutResponse() {
+	core := c.of.Core()
+	if c.verdict&Corrupt == 0 || c.frozenUntil != 0 || core.ViewAge() < frozenTimeouts*c.timeout || core.Status() == vsr.StatusLearner {
+		return
+	}
+	for peer := range uint8(c.members.Len()) {
+		_ = core.StepDown(peer) // only a primary steps down, to the first peer that can take over
+	}
+	if core.CommitMax() > core.CommitMin() {
+		core.TakeCheckpoint(uint8(c.members.Node(core.Primary())))
+	}
+	c.of.Touch()
+}
+
 // markDiverged implements Group.MarkDiverged.
 func (c *comparer) markDiverged(reason string, done func()) {
 	c.ended, c.rounds, c.contested, c.whenSaved = true, nil, nil, done

@@ -195,16 +195,15 @@ func TestCutLink(t *testing.T) {
 func TestNodeIsAbsentOnlyOnceItIsIsolated(t *testing.T) {
 	for name, tt := range map[string]struct {
 		cutFrom []membership.NodeID
-		earlier []int // nodes of an earlier release
+		busy    []int // nodes that respond without a report
 		want    membership.NodeSet
 	}{
-		"cut off":                            {cutFrom: []membership.NodeID{1, 2}, want: membership.SetOf(0)},
-		"one link":                           {cutFrom: []membership.NodeID{1}},
-		"one link beside an earlier release": {cutFrom: []membership.NodeID{1}, earlier: []int{2}},
-		"an earlier release is cut off":      {cutFrom: []membership.NodeID{1, 2}, earlier: []int{0}},
+		"cut off":                     {cutFrom: []membership.NodeID{1, 2}, want: membership.SetOf(0)},
+		"one link":                    {cutFrom: []membership.NodeID{1}},
+		"one link beside a busy node": {cutFrom: []membership.NodeID{1}, busy: []int{2}},
 	} {
 		c := newCluster(3)
-		for _, i := range tt.earlier {
+		for _, i := range tt.busy {
 			c.nodes[i].response = []byte{}
 		}
 		c.run(1, nil)
@@ -242,7 +241,7 @@ func TestNodeThatStaysBehindHandsOverItsPrimaries(t *testing.T) {
 		c := newCluster(5)
 		n := c.nodes[0]
 		n.lagging, n.current = behind.lagging, behind.current
-		c.nodes[1].lagging, c.nodes[2].response = true, []byte{} // An earlier release would not report that it lags.
+		c.nodes[1].lagging, c.nodes[2].response = true, []byte{} // A node that is too busy does not report that it lags.
 		if c.run(behind.timeouts*roundsPerTimeout-2, nil); !n.last.Better.Empty() {
 			t.Errorf("%s is behind briefly: %+v", name, n.last)
 		}
@@ -279,7 +278,7 @@ func TestPrimariesStayIfAllNodesAreBehind(t *testing.T) {
 	}
 }
 
-func TestEarlierReleaseIsUpAndAStartingNodeIsNot(t *testing.T) {
+func TestNodeWithoutAReportIsUpAndAStartingNodeIsNot(t *testing.T) {
 	c := newCluster(3)
 	c.nodes[1].response, c.nodes[2].response = []byte{}, Starting()
 	c.run(3*roundsPerTimeout, nil)
@@ -318,18 +317,4 @@ func FuzzReport(f *testing.F) {
 			t.Errorf("%x gives %+v", b, s)
 		}
 	})
-}
-
-func TestFullNodeOfAnEarlierReleaseIsNoPartOfAQuorumWithSpace(t *testing.T) {
-	c := newCluster(3)
-	n := c.nodes[0]
-	if nodes := n.AssumedToHaveSpace(); !nodes.Empty() {
-		t.Errorf("without a full disk, the space of %v matters", nodes)
-	}
-	n.full = true
-	n.SetFull(membership.SetOf(1))
-	c.run(2*roundsPerTimeout, nil)
-	if !n.last.LacksSpace(membership.All(3)) || n.last.Better != membership.SetOf(2) || n.AssumedToHaveSpace() != membership.SetOf(1, 2) {
-		t.Errorf("%+v, and the space of %v matters", n.last, n.AssumedToHaveSpace())
-	}
 }

@@ -40,9 +40,9 @@ func TestEncryptionIsNegotiated(t *testing.T) {
 		"both want none":                 {plain, plain, VersionMax, nil, false, nil},
 		"the dialer has a certificate":   {certified, usual, VersionMax, nil, true, nil},
 		"the acceptor has a certificate": {plain, certified, VersionMax, nil, true, nil},
-		"an earlier release":             {usual, usual, VersionNodes, nil, false, nil},
-		"an earlier release without TLS": {usual, certified, VersionNodes, nil, false, ErrNoTLS},
-		"the version is altered":         {usual, usual, VersionMax, func(b []byte) { b[10] = VersionNodes }, false, ErrProof},
+		"the previous release":           {usual, usual, VersionMin, nil, true, nil},
+		"an earlier release":             {usual, certified, VersionMin - 1, nil, false, ErrVersion},
+		"the version is altered":         {usual, usual, VersionMax, func(b []byte) { b[10] = VersionMin }, false, ErrProof},
 		"the flags are altered":          {usual, plain, VersionMax, func(b []byte) { b[15] |= flagPlaintext }, false, ErrProof},
 	} {
 		oa, ob := options(0, "a:1", "b:1"), options(1, "a:1", "b:1")
@@ -58,7 +58,7 @@ func TestEncryptionIsNegotiated(t *testing.T) {
 		if oa.TLS != nil {
 			conn = oa.TLS.dial(conn, Node{})
 		}
-		h.versionMax = c.version
+		h.versionMin, h.versionMax = 1, c.version
 		v, _, err := a.greet(conn, &h, a.introduce())
 		near.Close()
 		_, encrypted := v.conn.(*tls.Conn)

@@ -163,9 +163,9 @@ func TestBootNumbers(t *testing.T) {
 // there is none.
 func TestVersions(t *testing.T) {
 	for _, c := range []struct{ least, most, want uint16 }{
-		{1, 1, 1}, {1, 9, VersionMax}, {VersionMax, VersionMax + 5, VersionMax}, {VersionMax + 1, VersionMax + 5, 0},
+		{1, VersionMin - 1, 0}, {1, VersionMin, VersionMin}, {1, 9, VersionMax}, {VersionMax, VersionMax + 5, VersionMax}, {VersionMax + 1, VersionMax + 5, 0},
 	} {
-		if got := commonVersion(c.least, c.most); got != c.want {
+		if got := commonVersion(&hello{versionMin: c.least, versionMax: c.most}, &challenge{versionMin: VersionMin, versionMax: VersionMax}); got != c.want {
 			t.Errorf("%d..%d: %d, want %d", c.least, c.most, got, c.want)
 		}
 	}

@@ -384,7 +384,7 @@ func TestReconnect(t *testing.T) {
 	a.holds(t, "the phase is heard", func() bool { return a.Status(1).Phase == Formatted })
 	again.SetState(201, 100, Joined)
 	a.holds(t, "the change is heard", func() bool {
-		return a.Status(1) == Status{Connected: true, Phase: Joined, Boot: 201, Accepted: true, Version: VersionMax}
+		return a.Status(1) == Status{Connected: true, Phase: Joined, Boot: 201, Accepted: true}
 	})
 }
 

@@ -7,7 +7,6 @@ import (
 
 	"galgo/internal/broker/brokertest"
 	"galgo/internal/cluster/peer"
-	"galgo/internal/metadata"
 	"galgo/internal/sys/clock"
 	"galgo/internal/vsr/membership"
 )
@@ -20,22 +19,9 @@ type voterPeers struct {
 
 func (p voterPeers) Call(to membership.NodeID, _ peer.Channel, subject uint8, head, _ []byte, done func([]byte, error)) func() {
 	if r := p.routers[to]; r != nil {
-		if n := r.Local.(*fakeNode); n.unserved {
-			n.serveAsEarlierRelease(to, subject, done)
-			return func() {}
-		}
 		r.HandleCall(p.self, subject, head, func(b []byte) { done(b, nil) })
 	}
 	return func() {}
-}
-
-// serveAsEarlierRelease knows only peer.SubjectFresh, to which a primary responds without a confirmation.
-func (n *fakeNode) serveAsEarlierRelease(self membership.NodeID, subject uint8, done func([]byte, error)) {
-	if subject == peer.SubjectFresh && slices.Equal(n.leader, []int{int(self)}) {
-		done(appendFreshness(nil, &freshness{op: n.View().Op(), ok: true}), nil)
-		return
-	}
-	done(nil, n.err)
 }
 
 // isFresh asks the first of some voters, which may be nil.
@@ -48,7 +34,6 @@ func isFresh(t *testing.T, nodes ...*fakeNode) (fresh bool) {
 			if voters = voters.With(id); n != nil {
 				routers[i] = newRouter(n, id, voterPeers{id, routers})
 				routers[i].voters = func() membership.NodeSet { return voters }
-				routers[i].linkVersion = func(id membership.NodeID) uint16 { return nodes[id].version }
 			}
 		}
 		routers[0].Fresh(func(ok bool) { got <- ok })
@@ -80,28 +65,6 @@ func TestFreshNeedsAPrimaryThatAQuorumFollows(t *testing.T) {
 	}
 }
 
-func TestFreshDuringAnUpgrade(t *testing.T) {
-	state := brokertest.NewNode(t)
-	before := state.View()
-	for name, c := range map[string]struct {
-		view   *metadata.View
-		others *fakeNode
-		want   bool
-	}{
-		"have replaced the primary and raised the level": {before, &fakeNode{version: peer.VersionMax, leader: []int{2}, view: state.View()}, false},
-		"run an earlier release":                         {before, &fakeNode{version: peer.VersionNodes, unserved: true, leader: []int{1}}, true},
-		"ran an earlier release when last seen":          {before, &fakeNode{version: peer.VersionNodes, unserved: true, err: peer.ErrNotSent}, false},
-		"are starting":                                   {before, &fakeNode{version: peer.VersionMax, unserved: true}, false},
-		"were downgraded after the raise":                {state.View(), &fakeNode{version: peer.VersionNodes, unserved: true}, false},
-	} {
-		for primary := range 2 {
-			if isFresh(t, &fakeNode{leader: []int{primary}, view: c.view}, c.others, c.others) != c.want {
-				t.Errorf("node 0 follows node %d, and the others %s: fresh: %t", primary, name, !c.want)
-			}
-		}
-	}
-}
-
 // A voter may not hear its primary for a moment, as after a pause. That must not cost a client its connection.
 func TestFreshAsksTheVotersAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -114,20 +77,18 @@ func TestFreshAsksTheVotersAgain(t *testing.T) {
 }
 
 // The sender of a request may have lost its votes, so only its response to the primary's question counts.
-func TestTheRequestsOfEveryReleaseAreConfirmed(t *testing.T) {
-	for subject, body := range map[uint8][]byte{peer.SubjectFresh: nil, peer.SubjectFreshSchemas: {1}} {
-		for followed, want := range map[int]bool{1: true, -1: false} {
-			synctest.Test(t, func(t *testing.T) {
-				routers := []*Router{newRouter(&fakeNode{leader: []int{followed}}, 0, nil), nil, nil}
-				r := newRouter(&fakeNode{leader: []int{1}, view: viewWithRoot(t)}, 1, voterPeers{1, routers})
-				r.voters = func() membership.NodeSet { return membership.SetOf(0, 1, 2) }
-				response := make(chan []byte, 1)
-				r.HandleCall(0, subject, body, func(b []byte) { response <- b })
-				if v, _ := decodeFreshness(<-response); v.ok != want || v.ok && v.op != r.View().Op() {
-					t.Errorf("subject %d, whose sender follows node %d: %+v", subject, followed, v)
-				}
-			})
-		}
+func TestTheSenderOfARequestMustConfirmToo(t *testing.T) {
+	for followed, want := range map[int]bool{1: true, -1: false} {
+		synctest.Test(t, func(t *testing.T) {
+			routers := []*Router{newRouter(&fakeNode{leader: []int{followed}}, 0, nil), nil, nil}
+			r := newRouter(&fakeNode{leader: []int{1}, view: viewWithRoot(t)}, 1, voterPeers{1, routers})
+			r.voters = func() membership.NodeSet { return membership.SetOf(0, 1, 2) }
+			response := make(chan []byte, 1)
+			r.HandleCall(0, peer.SubjectFresh, nil, func(b []byte) { response <- b })
+			if v, _ := decodeFreshness(<-response); v.ok != want || v.ok && v.op != r.View().Op() {
+				t.Errorf("the sender follows node %d: %+v", followed, v)
+			}
+		})
 	}
 }
 

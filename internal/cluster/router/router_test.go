@@ -35,10 +35,6 @@ type fakeNode struct {
 	slow    bool // Reached fails: ops of other nodes are not applied in time
 	view    *metadata.View
 	stats   partition.Snapshot
-
-	version  uint16 // of its last handshake
-	unserved bool   // voterPeers gets no bytes from it
-	err      error  // of such a call
 }
 
 func (n *fakeNode) Stats(uint64) (partition.Snapshot, bool) { return n.stats, true }
@@ -370,7 +366,6 @@ func FuzzQuestions(f *testing.F) {
 		case peer.SubjectStoreOffset:
 			if r, body, err := decodeWrite(subject, b); err == nil {
 				again = appendWrite(nil, &r, body)
-				again[21] |= b[21] & flagNoAck
 			}
 		}
 		if again != nil && !bytes.Equal(again, b) {

@@ -63,9 +63,9 @@ func (s *Service) attempt(ctx context.Context) string {
 }
 
 // targetOf returns the level that needs no decision of an operator. A new cluster has nothing to lose. Nor has a single node,
-// whose way back ends with any raise, unless its users could lose access. Other clusters may have nodes that are down.
+// whose way back ends with any raise, unless its users could lose access, or its metadata lacks room. Other clusters may have nodes that are down.
 func (s *Service) targetOf(v *metadata.View, nodes []Node) schema.Level {
-	if v.Bootstrapped() && (!s.o.Single || !v.ACLsEnforced()) {
+	if v.Bootstrapped() && (!s.o.Single || v.RaiseMayCostAccess() || v.CheckRoomForRaise() != nil) {
 		return schema.LevelServed
 	}
 	target := schema.LevelKnown

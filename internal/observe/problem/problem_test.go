@@ -62,7 +62,6 @@ func TestReportsAreMerged(t *testing.T) {
 		want   Kind
 	}{
 		{backend.Node{}, nil, Unknown},
-		{backend.Node{}, &Report{}, NodeOutdated},
 		{backend.Node{Status: backend.NodeStarting}, nil, NodeStarting},
 		{backend.Node{}, &Report{Supported: true, Problems: shared, Unreachable: []string{"a"}}, NodeUnreachable},
 		{backend.Node{}, &Report{Supported: true, Problems: behind}, Behind},

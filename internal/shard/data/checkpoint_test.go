@@ -29,8 +29,8 @@ func TestSendsWhileSegmentsAreSynced(t *testing.T) {
 	stored(t, d, exec, 1, 10)
 	exec.jobs = append(exec.jobs, syncing...)
 	drive(d, exec)
-	if got := d.groups.byID[1].saved.head.Op; got != 1 {
-		t.Errorf("the checkpoint covers op %d, its segments were synced at op 1", got)
+	if got := d.groups.byID[1].saved.head.Op; got != 2 {
+		t.Errorf("the checkpoint covers op %d, its segments were synced at op 2", got)
 	}
 	again, _ := reopened(t, disk.PowerLoss(nil), spec(1))
 	wantMessages(t, again, 1, 2)

@@ -32,7 +32,7 @@ type compactedShard struct {
 func (s *compactedShard) Revision() uint64                         { return 1 + s.revision }
 func (s *compactedShard) Unread(vsr.GroupID, uint64) (uint64, int) { return 0, 0 }
 func (s *compactedShard) Rule(vsr.GroupID) partition.Retention {
-	return partition.Retention{Compaction: partition.Compaction{Enabled: s.enabled}, Seal: s.roll > 0, RollBytes: s.roll}
+	return partition.Retention{Compaction: partition.Compaction{Enabled: s.enabled}, RollBytes: s.roll}
 }
 
 func (s *compactedShard) setPolicy(enabled bool) { s.enabled, s.revision = enabled, s.revision+1 }

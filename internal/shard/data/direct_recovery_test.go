@@ -41,7 +41,7 @@ func TestCorruptionOfADurableDirectWriteIsRefused(t *testing.T) {
 		p := newDirectShard(t, s)
 		p.send(bulk)
 		p.ticks(directSyncTicks)
-		p.wantHarmRefused(p.disk.Kill(), 2)
+		p.wantHarmRefused(p.disk.Kill(), 3)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestRefusalOfADirectWriteChangesNoSegment(t *testing.T) {
 	s.MessagesToSave = 1
 	p := newDirectShard(t, s)
 	p.send(bulk, 10)
-	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
+	d := p.harmed(p.disk.Kill(), 3)[segment.ErrCorrupt]
 	before := len(d.Bytes(firstSegment))
 	_, err := Open(dataConfig(t, d, &manual{}), p.specs, 1<<20)
 	if after := len(d.Bytes(firstSegment)); err == nil || after != before {
@@ -64,14 +64,14 @@ func TestRefusalOfADirectWriteChangesNoSegment(t *testing.T) {
 func TestTornDirectWriteIsCut(t *testing.T) {
 	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk, 10, bulk, 10, bulk)
-	for _, d := range p.harmed(p.disk.Kill(), 4) {
+	for _, d := range p.harmed(p.disk.Kill(), 5) {
 		p.wantAfterStart(d, 3)
 		if size := len(d.Bytes(firstSegment)); size > 2*bulk {
 			t.Errorf("the segment keeps %d bytes", size)
 		}
 		d = d.PowerLoss(nil)
 		drive(reopened(t, d, p.specs...))
-		p.wantHarmRefused(d.Kill(), 2)
+		p.wantHarmRefused(d.Kill(), 3)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestTornDirectWriteIsCut(t *testing.T) {
 func TestCutOfADirectWriteIsDurable(t *testing.T) {
 	p := newDirectShard(t, memorySpec(1))
 	p.send(bulk)
-	d := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt]
+	d := p.harmed(p.disk.Kill(), 3)[segment.ErrCorrupt]
 	reopened(t, d, p.specs...)
 	p.disk.Disk = d.PowerLoss(nil)
 	p.wantLog("placed truncate")
@@ -89,7 +89,7 @@ func TestCutOfADirectWriteIsDurable(t *testing.T) {
 func TestCrashWhileADirectWriteIsCut(t *testing.T) {
 	p := newDirectShard(t, memorySpec(1))
 	p.send(1<<20, 1<<20) // the second goes through the log, into the next segment
-	files := p.harmed(p.disk.Kill(), 2)[segment.ErrCorrupt].Files()
+	files := p.harmed(p.disk.Kill(), 3)[segment.ErrCorrupt].Files()
 	for k := 1; ; k++ {
 		rng := rand.New(rand.NewPCG(uint64(k), 0))
 		d := memdisk.CrashAt(k, rng)

@@ -20,7 +20,7 @@ import (
 )
 
 // bulk is the payload size from which a directShard makes direct writes.
-const bulk = 4 << 10
+const bulk = partition.SharedBatchMax
 
 // holding is an Executor that holds back the jobs of some I/O queues.
 type holding struct {
@@ -137,12 +137,12 @@ func (p *directShard) save() {
 	}
 }
 
-// wantLog compares the kinds of the records of group 1 behind its first op.
+// wantLog compares the kinds of the records of group 1 behind its raise and its first send.
 func (p *directShard) wantLog(want string) {
 	p.t.Helper()
 	var kinds []string
 	err := wal.Inspect(p.disk, datadir.LogDir(0), testVault, func(i wal.Item) error {
-		if i.Group == 1 && (i.Op != 1 || i.Kind != wal.KindPrepare) {
+		if i.Group == 1 && (i.Op > 2 || i.Op == 0 || i.Kind != wal.KindPrepare) {
 			kinds = append(kinds, i.Kind.String())
 		}
 		return i.Problem
@@ -204,7 +204,7 @@ func TestNoDirectWriteBehindAPurgeInFlight(t *testing.T) {
 
 // The core may have replaced a prepare by the time it is appended. Then nothing says where its batch belongs.
 func TestPrepareThatTheCoreLacksGetsNoDirectWrite(t *testing.T) {
-	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 2, Operation: partition.OpSend}, Body: record(bulk)}
+	replaced := &vsr.Prepare{Header: vsr.Header{Group: 1, Op: 3, Operation: partition.OpSend}, Body: record(bulk)}
 	if newDirectShard(t, spec(1)).groups.byID[1].directWriter.beginDirectWrite(replaced) != nil {
 		t.Error("it is placed")
 	}

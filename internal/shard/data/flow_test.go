@@ -61,7 +61,7 @@ func TestPassThatYieldsToASlowReplicaFreesItsTurn(t *testing.T) {
 		c.execs[1].jobs = append(c.execs[1].jobs, f)
 		return true
 	}
-	g.limits.rule, g.cleaning.kinds[0].long = partition.Retention{Compaction: partition.Compaction{Enabled: true}, Seal: true, RollBytes: 1}, true
+	g.limits.rule, g.cleaning.kinds[0].long = partition.Retention{Compaction: partition.Compaction{Enabled: true}, RollBytes: 1}, true
 	d.store(1, 10)
 	c.run(20)
 	free := false

@@ -29,7 +29,7 @@ type copyShard struct {
 func (s *copyShard) Revision() uint64                         { return 1 }
 func (s *copyShard) Unread(vsr.GroupID, uint64) (uint64, int) { return 0, 0 }
 func (s *copyShard) Rule(vsr.GroupID) partition.Retention {
-	return partition.Retention{Compaction: partition.Compaction{Enabled: true}, Seal: true, RollBytes: 12 << 10, Bytes: 1, Mirrored: true}
+	return partition.Retention{Compaction: partition.Compaction{Enabled: true}, RollBytes: 12 << 10, Bytes: 1, Mirrored: true}
 }
 
 func (s *copyShard) configure(c *Config) {
@@ -40,7 +40,7 @@ func (s *copyShard) configure(c *Config) {
 		return true
 	}
 	c.Histories = &Histories{
-		Enabled: func() bool { return true }, Cache: func() uint64 { return 1 }, Gap: func(_, _ uint64) uint64 { return 1000 },
+		Cache: func() uint64 { return 1 }, Gap: func(_, _ uint64) uint64 { return 1000 },
 		Mirrored: func(vsr.GroupID) bool { return !s.promoted },
 	}
 }

@@ -170,7 +170,7 @@ func TestThinningKeepsPinsAndTheNewestMessages(t *testing.T) {
 
 func TestThinningWaitsForConsumersAndLeavesDenseSegments(t *testing.T) {
 	s := newQueuedShard(t, "abcdefghijklm", queue.Run{To: 3, State: queue.Dead})
-	s.rule, s.unread = partition.Retention{Expiry: pinsHour, HoldExpiry: true, Seal: true}, 9
+	s.rule, s.unread = partition.Retention{Expiry: pinsHour, HoldExpiry: true}, 9
 	s.retainAfter(pinsHour)
 	s.want(0, 1, 2, 3, 8, 9, 10, 11, 12)
 	s.send("no")

@@ -13,7 +13,7 @@ import (
 type raisedLimits struct{}
 
 func (raisedLimits) Revision() uint64                         { return 1 }
-func (raisedLimits) Rule(vsr.GroupID) partition.Retention     { return partition.Retention{Raise: true} }
+func (raisedLimits) Rule(vsr.GroupID) partition.Retention     { return partition.Retention{} }
 func (raisedLimits) Unread(vsr.GroupID, uint64) (uint64, int) { return 0, 0 }
 
 type setClock struct{ now uint64 }

@@ -282,6 +282,10 @@ func TestQuiescedGroupsCompareTheirStates(t *testing.T) {
 
 func TestSingleOpCostsFiveMessagesForEachBackup(t *testing.T) {
 	c := newIdleCluster(t, 3)
+	c.shards[0].store(3, 10) // It follows the raise of the partition.
+	drive(c.shards[0], c.execs[0])
+	c.run(1000)
+	clear(c.frames)
 	c.shards[0].store(3, 10)
 	drive(c.shards[0], c.execs[0])
 	c.run(3)

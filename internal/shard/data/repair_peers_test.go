@@ -7,17 +7,18 @@ import (
 	"galgo/internal/vsr/membership"
 )
 
-// A replica that is down or runs an older release costs one full timeout. Once it is back, it gets
+// A replica that is down costs one full timeout. Once it is back, it gets
 // the full timeout again.
 func TestSilentReplicaCostsOneTimeout(t *testing.T) {
 	const whole = 500
 	var s rangeClient
 	for i, step := range []struct {
-		kind vsr.MessageKind
-		boot uint64
-		want int
-	}{{vsr.MessageCommit, 1, whole}, {vsr.MessageCommit, 1, silentTicks}, {vsr.MessageCommit, 2, whole}, {vsr.MessageSum, 2, whole}, {vsr.MessageCommit, 2, whole}} {
-		s.heard(&membership.Frame{Message: vsr.Message{Kind: step.kind, From: 1, Boot: step.boot}})
+		heard bool
+		want  int
+	}{{false, whole}, {false, silentTicks}, {true, whole}, {false, silentTicks}} {
+		if step.heard {
+			s.heard(&membership.Frame{Message: vsr.Message{Kind: vsr.MessageCommit, From: 1}})
+		}
 		s.open = []*rangeRequest{{missing: membership.SetOf(1), ticks: whole, done: func([]membership.Frame, bool) {}}}
 		ticks := 0
 		for s.review(s.open[0]); len(s.open) > 0; s.tick() {
@@ -44,16 +45,6 @@ func TestASilentReplicaIsAskedAgainForACopy(t *testing.T) {
 		if len(net.messages) != want || want > 0 && (net.messages[0].To != 2 || net.messages[0].Kind != kind || net.messages[0].Range.Question != 7) {
 			t.Errorf("%v is repeated as %+v, want %d times", kind, net.messages, want)
 		}
-	}
-}
-
-func TestNoWaiterForAFullScanIsDropped(t *testing.T) {
-	g, refused := &dataGroup{repair: groupRepair{fullScan: &fullScan{}}}, 0
-	for range 100 {
-		new(fullScanner).whenVerified(g, func(bool) { refused++ })
-	}
-	if waiting := len(g.repair.fullScan.waiting); waiting != fullScanWaitersMax || refused+waiting != 100 {
-		t.Errorf("%d wait, %d were refused", waiting, refused)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // retainAt begins a pass of retention with an expiry of 10.
 func retainAt(d *Shard, uptime uint64) {
 	d.Retain(func(vsr.GroupID) partition.Retention {
-		return partition.Retention{Uptime: uptime, Expiry: 10, Seal: true}
+		return partition.Retention{Uptime: uptime, Expiry: 10}
 	})
 }
 

@@ -35,7 +35,7 @@ func newSharingShard(t *testing.T, group shard.GroupSpec, rule partition.Retenti
 	s := &sharingShard{rule: rule}
 	names := map[uint8]string{partition.OpSend: "send", partition.OpNone: "none", partition.OpSeal: "seal", partition.OpRaise: "raise", partition.OpStoreOffset: "store"}
 	s.directShard = newDirectShardWith(t, func(c *Config) {
-		c.Limits, c.MayShareOps = s, func() bool { return true }
+		c.Limits = s
 		c.Observe = func(p *vsr.Prepare) {
 			name := names[p.Operation]
 			if p.Operation == partition.OpSends {
@@ -168,23 +168,16 @@ func TestSharedOpEnds(t *testing.T) {
 	inTransaction := sequenced(1, 0, 0)
 	inTransaction.Transaction = partition.TransactionProof{Begun: 1, Seen: 1}
 	for name, c := range map[string]struct {
-		rule   partition.Retention
-		change func(*Config)
-		third  partition.SendRequest
-		ops    string
+		rule  partition.Retention
+		third partition.SendRequest
+		ops   string
 	}{
-		"with the queue":         {ops: "5"},
-		"at a seal":              {rule: partition.Retention{Seal: true, RollBytes: 3*small + small/2}, ops: "3 seal 2"},
-		"at the raise":           {third: inTransaction, ops: "2 raise 3"},
-		"at a large batch":       {third: partition.SendRequest{Batch: record(partition.SharedBatchMax)}, ops: "2 send 2"},
-		"below its level":        {change: func(c *Config) { c.MayShareOps = func() bool { return false } }, ops: "send send send send send"},
-		"if no level is offered": {change: func(c *Config) { c.MayShareOps = nil }, ops: "send send send send send"},
+		"with the queue":   {ops: "5"},
+		"at a seal":        {rule: partition.Retention{RollBytes: 3*small + small/2}, ops: "3 seal 2"},
+		"at a large batch": {third: partition.SendRequest{Batch: record(partition.SharedBatchMax)}, ops: "2 send 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if c.change == nil {
-				c.change = func(*Config) {}
-			}
-			s := newSharingShard(t, spec(1), c.rule, c.change)
+			s := newSharingShard(t, spec(1), c.rule)
 			s.offer(slices.Insert(plainSends(4), 2, c.third)...)
 			s.want(c.ops, "1 2 3 4 5")
 		})
@@ -240,7 +233,7 @@ func TestSharedOpWithATransactionIsSynced(t *testing.T) {
 	sends := []partition.SendRequest{{}, sequenced(1, 0, 0), {}}
 	sends[1].Transaction = partition.TransactionProof{Begun: 1, Seen: 1}
 	s.offer(sends...)
-	s.want("send raise 2", "1 2 3")
+	s.want("3", "1 2 3")
 	sends[1].Request = sequenced(1, 0, 1).Request
 	s.offer(sends...)
 	s.want("3", "4 5 6")

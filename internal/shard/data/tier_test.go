@@ -18,7 +18,7 @@ var (
 )
 
 func withUploads(c *Config) {
-	c.Histories = &Histories{Enabled: func() bool { return true }, Cache: func() uint64 { return 1 }, Gap: partition.GapSize}
+	c.Histories = &Histories{Cache: func() uint64 { return 1 }, Gap: partition.GapSize}
 }
 
 // uploadFirst seals the first segment of group 1, and records its upload.
