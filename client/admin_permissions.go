@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"time"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -12,8 +11,7 @@ import (
 
 // GrantPermissions adds permissions on the server or on existing streams and topics to those of a user.
 //
-// It is atomic, so concurrent grants and revocations all take effect. While a server has an earlier
-// release, all permissions are rewritten, and checked after 0.2 to 2 s. A writer that is slower still can undo the change.
+// It is atomic, so concurrent grants and revocations all take effect.
 func (a Admin) GrantPermissions(ctx context.Context, user galgo.Identifier, p galgo.Permissions) error {
 	return a.alterPermissions(ctx, describe("grant permissions to user", user), user, permission.Change{Grant: &p})
 }
@@ -28,38 +26,5 @@ func (a Admin) alterPermissions(ctx context.Context, call string, user galgo.Ide
 		return err
 	}
 	request := adminapi.GrantsChange{User: user.Name, UserID: user.ID, Key: rand.Text(), Grant: permission.Grants(c.Grant), Revoke: permission.Grants(c.Revoke)}
-	err := tell(ctx, a.c, call, adminapi.AlterPermissions, request)
-	if !refused(err, galgo.CodeInvalidCommand) {
-		return err
-	}
-	err = permission.Rewriter{
-		Read: func() (*galgo.Permissions, error) {
-			u, err := a.c.User(ctx, user)
-			return u.Permissions, err
-		},
-		Write: func(p *galgo.Permissions) error { return a.c.UpdatePermissions(ctx, user, p) },
-		CreatedAt: func(on permission.Target) (uint64, error) {
-			switch permission.Scope(len(on)) {
-			case permission.OnStream:
-				s, err := a.c.Stream(ctx, galgo.NumericID(on[0]))
-				return s.CreatedAt, err
-			case permission.OnTopic:
-				t, err := a.c.Topic(ctx, galgo.NumericID(on[0]), galgo.NumericID(on[1]))
-				return t.CreatedAt, err
-			}
-			u, err := a.c.User(ctx, user)
-			return u.CreatedAt, err
-		},
-		Now: time.Now,
-		Sleep: func(d time.Duration) {
-			select {
-			case <-ctx.Done():
-			case <-time.After(d):
-			}
-		},
-	}.Run(c)
-	if unconfirmed, ok := err.(*galgo.Error); ok {
-		return &Error{Call: call, Outcome: Unknown, Err: unconfirmed}
-	}
-	return err
+	return tell(ctx, a.c, call, adminapi.AlterPermissions, request)
 }

@@ -41,9 +41,9 @@ type AuditRecord struct {
 
 // AuditCoverage says which audit records a cluster still has.
 type AuditCoverage struct {
-	// Replicated is false below feature level 5, where a node loses its records when it stops.
+	// Replicated is always true: the records outlast the node that has written them.
 	Replicated bool `json:"replicated"`
-	// CompleteSince is the time from which no record is missing, except in Gaps. It is zero if the server is too old to say.
+	// CompleteSince is the time from which no record is missing, except in Gaps.
 	CompleteSince time.Time  `json:"complete_since"`
 	Gaps          []AuditGap `json:"gaps"`
 }
@@ -222,7 +222,7 @@ type ClusterLevel struct {
 	Level     int    `json:"level"`
 	Known     int    `json:"highest_known"`        // highest level that the node's release supports
 	Allowed   int    `json:"highest_allowed"`      // below Known if the node's cluster.level_max limits it
-	ClusterID string `json:"cluster_id,omitempty"` // random; empty below level 3
+	ClusterID string `json:"cluster_id,omitempty"` // random
 }
 
 // NodeDamage is the corruption that a node has found in its files and its replicated state since it
@@ -812,8 +812,8 @@ type ACL struct {
 	Resource  string `json:"resource"`           // "topic", "group", "transactional_id", "subject" or "cluster"
 	Name      string `json:"name"`               // such as "shop.orders", or "*" for all; may be empty for the cluster
 	Prefixed  bool   `json:"prefixed,omitempty"` // it applies to all names that begin with Name
-	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs; needs feature level 5
-	Host      string `json:"host,omitempty"`     // an IP address or a network, from feature level 5; empty for all
+	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs
+	Host      string `json:"host,omitempty"`     // an IP address or a network; empty for all
 	Warning   string `json:"warning,omitempty"`  // from the server: why the ACL may have no effect
 }
 
@@ -938,7 +938,7 @@ type SubjectSettings struct {
 	Compatibility string `json:"compatibility,omitempty"` // such as "BACKWARD" or "FULL_TRANSITIVE"
 	Mode          string `json:"mode,omitempty"`          // "READWRITE", "READONLY", "READONLY_OVERRIDE" or "IMPORT"
 	Normalize     string `json:"normalize,omitempty"`     // "true" or "false"
-	// ValidateNewSchemas is "true" or "false". As an effective setting of [Schemas.Config] it is empty only below level 6.
+	// ValidateNewSchemas is "true" or "false".
 	ValidateNewSchemas string `json:"validate_new_schemas,omitempty"`
 }
 
@@ -957,7 +957,7 @@ type SubjectChange struct {
 	Force         bool   `json:"force,omitempty"` // allows the mode IMPORT where there are versions
 	// LastID makes a context give only higher ids, because another registry has given the others.
 	LastID uint32 `json:"last_id,omitempty"`
-	// ValidateNewSchemas is "false" to allow new Avro versions with wrong defaults or names. It needs level 6.
+	// ValidateNewSchemas is "false" to allow new Avro versions with wrong defaults or names.
 	ValidateNewSchemas string `json:"validate_new_schemas,omitempty"`
 }
 

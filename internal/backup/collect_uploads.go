@@ -70,7 +70,7 @@ func (u *uploadCollector) find(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !u.newest.Level().Has(schema.ColdTier) { // A power loss may have taken its drops back (O2).
+	if !u.newest.Level().Has(schema.ColdTier) { // The backup is of an earlier release, and a power loss may have taken its drops back (O2).
 		u.loans = nil
 		return nil
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"galgo/internal/backup/archive"
-	"galgo/internal/metadata/schema"
 )
 
 // ConfirmMount lets a series start in a store that has lost the cold data. It is safe for concurrent use.
@@ -32,7 +31,7 @@ func (a *attempt) createSeries(ctx context.Context, id archive.SeriesID) error {
 // findColdData returns an error if the cluster may refer to uploads, and the store has none of their series.
 func (a *attempt) findColdData(ctx context.Context) error {
 	view := a.Metadata.View()
-	if !view.Level().Has(schema.ColdTier) || a.records.Last == 1 { // An upload needs an earlier attempt, even an adopted one.
+	if a.records.Last == 1 { // An upload needs an earlier attempt, even an adopted one.
 		return nil
 	}
 	s, err := a.cutter.current(ctx, view)

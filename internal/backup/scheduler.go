@@ -205,8 +205,6 @@ func (s *Scheduler) due(view *metadata.View) bool {
 	records, restore, interval := view.Backups(), view.Restore(), s.o.Interval
 	_, recorded := records.Find(records.Last)
 	switch {
-	case !view.Level().Has(schema.Backups):
-		return false
 	case records.Requested || records.Running: // A running attempt has lost its node.
 		return true
 	case interval == 0 || !IsScheduled(view):
@@ -311,7 +309,7 @@ func (s *Scheduler) collect(ctx context.Context, series *archive.Series, records
 	packs = packs || s.collected.IsZero() || now.Sub(s.collected) >= collectInterval
 	c := collector{s.o.Clock, series, records, s.o.freshView}
 	err := c.collect(ctx, packs)
-	if err == nil && packs && s.o.Metadata.View().Level().Has(schema.ColdTier) && s.leads() && !s.holdsColdData(series.ID()) {
+	if err == nil && packs && s.leads() && !s.holdsColdData(series.ID()) {
 		err = c.collectUploads(ctx, s.o.Store)
 	}
 	if err != nil && ctx.Err() == nil {

@@ -37,7 +37,7 @@ func (s *Scheduler) OwnSeries(ctx context.Context) (archive.SeriesID, error) {
 func (s *Scheduler) Announce(ctx context.Context, hasUploads func() bool) {
 	var pause clock.Backoff
 	for clock.Sleep(ctx, s.o.Clock, pause.Next(pollInterval, retryInterval)) {
-		if s.o.Metadata.View().Level().Has(schema.ColdTier) && hasUploads() {
+		if hasUploads() {
 			_, _ = s.OwnSeries(ctx) // The backups report a store that fails.
 		}
 	}
@@ -93,11 +93,7 @@ func (g *signer) ownSeries(ctx context.Context) (archive.SeriesID, error) {
 
 // awaitSeries returns records in which the series has been created.
 func (g *signer) awaitSeries(ctx context.Context) (metadata.Backups, error) {
-	view := g.Metadata.View()
-	records := view.Backups()
-	if !view.Level().Has(schema.ColdTier) {
-		return records, errors.New(schema.ColdTier.Refusal())
-	}
+	records := g.Metadata.View().Backups()
 	if !records.Created && g.Clock.Now().Sub(g.requestedAt).Abs() >= retryInterval {
 		if !records.Requested && !records.Running {
 			if err := g.propose(ctx, metadata.BackupOp{Step: metadata.BackupRequest}); err != nil {

@@ -17,8 +17,7 @@ import (
 // watchesPerHold is the number of Options.WatchInterval for which a new process holds its deletions back.
 const watchesPerHold = 3
 
-// closingOwner is an attempt that no cluster has made. Earlier releases delete it as too old, which matters because they would
-// not leave a closed series, but fail every backup.
+// closingOwner is an attempt that no cluster has made.
 var closingOwner = archive.Object{}
 
 // Watch looks for another writer in the cluster's series until ctx ends. It runs beside Run, whose attempts may take hours, and

@@ -6,7 +6,6 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/sys/clock"
 )
 
@@ -54,7 +53,7 @@ func refuseEmpty(cut *metadata.View) error {
 // the write of a loan may arrive late.
 func (s *Scheduler) releaseUndone(ctx context.Context) {
 	view, now := s.o.Metadata.View(), s.o.Clock.Now()
-	if !isUndone(view) || !view.Level().Has(schema.ColdTier) || !view.Backups().Created || !s.leads() || now.Sub(s.released).Abs() < retryInterval {
+	if !isUndone(view) || !view.Backups().Created || !s.leads() || now.Sub(s.released).Abs() < retryInterval {
 		return
 	}
 	s.released = now

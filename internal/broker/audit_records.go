@@ -11,7 +11,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/audit"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // auditRecordSize is the estimated size of an AuditRecord in a response, in bytes.
@@ -46,12 +45,10 @@ func (q *Query) AuditRecords(r adminapi.AuditRequest) (adminapi.AuditPage, galgo
 	since, gaps := q.view.AuditCoverage()
 	page := adminapi.AuditPage{
 		Records: []adminapi.AuditRecord{}, Next: next, Nodes: nodes,
-		AuditCoverage: adminapi.AuditCoverage{Replicated: q.view.Level().Has(schema.ReplicatedAudit), CompleteSince: adminapi.TimeOf(cmp.Or(since, all.AuditSince)), Gaps: []adminapi.AuditGap{}},
+		AuditCoverage: adminapi.AuditCoverage{Replicated: true, CompleteSince: adminapi.TimeOf(cmp.Or(since, all.AuditSince)), Gaps: []adminapi.AuditGap{}},
 	}
 	for _, row := range rows {
-		if row.passes(&r) { // A node of an earlier release ignores the filter.
-			page.Records = append(page.Records, row.AuditRecord)
-		}
+		page.Records = append(page.Records, row.AuditRecord)
 	}
 	for _, g := range gaps {
 		if before := adminapi.TimeOf(g.Before); before.After(r.Since) && (r.User == "" || r.User == g.User) {
@@ -65,9 +62,9 @@ func distinctRecords(rows []reportedRecord) []reportedRecord {
 	return slices.CompactFunc(adminapi.FirstAfter(rows, reportedRecord.key, "", len(rows)), func(a, b reportedRecord) bool { return a.key() == b.key() })
 }
 
-// reportAudit returns a page of the records in this node's memory and metadata, and from when those in memory are complete.
+// reportAudit returns a page of the records that this node has in its metadata or has yet to replicate, and when it has started.
 func (b *Broker) reportAudit(r *adminapi.AuditRequest) (rows []reportedRecord, since uint64) {
-	records, since := b.audit.Recent()
+	records, since := b.audit.Pending()
 	records = slices.AppendSeq(records, b.backend.View().AuditRecords())
 	key := func(e *metadata.AuditRecord) adminapi.Cursor { return reportedHead(e).key() }
 	matches, previous := r.Matcher(), adminapi.Cursor("")

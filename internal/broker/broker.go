@@ -128,9 +128,6 @@ func (b *Broker) Groups() *groups.Service { return b.groups }
 // Transactions returns the transactions of the node. The node must run them.
 func (b *Broker) Transactions() *transactions.Service { return b.transactions }
 
-// HasTransactions reports whether the feature level of the cluster allows transactions.
-func (b *Broker) HasTransactions() bool { return b.backend.View().Level().Has(schema.Transactions) }
-
 func (b *Broker) random() uint64 {
 	var n [8]byte
 	if _, err := io.ReadFull(b.options.Random, n[:]); err != nil {

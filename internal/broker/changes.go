@@ -42,7 +42,7 @@ type RequestID struct {
 
 // Change runs a change at most once, and waits for its response.
 func (c *Conn) Change(ctx context.Context, s *Session, r RequestID, change Change) metadata.Response {
-	if c.View().Level().CheckOperation(change.Operation) != nil { // An older primary would not say why.
+	if c.View().Level().CheckOperation(change.Operation) != nil { // A primary of the previous release would not say why.
 		return refused(change.Operation, galgo.CodeFeatureUnavailable)
 	}
 	if notify := c.broker.beforeUserDeletion.Load(); notify != nil && change.Operation == schema.OperationDeleteUser {

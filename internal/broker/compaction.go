@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -39,8 +38,6 @@ func (q *Query) Compaction(t *metadata.Topic) *TopicCompaction {
 	}
 	c := &TopicCompaction{Partitions: make([]PartitionCompaction, 0, t.Partitions)}
 	switch {
-	case !q.view.Level().Has(schema.Compaction):
-		c.Disabled = schema.Compaction.Refusal()
 	case q.conn.broker.options.CleanerDisabled:
 		c.Disabled = "this node has data_maintenance.messages.cleaner_enabled=false"
 	case q.view.IsRetentionPaused(t):

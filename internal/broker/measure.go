@@ -72,7 +72,7 @@ func (q *Query) hiddenIn(t *metadata.Topic) *adminapi.HiddenMessages {
 		stats := q.StatsOf(p)
 		pending := min(stats.Beyond.Unstable, stats.Messages)
 		readable := stats.Messages - pending
-		if q.conn.fetcher.MayHaveAborted(&stats) {
+		if stats.Ranges > 0 {
 			n := q.conn.fetcher.Count(q.ctx, p, &stats, stats.FirstOffset, stats.EndOffset)
 			readable, h.AtMost = min(readable, n.Messages), h.AtMost || n.AtMost
 		}

@@ -68,7 +68,7 @@ func (b *Broker) limitOf(op schema.Operation, code galgo.Code) string {
 	case code == policy.CodeTooManyQuotas && op == schema.OperationAlterPrincipal:
 		return metadata.LimitQuotasPerUser
 	case code == galgo.CodeTooManyPartitions && b.options.PartitionsMax > 0 &&
-		int(view.Counts().Partitions)+int(metadata.ConfiguredPartitionsAt(view.Level())) > b.options.PartitionsMax:
+		int(view.Counts().Partitions)+metadata.ConfiguredPartitionsMax > b.options.PartitionsMax:
 		return metadata.LimitPartitions
 	default:
 		return ""

@@ -50,10 +50,10 @@ type report struct {
 	Connections   []reportedConnection    `json:"connections,omitempty"`
 	Audit         []reportedRecord        `json:"audit,omitempty"`
 	AuditDisabled bool                    `json:"audit_disabled,omitempty"`
-	AuditSince    uint64                  `json:"audit_since,omitempty"` // µs; from when the records in memory are complete
+	AuditSince    uint64                  `json:"audit_since,omitempty"` // µs; the start of the node, which counts while the metadata has no record
 	Load          *Load                   `json:"load,omitempty"`
 	Tolerated     []access.Tolerated      `json:"tolerated,omitempty"`
-	HasTolerated  bool                    `json:"has_tolerated,omitempty"` // an earlier release ignores that request
+	HasTolerated  bool                    `json:"has_tolerated,omitempty"` // release 0.5.0 ignores a report without it
 	Backups       *BackupSettings         `json:"backups,omitempty"`
 	SeriesFailure string                  `json:"series_failure,omitempty"`
 	Requests      *adminapi.StoreRequests `json:"store_requests,omitempty"`
@@ -120,11 +120,10 @@ func (q *Query) gather(r reportRequest, others bool) (all report, nodes []admina
 		defer func() { b.gathers <- struct{}{} }()
 	}
 	for i, one := range q.reports(&r, cluster, reportTimeout) {
-		answered := one.answered && one.HasTolerated == r.Tolerated
 		all.Connections, all.Audit = append(all.Connections, one.Connections...), append(all.Audit, one.Audit...)
 		all.AuditSince = max(all.AuditSince, one.AuditSince)
 		all.Tolerated = append(all.Tolerated, one.Tolerated...)
-		nodes = append(nodes, adminapi.ReportingNode{Name: cluster.Nodes[i].Name, Answered: answered, Disabled: one.AuditDisabled})
+		nodes = append(nodes, adminapi.ReportingNode{Name: cluster.Nodes[i].Name, Answered: one.answered, Disabled: one.AuditDisabled})
 	}
 	return all, nodes, galgo.CodeOK
 }
@@ -144,7 +143,7 @@ func (q *Query) reports(r *reportRequest, cluster backend.Membership, timeout ti
 			*one = nodeReport{q.conn.broker.report(r), true, true}
 		case response != nil:
 			one.asked = true
-			one.answered = len(response) > 0 && json.Unmarshal(<-response, &one.report) == nil // An earlier release responds with no bytes.
+			one.answered = len(response) > 0 && json.Unmarshal(<-response, &one.report) == nil
 		}
 	}
 	return all

@@ -112,16 +112,14 @@ func (d *Destination) Choose(p galgo.Partitioning) (PartitionRef, galgo.Code) {
 		return PartitionRef{}, galgo.CodePartitionNotFound
 	}
 	to := RefOf(found)
-	to.codec = StoredCodec(d.view, d.topic, compression.None)
+	to.codec = StoredCodec(d.topic, compression.None)
 	return to, galgo.CodeOK
 }
 
 // StoredCodec returns the codec with which a topic stores a batch that its producer has compressed with the given one.
 // The config compression.type overrides the producer, and the option compression_algorithm applies to uncompressed batches.
-func StoredCodec(view *metadata.View, t *metadata.Topic, produced compression.Codec) compression.Codec {
+func StoredCodec(t *metadata.Topic, produced compression.Codec) compression.Codec {
 	switch configured, set := compression.Named(t.Options.Configs.Get(schema.ConfigCompression)); {
-	case !view.Level().Has(schema.CompressedBatches):
-		return compression.None
 	case set:
 		return configured
 	case produced == compression.None && t.Options.Compression == galgo.CompressionGzip:
@@ -203,10 +201,7 @@ func (c *Conn) Add(out *Outbox, s *Session, b *Batch, done func(partition.SendRe
 	if client.IsZero() {
 		client = s.Client
 	}
-	var generation uint32
-	if b.To.purges > 0 && c.broker.backend.View().Level().Has(schema.PurgeFences) { // The first release would read it as a message count.
-		generation = uint32(min(b.To.purges, math.MaxUint32))
-	}
+	generation := uint32(min(b.To.purges, math.MaxUint32))
 	c.broker.quotas.Charge(quota.Client{Actor: s.Actor, ID: b.ClientID}, policy.Produce, float64(len(b.Records)))
 	c.CheckSchemas(context.Background(), s, b)
 	switch code := b.Verdict.code; {

@@ -7,13 +7,12 @@ import (
 	"galgo"
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
-	"galgo/internal/metadata/schema"
 )
 
 // Expand decompresses a batch that its producer has compressed, to at most limit bytes, and adds those to charge. It
 // returns any other batch as it is. The caller validates the result.
 func (d *Destination) Expand(sent batch.Batch, limit int, charge *int64) (batch.Batch, galgo.Code) {
-	if !d.view.Level().Has(schema.CompressedSends) || !compression.IsProducedFrames(sent) {
+	if !compression.IsProducedFrames(sent) {
 		return sent, galgo.CodeOK
 	}
 	if sent.PolledSize() > limit {
@@ -45,7 +44,7 @@ func (d *Destination) acquireMore(n int64) bool {
 func (d *Destination) KeepCompressed(b Batch, sent batch.Batch) Batch {
 	if sent.IsCompressed() {
 		c, _ := sent.Compressed()
-		if codec := compression.Codec(c.Codec); StoredCodec(d.view, d.topic, codec) == codec {
+		if codec := compression.Codec(c.Codec); StoredCodec(d.topic, codec) == codec {
 			b.Records, b.To.codec = sent, compression.None
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"galgo"
 	"galgo/internal/broker/validation"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // Verdict is the result of comparing a batch with the schemas that its topic demands. Conn.Send gets one for each batch
@@ -38,7 +37,7 @@ type cachedRules struct {
 
 func (c *schemaRulesCache) of(view *metadata.View, to PartitionRef) *validation.Rules {
 	t, err := view.Topic(galgo.NumericID(to.Stream), galgo.NumericID(to.Topic))
-	if err != nil || !t.Options.Configs.MayValidate() || !view.Level().Has(schema.SchemaValidation) {
+	if err != nil || !t.Options.Configs.MayValidate() {
 		return nil
 	}
 	stream, _ := view.Stream(galgo.NumericID(to.Stream)) // It has the topic.

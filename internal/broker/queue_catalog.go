@@ -89,8 +89,7 @@ func (c *Conn) UpdateQueue(ctx context.Context, who *authn.Identity, t *metadata
 // DeleteQueue deletes a queue with its leases and dead letters. The messages stay in the topic. If it is used, which
 // means that it has or may have finished messages, workers do not create it again.
 func (c *Conn) DeleteQueue(ctx context.Context, who *authn.Identity, t *metadata.Topic, name string, used bool) error {
-	remember := used && c.View().Level().Has(schema.DeletedQueues)
-	return alterQueue(ctx, c, who, t, queues.Change{Action: queues.Delete, Definition: queues.Definition{Name: name}, Remember: remember})
+	return alterQueue(ctx, c, who, t, queues.Change{Action: queues.Delete, Definition: queues.Definition{Name: name}, Remember: used})
 }
 
 func findQueue(view *metadata.View, who schema.Actor, op policy.ACLOperation, t *metadata.Topic, name string) (*queues.Queue, error) {

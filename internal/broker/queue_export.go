@@ -21,7 +21,7 @@ import (
 func (b *Broker) sendCopies(ctx context.Context, who schema.Actor, p *metadata.Partition, copies []dispatch.Copy) {
 	c, to, view := b.NewRequestConn(TransportTCP, ""), RefOf(p), b.backend.View()
 	if t, ok := view.TopicOf(p); ok {
-		to.codec = StoredCodec(view, t, compression.None)
+		to.codec = StoredCodec(t, compression.None)
 	}
 	var throttled error
 	if c.AwaitSendQuota(ctx, &Session{Actor: who}, "") != nil {

@@ -10,7 +10,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 )
 
@@ -45,7 +44,7 @@ func FindQueue(ctx context.Context, c *Conn, s *Session, topic, name string, op 
 			return err
 		}
 		t := q.In.Topic
-		if err := cmp.Or(view.Level().Require(schema.Queues), view.AuthorizeQueue(s.Actor, op, t, name)); err != nil {
+		if err := view.AuthorizeQueue(s.Actor, op, t, name); err != nil {
 			return err
 		}
 		if view.IsRestoring(t) {

@@ -14,11 +14,7 @@ import (
 // ReplicaRules returns the rules for the replicas of topics, as far as this node knows them. The primary of the metadata
 // enforces them.
 func (b *Broker) ReplicaRules() schema.ReplicaRules {
-	view, founders := b.backend.View(), 0
-	if !view.Level().Has(schema.Membership) {
-		founders = len(b.backend.Cluster(netip.Addr{}).Nodes)
-	}
-	return view.ReplicaRules(founders, b.options.MinReplicas)
+	return b.backend.View().ReplicaRules(0, b.options.MinReplicas)
 }
 
 // ReplicaRules is Broker.ReplicaRules.

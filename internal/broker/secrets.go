@@ -24,10 +24,10 @@ import (
 type NewUser struct {
 	Name        string
 	Password    string
-	NoPassword  bool // The user signs in only by tokens and certificates. It needs feature level 3.
+	NoPassword  bool // The user signs in only by tokens and certificates.
 	Active      bool
 	Permissions *galgo.Permissions
-	// ExistingOnly refuses permissions on a stream or topic that does not exist. It needs feature level 3.
+	// ExistingOnly refuses permissions on a stream or topic that does not exist.
 	ExistingOnly bool
 }
 
@@ -44,13 +44,10 @@ func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUse
 	user.Permissions = u.Permissions
 	c.link.Flush()
 	var err error
-	switch {
-	case !u.NoPassword:
-		user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password)
-	case !view.Level().Has(schema.SCRAM): // Earlier releases read only a hash.
-		return refused(op, galgo.CodeFeatureUnavailable)
-	default:
+	if u.NoPassword {
 		user.PasswordHash = auth.StoredPassword{}.Encode()
+	} else {
+		user.PasswordHash, err = c.Auth().HashPassword(ctx, u.Password)
 	}
 	if err != nil {
 		return refused(op, galgo.CodeTransientNotAccepted)
@@ -128,7 +125,7 @@ func (c *Conn) ResetPassword(ctx context.Context, s *Session, r RequestID, user 
 	const op = schema.OperationResetPassword
 	view := c.View()
 	reset := metadata.PasswordReset{User: user}
-	if !view.Level().Has(schema.ManagedCredentials) || !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
+	if !view.MayResetPassword(s.Actor, user) || isRetry(view, s, r) {
 		reset.Refusal = galgo.CodeUnauthorized // A refusal must not cost a hash. The metadata finds the exact code.
 	} else {
 		c.link.Flush()

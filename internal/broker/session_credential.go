@@ -68,8 +68,8 @@ func (s *Session) hasLostToken(view *metadata.View, b *Broker) bool {
 		return false
 	}
 	// Somebody has deleted it. The metadata ends a shared session for that, and knows whether it was another of its
-	// connections. But below level 5 it overlooks an expired token.
-	return !s.isShared() || !view.Level().Has(schema.BoundCredentials) && authn.HasExpired(c.expiresAt, b.clock)
+	// connections.
+	return !s.isShared()
 }
 
 func (c *sessionCredential) wasSwept(view *metadata.View) bool {

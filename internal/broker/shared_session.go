@@ -32,14 +32,6 @@ func newSharedSession(client galgo.ClientID, epoch uint64, actor schema.Actor, b
 	return &Session{Client: client, Epoch: epoch, Actor: actor, credential: by, fences: new(groups.Fences), producer: partition.NewSharedProducer(epoch).ID}
 }
 
-// Supported reports whether the level of the cluster has shared sessions. With a code, that is not known now.
-func (s Sessions) Supported(ctx context.Context) (bool, galgo.Code) {
-	if !s.conn.View().Level().Has(schema.SharedSessions) && !s.conn.Refresh(ctx) {
-		return false, galgo.CodeTransientNotAccepted
-	}
-	return s.conn.View().Level().Has(schema.SharedSessions), galgo.CodeOK
-}
-
 // SignIn is Conn.SignIn for a shared session. A repeated login with the same secret gets the same session.
 func (s Sessions) SignIn(ctx context.Context, client galgo.ClientID, who *authn.Identity, secret [32]byte, software, version string) (SignedIn, authn.Refusal) {
 	return s.signIn(ctx, client, who, hashSecret(client, secret), software, version)

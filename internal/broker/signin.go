@@ -81,7 +81,7 @@ func (c *Conn) openSession(ctx context.Context, client galgo.ClientID, who *auth
 	by.Home, by.Secret = c.broker.options.Home, secret
 	shared := secret != metadata.SecretHash{}
 	credential := credentialOf(c.View(), who) // If its token is already deleted, the metadata refuses the login.
-	if shared && c.View().Level().Has(schema.BoundCredentials) {
+	if shared {
 		by.ExpiresAt = credential.expiresAt
 	}
 	if c.View().LoginEvicts(client) {

@@ -142,10 +142,9 @@ func (q *Query) LevelStatus() (adminapi.ClusterLevel, galgo.Code) {
 	if !q.allows(metadata.RuleServerInfo, 0, 0) {
 		return adminapi.ClusterLevel{}, galgo.CodeUnauthorized
 	}
-	cluster := q.conn.Cluster()
-	level := cluster.Levels.Current()
+	level := q.view.Level()
 	return adminapi.ClusterLevel{
-		Level: int(level), Known: int(schema.LevelKnown), Allowed: int(max(level, cluster.Nodes[cluster.Self].Level)), ClusterID: q.view.ClusterID().String(),
+		Level: int(level), Known: int(schema.LevelKnown), Allowed: int(max(level, q.conn.Cluster().LevelAllowed)), ClusterID: q.view.ClusterID().String(),
 	}, galgo.CodeOK
 }
 

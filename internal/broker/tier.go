@@ -90,8 +90,6 @@ func CheckTier(q *Query, t *metadata.Topic, to *schema.TopicOptions) error {
 	case was == to.Configs.Tiered():
 	case was:
 		return checkRecall(q, t)
-	case !q.view.Level().Has(schema.ColdTier):
-		return galgo.Errorf(galgo.CodeInvalidOptionValue, "%s", schema.ColdTier.For(option).Refusal())
 	case backups.Store == "":
 		return refuse("store.url, where the old segments go; give every node the same one, and restart them one by one")
 	case backups.Interval == 0:
@@ -142,7 +140,7 @@ func checkRecall(q *Query, t *metadata.Topic) error {
 // CheckTierChange is CheckTier for a change in galgo's options. It leaves all other errors to the metadata. Conn.Change makes
 // this check too, but returns only a code.
 func CheckTierChange(q *Query, change Change) error {
-	if !mayChangeTier(&change) || !q.view.Level().Has(schema.ColdTier) {
+	if !mayChangeTier(&change) {
 		return nil
 	}
 	var t *metadata.Topic

@@ -25,7 +25,7 @@ func (s *Session) loginKey() authn.LoginKey {
 // it deletes that, the last one that its login has made. Any other that the deleted one has made may be a thief's.
 func (b *Broker) heldToken(view *metadata.View, s *Session, deleted string) (op uint64) {
 	switch own := s.credential.currentToken(view); {
-	case own == nil || !view.Level().Has(schema.BoundCredentials):
+	case own == nil:
 		return 0
 	case own.Name == deleted:
 		return b.authn.LastToken(s.loginKey())
@@ -36,7 +36,7 @@ func (b *Broker) heldToken(view *metadata.View, s *Session, deleted string) (op 
 
 // replaceableToken finds a token of the session's user. It returns nil unless the session has signed in with a token.
 func replaceableToken(view *metadata.View, s *Session, name string) (*metadata.User, *metadata.Token) {
-	if u, ok := view.User(galgo.NumericID(s.Actor.User)); ok && view.Level().Has(schema.BoundCredentials) && s.credential.currentToken(view) != nil {
+	if u, ok := view.User(galgo.NumericID(s.Actor.User)); ok && s.credential.currentToken(view) != nil {
 		for t := range view.Tokens(u) {
 			if t.Name == name {
 				return u, t

@@ -15,7 +15,7 @@ import (
 
 // NewToken describes an access token to create.
 type NewToken struct {
-	User   galgo.Identifier // zero for the caller; any other value needs feature level 3
+	User   galgo.Identifier // zero for the caller
 	Name   string
 	Expiry uint64 // µs from now; 0 and galgo.Never mean never
 }
@@ -36,15 +36,12 @@ func (c *Conn) CreateToken(ctx context.Context, s *Session, r RequestID, t NewTo
 	switch {
 	case s.hasLostToken(view, c.broker):
 		return refused(op, galgo.CodeUnauthenticated), ""
-	case t.outlives(origin, view.Level(), c.broker.clock.Now()) && !isRetry(view, s, r):
+	case t.outlives(origin, c.broker.clock.Now()) && !isRetry(view, s, r):
 		c.Warn("access token refused: "+auth.OutlivingReason+"; "+auth.OutlivingAdvice, slog.Uint64("user", uint64(s.Actor.User)))
 		c.Audit(s.Actor, op.String(), galgo.CodeInvalidPersonalAccessTokenExpiry, slog.String("token_name", t.Name))
 		return refused(op, galgo.CodeInvalidPersonalAccessTokenExpiry), ""
 	}
-	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token)}
-	if view.Level().Has(schema.BoundCredentials) {
-		stored.Origin = origin
-	}
+	stored := metadata.NewToken{Name: t.Name, Expiry: t.Expiry, Hash: auth.HashToken(token), Origin: origin}
 	fields := schema.Body(stored)
 	if forUser {
 		fields = metadata.NewUserToken{User: t.User, Token: stored}
@@ -67,19 +64,19 @@ func (c *sessionCredential) origin(view *metadata.View) metadata.TokenOrigin {
 		return metadata.TokenOrigin{Maker: metadata.MadeByLogin, ExpiresAt: c.expiresAt}
 	case t.Name == auth.SavedLoginName:
 		origin := t.Origin
-		origin.Maker = cmp.Or(origin.Maker, metadata.MadeByLogin) // It may be from before the raise to level 5.
+		origin.Maker = cmp.Or(origin.Maker, metadata.MadeByLogin) // An earlier release may have stored it without an origin.
 		return origin
 	default:
 		return metadata.TokenOrigin{Maker: metadata.MadeByToken, ExpiresAt: t.ExpiresAt, Parent: t.Hash}
 	}
 }
 
-// outlives reports whether the token, or one that it can make, would expire after its origin. It is then refused rather than
+// outlives reports whether the token would expire after its origin. It is then refused rather than
 // shortened, because its program would stop at a time that nobody expects.
-func (t *NewToken) outlives(origin metadata.TokenOrigin, level schema.Level, now time.Time) bool {
+func (t *NewToken) outlives(origin metadata.TokenOrigin, now time.Time) bool {
 	if origin.ExpiresAt == 0 {
 		return false
 	}
 	left := origin.ExpiresAt - min(origin.ExpiresAt, uint64(now.UnixMicro()))
-	return t.Expiry == 0 || t.Expiry > left || t.Name == auth.SavedLoginName && !level.Has(schema.BoundCredentials)
+	return t.Expiry == 0 || t.Expiry > left
 }

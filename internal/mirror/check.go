@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/mirrors"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 )
 
@@ -138,17 +136,13 @@ func (c *sourceCheck) countGroups(ctx context.Context) error {
 	return err
 }
 
-// checkNative names what only Iggy's clients would miss. A source without partitions cannot show its level.
+// checkNative names what only Iggy's clients would miss.
 func (c *sourceCheck) checkNative(ctx context.Context) error {
 	if !c.mirror.IsGalgo {
 		return nil
 	}
 	ends, err := c.ends(ctx, c.partitions, 0)
 	c.Omissions = append(c.Omissions, c.omissionsOfEnds(c.partitions, ends)...)
-	if c.mirror.ID == 0 && !slices.ContainsFunc(ends, func(e source.End) bool { return e.Native }) {
-		c.warn("while the source is below feature level 6, messages of Iggy's clients get other ids here, their headers become text, " +
-			"and nothing reports that schemas or the offsets of single consumers are left out; if programs rely on those, upgrade it first")
-	}
 	return err
 }
 
@@ -173,13 +167,9 @@ func (c *sourceCheck) countQueues(ctx context.Context) error {
 		return nil
 	}
 	for _, q := range all {
-		lacks := q.Lacks
-		if len(q.Topics) > 0 {
-			c.Queues += len(q.Topics)
-			lacks = cmp.Or(c.view.Level().Require(schema.CopiedQueues), lacks)
-		}
-		if lacks != nil {
-			c.Omissions = append(c.Omissions, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(lacks)})
+		c.Queues += len(q.Topics)
+		if q.Lacks != nil {
+			c.Omissions = append(c.Omissions, adminapi.MirrorOmission{Kind: omittedQueue, Name: q.Name, Reason: textOf(q.Lacks)})
 		}
 	}
 	return nil

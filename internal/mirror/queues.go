@@ -24,11 +24,8 @@ const (
 	roundPerQueueByte = time.Microsecond
 )
 
-var (
-	errQueueOfOldGalgo = errors.New("only its first unfinished job follows, without dead letters, attempts and its own settings; run galgo cluster upgrade at the source")
-	errQueueCut        = fmt.Errorf("its delayed, waiting and dead jobs take more than %d bytes in a partition, so the finished jobs after those would run again; "+
-		"let workers catch up at the source, or discard dead letters there", queue.SnapshotMax)
-)
+var errQueueCut = fmt.Errorf("its delayed, waiting and dead jobs take more than %d bytes in a partition, so the finished jobs after those would run again; "+
+	"let workers catch up at the source, or discard dead letters there", queue.SnapshotMax)
 
 // roundQueues is the part of a round that has the queues and share groups. They are read before the commits, whose op decides which transactions the point has (M26).
 type roundQueues struct {
@@ -65,7 +62,7 @@ func (r *round) readQueues(ctx context.Context, l *link, view *metadata.View) {
 }
 
 // translateQueues takes the indexes in r.partitions of each settled topic.
-func (r *round) translateQueues(view *metadata.View, indexes map[string][]int, isGalgo bool) {
+func (r *round) translateQueues(view *metadata.View, indexes map[string][]int) {
 	qs := &r.queues
 	for _, q := range qs.read {
 		lacks := q.Lacks
@@ -88,8 +85,6 @@ func (r *round) translateQueues(view *metadata.View, indexes map[string][]int, i
 					lacks, state = fmt.Errorf(unknownStart, of), cmp.Or(storedState(view, of.here, q.Name), state)
 				case s.Cut:
 					lacks = errQueueCut
-				case isGalgo && p.Snapshot == nil:
-					lacks = errQueueOfOldGalgo
 				}
 				if q.HasMembers || s.HasLeases() {
 					qs.working = append(qs.working, q.Name)

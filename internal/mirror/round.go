@@ -91,7 +91,7 @@ func readRound(ctx context.Context, c *topicCopier, final bool) (*round, error) 
 	r.read = c.Clock.Now()
 	indexes := r.indexesOfSettled()
 	r.translateCommits(indexes)
-	r.translateQueues(view, indexes, c.mirror.IsGalgo)
+	r.translateQueues(view, indexes)
 	if r.queues.err != nil { // Commits do not depend on queues.
 		r.markIncomplete()
 	}

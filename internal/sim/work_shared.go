@@ -137,9 +137,6 @@ func (a *sharedConn) nextNumber() uint64 {
 
 // enter logs in or binds. Either may repeat a login whose response was lost.
 func (a *sharedConn) enter() bool {
-	if supported, _ := a.conn.Sessions().Supported(a.ctx); !supported {
-		return false
-	}
 	if known := a.shared.epoch != 0; known == oneIn(a.rng, 6) {
 		return a.login()
 	}

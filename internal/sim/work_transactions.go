@@ -128,7 +128,7 @@ func call[R any](t *transactor, what string, serve func(context.Context, *broker
 		switch {
 		case t.w.loadEnded:
 			t.done()
-		case f != responded, r.refusal == transactions.Unavailable, r.refusal == transactions.Busy, r.refusal == transactions.Reconnect, r.refusal == transactions.NeedsUpgrade:
+		case f != responded, r.refusal == transactions.Unavailable, r.refusal == transactions.Busy, r.refusal == transactions.Reconnect:
 			t.move()
 			t.w.after(t.backoff(), func() { call(t, what, serve, then) })
 		case r.refusal != 0 && r.refusal != transactions.Fenced:

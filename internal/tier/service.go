@@ -12,7 +12,6 @@ import (
 
 	"galgo/internal/backup/archive"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/sys/clock"
 )
@@ -132,9 +131,6 @@ func (s *Service) Suspect(u partition.Upload) {
 
 // step makes a plan, and starts its tasks. It returns how much it had to look at.
 func (s *Service) step(ctx context.Context) (replicas, segments int) {
-	if !s.o.View().Level().Has(schema.ColdTier) {
-		return 0, 0
-	}
 	s.takeResults() // before the states are read, which then show the effects
 	// With a deadline, the questions would pile up at a loop that hangs.
 	states, ok := clock.Await(ctx, s.o.Clock, time.Time{}, s.o.Replicas.TierStates)

@@ -54,9 +54,9 @@ type AuditRecord struct {
 //
 //client:copy
 type AuditCoverage struct {
-	// Replicated is false below feature level 5, where a node loses its records when it stops.
+	// Replicated is always true: the records outlast the node that has written them.
 	Replicated bool `json:"replicated"`
-	// CompleteSince is the time from which no record is missing, except in Gaps. It is zero if the server is too old to say.
+	// CompleteSince is the time from which no record is missing, except in Gaps.
 	CompleteSince Time       `json:"complete_since"`
 	Gaps          []AuditGap `json:"gaps"`
 }

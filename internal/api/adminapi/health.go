@@ -43,7 +43,7 @@ type ClusterLevel struct {
 	Level     int    `json:"level"`
 	Known     int    `json:"highest_known"`        // highest level that the node's release supports
 	Allowed   int    `json:"highest_allowed"`      // below Known if the node's cluster.level_max limits it
-	ClusterID string `json:"cluster_id,omitempty"` // random; empty below level 3
+	ClusterID string `json:"cluster_id,omitempty"` // random
 }
 
 // NodeDamage is the corruption that a node has found in its files and its replicated state since it

@@ -60,17 +60,16 @@ type NamedQueue struct {
 
 // QueuePatch has the QueueSettings that a client gives.
 type QueuePatch struct {
-	LeaseMillis     *int64   `json:"lease_ms"`
-	Attempts        *uint32  `json:"attempts"`
-	BackoffMillis   *[]int64 `json:"backoff_ms"`
-	LeasedMax       *uint32  `json:"leased_max"`
-	Uncommitted     *bool    `json:"uncommitted"`
-	DeadLetterTopic *string  `json:"dead_letter_topic"`
-	// A node of release 0.4.0 ignores these outside /v1, so the client compares them with the response.
-	Ordered             *bool  `json:"ordered,omitempty"`
-	DeadLetterStopsKey  *bool  `json:"dead_letter_stops_key,omitempty"`
-	DeadLetterAgeMillis *int64 `json:"dead_letter_age_ms,omitempty"` // 0 or -1 for no limit, -2 for the topic's retention.ms
-	Paused              *bool  `json:"paused,omitempty"`
+	LeaseMillis         *int64   `json:"lease_ms"`
+	Attempts            *uint32  `json:"attempts"`
+	BackoffMillis       *[]int64 `json:"backoff_ms"`
+	LeasedMax           *uint32  `json:"leased_max"`
+	Uncommitted         *bool    `json:"uncommitted"`
+	DeadLetterTopic     *string  `json:"dead_letter_topic"`
+	Ordered             *bool    `json:"ordered,omitempty"`
+	DeadLetterStopsKey  *bool    `json:"dead_letter_stops_key,omitempty"`
+	DeadLetterAgeMillis *int64   `json:"dead_letter_age_ms,omitempty"` // 0 or -1 for no limit, -2 for the topic's retention.ms
+	Paused              *bool    `json:"paused,omitempty"`
 }
 
 // QueueUpdate changes some settings.

@@ -43,8 +43,8 @@ type ACL struct {
 	Resource  string `json:"resource"`           // "topic", "group", "transactional_id", "subject" or "cluster"
 	Name      string `json:"name"`               // such as "shop.orders", or "*" for all; may be empty for the cluster
 	Prefixed  bool   `json:"prefixed,omitempty"` // it applies to all names that begin with Name
-	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs; needs feature level 5
-	Host      string `json:"host,omitempty"`     // an IP address or a network, from feature level 5; empty for all
+	Deny      bool   `json:"deny,omitempty"`     // it overrides permissions and other ACLs
+	Host      string `json:"host,omitempty"`     // an IP address or a network; empty for all
 	Warning   string `json:"warning,omitempty"`  // from the server: why the ACL may have no effect
 }
 

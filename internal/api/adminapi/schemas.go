@@ -187,7 +187,7 @@ type SubjectSettings struct {
 	Compatibility string `json:"compatibility,omitempty"` // such as "BACKWARD" or "FULL_TRANSITIVE"
 	Mode          string `json:"mode,omitempty"`          // "READWRITE", "READONLY", "READONLY_OVERRIDE" or "IMPORT"
 	Normalize     string `json:"normalize,omitempty"`     // "true" or "false"
-	// ValidateNewSchemas is "true" or "false". As an effective setting of [Schemas.Config] it is empty only below level 6.
+	// ValidateNewSchemas is "true" or "false".
 	ValidateNewSchemas string `json:"validate_new_schemas,omitempty"`
 }
 
@@ -210,7 +210,7 @@ type SubjectChange struct {
 	Force         bool   `json:"force,omitempty"` // allows the mode IMPORT where there are versions
 	// LastID makes a context give only higher ids, because another registry has given the others.
 	LastID uint32 `json:"last_id,omitempty"`
-	// ValidateNewSchemas is "false" to allow new Avro versions with wrong defaults or names. It needs level 6.
+	// ValidateNewSchemas is "false" to allow new Avro versions with wrong defaults or names.
 	ValidateNewSchemas string `json:"validate_new_schemas,omitempty"`
 }
 

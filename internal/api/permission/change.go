@@ -1,11 +1,8 @@
 package permission
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"galgo"
 )
@@ -84,77 +81,4 @@ func (b *builder) result() *galgo.Permissions {
 	Prune(&p)
 	p.Sort()
 	return &p
-}
-
-// Rewriter makes a Change where permissions can only be replaced as a whole: at a server of an earlier release.
-type Rewriter struct {
-	Read  func() (*galgo.Permissions, error)
-	Write func(*galgo.Permissions) error
-	// CreatedAt returns the creation time of a stream or topic, or of the user for an empty target. Names and ids are reused.
-	CreatedAt func(Target) (uint64, error)
-	Now       func() time.Time
-	Sleep     func(time.Duration)
-}
-
-const (
-	rewritesMax = 20
-	// A Rewriter waits for settleMin, and settleFactor times as long as its own read and write took, but at most for settleMax.
-	settleMin    = 200 * time.Millisecond
-	settleFactor = 4
-	settleMax    = 2 * time.Second
-)
-
-// Run writes the change until it stays. A concurrent writer that has read the earlier permissions overwrites it, so Run
-// gives such a writer the time to finish before it looks again. It misses only one that is slower than that.
-func (r Rewriter) Run(c Change) error {
-	checkUnchanged := r.watchObjects(c)
-	for written := 0; ; written++ {
-		begun := r.Now()
-		old, err := r.Read()
-		changed := c.Apply(old)
-		switch {
-		case err != nil && written > 0:
-			return galgo.Errorf(galgo.CodeTransientNotCommitted, "the permissions are written, but cannot be read back: %v", err)
-		case err != nil || changed == old:
-			return err
-		case written == rewritesMax:
-			return galgo.Errorf(galgo.CodeError, "concurrent changes have overwritten this one %d times; try again, or upgrade all nodes", written)
-		case written > 0:
-			if err := checkUnchanged(); err != nil {
-				return galgo.Errorf(galgo.CodeError, "a concurrent change has undone this one or a part of it, and it is not repeated: %v; check the user's permissions", err)
-			}
-		}
-		if err := r.Write(changed); err != nil {
-			return err
-		}
-		r.Sleep(min(settleMin+settleFactor*r.Now().Sub(begun), settleMax))
-	}
-}
-
-// watchObjects returns a check that the user and the targets of the grants are still the ones that they are now.
-func (r Rewriter) watchObjects(c Change) (check func() error) {
-	targets := []Target{nil}
-	for _, g := range Grants(c.Grant) {
-		if len(g.Target) > 0 && len(g.Names) > 0 {
-			targets = append(targets, g.Target)
-		}
-	}
-	read := func() (times []uint64, _ error) {
-		for _, on := range targets {
-			at, err := r.CreatedAt(on)
-			if err != nil {
-				return nil, err
-			}
-			times = append(times, at)
-		}
-		return times, nil
-	}
-	before, unread := read() // The first write needs no right to read the targets.
-	return func() error {
-		now, err := read()
-		if err = cmp.Or(unread, err); err == nil && !slices.Equal(before, now) {
-			return errors.New("its user, stream or topic was deleted")
-		}
-		return err
-	}
 }

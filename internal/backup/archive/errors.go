@@ -17,7 +17,7 @@ var (
 
 // RepairAdvice tells an operator what to do about a pack that is missing or corrupt.
 const RepairAdvice = "Once the object is missing or galgo backup verify --read has marked it, galgo backup create uploads again what the cluster still has. " +
-	"A server of an earlier release ignores marks; for that, move the object out of the store. For other messages, galgo backup verify --all --read finds a sound backup"
+	"For other messages, galgo backup verify --all --read finds a sound backup"
 
 // AdviceFor returns RepairAdvice, unless the text of a problem is about a loan or an upload.
 func AdviceFor(problem string) string {

@@ -47,15 +47,13 @@ func (a *adopter) allows(ctx context.Context) bool {
 // fitTier takes local_retention from the topics of a plan if the cluster cannot have it, and returns a warning then.
 func (s *Service) fitTier(p *plan, source *metadata.RestoreSource) (warnings []string) {
 	var reason string
-	switch level := s.o.Metadata.View().Level(); {
+	switch {
 	case s.o.URL == "":
 		reason = "store.url is not set"
 	case s.o.ReadOnly && !s.isOwnStore(source.URL):
 		reason = "store.read_only is set, and store.url is not the store of the backup"
 	case s.o.OwnSeries == nil && !s.o.ReadOnly:
 		reason = "backup.interval is 0; set that above 0, or for a rehearsal set store.read_only"
-	case !level.Has(schema.ColdTier):
-		reason = schema.ColdTier.Refusal()
 	default:
 		for _, t := range p.topics {
 			for i := 0; i < len(t.tasks) && t.hasLocalRetention(); i++ {

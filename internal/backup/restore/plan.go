@@ -69,41 +69,29 @@ func newPlan(t timeline, source *metadata.RestoreSource, target *metadata.View) 
 	if err == nil && len(p.queues) > 0 {
 		p.markTargets()
 	}
-	for _, r := range p.queues {
-		err = cmp.Or(err, target.Level().Require(metadata.CapabilityOfQueue(r.Queue.Own.AsPatch())))
-	}
 	switch {
 	case err != nil:
 		return nil, err
 	case source.Whole():
-		if err := p.addUsers(); err != nil {
-			return nil, err
-		}
-		if err := cmp.Or(p.addPrincipals(), p.addConfigs()); err != nil {
-			return nil, err
-		}
+		p.addUsers()
+		p.addPrincipals()
+		p.addConfigs()
 	case len(p.plan.streams) == 0:
 		return nil, fmt.Errorf("%w stream %q", errNotInBackup, source.Stream)
 	case source.Topic != "" && len(p.plan.topics) == 0:
 		return nil, fmt.Errorf("%w topic %q in stream %q", errNotInBackup, source.Topic, source.Stream)
 	}
-	if err := p.addSchemas(); err != nil {
-		return nil, err
-	}
+	p.addSchemas()
 	return &p.plan, nil
 }
 
 // addConfigs adds the configs of groups, and the defaults. Those of single nodes throttle moves of the former cluster.
-func (p *planner) addConfigs() error {
+func (p *planner) addConfigs() {
 	for c := range p.from.View.Configs().All() {
 		if c.Scope != metadata.ConfigsOfNode || c.Name == "" {
 			p.configs = append(p.configs, *c)
 		}
 	}
-	if len(p.configs) == 0 {
-		return nil
-	}
-	return p.target.Level().Require(schema.Configs)
 }
 
 func (p *planner) addStream(s versions[metadata.Stream]) error {

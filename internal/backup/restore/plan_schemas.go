@@ -6,7 +6,6 @@ import (
 
 	"galgo/internal/api/topicname"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -76,7 +75,7 @@ func (p *planner) registryOf(backup *Contents) *registry {
 
 // addSchemas plans every schema that a restored record may name. For a point in time those of both backups count, because
 // no backup says when a version was deleted.
-func (p *planner) addSchemas() error {
+func (p *planner) addSchemas() {
 	for _, c := range []*Contents{p.from, p.earlier} {
 		if c != nil && c.Registry().ChangedOp() > 0 {
 			p.schemas.backups = append(p.schemas.backups, p.registryOf(c))
@@ -85,13 +84,7 @@ func (p *planner) addSchemas() error {
 	slices.Sort(p.schemas.topics)
 	p.schemas.topics = slices.Compact(p.schemas.topics)
 	p.schemas.Foreign = p.from.ClusterID() != p.target.ClusterID()
-	if p.schemas.fill(p.source); p.schemas.Contexts == nil {
-		return nil
-	}
-	if slices.ContainsFunc(p.schemas.Settings, func(c subjects.Configured) bool { return c.ValidateNew != 0 }) {
-		return p.target.Level().Require(schema.LenientSchemas)
-	}
-	return p.target.Level().Require(schema.Schemas)
+	p.schemas.fill(p.source)
 }
 
 // fill derives the batch from the backups.

@@ -2,26 +2,21 @@ package restore
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"galgo"
 	"galgo/internal/api/permission"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 )
 
 // addUsers adds the users of the backup. For a point in time they are those of the later backup, with its names and
 // passwords, less what the earlier one did not have yet. No backup says when a right was granted or revoked in between.
-func (p *planner) addUsers() error {
+func (p *planner) addUsers() {
 	for u := range p.from.Users() {
 		then, existed := p.earlierUser(u)
 		if u.ID == metadata.RootUser || !existed {
 			continue
-		}
-		if err := schema.ValidateUsernameAt(p.target.Level(), u.Name); err != nil {
-			return fmt.Errorf("the user %q of the backup: %w", u.Name, err)
 		}
 		granted := p.permissions(p.from, u.Permissions)
 		if p.earlier != nil {
@@ -35,11 +30,10 @@ func (p *planner) addUsers() error {
 	for i := range p.users {
 		p.users[i].SpareID = p.users[len(p.users)-1].ID + 1
 	}
-	return nil
 }
 
 // addPrincipals adds quotas and ACLs. For a point in time, an ACL that allows must be in both backups, and one that denies in either.
-func (p *planner) addPrincipals() error {
+func (p *planner) addPrincipals() {
 	for then := range cmp.Or(p.earlier, p.from).Principals() {
 		denials := slices.DeleteFunc(slices.Clone(then.ACLs), func(a policy.ACL) bool { return !a.Deny })
 		for part := range slices.Chunk(denials, policy.ACLsPerChangeMax) {
@@ -65,12 +59,6 @@ func (p *planner) addPrincipals() error {
 			p.principals = append(p.principals, policy.PrincipalChange{Name: now.Name, Quotas: part})
 		}
 	}
-	for _, c := range p.principals {
-		if err := c.CheckLevel(p.target.Level()); err != nil {
-			return fmt.Errorf("the ACLs and quotas of the backup: %w", err)
-		}
-	}
-	return nil
 }
 
 // laterName returns the name that a principal of the earlier backup has in the later one, because ACLs follow a renamed user.
@@ -104,10 +92,7 @@ func (p *planner) earlierUser(u *metadata.User) (_ *metadata.User, existed bool)
 
 func (p *planner) tokensOf(u *metadata.User) (tokens []metadata.RestoredToken) {
 	for _, t := range p.from.TokensByAge(u) {
-		restored := metadata.RestoredToken{User: u.Name, Name: t.Name, Hash: t.Hash, ExpiresAt: t.ExpiresAt}
-		if p.target.Level().Has(schema.BoundCredentials) {
-			restored.Origin = t.Origin
-		}
+		restored := metadata.RestoredToken{User: u.Name, Name: t.Name, Hash: t.Hash, ExpiresAt: t.ExpiresAt, Origin: t.Origin}
 		if _, existed := cmp.Or(p.earlier, p.from).TokenAt(u.ID, t.Op); existed {
 			tokens = append(tokens, restored)
 		}
@@ -164,7 +149,7 @@ func (p *planner) userName(born uint64) string {
 			if here, taken := p.target.User(galgo.NamedID(u.Name)); u.ID == metadata.RootUser {
 				root, _ := p.target.User(galgo.NumericID(metadata.RootUser))
 				p.usersByBirth[u.Born] = root.Name
-			} else if taken && here.CreatedAt == u.CreatedAt || !taken && schema.ValidateUsernameAt(p.target.Level(), u.Name) == nil {
+			} else if !taken || here.CreatedAt == u.CreatedAt {
 				p.usersByBirth[u.Born] = u.Name
 			}
 		}

@@ -4,12 +4,10 @@ import (
 	"fmt"
 
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // clusterPast is what a cluster knows of the offsets that it may have given out since a backup.
 type clusterPast struct {
-	level     schema.Level
 	last      metadata.Restore
 	series    uint64 // of its own backups
 	recovered bool   // from a lost majority, perhaps after the backup
@@ -18,7 +16,7 @@ type clusterPast struct {
 
 func pastOf(view *metadata.View, source *metadata.RestoreSource, now uint64) clusterPast {
 	// A recovery starts a new series if the old one has more than the survivors.
-	return clusterPast{view.Level(), view.Restore(), view.Backups().Series, view.HasLostNodes() && view.Backups().Series != source.Series, now}
+	return clusterPast{view.Restore(), view.Backups().Series, view.HasLostNodes() && view.Backups().Series != source.Series, now}
 }
 
 // warnOfSkips returns a warning if the gap after a restore may not pass all offsets that consumers have read. The gap grows
@@ -28,8 +26,6 @@ func (c clusterPast) warnOfSkips(source *metadata.RestoreSource) []string {
 	switch {
 	case source.AsStream != source.Stream || source.AsTopic != source.Topic: // No consumer has a position under the new name.
 		return nil
-	case !c.level.Has(schema.Gaps):
-		cause = fmt.Sprintf("the cluster has level %d, unless galgo cluster upgrade raises that before the next send", c.level)
 	case c.now < source.Time:
 		cause = fmt.Sprintf("the clock shows %s, which is before the time of the backup", formatMicros(c.now))
 	case c.mayHaveRestoredOlder(source):

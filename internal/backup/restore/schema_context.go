@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -14,9 +13,6 @@ import (
 // whatever has been registered by then.
 func (p *schemaPlan) fitInto(target *metadata.View, source *metadata.RestoreSource) (warnings []string, _ error) {
 	if !source.Whole() && p.lacksOthers(target.Registry()) {
-		if err := target.Level().Require(schema.Schemas); err != nil {
-			return []string{fmt.Sprint("the schemas of other topics are left out, so messages that were copied from those cannot be decoded: ", err)}, nil
-		}
 		source.OtherSchemas = true
 		p.fill(source)
 	}

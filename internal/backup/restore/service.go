@@ -114,9 +114,6 @@ func (s *Service) prepare(ctx context.Context, req *adminapi.RestoreRequest) (be
 		return begin, nil, err
 	}
 	view := s.freshView(ctx)
-	if !view.Level().Has(schema.Backups) {
-		return begin, nil, view.Level().Require(schema.Backups)
-	}
 	begin = metadata.RestoreOp{Step: metadata.RestoreBegin, Number: view.Restore().Number + 1, Token: max(s.o.Random(), 1), Source: source}
 	if err := view.TryBeginRestore(&begin); err != nil {
 		return begin, nil, err
@@ -198,7 +195,7 @@ func (s *Service) planRequest(ctx context.Context, req *adminapi.RestoreRequest,
 	if err := series.CheckPacks(ctx, p.needed()); err != nil {
 		return nil, nil, withAdvice(err)
 	}
-	if req.AllowPartial && s.o.Metadata.View().Level().Has(schema.ColdTier) {
+	if req.AllowPartial {
 		if source.LostUploads, err = p.markLost(ctx, s.o.Clock, series); err != nil {
 			return nil, nil, err
 		}

@@ -10,7 +10,6 @@ import (
 	"galgo/internal/backup/archive"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -63,8 +62,6 @@ func (c Caller) unreplicatedStatus(node string, from broker.BackupSettings) admi
 	case s.Store == "":
 		s.Unavailable = fmt.Sprintf("store.url is not set on the node %s, and the metadata primary makes the backups; "+
 			"give every node the same one, %s, and restart them one by one", s.Node, example)
-	case !c.View().Level().Has(schema.Backups):
-		s.Unavailable = schema.Backups.Refusal()
 	}
 	return s
 }
@@ -111,7 +108,7 @@ func (c Caller) checkColdData(r adminapi.StoreInit, old archive.SeriesID) error 
 // mayHaveColdData also counts the topics whose files are all on this node, because each replica evicts by itself.
 func (c Caller) mayHaveColdData() bool {
 	view := c.View()
-	if !view.Level().Has(schema.ColdTier) || !view.Backups().Created {
+	if !view.Backups().Created {
 		return false
 	}
 	for p := range view.AllPartitions() {

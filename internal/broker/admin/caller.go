@@ -8,7 +8,6 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // Caller is the client of an admin call, with what its protocol provides. Its errors are a *galgo.Error, whose Detail is for
@@ -40,11 +39,8 @@ func (c Caller) change(action string, about []slog.Attr, change func() error) (e
 	if err := c.Refresh(); err != nil {
 		return err
 	}
-	switch {
-	case !c.allows(metadata.RuleManageServer):
+	if !c.allows(metadata.RuleManageServer) {
 		return broker.ErrorOf(galgo.CodeUnauthorized)
-	case !c.View().Level().Has(schema.Backups): // That is the first level with any of these changes.
-		return c.View().Level().Require(schema.Backups.For("this change"))
 	}
 	return change()
 }

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 )
 
@@ -63,15 +62,9 @@ func (c queueCall) countMoved() (known, gone uint64) {
 	return known, gone
 }
 
-// openControlledQueue is openQueue for a call that needs schema.QueueControls.
-func openControlledQueue(c Caller, r adminapi.NamedQueue, op policy.ACLOperation, name string) (queueCall, error) {
-	q, err := openQueue(c, r, op, name)
-	return q, cmp.Or(err, c.View().Level().Require(schema.QueueControls))
-}
-
 func redriveDeadLetters(c Caller, r adminapi.NamedQueue) (none adminapi.DeadLetterResult, _ error) {
 	const name = "redrive dead letters"
-	q, err := openControlledQueue(c, r, policy.ACLRead, name)
+	q, err := openQueue(c, r, policy.ACLRead, name)
 	if err != nil {
 		return none, err
 	}
@@ -92,7 +85,7 @@ func runJobs(c Caller, r adminapi.JobChoice) (adminapi.JobResult, error) {
 }
 
 func changeOpenJobs(c Caller, r adminapi.JobChoice, action queue.Action, name string) (none adminapi.JobResult, _ error) {
-	q, err := openControlledQueue(c, r.NamedQueue, policy.ACLAlterConfigs, name)
+	q, err := openQueue(c, r.NamedQueue, policy.ACLAlterConfigs, name)
 	if err != nil {
 		return none, err
 	}

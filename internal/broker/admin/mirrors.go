@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -62,7 +61,7 @@ func (c Caller) checkLocalRetention(value string) error {
 	if !o.Configs.Tiered() {
 		return galgo.Errorf(galgo.CodeInvalidOptionValue, "a mirror cannot turn %s off; leave the setting empty, and turn it off for each topic", galgo.OptionLocalRetention)
 	}
-	return cmp.Or(c.View().Level().Require(schema.TieredCopies), broker.CheckTier(c.Query, nil, &o))
+	return broker.CheckTier(c.Query, nil, &o)
 }
 
 // checkNoSecrets refuses credentials among the settings, which are stored and shown as they are. It quotes none of them.
@@ -160,9 +159,6 @@ func manageMirrors[T any](c Caller, call mirrorCall[T]) (none T, _ error) {
 		return none, err
 	}
 	if err := c.checkMirrorRights(); err != nil {
-		return none, err
-	}
-	if err := c.View().Level().Require(schema.Mirrors); err != nil {
 		return none, err
 	}
 	return callMirrors(c, call)

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"galgo"
 	"galgo/internal/api/adminapi"
@@ -65,50 +64,13 @@ func (c Caller) alterGrants(r adminapi.GrantsChange) error {
 	return c.AlterPermissions(p)
 }
 
-// AlterPermissions is one op. If the metadata primary runs an earlier release, which cannot decode it, a permission.Rewriter takes over.
+// AlterPermissions grants and revokes some permissions in one op, so that it undoes no concurrent change.
 func (c Caller) AlterPermissions(p PermissionsChange) error {
 	if err := c.beginRights(schema.OperationUpdatePermissions, slog.String("target_user", p.User.String())); err != nil {
 		return err
 	}
 	revoked := cmp.Or(p.Revoke, new(galgo.Permissions))
-	err := c.writePermissions(p.Key, metadata.NewPermissions{User: p.User, Permissions: p.Grant, Revoked: revoked, ExistingOnly: p.ExistingOnly})
-	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand || c.View().Level().Has(schema.PartialGrants) {
-		return err
-	}
-	clock := c.Options().Clock
-	return permission.Rewriter{
-		Read: func() (*galgo.Permissions, error) {
-			err := c.Refresh()
-			if u, ok := c.View().User(p.User); ok {
-				return u.Permissions, err
-			}
-			return nil, cmp.Or(err, broker.ErrorOf(galgo.CodeResourceNotFound))
-		},
-		Write: func(all *galgo.Permissions) error {
-			return c.writePermissions("", metadata.NewPermissions{User: p.User, Permissions: all})
-		},
-		CreatedAt: func(on permission.Target) (uint64, error) { return creationTime(c.View(), p.User, on), nil },
-		Now:       clock.Now, Sleep: func(d time.Duration) { clock.Wait(c.Context(), nil, clock.Now().Add(d)) },
-	}.Run(p.Change)
-}
-
-// creationTime is permission.Rewriter.CreatedAt. It returns 0 for what does not exist.
-func creationTime(view *metadata.View, user galgo.Identifier, on permission.Target) uint64 {
-	switch permission.Scope(len(on)) {
-	case permission.OnStream:
-		if s, ok := view.Stream(galgo.NumericID(on[0])); ok {
-			return s.CreatedAt
-		}
-	case permission.OnTopic:
-		if t, err := view.Topic(galgo.NumericID(on[0]), galgo.NumericID(on[1])); err == nil {
-			return t.CreatedAt
-		}
-	default:
-		if u, ok := view.User(user); ok {
-			return u.CreatedAt
-		}
-	}
-	return 0
+	return c.writePermissions(p.Key, metadata.NewPermissions{User: p.User, Permissions: p.Grant, Revoked: revoked, ExistingOnly: p.ExistingOnly})
 }
 
 func (c Caller) writePermissions(key string, n metadata.NewPermissions) error {
@@ -208,7 +170,7 @@ func failedACLChange(code galgo.Code, partly bool) error {
 // the first that fails. Repeating them does no harm.
 func (c Caller) aclChanges(bindings []policy.Binding, remove bool) (changes []policy.PrincipalChange, _ error) {
 	for _, b := range bindings {
-		err := b.Check(c.View().Level())
+		err := b.Check()
 		if _, hasCode := galgo.CodeOf(err); err != nil && !hasCode {
 			err = galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)
 		}

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/schemas"
 	"galgo/internal/message/payload"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -175,9 +174,7 @@ func findVersion(registry *schemas.Caller, r adminapi.SchemaRequest) (schemas.En
 
 func (c Caller) getSubjectConfig(r adminapi.NamedSubject) (adminapi.SubjectConfig, error) {
 	own, effective, err := c.registry().Settings(subjects.ParseName(r.Subject))
-	if c.View().Level().Has(schema.LenientSchemas) { // A copy learns from this that the cluster can store it.
-		effective.ValidateNew = cmp.Or(effective.ValidateNew, subjects.On)
-	}
+	effective.ValidateNew = cmp.Or(effective.ValidateNew, subjects.On)
 	return adminapi.SubjectConfig{Own: settingsRowOf(own), Effective: settingsRowOf(effective)}, err
 }
 

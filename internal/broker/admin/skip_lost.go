@@ -9,7 +9,6 @@ import (
 	"galgo/internal/broker/topics"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 )
 
 const actionSkipLost = "skip lost segment"
@@ -39,9 +38,6 @@ func (c Caller) skipLostIn(t *metadata.Topic, r adminapi.LostSegment) (skipped a
 		return skipped, broker.ErrorOf(galgo.CodePartitionNotFound)
 	case skip == nil:
 		return skipped, broker.ErrorOf(galgo.CodeFeatureUnavailable)
-	}
-	if err := view.Level().Require(schema.SkippedUploads); err != nil {
-		return skipped, err
 	}
 	if err := topics.CheckWrite(c.Conn(), p.Group, true, func() bool { return true }); err != nil { // editTopics has refreshed.
 		return skipped, err

@@ -161,8 +161,6 @@ func (c Caller) commitStart(r adminapi.GroupStart) error {
 		return broker.ErrorOf(galgo.CodeConsumerGroupIDNotFound)
 	case !hasPartition:
 		return broker.ErrorOf(galgo.CodePartitionNotFound)
-	case len(c.Conn().Cluster().Lacking(schema.Coordination.Level)) > 0:
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "nodes run an earlier release: upgrade them")
 	}
 	code = c.Conn().Consumer().CommitWithoutMembers(c.Context(), who, r.Group, metadata.CommitIn(p, 0, metadata.NoEpoch, ""))
 	if code == metadata.GroupInUse {

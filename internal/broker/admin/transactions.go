@@ -9,8 +9,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/broker/transactions"
-	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/txn"
 )
 
@@ -47,9 +45,7 @@ func (c Caller) describeTransaction(t *txn.Transaction) adminapi.Transaction {
 	} else if t.Decided > 0 {
 		row.State = "aborting"
 	}
-	// Below level 5 an id records its first user even after it has passed to another.
-	isFormer := !c.View().Level().Has(schema.EnforcedACLs) && c.View().HasLostName(t.Owner, policy.ACLWrite.On(policy.ACLOnTransactionalID, t.Name))
-	if u, ok := c.View().User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner && !isFormer {
+	if u, ok := c.View().User(galgo.NumericID(t.Owner.User)); ok && u.Actor() == t.Owner {
 		row.User = u.Name
 	}
 	if id := c.View().TransactionalID(t.Name); id != nil {

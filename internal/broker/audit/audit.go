@@ -1,8 +1,8 @@
 // Package audit writes the audit log: who changed or tried to change what, and the outcome. Records never contain a
 // secret.
 //
-// From feature level 5 on, the metadata keeps the records too. A change carries its own in its op. Those of other actions
-// take a separate op, which the response to a successful action waits for.
+// The metadata keeps the records too. A change carries its own in its op. Those of other actions take a separate op,
+// which the response to a successful action waits for.
 package audit
 
 import (
@@ -39,7 +39,6 @@ type Log struct {
 	started    uint64 // µs
 	replicator *replicator
 	backlog    backlog
-	recent     recent
 
 	// Only the jobs of the backlog use these.
 	count      uint32
@@ -65,9 +64,15 @@ func (l *Log) Flush() { l.backlog.flush() }
 // Enabled reports whether the node writes audit records.
 func (l *Log) Enabled() bool { return l.log.Enabled(context.Background(), slog.LevelInfo) }
 
-// Replicates reports whether the node stores its records in the metadata.
-func (l *Log) Replicates() bool {
-	return l.Enabled() && l.cfg.View().Level().Has(schema.ReplicatedAudit)
+// Pending returns the records that are not replicated yet, and the time in µs at which this node has begun to write records.
+// It includes those of all requests that have had their response.
+func (l *Log) Pending() (records []*metadata.AuditRecord, since uint64) {
+	l.Flush()
+	queue := l.replicator.waiting()
+	for i := range queue {
+		records = append(records, &queue[i])
+	}
+	return records, l.started
 }
 
 // Run replicates the records that no change carries, until ctx ends.
@@ -77,10 +82,10 @@ func (l *Log) Run(ctx context.Context) {
 	l.replicator.store(context.WithoutCancel(ctx), l.cfg.Clock.Now().Add(stopTimeout))
 }
 
-// Sync waits until the records that were written are replicated, if the node does that. After syncTimeout it logs a warning
-// and returns, and the replication goes on.
+// Sync waits until the records that were written are replicated. After syncTimeout it logs a warning and returns, and the
+// replication goes on.
 func (l *Log) Sync() {
-	if l.Replicates() {
+	if l.Enabled() {
 		l.Flush()
 		l.replicator.sync()
 	}
@@ -197,13 +202,12 @@ func (r *Record) entry(code galgo.Code, more []slog.Attr) metadata.AuditRecord {
 	return e
 }
 
-// keep makes a record available to lists. It runs in a job of the backlog.
+// keep has a record replicated. It runs in a job of the backlog.
 func (l *Log) keep(e metadata.AuditRecord, at time.Time) {
 	l.count++
 	e.Time, e.Number, e.AfterGap = uint64(at.UnixMicro()), l.count, l.gaps[e.AuditOwner]
 	delete(l.gaps, e.AuditOwner)
-	l.recent.add(&e)
-	if l.Replicates() && !l.replicator.add(e) {
+	if !l.replicator.add(e) {
 		l.gaps[e.AuditOwner] = true
 		l.cfg.Warn("an audit record is only in the log of this node, because too many of its user wait for replication", slog.String("user", e.User), slog.Int("limit_bytes", queueBytesMax))
 	}

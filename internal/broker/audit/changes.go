@@ -28,7 +28,7 @@ type Change struct {
 	who       schema.Actor
 	address   string
 	operation Operation
-	carried   []Record // nil unless the op carries the records
+	carried   []Record // which the op carries
 }
 
 // Operation is a metadata operation that a client has requested.
@@ -42,11 +42,9 @@ type Operation struct {
 // BeginChange starts the audit records of an operation, which the caller must not modify afterwards. Joining and leaving a
 // consumer group are routine, and are not recorded.
 func (l *Log) BeginChange(view *metadata.View, who schema.Actor, address string, o Operation) *Change {
-	if o.Operation == schema.OperationJoinConsumerGroup || o.Operation == schema.OperationLeaveConsumerGroup || !l.Enabled() {
-		l = nil
-	}
-	c := &Change{log: l, view: view, who: who, address: address, operation: o}
-	if l != nil && l.Replicates() {
+	c := &Change{view: view, who: who, address: address, operation: o}
+	if o.Operation != schema.OperationJoinConsumerGroup && o.Operation != schema.OperationLeaveConsumerGroup && l.Enabled() {
+		c.log = l
 		c.carried = c.describe()
 	}
 	return c
@@ -75,9 +73,6 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 		more = []slog.Attr{slog.Uint64("op", response.Op)}
 	}
 	records := c.carried
-	if records == nil {
-		records = c.describe()
-	}
 	var results schema.Bundle
 	if c.operation.Operation == schema.OperationBundle && code == galgo.CodeOK {
 		results, _ = schema.DecodeBundle(payload)
@@ -87,7 +82,7 @@ func (c *Change) format(at time.Time, response metadata.Response) {
 		if results != nil {
 			code = results[i].Code
 		}
-		record.carried = c.carried != nil && response.Outcome == metadata.OutcomeReply
+		record.carried = response.Outcome == metadata.OutcomeReply
 		record.format(at, code, more)
 	}
 }

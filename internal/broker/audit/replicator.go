@@ -55,6 +55,13 @@ func (p *replicator) add(r metadata.AuditRecord) bool {
 	return true
 }
 
+// waiting returns the queue, which the caller must not modify.
+func (p *replicator) waiting() []metadata.AuditRecord {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.queue
+}
+
 // sync waits until the queued records are stored. After a timeout nobody waits until the metadata commits again, because
 // consumers must be able to store offsets without it.
 func (p *replicator) sync() {

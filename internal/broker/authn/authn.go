@@ -104,18 +104,16 @@ type Config struct {
 
 // Service remembers the failed logins of a node. It is safe for concurrent use.
 type Service struct {
-	cfg       Config
-	throttle  *throttle
-	wrong     *wrongPasswords
-	witnesses *witnesses
-	made      *madeTokens
+	cfg      Config
+	throttle *throttle
+	wrong    *wrongPasswords
+	made     *madeTokens
 }
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
-	marks := &witnesses{byUser: recent[schema.Actor, witness]{max: witnessesMax}}
 	made := &madeTokens{byLogin: recent[LoginKey, uint64]{max: tokenMakersMax}}
-	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), marks, made}
+	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), made}
 }
 
 const limitPasswordHashes = "password_hashes"

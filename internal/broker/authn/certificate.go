@@ -25,7 +25,7 @@ func (a Authenticator) checkCertificate() (Identity, Refusal) {
 		return who, Refusal{}
 	}
 	if name := a.client.Certificate; !a.backend.View().AwaitsFirstLogin(name) {
-		a.service.cfg.Warn("a client certificate signs nobody in: the field that the listener's client_username selects must name an active user other than root, or from feature level 5 a principal with ACLs",
+		a.service.cfg.Warn("a client certificate signs nobody in: the field that the listener's client_username selects must name an active user other than root, or a principal with ACLs",
 			slog.String("name", fmt.Sprintf("%.255s", name)), slog.String("address", a.client.Address))
 	}
 	return Identity{}, Refusal{End: schema.EndInvalidToken}

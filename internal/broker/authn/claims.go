@@ -26,7 +26,6 @@ type Claims struct {
 	TokenOp        uint64 // that created the access token of the login; 0 for a password
 	TokenExpiresAt uint64 // of that token
 	Digest         string // of the signed token that the client presents
-	Witness        string // see Authenticator.Witness
 }
 
 // NewClaims returns false if the credential of the identity has been replaced since it was checked.
@@ -46,7 +45,7 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	}
 	view := a.backend.View()
 	u, known := view.User(galgo.NumericID(c.Actor.User))
-	if !known || isRevoked(view, u, c) || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
+	if !known || isRevoked(view, c) || u.Actor() != c.Actor || !u.Active || u.SessionsFrom > c.Op && !a.IsExempt(ctx, c) {
 		return Identity{}, galgo.CodeUnauthenticated
 	}
 	who := passwordIdentity(u)

@@ -58,7 +58,7 @@ func (a Authenticator) CheckSCRAM(ctx context.Context, c *SCRAMChallenge, authMe
 // HashPassword returns the stored form of a new password. An error means that too many passwords are being hashed.
 func (a Authenticator) HashPassword(ctx context.Context, password string) (string, error) {
 	hash, err := a.service.cfg.Hasher.Hash(ctx, []byte(password))
-	if err != nil || !a.service.cfg.SCRAM() || !a.backend.View().Level().Has(schema.SCRAM) { // Earlier releases read only a hash.
+	if err != nil || !a.service.cfg.SCRAM() {
 		return hash, err
 	}
 	return auth.AddSCRAMKeys(hash, []byte(password))

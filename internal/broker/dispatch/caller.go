@@ -135,7 +135,7 @@ func (c Caller) ListStates(source Source, states []queue.State, from, to uint64,
 	}
 	var steps []queue.Step
 	for _, state := range states {
-		if state != queue.Waiting || source.Queue.Own.Ordered { // A node of release 0.4.0 would refuse it.
+		if state != queue.Waiting || source.Queue.Own.Ordered { // Only in an ordered queue do messages wait.
 			steps = append(steps, queue.Step{Action: queue.List, State: state, From: from, To: to, Count: count})
 		}
 	}

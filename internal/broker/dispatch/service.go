@@ -108,8 +108,7 @@ func (s Source) newOp(rules queue.Rules) *queue.Op {
 func rulesOf(view *metadata.View, q *queues.Queue) queue.Rules {
 	settings := view.QueueSettings(q)
 	rules := queue.Rules{
-		Attempts: settings.Attempts, LeasedMax: settings.LeasedMax, DeadAge: view.DeadLetterAge(q),
-		Redrives: view.Level().Has(schema.QueueControls),
+		Attempts: settings.Attempts, LeasedMax: settings.LeasedMax, DeadAge: view.DeadLetterAge(q), Redrives: true,
 	}
 	for _, d := range settings.Backoff {
 		rules.Backoff = append(rules.Backoff, Millis(d))

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/message/batch"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -69,17 +68,10 @@ func (f *Fetcher) estimate(stats *partition.Snapshot, from, to uint64) partition
 		return partition.Tally{}
 	}
 	current := !stats.Unknown && (stats.Remote || to <= stats.EndOffset)
-	if current && !f.MayHaveAborted(stats) && stats.Messages == stats.HighWatermark()-stats.FirstOffset && stats.CleanedBelow <= from {
+	if current && stats.Ranges == 0 && stats.Messages == stats.HighWatermark()-stats.FirstOffset && stats.CleanedBelow <= from {
 		return partition.Tally{Certain: to - from}
 	}
 	return partition.Tally{Unsure: partition.Ranges{{From: from, To: to}}, Most: retained(stats).Between(from, to)}
-}
-
-// MayHaveAborted reports whether a partition may store aborted messages. Below level 5 other nodes do not tell that,
-// so for their partitions it depends on whether the cluster has transactional producers.
-func (f *Fetcher) MayHaveAborted(stats *partition.Snapshot) bool {
-	view := f.backend.View()
-	return stats.Ranges > 0 || stats.Remote && !view.Level().Has(schema.RemoteRanges) && view.CountTransactionalIDs() > 0
 }
 
 // inspect visits the messages of one read. next is the offset after them, or the highest if there are none. It does not wait

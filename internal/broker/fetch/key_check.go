@@ -147,7 +147,7 @@ func (c *keyChecker) resume(ctx context.Context, p *metadata.Partition, stats *p
 	}
 	now, _ := c.fetcher.backend.Stats(p.Group)
 	for key, has := range hasValue {
-		if has || now.Beyond.Unstable > 0 || c.fetcher.MayHaveAborted(&now) { // Its tombstone may never commit.
+		if has || now.Beyond.Unstable > 0 || now.Ranges > 0 { // Its tombstone may never commit.
 			c.Holders[key] = append(c.Holders[key], p.ID)
 		}
 	}

@@ -186,12 +186,8 @@ func (f *Fetcher) ReadBarrier(ctx context.Context, l *Log) (gapDue bool, _ galgo
 }
 
 // DeleteRecords deletes the messages below an offset, or all of them with partition.DeleteAllRecords. It returns
-// CodeInvalidOffset for an offset beyond the end, and CodeFeatureUnavailable while a node runs a release that lacks
-// this operation.
+// CodeInvalidOffset for an offset beyond the end.
 func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo.Code {
-	if !f.backend.Cluster(netip.Addr{}).Levels.Supports(schema.Coordination.Level) {
-		return galgo.CodeFeatureUnavailable
-	}
 	if below != partition.DeleteAllRecords {
 		below -= min(below, l.Base())
 	}
@@ -200,7 +196,7 @@ func (f *Fetcher) DeleteRecords(ctx context.Context, l *Log, below uint64) galgo
 
 func (f *Fetcher) writeLog(ctx context.Context, l *Log, body partition.WriteBody) partition.OffsetReply {
 	request := partition.WriteHeader{Group: l.Group(), User: l.actor.User, Born: l.actor.Born}
-	GuardAgainstPurge(&request, f.View(), l.partition.PurgeGeneration)
+	GuardAgainstPurge(&request, l.partition.PurgeGeneration)
 	reply, ok := await.Call(ctx, f.waiter, func(done func(partition.OffsetReply)) { f.backend.Write(request, body, done) }, nil)
 	if !ok {
 		return partition.OffsetReply{Code: galgo.CodeTransientNotCommitted}
@@ -209,11 +205,9 @@ func (f *Fetcher) writeLog(ctx context.Context, l *Log, body partition.WriteBody
 }
 
 // GuardAgainstPurge makes the partition refuse a write if it has been purged since the generation in which the offset
-// was read. Below feature level schema.Level3 it does nothing, because older nodes cannot decode such a request.
-func GuardAgainstPurge(r *partition.WriteHeader, view *metadata.View, generation uint64) {
-	if view.Level().Has(schema.PurgeFences) {
-		r.Generation, r.HasGeneration = generation, true
-	}
+// was read.
+func GuardAgainstPurge(r *partition.WriteHeader, generation uint64) {
+	r.Generation, r.HasGeneration = generation, true
 }
 
 // AwaitLogs waits until the logs together have received the given number of bytes since they were opened, or a

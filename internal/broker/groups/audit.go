@@ -74,7 +74,7 @@ func (c *Consumer) audited(action string, to *OffsetTarget, done func(partition.
 			outcome = galgo.CodeOK
 		}
 		record.Write(outcome)
-		if outcome != galgo.CodeOK || !c.cfg.Audit.Replicates() {
+		if outcome != galgo.CodeOK || !c.cfg.Audit.Enabled() {
 			done(reply)
 			return
 		}

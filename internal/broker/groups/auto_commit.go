@@ -9,7 +9,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker/await"
 	"galgo/internal/broker/fetch"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -41,7 +40,7 @@ func (a *autoCommit) isAbandoned(now time.Time) bool {
 
 // run sets the results in the partitions.
 func (a *autoCommit) run(ctx context.Context, c *Consumer) {
-	reverts := a.to != nil && c.cfg.Backend.View().Level().Has(schema.RevertedCommits)
+	reverts := a.to != nil
 	if reverts {
 		ctx = context.WithoutCancel(ctx) // Only a commit whose op is known can be reverted.
 		c.offsets.running.add(a)
@@ -66,7 +65,7 @@ func (a *autoCommit) revert(ctx context.Context, c *Consumer, stored []partition
 		}
 		p := &a.partitions[i]
 		revert := partition.RevertOffset{Kind: p.poll.Kind, Key: p.poll.Key, Op: stored[i].Op, OwnerEpoch: p.poll.OwnerEpoch}
-		c.offsets.write(polledHeader(c.cfg.Backend.View(), &a.who, &p.poll, p.messages), revert, done)
+		c.offsets.write(polledHeader(&a.who, &p.poll, p.messages), revert, done)
 	})
 	for i, r := range replies {
 		a.partitions[i].reverted = r.Code == galgo.CodeOK // If the outcome is unknown, withholding the messages could skip them.

@@ -52,7 +52,7 @@ func newBatcher(cfg *Config) *batcher {
 // ends the wait of the others.
 func (b *batcher) write(ctx context.Context, w metadata.UserWrite) (op uint64, _ metadata.GroupResult) {
 	size := w.CommitsSize()
-	if !w.FitsBatch() || size > batchedBytesMax || !b.cfg.Backend.View().Level().Has(schema.GroupBatches) {
+	if !w.FitsBatch() || size > batchedBytesMax {
 		return b.cfg.writeGroup(ctx, b.cfg.newWaiter(), &w)
 	}
 	batch, i := b.add(w, size)

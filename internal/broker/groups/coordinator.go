@@ -2,8 +2,6 @@ package groups
 
 import (
 	"context"
-	"net/netip"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,7 +42,7 @@ type Refusal uint8
 
 const (
 	NotCoordinator Refusal = iota + 1 // another node coordinates, or the outcome of a write is unknown
-	Unavailable                       // the coordinator is not running or is full, or a node must be upgraded first
+	Unavailable                       // the coordinator is not running or is full
 	QuotaExceeded                     // the groups of the user take too much of the metadata
 	TooLarge                          // the state of the group does not fit into an operation
 	Unauthorized
@@ -60,14 +58,6 @@ func (s *Service) Coordinating() (*metadata.View, bool) {
 	view := b.View()
 	primary, known := b.MetadataLeader()
 	return view, known && primary == s.cfg.Home.Replica && !s.cfg.Isolated() && b.Current()
-}
-
-// UpgradeNeeded explains why coordinated groups cannot be stored yet. It returns "" if they can.
-func (s *Service) UpgradeNeeded() string {
-	if names := s.cfg.Backend.Cluster(netip.Addr{}).Lacking(schema.Coordination.Level); len(names) > 0 {
-		return "groups of Kafka clients need this release on every node: upgrade " + strings.Join(names, ", ")
-	}
-	return ""
 }
 
 // Coordinator runs a Host for each coordinated group that has members or requests. It is safe for concurrent use.

@@ -4,7 +4,6 @@ import (
 	"container/list"
 	"context"
 	"log/slog"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -210,9 +209,6 @@ func emptied[T any](list []T) []T {
 
 func (h *Host[M]) write(w metadata.GroupWrite) metadata.GroupResult {
 	service := h.coordinator.service
-	if h.view.Level() < schema.Level3 && !service.cfg.Backend.Cluster(netip.Addr{}).Levels.Supports(schema.Coordination.Level) {
-		return metadata.GroupResult{Code: galgo.CodeFeatureUnavailable}
-	}
 	w.Name, w.After = h.name, h.version
 	if h.adopts {
 		view := service.cfg.Backend.View()
@@ -228,21 +224,17 @@ func (h *Host[M]) write(w metadata.GroupWrite) metadata.GroupResult {
 // endOnError ends the host after a failed write. It logs the reason, because most responses about groups carry no text.
 func (h *Host[M]) endOnError(code galgo.Code) {
 	service := h.coordinator.service
-	var reason string
 	switch code {
 	case galgo.CodeOK:
-	case galgo.CodeFeatureUnavailable:
-		h.refusal, reason = Unavailable, service.UpgradeNeeded()
 	case metadata.GroupStateFull:
 		h.refusal = QuotaExceeded
 		service.cfg.Limits.Refused(metadata.LimitCoordinatedGroupBytes, slog.String("group", h.name), slog.String("advice", QuotaAdvice))
 	case galgo.CodeInvalidCommand:
-		h.refusal, reason = TooLarge, "its members and assignments are too large: split it into several groups"
+		h.refusal = TooLarge
+		service.cfg.Warn("cannot store the state of a Kafka consumer group, so its pending requests fail; its committed offsets are safe", slog.String("group", h.name),
+			slog.String("reason", "its members and assignments are too large: split it into several groups"))
 	default:
 		h.refusal = NotCoordinator
-	}
-	if reason != "" {
-		service.cfg.Warn("cannot store the state of a Kafka consumer group, so its pending requests fail; its committed offsets are safe", slog.String("group", h.name), slog.String("reason", reason))
 	}
 }
 

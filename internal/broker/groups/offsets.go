@@ -61,14 +61,11 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
 		return OffsetTarget{}, galgo.CodeUnauthorized
 	}
-	if consumer.Kind == galgo.ConsumerExternal && !view.Level().Has(schema.ExternalOffsets) {
-		return OffsetTarget{}, galgo.CodeFeatureUnavailable
-	}
 	request, store := who.writeHeader(p.Group), partition.StoreOffset{Kind: consumer.Kind, Key: key}
 	request.Client = cmp.Or(who.Producer, who.Client)
 	request.Seen = view.Op()
 	stats, _ := c.cfg.Backend.Stats(p.Group) // The partition can apply a purge before the local metadata does.
-	fetch.GuardAgainstPurge(&request, view, max(p.PurgeGeneration, stats.Generation))
+	fetch.GuardAgainstPurge(&request, max(p.PurgeGeneration, stats.Generation))
 	if group != nil {
 		if who.isSuperseded(view) {
 			return OffsetTarget{}, galgo.CodeResourceNotFound
@@ -140,7 +137,7 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 
 func (c *Consumer) reportOffsetLimit(group uint64, user uint32) {
 	view, limit := c.cfg.Backend.View(), LimitStoredOffsets
-	if stats, _ := c.cfg.Backend.Stats(group); view.Level().Has(schema.SharedCharges) && stats.Offsets < partition.ConsumersMax {
+	if stats, _ := c.cfg.Backend.Stats(group); stats.Offsets < partition.ConsumersMax {
 		limit = LimitStoredOffsetsPerUser
 	}
 	if p, ok := view.PartitionOf(group); ok {

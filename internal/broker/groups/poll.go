@@ -178,7 +178,7 @@ func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch
 		return
 	}
 	store := partition.StoreOffset{Kind: poll.Kind, Monotone: true, Key: poll.Key, Offset: m.Last, OwnerEpoch: poll.OwnerEpoch}
-	c.storeAs(who.Actor, polledHeader(view, who, poll, m), store, func(r partition.OffsetReply) {
+	c.storeAs(who.Actor, polledHeader(who, poll, m), store, func(r partition.OffsetReply) {
 		if isMember && r.Code == galgo.CodeResourceNotFound {
 			r.Code = galgo.CodeConsumerGroupPartitionNotOwned
 		}
@@ -186,9 +186,9 @@ func (c *Consumer) commitPolled(who *Caller, poll *backend.PollRequest, m *fetch
 	})
 }
 
-func polledHeader(view *metadata.View, who *Caller, poll *backend.PollRequest, m *fetch.Messages) partition.WriteHeader {
+func polledHeader(who *Caller, poll *backend.PollRequest, m *fetch.Messages) partition.WriteHeader {
 	request := who.writeHeader(poll.Group)
 	request.Member = poll.Member
-	fetch.GuardAgainstPurge(&request, view, m.Generation())
+	fetch.GuardAgainstPurge(&request, m.Generation())
 	return request
 }

@@ -102,9 +102,6 @@ func (c *Caller) change(prepare func(inDoubt bool) (subjects.Change, error)) (pa
 
 // authorize must come before any other refusal, which could tell the user what exists.
 func (c *Caller) authorize(change subjects.Change) error {
-	if e, ok := errors.AsType[*galgo.Error](metadata.CheckSubjectLevel(c.view.Level(), change)); ok {
-		return subjects.Errorf(subjects.NotPermitted, "%s", e.Detail)
-	}
 	err := c.view.CheckSubjectChange(c.who, change)
 	if err != nil {
 		c.conn.AuditRefusal(change)

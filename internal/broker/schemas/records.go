@@ -3,7 +3,6 @@ package schemas
 import (
 	"galgo/internal/message/payload"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -12,7 +11,7 @@ func (c *Caller) refreshIfUsed() error {
 	if c.Table().ChangedOp() != 0 {
 		return c.Refresh()
 	}
-	if !c.fresh && c.view.Level().Has(schema.Schemas) {
+	if !c.fresh {
 		c.tryRefresh()
 	}
 	return nil

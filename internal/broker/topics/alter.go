@@ -1,8 +1,6 @@
 package topics
 
 import (
-	"cmp"
-
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
@@ -70,5 +68,5 @@ func (e Editor) planAlteration(entry broker.Entry, configs map[string]string, ad
 	alteration := t.Altered(p.Options, added)
 	alteration.Nodes = nodes
 	p.operation, p.body = schema.OperationAlterTopic, alteration
-	return p, cmp.Or(err, e.checkUpgraded())
+	return p, err
 }

@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"galgo"
 	"galgo/internal/broker"
@@ -91,14 +90,6 @@ func checkTierConfigs(was, is map[string]string) error {
 		if most, err := strconv.ParseInt(is[total], 10, 64); err == nil && most >= 0 && (kept == -1 || kept > most) {
 			return schema.InvalidConfig("%s=%d (%s) exceeds %s=%d; lower it, or give -2 to make them equal", local, kept, galgo.OptionLocalRetention, total, most)
 		}
-	}
-	return nil
-}
-
-// checkUpgraded rejects a change while the cluster has nodes of an earlier release, which would stop at the unknown operation.
-func (e Editor) checkUpgraded() error {
-	if older := e.Conn.Cluster().Lacking(schema.Coordination.Level); len(older) > 0 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "upgrade %s first: the earlier release of galgo there does not support this change", strings.Join(older, ", "))
 	}
 	return nil
 }

@@ -62,16 +62,13 @@ func (e Editor) PlanCreation(d Declaration) (Plan, error) {
 	if err == nil {
 		err = e.checkTier(nil, &p.Options, p.Added)
 	}
-	if err == nil && (p.Options.Configs != "" || len(d.Options) > 0) {
-		err = e.checkUpgraded()
-	}
 	path, _ := PathOf(d.Name)
 	if !hasStream {
 		p.newStream = path.Stream
 	}
 	stream := galgo.NamedID(path.Stream)
 	p.operation, p.body = schema.OperationCreateConfiguredTopic, metadata.ConfiguredTopic{Stream: stream, Partitions: p.Added, Name: path.Topic, Options: p.Options, Nodes: d.Nodes}
-	if p.Options.Configs == "" && len(p.Options.AppendExplicit(nil)) == 0 { // Earlier releases know only this operation.
+	if p.Options.Configs == "" && len(p.Options.AppendExplicit(nil)) == 0 { // A topic without options is created as Iggy's clients do it.
 		p.operation, p.body = schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: stream, Partitions: p.Added, Name: path.Topic}
 	}
 	return p, err
@@ -79,9 +76,9 @@ func (e Editor) PlanCreation(d Declaration) (Plan, error) {
 
 func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	level, partitions := r.view.Level(), uint32(d.Partitions)
-	switch most := int(metadata.ConfiguredPartitionsAt(level)); {
-	case d.Partitions < 1 || d.Partitions > most:
-		return o, galgo.Errorf(galgo.CodeInvalidPartitionsCount, "%d partitions: want 1 to %d; more can be added later", d.Partitions, most)
+	switch {
+	case d.Partitions < 1 || d.Partitions > metadata.ConfiguredPartitionsMax:
+		return o, galgo.Errorf(galgo.CodeInvalidPartitionsCount, "%d partitions: want 1 to %d; more can be added later", d.Partitions, metadata.ConfiguredPartitionsMax)
 	case d.Factor == 0 || d.Factor < -1 || !r.replicas.Placed && d.Factor > max(r.replicas.Nodes, CommonFactor):
 		return o, galgo.Errorf(galgo.CodeInvalidReplicationFactor, "replication factor %d: want -1 or %d", d.Factor, DefaultFactor(r.replicas))
 	}
@@ -107,7 +104,7 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	if err == nil {
 		o, err = withConfigs(o, configs, partitions, partitions)
 	}
-	if err == nil && d.Factor > 0 && level.Has(schema.StrictTopics) {
+	if err == nil && d.Factor > 0 {
 		o = o.WithDeclaredFactor(d.Factor)
 		err = o.Configs.CheckSize()
 	}
@@ -139,7 +136,7 @@ func (r Rules) initialConfigs(declared []Config, compact bool) (map[string]strin
 // later. The given options go first.
 func (r Rules) initialOptions(options []galgo.Header, configs schema.TopicConfigs, partitions uint32) (schema.TopicOptions, error) {
 	var block codec.Options
-	for _, option := range schema.WithSharedKeyHash(options, r.view.Level()) {
+	for _, option := range schema.WithSharedKeyHash(options) {
 		block = schema.AppendOption(block, option.Key.String(), option.Value)
 	}
 	o, err := schema.ParseTopicOptions(block, partitions)
@@ -148,7 +145,7 @@ func (r Rules) initialOptions(options []galgo.Header, configs schema.TopicConfig
 		o, err = schema.ParseTopicOptions(schema.AppendOption(block, galgo.OptionEnforceFsync, galgo.BoolValue(true)), partitions)
 	}
 	// Segments are sealed early at segment.bytes, which can be raised again if their fixed size is the largest.
-	if err != nil || o.Explicit(galgo.OptionSegmentSize) || r.view.Level().Has(schema.StrictTopics) && !o.PreallocateSegments {
+	if err != nil || o.Explicit(galgo.OptionSegmentSize) || !o.PreallocateSegments {
 		return o, err
 	}
 	size := min(max(configs.Scaled(schema.ConfigSegmentBytes, 1), galgo.SegmentSizeMin), galgo.SegmentSizeMax)

@@ -98,7 +98,7 @@ func (s Settings) isUnfulfilled(v Value) bool {
 	t, view := s.topic, s.rules.view
 	switch v.Option {
 	case galgo.OptionCompressionAlgorithm:
-		return t.Options.Compression == galgo.CompressionGzip && broker.StoredCodec(view, t, compression.None) != compression.Gzip
+		return t.Options.Compression == galgo.CompressionGzip && broker.StoredCodec(t, compression.None) != compression.Gzip
 	case galgo.OptionPreallocateSegments, galgo.OptionCompaction, galgo.OptionProtected:
 		value, _ := v.OptionIn(&t.Options)
 		return value.String() == "true" && !v.HasEffect(t.Options.Configs, view.Level())

@@ -18,7 +18,7 @@ func PathOf(name string) (p broker.Path, ok bool) {
 func ID(t *metadata.Topic) topicname.ID { return topicname.NewID(t.CreatedAt, t.Stream, t.ID) }
 
 // IsOffsetsTopic reports whether a name means the topic that is not stored. A stored topic with that name takes
-// precedence; it can only be from before level 3.
+// precedence; only an earlier release can have created it.
 func IsOffsetsTopic(view *metadata.View, name string) bool {
 	if name != metadata.OffsetsTopic {
 		return false

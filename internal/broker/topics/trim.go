@@ -1,14 +1,12 @@
 package topics
 
 import (
-	"cmp"
 	"log/slog"
 
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/fetch"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 )
 
 // ActionTrim names a trim in the audit log, whichever protocol has asked for it.
@@ -17,8 +15,7 @@ const ActionTrim = "DeleteRecords"
 // CheckWrite refuses a write to a mirrored partition, and with deletes also to a protected one. The metadata's log does not
 // decide such a write, so it first calls refresh: another node may just have promoted or protected the topic.
 func CheckWrite(c *broker.Conn, group uint64, deletes bool, refresh func() bool) error {
-	protects := deletes && c.View().Level().Has(schema.Protection)
-	if !protects && !c.View().IsMirroredGroup(group) {
+	if !deletes && !c.View().IsMirroredGroup(group) {
 		return nil
 	}
 	if !refresh() {
@@ -32,7 +29,7 @@ func CheckWrite(c *broker.Conn, group uint64, deletes bool, refresh func() bool)
 	switch t, _ := view.TopicOf(p); {
 	case view.IsMirroredGroup(group):
 		return view.MirrorRefusal(t)
-	case protects && view.IsProtected(t):
+	case deletes && view.IsProtected(t):
 		stream, _ := view.Stream(galgo.NumericID(t.Stream))
 		return Refusal(galgo.CodeTopicProtected, broker.Entry{Stream: stream, Topic: t}.FullName())
 	}
@@ -76,9 +73,5 @@ func (e Editor) deleteBelow(t broker.Entry, l *fetch.Log, below int64, refresh f
 		return galgo.Errorf(galgo.CodeInvalidCommand, "the cleanup.policy of the topic lacks delete; a tombstone deletes a key")
 	}
 	// As a uint64, -1 means all records, and other negative offsets lie beyond the end.
-	code := e.Conn.Fetcher().DeleteRecords(e.Context, l, uint64(below))
-	if code == galgo.CodeFeatureUnavailable {
-		return cmp.Or(e.checkUpgraded(), Refusal(code, t.FullName()))
-	}
-	return Refusal(code, t.FullName())
+	return Refusal(e.Conn.Fetcher().DeleteRecords(e.Context, l, uint64(below)), t.FullName())
 }

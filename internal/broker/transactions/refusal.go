@@ -16,7 +16,6 @@ const (
 	Busy
 	// Reconnect means that an end may be a late copy of one for an earlier transaction. The connection must be closed.
 	Reconnect
-	NeedsUpgrade
 	Unauthorized
 	InvalidID
 	InvalidTimeout
@@ -36,7 +35,6 @@ var reasons = map[Refusal]string{
 	Unavailable:       "the cluster has not confirmed the request in time; retry it",
 	Busy:              "the previous transaction of the id is still ending; retry, and if that lasts, see galgo cluster status",
 	Reconnect:         "the request may be a late copy of an earlier one; a client that still wants it sends it on a new connection",
-	NeedsUpgrade:      "transactions need this release on every node; see galgo cluster status",
 	Unauthorized:      "the user lacks a Write ACL on the transactional id, or the id belongs to another user, or begins with " + ReservedPrefix + ", or this user may neither send nor poll; choose another id, or add an ACL for it",
 	InvalidID:         "a transactional id must have 1 to 255 bytes of UTF-8",
 	InvalidTimeout:    "the timeout of a transaction must be between 1 ms and 1 hour",
@@ -54,7 +52,7 @@ func (r Refusal) String() string { return reasons[r] }
 func (r Refusal) Code() galgo.Code {
 	return [...]galgo.Code{
 		Unavailable: galgo.CodeTransientNotCommitted, Busy: galgo.CodeTransientNotAccepted, Reconnect: galgo.CodeTransientNotAccepted,
-		NeedsUpgrade: galgo.CodeFeatureUnavailable, Unauthorized: galgo.CodeUnauthorized, InvalidID: galgo.CodeInvalidIdentifier,
+		Unauthorized: galgo.CodeUnauthorized, InvalidID: galgo.CodeInvalidIdentifier,
 		InvalidTimeout: galgo.CodeInvalidOptionValue, UnknownProducer: galgo.CodeResourceNotFound, Fenced: galgo.CodeStaleClient,
 		WrongState: galgo.CodeResourceNotFound, TooManyPartitions: galgo.CodeTooManyPartitions, Full: galgo.CodeTooManyConsumerOffsets,
 	}[r]

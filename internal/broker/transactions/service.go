@@ -112,20 +112,17 @@ func (c Call) view(kind txn.TransactionOpKind) (*metadata.View, Refusal) {
 	if galgo.ValidateName(c.name) != nil {
 		return nil, InvalidID
 	}
-	if view := c.views.View(); b.Current() && view.Level().Has(schema.Transactions) && c.isAllowed(view, kind) {
+	if view := c.views.View(); b.Current() && c.isAllowed(view, kind) {
 		return view, 0
 	}
 	if !await.True(c.ctx, c.waiter, b.Fresh) {
 		return nil, Unavailable
 	}
-	switch view := c.views.View(); {
-	case !view.Level().Has(schema.Transactions):
-		return nil, NeedsUpgrade
-	case !c.isAllowed(view, kind):
+	view := c.views.View()
+	if !c.isAllowed(view, kind) {
 		return nil, Unauthorized
-	default:
-		return view, 0
 	}
+	return view, 0
 }
 
 // run commits an op about the id. complete fills it in from the metadata on which it is based, and may refuse it.

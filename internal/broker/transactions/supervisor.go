@@ -8,7 +8,6 @@ import (
 
 	"galgo/internal/broker/await"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/txn"
 	"galgo/internal/sys/clock"
 )
@@ -113,7 +112,7 @@ func (w *supervisor) checkTimeout(view *metadata.View, t *txn.Transaction, now t
 // Barrier makes the next view include every transaction that any node has acknowledged, also if this node has lost its
 // role as the primary without noticing. It reports whether that has succeeded.
 func (s *Service) Barrier(ctx context.Context, w *await.Waiter) bool {
-	if view := s.cfg.Backend.View(); !view.Level().Has(schema.Transactions) || view.CountTransactionalIDs() == 0 {
+	if s.cfg.Backend.View().CountTransactionalIDs() == 0 {
 		return true
 	}
 	a, ok := await.Call(ctx, w, func(done func(metadata.Response)) {

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"unicode/utf8"
 
 	"galgo"
-	"galgo/internal/metadata/schema"
 )
 
 const (
@@ -54,8 +52,8 @@ func (b Binding) Sum() [16]byte {
 // deniedPrefixMax is the least that Kafka's protocol keeps of a group name or transactional id above NameMax.
 const deniedPrefixMax = 219
 
-// Check says why a cluster at a level cannot store a binding.
-func (b Binding) Check(level schema.Level) error {
+// Check says why a binding cannot be stored.
+func (b Binding) Check() error {
 	name := StoredName(b.Principal)
 	if !strings.Contains(b.Principal, ":") || name == "" || len(name) > galgo.NameMax || !utf8.ValidString(b.Principal) {
 		return fmt.Errorf("the principal is %.100q; want User:* or User: and a name of 1 to %d bytes", b.Principal, galgo.NameMax)
@@ -63,7 +61,7 @@ func (b Binding) Check(level schema.Level) error {
 	if b.Deny && b.Prefixed && b.Resource != ACLOnTopic && len(b.Name) > deniedPrefixMax {
 		return fmt.Errorf("the prefix of a denial has %d bytes; want at most %d, because a long name keeps no more of its start", len(b.Name), deniedPrefixMax)
 	}
-	return cmp.Or(b.ACL.Check(), PrincipalChange{Name: name, Add: []ACL{b.ACL}}.CheckLevel(level))
+	return b.ACL.Check()
 }
 
 // Warning says why a valid binding has no effect, or is empty.

@@ -24,9 +24,9 @@ func setKeyHash(o *TopicOptions, v galgo.Value) (bool, error) {
 // SharedKeyHash gives a key the same partition whichever client sends it, because Kafka's clients cannot be told to use another.
 const SharedKeyHash = "kafka"
 
-// WithSharedKeyHash adds that hash to the options of a new topic, unless they choose one or the level lacks the option.
-func WithSharedKeyHash(options []galgo.Header, level Level) []galgo.Header {
-	if level < OptionLevel(galgo.OptionKeyHash) || slices.Contains(keysOf(options), galgo.OptionKeyHash) {
+// WithSharedKeyHash adds that hash to the options of a new topic, unless they choose one.
+func WithSharedKeyHash(options []galgo.Header) []galgo.Header {
+	if slices.Contains(keysOf(options), galgo.OptionKeyHash) {
 		return options
 	}
 	return append(slices.Clip(options), galgo.Header{Key: galgo.StringValue(galgo.OptionKeyHash), Value: galgo.StringValue(SharedKeyHash)})

@@ -67,7 +67,7 @@ func (f *Copier) Follow(ctx context.Context, m *mirrors.Mirror, s adminapi.Mirro
 	}
 	c := copying{Login: login, backend: f.backend, mirror: m.ID, added: map[policy.Binding]bool{}}
 	for _, a := range listed {
-		c.entries = append(c.entries, entryOf(a, login.View().Level()))
+		c.entries = append(c.entries, entryOf(a))
 	}
 	slices.SortFunc(c.entries, func(a, b entry) int {
 		return cmp.Or(strings.Compare(a.Principal, b.Principal), policy.CompareACLs(a.ACL, b.ACL))

@@ -8,7 +8,6 @@ import (
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/mirror/source"
 )
 
@@ -26,7 +25,7 @@ type entry struct {
 	refusal error // of the change that was to add it
 }
 
-func entryOf(a source.ACL, level schema.Level) entry {
+func entryOf(a source.ACL) entry {
 	e := entry{unknown: a.Pattern != literal && a.Pattern != prefixed || a.Permission != allow && a.Permission != deny}
 	e.Principal, e.ACL = a.Principal, policy.ACL{
 		Resource: policy.ACLResource(a.Resource), Prefixed: a.Pattern == prefixed, Name: a.Name, Operation: policy.ACLOperation(a.Operation), Deny: a.Permission != allow,
@@ -44,7 +43,7 @@ func entryOf(a source.ACL, level schema.Level) entry {
 	case !strings.HasPrefix(a.Principal, policy.UserPrefix):
 		e.unfit = errors.New("galgo has no roles or groups; give it to each of their users with galgo acl")
 	default:
-		e.unfit = e.Check(level)
+		e.unfit = e.Check()
 	}
 	return e
 }

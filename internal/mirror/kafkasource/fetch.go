@@ -24,7 +24,7 @@ var (
 	errBehind = errors.New("the source's partition ends below the copy, as it may after a change of leader; if that lasts, " +
 		"check its replicas there, or delete the topic here to copy it again")
 	errNoHistory = errors.New("the source tells neither leader epochs nor gaps, so a loss of records there would go unnoticed; " +
-		"if it is galgo, upgrade all its nodes and let it reach feature level 5")
+		"if it is galgo, " + upgradeAdvice)
 	errRedirected = errors.New("the source's leader sends its readers to another replica: let its replica.selector.class serve clients without a rack")
 )
 

@@ -2,6 +2,7 @@ package kafkasource
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,11 @@ import (
 	"galgo/internal/mirror/source"
 	"galgo/internal/protocol/kafka/gaps"
 )
+
+const upgradeAdvice = "upgrade all its nodes to release 0.5.0 or later, and run galgo cluster upgrade there"
+
+var errOldGalgo = errors.New("the source is galgo before release 0.5.0, or has not been raised to its level, " +
+	"so a copy would lack the ids of messages and the state of queues; " + upgradeAdvice)
 
 func fieldOfGalgo(tags *kmsg.Tags) (field []byte) {
 	field, _ = gaps.In(tags)
@@ -51,16 +57,18 @@ func (c *cluster) Ends(ctx context.Context, of []source.Partition, op uint64) ([
 	ends := make([]source.End, len(parts))
 	for i, p := range parts {
 		e := gaps.End{Cleaned: math.MaxUint64}
-		if field := fieldOfGalgo(&p.tags); p.err == nil && field != nil {
+		extras, hasExtras := gaps.ExtrasIn(&p.tags)
+		switch field := fieldOfGalgo(&p.tags); {
+		case p.err != nil || field == nil:
+		case !hasExtras:
+			return nil, errOldGalgo
+		default:
 			e, p.err = gaps.DecodeEnd(field, p.value)
 		}
 		ends[i] = source.End{
 			Offset: source.Offset{Value: p.value, Err: p.err}, Gap: source.Range{From: e.Gap.From, To: e.Gap.To}, GapBefore: e.Gap.Previous,
-			Cleaned: e.Cleaned, Known: e.Known, Stable: e.Stable, Next: e.Next, Hidden: e.Hidden,
+			Cleaned: e.Cleaned, Known: e.Known, Stable: e.Stable, Next: e.Next, Hidden: e.Hidden, Ungrouped: extras.Ungrouped, HasSchema: extras.HasSchema,
 		}
-		var extras gaps.Extras
-		extras, ends[i].Native = gaps.ExtrasIn(&p.tags)
-		ends[i].Ungrouped, ends[i].HasSchema = extras.Ungrouped, extras.HasSchema
 	}
 	return ends, err
 }

@@ -58,7 +58,7 @@ type planner struct {
 	shared   map[string]bool              // contexts with subjects that the source does not have
 }
 
-// Compare changes nothing in the cluster. It adds to source.Unsupported what the cluster's level cannot store.
+// Compare changes nothing in the cluster.
 func Compare(ctx context.Context, source *Source, target Target) (*Plan, error) {
 	p := &planner{
 		source: source, target: target, versions: map[numbered]*adminapi.Schema{}, usable: map[*adminapi.Schema]bool{}, unparsed: map[*adminapi.Schema]error{},
@@ -278,16 +278,10 @@ func (p *planner) compareSettings(n subjects.Name) {
 		return ""
 	}
 	change := adminapi.SubjectChange{
-		Subject:       n.String(),
-		Compatibility: needed(wanted.Compatibility, config.Own.Compatibility, inherited.Compatibility, config.Effective.Compatibility),
-		Normalize:     needed(wanted.Normalize, config.Own.Normalize, inherited.Normalize, config.Effective.Normalize),
-	}
-	validates := needed(wanted.ValidateNewSchemas, config.Own.ValidateNewSchemas, inherited.ValidateNewSchemas, config.Effective.ValidateNewSchemas)
-	lost := Note{Subject: n.String(), Text: fmt.Sprintf(`the config of %s has "validateNewSchemas" for a cluster below level 6`, n.Describe())}
-	if config.Effective.ValidateNewSchemas != "" {
-		change.ValidateNewSchemas = validates
-	} else if validates == subjects.Off.String() && !slices.Contains(p.source.Unsupported, lost) {
-		p.source.Unsupported = append(p.source.Unsupported, lost)
+		Subject:            n.String(),
+		Compatibility:      needed(wanted.Compatibility, config.Own.Compatibility, inherited.Compatibility, config.Effective.Compatibility),
+		Normalize:          needed(wanted.Normalize, config.Own.Normalize, inherited.Normalize, config.Effective.Normalize),
+		ValidateNewSchemas: needed(wanted.ValidateNewSchemas, config.Own.ValidateNewSchemas, inherited.ValidateNewSchemas, config.Effective.ValidateNewSchemas),
 	}
 	if _, err := subjects.ParseCompatibility(change.Compatibility); err != nil && change.Compatibility != "" {
 		p.Conflicts = append(p.Conflicts, Note{Subject: n.String(), Text: fmt.Sprintf("%s: %v", n.Describe(), err)})

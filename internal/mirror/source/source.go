@@ -109,10 +109,8 @@ type End struct {
 	Gap       Range
 	GapBefore uint64
 	Cleaned   uint64 // the highest value if the source has not told it
-	// Native means that the source serves FetchRequest.Native, and tells how many offsets consumers without a group have stored.
-	Native    bool
-	Ungrouped uint32
-	HasSchema bool // the source's own registry has any
+	Ungrouped uint32 // how many offsets consumers without a group have stored
+	HasSchema bool   // the source's own registry has any
 
 	Known        bool // the rest is as of the op
 	Stable, Next uint64

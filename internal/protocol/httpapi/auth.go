@@ -240,12 +240,10 @@ func (r *Request) SignIn(by authn.Credentials, client Client) (_ Login, err erro
 	if err != nil {
 		return Login{}, err
 	}
-	witness := r.Conn.Auth().Witness(r.Context(), &r.Who, rand.Text())
 	login, ok := r.Conn.Auth().NewClaims(&r.Who, rand.Text())
 	if !ok {
 		return Login{}, loginEnded()
 	}
-	login.Witness = witness
 	return r.sign(&login)
 }
 
@@ -255,21 +253,18 @@ func (r *Request) Renew(token string) (Login, error) {
 	if err := r.catchUp(); err != nil {
 		return Login{}, err
 	}
-	who, err := r.checkJWT(token)
-	if err != nil {
+	if _, err := r.checkJWT(token); err != nil {
 		return Login{}, err
 	}
 	if r.token == nil || !r.Conn.Auth().Renewable(&r.token.verified) {
 		return Login{}, Coded(galgo.CodeInvalidAccessToken, "the token comes from an external issuer, or from a login whose access token is deleted or expired")
 	}
-	witness := r.Conn.Auth().Witness(r.Context(), &who, rand.Text())
 	checkedAt := r.Server.Broker.AppliedOp()
 	if _, err := r.checkJWT(token); err != nil { // The new token says that the login was valid at that op.
 		return Login{}, err
 	}
 	login := r.token.verified
 	login.Op = max(login.Op, checkedAt) // this login may have changed the password since it began
-	login.Witness = witness
 	return r.sign(&login)
 }
 
@@ -309,6 +304,6 @@ func (r *Request) SignOut() error {
 	// Request.Try is not used: it would reject a retry after an earlier try has already ended the login.
 	return r.Refusal(r.Conn.Retry(r.Context(), func() galgo.Code {
 		t := r.Server.tokens
-		return r.Conn.Auth().Revoke(r.Context(), &r.Who, &r.token.verified, time.Now().Add(t.lifetime()+t.ClockSkew))
+		return r.Conn.Auth().Revoke(r.Context(), &r.token.verified, time.Now().Add(t.lifetime()+t.ClockSkew))
 	}))
 }

@@ -14,7 +14,6 @@ import (
 	"galgo/internal/broker/fetch"
 	"galgo/internal/broker/validation"
 	"galgo/internal/message/batch"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 )
 
@@ -210,11 +209,11 @@ func (r *Request) assignParts(into *sending, stream, topic galgo.Identifier, spl
 		// everything that determines the content. Otherwise a node that has not seen the key would
 		// acknowledge different messages without storing them.
 		name := fmt.Sprintf("%x %x %d", a.name, a.sum, s.partitioner.Partitions)
-		if hash := s.partitioner.KeyHash; hash != galgo.KeyHashIggy { // Earlier releases must make the same id.
+		if hash := s.partitioner.KeyHash; hash != galgo.KeyHashIggy { // Partitions have stored ids that were made without a hash.
 			name += " " + hash.String()
 		}
 		s.client = r.Conn.Sessionless(&r.Who, name).Client
-		if len(parts) <= partition.KeyedPartsMax && r.Conn.View().Level().Has(schema.RaisedPartitions) {
+		if len(parts) <= partition.KeyedPartsMax {
 			s.number = partition.KeyedNumber(binary.LittleEndian.Uint64(a.name[:]))
 		}
 	} else {

@@ -83,9 +83,9 @@ type claims struct {
 		Op             uint64 `json:"op"`
 		TokenOp        uint64 `json:"token_op,omitempty"`
 		TokenExpiresAt uint64 `json:"token_expires_at,omitempty"`
-		Cluster        string `json:"cluster,omitempty"` // its id; empty from an earlier release
-		Witness        string `json:"witness,omitempty"`
-		Nonce          string `json:"nonce,omitempty"` // makes each token of a login differ from the others
+		Cluster        string `json:"cluster,omitempty"` // its id
+		Witness        string `json:"witness,omitempty"` // only from an earlier release, which may have forgotten the logout
+		Nonce          string `json:"nonce,omitempty"`   // makes each token of a login differ from the others
 		Client
 	} `json:"galgo"`
 
@@ -94,10 +94,9 @@ type claims struct {
 	secrets  [2]string // with which it was verified
 }
 
-// isOf tells the tokens of clusters apart that have the same secrets, such as one for the rehearsal of a restore. Below level 5
-// a node of an earlier release may still sign tokens.
+// isOf tells the tokens of clusters apart that have the same secrets, such as one for the rehearsal of a restore.
 func (c *claims) isOf(view *metadata.View) bool {
-	return c.Login.Cluster == view.ClusterID().String() || c.Login.Cluster == "" && !view.Level().Has(schema.RecordedLogins)
+	return c.Login.Cluster == view.ClusterID().String() && c.Login.Witness == ""
 }
 
 func (r *Request) sign(login *authn.Claims) (Login, error) {
@@ -108,7 +107,7 @@ func (r *Request) sign(login *authn.Claims) (Login, error) {
 	}}
 	c.Login.Born, c.Login.Op, c.Login.TokenOp, c.Login.Client = login.Actor.Born, login.Op, login.TokenOp, r.Client
 	c.Login.Nonce, c.Login.TokenExpiresAt = rand.Text()[:12], login.TokenExpiresAt
-	c.Login.Cluster, c.Login.Witness = r.Conn.View().ClusterID().String(), login.Witness
+	c.Login.Cluster = r.Conn.View().ClusterID().String()
 	keys := r.keysOf(login.Actor.User)
 	if len(keys) == 0 {
 		return Login{}, loginEnded()
@@ -140,7 +139,7 @@ func (r *Request) checkJWT(text string) (who authn.Identity, err error) {
 	if no := issuer.CheckTimes(&c.Claims, r.Server.tokens.ClockSkew); no != nil {
 		return who, tokenRefusal(no)
 	}
-	if !c.isOf(r.Conn.View()) && !(r.Conn.Refresh(r.Context()) && c.isOf(r.Conn.View())) { // The cluster may just have got its id.
+	if !c.isOf(r.Conn.View()) {
 		return who, invalidToken("is from another cluster, or from before the upgrade of this one").Advise("sign in at this cluster")
 	}
 	r.token, r.Client = c, c.Login.Client
@@ -211,10 +210,7 @@ func (r *Request) verifyOwn(token *jwt.JSONWebToken, c *claims) error {
 	digest := sha512.Sum512_256([]byte(c.text))
 	c.verified = authn.Claims{
 		ID: c.ID, Actor: schema.Actor{User: uint32(user), Born: c.Login.Born}, Op: c.Login.Op, TokenOp: c.Login.TokenOp, Digest: string(digest[:]),
-		TokenExpiresAt: c.Login.TokenExpiresAt, Witness: c.Login.Witness,
-	}
-	if c.Login.Cluster == "" {
-		c.verified.Witness = authn.EarlierRelease
+		TokenExpiresAt: c.Login.TokenExpiresAt,
 	}
 	switch {
 	case err != nil || c.ID == "":

@@ -48,7 +48,7 @@ func (c *classicConn) createTopic(ctx context.Context, r *classicRequest, m *cla
 	o.add(m.Compression != galgo.CompressionNone, galgo.OptionCompressionAlgorithm, galgo.StringValue(m.Compression.String()))
 	o.add(m.MessageExpiry != galgo.ServerDefault, galgo.OptionMessageExpiry, galgo.Uint64Value(m.MessageExpiry))
 	o.add(m.MaxTopicSize != galgo.ServerDefault, galgo.OptionMaxTopicSize, galgo.Uint64Value(m.MaxTopicSize))
-	o.add(m.ReplicationFactor > 0 && c.View().Level().Has(schema.Membership) && !c.View().IsSingle(), galgo.OptionReplicationFactor, galgo.Uint32Value(uint32(m.ReplicationFactor)))
+	o.add(m.ReplicationFactor > 0 && !c.View().IsSingle(), galgo.OptionReplicationFactor, galgo.Uint32Value(uint32(m.ReplicationFactor)))
 	payload, code := c.change(ctx, r, broker.ChangeOf(schema.OperationCreateTopic, schema.CreateTopicRequest{
 		Stream: m.Stream, Partitions: m.Partitions, Name: m.Name, Options: codec.Options(o),
 	}))

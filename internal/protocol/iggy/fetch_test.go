@@ -61,7 +61,6 @@ func TestPollThatWaitsHoldsUpNothing(t *testing.T) {
 // A client that has closed its end of the connection may be gone, so it must not commit what arrives later.
 func TestClosedConnectionCommitsNothing(t *testing.T) {
 	c := overCarrier(t, carriers[0])
-	c
 	old := c.signedIn()
 	old.makeTopic(1)
 	conn, err := net.Dial("tcp", c.addr)
@@ -83,7 +82,6 @@ func TestClosedConnectionCommitsNothing(t *testing.T) {
 func TestConcurrentRequestsOverEachTransport(t *testing.T) {
 	eachCarrier(t, func(t *testing.T, over carrier) {
 		c := overCarrier(t, over)
-		c
 		c.signedIn().makeTopic(1)
 		p := shared(c.connect()).as("iggy", "iggy")
 		at := p.route(0)

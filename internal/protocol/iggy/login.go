@@ -17,7 +17,7 @@ func (c *conn) register(ctx context.Context, r *request) {
 	version, rest, err := wire.DecodeClientVersion(r.body)
 	readable := r.whole && err == nil
 	switch {
-	case readable && !c.accepts(ctx, r, version): // Checked before the checksum, which another protocol version may compute differently.
+	case readable && !c.accepts(r, version): // Checked before the checksum, which another protocol version may compute differently.
 		return
 	case r.whole && !version.Is012() && !r.ChecksumMatches(r.body):
 		c.refuse(r, galgo.CodeInvalidFormat)
@@ -65,7 +65,7 @@ func (c *conn) bind(ctx context.Context, r *request) {
 	switch {
 	case err != nil || !m.Version.Is012() && m.Version.Protocol.Accepted():
 		c.refuse(r, galgo.CodeInvalidCommand)
-	case c.accepts(ctx, r, m.Version):
+	case c.accepts(r, m.Version):
 		session, code := c.Sessions().Bind(ctx, m.Client, m.Session, m.Position, m.Secret)
 		if code != galgo.CodeOK {
 			c.refuse(r, code)
@@ -76,7 +76,7 @@ func (c *conn) bind(ctx context.Context, r *request) {
 }
 
 // accepts reports whether this connection can serve a client of the version. If not, it has responded.
-func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bool {
+func (c *conn) accepts(r *request, v wire.ClientVersion) bool {
 	var why string
 	refusal := wire.Eviction(r.Client, wire.EvictionIncompatibleProtocol) // Clients show its range, which must not include their version.
 	switch {
@@ -87,19 +87,8 @@ func (c *conn) accepts(ctx context.Context, r *request, v wire.ClientVersion) bo
 		refusal.VersionMin = wire.VersionMax
 	case c.decided && c.v012 != v.Is012():
 		why = "the connection has logged in with another protocol before"
-	case !v.Is012():
-		return true
 	default:
-		supported, code := c.Sessions().Supported(ctx)
-		if code != galgo.CodeOK {
-			c.refuse(r, code)
-			return false
-		}
-		if supported {
-			return true
-		}
-		why = schema.SharedSessions.Refusal()
-		refusal.VersionMax = wire.VersionCurrent
+		return true
 	}
 	c.refusedRelease(v.SDKName, v.SDKVersion, slog.String("protocol", v.Protocol.String()), slog.String("reason", why))
 	c.EndSession(r.session)

@@ -8,7 +8,6 @@ import (
 	"galgo/internal/backend"
 	"galgo/internal/broker"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -219,12 +218,5 @@ func (c *conn) respondBounded(ctx context.Context, r *request, body []byte) {
 }
 
 func (c *conn) getAbilities(r *request) {
-	var abilities wire.Abilities
-	if c.Cluster().Levels.Confirms(schema.Bundles.Level) {
-		abilities |= wire.AbilityBundles
-	}
-	if c.View().Level().Has(schema.CompressedSends) {
-		abilities |= wire.AbilityCompressedSends
-	}
-	c.respond(r, abilities.Append(nil))
+	c.respond(r, (wire.AbilityBundles | wire.AbilityCompressedSends).Append(nil))
 }

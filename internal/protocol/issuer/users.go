@@ -25,7 +25,7 @@ import (
 const watchInterval = time.Second
 
 // firstUsers remembers the first user that this node has seen under the user_id of each trusted issuer. Ids of deleted
-// users are given out again, and the issuer's tokens must not act as the later user. From level 5 on the nodes also
+// users are given out again, and the issuer's tokens must not act as the later user. The nodes also
 // tell the metadata, so that a node with a new disk knows too.
 type firstUsers struct {
 	log  *slog.Logger
@@ -108,7 +108,7 @@ func (u *firstUsers) replicate(ctx context.Context, conn *broker.Conn) {
 	u.mu.Unlock()
 	for _, first := range all {
 		view, pin := conn.View(), pinOf(first.Issuer, first.UserID)
-		if born, ok := view.PinnedUser(pin); view.Level().Has(schema.RecordedLogins) && (!ok || first.Born < born) {
+		if born, ok := view.PinnedUser(pin); !ok || first.Born < born {
 			conn.Begin()
 			conn.Auth().Record(ctx, metadata.LoginOp{Step: metadata.LoginPinIssuer, User: schema.Actor{User: first.UserID, Born: first.Born}, ID: pin})
 		}

@@ -105,7 +105,7 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 	})
 	var changes aclChanges
 	for i := range q.Creations {
-		b, d := bindingOf(&q.Creations[i], r.conn.View().Level())
+		b, d := bindingOf(&q.Creations[i])
 		if outcomes[i] = cmp.Or(refusal, d); outcomes[i].failed() {
 			changes.narrowingFailed = changes.narrowingFailed || b.Deny
 			continue
@@ -122,7 +122,7 @@ func createACLs(r *request, q *kmsg.CreateACLsRequest) kmsg.Response {
 	})}
 }
 
-func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (policy.Binding, apiError) {
+func bindingOf(c *kmsg.CreateACLsRequestCreation) (policy.Binding, apiError) {
 	b := policy.Binding{Principal: c.Principal, ACL: policy.ACL{
 		Resource: policy.ACLResource(c.ResourceType), Prefixed: c.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed,
 		Name: c.ResourceName, Operation: policy.ACLOperation(c.Operation), Deny: c.PermissionType == kmsg.ACLPermissionTypeDeny,
@@ -130,7 +130,7 @@ func bindingOf(c *kmsg.CreateACLsRequestCreation, level schema.Level) (policy.Bi
 	if c.Host != policy.Wildcard {
 		b.Host = c.Host
 	}
-	err := b.Check(level)
+	err := b.Check()
 	switch {
 	case c.PermissionType != permissionOf(&b) || c.ResourcePatternType != patternOf(&b):
 		err = errors.New("want an allow or a deny binding with a literal or a prefixed pattern")

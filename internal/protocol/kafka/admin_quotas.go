@@ -114,11 +114,11 @@ func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 	response, admin := new(kmsg.AlterClientQuotasResponse), usersAdmin{r}
 	for _, e := range q.Entries {
 		d := r.retry(func() apiError {
-			view, d := admin.viewToChange(metadata.RuleManageQuotas)
+			_, d := admin.viewToChange(metadata.RuleManageQuotas)
 			if d.failed() {
 				return d
 			}
-			change, err := quotaChangeOf(&e, view.Level())
+			change, err := quotaChangeOf(&e)
 			switch {
 			case err != nil:
 				return newAPIError(kerr.InvalidRequest, "%s; nothing of this entry was stored", detailOf(err))
@@ -138,7 +138,7 @@ func alterClientQuotas(r *request, q *kmsg.AlterClientQuotasRequest) kmsg.Respon
 	return response
 }
 
-func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (policy.PrincipalChange, error) {
+func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry) (policy.PrincipalChange, error) {
 	name, q, err := parseEntity(e.Entity)
 	c := policy.PrincipalChange{Name: name}
 	if err != nil {
@@ -149,7 +149,7 @@ func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (p
 		kind := slices.Index(policy.QuotaNames[:], op.Key)
 		q.Kind, q.Value = policy.QuotaKind(kind), op.Value
 		switch {
-		case op.Remove && (kind < 0 || q.Kind > policy.Consume && !level.Has(schema.EnforcedACLs)): // It is not set, and tools remove all keys that they know.
+		case op.Remove && kind < 0: // It is not set, and tools remove all keys that they know.
 			continue
 		case kind < 0:
 			return c, fmt.Errorf("the quota %.100q is not supported; want one of %s", op.Key, strings.Join(policy.QuotaNames[:], ", "))
@@ -166,7 +166,7 @@ func quotaChangeOf(e *kmsg.AlterClientQuotasRequestEntry, level schema.Level) (p
 		seen[kind] = true
 		c.SetQuota(q)
 	}
-	return c, c.CheckLevel(level)
+	return c, nil
 }
 
 // parseEntity is the inverse of entityOf.

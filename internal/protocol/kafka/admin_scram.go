@@ -126,7 +126,7 @@ func alterSCRAMCredentials(r *request, q *kmsg.AlterUserSCRAMCredentialsRequest)
 // alterSCRAM creates a user that does not exist, without permissions, because Kafka has no other request for that.
 func (a usersAdmin) alterSCRAM(name string, c *scramChange) apiError {
 	view, d := a.viewToChange(metadata.RuleManageUsers)
-	switch err := schema.ValidateUsernameAt(a.conn.View().Level(), name); {
+	switch err := schema.ValidateUsername(name); {
 	case d.failed():
 		return d
 	case !a.server.broker.OffersSCRAM():
@@ -152,11 +152,8 @@ func (a usersAdmin) alterSCRAM(name string, c *scramChange) apiError {
 		return a.change(schema.OperationCreateUser, metadata.NewUser{Username: name, PasswordHash: next.Encode(), Active: true})
 	}
 	// Unlike a reset, this operation fails if the password has changed meanwhile, so concurrent requests for two mechanisms both take effect.
-	change, effect := metadata.NewPassword{User: galgo.NumericID(u.ID), Verified: u.PasswordOp, PasswordHash: next.Encode()}, c.effect(next)
-	if view.Level().Has(schema.BoundCredentials) {
-		change.Effect = effect
-	}
-	if effect == metadata.PasswordWithdrawn && !a.server.cfg.Tokens.Independent {
+	change := metadata.NewPassword{User: galgo.NumericID(u.ID), Verified: u.PasswordOp, PasswordHash: next.Encode(), Effect: c.effect(next)}
+	if change.Effect == metadata.PasswordWithdrawn && !a.server.cfg.Tokens.Independent {
 		// The password may have made the tokens of unknown origin too. They go first, so that a retry finds the rest.
 		for t := range view.Tokens(u) {
 			if t.Origin.Maker != metadata.MadeByUnknown {

@@ -82,7 +82,7 @@ func (r *request) assign(t *topics.Declaration, assignment []kmsg.CreateTopicsRe
 	lists, d := byPartition(assignment)
 	if !d.failed() {
 		t.Partitions, t.Factor = len(lists), len(lists[0])
-		t.Nodes, d = requestedNodes(r, t.Name, lists, t.Factor)
+		t.Nodes, d = requestedNodes(r, lists, t.Factor)
 	}
 	return d
 }
@@ -133,7 +133,7 @@ func deleteTopics(r *request, q *kmsg.DeleteTopicsRequest) kmsg.Response {
 			}
 			t.Topic, t.TopicID = new(e.FullName()), topicID(e.Topic)
 			return mutate(r, e.Topic.Partitions, func() apiError {
-				if item.TopicID != [16]byte{} && r.conn.View().Level().Has(schema.DeletionByID) {
+				if item.TopicID != [16]byte{} {
 					deletion := metadata.TopicDeletion{Stream: e.Stream.ID, Topic: e.Topic.ID, CreatedAt: e.Topic.CreatedAt}
 					return r.change(*t.Topic, schema.OperationDeleteTopicByID, deletion)
 				}
@@ -166,9 +166,9 @@ func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnl
 	}
 	has := int(e.Topic.Partitions)
 	added := int(item.Count) - has
-	switch most := int(metadata.ConfiguredPartitionsAt(r.conn.View().Level())); {
-	case added < 1 || added > most:
-		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+most)
+	switch {
+	case added < 1 || added > metadata.ConfiguredPartitionsMax:
+		return newAPIError(kerr.InvalidPartitions, "topic %q already has %d partitions: want %d to %d", item.Topic, has, has+1, has+metadata.ConfiguredPartitionsMax)
 	case len(item.Assignment) != 0 && len(item.Assignment) != added:
 		return newAPIError(kerr.InvalidReplicaAssignment, "%d assignments for %d new partitions: want one for each", len(item.Assignment), added)
 	}
@@ -180,10 +180,10 @@ func (r *request) growTopic(item *kmsg.CreatePartitionsRequestTopic, validateOnl
 			lists[i] = ids[:factor]
 		}
 	}
-	if len(lists) > 0 && e.Topic.Options.DeclaredFactor() == 0 { // The client may have declared fewer below level 5.
+	if len(lists) > 0 && e.Topic.Options.DeclaredFactor() == 0 { // The client may have declared fewer, which an earlier release has not stored.
 		factor = min(factor, len(lists[0]))
 	}
-	nodes, d := requestedNodes(r, item.Topic, lists, factor)
+	nodes, d := requestedNodes(r, lists, factor)
 	if d.failed() {
 		return d
 	}

@@ -30,14 +30,11 @@ func (a usersAdmin) view(rule metadata.Rule, needed permission.Name) (*metadata.
 	return view, apiError{}
 }
 
-// viewToChange is view for a change. Releases below level 3 know none of them.
+// viewToChange is view for a change.
 func (a usersAdmin) viewToChange(rule metadata.Rule) (*metadata.View, apiError) {
 	view, d := a.view(rule, permission.ManageUsers)
-	switch {
-	case d.code == kerr.ClusterAuthorizationFailed.Code:
+	if d.code == kerr.ClusterAuthorizationFailed.Code {
 		return nil, a.deny(*d.text)
-	case !d.failed() && !view.Level().Has(schema.ACLs):
-		return nil, newAPIError(kerr.PolicyViolation, "%s", schema.ACLs.For("this change").Refusal())
 	}
 	return view, d
 }

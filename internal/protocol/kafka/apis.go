@@ -83,10 +83,8 @@ func apiVersions(r *request, q *kmsg.ApiVersionsRequest) kmsg.Response {
 	response.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{{Name: groupFeature, MinVersion: 1, MaxVersion: 1}}
 	response.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: groupFeature, MinVersionLevel: 1, MaxVersionLevel: 1}}
 	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: transactionFeature, MinVersion: 1, MaxVersion: 2})
-	if response.FinalizedFeaturesEpoch = 0; r.server.broker.HasTransactions() {
-		response.FinalizedFeaturesEpoch = 1
-		response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: 2, MaxVersionLevel: 2})
-	}
+	response.FinalizedFeaturesEpoch = 1
+	response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: transactionFeature, MinVersionLevel: 2, MaxVersionLevel: 2})
 	response.SupportedFeatures = append(response.SupportedFeatures, kmsg.ApiVersionsResponseSupportedFeature{Name: metadataFeature, MinVersion: metadataVersion, MaxVersion: metadataVersion})
 	response.FinalizedFeatures = append(response.FinalizedFeatures, kmsg.ApiVersionsResponseFinalizedFeature{Name: metadataFeature, MinVersionLevel: metadataVersion, MaxVersionLevel: metadataVersion})
 	if r.version > r.api.newest { // the client retries with a version from this response

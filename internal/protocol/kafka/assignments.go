@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,7 +8,6 @@ import (
 
 	"galgo/internal/backend"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr/membership"
 )
@@ -91,8 +89,8 @@ func byPartition(assignment []kmsg.CreateTopicsRequestTopicReplicaAssignment) ([
 	return lists, apiError{}
 }
 
-// requestedNodes checks the assignment of new partitions. It returns no nodes where the cluster has no choice, or cannot be given one.
-func requestedNodes(r *request, topic string, lists [][]int32, factor int) (all metadata.RequestedNodes, _ apiError) {
+// requestedNodes checks the assignment of new partitions. It returns no nodes where the cluster has no choice.
+func requestedNodes(r *request, lists [][]int32, factor int) (all metadata.RequestedNodes, _ apiError) {
 	if len(lists) == 0 {
 		return nil, apiError{}
 	}
@@ -112,11 +110,7 @@ func requestedNodes(r *request, topic string, lists [][]int32, factor int) (all 
 		}
 		all = append(all, nodes)
 	}
-	switch {
-	case c.all.Len() == 1:
-		return nil, apiError{}
-	case !view.Level().Has(schema.ChosenNodes):
-		r.conn.Warn("below level 5 the cluster chooses the nodes of new partitions, whatever a Kafka client assigns; see galgo cluster upgrade", slog.String("topic", topic))
+	if c.all.Len() == 1 {
 		return nil, apiError{}
 	}
 	return all, apiError{}

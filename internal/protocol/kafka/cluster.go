@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -30,7 +29,7 @@ func (n node) rack() *string {
 
 // cluster is the membership as it is reported to this client.
 type cluster struct {
-	id           string // the cluster's name below feature level 3
+	id           string
 	self         node
 	live         []node // reachable nodes with a Kafka listener
 	down         []node // the other nodes with one
@@ -42,7 +41,7 @@ type cluster struct {
 
 func (r *request) cluster() cluster {
 	members := r.conn.Cluster()
-	c := cluster{id: cmp.Or(members.ID.String(), members.Name), primary: -1, replicas: members.ReplicaMap(r.conn.View()), repeats: r.server.cfg.Kafka.RepeatReplicas}
+	c := cluster{id: members.ID.String(), primary: -1, replicas: members.ReplicaMap(r.conn.View()), repeats: r.server.cfg.Kafka.RepeatReplicas}
 	local := r.link.dialedAddress()
 	for i, m := range members.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}, KafkaExternal: m.BrokerExternal}, local)

@@ -142,7 +142,7 @@ func (a *configAlteration) alterTopic(r *request) apiError {
 // store replaces the configs of a group or of nodes.
 func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiError {
 	view := r.conn.View()
-	if change.Values == change.From { // Kafka's tool deletes the throttles after each reassignment, at every level.
+	if change.Values == change.From { // Kafka's tool deletes the throttles after each reassignment.
 		if change.Scope == metadata.ConfigsOfNode {
 			noteUse(r, policy.ACLAlterConfigs.OnCluster())
 		}
@@ -152,7 +152,7 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 	if err == nil && change.Scope == metadata.ConfigsOfGroup && queues.ConfigsDiffer(change.From, change.Values) {
 		err = view.AuthorizeQueuesManager(r.session.Actor, policy.ACLAlterConfigs, view.Queues().Named(change.Name))
 	}
-	err = cmp.Or(view.Level().Require(schema.Configs), change.Values.CheckSize(), err)
+	err = cmp.Or(change.Values.CheckSize(), err)
 	switch code, _ := galgo.CodeOf(err); {
 	case code == galgo.CodeUnauthorized:
 		d := usersAdmin{r}.deny(detailOf(err))

@@ -15,7 +15,6 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -123,7 +122,7 @@ func serveFetch(r *request, q *kmsg.FetchRequest) kmsg.Response {
 	r.conn.Begin()
 	f := &fetching{redirector: redirector{request: r}, rack: q.Rack, uncommitted: q.IsolationLevel != readCommitted, parts: make([]fetched, len(all)), limit: quotas.ResponseMax(who, min(max(int(q.MaxBytes), 0), fetchBytesMax))}
 	f.forMirror = isFromMirror(&q.UnknownTags)
-	f.native = f.forMirror && gaps.AsksForNative(&q.UnknownTags) && r.conn.View().Level().Has(schema.NativeCopies)
+	f.native = f.forMirror && gaps.AsksForNative(&q.UnknownTags)
 	r.conn.Fetcher().UseLogsAhead(session.ahead.logs)
 	r.afterwards(f.release)
 	r.encoded = func(frame []byte) (net.Buffers, int) { return f.keepFrame(frame, q.IsFlexible()) }
@@ -366,7 +365,7 @@ func (f *fetching) take(p *fetched, m *fetch.Messages) {
 	style.AsProduced = style.AsProduced && f.version >= fetchZstdFrom // the producer's codec might be zstd, which an older client cannot read
 	style.Apart, style.ApartFrom = f.forMirror, p.log.Stats.CleanedBelow
 	if style.Native = f.native; f.native {
-		style.Codec = broker.StoredCodec(f.conn.View(), p.log.topic, style.Codec)
+		style.Codec = broker.StoredCodec(p.log.topic, style.Codec)
 	}
 	f.encode(p, m, style)
 }

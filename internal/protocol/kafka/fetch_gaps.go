@@ -3,7 +3,6 @@ package kafka
 import (
 	"galgo"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/gaps"
 )
 
@@ -34,9 +33,6 @@ func (p *fetched) mayBeInGap() bool {
 
 // findGaps gives each partition that has been read its gaps, or else an error in place of its records.
 func (f *fetching) findGaps() {
-	if !f.conn.View().Level().Has(schema.Gaps) {
-		return
-	}
 	for i := range f.parts {
 		if p := &f.parts[i]; p.code == 0 {
 			if p.gaps = f.gapsOf(p); p.gaps == nil {

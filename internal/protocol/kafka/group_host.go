@@ -31,7 +31,7 @@ type hostedGroup struct {
 func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *hostedGroup {
 	g := &hostedGroup{host: h, server: s, conn: s.broker.NewRequestConn(0, "")}
 	env := coordinator.Env{
-		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, MayMix: g.mayMix, Refused: g.logRefusal,
+		Now: h.Now, NewID: rand.Text, Topics: g.topicsOf, TopicID: g.topicID, TopicName: g.topicName, Refused: g.logRefusal,
 		InitialDelay: s.cfg.Kafka.InitialRebalanceDelay,
 		Timing: func() coordinator.Timing {
 			return consumerTiming.in(h.View().Configs().Of(metadata.ConfigsOfGroup, h.Name()))
@@ -43,9 +43,6 @@ func (s *Server) restoreGroup(h *groupHost, generation uint32, state []byte) *ho
 	g.Group = coordinator.Restore(env, int32(generation), state)
 	return g
 }
-
-// mayMix waits for level 3, because a coordinator of level 2 would turn the classic members away after a failover.
-func (g *hostedGroup) mayMix() bool { return g.host.View().Level().Has(schema.MixedGroups) }
 
 func (g *hostedGroup) logRefusal(why string) {
 	g.server.broker.Warn("a Kafka client cannot join its consumer group", slog.String("group", g.host.Name()), slog.String("reason", why))

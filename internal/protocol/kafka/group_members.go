@@ -73,7 +73,6 @@ func findCoordinator(r *request, q *kmsg.FindCoordinatorRequest) kmsg.Response {
 func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 	c := r.cluster()
 	n, serves := c.node(c.primary)
-	why = r.server.broker.Groups().UpgradeNeeded()
 	switch {
 	case kind == ofTransaction && c.primary >= 0 && !serves: // Any node serves transactions; the primary only saves a step.
 		return c.self, nil, ""
@@ -87,11 +86,10 @@ func (r *request) coordinator(kind int8) (_ node, _ *kerr.Error, why string) {
 		return c.self, nil, ""
 	case c.primary < 0:
 		return n, kerr.CoordinatorNotAvailable, "no node leads the metadata at the moment: try again"
-	case why == "" && serves:
+	case serves:
 		return n, nil, ""
-	case why == "":
-		why = fmt.Sprintf("replica %d leads the metadata and coordinates groups, but has no ports.kafka in cluster.nodes: give every node one", c.primary)
 	}
+	why = fmt.Sprintf("replica %d leads the metadata and coordinates groups, but has no ports.kafka in cluster.nodes: give every node one", c.primary)
 	r.conn.Warn("no coordinator for Kafka clients, so they cannot join groups or commit offsets", slog.String("reason", why))
 	return n, kerr.CoordinatorNotAvailable, why
 }

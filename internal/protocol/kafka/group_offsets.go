@@ -19,7 +19,7 @@ type (
 )
 
 func offsetFetch(r *request, q *kmsg.OffsetFetchRequest) kmsg.Response {
-	if q.Version >= 8 && asksForPoint(r, &q.UnknownTags) {
+	if q.Version >= 8 && isFromMirror(&q.UnknownTags) {
 		return offsetsAtOneOp(r, q)
 	}
 	if q.RequireStable && r.refresh() { // An offset from before a transaction would make the consumer process its input twice.

@@ -46,9 +46,6 @@ func repeatsRestoredCommit(view *metadata.View, who schema.Actor, t *metadata.To
 // It runs before every request, with metadata that is at least as new as that in which the request has found its topics.
 func (g *hostedGroup) fenceMembersOfRestoredTopics() {
 	view := g.conn.View()
-	if !view.Level().Has(schema.Backups) {
-		return
-	}
 	restore := view.Restore()
 	last, now := g.Checked, coordinator.Check{Op: view.Op(), Restore: restore.Number, Batches: restore.Batches}
 	g.Checked = now

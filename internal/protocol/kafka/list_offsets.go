@@ -62,7 +62,7 @@ func listEachOffset(r *request, q *kmsg.ListOffsetsRequest) kmsg.Response {
 		}
 		return galgo.CodeOK
 	})
-	if asksForPoint(r, &q.UnknownTags) {
+	if isFromMirror(&q.UnknownTags) {
 		addEnds(r, q, response)
 	}
 	return response

@@ -17,10 +17,6 @@ import (
 
 // A mirror reads a consistent point with a tagged OffsetFetch, and then a tagged ListOffsets. See M19 of decision 51.
 
-func asksForPoint(r *request, tags *kmsg.Tags) bool {
-	return isFromMirror(tags) && r.conn.View().Level().Has(schema.Mirrors)
-}
-
 // nativeCommits has commits that partitions store.
 type nativeCommits map[nativeCommitKey]schema.CommittedOffset
 
@@ -120,9 +116,7 @@ func addEnd(r *request, name partitionName, op uint64, to *kmsg.ListOffsetsRespo
 	}
 	to.Offset = int64(base + p.End)
 	to.UnknownTags.Set(gaps.Tag, end.Append(nil))
-	if r.conn.View().Level().Has(schema.NativeCopies) {
-		_, versions := r.conn.View().Registry().Counts()
-		gaps.Extras{Ungrouped: uint32(p.Ungrouped), HasSchema: versions > 0}.SetIn(&to.UnknownTags)
-	}
+	_, versions := r.conn.View().Registry().Counts()
+	gaps.Extras{Ungrouped: uint32(p.Ungrouped), HasSchema: versions > 0}.SetIn(&to.UnknownTags)
 	return len(end.Hidden)
 }

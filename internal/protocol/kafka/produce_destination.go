@@ -19,7 +19,7 @@ func (to *destination) find(r *request) {
 	e, code := r.topic(to.name.topic, to.name.id)
 	to.errorCode = code
 	if code == 0 {
-		to.rules = r.server.data.rules.of(r.conn.View(), e.Topic)
+		to.rules = r.server.data.rules.of(e.Topic)
 		to.opened = r.conn.Fetcher().OpenTopic(lookupSession(r).Actor, e.Topic, metadata.RuleSend)
 	}
 }

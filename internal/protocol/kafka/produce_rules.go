@@ -10,7 +10,6 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -18,7 +17,6 @@ import (
 // sendRules are what the configs of a topic ask of its batches. Only the targets change.
 type sendRules struct {
 	topic *metadata.Topic
-	level schema.Level
 
 	batchMax, recordMax int    // bytes; see records.Bounds.Size for the second
 	before, after       uint64 // ms by which a timestamp may differ from the time of arrival
@@ -33,17 +31,17 @@ type sendRules struct {
 // never stale.
 type rulesCache [1024]atomic.Pointer[sendRules]
 
-func (c *rulesCache) of(view *metadata.View, t *metadata.Topic) *sendRules {
+func (c *rulesCache) of(t *metadata.Topic) *sendRules {
 	slot := &c[(t.Stream*61+t.ID)%uint32(len(c))]
 	rules := slot.Load()
-	if rules == nil || rules.topic != t || rules.level != view.Level() {
-		rules = newSendRules(view, t)
+	if rules == nil || rules.topic != t {
+		rules = newSendRules(t)
 		slot.Store(rules)
 	}
 	return rules
 }
 
-func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
+func newSendRules(t *metadata.Topic) *sendRules {
 	configs := t.Options.Configs
 	span := func(name string, otherwise uint64) uint64 {
 		if ms := configs.Scaled(name, 1); ms != galgo.Never {
@@ -55,7 +53,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 		return otherwise
 	}
 	s := &sendRules{
-		topic: t, level: view.Level(), batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(), mayValidate: configs.MayValidate(),
+		topic: t, batchMax: math.MaxInt, appendTime: configs.HasAppendTime(), keyed: configs.Compacted(), mayValidate: configs.MayValidate(),
 		before: span("message.timestamp.before.max.ms", math.MaxInt64), after: span("message.timestamp.after.max.ms", t.DefaultTimeAhead()),
 		targets: make([]atomic.Pointer[target], t.Partitions),
 	}
@@ -66,7 +64,7 @@ func newSendRules(view *metadata.View, t *metadata.Topic) *sendRules {
 		s.recordMax = max(int(size), 1)
 	}
 	for produced := range s.codecs {
-		s.codecs[produced] = broker.StoredCodec(view, t, compression.Codec(produced))
+		s.codecs[produced] = broker.StoredCodec(t, compression.Codec(produced))
 	}
 	return s
 }
@@ -87,6 +85,6 @@ func (s *sendRules) apply(p *records.Produced, size int, now int64) error {
 		p.Bounds.Latest = now + int64(s.after)
 	}
 	p.MayNeedSchemas = s.mayValidate
-	p.StoredCodec, p.Frames = s.codecs[p.Codec], !s.level.Has(schema.CompressedBatches)
+	p.StoredCodec = s.codecs[p.Codec]
 	return nil
 }

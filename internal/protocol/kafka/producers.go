@@ -3,7 +3,6 @@ package kafka
 import (
 	"fmt"
 	"hash/maphash"
-	"log/slog"
 	"math/rand/v2"
 	"sync"
 
@@ -13,7 +12,6 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -26,11 +24,6 @@ func initProducerID(r *request, q *kmsg.InitProducerIDRequest) kmsg.Response {
 	}
 	if !r.conn.View().AllowsSomewhere(r.session.Actor, metadata.RuleSend) && refuses(r, policy.ACLIdempotentWrite.OnCluster()) {
 		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code, ProducerID: -1, ProducerEpoch: -1}
-	}
-	if older := r.conn.Cluster().Lacking(schema.Coordination.Level); len(older) > 0 { // those nodes would not check sequence numbers; clients retry
-		r.conn.Warn("idempotent producers wait while nodes run an earlier release: upgrade them, or set enable.idempotence=false", slog.Any("nodes", older))
-		r.outcome = galgo.CodeFeatureUnavailable
-		return &kmsg.InitProducerIDResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ProducerID: -1, ProducerEpoch: -1}
 	}
 	return &kmsg.InitProducerIDResponse{ProducerID: rand.Int64()}
 }

@@ -13,7 +13,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/share"
@@ -141,9 +140,6 @@ func listShareGroups(r *request) (all []kmsg.ListGroupsResponseGroup) {
 
 // deleteShareGroup serves DeleteGroups for a name that no consumer group has.
 func deleteShareGroup(r *request, name string) *kerr.Error {
-	if !r.conn.View().Level().Has(schema.Queues) {
-		return kerr.GroupIDNotFound
-	}
 	g, d := openShareGroup(r, name)
 	if !d.failed() {
 		d = g.checkChange(r)

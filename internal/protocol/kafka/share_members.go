@@ -14,7 +14,6 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/share"
 )
 
@@ -29,12 +28,12 @@ const (
 // checkShareGroup checks what every request about a share group needs. The rights on each queue come on top.
 func checkShareGroup(r *request, group string) apiError {
 	view := r.conn.View()
-	if (!view.Level().Has(schema.Queues) || !mayOnGroup(r, view, group)) && r.refresh() {
+	if !mayOnGroup(r, view, group) && r.refresh() {
 		view = r.conn.View()
 	}
 	switch err := r.checkGroup(view, group); err {
 	case nil:
-		return queueError(r, view.Level().Require(schema.Queues))
+		return apiError{}
 	case kerr.InvalidGroupID:
 		return newAPIError(err, "want the name of a share group; set group.id")
 	default:

@@ -14,7 +14,6 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/partition/queue"
 	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/share"
@@ -26,7 +25,7 @@ func describeShareGroupOffsets(r *request, q *kmsg.DescribeShareGroupOffsetsRequ
 		result := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: item.GroupID}
 		g, d := openShareGroup(r, item.GroupID)
 		if g != nil { // A missing group has no offsets.
-			g.forMirror = isFromMirror(&q.UnknownTags) && g.view.Level().Has(schema.CopiedQueues)
+			g.forMirror = isFromMirror(&q.UnknownTags)
 			result.Topics, d = g.offsets(s, item.Topics)
 		}
 		result.ErrorCode, result.ErrorMessage = d.code, d.text

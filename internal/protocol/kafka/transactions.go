@@ -45,7 +45,6 @@ var transactionErrors = map[transactions.Refusal]*kerr.Error{
 	transactions.Unavailable:       kerr.NotCoordinator,
 	transactions.Busy:              kerr.ConcurrentTransactions,
 	transactions.Reconnect:         kerr.NotCoordinator,
-	transactions.NeedsUpgrade:      kerr.TransactionalIDAuthorizationFailed, // the only error that all clients report at once
 	transactions.Unauthorized:      kerr.TransactionalIDAuthorizationFailed,
 	transactions.InvalidID:         kerr.InvalidRequest,
 	transactions.InvalidTimeout:    kerr.InvalidTransactionTimeout,

@@ -105,10 +105,6 @@ func (do api) read(ctx context.Context, path string, arguments object) (object, 
 			query.Set("limit", fmt.Sprint(limit))
 		}
 		response, err := do(ctx, call{target: path + "?" + query.Encode()})
-		if refusal, ok := errors.AsType[*httpapi.Error](err); ok && refusal.Field == "decode" && query.Has("decode") {
-			query.Del("decode") // An older server cannot decode.
-			continue
-		}
 		if err != nil {
 			return nil, err
 		}

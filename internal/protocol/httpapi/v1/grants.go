@@ -111,7 +111,7 @@ func (r *request) permissionsOf(op schema.Operation, grants []sentGrant) (p *gal
 		r.Conn.Audit(r.Who.Actor, op.String(), galgo.CodeUnauthorized, slog.String("target_user", r.PathValue("user")))
 		return nil, false, r.Refusal(galgo.CodeUnauthorized)
 	}
-	p, existingOnly = new(galgo.Permissions), view.Level().Has(schema.ExistingGrants)
+	p, existingOnly = new(galgo.Permissions), true
 	for i, g := range grants {
 		on, exists, err := targetOf(view, g)
 		if err == nil {

@@ -17,7 +17,7 @@ type token struct {
 	ExpiresAt timestamp `json:"expires_at,omitzero"`
 }
 
-// isCaller reports whether a user is the caller, whose own tokens need no particular feature level.
+// isCaller reports whether a user is the caller.
 func (r *request) isCaller(id galgo.Identifier) bool {
 	u, ok := r.Conn.View().User(id)
 	return ok && u.Actor() == r.Who.Actor

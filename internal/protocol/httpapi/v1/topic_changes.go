@@ -56,7 +56,7 @@ func createTopic(r *request) error {
 		return err
 	}
 	entries, configs := cutConfigs(entries)
-	entries = schema.WithSharedKeyHash(entries, r.Conn.View().Level())
+	entries = schema.WithSharedKeyHash(entries)
 	options, err := codec.NewOptions(schema.WithFittingSegments(entries))
 	if err == nil {
 		err = schema.CheckOptionsLevel(options, r.Conn.View().Level())

@@ -90,7 +90,7 @@ func createUser(r *request) error {
 	if err := r.decode(&in); err != nil {
 		return err
 	}
-	r.check("name", schema.ValidateUsernameAt(r.Conn.View().Level(), in.Name))
+	r.check("name", schema.ValidateUsername(in.Name))
 	u := broker.NewUser{Name: in.Name, NoPassword: in.Password == nil, Active: in.Active}
 	if !u.NoPassword {
 		u.Password = *in.Password
@@ -131,7 +131,7 @@ func updateUser(r *request) error {
 	update := schema.UpdateUserRequest{Username: in.Name}
 	switch {
 	case in.Name != nil:
-		r.check("name", schema.ValidateUsernameAt(r.Conn.View().Level(), *in.Name))
+		r.check("name", schema.ValidateUsername(*in.Name))
 	case in.Active == nil:
 		r.refuse("", "want name, active or both")
 	}
@@ -225,8 +225,6 @@ func explainUserRefusal(err error) error {
 		e.Status, e.Field = http.StatusConflict, "name"
 	case galgo.CodePersonalAccessTokenAlreadyExists:
 		e.Status, e.Next = http.StatusConflict, "choose another name; if this is a retry whose first response was lost, delete the token and create it again"
-	case galgo.CodeFeatureUnavailable:
-		e.Status, e.Reason, e.Next = http.StatusConflict, schema.ManagedCredentials.Refusal(), "galgo cluster status shows what holds the level back"
 	case galgo.CodeCannotModifyRootUser:
 		e.Status, e.Reason, e.Next = http.StatusForbidden, "only root may manage the password and the tokens of root", "sign in as root"
 	case galgo.CodeInvalidUserStatus:

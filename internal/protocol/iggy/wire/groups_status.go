@@ -25,7 +25,7 @@ const (
 	GroupNormal     GroupState = 0
 	GroupViewChange GroupState = 1
 	GroupRecovering GroupState = 2
-	GroupLearner    GroupState = 3 // only from level 4 on
+	GroupLearner    GroupState = 3
 )
 
 func (s GroupState) String() string {

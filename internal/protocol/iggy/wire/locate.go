@@ -26,7 +26,7 @@ type LocateRequest struct {
 }
 
 // LocateTarget is [u32 partition][strategy][u64 incarnation]. galgo.PollLast means as many messages before the end as its
-// value. Older servers ignore that value.
+// value.
 type LocateTarget struct {
 	Partition   uint32
 	Strategy    galgo.PollingStrategy

@@ -46,8 +46,6 @@ type Env struct {
 	// TopicID and TopicName look up a topic that the member may read.
 	TopicID   func(*Member, string) (TopicID, bool)
 	TopicName func(*Member, TopicID) (string, bool)
-	// MayMix reports whether every node can coordinate a group with members of both protocols.
-	MayMix func() bool
 	// InitialDelay is how long the first rebalance waits for another member. Consumers that start together then need one
 	// rebalance, and not a second one that waits for a heartbeat.
 	InitialDelay time.Duration

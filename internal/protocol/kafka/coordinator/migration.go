@@ -47,24 +47,16 @@ func (m *Member) assignable() bool {
 	return ok && (len(s.userData) == 0 || slices.Contains(standardAssignors, m.Protocols[0].Name))
 }
 
-const (
-	whyNotAssignable = "the classic members are not consumers, or have an assignor with data of its own: stop the members of one protocol first"
-	whyNotMixed      = "the group has members of the other protocol, and sharing it needs level 3: the client retries until they have left; run galgo cluster upgrade"
-)
+const whyNotAssignable = "the classic members are not consumers, or have an assignor with data of its own: stop the members of one protocol first"
 
 // checkMixed returns why the group cannot have members of both protocols, and logs it. permanent is the error if the
 // classic members are not assignable.
-func (g *Group) checkMixed(assignable bool, permanent *kerr.Error) (err *kerr.Error, why string) {
-	switch {
-	case !assignable:
-		err, why = permanent, whyNotAssignable
-	case !g.env.MayMix():
-		err, why = kerr.CoordinatorLoadInProgress, whyNotMixed
-	default:
+func (g *Group) checkMixed(assignable bool, permanent *kerr.Error) (_ *kerr.Error, why string) {
+	if assignable {
 		return nil, ""
 	}
-	g.env.Refused(why)
-	return err, why
+	g.env.Refused(whyNotAssignable)
+	return permanent, whyNotAssignable
 }
 
 // checkUpgrade is checkMixed for the first member of the protocol "consumer" in a classic group.

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Tag asks for the field, as an empty tagged field at the top level of a request. From feature level 5 on, each partition of
+// Tag asks for the field, as an empty tagged field at the top level of a request. Each partition of
 // the response that has no error then has a Field under the same tag.
 const Tag uint32 = 0x67617073 // "gaps"
 

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// NativeTag is for what Kafka has no place for, from feature level 6 on. At the top level of a Fetch that has Tag, it asks for the
+// NativeTag is for what Kafka has no place for. At the top level of a Fetch that has Tag, it asks for the
 // native batches of package records. A partition with an End has its Extras under it.
 const NativeTag uint32 = 0x69676779 // "iggy"
 

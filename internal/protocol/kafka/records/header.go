@@ -87,7 +87,7 @@ type Produced struct {
 	// The caller sets these for Decoder.Measure.
 	Bounds         Bounds
 	StoredCodec    compression.Codec
-	Frames         bool   // uncompressed records must become frames, because the cluster's level has no other form
+	Frames         bool   // uncompressed records must become frames, as those of a part of a batch must
 	MayNeedSchemas bool   // the topic may have a Screen
 	Screen         Screen // may be nil
 

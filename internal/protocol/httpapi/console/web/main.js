@@ -58,7 +58,6 @@ const routes = {
   '/schemas/*': ['Schemas', SubjectPage],
   '/groups': ['Groups', GroupsPage],
   '/groups/*': ['Groups', GroupPage],
-  '/streams/*/topics/*/groups/*': ['Groups', GroupPage], // Earlier releases have given out this address.
   '/queues': ['Queues', QueuesPage],
   '/topics/*/queues/*': ['Queues', QueuePage],
   '/clients': ['Clients', ClientsPage],

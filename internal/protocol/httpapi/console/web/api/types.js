@@ -105,7 +105,6 @@
  */
 /**
  * @typedef {object} AuditCoverage
- * @property {boolean} replicated
  * @property {string} complete_since
  * @property {{user: string, kind: string, before: string}[]} gaps
  * @property {ReportingNode[]} nodes

@@ -49,7 +49,7 @@ export function SetPassword({ user, own }) {
     <${ActionDialog} title=${title} verb=${own ? 'Change' : 'Reset'} build=${build} done=${done}>
       ${own && html`<${Field} label="Current password" type="password" autocomplete="current-password" required ...${bind('current')} />`}
       <${NewPassword} name="New password" bind=${bind} />
-      <p class="dim">${own ? 'Access tokens stay valid.' : 'The logins of the user end, and from level 5 on the access tokens that it has made.'}</p>
+      <p class="dim">${own ? 'Access tokens stay valid.' : 'The logins of the user end, and so do the access tokens that it has made.'}</p>
     <//>`;
 }
 

@@ -63,12 +63,12 @@ function Filters({ chosen }) {
 }
 
 /** @param {AuditCoverage} props */
-function Coverage({ replicated, complete_since, gaps, nodes }) {
+function Coverage({ complete_since, gaps, nodes }) {
   const missing = gaps.map((gap) => `Some ${gap.kind} of ${label(gap.user)} before ${shortTime(gap.before)} are missing. `);
   return html`
-    <${MissingNodes} nodes=${nodes.filter((node) => node.answered || !replicated)} />
-    <${Notice} tone=${replicated ? 'info' : 'warning'} title="Complete since ${shortTime(complete_since)}">
-      ${missing}${replicated ? 'The logs of the nodes may have older records.' : 'A node loses its records when it stops. To replicate them, run galgo cluster upgrade.'}
+    <${MissingNodes} nodes=${nodes.filter((node) => node.answered)} />
+    <${Notice} tone="info" title="Complete since ${shortTime(complete_since)}">
+      ${missing}The logs of the nodes may have older records.
     <//>`;
 }
 

@@ -1,5 +1,5 @@
 // @ts-check
-// The replicas that move between nodes, from level 4 on.
+// The replicas that move between nodes.
 /** @import {Action, Column, Move, Moves, ServerRights} from '../api/types.js' */
 import { useData } from '../api/changes.js';
 import { count, duration, label, sentence, size } from '../lib/format.js';
@@ -23,11 +23,11 @@ const setPaused = (paused) => ({
 });
 
 /**
- * Returns the response to a request about the nodes, or nothing if the cluster cannot grow yet. Bytes move without an event.
+ * Returns the response to a request about the nodes, or nothing on a single node. Bytes move without an event.
  * @param {Action} action
- * @param {number | undefined} level
+ * @param {boolean} isCluster
  */
-export const useFromLevel4 = (action, level = 0) => useData(level >= 4 ? action : undefined, ['metadata', 'cluster', 'tick']).data;
+export const useInCluster = (action, isCluster) => useData(isCluster ? action : undefined, ['metadata', 'cluster', 'tick']).data;
 
 /** @param {{paused: boolean}} props */
 function Switch({ paused }) {

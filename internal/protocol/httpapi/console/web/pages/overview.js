@@ -9,7 +9,7 @@ import { Card, Figure, Heading } from '../ui/layout.js';
 import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
 import { groupColumns } from './groups.js';
-import { listMoves, listNodes, MovesCard, useFromLevel4 } from './moves.js';
+import { listMoves, listNodes, MovesCard, useInCluster } from './moves.js';
 import { Figures, Nodes, useRates } from './nodes.js';
 import { SubjectLinks, toneOf, Verdict } from './problems.js';
 import { TopicList } from './topics.js';
@@ -58,10 +58,9 @@ function Health({ can, query }) {
   const current = !useStore(outage) && !result.error;
   const cluster = result.data?.cluster;
   const rateOf = useRates(cluster?.nodes ?? []);
-  const hadPeers = useRef(false); // A single node refuses these requests at any level, but a cluster that has shrunk to one does not.
+  const hadPeers = useRef(false); // A single node refuses these requests, but a cluster that has shrunk to one does not.
   hadPeers.current ||= (cluster?.nodes.length ?? 0) > 1;
-  const level = hadPeers.current ? cluster?.level : 0;
-  const [listed, moves] = [useFromLevel4(listNodes, level), useFromLevel4(listMoves, level)];
+  const [listed, moves] = [useInCluster(listNodes, hadPeers.current), useInCluster(listMoves, hadPeers.current)];
   const page = (data) => html`
     ${current && html`<${Verdict} data=${data} />`}
     ${data.totals.streams === 0 && html`<${Notice}>The server has no data yet: <a href="#/streams">begin with a stream</a>.<//>`}
