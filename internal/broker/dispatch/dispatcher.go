@@ -42,7 +42,6 @@ type dispatcher struct {
 	waiting list.List // of *call: the takes that wait for messages, oldest first
 	kept    bool      // the keeper wants a status, and a scan ahead
 	scanTo  uint64    // see Caller.AwaitScan
-	cohort  cohort
 
 	status      queue.Status
 	uncommitted bool      // the setting of the queue
@@ -62,8 +61,6 @@ type call struct {
 	steps []queue.Step
 	take  *Request // if the only step is a take, which is completed when it goes into an op
 	done  chan struct{}
-	// after is the holder under which the worker of a take had its previous messages. Only Kafka's workers keep theirs.
-	after uint64
 
 	at        *dispatcher // nil while it waits for messages
 	places    []place     // where it does so
@@ -81,11 +78,7 @@ type place struct {
 }
 
 func newTake(r *Request) *call {
-	take := &call{steps: []queue.Step{{Action: queue.Take, Holder: r.Holder}}, take: r, done: make(chan struct{}), after: r.Holder}
-	if len(r.Changes) > 0 && len(r.Changes[0].Steps) > 0 {
-		take.after = r.Changes[0].Steps[0].Holder
-	}
-	return take
+	return &call{steps: []queue.Step{{Action: queue.Take, Holder: r.Holder}}, take: r, done: make(chan struct{})}
 }
 
 // lease returns that of a take which has gone into an op.
@@ -126,7 +119,6 @@ func (d *dispatcher) wake() {
 
 func (d *dispatcher) enqueue(c *call) {
 	c.at, d.calls = d, append(d.calls, c)
-	d.cohort.note(c.steps, d.service.cfg.Clock.Now())
 	d.wake()
 }
 

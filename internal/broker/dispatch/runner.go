@@ -69,7 +69,6 @@ func (r *runner) run() {
 		r.scan(op, &stats)
 		if calls, needed := r.gather(op, &stats); needed {
 			r.send(op, calls, &stats)
-			r.awaitCohort()
 		} else if !r.idle(&stats) {
 			return
 		}
@@ -235,8 +234,7 @@ func (r *runner) succeed(calls []*call, reply *partition.OffsetReply, before *pa
 		r.scanFailure = galgo.CodeOK
 	}
 	r.status, r.uncommitted, r.arrived, r.applied = reply.Queue.Status, r.settings.Uncommitted, before.Arrived, max(reply.Op, before.Applied)
-	sentAt, now := r.sentAt, r.clock.Now()
-	r.dueAt, r.sentAt, r.failure = now.Add(max(valid, wakeMin)), time.Time{}, galgo.CodeOK
+	r.dueAt, r.sentAt, r.failure = r.clock.Now().Add(max(valid, wakeMin)), time.Time{}, galgo.CodeOK
 	r.deadRules = deadRulesOf(r.rules)
 	if r.status.Next >= r.scanTo {
 		r.scanTo = 0
@@ -250,7 +248,6 @@ func (r *runner) succeed(calls []*call, reply *partition.OffsetReply, before *pa
 		c.complete(galgo.CodeOK, results[:len(c.steps)])
 		results = results[len(c.steps):]
 	}
-	r.cohort.form(calls, sentAt, now)
 }
 
 // idle waits until there may be work. It returns false if the runner has ended instead.
@@ -265,7 +262,6 @@ func (r *runner) idle(stats *partition.Snapshot) bool {
 	stays, watch := now.Before(until), r.waiting.Len() > 0 && !r.watches.Swap(true)
 	if r.running = stays; !stays {
 		r.watches.Store(false)
-		r.cohort = newCohort() // An idle queue keeps no memory of its workers.
 	}
 	s.mu.Unlock()
 	if !stays {

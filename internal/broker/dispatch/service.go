@@ -135,7 +135,7 @@ func Millis(d time.Duration) uint64 { return (uint64(max(d, 0)) + 999_999) / 1_0
 func (s *Service) dispatcherOf(source Source) *dispatcher {
 	d := s.dispatchers[source.key()]
 	if d == nil {
-		d = &dispatcher{service: s, source: source, signal: clock.NewSignal(), cohort: newCohort()}
+		d = &dispatcher{service: s, source: source, signal: clock.NewSignal()}
 		s.dispatchers[source.key()] = d
 	}
 	return d
