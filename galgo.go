@@ -15,8 +15,8 @@ import "encoding/hex"
 // minimum is 1. Names are UTF-8, case-sensitive, and stored as received.
 const NameMax = 255
 
-// Bounds of user names and passwords in bytes. Those of names hold for root, for users that Iggy's clients create, and
-// below feature level 5. Other user names have 1 to NameMax bytes.
+// Bounds of user names and passwords in bytes. Those of names hold for root, and for users that Iggy's clients create.
+// Other user names have 1 to NameMax bytes.
 const (
 	UsernameMin = 3
 	UsernameMax = 50

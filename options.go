@@ -14,20 +14,19 @@ const (
 	OptionSizeOfMessagesRequiredToSave = "size_of_messages_required_to_save"
 )
 
-// The keys of the topic options about partitions. They are set at creation, and need feature level 3.
+// The keys of the topic options about partitions. They are set at creation.
 const (
 	OptionPartitionResizePolicy = "partition_resize_policy"
 	OptionReplicationFactor     = "replication_factor"
 )
 
 // OptionReplicas is the key of the topic option that says how many nodes have each partition: 1, 3, 5 or ReplicasAuto.
-// It needs feature level 3, and takes effect from level 4 on. Below that every node has every partition.
 const OptionReplicas = "replicas"
 
 // ReplicasAuto is the default of OptionReplicas: 3 in a cluster of three or more nodes, else 1.
 const ReplicasAuto = "auto"
 
-// OptionKeyHash is the key of the topic option that chooses the [KeyHash], by its name. It needs feature level 3.
+// OptionKeyHash is the key of the topic option that chooses the [KeyHash], by its name.
 const OptionKeyHash = "key_hash"
 
 // The values of OptionPartitionResizePolicy.
@@ -36,8 +35,7 @@ const (
 	ResizeFixed   = "fixed"   // the topic keeps the partitions with which it was created
 )
 
-// The keys of the topic options for compaction. They need feature level 3; below it a server refuses
-// them with CodeUnsupportedOptionKey. All but OptionCompaction apply only to a compacted topic.
+// The keys of the topic options for compaction. All but OptionCompaction apply only to a compacted topic.
 const (
 	OptionCompaction           = "compaction"
 	OptionCompactionDirtyRatio = "compaction_dirty_ratio"
@@ -47,22 +45,22 @@ const (
 	OptionTombstoneRetention   = "tombstone_retention"
 )
 
-// The keys of the topic options that make a topic refuse records which lack its schema. They need feature level 5.
+// The keys of the topic options that make a topic refuse records which lack its schema.
 const (
 	OptionKeySchemaValidation   = "key_schema_validation"
 	OptionValueSchemaValidation = "value_schema_validation"
 )
 
 // OptionLocalRetention is the key of the topic option that moves old segments to the store of the backups. Its value says what
-// each partition keeps on the disks: an age, a size, or both, as in "7d,10GB". It needs feature level 5.
+// each partition keeps on the disks: an age, a size, or both, as in "7d,10GB".
 const OptionLocalRetention = "local_retention"
 
 // OptionProtected is the key of the topic option that refuses every request to delete the topic or its messages, with
-// [CodeTopicProtected], and every change of its limits that keeps less. Retention and compaction go on. It needs feature level 6.
+// [CodeTopicProtected], and every change of its limits that keeps less. Retention and compaction go on.
 const OptionProtected = "protected"
 
 // OptionAutoCreateQueues is the key of the topic option that lets workers and share consumers create a queue that is missing.
-// It is true by default, and needs feature level 6.
+// It is true by default.
 const OptionAutoCreateQueues = "auto_create_queues"
 
 // The other values of OptionLocalRetention.
@@ -150,9 +148,9 @@ func TopicOptionCatalogue() []TopicOption {
 		{OptionConsumerOffsetDurability, StringValue(DurabilityReplicated), false,
 			"the same for stored offsets; a partition keeps them in one log with its messages, so persisted holds for both"},
 		{OptionPartitionResizePolicy, StringValue(ResizeMutable), false,
-			"fixed: refuse to add or remove partitions, so that a key stays in its partition; mutable: allow it; needs level 3"},
+			"fixed: refuse to add or remove partitions, so that a key stays in its partition; mutable: allow it"},
 		{OptionKeyHash, StringValue(KeyHashIggy.String()), true,
-			"kafka: put a key into the partition that Kafka's Java client chooses; iggy: into that which Iggy's SDKs choose; needs level 3"},
+			"kafka: put a key into the partition that Kafka's Java client chooses; iggy: into that which Iggy's SDKs choose"},
 		{OptionMessagesRequiredToSave, Uint32Value(MessagesRequiredToSaveDefault), false,
 			"messages that gather in memory before they are written, 1 to 16777216; kept for clients"},
 		{OptionSizeOfMessagesRequiredToSave, Uint64Value(SizeOfMessagesRequiredToSaveDefault), false,
@@ -160,13 +158,13 @@ func TopicOptionCatalogue() []TopicOption {
 		{OptionPreallocateSegments, BoolValue(false), false,
 			"reserve the space of a segment when it is opened; segment size times partitions may be 64 GiB"},
 		{OptionReplicas, StringValue(ReplicasAuto), true,
-			"nodes that have each partition from level 4 on: 1, 3, 5, or auto for 3 from three nodes on; needs level 3"},
+			"nodes that have each partition: 1, 3, 5, or auto for 3 from three nodes on"},
 		{OptionReplicationFactor, Value{Kind: KindUint32}, false,
-			"copies that each partition needs at least; without replicas it is rounded up to 1, 3 or 5, and raised to cluster.min_replicas; needs level 3"},
+			"copies that each partition needs at least; without replicas it is rounded up to 1, 3 or 5, and raised to cluster.min_replicas"},
 		{OptionEnforceFsync, BoolValue(false), false,
 			"true: as durability=persisted; false: answer a send when it is in memory; without it durability holds"},
 		{OptionCompaction, BoolValue(false), true,
-			"true: keep only the last message of each key in a partition, and all messages without a key; needs level 3"},
+			"true: keep only the last message of each key in a partition, and all messages without a key"},
 		{OptionCompactionMinLag, Uint64Value(0), true,
 			"with compaction: age in microseconds below which no message is removed; a duration such as \"1 hour\""},
 		{OptionCompactionMaxLag, Uint64Value(Never), true,
@@ -178,14 +176,14 @@ func TopicOptionCatalogue() []TopicOption {
 		{OptionSegmentAge, Uint64Value(7 * day), true,
 			"with compaction or local_retention: age in microseconds at which the open segment is sealed, so that it can be compacted or uploaded; a duration, or unlimited"},
 		{OptionValueSchemaValidation, StringValue(ValidationOff), true,
-			"id: refuse a value that names no schema of the topic's subject; full: also one that does not fit its schema; needs level 5"},
+			"id: refuse a value that names no schema of the topic's subject; full: also one that does not fit its schema"},
 		{OptionKeySchemaValidation, StringValue(ValidationOff), true,
-			"the same for keys; needs level 5"},
+			"the same for keys"},
 		{OptionLocalRetention, StringValue(LocalRetentionOff), true,
-			"what each partition keeps on the disks, while older segments are only in store.url: an age, a size, both as \"7d,10GB\", unlimited for all that fits, or off; needs level 5"},
+			"what each partition keeps on the disks, while older segments are only in store.url: an age, a size, both as \"7d,10GB\", unlimited for all that fits, or off"},
 		{OptionProtected, BoolValue(false), true,
-			"true: refuse to delete, purge or trim the topic, and to delete its partitions or its stream; retention and compaction go on; needs level 6"},
+			"true: refuse to delete, purge or trim the topic, and to delete its partitions or its stream; retention and compaction go on"},
 		{OptionAutoCreateQueues, BoolValue(true), true,
-			"false: workers and share consumers create no queue that is missing; needs level 6"},
+			"false: workers and share consumers create no queue that is missing"},
 	}
 }

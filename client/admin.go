@@ -11,18 +11,16 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Admin has the administrative calls that only galgo offers. Earlier releases and Apache Iggy respond to them with
-// CodeInvalidCommand.
+// Admin has the administrative calls that only galgo offers. Apache Iggy responds to them with CodeInvalidCommand.
 //
 // The calls for passwords and tokens need the permission manage_users, and those that make one also all permissions of its
-// user. They refuse the root user with CodeCannotModifyRootUser, unless root calls them. Those that change something return
-// CodeFeatureUnavailable below feature level 3.
+// user. They refuse the root user with CodeCannotModifyRootUser, unless root calls them.
 type Admin struct{ c *Client }
 
 // Admin returns the administrative calls. It sends no request.
 func (c *Client) Admin() Admin { return Admin{c} }
 
-// ResetPassword sets the password of another user without the current one. It ends the sessions of that user, and from level 5
+// ResetPassword sets the password of another user without the current one. It ends the sessions of that user, and
 // the tokens that it has made. For the caller's own user the error has CodeInvalidCredentials: use [Client.ChangePassword].
 func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, password string) error {
 	call := describe("reset password of user", user)
@@ -139,8 +137,7 @@ func (a Admin) TopicID(ctx context.Context, stream, topic galgo.Identifier) (str
 }
 
 var adminRefusals = map[galgo.Code]string{
-	galgo.CodeInvalidCommand:            "the server is too old for this request: upgrade it",
-	galgo.CodeFeatureUnavailable:        schema.ManagedCredentials.For("this").Refusal(),
+	galgo.CodeInvalidCommand:            lacksCall,
 	galgo.CodeCannotModifyRootUser:      "only root may manage the password and the tokens of root",
 	galgo.CodeConsumerGroupNameNotFound: "there is no such consumer group, or the user lacks the permission read_topic on its topics",
 }

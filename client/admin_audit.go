@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"galgo"
 	"galgo/internal/api/adminapi"
 )
 
@@ -28,7 +27,7 @@ type AuditLog struct {
 }
 
 // Audit returns the newest audit records that match a filter: up to limit, or all if that is 0. It needs the permission
-// manage_servers. If the server is too old for the filter, the error has CodeFeatureUnavailable.
+// manage_servers.
 func (a Admin) Audit(ctx context.Context, filter AuditFilter, limit int) (AuditLog, error) {
 	const call = "list audit records"
 	r := adminapi.AuditRequest{
@@ -36,8 +35,5 @@ func (a Admin) Audit(ctx context.Context, filter AuditFilter, limit int) (AuditL
 		PageRequest: adminapi.PageRequest{Contains: filter.Contains, Limit: max(limit, 0)},
 	}
 	all, err := pages(ctx, a.c, call, adminapi.ListAudit, &r, &r.PageRequest)
-	if err == nil && all.CompleteSince.IsZero() && filter != (AuditFilter{Contains: filter.Contains}) {
-		return AuditLog{}, &Error{Call: call, Outcome: NotApplied, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "the server cannot filter by user, resource or time; upgrade it, or filter by text")}
-	}
 	return AuditLog{all.Records, all.Nodes, all.AuditCoverage}, err
 }

@@ -7,7 +7,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"time"
 
 	"galgo"
 	"galgo/internal/metadata/schema"
@@ -20,9 +19,6 @@ const (
 	bundleBytesMax = 16 << 10
 	// bundleFrameMin is larger than any response to a bundle, in bytes.
 	bundleFrameMin = 64 << 10
-	// bundleProbeInterval is how long the client remembers that a server does not support bundles.
-	// A cluster starts to support them when its last node is upgraded.
-	bundleProbeInterval = time.Minute
 )
 
 // bundler batches metadata operations. The server runs one metadata request per session at a time,
@@ -37,9 +33,8 @@ type bundler struct {
 	waiting  []*queuedOp
 	flushing bool
 
-	// The result of the last probe for bundle support, its time, and the number of its connection.
+	// The result of the last probe for bundle support, and the number of its connection.
 	supported  bool
-	probedAt   time.Time
 	connection uint64
 }
 
@@ -110,10 +105,10 @@ func (b *bundler) enqueue(k *call) *queuedOp {
 // for this connection. No operation waits for the response. The caller holds the mutex.
 func (b *bundler) probeSupport() {
 	connection := b.calls.pending.connection()
-	if b.connection == connection && (b.supported || time.Since(b.probedAt) < bundleProbeInterval) {
+	if b.connection == connection {
 		return
 	}
-	b.supported, b.probedAt, b.connection = false, time.Now(), connection
+	b.supported, b.connection = false, connection
 	go func() {
 		abilities, err := b.calls.abilities(context.Background())
 		b.mu.Lock()
@@ -124,8 +119,7 @@ func (b *bundler) probeSupport() {
 	}()
 }
 
-// abilities requests the optional features of the server. Apache Iggy and earlier releases of galgo
-// refuse the command.
+// abilities requests the optional features of the server. Apache Iggy refuses the command.
 func (d *dispatcher) abilities(ctx context.Context) (wire.Abilities, error) {
 	a, err := d.do(ctx, d.newCall("get abilities", wire.CommandGetAbilities, nil))
 	if err != nil {
@@ -230,9 +224,6 @@ func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if bundlesUnsupported(err) {
-		b.supported, b.probedAt, err = false, time.Now(), nil
-	}
 	var again []*queuedOp
 	for i, r := range ops {
 		r.inFlight = nil
@@ -251,12 +242,6 @@ func (b *bundler) complete(ops []*queuedOp, payload []byte, err error) {
 	if len(again) > 0 {
 		b.waiting = append(again, b.waiting...)
 	}
-}
-
-// bundlesUnsupported reports whether a bundle was refused because a node was downgraded. The
-// primary of an earlier release does not know the operation.
-func bundlesUnsupported(err error) bool {
-	return OutcomeOf(err) == NotApplied && isUnsupported(err)
 }
 
 // decodeResults decodes the response to a bundle. It has results for a non-empty prefix of ops.

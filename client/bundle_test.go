@@ -156,14 +156,6 @@ func TestServerWithoutBundles(t *testing.T) {
 				if n := len(s.Requests(wire.CommandGetAbilities)); n != 1 {
 					t.Fatalf("asked %d times", n)
 				}
-
-				offerBundles(s)
-				s.Handle(wire.CommandBundle, first())
-				time.Sleep(bundleProbeInterval)
-				q = queued(t, s, c, "c", "d")
-				close(q.release)
-				q.succeed("c", "d")
-				q.wantSent("c+d", "a", "b")
 			})
 		})
 	}
@@ -190,19 +182,6 @@ func TestBundleIsRetriedUnchanged(t *testing.T) {
 		q.succeed("a", "b")
 		sameBytes(t, s.Requests(wire.CommandBundle), 3)
 	})
-}
-
-func TestRefusedBundleIsSentAsSingleRequests(t *testing.T) {
-	for _, code := range []galgo.Code{galgo.CodeFeatureUnavailable, galgo.CodeInvalidCommand} {
-		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
-			offerBundles(s)
-			s.Script(wire.CommandBundle, clienttest.Deny(code))
-			q := queued(t, s, c, "a", "b", "c")
-			close(q.release)
-			q.succeed("a", "b", "c")
-			q.wantSent("a+b+c", "a", "b", "c")
-		})
-	}
 }
 
 func TestNoBundleIsMadeWithoutAConnection(t *testing.T) {

@@ -23,22 +23,10 @@ type KeyCheck struct {
 }
 
 // CheckKeys checks a further part of a compacted topic, or the newest messages of another. Any permission on the topic is
-// enough. An older server checks nothing.
+// enough.
 func (a Admin) CheckKeys(ctx context.Context, topic TopicRef) (KeyCheck, error) {
 	k := topic.key()
-	check, err := query(ctx, a.c, describe("check the keys of", topic.Name), wire.CommandCheckKeys, schema.TopicRequest{Stream: k.stream, Topic: k.topic}, decodeJSON[KeyCheck])
-	if !isUnsupported(err) {
-		return check, err
-	}
-	compacted, err := isCompacted(ctx, a.c, k)
-	return KeyCheck{Complete: topic.Partitions < 2, Compacted: compacted}, err
-}
-
-func isCompacted(ctx context.Context, c *Client, k topicKey) (bool, error) {
-	details, err := c.Topic(ctx, k.stream, k.topic)
-	return slices.ContainsFunc(details.Options, func(o galgo.Header) bool {
-		return o.Key.String() == galgo.OptionCompaction && o.Value.String() == "true"
-	}), err
+	return query(ctx, a.c, describe("check the keys of", topic.Name), wire.CommandCheckKeys, schema.TopicRequest{Stream: k.stream, Topic: k.topic}, decodeJSON[KeyCheck])
 }
 
 // DeleteKeys deletes the keys of records from a compacted topic, whichever producer has chosen their partitions. It stores

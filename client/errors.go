@@ -89,7 +89,10 @@ func refused(err error, code galgo.Code) bool {
 	return ok && got == code
 }
 
-// isUnsupported reports whether the server, or its feature level, is too old for a call.
+// lacksCall is the text for a server that does not know one of galgo's own commands.
+const lacksCall = "the server lacks this call: connect to galgo 0.5.0 or later"
+
+// isUnsupported reports whether the server lacks a call, as Apache Iggy lacks those that galgo has added.
 func isUnsupported(err error) bool {
 	return refused(err, galgo.CodeInvalidCommand) || refused(err, galgo.CodeFeatureUnavailable)
 }

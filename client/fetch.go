@@ -3,12 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"galgo"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -20,8 +20,7 @@ const (
 	fetchBytes = 4 << 20
 )
 
-// errNoFetches means that the server lacks galgo's commands for readers, so the caller must poll.
-var errNoFetches = errors.New("client: the server has no waiting polls")
+var errNoFetches = galgo.Errorf(galgo.CodeFeatureUnavailable, lacksCall)
 
 // readerState is what the readers and consumers of a client share.
 type readerState struct {

@@ -35,7 +35,7 @@ type GroupConsumerSpec struct {
 	// Count is the maximum number of messages per batch; 0 means 1000.
 	Count uint32
 	// PollInterval is the longest pause between polls if the consumer cannot wait at the server, as over QUIC and
-	// with older servers; 0 means 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
+	// at Apache Iggy; 0 means 100 ms. The first pause is 1 ms, and each is twice as long as the one before.
 	PollInterval time.Duration
 	// OnOutage is called with the error each time that a call fails for the whole retry budget. The
 	// consumer keeps retrying until the context is done.

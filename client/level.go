@@ -6,8 +6,7 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Level returns the feature level as the connected node sees it. Releases that do not support
-// feature level 3 return CodeInvalidCommand.
+// Level returns the feature level as the connected node sees it.
 func (c *Client) Level(ctx context.Context) (ClusterLevel, error) {
 	return query(ctx, c, "level of the cluster", wire.CommandGetLevel, nil, decodeJSON[ClusterLevel])
 }

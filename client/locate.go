@@ -13,8 +13,7 @@ import (
 
 // Locate returns the offset at which a poll of a partition would begin, and the end of the partition. from is the first
 // message, an offset or a time; [galgo.FromLast] means the end. Locate transfers no message, so no quota delays it.
-// It needs the permission to poll. A server without the commands for readers responds with CodeInvalidCommand or
-// CodeFeatureUnavailable.
+// It needs the permission to poll.
 func (a Admin) Locate(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from galgo.PollingStrategy) (offset, end uint64, err error) {
 	found, err := a.locate(ctx, describe("locate in", stream, "/", topic, "/", partition), stream, topic, []PollStart{{partition, from}})
 	if err != nil {

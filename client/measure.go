@@ -23,7 +23,7 @@ type OffsetRange struct {
 // MessageCount is a number of the messages that a reader gets.
 type MessageCount struct {
 	Messages uint64
-	AtMost   bool // an exact count would have cost too much, or the server is too old for it
+	AtMost   bool // an exact count would have cost too much
 }
 
 // Count returns the number of messages in each range. Compaction and aborted transactions make it lower than the
@@ -34,9 +34,6 @@ func (a Admin) Count(ctx context.Context, stream, topic galgo.Identifier, ranges
 		targets = append(targets, wire.MeasureTarget{Partition: r.Partition, From: galgo.FromOffset(r.From), CountTo: r.To})
 	}
 	answers, err := a.measure(ctx, stream, topic, targets...)
-	if isUnsupported(err) {
-		return a.boundCounts(ctx, stream, topic, ranges), nil
-	}
 	var counts []MessageCount
 	for _, answer := range answers {
 		counts = append(counts, MessageCount(answer.Count))
@@ -44,24 +41,8 @@ func (a Admin) Count(ctx context.Context, stream, topic galgo.Identifier, ranges
 	return counts, err
 }
 
-// boundCounts is Count for an older server.
-func (a Admin) boundCounts(ctx context.Context, stream, topic galgo.Identifier, ranges []OffsetRange) (counts []MessageCount) {
-	retained := map[uint32]positions.Retained{}
-	details, _ := a.c.Topic(ctx, stream, topic) // Without the permission for that, the distances are the bounds.
-	for _, p := range details.Partitions {
-		if p.MessagesCount > 0 {
-			retained[p.ID] = positions.Retained{Messages: p.MessagesCount, End: p.CurrentOffset + 1}
-		}
-	}
-	for _, r := range ranges {
-		n := retained[r.Partition].Between(r.From, r.To)
-		counts = append(counts, MessageCount{n, n > 0})
-	}
-	return counts
-}
-
 // LocateRelative returns the offset that is n messages after an offset, or before it if n is negative. It stops at the ends of the
-// partition. An older server responds with CodeInvalidCommand or CodeFeatureUnavailable.
+// partition.
 func (a Admin) LocateRelative(ctx context.Context, stream, topic galgo.Identifier, partition uint32, from uint64, n int64) (uint64, error) {
 	answers, err := a.measure(ctx, stream, topic, wire.MeasureTarget{Partition: partition, From: galgo.FromOffset(from), Skip: n})
 	if err != nil {
@@ -78,7 +59,7 @@ type TimeOffset struct {
 	Sampled bool
 }
 
-// LocateRecordTime returns the offset of [AtRecordTime] in each partition. An older server responds as to [Admin.LocateRelative].
+// LocateRecordTime returns the offset of [AtRecordTime] in each partition.
 func (a Admin) LocateRecordTime(ctx context.Context, stream, topic galgo.Identifier, t time.Time, partitions ...uint32) ([]TimeOffset, error) {
 	return a.searchTime(ctx, stream, topic, AtTime(t).strategy(), false, partitions)
 }

@@ -60,17 +60,6 @@ type QueueOptions struct {
 // AgeOfTopic is the [QueueOptions.DeadLetterAge] that follows the topic's retention.ms. It is the default of a share group.
 const AgeOfTopic = -2 * time.Millisecond
 
-// checkEffect returns an error if a server has ignored a setting that it does not know.
-func (o QueueOptions) checkEffect(info QueueInfo, err error) (QueueInfo, error) {
-	s := info.Settings
-	lacks := func(given *bool, effective bool) bool { return given != nil && *given && !effective }
-	if err == nil && (lacks(o.Ordered, s.Ordered) || lacks(o.DeadLetterStopsKey, s.DeadLetterStopsKey) || lacks(o.Paused, s.Paused) ||
-		o.DeadLetterAge != nil && *o.DeadLetterAge > 0 && s.DeadLetterAgeMillis == 0) {
-		err = galgo.Errorf(galgo.CodeFeatureUnavailable, "queue %q exists without its order, pause or age of dead letters, which a server of release 0.4.0 ignores; upgrade the cluster", info.Name)
-	}
-	return info, err
-}
-
 func (q Queue) update(o QueueOptions) adminapi.QueueUpdate {
 	p := adminapi.QueuePatch{Attempts: o.Attempts, LeasedMax: o.LeasedMax, Uncommitted: o.Uncommitted, DeadLetterTopic: o.DeadLetterTopic}
 	p.Ordered, p.DeadLetterStopsKey, p.Paused = o.Ordered, o.DeadLetterStopsKey, o.Paused
@@ -96,12 +85,12 @@ func (q Queue) Create(ctx context.Context, start Position, o QueueOptions) (Queu
 	if start.kind > atBeginning && start.kind != atTime && !r.AtEnd {
 		return QueueInfo{}, badOption("a new queue starts at the beginning, at the end or at a time of the server; seek it for another position")
 	}
-	return o.checkEffect(askQueue[QueueInfo](ctx, q, "create queue", adminapi.CreateQueue, r))
+	return askQueue[QueueInfo](ctx, q, "create queue", adminapi.CreateQueue, r)
 }
 
 // Update changes settings. Leases and delays that have begun keep their times.
 func (q Queue) Update(ctx context.Context, o QueueOptions) (QueueInfo, error) {
-	return o.checkEffect(askQueue[QueueInfo](ctx, q, "update queue", adminapi.UpdateQueue, q.update(o)))
+	return askQueue[QueueInfo](ctx, q, "update queue", adminapi.UpdateQueue, q.update(o))
 }
 
 // Describe returns the settings and counts. If there is no such queue, the error has CodeConsumerGroupNameNotFound.

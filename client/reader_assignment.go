@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -147,14 +146,13 @@ func (r *Reader) drop(p *readerPartition) {
 	}
 }
 
-// release tells the server that no commit will come for the records that were fetched ahead. An older server moves the
-// partitions after its rebalancing timeout.
+// release tells the server that no commit will come for the records that were fetched ahead.
 func (t *readerTopic) release(ctx context.Context, ids []uint32) error {
 	if t.cfg.Group == "" {
 		return nil
 	}
 	_, err := t.ask(ctx, wire.CommandRelease, t.group(), targetsAt(ids, galgo.FromFirst()))
-	if errors.Is(err, errNoFetches) || isGone(err) || isGroupGone(err) {
+	if isGone(err) || isGroupGone(err) {
 		return nil
 	}
 	return err

@@ -110,7 +110,7 @@ func Beginning() Position { return Position{kind: atBeginning} }
 // End is the place after the newest record, at the time when the reader starts or seeks.
 func End() Position { return Last(0) }
 
-// Last is n records before [End]. An older server counts offsets.
+// Last is n records before [End].
 func Last(n uint64) Position { return Position{beforeEnd, n} }
 
 // AtTime is the first record that the server stored at t or later. See also [AtRecordTime].

@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -22,7 +21,7 @@ type fetch struct {
 	delay   time.Duration // before a request that cannot wait at the server
 	backOff bool          // the last fetch has failed for some partition
 	targets []fetchTarget
-	frame   []byte // holds the messages; nil if they were polled
+	frame   []byte // holds the messages
 	err     error
 
 	// The position of the next record to return.
@@ -52,9 +51,6 @@ func (f *fetch) run(ctx context.Context) error {
 		}
 	}
 	err := f.fetch(ctx)
-	if errors.Is(err, errNoFetches) {
-		err = f.poll(ctx)
-	}
 	if err != nil {
 		return err
 	}
@@ -65,9 +61,6 @@ func (f *fetch) fetch(ctx context.Context) error {
 	t, c, wait := f.topic, f.topic.client, waitOf(f.topic.client)
 	for {
 		connection := c.calls.pending.connection()
-		if c.readers.unsupportedOn.Load() == connection {
-			return errNoFetches
-		}
 		r, err := f.request(ctx, connection)
 		if err == nil && (wait == 0 || len(r.Targets) == 0) {
 			err = sleep(ctx, f.delay)
@@ -146,9 +139,10 @@ func (f *fetch) request(ctx context.Context, connection uint64) (wire.FetchReque
 	r := wire.FetchRequest{Consumer: t.consumer(), Stream: t.key.stream, Topic: t.key.topic, Targets: make([]wire.FetchTarget, 0, len(f.targets))}
 	for i := range f.targets {
 		x := &f.targets[i]
-		// Without an incarnation, which an older server does not tell, only the bookmark shows a purge.
-		if x.checkedOn != connection || x.partition.incarnation == 0 {
-			c := t.cursor(x.partition.id, x.bookmark)
+		if x.checkedOn != connection {
+			c := cursor{client: t.client, bookmark: x.bookmark, request: PollRequest{
+				Consumer: t.consumer(), Stream: t.key.stream, Topic: t.key.topic, Partition: x.partition.id, Count: pollCountDefault,
+			}}
 			v, err := x.bookmark.Check(c.peek(ctx))
 			if err != nil {
 				return r, err

@@ -11,28 +11,21 @@ import (
 // This file turns times and numbers of records into offsets, and back. Only the server can, because offsets have gaps.
 
 // AtRecordTime is the first record whose Time is t or later, which is what Kafka's clients find. It is [AtTime] in a topic
-// with LogAppendTime, and at an older server.
+// with LogAppendTime.
 func AtRecordTime(t time.Time) Position { return Position{atRecordTime, AtTime(t).value} }
 
 func (p Position) isTime() bool { return p.kind == atTime || p.kind == atRecordTime }
 
 // offsetsAt finds a record time.
 func (t *readerTopic) offsetsAt(ctx context.Context, µs uint64, ids []uint32) ([]uint64, error) {
-	offsets, from := make([]uint64, len(ids)), galgo.FromTimestamp(µs)
-	answers, err := t.client.Admin().searchTime(ctx, t.key.stream, t.key.topic, from, t.cfg.OnSampled != nil, ids)
+	offsets := make([]uint64, len(ids))
+	answers, err := t.client.Admin().searchTime(ctx, t.key.stream, t.key.topic, galgo.FromTimestamp(µs), t.cfg.OnSampled != nil, ids)
 	for i, a := range answers {
 		if offsets[i] = a.Offset; a.Sampled && t.cfg.OnSampled != nil {
 			t.cfg.OnSampled()
 		}
 	}
-	if !isUnsupported(err) {
-		return offsets, t.failure(err)
-	}
-	found, err := t.locate(ctx, anonymous, targetsAt(ids, from))
-	if err != nil {
-		return nil, err
-	}
-	return t.offsetsOf(ctx, Position{atTime, µs}, ids, found)
+	return offsets, t.failure(err)
 }
 
 // offsetsOf returns the offset of a position in each of some partitions, whose locations are given.
@@ -56,7 +49,7 @@ func (t *readerTopic) offsetsOf(ctx context.Context, p Position, ids []uint32, f
 	}
 	for k, i := range asked {
 		if counted[k].Incarnation == found[i].Incarnation {
-			offsets[i] = min(offsets[i], counted[k].Offset) // An older server does not count, and returns the end.
+			offsets[i] = min(offsets[i], counted[k].Offset)
 		}
 	}
 	return offsets, nil

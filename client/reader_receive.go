@@ -93,11 +93,6 @@ func (r *Reader) start(f *fetch) {
 	if t.idle > 0 {
 		f.delay = min(pollDelayMin<<min(t.idle, 10), pollIntervalDefault)
 	}
-	if r.client.readers.unsupportedOn.Load() != 0 { // A newer server takes the partitions in turn itself.
-		t.turn++
-		at := t.turn % len(f.targets)
-		f.targets = slices.Concat(f.targets[at:], f.targets[:at])
-	}
 	ctx, cancel := context.WithCancel(r.ctx)
 	f.cancel, t.fetches = cancel, append(t.fetches, f)
 	r.running.Go(func() {

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -30,19 +29,18 @@ func (t *readerTopic) inspectGroup(ctx context.Context) error {
 		t.first = !slices.ContainsFunc(found, func(l wire.Location) bool { return l.Generation > 0 || l.Commit != wire.NoCommit })
 	case isGroupGone(err):
 		t.first = true
-	case !errors.Is(err, errNoFetches) && !isGone(err):
+	case !isGone(err):
 		return err
 	}
 	if t.first {
 		return nil
 	}
-	older := errors.Is(err, errNoFetches) // It does not tell whether the group has had a member, or is about to.
 	g, err := t.client.ConsumerGroup(ctx, t.key.stream, t.key.topic, t.group().ID)
 	switch {
 	case isGroupGone(err):
 		t.first = true
 		return nil
-	case err == nil && (older || len(g.Members) > 0):
+	case err == nil && len(g.Members) > 0:
 		return t.awaitStartCommits(ctx)
 	}
 	return err

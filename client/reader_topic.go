@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -31,7 +30,6 @@ type readerTopic struct {
 
 	partitions map[uint32]*readerPartition
 	fetches    []*fetch // in flight, or not received yet
-	turn       int      // rotates the partitions that are polled at an older server
 	idle       int      // fetches in a row that had no records
 }
 
@@ -42,7 +40,7 @@ type bounds struct{ incarnation, start, stop uint64 }
 type readerPartition struct {
 	topic       *readerTopic
 	id          uint32
-	incarnation uint64 // 0 at an older server
+	incarnation uint64
 
 	next    uint64 // the offset to fetch
 	end     uint64 // the partition has reached this offset
@@ -51,7 +49,7 @@ type readerPartition struct {
 	dirty   bool   // handled is not committed
 	dropped bool
 
-	// The bookmark detects what the incarnation cannot: a restore from a backup, and any change at an older server.
+	// The bookmark detects what the incarnation cannot: a restore from a backup.
 	bookmark     bookmark.Bookmark
 	checkedOn    uint64 // the connection on which the position was last confirmed
 	refusedSince time.Time
@@ -215,12 +213,6 @@ func (t *readerTopic) ask(ctx context.Context, command wire.Command, who galgo.C
 // locate returns a location for each target.
 func (t *readerTopic) locate(ctx context.Context, who galgo.Consumer, targets []wire.LocateTarget) ([]wire.Location, error) {
 	found, err := t.ask(ctx, wire.CommandLocate, who, targets)
-	if errors.Is(err, errNoFetches) {
-		found, err = make([]wire.Location, len(targets)), nil
-		for i := 0; i < len(targets) && err == nil; i++ {
-			found[i], err = t.locateByPolls(ctx, who, targets[i])
-		}
-	}
 	if err == nil && len(found) != len(targets) {
 		err = t.failure(fmt.Errorf("%w: %d locations for %d partitions", ErrProtocol, len(found), len(targets)))
 	}
@@ -240,18 +232,10 @@ func (t *readerTopic) commit(ctx context.Context, partitions []*readerPartition)
 	return cmp.Or(errs...)
 }
 
-func (p *readerPartition) commit(ctx context.Context) (err error) {
-	t := p.topic
-	if p.incarnation == 0 && p.handled > 0 {
-		c := t.cursor(p.id, p.bookmark)
-		if _, err = c.store(ctx, p.handled-1, false); err == nil {
-			err = c.finishCheck(ctx)
-		}
-	} else {
-		k := p.newCommit()
-		k.header.Context.Incarnation = p.incarnation // The server refuses the offset after a purge.
-		_, err = t.client.do(ctx, k)
-	}
+func (p *readerPartition) commit(ctx context.Context) error {
+	k := p.newCommit()
+	k.header.Context.Incarnation = p.incarnation // The server refuses the offset after a purge.
+	_, err := p.topic.client.do(ctx, k)
 	switch code, _ := galgo.CodeOf(err); {
 	case err == nil, code == galgo.CodeConsumerOffsetNotFound:
 		p.dirty = false

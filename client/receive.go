@@ -147,11 +147,7 @@ func (q Queue) exchange(ctx context.Context, r wire.ReceiveRequest, acks []Ack) 
 	k.waits = r.WaitMillis > 0
 	a, err := q.c.calls.do(ctx, k)
 	if isUnsupported(err) {
-		lack := "has no queues"
-		if slices.ContainsFunc(r.Acks, func(a wire.Ack) bool { return a.Action == wire.AckLater }) {
-			lack = "cannot put a message off until later"
-		}
-		err = &Error{Call: k.name, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "the server %s; upgrade it", lack)}
+		err = &Error{Call: k.name, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, lacksCall)}
 	} else if e, ok := errors.AsType[*Error](err); ok && len(acks) > 0 {
 		e.Outcome = Unknown
 	}

@@ -19,7 +19,7 @@ func (a Admin) TopicReplicas(ctx context.Context, stream, topic galgo.Identifier
 }
 
 // MovePartition begins to move a partition to other nodes, and pins it: the cluster then does not move it to even out the
-// load. It needs level 4, the permission manage_servers, and any permission on the topic. If the cluster is moving the
+// load. It needs the permission manage_servers, and any permission on the topic. If the cluster is moving the
 // partition already, the server cancels that move. It waits up to five seconds for that, and so do the client's other calls to that node.
 func (a Admin) MovePartition(ctx context.Context, m PartitionMove) error {
 	call := describe("move partition", m.Stream, "/", m.Topic, "/", m.Partition)

@@ -11,15 +11,13 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-// Earlier releases refuse the calls of this file with CodeInvalidCommand.
-
 // TopicRetention describes which consumers keep a topic's messages from being deleted by retention,
 // which topic settings have an effect, and how far it is compacted.
 type TopicRetention struct {
 	HeldBytes    uint64        `json:"held_bytes,omitempty"` // beyond the retention, and kept because they are unread
 	HeldBy       []Holder      `json:"held_by,omitempty"`    // the ten consumers that hold the most
 	KafkaConfigs []KafkaConfig `json:"kafka_configs,omitempty"`
-	// Settings has each setting once: those that are set, and then the defaults that do something. Earlier releases send none.
+	// Settings has each setting once: those that are set, and then the defaults that do something.
 	Settings []TopicSetting `json:"settings,omitempty"`
 	// WithoutEffect lists the options that request something that the server does not do.
 	WithoutEffect []string `json:"options_without_effect,omitempty"`

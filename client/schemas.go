@@ -6,7 +6,7 @@ import (
 	"galgo/internal/api/adminapi"
 )
 
-// Schemas is the cluster's schema registry, over the client's own connection and login. Changes need feature level 5.
+// Schemas is the cluster's schema registry, over the client's own connection and login.
 //
 // A subject is a name such as "shop.orders-value", or ":.context:shop.orders-value". The rights on a topic cover its subjects.
 // What does not exist gives an error with CodeResourceNotFound.

@@ -22,8 +22,6 @@ type strayKeys struct {
 	name   string
 	topic  topicKey
 	wanted map[string]bool // nil means all keys
-	// unsearched is called in place of a search if the server does not say whether the topic is compacted. Nil assumes that it is.
-	unsearched func()
 
 	suspects
 	holders    map[string][]uint32
@@ -69,7 +67,7 @@ func (s *strayKeys) partitionsOf(buffer []uint32, key []byte) []uint32 {
 // update makes the index cover every record that was acknowledged before the call. It reads only what is new.
 func (s *strayKeys) update(ctx context.Context) error {
 	for begun := time.Now(); ; {
-		found, err := s.findSuspects(ctx)
+		found, err := s.awaitCheck(ctx)
 		if err != nil {
 			return err
 		}
@@ -105,7 +103,7 @@ func (s *strayKeys) awaitCheck(ctx context.Context) (last suspects, _ error) {
 		found, err := query(ctx, s.client, describe("search the keys of", s.name), wire.CommandFindSuspects, request, decodeJSON[suspects])
 		switch {
 		case err != nil:
-			return found, err
+			return found, explainAdmin(err)
 		case last.More && found.keyPlacement != last.keyPlacement:
 			found = suspects{} // The partitions that were cleared may have misplaced keys now.
 		case !found.More:
@@ -115,27 +113,6 @@ func (s *strayKeys) awaitCheck(ctx context.Context) (last suspects, _ error) {
 			return found, s.unavailable("the server has not checked all messages within the retry budget, and keeps its progress")
 		}
 	}
-}
-
-func (s *strayKeys) findSuspects(ctx context.Context) (suspects, error) {
-	found, err := s.awaitCheck(ctx)
-	if !isUnsupported(err) {
-		return found, err
-	}
-	ref, err := s.client.FindTopicIn(ctx, s.topic.stream, s.topic.topic)
-	if found.keyPlacement = (keyPlacement{ref.Partitions, ref.KeyHash}); err != nil || ref.Partitions < 2 {
-		return found, err
-	}
-	if found.Compacted, err = isCompacted(ctx, s.client, s.topic); refused(err, galgo.CodeUnauthorized) {
-		found.Compacted, err = s.unsearched == nil, nil // An older server does not tell this user.
-		if !found.Compacted {
-			s.unsearched()
-		}
-	}
-	if found.Compacted {
-		found.Suspects = idsBelow(ref.Partitions)
-	}
-	return found, err
 }
 
 func inSorted(ids []uint32, id uint32) bool {

@@ -92,9 +92,5 @@ func (a Admin) TokenSuccessor(ctx context.Context, name string) (string, error) 
 	if err := checkName(call, name); err != nil {
 		return "", err
 	}
-	successor, err := query(ctx, a.c, call, wire.CommandFindSuccessor, schema.DeleteTokenRequest{Name: name}, decodeJSON[string])
-	if isUnsupported(err) {
-		return "", nil
-	}
-	return successor, err
+	return query(ctx, a.c, call, wire.CommandFindSuccessor, schema.DeleteTokenRequest{Name: name}, decodeJSON[string])
 }

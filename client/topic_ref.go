@@ -35,7 +35,7 @@ func (c *Client) FindTopicIn(ctx context.Context, stream, topic galgo.Identifier
 	if !isUnsupported(err) {
 		return ref, err
 	}
-	// Iggy and earlier releases lack that command, and need the permission to read the topic.
+	// Apache Iggy lacks that command, and needs the permission to read the topic.
 	t, err := c.Topic(ctx, stream, topic)
 	if err != nil {
 		return TopicRef{}, err

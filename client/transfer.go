@@ -17,8 +17,7 @@ type NodeTransfers struct {
 	SecondsLeft  uint64 `json:"seconds_left,omitempty"` // 0 if nothing is left, or there is no rate
 }
 
-// Transfers watches and steers how the connected node catches up. Earlier releases respond to its
-// methods with CodeInvalidCommand.
+// Transfers watches and steers how the connected node catches up.
 type Transfers struct{ c *Client }
 
 // Transfers returns the transfers of the connected node. It sends no request.

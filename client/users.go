@@ -24,7 +24,7 @@ type UserDetails struct {
 
 // UserSpec describes a new user.
 type UserSpec struct {
-	Name     string // 1..255 bytes; 3..50 below feature level 5
+	Name     string // 1..255 bytes
 	Password string // 3..100 bytes
 	Inactive bool   // the user cannot log in
 	// Permissions are what the user may do. With nil the user can only log in.
@@ -88,7 +88,7 @@ func (c *Client) CreateUser(ctx context.Context, spec UserSpec) (UserDetails, er
 		request.Options = []byte(wire.ExtendedUser)
 	}
 	user, err := query(ctx, c, call, wire.CommandCreateUser, request, decodeUser)
-	return user, explainExtendedUser(call, spec.Name, err)
+	return user, explainExtendedUser(call, err)
 }
 
 // UpdateUser renames, activates or deactivates a user. A deactivated user keeps its open sessions.
@@ -110,7 +110,7 @@ func (c *Client) UpdateUser(ctx context.Context, user galgo.Identifier, update U
 	if update.Status != 0 {
 		request.Status = &update.Status
 	}
-	return explainExtendedUser(call, update.Name, c.change(ctx, call, wire.CommandUpdateUser, request))
+	return explainExtendedUser(call, c.change(ctx, call, wire.CommandUpdateUser, request))
 }
 
 // DeleteUser removes a user with its access tokens, and ends its sessions.
@@ -159,14 +159,10 @@ func (s *UserSpec) validate() error {
 	return nil
 }
 
-// explainExtendedUser says why an earlier release or feature level has refused a request with wire.ExtendedUser.
-func explainExtendedUser(call, name string, err error) error {
-	code, _ := galgo.CodeOf(err)
-	switch tooEarly := schema.ValidateUsernameAt(schema.Level4, name); {
-	case tooEarly != nil && (code == galgo.CodeInvalidUsername || code == galgo.CodeUnsupportedOptionKey):
-		return &Error{Call: call, Err: tooEarly}
-	case code == galgo.CodeUnsupportedOptionKey:
-		return &Error{Call: call, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "this server has no users without a password; upgrade it")}
+// explainExtendedUser says why Apache Iggy has refused a request with wire.ExtendedUser.
+func explainExtendedUser(call string, err error) error {
+	if !refused(err, galgo.CodeUnsupportedOptionKey) {
+		return err
 	}
-	return err
+	return &Error{Call: call, Err: galgo.Errorf(galgo.CodeFeatureUnavailable, "the server wants a password, and a name of %d to %d bytes", galgo.UsernameMin, galgo.UsernameMax)}
 }

@@ -33,7 +33,7 @@ func (w *queueWorker) addAck(a Ack) {
 		l.since, l.acks = time.Now(), make([]Ack, 0, 1+w.unstarted.count/2)
 		w.wake.Notify()
 	}
-	l.acks, l.alone = append(l.acks, a), l.alone || a.Action == AckRenew || a.Action == AckGiveBack || isLater(a) || a.Err != nil || a.Delivery == w.alone.job
+	l.acks, l.alone = append(l.acks, a), l.alone || a.Action == AckRenew || a.Action == AckGiveBack || a.Action == AckLater || a.Err != nil || a.Delivery == w.alone.job
 }
 
 func (w *queueWorker) giveBack(responses ...[]Delivery) {
@@ -76,16 +76,8 @@ func (w *queueWorker) flushAcks(now time.Time) (pause time.Duration) {
 // sendLane returns what to report.
 func (w *queueWorker) sendLane(l *ackLane, acks []Ack) error {
 	sent := time.Now()
-	var later []Ack
-	for _, a := range acks {
-		if isLater(a) {
-			later = append(later, a)
-		}
-	}
-	others := slices.DeleteFunc(acks, isLater)
-	w.queue.sendAcks(w.calling, sortAcks(others))
-	w.queue.sendAcks(w.calling, sortAcks(later))
-	if acks = append(others, later...); acks[0].Err != nil && isOutage(acks[0].Err) {
+	w.queue.sendAcks(w.calling, sortAcks(acks))
+	if acks[0].Err != nil && isOutage(acks[0].Err) {
 		_ = sleep(w.calling, ackRetryDelay)
 	}
 	w.mu.Lock()
@@ -95,9 +87,6 @@ func (w *queueWorker) sendLane(l *ackLane, acks []Ack) error {
 	w.settleRenewals(acks, sent)
 	return w.settleAcks(acks)
 }
-
-// isLater selects what a server of release 0.4.0 refuses, together with all else in its request.
-func isLater(a Ack) bool { return a.Action == AckLater }
 
 // sortAcks makes ranges of what concurrent handlers have finished in any order.
 func sortAcks(acks []Ack) []Ack {

@@ -31,7 +31,7 @@ type WriterConfig struct {
 	// BufferBytes limits the batches that are not acknowledged yet; 0 means 32 MiB. Send and Write wait at the limit.
 	BufferBytes int
 	// Compression compresses each batch, such as compress.Zstd of galgo/client/compress; nil does not. The server stores
-	// it so, unless the topic has a compression.type of its own. It needs feature level 5. The limits above count the
+	// it so, unless the topic has a compression.type of its own. The limits above count the
 	// bytes before compression.
 	Compression Compressor
 }
@@ -58,8 +58,6 @@ type Stored struct {
 // Without ManualPartitions, a tombstone follows its key as in [Admin.DeleteKeys]: it covers every record of the key that was
 // acknowledged before the writer accepted it, or its batch fails. So a batch with tombstones waits for a check of the
 // topic, and for a read of what is new in the partitions with misplaced keys. The writer keeps those keys in memory.
-// An older server does not tell a user who may only send whether a topic is compacted. Tombstones then go only to the
-// partition of their hash, and the default logger of log/slog gets one warning for the topic.
 type Writer struct {
 	client      *Client
 	cfg         WriterConfig

@@ -5,7 +5,6 @@ import (
 
 	"galgo"
 	"galgo/internal/message/batch"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -16,7 +15,7 @@ type Compressor interface {
 	Compress(buffer, plain []byte) (compressed []byte, codec uint8)
 }
 
-// checkCompression refuses to compress for a server that would take the batches for corrupt.
+// checkCompression refuses to compress for Apache Iggy, which would take the batches for corrupt.
 func (w *Writer) checkCompression(ctx context.Context) error {
 	if w.cfg.Compression == nil || w.mayCompress.Load() {
 		return nil
@@ -26,7 +25,7 @@ func (w *Writer) checkCompression(ctx context.Context) error {
 		return err
 	}
 	if abilities&wire.AbilityCompressedSends == 0 {
-		return galgo.Errorf(galgo.CodeFeatureUnavailable, "%s, or leave out Compression", schema.CompressedSends.Refusal())
+		return galgo.Errorf(galgo.CodeFeatureUnavailable, "the server takes no compressed batches: leave out Compression, or connect to galgo 0.5.0 or later")
 	}
 	w.mayCompress.Store(true)
 	return nil

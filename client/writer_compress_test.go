@@ -10,13 +10,13 @@ import (
 	"galgo/internal/protocol/iggy/wire"
 )
 
-func TestCompressionIsRefusedForAnOlderServer(t *testing.T) {
+func TestCompressionIsRefusedAtAServerWithoutIt(t *testing.T) {
 	for _, answer := range []clienttest.Answer{clienttest.Deny(galgo.CodeInvalidCommand), clienttest.OK(wire.AbilityBundles.Append(nil))} {
 		bubble(t, func(t *testing.T, s *clienttest.Server, c *Client) {
 			hasPartitions(s, 1)
 			s.Script(wire.CommandGetAbilities, answer)
 			w := NewWriter(c, WriterConfig{Topic: "orders.events", Compression: compress.Zstd})
-			if err := w.Write(t.Context(), valued("a")); err == nil || !strings.Contains(err.Error(), "level 5; run galgo cluster upgrade") || OutcomeOf(err) != NotApplied {
+			if err := w.Write(t.Context(), valued("a")); err == nil || !strings.Contains(err.Error(), "leave out Compression") || OutcomeOf(err) != NotApplied {
 				t.Errorf("got %v", err)
 			}
 			noError(t, w.Close(t.Context()))

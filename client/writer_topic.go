@@ -3,9 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"math/rand/v2"
-	"sync"
 	"time"
 
 	"galgo"
@@ -72,7 +70,7 @@ func (w *Writer) remember(name string, ref *TopicRef) *writerTopic {
 	if t == nil {
 		t = &writerTopic{name: ref.Name, key: ref.key(), turn: rand.Uint32N(1 << 16)}
 		t.overhead = wire.HeaderSize + len(t.appendTarget(nil, 0, 0)) + batch.HeaderSize
-		t.strays.index = strayKeys{client: w.client, name: t.name, topic: t.key, unsearched: sync.OnceFunc(func() { warnUnsearched(t.name) })}
+		t.strays.index = strayKeys{client: w.client, name: t.name, topic: t.key}
 		w.topics[name] = t
 	}
 	if t.count != ref.Partitions || t.keyHash != ref.KeyHash {
@@ -88,7 +86,7 @@ func (w *Writer) remember(name string, ref *TopicRef) *writerTopic {
 	return t
 }
 
-// key identifies the topic by its names. The name of the stream is unknown only if an older server has withheld it.
+// key identifies the topic by its names. The name of the stream is unknown only if Apache Iggy has withheld it.
 func (r *TopicRef) key() topicKey {
 	if r.Stream == "" {
 		return topicKey{galgo.NumericID(r.StreamID), galgo.NamedID(r.Topic)}
@@ -125,9 +123,4 @@ func (t *writerTopic) batchClosed(partition uint32) {
 	if t.count > 0 && t.turn%t.count == partition {
 		t.turn++
 	}
-}
-
-func warnUnsearched(topic string) {
-	slog.Warn("galgo: tombstones may miss keys in other partitions, because the server does not tell this user whether the topic is compacted; "+
-		"upgrade the server, grant read_topic, or use Admin.DeleteKeys", "topic", topic)
 }

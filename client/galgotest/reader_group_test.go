@@ -14,7 +14,7 @@ import (
 )
 
 func TestGroupContinuesAtTheRefusedRecord(t *testing.T) {
-	withEachServer(t, 4, func(s *shop) {
+	inShop(t, 4, func(s *shop) {
 		s.node.CreateTopic("shop.returns", 4)
 		c, ctx := s.client(client.WithMaxInFlight(1)), s.Context()
 		topics, w := []string{orders, "shop.returns"}, client.NewWriter(c, client.WriterConfig{})
@@ -53,7 +53,7 @@ func TestGroupContinuesAtTheRefusedRecord(t *testing.T) {
 }
 
 func TestWhatAGroupCommits(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		s.write(0, "a", "b", "c")
 		ctx := s.Context()
 		breakAtB := func(r *client.Reader, before func()) {

@@ -31,12 +31,10 @@ func (s *shop) wantVisitToLag(cfg client.ReaderConfig, want uint64) {
 
 func TestStartOfAGroupIsDecidedOnce(t *testing.T) {
 	testenv.Long(t)
-	withEachServer(t, 2, func(s *shop) {
+	inShop(t, 2, func(s *shop) {
 		s.write(0, "old", "old", "old")
-		if len(s.options) == 0 { // An older server does not tell whether an existing group has had a member.
-			_, err := s.admin.CreateConsumerGroup(s.Context(), shopID, ordersID, "created before")
-			s.must(err)
-		}
+		_, err := s.admin.CreateConsumerGroup(s.Context(), shopID, ordersID, "created before")
+		s.must(err)
 		groups := []struct {
 			name   string
 			start  func() client.Position
@@ -67,7 +65,7 @@ func TestStartOfAGroupIsDecidedOnce(t *testing.T) {
 }
 
 func TestGroupWithoutAnyCommitSkipsNothing(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		cfg := client.ReaderConfig{Group: "g", Start: client.End()}
 		s.wantVisitToLag(cfg, 0)
 		s.write(0, "the topic was empty")
@@ -81,7 +79,7 @@ func TestGroupWithoutAnyCommitSkipsNothing(t *testing.T) {
 }
 
 func TestLaterMemberSkipsNothing(t *testing.T) {
-	withEachServer(t, 2, func(s *shop) {
+	inShop(t, 2, func(s *shop) {
 		cfg := client.ReaderConfig{Group: "g", Start: client.End()}
 		first := s.reader(cfg)
 		s.lag(first)

@@ -19,7 +19,7 @@ import (
 )
 
 func TestRecordsComeBackUnchanged(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		at := time.UnixMicro(1_700_000_000_123_456)
 		sent := []galgo.Record{
 			{Key: []byte("k"), Value: []byte("v")},
@@ -76,7 +76,7 @@ func TestWriterPlacesKeysByTheHashOfTheTopic(t *testing.T) {
 }
 
 func TestReaderStartsAndEnds(t *testing.T) {
-	withEachServer(t, 2, func(s *shop) {
+	inShop(t, 2, func(s *shop) {
 		var stored []time.Time
 		all := s.reader(client.ReaderConfig{})
 		for _, v := range []string{"a", "b", "c", "d"} {
@@ -118,7 +118,7 @@ func TestReaderStartsAndEnds(t *testing.T) {
 }
 
 func TestReaderSeeksAndKnowsItsLag(t *testing.T) {
-	withEachServer(t, 2, func(s *shop) {
+	inShop(t, 2, func(s *shop) {
 		s.write(1, "a", "b", "c", "d")
 		cfg, one := client.ReaderConfig{Group: "g"}, client.TopicPartition{Topic: orders, Partition: 1}
 		r := s.reader(cfg)
@@ -150,7 +150,7 @@ func TestReaderSeeksAndKnowsItsLag(t *testing.T) {
 }
 
 func TestReaderFollowsAddedPartitions(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		s.write(0, "old")
 		alone, member := s.reader(client.ReaderConfig{Start: client.End()}), s.reader(client.ReaderConfig{Group: "g", Start: client.End()})
 		s.lag(alone)
@@ -168,7 +168,7 @@ func TestReaderFollowsAddedPartitions(t *testing.T) {
 }
 
 func TestReaderReportsWhatRetentionHasDeleted(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		var reported []client.LostError
 		told := s.reader(client.ReaderConfig{Group: "g", OnLost: func(e *client.LostError) { reported = append(reported, *e) }})
 		failing := s.reader(client.ReaderConfig{})
@@ -200,7 +200,7 @@ func TestReaderReportsWhatRetentionHasDeleted(t *testing.T) {
 }
 
 func TestReaderStartsAgainAfterAPurge(t *testing.T) {
-	withEachServer(t, 1, func(s *shop) {
+	inShop(t, 1, func(s *shop) {
 		purge := func() { s.must(s.admin.PurgeTopic(s.Context(), shopID, ordersID)) }
 		recreate := func() {
 			s.must(s.admin.DeleteTopic(s.Context(), shopID, ordersID))

@@ -33,23 +33,14 @@ func newShop(t *testing.T, partitions uint32, options ...galgo.Header) *shop {
 	return s
 }
 
-// withEachServer runs a test with this server, and with one that lacks the commands for readers.
-func withEachServer(t *testing.T, partitions uint32, test func(s *shop), options ...galgo.Header) {
+// inShop runs a parallel test with a server of its own.
+func inShop(t *testing.T, partitions uint32, test func(s *shop), options ...galgo.Header) {
 	t.Parallel()
-	t.Run("current", func(t *testing.T) {
-		t.Parallel()
-		test(newShop(t, partitions, options...))
-	})
-	t.Run("older", func(t *testing.T) {
-		t.Parallel()
-		s := newShop(t, partitions, options...)
-		s.options = []client.Option{client.WithDialer(dialOlder)}
-		test(s)
-	})
+	test(newShop(t, partitions, options...))
 }
 
-// dialOlder makes the server look like an earlier release: the commands that those lack get an unknown code.
-func dialOlder(ctx context.Context, addr string) (net.Conn, error) {
+// dialIggy makes the server look like Apache Iggy: the commands for readers and topics that it lacks get an unknown code.
+func dialIggy(ctx context.Context, addr string) (net.Conn, error) {
 	return dialThrough(ctx, addr, func(h *wire.RequestHeader) {
 		if h.Command.ForReaders() || h.Command == wire.CommandFindTopic {
 			h.Command = 9999

@@ -3,10 +3,8 @@ package galgotest_test
 import (
 	"context"
 	"fmt"
-	"log"
 	"net"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -73,38 +71,26 @@ func (s *shop) wantHolders(key string, want int) {
 func tombstone(key string) galgo.Record { return galgo.NewTombstone([]byte(key)) }
 
 func TestATombstoneCoversAllThatWasAcknowledged(t *testing.T) {
-	for name, unknown := range map[string]func(wire.Command) bool{
-		"current": func(wire.Command) bool { return false },
-		"older":   func(c wire.Command) bool { return c == wire.CommandFindSuspects },
-		"oldest":  func(c wire.Command) bool { return c == wire.CommandFindSuspects || c.ForReaders() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, w, _ := newTable(t, func(h *wire.RequestHeader) {
-				if unknown(h.Command) {
-					h.Command = 9999
-				}
-			})
-			deleteFirst := func(keys ...string) {
-				t.Helper()
-				s.everywhere(1, keys...)
-				s.must(w.Write(t.Context(), tombstone(keys[0])))
-				s.wantHolders(keys[0], 0)
-			}
-			s.must(w.Write(t.Context(), tombstone("a")))
-			deleteFirst("a", "b", "c", "d", "e")
-			deleteFirst("a")
-			deleteFirst("new")
-			s.must(s.admin.PurgeTopic(t.Context(), shopID, ordersID))
-			deleteFirst(append([]string{"at an old offset"}, slices.Repeat([]string{"a", "b", "c", "d", "e"}, 5)...)...)
-			s.must(s.admin.CreatePartitions(t.Context(), shopID, ordersID, 3))
-			for _, key := range []string{"a", "b", "c"} {
-				deleteFirst(key)
-			}
-			s.must(w.Write(t.Context(), tombstone("d"), galgo.Record{Key: []byte("d")}))
-			s.wantHolders("d", 1)
-			s.wantHolders("e", 2)
-		})
+	s, w, _ := newTable(t, func(*wire.RequestHeader) {})
+	deleteFirst := func(keys ...string) {
+		t.Helper()
+		s.everywhere(1, keys...)
+		s.must(w.Write(t.Context(), tombstone(keys[0])))
+		s.wantHolders(keys[0], 0)
 	}
+	s.must(w.Write(t.Context(), tombstone("a")))
+	deleteFirst("a", "b", "c", "d", "e")
+	deleteFirst("a")
+	deleteFirst("new")
+	s.must(s.admin.PurgeTopic(t.Context(), shopID, ordersID))
+	deleteFirst(append([]string{"at an old offset"}, slices.Repeat([]string{"a", "b", "c", "d", "e"}, 5)...)...)
+	s.must(s.admin.CreatePartitions(t.Context(), shopID, ordersID, 3))
+	for _, key := range []string{"a", "b", "c"} {
+		deleteFirst(key)
+	}
+	s.must(w.Write(t.Context(), tombstone("d"), galgo.Record{Key: []byte("d")}))
+	s.wantHolders("d", 1)
+	s.wantHolders("e", 2)
 }
 
 func TestATombstoneFailsWithItsSearch(t *testing.T) {
@@ -150,35 +136,6 @@ func TestTombstonesShareASearchOfWhatIsNew(t *testing.T) {
 	}
 	s.wantHolders("large", 0)
 	s.wantHolders("99", 0)
-}
-
-func TestOnlyDeleteKeysAssumesCompactionAtAnOlderServer(t *testing.T) {
-	s := newShop(t, 3)
-	_, err := s.admin.CreateUser(t.Context(), client.UserSpec{Name: "sender", Password: "secret", Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{SendMessages: true}}})
-	s.must(err)
-	c := s.client(client.WithPassword("sender", "secret"), client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		return dialThrough(ctx, addr, func(h *wire.RequestHeader) {
-			if h.Command == wire.CommandFindSuspects {
-				h.Command = 9999
-			}
-		})
-	}))
-	s.everywhere(1, "a")
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	w := client.NewWriter(c, client.WriterConfig{Topic: orders})
-	for range 2 {
-		s.must(w.Write(t.Context(), tombstone("a")))
-	}
-	s.must(w.Close(t.Context()))
-	if text := logged.String(); strings.Count(text, "tombstones may miss keys") != 1 || !strings.Contains(text, orders) {
-		t.Errorf("the writer has logged %q", text)
-	}
-	s.wantHolders("a", 2)
-	_, err = c.Admin().DeleteKeys(t.Context(), orders, tombstone("a"))
-	s.must(err)
-	s.wantHolders("a", 0)
 }
 
 func TestASearchEndsWhileProducersOutrunIt(t *testing.T) {

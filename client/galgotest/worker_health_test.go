@@ -6,14 +6,12 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"galgo/client"
-	"galgo/internal/protocol/iggy/wire"
 )
 
 // cutOff returns a queue whose client reaches no server between cut and mend.
@@ -81,39 +79,6 @@ func TestLaterCostsNoAttempt(t *testing.T) {
 	})
 	j.must(<-result)
 	j.await(client.QueueCounts{Delayed: 1})
-}
-
-// laterlessConn makes the server look like one of release 0.4.0, which refuses a whole request that has a "later".
-type laterlessConn struct{ net.Conn }
-
-func (c laterlessConn) Write(frames []byte) (int, error) {
-	rest := frames
-	return (&watchedConn{Conn: c.Conn, see: func(h *wire.RequestHeader) {
-		r, _ := wire.DecodeReceiveRequest(rest[wire.HeaderSize:wire.FrameSize(rest)])
-		if h.Command == wire.CommandReceive && slices.ContainsFunc(r.Acks, func(a wire.Ack) bool { return a.Action == wire.AckLater }) {
-			h.Command = 9999
-		}
-		rest = rest[wire.FrameSize(rest):]
-	}}).Write(frames)
-}
-
-func TestRefusedLaterTakesNoResultWithIt(t *testing.T) {
-	j := newJobs(t, client.QueueOptions{}, manyJobs(8)...)
-	q := j.client(client.WithDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-		return laterlessConn{conn}, err
-	})).Queue(orders, "q")
-	var handled atomic.Int32
-	err := q.Work(t.Context(), client.WorkerConfig{Limit: 8}, func(context.Context, *client.Delivery) error {
-		if handled.Add(1) == 8 {
-			return client.Later(time.Hour)
-		}
-		return nil
-	})
-	if !strings.Contains(fmt.Sprint(err), "upgrade it") {
-		t.Errorf("the worker has ended with %v", err)
-	}
-	j.await(client.QueueCounts{Accepted: 7, Leased: 1})
 }
 
 func TestStopGivesRunningMessagesBack(t *testing.T) {

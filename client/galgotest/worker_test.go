@@ -174,9 +174,24 @@ func TestWorkerEndsWithItsQueue(t *testing.T) {
 	if err := <-result; !strings.Contains(fmt.Sprint(err), `has no queue "q"`) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := j.client(client.WithDialer(dialOlder)).Queue(orders, "q").Receive(t.Context(), client.ReceiveOptions{}); !strings.Contains(fmt.Sprint(err), "upgrade") {
-		t.Errorf("an older server: %v", err)
+}
+
+func TestAServerThatLacksACallIsNamed(t *testing.T) {
+	j := newJobs(t, client.QueueOptions{}, "job")
+	c := j.client(client.WithDialer(dialIggy))
+	_, received := c.Queue(orders, "q").Receive(t.Context(), client.ReceiveOptions{})
+	reader, err := client.NewReader(c, client.ReaderConfig{Topics: []string{orders}})
+	j.must(err)
+	defer reader.Close(t.Context())
+	_, read := reader.Next(t.Context())
+	for _, err := range []error{received, read} {
+		if !strings.Contains(fmt.Sprint(err), "connect to galgo 0.5.0 or later") {
+			t.Errorf("got %v", err)
+		}
 	}
+	w := client.NewWriter(c, client.WriterConfig{Topic: orders})
+	j.must(w.Write(t.Context(), galgo.Record{Value: []byte("a writer needs only Iggy's commands")}))
+	j.must(w.Close(t.Context()))
 }
 
 func TestWorkerFollowsItsTopicUntilThatIsDeleted(t *testing.T) {
