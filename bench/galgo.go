@@ -33,7 +33,7 @@ func galgoStarterWith(launch launcher, binary string, p protocol) starter {
 			env = append(env, "GALGO_PARTITION_DURABILITY=memory") // as Iggy's default
 		}
 		c.commands = iggy[0]
-		if n > 1 { // Without a secret a cluster does not begin at the newest level. It also encrypts the links.
+		if n > 1 { // The secret encrypts the links.
 			env = append(env, "GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+rand.Text()+rand.Text())
 		}
 		for i := 0; i < n && n > 1; i++ {

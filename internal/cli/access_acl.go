@@ -15,14 +15,14 @@ import (
 
 const aclHelp = `USER is a name, with or without User: before it, or '*' for all users. The operations are
 Read, Write, Create, Delete, Alter, Describe, DescribeConfigs, AlterConfigs, IdempotentWrite
-and All. The name '*' stands for all names. --deny, --host and --subject need feature level 5.`
+and All. The name '*' stands for all names.`
 
 func aclCommand() *command {
 	return &command{
-		use: "acl", aliases: []string{"acls"}, short: "ACLs, and who may do what", connects: true,
+		use: "acl", short: "ACLs, and who may do what", connects: true,
 		long: "ACLs allow or deny operations by name, as in Kafka, and apply in every protocol. They add to\nthe permissions of galgo user grant, and a denial overrides both.",
 		subs: []*command{
-			{use: "list [USER]", aliases: []string{"l"}, short: "List all ACLs, or those that apply to a user", args: between(0, 1), connects: true, run: aclList},
+			{use: "list [USER]", short: "List all ACLs, or those that apply to a user", args: between(0, 1), connects: true, run: aclList},
 			aclChangeCommand("add", "Add ACLs", addACLs), aclChangeCommand("remove", "Remove ACLs that match in every field", removeACLs), aclCheckCommand(),
 			{use: "report", short: "Show who would be refused if ACLs were enforced", long: enforcementHelp, args: exactly(0), connects: true, run: aclReport},
 			aclEnforceCommand(),

@@ -46,7 +46,7 @@ func runSuggested(t *testing.T, environ []string, text string, want int) {
 
 func TestACLCommands(t *testing.T) {
 	t.Parallel()
-	n, environ := startWithApp(t, 5)
+	n, environ := startWithApp(t, int(schema.LevelServed))
 	for _, step := range []struct {
 		line   string
 		status Exit
@@ -122,7 +122,7 @@ func TestACLsArePaged(t *testing.T) {
 
 func TestEnforcingACLsShowsWhoIsRefused(t *testing.T) {
 	t.Parallel()
-	n, environ := startWithApp(t, 5)
+	n, environ := startWithApp(t, int(schema.LevelServed))
 	const stats = "-u app -p secret stats"
 	for _, line := range []string{"acl enforce --off", "acl add app describe --cluster", stats} {
 		must(t, environ, line)
@@ -139,8 +139,8 @@ func TestEnforcingACLsShowsWhoIsRefused(t *testing.T) {
 
 func TestRemovingPermissionsNamesWhatRemains(t *testing.T) {
 	t.Parallel()
-	_, environ := startWithApp(t, 3)
-	wantExit(t, environ, "acl enforce", ExitError, "level 5")
+	_, environ := startWithApp(t, int(schema.LevelServed))
+	must(t, environ, "acl enforce --off")
 	must(t, environ, "acl add app read,write --topic s.t --topic s.other")
 	runSuggested(t, environ, must(t, environ, "user revoke app poll_messages s.t").stderr, 1)
 	wantExit(t, environ, "acl check app read --topic s.t", ExitRefused)
@@ -161,13 +161,7 @@ func TestRemovingPermissionsNamesWhatRemains(t *testing.T) {
 
 func TestConcurrentGrantsAllTakeEffect(t *testing.T) {
 	t.Parallel()
-	for _, level := range []int{4, 5} {
-		grantConcurrently(t, level)
-	}
-}
-
-func grantConcurrently(t *testing.T, level int) {
-	n, environ := startWithApp(t, level)
+	n, environ := startWithApp(t, 0)
 	for range 5 {
 		must(t, environ, "user permissions app -s s.t:p_msg")
 		var all sync.WaitGroup
@@ -179,27 +173,9 @@ func grantConcurrently(t *testing.T, level int) {
 	}
 }
 
-func TestRevokeAtAnEarlierRelease(t *testing.T) {
+func TestGrantsOfCommandsAndOfHTTPAddUp(t *testing.T) {
 	t.Parallel()
-	s, environ := start(t)
-	with := func(g galgo.GlobalPermissions) clienttest.Answer {
-		ann := schema.UserInfo{ID: 1, Status: galgo.UserActive, Username: "ann"}
-		return clienttest.OK(schema.UserDetails{UserInfo: ann, Permissions: &galgo.Permissions{Global: g}}.Append(nil))
-	}
-	before, overwritten := with(galgo.GlobalPermissions{PollMessages: true}), with(galgo.GlobalPermissions{PollMessages: true, SendMessages: true})
-	s.Script(wire.CommandGetUser, before, before, before, overwritten, overwritten, with(galgo.GlobalPermissions{SendMessages: true}))
-	s.Script(wire.CommandUpdatePermissions, clienttest.OK(nil))
-	s.Script(wire.Command(adminapi.AlterPermissions.Command), clienttest.Deny(galgo.CodeInvalidCommand))
-	s.Script(wire.CommandGetPrincipal, clienttest.OK([]byte(`{"acls":["Read on topic t"]}`)))
-	wantExit(t, environ, "user revoke ann poll_messages", ExitOK, "Read on topic t")
-	if n := len(s.Requests(wire.CommandUpdatePermissions)); n != 2 {
-		t.Errorf("the permissions are written %d times, want 2", n)
-	}
-}
-
-func TestGrantsBelowLevel5(t *testing.T) {
-	t.Parallel()
-	n, environ := startWithApp(t, 2)
+	n, environ := startWithApp(t, 0)
 	must(t, environ, "user grant app r_srv,r_usr")
 	n.Do("PATCH /v1/users/app/grants", `{"grant":[{"rights":["p_msg"]}],"revoke":[{"rights":["r_usr"]}]}`).Want(204)
 	n.Do("GET /v1/users/app", "").Want(200, `["read_servers","poll_messages"]`)
@@ -217,7 +193,7 @@ func TestARevocationDoesNotTrustItsRead(t *testing.T) {
 func TestAPollerUsesWhatWasPreparedForIt(t *testing.T) {
 	t.Parallel()
 	const asApp = "--username app --password secret "
-	_, environ := startWithApp(t, 5)
+	_, environ := startWithApp(t, int(schema.LevelServed))
 	for _, line := range []string{"user grant app p_msg s.t", "message send s t a b", "group create s t ledger"} {
 		must(t, environ, line)
 	}

@@ -23,9 +23,9 @@ func auditCommand() *command {
 	var f auditFlags
 	return &command{
 		use: "audit", short: "Show who has recently changed what", args: exactly(0), connects: true,
-		long: `Show the audit records, newest first, and from when they are complete. From feature level 5
-on, the newest 1 MiB of records is replicated and survives restarts. Filters take the names
-that things had at the time. Needs manage_servers.`,
+		long: `Show the audit records, newest first, and from when they are complete. The newest 1 MiB of
+records is replicated and survives restarts. Filters take the names that things had at the time.
+Needs manage_servers.`,
 		example: "  galgo audit --user ann --since 2h\n  galgo audit --topic shop.orders --limit 0",
 		flags: func(fs *flagSet) {
 			fs.IntVar(&f.limit, "limit", 50, "how many records; 0 for all")
@@ -81,15 +81,12 @@ func (f *auditFlags) parse(now time.Time) (err error) {
 func sayAuditCoverage(e *env, log client.AuditLog) {
 	date := func(t time.Time) string { return when.Timestamp(uint64(t.UnixMicro())) }
 	// The other nodes have the replicated records of one that is down.
-	sayMissingNodes(e, slices.DeleteFunc(log.Nodes, func(n client.ReportingNode) bool { return log.Replicated && !n.Answered }))
+	sayMissingNodes(e, slices.DeleteFunc(log.Nodes, func(n client.ReportingNode) bool { return !n.Answered }))
 	if !log.CompleteSince.IsZero() {
 		e.say("The records are complete since %s. For older ones, search the logs of the nodes for log=audit.", date(log.CompleteSince))
 	}
 	for _, g := range log.Gaps {
 		e.say("User %q has more %s than are kept: some before %s are missing.", g.User, g.Kind, date(g.Before))
-	}
-	if !log.Replicated {
-		e.say("Below feature level 5 a node keeps its records in memory, and loses them when it stops. To replicate them, run galgo cluster upgrade.")
 	}
 }
 

@@ -16,7 +16,7 @@ func userPermissionsCommand() *command {
 	var rights permissionFlags
 	var none, yes bool
 	return &command{
-		use: "permissions USER", aliases: []string{"p"}, short: "Replace all permissions of a user", args: exactly(1), connects: true,
+		use: "permissions USER", short: "Replace all permissions of a user", args: exactly(1), connects: true,
 		long: `Replace all permissions of a user with those of -g and -s, or remove them with --none.
 It prints what it has removed, and the command that undoes it. Always give one of these
 flags: in a script, no flags mean --none. To show permissions, use galgo user get; to
@@ -71,7 +71,7 @@ func (e *env) replacePermissions(ctx context.Context, arg string, grants []grant
 				e.say("Removed: %s.\nTo undo it:\n  %s", strings.Join(lost, "; "), restoringCommand(u, names))
 			}
 			acls, err := c.Admin().ACLs(ctx, policy.PrincipalOf(u.Name))
-			sayRemainingACLs(ctx, e, c.Admin(), user, acls, err)
+			sayRemainingACLs(e, acls, err)
 			return nil
 		})
 	})
@@ -101,8 +101,7 @@ func userGrantCommand(to bool) *command {
 		long: short + `. They apply globally, or to an
 existing topic, such as shop.orders, or to a whole stream, such as 'shop.*'. A name
 that both a stream and a topic have is refused. -g and -s are those of
-galgo user create. The change of each stream or topic is atomic, unless a node still
-runs an earlier release.
+galgo user create. The change of each stream or topic is atomic.
 
 ` + permissionNamesHelp,
 		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
@@ -179,6 +178,6 @@ func (e *env) changePermissions(ctx context.Context, c *client.Client, user galg
 		}
 	}
 	acls, err := aclsAllowing(ctx, c.Admin(), u.Name, g, on, names)
-	sayRemainingACLs(ctx, e, c.Admin(), user, acls, err)
+	sayRemainingACLs(e, acls, err)
 	return nil
 }

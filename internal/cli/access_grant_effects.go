@@ -78,14 +78,9 @@ func aclsAllowing(ctx context.Context, admin client.Admin, user string, g grantA
 }
 
 // sayRemainingACLs names the ACLs that still allow something after permissions were removed. err is that of their lookup.
-func sayRemainingACLs(ctx context.Context, e *env, admin client.Admin, user galgo.Identifier, acls []client.ACL, err error) {
-	if err != nil { // Earlier releases only describe the ACLs of a user, or have none.
-		p, err := admin.Principal(ctx, user)
-		if err != nil && !isTooOld(err) {
-			e.say("ACLs may still give the user access, and cannot be listed: %v", err)
-		} else if len(p.ACLs) > 0 {
-			e.say("These ACLs still apply to the user; kafka-acls.sh --remove removes them:\n  %s", strings.Join(p.ACLs, "\n  "))
-		}
+func sayRemainingACLs(e *env, acls []client.ACL, err error) {
+	if err != nil {
+		e.say("ACLs may still give the user access, and cannot be listed: %v", err)
 		return
 	}
 	var lines []string

@@ -159,9 +159,7 @@ func inFlagForm(name string) string {
 func resolveExactTarget(ctx context.Context, c *client.Client, path []string) (permission.Target, error) {
 	on, err := resolveVisibleTarget(ctx, c, path)
 	if isDenied(err) {
-		if on, err := resolveHiddenTarget(ctx, c.Admin(), path); !isTooOld(err) {
-			return on, err
-		}
+		return resolveHiddenTarget(ctx, c.Admin(), path)
 	}
 	return on, err
 }

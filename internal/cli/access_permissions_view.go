@@ -26,7 +26,7 @@ func fetchTargetNames(ctx context.Context, c *client.Client, u client.UserDetail
 	if u.Permissions == nil || len(u.Permissions.Streams) == 0 {
 		return n
 	}
-	grants, _ := c.Admin().Grants(ctx, galgo.NumericID(u.ID)) // With an older server, each name is requested when it is needed.
+	grants, _ := c.Admin().Grants(ctx, galgo.NumericID(u.ID)) // If that fails, each name is requested when it is needed.
 	for _, g := range grants {
 		if g.Stream != "" {
 			n.streams[*g.StreamID] = g.Stream

@@ -29,7 +29,7 @@ func tokenCommand() *command {
 			return nil
 		})
 	}
-	deletion := destructive(&command{use: "delete NAME...", aliases: []string{"d"}, short: "Delete tokens", args: atLeast(1)}, t.delete)
+	deletion := destructive(&command{use: "delete NAME...", short: "Delete tokens", args: atLeast(1)}, t.delete)
 	yesFlag := deletion.flags
 	deletion.flags = func(fs *flagSet) {
 		yesFlag(fs)
@@ -39,12 +39,12 @@ func tokenCommand() *command {
 		use: "token", aliases: []string{"pat"}, short: "Access tokens, your own or those of another user", connects: true,
 		subs: []*command{
 			{
-				use: "create NAME [EXPIRY...]", aliases: []string{"c"}, short: "Create a token and print it", args: atLeast(1), connects: true,
-				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.\nIt cannot expire later than the credential that makes it, and from level 5 on ends\nwith it, unless an administrator gives --user.",
+				use: "create NAME [EXPIRY...]", short: "Create a token and print it", args: atLeast(1), connects: true,
+				long:    "Create a token and print it once: the server stores only a hash and cannot show it\nagain. Without EXPIRY the token is valid until it is deleted.\nIt cannot expire later than the credential that makes it, and ends\nwith it, unless an administrator gives --user.",
 				example: "  galgo token create ci 30 days --user shop-service > token\n  galgo --token \"$(cat token)\" stream list",
 				flags:   userFlag, run: t.create,
 			},
-			{use: "list", aliases: []string{"l"}, short: "List the tokens", args: exactly(0), connects: true, flags: userFlag, run: t.list},
+			{use: "list", short: "List the tokens", args: exactly(0), connects: true, flags: userFlag, run: t.list},
 			deletion,
 		},
 	}
@@ -172,14 +172,14 @@ func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
 func (t *tokenCommands) delete(ctx context.Context, e *env, yes bool, args []string) error {
 	return t.with(ctx, e, func(limited context.Context, c tokenStore) error {
 		loss := func(context.Context) (string, error) {
-			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, nor from level 5 on with the tokens that they have made", nil
+			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, nor with the tokens that they have made", nil
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error { return deleteTokens(ctx, e, c, args) })
 	})
 }
 
 // deleteTokens also names the tokens that have ended with these, and those that stay. The server does not know what has made
-// a token from below level 5, so the caller has to judge them.
+// a token of an earlier release, so the caller has to judge them.
 func deleteTokens(ctx context.Context, e *env, c tokenStore, names []string) error {
 	before, err := tokenNames(ctx, c)
 	if err != nil {

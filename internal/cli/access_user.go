@@ -12,23 +12,23 @@ import (
 
 func userCommand() *command {
 	return &command{
-		use: "user", aliases: []string{"u"}, short: "Users and their permissions", connects: true,
+		use: "user", short: "Users and their permissions", connects: true,
 		long: "Users and their permissions.\n\n" + identifierHelp,
 		subs: []*command{
 			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
-			{use: "list", aliases: []string{"l"}, short: "List the users", args: exactly(0), connects: true, run: userList},
-			{use: "get USER", aliases: []string{"g"}, short: "Show a user with its permissions, ACLs and quotas", args: exactly(1), connects: true, run: userGet},
-			destructive(&command{use: "delete USER", aliases: []string{"d"}, short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
-			{use: "name USER NAME", aliases: []string{"n"}, short: "Rename a user", args: exactly(2), connects: true, run: userName},
-			{use: "status USER active|inactive", aliases: []string{"s"}, short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
+			{use: "list", short: "List the users", args: exactly(0), connects: true, run: userList},
+			{use: "get USER", short: "Show a user with its permissions, ACLs and quotas", args: exactly(1), connects: true, run: userGet},
+			destructive(&command{use: "delete USER", short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
+			{use: "name USER NAME", short: "Rename a user", args: exactly(2), connects: true, run: userName},
+			{use: "status USER active|inactive", short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
 			{
-				use: "password USER [CURRENT NEW]", aliases: []string{"pwd"}, short: "Change the password of a user", args: between(1, 3), connects: true,
+				use: "password USER [CURRENT NEW]", short: "Change the password of a user", args: between(1, 3), connects: true,
 				long: "Change the password of a user, which requires the current one. Prompts for passwords\nthat are not given.\n" + hintReset,
 				run:  userPassword,
 			},
 			{
 				use: "reset-password USER [NEW]", short: "Set the password of another user without the current one", args: between(1, 2), connects: true,
-				long: "Set the password of another user without the current one, and end that user's sessions.\nFrom level 5 on, the access tokens that the user has made end too.\nNeeds manage_users and all permissions of the user, and\nworks neither for root nor for yourself.\nPrompts for the password if it is not given.",
+				long: "Set the password of another user without the current one, and end that user's sessions.\nThe access tokens that the user has made end too.\nNeeds manage_users and all permissions of the user, and\nworks neither for root nor for yourself.\nPrompts for the password if it is not given.",
 				run:  userResetPassword,
 			},
 		},
@@ -40,7 +40,7 @@ func userCreateCommand() *command {
 	var noPassword bool
 	status := "active"
 	return &command{
-		use: "create USERNAME [PASSWORD]", aliases: []string{"c"}, short: "Create a user", args: between(1, 2), connects: true,
+		use: "create USERNAME [PASSWORD]", short: "Create a user", args: between(1, 2), connects: true,
 		long:             "Create a user. Prompts for the password if it is not given.\n\n" + permissionsHelp,
 		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s shop:poll_messages -s shop.orders:send_messages",
 		legacyShorthands: map[string]string{"u": "user-status"},
@@ -117,7 +117,7 @@ func userOf(u client.User) userView {
 
 func printUser(ctx context.Context, e *env, c *client.Client, d client.UserDetails) (err error) {
 	v, names := userOf(d.User), fetchTargetNames(ctx, c, d)
-	if v.Principal, err = c.Admin().Principal(ctx, galgo.NumericID(d.ID)); err != nil && !isTooOld(err) {
+	if v.Principal, err = c.Admin().Principal(ctx, galgo.NumericID(d.ID)); err != nil {
 		e.say("The ACLs and quotas of the user are not shown: %v", err)
 	}
 	v.Permissions = permissionsOf(d.Permissions, names)

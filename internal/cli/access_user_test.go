@@ -37,9 +37,9 @@ func scriptUsers(s *clienttest.Server) {
 func TestUserCommands(t *testing.T) {
 	t.Parallel()
 	for _, line := range []string{
-		"user create ann secret -g r_str,p_msg -s 1:m_str#2:s_msg#3", "user list", "u l -o json", "user get ann", "user get 1 -o json",
+		"user create ann secret -g r_str,p_msg -s 1:m_str#2:s_msg#3", "user list", "user list -o json", "user get ann", "user get 1 -o json",
 		"user delete ann", "user name ann eve", "user status 1 inactive", "user password ann secret better", "user permissions ann -g manage_users",
-		"pat create ci 30 days", "pat create ci -o json", "pat list", "pat l -o json", "pat delete ci tmp",
+		"pat create ci 30 days", "pat create ci -o json", "pat list", "pat list -o json", "pat delete ci tmp",
 	} {
 		t.Run(strings.NewReplacer(" ", "_", "-", "", ":", "_", "#", "_", ",", "_").Replace(line), func(t *testing.T) {
 			s, environ := start(t)

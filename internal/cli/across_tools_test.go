@@ -197,7 +197,7 @@ func TestADeletedKeyIsGoneWhoeverPlacedIt(t *testing.T) {
 	wantExit(t, r.environ, "produce s.t x --key a", ExitOK, "keys in other partitions")
 	mustRun(t, r.environ, "a\nb\n", "produce", "s.t", "--tombstone")
 	wantExit(t, r.environ, "produce s.t --tombstone --key a", ExitOK, "Stored 1 message")
-	must(t, r.environ, "message send s t --tombstone --key c")
+	must(t, r.environ, "message send s t --tombstone --message-key c")
 	must(t, r.environ, "user create sender secret-enough -g send_messages")
 	must(t, append(r.environ[:2:2], "GALGO_USERNAME=sender", "GALGO_PASSWORD=secret-enough"), "produce s.t --tombstone --key d")
 	r.Do("POST"+toolsTopic+"/messages", tombstone).Want(200, "that have their keys")

@@ -8,28 +8,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// foreignCommands has galgo's words for commands of rpk, nats and Kafka's scripts that mean the same.
+// foreignCommands has galgo's words for commands of rpk that mean the same.
 var foreignCommands = map[string]string{
-	"send":                 "produce",
-	"read":                 "consume",
-	"list":                 "topic list",
-	"ls":                   "topic list",
-	"describe":             "topic get",
 	"profile":              "context",
-	"groups":               "group",
-	"consumer-groups":      "group",
 	"security user":        "user",
 	"security acl":         "acl",
-	"backup restore":       "restore",
 	"topic produce":        "produce",
 	"topic consume":        "consume",
-	"topic tail":           "tail",
 	"topic add-partitions": "partition create",
-	"topic partitions":     "partition list",
-	"stream report":        "topic list",
-	"stream subjects":      "topic list",
-	"group reset-offsets":  "group --reset-offsets",
-	"cluster health":       "cluster status",
 	"cluster info":         "cluster status",
 }
 
@@ -49,7 +35,7 @@ func translateCommand(args []string) (leading, words []string) {
 			break
 		}
 	}
-	if len(words) > 1 && slices.Contains([]string{"topic", "topics", "group"}, words[0]) && strings.HasPrefix(words[1], "--") {
+	if len(words) > 1 && (words[0] == "topic" || words[0] == "group") && strings.HasPrefix(words[1], "--") {
 		words = translateAction(words)
 	}
 	return leading, words

@@ -33,7 +33,7 @@ var (
 
 // withConfigFlags adds the flags that set configs of a topic.
 func withConfigFlags(flags map[string]foreignFlag) map[string]foreignFlag {
-	for _, name := range []string{"c", "s", "config", "topic-config"} {
+	for _, name := range []string{"c", "config"} {
 		flags[name] = sameAs("set")
 	}
 	flags["add-config"] = foreignFlag{obey: setConfigList}
@@ -43,26 +43,23 @@ func withConfigFlags(flags map[string]foreignFlag) map[string]foreignFlag {
 // foreignFlags has those of each command. A name of one letter is written with one dash.
 var foreignFlags = map[string]map[string]foreignFlag{
 	"consume": {
-		"g": sameAs("group"), "G": sameAs("group"), "f": {obey: setForeignFormat}, "c": sameAs("count"), "k": sameAs("key"), "C": implied, "read-committed": implied,
-		"from-beginning": switchFor("from", "start"), "e": {isSwitch: true, obey: stopAtEnd}, "J": switchFor("output", outputJSON), "offset": {obey: setOffsets},
-		"K": {obey: setFormat}, "D": {obey: setFormat}, "property": {obey: setFormat}, "formatter-property": {obey: setFormat},
-		"include": {obey: setInclude}, "whitelist": {obey: setInclude},
+		"g": sameAs("group"), "f": {obey: setForeignFormat}, "c": sameAs("count"),
+		"from-beginning": switchFor("from", "start"), "e": {isSwitch: true, obey: stopAtEnd}, "J": switchFor("output", outputJSON),
+		"K": {obey: setFormat}, "D": {obey: setFormat}, "property": {obey: setFormat}, "include": {obey: setInclude},
 	},
 	"produce": {
-		"k": sameAs("key"), "l": sameAs("file"), "P": implied, "f": {obey: setInputFormat}, "property": {obey: setKeySeparator}, "reader-property": {obey: setKeySeparator},
-		"compression-codec": sameAs("compression"), "schema-type": sameAs("message-type"),
+		"k": sameAs("key"), "l": sameAs("file"), "f": {obey: setInputFormat}, "property": {obey: setKeySeparator},
 	},
 	"topic create":     withConfigFlags(map[string]foreignFlag{"r": sameAs("replication-factor")}),
-	"topic update":     withConfigFlags(map[string]foreignFlag{"d": sameAs("delete-config"), "delete": sameAs("delete-config"), "no-confirm": implied}),
+	"topic update":     withConfigFlags(map[string]foreignFlag{"delete": sameAs("delete-config")}),
 	"topic trim":       {"f": sameAs("from-file")},
-	"partition create": {"n": lastArgument, "num": lastArgument},
+	"partition create": {"num": lastArgument},
 	"group get":        {"group": {obey: setGroup}},
 	"group delete":     {"group": {obey: setGroup}},
 	"group seek": {
-		"group": {obey: setGroup}, "topics": sameAs("topic"), "execute": implied, "to-earliest": switchFor("to", "start"), "to-latest": switchFor("to", "end"),
+		"group": {obey: setGroup}, "execute": implied, "to-earliest": switchFor("to", "start"), "to-latest": switchFor("to", "end"),
 		"to-offset": sameAs("offset"), "shift-by": sameAs("by"), "to-datetime": {obey: setDatetime},
 	},
-	"token create": {"expiry": lastArgument, "expires": lastArgument, "ttl": lastArgument},
 }
 
 // foreignMark is the annotation of foreign flags.
@@ -235,7 +232,7 @@ func setOffsets(l *commandLine, text string) error {
 		} else if isTime {
 			place.value = inUTC(place.value)
 		}
-		if _, err := new(consumeFlags).place("--offset", place.value); err != nil {
+		if _, err := new(consumeFlags).place("-o", place.value); err != nil {
 			return err
 		}
 		if err := l.set(place.name, place.value); err != nil {
@@ -261,7 +258,7 @@ func setDatetime(l *commandLine, text string) error { return l.set("timestamp", 
 
 // properties returns those of Kafka's console tools, over their defaults. It refuses any other.
 func (l *commandLine) properties(known map[string]string, otherwise string) (map[string]string, error) {
-	for _, text := range slices.Concat(l.values("property"), l.values("formatter-property"), l.values("reader-property")) {
+	for _, text := range l.values("property") {
 		name, value, _ := strings.Cut(text, "=")
 		old, ok := known[name]
 		if isSwitch := old == "true" || old == "false"; isSwitch {

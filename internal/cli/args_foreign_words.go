@@ -13,10 +13,10 @@ import (
 
 // verbAliases apply to every subcommand of that name.
 var verbAliases = map[string][]string{
-	"get":    {"describe", "info"},
+	"get":    {"describe"},
 	"list":   {"ls"},
 	"create": {"add"},
-	"update": {"edit", "alter"},
+	"update": {"alter"},
 	"delete": {"rm"},
 }
 
@@ -41,6 +41,11 @@ var commandHints = map[string]string{
 	"topic copy":          hintCopy,
 	"stream view":         "galgo consume TOPIC --to end",
 	"group offset-delete": "galgo offset delete",
+	"send":                "galgo produce",
+	"read":                "galgo consume",
+	"consumer-groups":     "galgo group",
+	"backup restore":      "galgo restore",
+	"cluster health":      "galgo cluster status",
 }
 
 const (

@@ -15,7 +15,7 @@ import (
 // flag a free letter, or none.
 var releasedShorthands = []string{
 	"message poll -o", "message poll -a", "message send -p", "snapshot -o", "user create -u",
-	"message poll -c", "ping -c", "snapshot -c", "message poll -f", "message flush -f", "message poll -g",
+	"message poll -c", "ping -c", "snapshot -c", "message poll -f", "message poll -g",
 	"message poll -m", "message send -m", "topic create -m", "topic update -m",
 	"message poll -n", "tail -n", "message poll -s", "snapshot -s",
 }

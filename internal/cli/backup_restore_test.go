@@ -80,11 +80,6 @@ func TestBackupsThatCannotBeMadeSayWhy(t *testing.T) {
 	r.expect("restore "+t.TempDir(), ExitNotFound, "has no backups")
 	r.expect("restore status", ExitOK, "has had no restore")
 	r.expect("restore cancel", ExitNotFound, "no restore is running")
-
-	held := startWithStore(t, t.TempDir(), func(c *config.Config) { c.Cluster.LevelMax = 2 })
-	held.expect("backup status", ExitOK, "level 3")
-	held.expect("backup create", ExitError, "level 3", "galgo cluster upgrade")
-	held.expect("restore", ExitError, "level 3")
 }
 
 func TestRestoreOfParts(t *testing.T) {

@@ -113,6 +113,7 @@ func furnish(s *clienttest.Server) {
 	script(wire.CommandGetConsumerGroups, schema.AppendGroups(nil, []schema.GroupInfo{group.GroupInfo, {ID: 4, Name: "idle"}}))
 	script(wire.CommandSyncConsumerGroup, schema.GroupAssignment{Generation: 1, Partitions: []uint32{1}}.Append(nil))
 	script(wire.CommandPollMessages, polledMessages())
+	furnishReports(s)
 	base := uint64(0)
 	s.Handle(wire.CommandSendMessages, func(r *clienttest.Request) clienttest.Answer {
 		send, err := wire.DecodeSendMessagesRequest(r.Body)
@@ -164,18 +165,18 @@ func polledMessages() []byte {
 func TestCommands(t *testing.T) {
 	t.Parallel()
 	lines := []string{
-		"me", "me -o json", "stats", "stats --output json", "client list", "client list -o json", "c g 7", "cluster metadata", "cl m -o json",
+		"me", "me -o json", "stats", "stats --output json", "client list", "client list -o json", "client get 7", "cluster metadata", "cluster metadata -o json",
 		"options topic", "options topic -o json",
-		"stream create orders", "stream list", "s l -o json", "stream get orders -o json", "stream update orders x", "stream delete 1", "stream purge 1 -q",
-		"topic create orders events 2", "topic list orders", "t l orders -o json", "topic get orders events", "topic get orders events -o json",
+		"stream create orders", "stream list", "stream ls -o json", "stream get orders -o json", "stream update orders x", "stream delete 1", "stream purge 1 -q",
+		"topic create orders events 2", "topic list orders", "topic list orders -o json", "topic get orders events", "topic get orders events -o json",
 		"topic update orders events events none 7 days -m 10GiB --set enforce_fsync=true", "topic delete orders events", "topic purge orders events",
-		"partition create orders events 2", "partition delete orders events 1", "p l orders events", "partition list orders events -o json", "segment delete orders events 0 1",
-		"message send orders events hello world", "message send orders events -p 1 -H n:uint32:7 hello", "m s orders events --message-key k hello -o json",
+		"partition create orders events 2", "partition delete orders events 1", "partition list orders events", "partition list orders events -o json", "segment delete orders events 0 1",
+		"message send orders events hello world", "message send orders events -p 1 -H n:uint32:7 hello", "message send orders events --message-key k hello -o json",
 		"message poll orders events 1 --first -m 10", "message poll orders events 1 --offset 10 -m 10 -s", "message poll orders events 1 -n -a -c worker --output json",
 		"message poll orders events --group workers -m 100 -a", "message poll orders events 0 -g 3 -o 4",
-		"group create orders events workers", "group list orders events", "g l orders events -o json", "consumer-group get orders events workers",
+		"group create orders events workers", "group list orders events", "group list orders events -o json", "group get orders events workers",
 		"group get orders events 3 -o json", "group delete orders events workers",
-		"offset get 1 orders events 1", "consumer-offset get worker orders events 1 -k consumer -o json", "offset set 1 orders events 1 4", "o d 1 orders events 1",
+		"offset get 1 orders events 1", "offset get worker orders events 1 -k consumer -o json", "offset set 1 orders events 1 4", "offset rm 1 orders events 1",
 		"version -o json",
 	}
 	for _, line := range lines {
@@ -389,7 +390,7 @@ func TestServerCommand(t *testing.T) {
 		{[]string{"galgo", "server", "--config", "x.toml", "--set", "a=b", "--set", "c=d"}, func(in config.LoadInput) bool {
 			return in.File == "x.toml" && strings.Join(in.Set, " ") == "a=b c=d" && len(in.Flags) == 0
 		}},
-		{[]string{"/usr/bin/iggy-server", "--fresh", "--with-default-root-credentials", "--replica-id", "0"}, func(in config.LoadInput) bool {
+		{[]string{"galgo", "server", "--fresh", "--with-default-root-credentials", "--replica-id", "0"}, func(in config.LoadInput) bool {
 			return in.Flags["fresh"] == "true" && in.Flags["with-default-root-credentials"] == "true" && in.Flags["replica-id"] == "0" && in.File == ""
 		}},
 	}

@@ -12,7 +12,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/metadata/schema"
 )
 
 // statusFilter has the flags of galgo cluster status, which select what is shown.
@@ -27,7 +26,7 @@ type statusFilter struct {
 func clusterStatusCommand() *command {
 	var f statusFilter
 	return &command{
-		use: "status", aliases: []string{"s"}, short: "Say whether the cluster is healthy, and show its nodes", args: exactly(0), connects: true,
+		use: "status", short: "Say whether the cluster is healthy, and show its nodes", args: exactly(0), connects: true,
 		long: `Say whether the cluster is healthy, and show each node: whether it answers, which node it takes
 for the primary of the metadata, and how many of its replicas are primaries, or are behind.
 Corruption, nodes that catch up, and a feature level that can be raised follow the table.
@@ -104,7 +103,7 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 			a.Groups, a.Problems = f.choose(a.Groups), problems.where(func(p client.Problem) bool { return p.Node == "" || p.Node == a.Name })
 		}
 		brief := e.humanized() && !f.details && e.globals.output != outputJSON
-		level, tier := levelLines(statuses, brief), queryTier(ctx, c, statuses)
+		level, tier := levelLines(statuses, brief), queryTier(ctx, c)
 		e.say("%s", problems.verdict(len(statuses)))
 		shown := slices.DeleteFunc(statuses, func(a nodeStatus) bool { return f.node != "" && a.Name != f.node })
 		err = e.print(shown, f.table(shown, e.humanized()))
@@ -127,18 +126,9 @@ func clusterStatus(ctx context.Context, e *env, f *statusFilter) error {
 // queryCluster fills in the statuses, and returns what concerns all nodes.
 func queryCluster(ctx context.Context, c *client.Client, statuses []nodeStatus, options []client.Option) (problemList, client.MoveList) {
 	problems := queryProblems(ctx, c)
-	queryNodes(ctx, statuses, options, func(ctx context.Context, c *client.Client, a *nodeStatus) error {
-		err := queryStatus(ctx, c, a)
-		if err == nil && problems == nil { // During an upgrade another node may have the list.
-			a.Problems = queryProblems(ctx, c)
-		}
-		return err
-	})
-	if i := slices.IndexFunc(statuses, func(a nodeStatus) bool { return a.Problems != nil }); i >= 0 {
-		problems = statuses[i].Problems
-	}
+	queryNodes(ctx, statuses, options, queryStatus)
 	compareGroups(statuses)
-	moves, err := queryMoves(ctx, c, statuses)
+	moves, err := queryMoves(ctx, c)
 	if len(problems.unhealthy()) == 0 {
 		problems.addFromTable(statuses, moves)
 	}
@@ -149,11 +139,7 @@ func queryCluster(ctx context.Context, c *client.Client, statuses []nodeStatus, 
 	return problems, moves
 }
 
-// queryMoves asks only from level 4 on. A node may then lack a replica without showing an unhealthy one.
-func queryMoves(ctx context.Context, c *client.Client, statuses []nodeStatus) (client.MoveList, error) {
-	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && schema.Level(a.Level.Level).Has(schema.Membership) }) {
-		return client.MoveList{}, nil
-	}
+func queryMoves(ctx context.Context, c *client.Client) (client.MoveList, error) {
 	moves, err := c.Admin().Moves(ctx)
 	if code, _ := galgo.CodeOf(err); code == galgo.CodeFeatureUnavailable { // A single node moves nothing.
 		return client.MoveList{}, nil

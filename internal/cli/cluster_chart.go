@@ -28,10 +28,7 @@ func (f *chartFlags) register(flags *flagSet) {
 }
 
 // installation is what the chart's ConfigMap says before a sync. It is zero before the first one.
-type installation struct {
-	nodes, founders int
-	joins           bool // Empty volumes ask to be admitted, which needs level 4.
-}
+type installation struct{ nodes, founders int }
 
 func readInstallation(dir string) (in installation, err error) {
 	if _, err := os.ReadDir(dir); err != nil { // A missing ConfigMap is an empty directory.
@@ -51,7 +48,7 @@ func readInstallation(dir string) (in installation, err error) {
 		}
 		return n
 	}
-	in.nodes, in.joins = number("nodes"), text("join") != ""
+	in.nodes = number("nodes")
 	in.founders = cmp.Or(number("founders"), in.nodes) // The first chart could not scale, and had no such key.
 	return in, err
 }
@@ -77,11 +74,11 @@ func (f *chartFlags) settle(ctx context.Context, e *env, nodes int, fewerReplica
 	case cmp.Or(f.founders, nodes) != in.founders || f.founders == 0 && nodes != in.nodes:
 		return false, fmt.Errorf("the cluster began with %s and has %d, and these values could stop it; set the chart's value founders to %d, and sync again",
 			human.Count(uint64(in.founders), "node"), in.nodes, in.founders)
-	case nodes != in.nodes || f.founders != 0 && !in.joins:
+	case nodes != in.nodes:
 		return false, nil
 	}
 	e.say("The number of nodes stays %d.", nodes)
-	if f.founders == 0 { // Nobody has asked to scale, so the level is not raised.
+	if f.founders == 0 { // Nobody has asked to scale.
 		return true, nil
 	}
 	// This ends the draining that an abandoned sync has begun. It may fail, because this sync may be the one that repairs the cluster.

@@ -25,7 +25,7 @@ func TestTheHookComparesTheValuesWithTheInstallation(t *testing.T) {
 		{"nodes=5 founders=3 join=a", "3", false, "founders to 3"},
 		{"nodes=5 founders=3 join=a", "5 --founders=3", true, "cannot check"},
 		{"nodes=5 founders=3 join=a", "4 --founders=3", false, ""},
-		{"nodes=3 founders=3", "3 --founders=3", false, ""},
+		{"nodes=3 founders=3", "3 --founders=3", true, "cannot check"},
 		{"nodes=five", "5", false, "not a number"},
 	} {
 		dir := t.TempDir()

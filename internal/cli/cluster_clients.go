@@ -4,17 +4,16 @@ import (
 	"context"
 	"strings"
 
-	"galgo"
 	"galgo/client"
 )
 
 func clientCommand() *command {
 	allNodes := false
 	return &command{
-		use: "client", aliases: []string{"c"}, short: "Connections of the server", connects: true,
+		use: "client", short: "Connections of the server", connects: true,
 		subs: []*command{
 			{
-				use: "list", aliases: []string{"l"}, short: "List the connections", args: exactly(0), connects: true,
+				use: "list", short: "List the connections", args: exactly(0), connects: true,
 				long: "List the connections of the node in every protocol, with their users, names and groups.\nA Kafka client has several, and shows its group on the one to its coordinator.",
 				flags: func(fs *flagSet) {
 					fs.BoolVar(&allNodes, "all-nodes", false, "those of all nodes, and also those of HTTP clients, which have no id")
@@ -24,14 +23,14 @@ func clientCommand() *command {
 				},
 			},
 			{
-				use: "get CLIENT_ID", aliases: []string{"g"}, short: "Show a connection", args: exactly(1), connects: true,
+				use: "get CLIENT_ID", short: "Show a connection", args: exactly(1), connects: true,
 				run: clientGet,
 			},
 		},
 	}
 }
 
-// listedConnection is a connection with what older servers do not report.
+// listedConnection is a connection with what only its list shows.
 type listedConnection struct {
 	connection
 	Protocol   string   `json:"protocol"`
@@ -43,9 +42,6 @@ type listedConnection struct {
 
 func clientList(ctx context.Context, e *env, c *client.Client, allNodes bool) error {
 	conns, nodes, err := c.Admin().Connections(ctx, allNodes)
-	if isTooOld(err) && !allNodes {
-		return clientListOfOlderServer(ctx, e, c)
-	}
 	if err != nil {
 		return err
 	}
@@ -62,30 +58,10 @@ func clientList(ctx context.Context, e *env, c *client.Client, allNodes bool) er
 	return e.print(all, t)
 }
 
-func clientListOfOlderServer(ctx context.Context, e *env, c *client.Client) error {
-	infos, err := c.Clients(ctx)
-	if err != nil {
-		return err
-	}
-	all, t := []connection{}, table{{"Client ID", "User ID", "Address", "Transport", "Consumer Groups"}}
-	for _, i := range infos {
-		c := connectionOf(i)
-		all = append(all, c)
-		t.add(c.ID, c.user(), c.Address, c.Transport, c.Groups)
-	}
-	return e.print(all, t)
-}
-
-// isTooOld reports whether the server does not offer a read of client.Admin.
-func isTooOld(err error) bool {
-	code, _ := galgo.CodeOf(err)
-	return code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable
-}
-
 func sayMissingNodes(e *env, nodes []client.ReportingNode) {
 	for _, n := range nodes {
 		if !n.Answered {
-			e.say("Node %s is missing from this list: it did not respond, or runs an earlier release.", n.Name)
+			e.say("Node %s is missing from this list: it did not respond.", n.Name)
 		} else if n.Disabled {
 			e.say("Node %s keeps no audit records: its system.logging.audit is false.", n.Name)
 		}

@@ -9,12 +9,9 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// queryCorruption fetches a node's corruption report. Earlier releases do not support the request.
+// queryCorruption fetches a node's corruption report.
 func queryCorruption(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	damage, err := c.Damage(ctx)
-	if isUnknownCommand(err) {
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("get corruption report: %w", err)
 	}

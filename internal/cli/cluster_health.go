@@ -97,7 +97,7 @@ func (f *healthFlags) address(e *env, args []string) (string, error) {
 		}
 		return config.Dialable(withPorts(address, healthPort)), nil
 	}
-	if e.flagAddress() != "" {
+	if e.globals.address != "" {
 		return "", errors.New("-a is the address for clients: give the node's admin.address as an argument, galgo health ADDRESS")
 	}
 	in := f.server.load(e)

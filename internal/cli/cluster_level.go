@@ -8,12 +8,9 @@ import (
 	"galgo/internal/cli/escape"
 )
 
-// queryLevel fetches a node's feature level. Apache Iggy's server has none.
+// queryLevel fetches a node's feature level.
 func queryLevel(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	level, err := c.Level(ctx)
-	if isUnknownCommand(err) {
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("get feature level: %w", err)
 	}

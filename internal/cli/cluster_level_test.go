@@ -20,11 +20,11 @@ func TestLevelLines(t *testing.T) {
 		{
 			[]nodeStatus{
 				{Name: "a", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 3}}, {Name: "b", Level: &client.ClusterLevel{Level: 2, Known: 3, Allowed: 2}},
-				{Name: "c"}, {Name: "d", Error: "refused"},
+				{Name: "c", Level: &client.ClusterLevel{Level: 2, Known: 2, Allowed: 2}}, {Name: "d", Error: "refused"},
 			},
 			[]string{
 				"level 2 of 3", "b keeps the level from being raised: its cluster.level_max is 2",
-				"c keeps the level from being raised: it runs an earlier release", "d keeps the level from being raised: it does not respond",
+				"c keeps the level from being raised: it still runs the previous release", "d keeps the level from being raised: it does not respond",
 			},
 		},
 	} {

@@ -63,7 +63,7 @@ func balanceCommand() *command {
 		long: `Steer the moves of replicas, or show what applies. After pause the cluster begins no move by
 itself, not even for a dead or draining node; those that have begun go on. --rate limits the bytes
 per second at which each node copies old messages, also for running moves; the default is 100 MB.
-Both are stored in the cluster, and need level 4 and manage_servers. --dry-run changes nothing, and
+Both are stored in the cluster, and need manage_servers. --dry-run changes nothing, and
 lists the moves that would begin next if nothing were paused.`,
 		example: "  galgo cluster balance pause\n  galgo cluster balance --dry-run\n  galgo cluster balance resume --rate 20MB",
 		flags: func(fs *flagSet) {

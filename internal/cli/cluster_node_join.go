@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"galgo/internal/cli/escape"
 	"galgo/internal/cluster/resize"
 	"galgo/internal/config"
-	"galgo/internal/metadata/schema"
 )
 
 // joinAddressesMax keeps the line of a large cluster short.
@@ -36,9 +34,6 @@ func printJoinLine(ctx context.Context, e *env, c *client.Client, host string) e
 	list, err := c.Admin().Nodes(ctx)
 	if err != nil {
 		return err
-	}
-	if !schema.Level(list.Level).Has(schema.Membership) {
-		return errors.New(schema.Membership.Refusal())
 	}
 	cluster, err := c.ClusterMetadata(ctx)
 	if err != nil {

@@ -19,7 +19,7 @@ func nodeCommand() *command {
 		use: "node", short: "The nodes of a cluster", connects: true,
 		long: "List, check and remove nodes. A node is added by starting it, with the line that galgo node join-command prints.",
 		subs: []*command{{
-			use: "list", aliases: []string{"l"}, short: "List the nodes, and what they wait for", args: exactly(0), connects: true,
+			use: "list", short: "List the nodes, and what they wait for", args: exactly(0), connects: true,
 			run: func(ctx context.Context, e *env, _ []string) error {
 				return e.with(ctx, func(ctx context.Context, c *client.Client) error { return listNodes(ctx, e, c) })
 			},
@@ -150,7 +150,7 @@ func canStop(ctx context.Context, e *env, c *client.Client, name string) error {
 		return err
 	}
 	if len(check.Silent) > 0 {
-		e.say("These nodes do not respond, or run an earlier release: %s.", escape.Text(strings.Join(check.Silent, ", ")))
+		e.say("These nodes do not respond: %s.", escape.Text(strings.Join(check.Silent, ", ")))
 	}
 	err = problemList(check.Problems).report(e, fmt.Sprintf("node %q cannot stop now, because it might not return", name))
 	if check.Total > 0 || !check.CanStop && err == nil {
@@ -179,10 +179,10 @@ func scaleCommand() *command {
 	var chart chartFlags
 	return &command{
 		use: "scale NODES", short: "Prepare a StatefulSet for another number of pods", args: exactly(1), connects: true,
-		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It raises
-the level to 4 if the members are fixed, removes the nodes whose number is NODES or more, and waits until they have
-left. If one cannot be removed, all stay. Running nodes with a lower number stop draining. It starts
-no node. The Helm chart runs it when the value nodes changes. Needs manage_servers.`,
+		long: `Prepare a cluster whose nodes are named like galgo-0, galgo-1 and so on for NODES of them. It removes
+the nodes whose number is NODES or more, and waits until they have left. If one cannot be removed, all
+stay. Running nodes with a lower number stop draining. It starts no node. The Helm chart runs it when
+the value nodes changes. Needs manage_servers.`,
 		flags: func(fs *flagSet) {
 			chart.register(fs)
 			fs.BoolVar(&fewerReplicas, "fewer-replicas", false, "accept that topics get fewer replicas or zones, as they do below three nodes")

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
@@ -82,14 +81,11 @@ func (l problemList) verdict(nodes int) string {
 	return cluster + " is healthy."
 }
 
-// queryProblems returns nil only from a server that has no such list. Any other failure is a problem.
+// queryProblems counts its own failure as a problem.
 func queryProblems(ctx context.Context, c *client.Client) problemList {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	found, err := c.Admin().Problems(ctx)
-	if code, _ := galgo.CodeOf(err); isUnknownCommand(err) || code == galgo.CodeFeatureUnavailable {
-		return nil
-	}
 	l := append(problemList{}, found...)
 	if err != nil {
 		l.add(unanswered, "", "the problems of the cluster are unknown: %s", oneLine(err))
@@ -109,7 +105,7 @@ func (l *problemList) addUnanswered(statuses []nodeStatus) {
 	}
 }
 
-// addFromTable adds what the responses of the nodes show. Nodes of earlier releases report their problems in no other way.
+// addFromTable adds what the responses of the nodes show. The node that has listed the problems may not know of these yet.
 func (l *problemList) addFromTable(statuses []nodeStatus, moves client.MoveList) {
 	leader := ""
 	for _, a := range statuses {

@@ -19,7 +19,7 @@ func listed(problems string) clienttest.Answer {
 func TestStatusFollowsTheProblems(t *testing.T) {
 	t.Parallel()
 	const unavailable = `{"severity":"error","code":"partitions_unavailable","unhealthy":true,"reason":"unavailable: 2","next":"start n"}`
-	earlier, refused := clienttest.Deny(galgo.CodeInvalidCommand), clienttest.Deny(galgo.CodeUnauthorized)
+	refused := clienttest.Deny(galgo.CodeUnauthorized)
 	groups := func(g client.GroupStatus) clienttest.Answer {
 		return clienttest.OK(client.NodeGroups{Groups: []client.GroupStatus{g}}.Append(nil))
 	}
@@ -36,8 +36,7 @@ func TestStatusFollowsTheProblems(t *testing.T) {
 		{"cluster status -o json", listed(unavailable), well, ExitError, `"code":"partitions_unavailable"`},
 		{"cluster status", refused, well, ExitError, "problems of the cluster are unknown"},
 		{"cluster status", listed(""), refused, ExitError, `"n" cannot be queried`},
-		{"cluster status", earlier, well, ExitOK, ""},
-		{"cluster status --unwell", earlier, groups(client.GroupStatus{Group: 7}), ExitError, "hears no primary"},
+		{"cluster status --unwell", listed(""), groups(client.GroupStatus{Group: 7}), ExitError, "hears no primary"},
 		{"stats", listed(unavailable), well, ExitOK, "may leave out partitions. Unavailable: 2"},
 		{"stats -o json", listed(unavailable), well, ExitOK, `"incomplete":true`},
 	} {
@@ -48,9 +47,6 @@ func TestStatusFollowsTheProblems(t *testing.T) {
 		s.Script(wire.CommandGetStats, clienttest.OK(wire.Stats{}.Append(nil)))
 		s.Script(wire.Command(adminapi.ListProblems.Command), c.problems)
 		s.Script(wire.CommandGetGroups, c.groups)
-		for _, command := range []wire.Command{wire.CommandGetLevel, wire.CommandGetDamage, wire.CommandGetTransfers} {
-			s.Script(command, earlier)
-		}
 		if r := run(strings.Fields(c.command), environ, ""); Exit(r.status) != c.exit || !strings.Contains(r.stdout+r.stderr, c.says) {
 			t.Errorf("%s: want exit %d and %q, got %d:\n%s%s", c.command, c.exit, c.says, r.status, r.stdout, r.stderr)
 		}

@@ -28,7 +28,7 @@ its configuration file, environment and flags, such as --host. ADDRESS is the pe
 survivor that has moved, or that the others do not know yet.
 
 Each group without a quorum goes on from its best surviving copy. What was acknowledged after that
-copy's end is lost, and the lost nodes are refused for ever. The cluster is then at level 4 or above.
+copy's end is lost, and the lost nodes are refused for ever.
 Without --yes the command only prints what it would do. It may be interrupted, and run again.`,
 		example: "  galgo cluster recover --config galgo.toml --lost n1,n2\n  galgo cluster recover --config galgo.toml --lost n1,n2 --empty shop.orders:3 --yes",
 		flags: func(fs *flagSet) {

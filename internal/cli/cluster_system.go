@@ -149,9 +149,9 @@ func meCommand() *command {
 
 func clusterCommand() *command {
 	return &command{
-		use: "cluster", aliases: []string{"cl"}, short: "The cluster", connects: true,
+		use: "cluster", short: "The cluster", connects: true,
 		subs: []*command{{
-			use: "metadata", aliases: []string{"m"}, short: "Show the nodes and their roles", args: exactly(0), connects: true,
+			use: "metadata", short: "Show the nodes and their roles", args: exactly(0), connects: true,
 			run: clusterMetadata,
 		}, clusterStatusCommand(), stepDownCommand(), transferRateCommand(), upgradeClusterCommand(), movesCommand(), balanceCommand(), scaleCommand(), recoverCommand()},
 	}

@@ -8,29 +8,20 @@ import (
 	"strings"
 	"time"
 
-	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
 	"galgo/internal/config"
 )
 
-// queryTransfers fetches a node's progress in catching up. Earlier releases do not support the request.
+// queryTransfers fetches a node's progress in catching up.
 func queryTransfers(ctx context.Context, c *client.Client, a *nodeStatus) error {
 	transfers, err := c.Transfers().Status(ctx)
-	if isUnknownCommand(err) {
-		return nil
-	}
 	if err != nil {
 		return fmt.Errorf("get transfers: %w", err)
 	}
 	a.Transfers = &transfers
 	return nil
-}
-
-func isUnknownCommand(err error) bool {
-	refusal, ok := errors.AsType[*galgo.Error](err)
-	return ok && refusal.Code == galgo.CodeInvalidCommand
 }
 
 // printTransfers prints a line for each node that is catching up.
@@ -76,7 +67,7 @@ func transferRateCommand() *command {
 		long: `Set the bytes per second at which each node copies old messages from other nodes, as after
 --replace or a long absence. 0 or "none" removes the limit. Messages that arrive meanwhile are not
 limited. The limit applies at once, and lasts until the node restarts with cluster.transfer_rate.
-From level 4 on, the limit of galgo cluster balance applies instead where that is lower.
+The limit of galgo cluster balance applies instead where that is lower.
 Requires the permission manage_servers. The exit status is 1 if a node has not taken the limit.`,
 		example: "  galgo cluster transfer-rate 50MB\n  galgo cluster transfer-rate none --node n2",
 		flags:   func(fs *flagSet) { fs.StringVar(&node, "node", "", "set it only on this node (default: all)") },
@@ -111,9 +102,6 @@ func setTransferRate(ctx context.Context, e *env, c *client.Client, node string,
 	}
 	queryNodes(ctx, statuses, options, func(ctx context.Context, c *client.Client, _ *nodeStatus) error {
 		_, err := c.Transfers().SetRate(ctx, rate)
-		if isUnknownCommand(err) {
-			return errors.New("its release has no rate limit")
-		}
 		return err
 	})
 	var views []transferRateView

@@ -52,7 +52,7 @@ type addressSource struct{ name, address string }
 func (e *env) addressSources(t client.Transport) []addressSource {
 	p, _ := e.profile() // login reports the error
 	all := []addressSource{
-		{"the command line", e.flagAddress()}, {"--tcp-server-address", e.globals.address},
+		{"the command line", e.globals.address}, {"--tcp-server-address", e.globals.address},
 		{"context " + p.Active, p.context().Address}, {"GALGO_ADDRESS", e.getenv("GALGO_ADDRESS")},
 	}
 	for i := range all {

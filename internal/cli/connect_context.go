@@ -12,20 +12,20 @@ import (
 
 func contextCommand() *command {
 	return &command{
-		use: "context", aliases: []string{"ctx"}, short: "Named server connections",
+		use: "context", short: "Named server connections",
 		subs: []*command{
 			{
-				use: "create NAME", aliases: []string{"c"}, short: "Save a server's address and credentials", args: exactly(1), connects: true, plain: true,
+				use: "create NAME", short: "Save a server's address and credentials", args: exactly(1), connects: true, plain: true,
 				long: `Save the address and credentials in this command's flags under a name. Passwords
 and tokens are stored in plain text, in a file in GALGO_HOME or ~/.galgo that only
 its owner can read.`,
 				example: "  galgo context create prod -a broker.example.com:8090 -u ann\n  galgo context use prod",
 				run:     contextCreate,
 			},
-			{use: "list", aliases: []string{"l"}, short: "List the contexts", args: exactly(0), run: contextList},
-			{use: "use NAME", aliases: []string{"u"}, short: "Switch to a context; default selects none", args: exactly(1), plain: true, run: contextUse},
-			{use: "show NAME", aliases: []string{"s"}, short: "Show a context, without its secrets", args: exactly(1), run: contextShow},
-			{use: "delete NAME", aliases: []string{"d"}, short: "Delete a context", args: exactly(1), plain: true, run: contextDelete},
+			{use: "list", short: "List the contexts", args: exactly(0), run: contextList},
+			{use: "use NAME", short: "Switch to a context; default selects none", args: exactly(1), plain: true, run: contextUse},
+			{use: "show NAME", short: "Show a context, without its secrets", args: exactly(1), run: contextShow},
+			{use: "delete NAME", short: "Delete a context", args: exactly(1), plain: true, run: contextDelete},
 		},
 	}
 }
@@ -60,7 +60,7 @@ func contextCreate(_ context.Context, e *env, args []string) error {
 		if p.Contexts == nil {
 			p.Contexts = map[string]profileContext{}
 		}
-		p.Contexts[args[0]] = profileContext{e.flagAddress(), g.username, g.password, g.token}
+		p.Contexts[args[0]] = profileContext{e.globals.address, g.username, g.password, g.token}
 		e.say("Context %s is created.", args[0])
 		return nil
 	})

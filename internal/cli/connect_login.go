@@ -14,7 +14,7 @@ const sessionTTL = 15 * time.Minute
 
 func loginCommand() *command {
 	return &command{
-		use: "login [EXPIRY...]", aliases: []string{"li"}, short: "Log in to a server and save the session", args: atLeast(0), connects: true, plain: true,
+		use: "login [EXPIRY...]", short: "Log in to a server and save the session", args: atLeast(0), connects: true, plain: true,
 		long: `Log in, create an access token, and save it for later commands to this address, for
 15 minutes or EXPIRY. The token is stored in GALGO_HOME or ~/.galgo, in a file that
 only its owner can read. Credentials in flags take precedence over it.`,
@@ -25,16 +25,16 @@ only its owner can read. Credentials in flags take precedence over it.`,
 
 func logoutCommand() *command {
 	return &command{
-		use: "logout", aliases: []string{"lo"}, short: "Log out of a server and delete the session's token", args: exactly(0), connects: true, plain: true,
+		use: "logout", short: "Log out of a server and delete the session's token", args: exactly(0), connects: true, plain: true,
 		run: logout,
 	}
 }
 
 func sessionCommand() *command {
 	return &command{
-		use: "session", aliases: []string{"sess"}, short: "The saved login", connects: true,
+		use: "session", short: "The saved login", connects: true,
 		subs: []*command{{
-			use: "status", aliases: []string{"s"}, short: "Show whether a login to the server is saved", args: exactly(0), connects: true, run: sessionStatus,
+			use: "status", short: "Show whether a login to the server is saved", args: exactly(0), connects: true, run: sessionStatus,
 		}},
 	}
 }

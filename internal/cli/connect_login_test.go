@@ -99,7 +99,7 @@ func TestContexts(t *testing.T) {
 	s, address, environ := home(t)
 	must(t, environ, "context create prod -u ann -p secret -a "+address)
 	must(t, environ, "context create other -a other.example.org:1 -t raw-token")
-	if r := must(t, environ, "ctx list -o json"); strings.Contains(r.stdout, "secret") || strings.Contains(r.stdout, "raw-token") || strings.Count(r.stdout, `"name"`) != 2 {
+	if r := must(t, environ, "context list -o json"); strings.Contains(r.stdout, "secret") || strings.Contains(r.stdout, "raw-token") || strings.Count(r.stdout, `"name"`) != 2 {
 		t.Errorf("list %s", r.stdout)
 	}
 	must(t, environ, "context use prod")

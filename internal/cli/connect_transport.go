@@ -19,7 +19,6 @@ const (
 // certificate.
 type transportFlags struct {
 	transport         string
-	quic, ws          string // addresses that are given by flags for one transport
 	secure            bool
 	caFile            string
 	serverName        string
@@ -35,15 +34,6 @@ func (c *transportFlags) flags(fs *flagSet) {
 	fs.BoolVar(&c.insecure, "tls-insecure", c.insecure, "accept any certificate: a man in the middle can read the password; implies --tls")
 	fs.StringVar(&c.certFile, "tls-cert-file", c.certFile, "PEM file of a client certificate; implies --tls, and signs in as its user if no other is given (GALGO_TLS_CERT_FILE)")
 	fs.StringVar(&c.keyFile, "tls-key-file", c.keyFile, "PEM file of that certificate's key, if it is not in the same file (GALGO_TLS_KEY_FILE)")
-	// The names of these flags in Apache Iggy's command line.
-	fs.StringVar(&c.quic, "quic-server-address", c.quic, "")
-	fs.StringVar(&c.ws, "websocket-server-address", c.ws, "")
-	fs.BoolVar(&c.secure, "tcp-tls-enabled", c.secure, "")
-	fs.StringVar(&c.serverName, "tcp-tls-domain", c.serverName, "")
-	fs.StringVar(&c.serverName, "quic-server-name", c.serverName, "")
-	for _, name := range []string{"quic-server-address", "websocket-server-address", "tcp-tls-enabled", "tcp-tls-domain", "quic-server-name"} {
-		_ = fs.MarkHidden(name) // cannot fail: the flag exists
-	}
 }
 
 // transport returns the transport from the flag, or else from the environment variable. The default
@@ -59,18 +49,6 @@ func (e *env) transport() (client.Transport, error) {
 	default:
 		return 0, usagef("--transport %s: want tcp, quic or ws", name)
 	}
-}
-
-// flagAddress is the address that the flags give; empty if they give none.
-func (e *env) flagAddress() string {
-	own := ""
-	switch t, _ := e.transport(); t {
-	case client.QUIC:
-		own = e.globals.transportFlags.quic
-	case client.WebSocket:
-		own = e.globals.transportFlags.ws
-	}
-	return orElse(own, e.globals.address)
 }
 
 // addressOf returns the server address for a transport, from the flags, the current context, the

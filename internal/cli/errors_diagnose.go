@@ -66,7 +66,7 @@ func explainStall(ctx context.Context, c *client.Client, err error) error {
 			human.Count(uint64(t.Partitions), "partition"), human.Size(t.BytesLeft)))
 	}
 	switch lines := problems.lines(); {
-	case isUnknownCommand(unlisted) || isStalled(unlisted):
+	case isStalled(unlisted):
 		return withHint(err, "The server is stalled, and does not report the reason. "+hintStalled)
 	case unlisted != nil:
 		return withHint(err, "The server is stalled, and this user cannot read the reason. "+hintStalled+" A topic also waits while it is being restored.")

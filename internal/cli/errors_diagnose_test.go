@@ -10,6 +10,7 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/node"
 	"galgo/internal/node/extras"
+	"galgo/internal/observe/problem"
 	"galgo/internal/protocol/iggy/wire"
 	"galgo/internal/testutil/inprocess"
 )
@@ -42,6 +43,7 @@ func TestStallIsExplained(t *testing.T) {
 		"reports no problem": func(s *clienttest.Server) { s.Script(wire.Command(adminapi.ListProblems.Command), listed("")) },
 		"does not reach b and c": func(s *clienttest.Server) {
 			nodes := []wire.ClusterNode{{Name: "a", Address: "a"}, {Name: "b", Address: "b", Status: away}, {Name: "c", Address: "c", Status: away}}
+			s.Script(wire.Command(adminapi.ListProblems.Command), listed(`{"unhealthy":true,"severity":"error","code":"`+problem.NoQuorum.Code+`"}`))
 			s.Script(wire.CommandGetClusterMetadata, clienttest.OK(wire.ClusterMetadata{Name: "three", Nodes: nodes}.Append(nil)))
 		},
 		"this user cannot read the reason": func(s *clienttest.Server) {

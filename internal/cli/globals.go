@@ -191,7 +191,7 @@ func (e *env) credentials() (credentials, error) {
 			return credentials{token: session.Token}, nil
 		}
 		c := p.context()
-		if at := e.flagAddress(); at != "" && at != c.Address {
+		if at := e.globals.address; at != "" && at != c.Address {
 			c = profileContext{} // its secrets are for another server
 		}
 		username, token, password = c.Username, c.Token, orElse(password, c.Password)

@@ -14,12 +14,12 @@ import (
 
 func groupCommand() *command {
 	return &command{
-		use: "group", aliases: []string{"consumer-group", "g"}, short: "Consumer groups", connects: true,
+		use: "group", short: "Consumer groups", connects: true,
 		long: "Consumer groups. Those with the same name in several topics are one group, unless a\ncommand names a topic, as STREAM TOPIC or as STREAM.TOPIC.\n\n" + identifierHelp,
 		subs: []*command{
-			{use: "create STREAM TOPIC NAME", aliases: []string{"c"}, short: "Create a consumer group", args: exactly(3), connects: true, run: groupCreate},
-			{use: "list [STREAM TOPIC]", aliases: []string{"l"}, short: "List all consumer groups with their lag, or those of a topic", args: between(0, 2), connects: true, run: groupList},
-			{use: "get [STREAM TOPIC] GROUP", aliases: []string{"g"}, short: "Show a consumer group, its members and their partitions", args: between(1, 3), connects: true, run: groupGet},
+			{use: "create STREAM TOPIC NAME", short: "Create a consumer group", args: exactly(3), connects: true, run: groupCreate},
+			{use: "list [STREAM TOPIC]", short: "List all consumer groups with their lag, or those of a topic", args: between(0, 2), connects: true, run: groupList},
+			{use: "get [STREAM TOPIC] GROUP", short: "Show a consumer group, its members and their partitions", args: between(1, 3), connects: true, run: groupGet},
 			groupDeleteCommand(),
 			groupSeekCommand(),
 			groupLagCommand(),

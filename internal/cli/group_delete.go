@@ -13,7 +13,7 @@ import (
 func groupDeleteCommand() *command {
 	allTopics := false
 	return withFlags(destructive(&command{
-		use: "delete [STREAM TOPIC] GROUP", aliases: []string{"d"}, short: "Delete a consumer group and its offsets", args: between(1, 3),
+		use: "delete [STREAM TOPIC] GROUP", short: "Delete a consumer group and its offsets", args: between(1, 3),
 		long: "Delete a consumer group and its offsets. With GROUP alone it must have no members.",
 	}, func(ctx context.Context, e *env, yes bool, args []string) (err error) {
 		switch {

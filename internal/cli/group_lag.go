@@ -55,7 +55,7 @@ counts for --over only once the group has been used there.`,
 				}
 				g, err := c.Admin().Group(ctx, name)
 				if err != nil {
-					return hintAtTopic(err)
+					return err
 				}
 				return printWholeLag(e, g, over)
 			})
@@ -79,7 +79,7 @@ type lagView struct {
 	NoCommit  bool    `json:"no_commit,omitempty"`
 	AtMost    bool    `json:"lag_at_most,omitempty"`
 	Unknown   bool    `json:"lag_unknown,omitempty"`
-	End       *uint64 `json:"end_offset,omitempty"`                // only with NoCommit, and not from an older server
+	End       *uint64 `json:"end_offset,omitempty"`                // only with NoCommit
 	Oldest    string  `json:"oldest_unread,omitempty"`             // its server timestamp
 	Age       *int64  `json:"oldest_unread_age_seconds,omitempty"` // nil: all is read
 
@@ -100,7 +100,7 @@ func (t *lagTotal) add(v *lagView) {
 	if !v.Unknown {
 		return
 	}
-	most := uint64(math.MaxInt64) // An older server does not say where the partition ends.
+	most := uint64(math.MaxInt64) // The end of an unavailable partition is not known either.
 	if v.End != nil {
 		most = *v.End - min(v.first, *v.End)
 	}
@@ -385,7 +385,8 @@ func (g *groupRef) lag(ctx context.Context, c *client.Client, now time.Time) (al
 
 // uncommittedIn returns the partitions in which a group of Kafka clients has no commit, and which of them have a member.
 func uncommittedIn(ctx context.Context, t partitionRef, group galgo.Identifier) (ids []uint32, assigned map[uint32]bool, err error) {
-	if ids, err = ignoreUnsupported(t.client.UncommittedPartitions(ctx, t.stream, t.topic, group)); len(ids) == 0 {
+	ids, err = t.client.UncommittedPartitions(ctx, t.stream, t.topic, group)
+	if len(ids) == 0 {
 		return nil, nil, err
 	}
 	details, err := t.client.ConsumerGroup(ctx, t.stream, t.topic, group)

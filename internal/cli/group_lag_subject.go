@@ -26,7 +26,7 @@ func lagOfOneName(ctx context.Context, c *client.Client, name string) (_ *client
 		return nil, nil, err
 	}
 	group, noGroup := c.Admin().Group(ctx, name)
-	if noGroup != nil && !isMissing(noGroup) && !isDenied(noGroup) && !isTooOld(noGroup) {
+	if noGroup != nil && !isMissing(noGroup) && !isDenied(noGroup) {
 		return nil, nil, noGroup
 	}
 	all := append(topics, streams...)

@@ -10,12 +10,12 @@ import (
 
 func offsetCommand() *command {
 	return &command{
-		use: "offset", aliases: []string{"consumer-offset", "o"}, short: "Offsets of consumers", connects: true,
+		use: "offset", short: "Offsets of consumers", connects: true,
 		subs: []*command{
 			offsetListCommand(),
-			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "g", "Show the stored offset of a consumer", 4, offsetGet),
-			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "s", "Store the offset of a consumer", 5, offsetSet),
-			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "d", "Delete the stored offset of a consumer", 4, offsetDelete),
+			offsetSubcommand("get CONSUMER STREAM TOPIC PARTITION", "Show the stored offset of a consumer", 4, offsetGet),
+			offsetSubcommand("set CONSUMER STREAM TOPIC PARTITION OFFSET", "Store the offset of a consumer", 5, offsetSet),
+			offsetSubcommand("delete CONSUMER STREAM TOPIC PARTITION", "Delete the stored offset of a consumer", 4, offsetDelete),
 		},
 	}
 }
@@ -27,10 +27,10 @@ type offsetTarget struct {
 	partition     uint32
 }
 
-func offsetSubcommand(use, alias, short string, args int, run func(context.Context, *env, offsetTarget, []string) error) *command {
+func offsetSubcommand(use, short string, args int, run func(context.Context, *env, offsetTarget, []string) error) *command {
 	kind := "consumer"
 	return &command{
-		use: use, aliases: []string{alias}, short: short, args: exactly(args), connects: true,
+		use: use, short: short, args: exactly(args), connects: true,
 		flags: func(fs *flagSet) { fs.StringVarP(&kind, "kind", "k", kind, "consumer or consumer-group") },
 		run: func(ctx context.Context, e *env, args []string) error {
 			p, err := parseOffsetTarget(kind, args)

@@ -28,7 +28,7 @@ type seekFlags struct {
 func groupSeekCommand() *command {
 	var f seekFlags
 	return &command{
-		use: "seek [STREAM TOPIC] GROUP", aliases: []string{"s"}, short: "Reset the offsets of a consumer group",
+		use: "seek [STREAM TOPIC] GROUP", short: "Reset the offsets of a consumer group",
 		long: `Reset the offsets of a consumer group, in all partitions or in those of --partition.
 Give the target with exactly one of --to, --first, --end, --offset, --timestamp and
 --by. A target outside a partition is clamped to its first message or its end.
@@ -93,13 +93,15 @@ func seekToTime(µs uint64, clock position.Clock) seekTo {
 		if err != nil {
 			return err
 		}
-		own, err := topic.searchOwnTimes(ctx, ids, µs, clock)
 		for i := range steps {
+			steps[i].To = stored[i].Offset
+		}
+		own, err := topic.searchOwnTimes(ctx, ids, µs, clock)
+		for i, found := range own {
 			s := &steps[i]
-			if s.To = stored[i].Offset; own == nil {
-				s.byServerOnly = clock != position.ServerClock
-			} else if s.Sampled = own[i].Sampled; min(own[i].Offset, stored[i].End) != s.To {
-				s.To, s.Other = own[i].Offset, &stored[i].Offset
+			s.Sampled = found.Sampled
+			if min(found.Offset, stored[i].End) != s.To {
+				s.To, s.Other = found.Offset, &stored[i].Offset
 			}
 		}
 		return err
@@ -158,14 +160,6 @@ func (f *seekFlags) target() (seekTo, error) {
 	return given[0], nil
 }
 
-// moved returns offset plus n, clamped at 0.
-func moved(offset uint64, n int64) uint64 {
-	if n < 0 {
-		return offset - min(offset, -uint64(n))
-	}
-	return offset + uint64(n) // both are below 1<<63
-}
-
 // seekStep is what a seek does in a partition.
 type seekStep struct {
 	Topic     string  `json:"topic,omitempty"` // only if there are several
@@ -177,8 +171,6 @@ type seekStep struct {
 	AtMost    bool    `json:"at_most,omitempty"`
 	Other     *uint64 `json:"other_clock_offset,omitempty"` // by the server's clock, if that differs
 	Sampled   bool    `json:"time_sampled,omitempty"`
-
-	byServerOnly bool // an older server knows no other clock
 
 	at    partitionRef
 	group galgo.Identifier
@@ -311,9 +303,6 @@ func seekAll(ctx context.Context, e *env, c *client.Client, parts []groupPart, o
 	}
 	if slices.ContainsFunc(all, func(s seekStep) bool { return s.Sampled }) {
 		noteSampled(e)
-	}
-	if slices.ContainsFunc(all, func(s seekStep) bool { return s.byServerOnly }) {
-		e.say("This server runs an earlier release, so the time is when messages were stored, and not their own.")
 	}
 	return e.print(all, seekTable(all))
 }

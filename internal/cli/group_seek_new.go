@@ -46,7 +46,7 @@ func seekNewGroup(ctx context.Context, e *env, c *client.Client, f *seekFlags, n
 				return err
 			}
 			if created = append(created, p); len(existing) == 0 || coordinated { // Its members may be Kafka's.
-				if err := commitStart(ctx, e, c, ref, name, only); err != nil {
+				if err := commitStart(ctx, c, ref, name, only); err != nil {
 					return err
 				}
 			}
@@ -60,7 +60,7 @@ func seekNewGroup(ctx context.Context, e *env, c *client.Client, f *seekFlags, n
 var noGroup galgo.Identifier
 
 // commitStart commits in a partition whose offset the seek then replaces.
-func commitStart(ctx context.Context, e *env, c *client.Client, topic client.TopicRef, group string, only []uint32) error {
+func commitStart(ctx context.Context, c *client.Client, topic client.TopicRef, group string, only []uint32) error {
 	var partition uint32
 	if len(only) > 0 {
 		partition = only[0]
@@ -68,10 +68,5 @@ func commitStart(ctx context.Context, e *env, c *client.Client, topic client.Top
 	if partition >= topic.Partitions {
 		return errNoPartition(topic, partition)
 	}
-	err := c.Admin().CommitOffsetZero(ctx, topic, group, partition)
-	if isTooOld(err) {
-		e.say("Warning: this server cannot store offset 0 for a new group; there Kafka's clients go by auto.offset.reset.")
-		return nil
-	}
-	return err
+	return c.Admin().CommitOffsetZero(ctx, topic, group, partition)
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,7 +9,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/api/topicname"
 	"galgo/internal/api/when"
 	"galgo/internal/cli/escape"
 	"galgo/internal/cli/human"
@@ -138,27 +136,9 @@ func (e *env) withoutUnusedCopies(all []groupPart) (used []groupPart) {
 
 // partsNamed returns the groups with a name, and whether they are one group of Kafka's protocol.
 func partsNamed(ctx context.Context, c *client.Client, name string) (parts []groupPart, coordinated bool, _ error) {
-	add := func(stream, topic, fullName string, unusedCopy bool) {
-		parts = append(parts, groupPart{galgo.NamedID(stream), galgo.NamedID(topic), galgo.NamedID(name), fullName, unusedCopy})
-	}
 	g, err := c.Admin().Group(ctx, name)
 	for _, t := range g.Topics {
-		add(t.Stream, t.Topic, t.Name, t.UnusedCopy)
+		parts = append(parts, groupPart{galgo.NamedID(t.Stream), galgo.NamedID(t.Topic), galgo.NamedID(name), t.Name, t.UnusedCopy})
 	}
-	if !isTooOld(err) {
-		return parts, g.Protocol == "kafka", err
-	}
-	err = eachGroup(ctx, c, [3]*galgo.Identifier{}, func(g groupRef) error {
-		if g.group.Name == name {
-			add(g.stream.Name, g.topic.Name, topicname.Join(g.stream.Name, g.topic.Name), false)
-		}
-		return nil
-	})
-	switch {
-	case err != nil:
-		return nil, false, fmt.Errorf("look for group %s in all topics, as STREAM and TOPIC are not given: %w", escape.Text(name), err)
-	case len(parts) == 0:
-		return nil, false, missing(galgo.CodeConsumerGroupIDNotFound, "consumer group", galgo.NamedID(name))
-	}
-	return parts, false, nil
+	return parts, g.Protocol == "kafka", err
 }

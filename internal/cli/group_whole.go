@@ -14,17 +14,10 @@ func wholeGroupList(ctx context.Context, e *env) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		all, err := c.Admin().Groups(ctx)
 		if err != nil {
-			return hintAtTopic(err)
+			return err
 		}
 		return e.print(append([]client.WholeGroup{}, all...), wholeGroupTable(all...))
 	})
-}
-
-func hintAtTopic(err error) error {
-	if isTooOld(err) {
-		return withHint(err, "Name a topic: this server shows groups only topic by topic.")
-	}
-	return err
 }
 
 func wholeGroupTable(all ...client.WholeGroup) table {
@@ -58,7 +51,7 @@ func wholeGroupGet(ctx context.Context, e *env, name string) error {
 	return e.with(ctx, func(ctx context.Context, c *client.Client) error {
 		g, err := c.Admin().Group(ctx, name)
 		if err != nil {
-			return hintAtTopic(err)
+			return err
 		}
 		if e.globals.output == outputJSON {
 			return e.printJSON(g)

@@ -108,10 +108,7 @@ func findTopicTarget(ctx context.Context, c *client.Client, name string) (permis
 	ref, err := c.FindTopic(ctx, name)
 	stream, topic, ok := topicname.Split(name)
 	if ok && isDenied(err) {
-		on, err := resolveHiddenTarget(ctx, c.Admin(), []string{nameArgument(stream), nameArgument(topic)})
-		if !isTooOld(err) {
-			return on, err
-		}
+		return resolveHiddenTarget(ctx, c.Admin(), []string{nameArgument(stream), nameArgument(topic)})
 	}
 	return permission.Target{ref.StreamID, ref.TopicID}, err
 }

@@ -33,12 +33,6 @@ func (p partitionRef) read(ctx context.Context, from galgo.PollingStrategy, coun
 // waits for the user's quota nor uses it up.
 func (p partitionRef) locate(ctx context.Context, from galgo.PollingStrategy) (s position.Spot, err error) {
 	s.Offset, s.End, err = p.client.Admin().Locate(ctx, p.stream, p.topic, p.partition, from)
-	if code, _ := galgo.CodeOf(err); code != galgo.CodeInvalidCommand && code != galgo.CodeFeatureUnavailable {
-		return s, err
-	}
-	if s, err = p.find(ctx, from); from.Kind == galgo.PollLast {
-		s.Offset = s.End
-	}
 	return s, err
 }
 
@@ -72,7 +66,7 @@ func (p partitionRef) deletedFrom(ctx context.Context, offset uint64) (end uint6
 	if err != nil || first.Offset <= offset { // Retention would have deleted the earlier messages too.
 		return offset, err
 	}
-	r, err := ignoreUnsupported(p.client.TopicRetention(ctx, p.stream, p.topic))
+	r, err := p.client.TopicRetention(ctx, p.stream, p.topic)
 	if c := r.Compaction; c != nil && int(p.partition) < len(c.Partitions) {
 		return max(offset, c.Partitions[p.partition].FirstOffset), nil
 	}
@@ -117,12 +111,9 @@ func (p partitionRef) count(ctx context.Context, ranges ...client.OffsetRange) (
 	return p.client.Admin().Count(ctx, p.stream, p.topic, ranges...)
 }
 
-// skip returns the offset n messages after another, or before it. At an older server it counts offsets.
+// skip returns the offset n messages after another, or before it.
 func (p partitionRef) skip(ctx context.Context, from uint64, n int64) (galgo.PollingStrategy, error) {
 	offset, err := p.client.Admin().LocateRelative(ctx, p.stream, p.topic, p.partition, from, n)
-	if isTooOld(err) {
-		offset, err = moved(from, n), nil
-	}
 	return galgo.FromOffset(offset), err
 }
 
@@ -133,15 +124,7 @@ func (p partitionRef) locateAll(ctx context.Context, starts []client.PollStart) 
 	for i, r := range ranges {
 		spots[i] = position.Spot{Offset: r.From, End: r.To}
 	}
-	if !isTooOld(err) {
-		return spots, err
-	}
-	for i, s := range starts {
-		if spots[i], err = p.withPartition(s.Partition).locate(ctx, s.From); err != nil {
-			return nil, err
-		}
-	}
-	return spots, nil
+	return spots, err
 }
 
 func startsAt(ids []uint32, from galgo.PollingStrategy) (starts []client.PollStart) {
@@ -152,7 +135,7 @@ func startsAt(ids []uint32, from galgo.PollingStrategy) (starts []client.PollSta
 }
 
 // searchOwnTimes returns where the messages from a time on begin in some partitions of the topic, by their own times. It lets the
-// server sample with position.ProducerClock. It returns nil for position.ServerClock, and at an older server, which knows only that.
+// server sample with position.ProducerClock. It returns nil for position.ServerClock.
 func (p partitionRef) searchOwnTimes(ctx context.Context, ids []uint32, µs uint64, clock position.Clock) ([]client.TimeOffset, error) {
 	search := p.client.Admin().LocateRecordTime
 	switch clock {
@@ -161,9 +144,5 @@ func (p partitionRef) searchOwnTimes(ctx context.Context, ids []uint32, µs uint
 	case position.ProducerClock:
 		search = p.client.Admin().EstimateRecordTime
 	}
-	found, err := search(ctx, p.stream, p.topic, timeOfMicros(µs), ids...)
-	if isTooOld(err) {
-		return nil, nil
-	}
-	return found, err
+	return search(ctx, p.stream, p.topic, timeOfMicros(µs), ids...)
 }

@@ -60,7 +60,7 @@ func TestOnlyAFullNameGivesKafkasKeyHash(t *testing.T) {
 func TestTopicOptionsInTheWordsOfOtherTools(t *testing.T) {
 	t.Parallel()
 	environ := startNode(t)
-	wantOutput(t, environ, "topic add s.a --partitions 3 --max-age 2h -o json", `"partitions_count":3`, `"message_expiry":"2h0m0s"`)
+	wantOutput(t, environ, "topic add s.a --partitions 3 --retention 2h -o json", `"partitions_count":3`, `"message_expiry":"2h0m0s"`)
 	wantOutput(t, environ, "topic create s b 2 3 hours -o json", `"partitions_count":2`, `"message_expiry":"3h0m0s"`)
 	wantOutput(t, environ, "topic create s.c 4h -o json", `"partitions_count":1`, `"message_expiry":"4h0m0s"`)
 	wantOutput(t, environ, "topic create s.a --if-not-exists -o json", `"partitions_count":3`)

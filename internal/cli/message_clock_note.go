@@ -29,11 +29,7 @@ func noteClocks(ctx context.Context, e *env, topic partitionRef, partitions uint
 			new(record.Decoder).Decode(m, &r)
 			stored, asked := timeOfMicros(m.ServerTimestamp), timeOfMicros(µs)
 			if lead := r.Time.Sub(stored).Abs(); m.Timestamp != 0 && lead > clockLeadMax && (r.Time.After(stored) || r.Time.Before(asked) != stored.Before(asked)) {
-				who := "--clock server goes"
-				if _, err := topic.client.Admin().LocateRelative(ctx, topic.stream, topic.topic, id, m.Offset, 0); isTooOld(err) {
-					who = "This server runs an earlier release, so the command goes"
-				}
-				e.say("A message's own time differs by %v from when it was stored. %s by the latter.", lead.Round(time.Second), who)
+				e.say("A message's own time differs by %v from when it was stored. --clock server goes by the latter.", lead.Round(time.Second))
 				return true
 			}
 		}

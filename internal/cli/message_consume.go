@@ -34,7 +34,7 @@ type consumeFlags struct {
 func consumeCommand() *command {
 	var f consumeFlags
 	return &command{
-		use: "consume TOPIC...", aliases: []string{"sub", "subscribe"}, short: "Print the messages of topics",
+		use: "consume TOPIC...", short: "Print the messages of topics",
 		long: `Print the value of each message on a line, from all partitions, until the place
 of --to or else until it is interrupted. Each partition is printed in order.
 --output json prints whole messages, which galgo topic import reads.
@@ -64,9 +64,7 @@ stopped, and commits what it has printed or filtered out.
 			fs.StringVar(&f.format, "format", "", `what to print for each message (default: %v\n)`)
 			f.search.register(fs)
 			f.decode.register(fs)
-			aliasFlags(fs, map[string]string{
-				"since": "from", "until": "to", "num": "count", "max-messages": "count", "partitions": "partition", "contains": "grep",
-			})
+			aliasFlags(fs, map[string]string{"partitions": "partition"})
 		},
 		run: f.run,
 	}

@@ -90,9 +90,6 @@ func (v *valueDecoder) useCluster(c *client.Client) {
 	}
 	v.decoder.Cluster.Lookup = func(ctx context.Context, ref payload.Ref) (payload.Found, error) {
 		found, err := c.Admin().Schemas().OfRecord(ctx, client.RecordSchemaRequest(ref))
-		if hasNoRegistry(err) {
-			err = nil
-		}
 		if found.Schema == nil {
 			if v.foreign == nil && !ref.IsKey && max(ref.ID, 1) <= found.LastID {
 				v.foreign = &ref
@@ -117,12 +114,6 @@ func (v *valueDecoder) warnOfForeignID(ref payload.Ref) {
 		v.e.say("Warning: values of %s seem to have %v, which the subject %s lacks, so they are searched and printed as bytes. "+
 			"If the topic has records of another, register their schemas under that subject.", ref.Topic, ref, ref.Subject())
 	}
-}
-
-// hasNoRegistry recognises the refusal of a server that is older than the registry.
-func hasNoRegistry(err error) bool {
-	code, _ := galgo.CodeOf(err)
-	return code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable
 }
 
 // decode returns an error only if the failure is not the fault of the value, so that a later run may decode it.

@@ -126,8 +126,8 @@ func TestTailSearchesAsV1Does(t *testing.T) {
 	t.Parallel()
 	environ := live(t, 1)
 	must(t, environ, `message send orders events other`)
-	must(t, environ, `message send orders events --key ada -H a=b {"name":"Zo\u00eb"}`)
-	must(t, environ, "message send orders events --key \x00\x00\x00\x2a binary")
+	must(t, environ, `message send orders events --message-key ada -H a=b {"name":"Zo\u00eb"}`)
+	must(t, environ, "message send orders events --message-key \x00\x00\x00\x2a binary")
 	for flags, want := range map[string]string{"--grep ZOË": "name", "--field name=Zoë": "name", "--header a=b": "name", "--key ada --v1-form": `"key":"ada"`, "--key 0000002a": "binary"} {
 		f := startTail(t, environ, "-n 9 "+flags)
 		f.want(want)

@@ -29,7 +29,7 @@ type pollFlags struct {
 func messagePollCommand() *command {
 	var f pollFlags
 	return &command{
-		use: "poll STREAM TOPIC [PARTITION]", aliases: []string{"p"}, short: "Poll messages",
+		use: "poll STREAM TOPIC [PARTITION]", short: "Poll messages",
 		long: `Poll messages of a partition, starting at exactly one of --offset, --first,
 --last, --next and --timestamp. With --output json each message is one line.
 

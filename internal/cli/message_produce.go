@@ -31,7 +31,7 @@ type produceFlags struct {
 func produceCommand() *command {
 	var f produceFlags
 	return &command{
-		use: "produce TOPIC [VALUE...]", aliases: []string{"pub", "publish"}, short: "Send messages to a topic",
+		use: "produce TOPIC [VALUE...]", short: "Send messages to a topic",
 		long: `Send each VALUE as a message, or else each record of --file or of stdin. A
 record is a line, a JSON value, or a row of CSV, which is sent as a JSON object.
 Blank lines are skipped. A file is checked before anything is sent. If the topic has
@@ -60,7 +60,6 @@ it there. That may take a read of the topic, which --partition avoids.`,
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.Int64Var(&f.partition, "partition", -1, "partition of every message, whatever its key")
 			fs.BoolVar(&f.dryRun, "dry-run", false, "check the input and print its first messages, without a server; with --schema-id topic also against the topic's schema")
-			aliasFlags(fs, map[string]string{"header": "headers", "partition-id": "partition", "message-key": "key", "input-file": "file"})
 		},
 		run: f.run,
 	}

@@ -61,7 +61,7 @@ func (d *produceDelay) noteNoQueue(ctx context.Context, e *env, c *client.Client
 	if !d.isSet() || e.globals.quiet {
 		return
 	}
-	if all, err := c.Admin().Queues(ctx, topic); err == nil && len(all) == 0 || isTooOld(err) {
+	if all, err := c.Admin().Queues(ctx, topic); err == nil && len(all) == 0 {
 		e.say("%s has no queue that you may see. Only queues obey a delay; other consumers get the messages at once.", topic)
 	}
 }

@@ -76,7 +76,7 @@ func (s *produceSchema) useCluster(ctx context.Context, e *env, registry client.
 		*found.Value, err = registry.ByID(ctx, uint32(id), payload.SubjectOf(topic, false))
 	}
 	switch {
-	case err != nil && !hasNoRegistry(err):
+	case err != nil:
 		return withHint(err, "--raw sends the bytes without a schema.")
 	case found.Value == nil && s.demandsCluster():
 		return usagef("--schema-id and --message-type need a schema: register one for %s-value, or give --schema-file or --schema-registry", topic)

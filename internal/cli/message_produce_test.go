@@ -135,10 +135,10 @@ func TestProduceKeepsTheOrderOfEachKey(t *testing.T) {
 	for i := range 20_000 {
 		fmt.Fprintf(&input, "k%d:%05d\n", i%50, i)
 	}
-	if r := mustRun(t, environ, input.String(), "pub", "shop.orders", "-K", ":", "-o", "json"); !strings.Contains(r.stdout, `"messages":20000`) {
+	if r := mustRun(t, environ, input.String(), "produce", "shop.orders", "-K", ":", "-o", "json"); !strings.Contains(r.stdout, `"messages":20000`) {
 		t.Errorf("produce prints %s", r.stdout)
 	}
-	lines := strings.Fields(must(t, environ, `sub shop.orders --from start --to end --format %k/%p/%v\n`).stdout)
+	lines := strings.Fields(must(t, environ, `consume shop.orders --from start --to end --format %k/%p/%v\n`).stdout)
 	last, partitions := map[string][]string{}, map[string]bool{}
 	for _, line := range lines {
 		f := strings.Split(line, "/")

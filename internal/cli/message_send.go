@@ -35,7 +35,7 @@ type sendFlags struct {
 func messageSendCommand() *command {
 	var f sendFlags
 	return &command{
-		use: "send STREAM TOPIC [MESSAGE...]", aliases: []string{"s"}, short: "Send messages",
+		use: "send STREAM TOPIC [MESSAGE...]", short: "Send messages",
 		long: `Send messages: those of the command line, or the content of a file as one
 message, or the lines of stdin if there is neither or the only MESSAGE is -.
 Without a partition or a key the batches go to the partitions in turn. Prints
@@ -58,7 +58,6 @@ every partition that has the key, as in galgo produce.`,
 			fs.StringArrayVarP(&f.headers, "headers", "H", nil, "KEY=VALUE or KEY:KIND:VALUE, a header of every message (repeat)")
 			fs.StringVar(&f.file, "input-file", "", "file to send as one message")
 			fs.Var(&f.encoding, "encoding", input.EncodingUsage)
-			aliasFlags(fs, map[string]string{"key": "message-key", "header": "headers", "partition": "partition-id"})
 		},
 		run: func(ctx context.Context, e *env, args []string) error { return messageSend(ctx, e, &f, args) },
 	}

@@ -47,11 +47,11 @@ func TestSendTakesLinesAsPeopleSaveThem(t *testing.T) {
 	x.pipe("", "message send s to --encoding utf-8 hi", ExitUsage, "lines of stdin")
 }
 
-func TestSendTakesTheWordsOfOtherTools(t *testing.T) {
+func TestSendTakesAKeyAndHeaders(t *testing.T) {
 	t.Parallel()
 	x := newCopying(t)
 	long := strings.Repeat("x", 853)
-	x.must("message send s.to --partition 1 --key K -H a=b --header empty= -H error=" + long + " hi")
+	x.must("message send s.to --partition-id 1 --message-key K -H a=b --headers empty= -H error=" + long + " hi")
 	got := x.must("message poll s.to 1 --first -o json").stdout
 	want := `"headers":[{"key":"a","kind":"string","value":"b"},{"key":"empty","kind":"string","value":""},{"key":"error","kind":"string","value":"` + long + `"}],"key":{"text":"K"}}`
 	if !strings.Contains(got, want) {
@@ -100,7 +100,7 @@ func TestSendingAndReadingTakeOnlyTheirOwnRight(t *testing.T) {
 		return []string{x.environ[0], "GALGO_TOKEN=" + token}
 	}
 	sender, reader := as("send_messages"), as("poll_messages")
-	for _, line := range []string{"orders events one", "orders.events --key k two", "orders.events --partition 1 three"} {
+	for _, line := range []string{"orders events one", "orders.events --message-key k two", "orders.events --partition-id 1 three"} {
 		must(t, sender, "message send "+line)
 	}
 	if got := must(t, reader, "message poll orders.events 1 --last").stdout; !strings.Contains(got, "three") {

@@ -13,7 +13,7 @@ import (
 
 func queueCommand() *command {
 	return &command{
-		use: "queue", aliases: []string{"queues"}, short: "Queues and their dead letters", connects: true,
+		use: "queue", short: "Queues and their dead letters", connects: true,
 		long: `A queue hands the messages of a topic to any number of workers, and retries those
 that fail. TOPIC is a full name, such as shop.orders. galgo work runs a worker.`,
 		subs: []*command{

@@ -13,7 +13,7 @@ import (
 func queueDeadCommand() *command {
 	var f jobListFlags
 	return &command{
-		use: "dead TOPIC QUEUE", aliases: []string{"dead-letters"}, short: "Print the dead letters of a queue, with their reasons", args: exactly(2), connects: true,
+		use: "dead TOPIC QUEUE", short: "Print the dead letters of a queue, with their reasons", args: exactly(2), connects: true,
 		long:  "Print the dead letters of a queue, each under its PARTITION:OFFSET. Long values are\ncut. --output json prints each whole, on a line.",
 		flags: f.register,
 		run: func(ctx context.Context, e *env, args []string) error {

@@ -37,7 +37,7 @@ func queueJobsCommand() *command {
 	var f jobListFlags
 	var state string
 	return &command{
-		use: "jobs TOPIC QUEUE [PARTITION:OFFSET...]", aliases: []string{"messages"}, short: "Print the unfinished messages with their states, or look some up", args: atLeast(2), connects: true,
+		use: "jobs TOPIC QUEUE [PARTITION:OFFSET...]", short: "Print the unfinished messages with their states, or look some up", args: atLeast(2), connects: true,
 		long:    "Print the unfinished messages of a queue with their states, or say what has become of\nsome. Long values are cut. --output json prints each whole, on a line.",
 		example: "  galgo queue jobs shop.orders mail --state delayed\n  galgo queue jobs shop.orders mail 0:17",
 		flags: func(fs *flagSet) {

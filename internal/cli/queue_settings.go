@@ -60,7 +60,6 @@ func registerQueueOptions(fs *flagSet, o *client.QueueOptions) {
 		o.DeadLetterTopic = &s
 		return nil
 	})
-	aliasFlags(fs, map[string]string{"max-attempts": "attempts", "max-deliver": "attempts", "visibility-timeout": "lease"})
 }
 
 func parseDeadLetterAge(s string) (time.Duration, error) {

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -29,21 +28,14 @@ type Program struct {
 	Server  RunServer // nil in a program without a server
 }
 
-// referenceServer is the name of Apache Iggy's server. If galgo is called by this name, it runs
-// "galgo server".
-const referenceServer = "iggy-server"
-
 // Run runs one command and returns the exit status.
 func Run(ctx context.Context, p Program) int {
-	name, args := "galgo", []string(nil)
+	var args []string
 	if len(p.Args) > 0 {
-		name, args = filepath.Base(p.Args[0]), p.Args[1:]
+		args = p.Args[1:]
 	}
-	switch {
-	case len(args) == 1 && (args[0] == "--version" || args[0] == "-V"):
+	if len(args) == 1 && (args[0] == "--version" || args[0] == "-V") {
 		args = []string{"version"}
-	case strings.TrimSuffix(name, ".exe") == referenceServer:
-		args = append([]string{"server"}, args...)
 	}
 	e := &env{program: p}
 	err := execute(ctx, e, args)

@@ -15,7 +15,7 @@ import (
 
 func schemaCommand() *command {
 	return &command{
-		use: "schema", aliases: []string{"schemas"}, short: "The schema registry: Avro, Protobuf and JSON Schema", connects: true,
+		use: "schema", short: "The schema registry: Avro, Protobuf and JSON Schema", connects: true,
 		long: `A subject has the versions of one schema. Those of the topic shop.orders are
 shop.orders-value and shop.orders-key: produce encodes JSON by them, consume
 decodes it, and the rights on the topic cover them. A subject outside the default
@@ -54,7 +54,7 @@ func argumentOr(args []string, i int, absent string) string {
 func schemaListCommand() *command {
 	var deleted bool
 	return &command{
-		use: "list [SUBJECT]", aliases: []string{"l"}, short: "List the subjects, or the versions of one", args: between(0, 1), connects: true,
+		use: "list [SUBJECT]", short: "List the subjects, or the versions of one", args: between(0, 1), connects: true,
 		flags: func(fs *flagSet) {
 			fs.BoolVar(&deleted, "deleted", false, "also list the subjects that are deleted softly")
 		},
@@ -92,7 +92,7 @@ func listSchemaVersions(ctx context.Context, e *env, registry client.Schemas, su
 func schemaShowCommand() *command {
 	var id uint32
 	return &command{
-		use: "show [SUBJECT] [VERSION]", aliases: []string{"get"}, short: "Print a schema; by default the latest version", args: between(0, 2), connects: true,
+		use: "show [SUBJECT] [VERSION]", short: "Print a schema; by default the latest version", args: between(0, 2), connects: true,
 		example: "  galgo schema show shop.orders-value 2 > order.avsc\n  galgo schema show --id 7",
 		flags: func(fs *flagSet) {
 			fs.Uint32Var(&id, "id", 0, "the schema with this id; SUBJECT then only chooses the context")
@@ -179,7 +179,7 @@ const schemaSettingHelp = "\n\nWithout SUBJECT it is that of the default context
 func schemaCompatibilityCommand() *command {
 	var change client.SubjectChange
 	return &command{
-		use: "compatibility [SUBJECT]", aliases: []string{"compat"}, short: "Show or set which changes of a schema are allowed", args: between(0, 1), connects: true,
+		use: "compatibility [SUBJECT]", short: "Show or set which changes of a schema are allowed", args: between(0, 1), connects: true,
 		long: `With backward, a new version must be able to read the data of the latest one, with
 forward the reverse, and with full both. backward_transitive, forward_transitive
 and full_transitive check against all versions, and none allows any change.` + schemaSettingHelp,

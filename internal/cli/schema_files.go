@@ -122,7 +122,7 @@ func printSchemaChecks(_ context.Context, e *env, set *schemafile.Set) error {
 
 func schemaRegisterCommand() *command {
 	return checkingCommand(&command{
-		use: "register SUBJECT FILE", aliases: []string{"create"}, short: "Add a version to a subject",
+		use: "register SUBJECT FILE", short: "Add a version to a subject",
 		long:    "Add a version to a subject, unless it has the schema already. If the file or one\nof its imports conflicts, nothing is registered, and the exit status is 9.\n\n" + schemaFileHelp,
 		example: "  galgo schema register shop.orders-value shop/order.proto\n  galgo schema register shop.orders-value order.avsc --reference shop.Customer=customer@2",
 	}, func(ctx context.Context, e *env, set *schemafile.Set) error {

@@ -74,7 +74,7 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 	switch {
 	case f.url == "":
 		return nil
-	case e.flagAddress() != "":
+	case e.globals.address != "":
 		return usagef("--url and the address of the server exclude each other")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(f.url, "?#"):
 		return usagef("--url: want a URL such as http://127.0.0.1:3000, without a password or a query")

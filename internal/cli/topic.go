@@ -13,14 +13,14 @@ import (
 
 func topicCommand() *command {
 	return &command{
-		use: "topic", aliases: []string{"t", "topics"}, short: "Create, list, change and delete topics", connects: true,
+		use: "topic", short: "Create, list, change and delete topics", connects: true,
 		long: "Topics. The full name of a topic is that of its stream, a dot, and its own, such\nas shop.orders. Kafka's clients use the same name.\n\n" + identifierHelp,
 		subs: []*command{
 			topicCreateCommand(), topicUpdateCommand(), topicExportCommand(), topicImportCommand(),
-			{use: "list [STREAM]", aliases: []string{"l"}, short: "List all topics, or those of a stream", args: between(0, 1), connects: true, run: topicList},
-			{use: "get STREAM TOPIC", aliases: []string{"g"}, short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
+			{use: "list [STREAM]", short: "List all topics, or those of a stream", args: between(0, 1), connects: true, run: topicList},
+			{use: "get STREAM TOPIC", short: "Show a topic and its options", args: exactly(2), connects: true, run: topicGet},
 			topicDeleteCommand(), topicTrimCommand(),
-			destructive(&command{use: "purge STREAM TOPIC", aliases: []string{"p"}, short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
+			destructive(&command{use: "purge STREAM TOPIC", short: "Delete all messages of a topic", args: exactly(2)}, topicPurge),
 		},
 	}
 }
@@ -200,7 +200,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		}
 		v := topicOf(namedTopic{Topic: d.Topic, fullName: fullName})
 		v.Partitions = partitionsOf(d.Partitions)
-		v.TopicRetention, err = ignoreUnsupported(c.TopicRetention(ctx, stream, name))
+		v.TopicRetention, err = c.TopicRetention(ctx, stream, name)
 		if isDenied(err) { // It names consumers, which an ACL on the topic does not show.
 			e.say("What holds messages is not shown, because that needs read_topic.")
 		} else if err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"galgo"
@@ -32,10 +31,6 @@ func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")
 	_ = fs.MarkHidden("replication-factor") // It cannot fail, because the flag exists.
-	aliasFlags(fs, map[string]string{
-		"max-age": "retention", "expiry": "retention", "message-expiry": "retention",
-		"max-bytes": "max-topic-size", "max-size": "max-topic-size",
-	})
 }
 
 // options returns the options that flags and arguments give. words is [COMPRESSION] [EXPIRY...].
@@ -95,7 +90,7 @@ type topicCreation struct {
 func topicCreateCommand() *command {
 	var f topicCreation
 	return &command{
-		use: "create NAME [PARTITIONS] [COMPRESSION] [EXPIRY...]", aliases: []string{"c"}, short: "Create a topic",
+		use: "create NAME [PARTITIONS] [COMPRESSION] [EXPIRY...]", short: "Create a topic",
 		long: `Create a topic. NAME is STREAM.TOPIC, such as shop.orders; a missing stream is
 created too. A name without a dot is in the stream kafka. A topic has one
 partition unless you give more, and the server's default retention.
@@ -225,16 +220,11 @@ func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, str
 	return d, err
 }
 
-// createWithOptions gives a topic with a full name Kafka's key hash, unless the server is too old for that option. Scripts
-// rely on the hash that the form STREAM TOPIC has always given.
+// createWithOptions gives a topic with a full name Kafka's key hash. Scripts rely on the hash that the form STREAM TOPIC has
+// always given.
 func (f *topicCreation) createWithOptions(ctx context.Context, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (client.TopicDetails, error) {
 	if f.byFullName && f.keyHash == "" {
-		preferred := spec
-		preferred.Options = schema.WithSharedKeyHash(spec.Options, schema.LevelKnown)
-		d, err := c.CreateTopic(ctx, stream, preferred)
-		if code, _ := galgo.CodeOf(err); code != galgo.CodeUnsupportedOptionKey {
-			return d, err
-		}
+		spec.Options = schema.WithSharedKeyHash(spec.Options)
 	}
 	return c.CreateTopic(ctx, stream, spec)
 }
@@ -242,13 +232,11 @@ func (f *topicCreation) createWithOptions(ctx context.Context, c *client.Client,
 func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {
 	d, err := f.store(ctx, e, c, stream, spec)
 	created := err == nil
-	switch {
-	case created:
-		warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(spec.Name), spec.Options)
-	case f.ifNotExists && exitOf(err) == ExitExists:
+	if !created {
+		if !f.ifNotExists || exitOf(err) != ExitExists {
+			return err
+		}
 		e.say("The topic exists already, and is not changed.")
-	default:
-		return err
 	}
 	if d.Name == "" {
 		if d, err = c.Topic(ctx, stream, galgo.NamedID(spec.Name)); created && isDenied(err) {
@@ -278,18 +266,4 @@ func (f *topicCreation) noteKeptMessages(e *env, t client.Topic) {
 func keepsUnreadNote(age string) string {
 	return "By default, --retention keeps what a consumer with a stored offset has not read. To delete that too, use " +
 		shellWords("--set", schema.ConfigRetentionMs+"="+age) + " instead."
-}
-
-// warnOfMoreReplicas is for a cluster with fixed members, which stores the option replicas for the time after its upgrade.
-func warnOfMoreReplicas(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, options []galgo.Header) {
-	for _, o := range options {
-		wanted, err := strconv.Atoi(string(o.Value.Data))
-		if err != nil || string(o.Key.Data) != galgo.OptionReplicas {
-			continue
-		}
-		if has, err := c.Admin().TopicReplicas(ctx, stream, topic); err == nil && has.Replicas > wanted {
-			e.say("warning: the topic has %d replicas, not %d, because every node of this cluster stores every partition. "+
-				"The option takes effect after galgo cluster upgrade.", has.Replicas, wanted)
-		}
-	}
 }

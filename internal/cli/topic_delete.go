@@ -14,7 +14,7 @@ import (
 func topicDeleteCommand() *command {
 	ifExists := false
 	c := destructive(&command{
-		use: "delete TOPIC...", aliases: []string{"d"}, short: "Delete topics and everything in them", args: atLeast(1),
+		use: "delete TOPIC...", short: "Delete topics and everything in them", args: atLeast(1),
 		long: `Delete topics and everything in them. If one is missing, none is deleted.
 Two arguments of which the first has no dot are STREAM TOPIC. For two topics
 with such names, write --topic before each.`,

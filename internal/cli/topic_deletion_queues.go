@@ -95,9 +95,9 @@ func (l queueLosses) inQueue(ctx context.Context, listed client.QueueInfo, below
 	return err
 }
 
-// report is silent about a server without queues, and about a missing topic, which the command reports itself.
+// report is silent about a missing topic, which the command reports itself.
 func (l queueLosses) report(err error) {
-	if _, err := ignoreUnsupported(0, err); err != nil && !isMissing(err) {
+	if err != nil && !isMissing(err) {
 		l.e.say("Warning: The unfinished messages of queues cannot be counted: %s", escape.Text(err.Error()))
 	}
 }

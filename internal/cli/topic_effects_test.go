@@ -5,22 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
 func TestTopicMarksWhatHasNoEffect(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 2 }) // Compression needs level 3.
-	n.Topic("flat", 1, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.1")
+	n := kafkatest.Start(t)
+	n.Topic("flat", 1, "min.cleanable.dirty.ratio=0.1")
+	n.Topic("packed", 1, "compression.type=uncompressed")
 	environ := []string{"GALGO_ADDRESS=" + n.Node.Node.Addr().String(), "GALGO_HOME=" + t.TempDir()}
-	must(t, environ, "topic create kafka packed 1 gzip")
-	if r := run(strings.Fields("topic create kafka table 1 --set compaction=true"), environ, ""); !strings.Contains(r.stderr, "compaction needs a cluster at level 3") {
-		t.Errorf("status %d, %s", r.status, r.stderr)
-	}
+	must(t, environ, "topic update kafka packed packed gzip")
 	for _, test := range []struct{ topic, want string }{
 		{"packed", `gzip \(no effect\)`},
-		{"flat", `cleanup\.policy.*compact`},
+		{"packed", `compression\.type.*uncompressed`},
 		{"flat", `min\.cleanable\.dirty\.ratio.*0\.1 \(no effect\)`},
 	} {
 		shown := must(t, environ, "topic get kafka "+test.topic).stdout

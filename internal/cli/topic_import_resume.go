@@ -169,7 +169,7 @@ func (s *storedMessages) readAhead(ctx context.Context) error {
 	for m := range b.Messages() {
 		stored := storedMessage{fingerprint: fingerprintOf(m), offset: m.Offset}
 		if m.Offset-next >= partition.GapMin && !s.ignoresGaps {
-			r, err := ignoreUnsupported(s.client.TopicRetention(ctx, s.stream, s.topic))
+			r, err := s.client.TopicRetention(ctx, s.stream, s.topic)
 			if err != nil {
 				return err
 			}

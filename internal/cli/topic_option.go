@@ -90,22 +90,14 @@ func explainOptions(err error, options []galgo.Header, check func(codec.Options)
 	return explainByState(err, options)
 }
 
-// explainByState explains the refusal of options that are valid, but not for this topic or cluster.
+// explainByState explains the refusal of options that are valid, but not for this topic.
 func explainByState(err error, options []galgo.Header) error {
 	code, _ := galgo.CodeOf(err)
 	compaction := slices.IndexFunc(options, func(o galgo.Header) bool { return schema.IsCompactionOption(o.Key.String()) })
 	tier := slices.IndexFunc(options, isLocalRetention)
-	newest := ""
-	for _, o := range options {
-		if schema.OptionLevel(o.Key.String()) > schema.OptionLevel(newest) {
-			newest = o.Key.String()
-		}
-	}
 	switch {
 	case code == galgo.CodeInvalidTopicSize:
 		return fmt.Errorf("%w: %s: %s", err, galgo.OptionMaxTopicSize, whyRefused(galgo.OptionMaxTopicSize, code))
-	case code == galgo.CodeUnsupportedOptionKey && newest != "":
-		return fmt.Errorf("%w: %s", err, schema.Capability{Level: schema.OptionLevel(newest), Name: newest}.Refusal())
 	case tier >= 0:
 		return tierRefusal{err, strings.EqualFold(options[tier].Value.String(), galgo.LocalRetentionOff)}
 	case compaction < 0:

@@ -15,15 +15,15 @@ import (
 
 func partitionCommand() *command {
 	return &command{
-		use: "partition", aliases: []string{"p"}, short: "Partitions of a topic", connects: true,
+		use: "partition", short: "Partitions of a topic", connects: true,
 		long: "Partitions of a topic.\n\n" + identifierHelp,
 		subs: []*command{
-			{use: "create STREAM TOPIC COUNT", aliases: []string{"c"}, short: "Add partitions to a topic", args: exactly(3), connects: true, run: partitionCreate},
+			{use: "create STREAM TOPIC COUNT", short: "Add partitions to a topic", args: exactly(3), connects: true, run: partitionCreate},
 			destructive(&command{
-				use: "delete STREAM TOPIC COUNT", aliases: []string{"d"}, short: "Delete the last partitions of a topic", args: exactly(3),
+				use: "delete STREAM TOPIC COUNT", short: "Delete the last partitions of a topic", args: exactly(3),
 				long: "Delete the last partitions of a topic, with their messages. COUNT is how many, not which:\nof partitions 0 to 4, 3 deletes 2, 3 and 4.",
 			}, partitionDelete),
-			{use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the partitions of a topic", args: exactly(2), connects: true, run: partitionList},
+			{use: "list STREAM TOPIC", short: "List the partitions of a topic", args: exactly(2), connects: true, run: partitionList},
 			partitionMoveCommand(), partitionSkipLostCommand(),
 		},
 	}
@@ -216,10 +216,10 @@ func partitionRange(first, n uint32) string {
 
 func segmentCommand() *command {
 	return &command{
-		use: "segment", aliases: []string{"seg"}, short: "Segments of a partition", connects: true,
+		use: "segment", short: "Segments of a partition", connects: true,
 		long: "Segments of a partition.\n\n" + identifierHelp,
 		subs: []*command{destructive(&command{
-			use: "delete STREAM TOPIC PARTITION COUNT", aliases: []string{"d"}, short: "Delete the oldest sealed segments of a partition", args: exactly(4),
+			use: "delete STREAM TOPIC PARTITION COUNT", short: "Delete the oldest sealed segments of a partition", args: exactly(4),
 			long: "Delete the oldest sealed segments of a partition, with their messages. COUNT is how many at most.",
 		}, segmentDelete)},
 	}

@@ -14,7 +14,7 @@ func partitionMoveCommand() *command {
 		use: "move STREAM TOPIC PARTITION [NODE...]", short: "Move a partition to other nodes", args: atLeast(3), connects: true,
 		long: `Move a partition to the named nodes, of which the first is its preferred primary.
 If they are fewer than the topic's replicas, current ones make up the rest. It
-needs level 4, and does not wait: galgo cluster moves shows the progress.
+does not wait: galgo cluster moves shows the progress.
 
 The partition is then pinned: it leaves these nodes only if one is lost, draining
 or full, or if zones or the number of replicas change.`,
@@ -50,10 +50,9 @@ or full, or if zones or the number of replicas change.`,
 	}
 }
 
-// addReplicas adds their nodes to the partitions of a topic, and returns how many each should have. That is 0 if the server
-// does not say.
+// addReplicas adds their nodes to the partitions of a topic, and returns how many each should have.
 func addReplicas(ctx context.Context, c *client.Client, stream, topic galgo.Identifier, partitions []partitionView) (int, error) {
-	t, err := ignoreUnsupported(c.Admin().TopicReplicas(ctx, stream, topic))
+	t, err := c.Admin().TopicReplicas(ctx, stream, topic)
 	for i := range min(len(partitions), len(t.Partitions)) {
 		partitions[i].PartitionReplicas = t.Partitions[i]
 	}

@@ -10,15 +10,6 @@ import (
 	"galgo/internal/cli/human"
 )
 
-// ignoreUnsupported turns the error of a server that does not support a command into an empty
-// result.
-func ignoreUnsupported[T any](v T, err error) (T, error) {
-	if code, _ := galgo.CodeOf(err); code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable {
-		return v, nil
-	}
-	return v, err
-}
-
 // addRetention adds to a topic's properties where its messages are, and the consumers that hold back its retention.
 func addRetention(t *table, r *client.TopicRetention) {
 	addTier(t, r.Tier)
@@ -53,7 +44,7 @@ func addCompaction(t *table, c *client.TopicCompaction) {
 
 func offsetListCommand() *command {
 	return &command{
-		use: "list STREAM TOPIC", aliases: []string{"l"}, short: "List the stored offsets of a topic",
+		use: "list STREAM TOPIC", short: "List the stored offsets of a topic",
 		long: `List the stored offsets of all consumers and groups of a topic. Held is the data that
 is kept beyond the topic's retention because it is unread. A single consumer is shown
 as a number, which the other commands accept in place of its name.`,
@@ -126,7 +117,7 @@ func missingMessages(p *client.Partition) uint64 {
 
 // printSlowestConsumer names the consumer that is furthest behind in a partition.
 func printSlowestConsumer(ctx context.Context, e *env, p partitionRef) error {
-	list, err := ignoreUnsupported(p.client.TopicOffsets(ctx, p.stream, p.topic))
+	list, err := p.client.TopicOffsets(ctx, p.stream, p.topic)
 	var last client.TopicOffset
 	for _, o := range list.Offsets {
 		if o.Partition == p.partition && o.Lag > last.Lag {

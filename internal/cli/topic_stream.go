@@ -11,15 +11,15 @@ import (
 
 func streamCommand() *command {
 	return &command{
-		use: "stream", aliases: []string{"s", "streams"}, short: "Streams, which group topics", connects: true,
+		use: "stream", short: "Streams, which group topics", connects: true,
 		long: "Streams.\n\n" + identifierHelp,
 		subs: []*command{
-			{use: "create NAME", aliases: []string{"c"}, short: "Create a stream", args: exactly(1), connects: true, run: streamCreate},
-			{use: "list", aliases: []string{"l"}, short: "List the streams", args: exactly(0), connects: true, run: streamList},
-			{use: "get STREAM", aliases: []string{"g"}, short: "Show a stream", args: exactly(1), connects: true, run: streamGet},
-			{use: "update STREAM NAME", aliases: []string{"u"}, short: "Rename a stream", args: exactly(2), connects: true, run: streamUpdate},
-			destructive(&command{use: "delete STREAM", aliases: []string{"d"}, short: "Delete a stream and everything in it", args: exactly(1)}, streamDelete),
-			destructive(&command{use: "purge STREAM", aliases: []string{"p"}, short: "Delete all messages of a stream", args: exactly(1)}, streamPurge),
+			{use: "create NAME", short: "Create a stream", args: exactly(1), connects: true, run: streamCreate},
+			{use: "list", short: "List the streams", args: exactly(0), connects: true, run: streamList},
+			{use: "get STREAM", short: "Show a stream", args: exactly(1), connects: true, run: streamGet},
+			{use: "update STREAM NAME", short: "Rename a stream", args: exactly(2), connects: true, run: streamUpdate},
+			destructive(&command{use: "delete STREAM", short: "Delete a stream and everything in it", args: exactly(1)}, streamDelete),
+			destructive(&command{use: "purge STREAM", short: "Delete all messages of a stream", args: exactly(1)}, streamPurge),
 		},
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/human"
-	"galgo/internal/metadata/schema"
 )
 
 func isLocalRetention(o galgo.Header) bool { return o.Key.String() == galgo.OptionLocalRetention }
@@ -96,10 +95,7 @@ func addTierColumns(ctx context.Context, e *env, c *client.Client, t table, topi
 const tierQueryTime = time.Second
 
 // queryTier returns nil if the cluster has no cold tier, or does not say so in time.
-func queryTier(ctx context.Context, c *client.Client, statuses []nodeStatus) *client.TierSizes {
-	if !slices.ContainsFunc(statuses, func(a nodeStatus) bool { return a.Level != nil && schema.Level(a.Level.Level).Has(schema.ColdTier) }) {
-		return nil
-	}
+func queryTier(ctx context.Context, c *client.Client) *client.TierSizes {
 	ctx, cancel := context.WithTimeout(ctx, tierQueryTime)
 	defer cancel()
 	s, _ := c.Admin().Backups(ctx)

@@ -16,10 +16,10 @@ func transactionCommand() *command {
 Its messages are never delivered, and its producer gets an error. Needs to be the user of
 the id, or manage_topics.`
 	return &command{
-		use: "transaction", aliases: []string{"txn"}, short: "Open transactions, which readers wait for", connects: true,
+		use: "transaction", short: "Open transactions, which readers wait for", connects: true,
 		subs: []*command{
 			{
-				use: "list", aliases: []string{"l", "ls"}, short: "List the open transactions, oldest first", args: exactly(0), connects: true,
+				use: "list", short: "List the open transactions, oldest first", args: exactly(0), connects: true,
 				long: "List the transactions that are open, or whose outcome has not reached all partitions.\nHeld counts the messages that readers wait for, in the partitions in which it is the oldest.\nGroups are those whose offsets it would commit; their new members wait for it.",
 				run:  listTransactions,
 			},

@@ -20,7 +20,7 @@ type topicUpdate struct {
 func topicUpdateCommand() *command {
 	var f topicUpdate
 	return &command{
-		use: "update STREAM TOPIC [NAME [COMPRESSION] [EXPIRY...]]", aliases: []string{"u", "alter-config"},
+		use: "update STREAM TOPIC [NAME [COMPRESSION] [EXPIRY...]]", aliases: []string{"alter-config"},
 		short:    "Change the options of a topic, or rename it",
 		long:     "Set the given options of a topic, and with NAME rename it within its stream. Other options do not change.",
 		example:  "  galgo topic update shop.orders --retention 30d\n  galgo topic update shop.orders shop.sales",
@@ -91,7 +91,6 @@ func (f *topicUpdate) run(ctx context.Context, e *env, args []string) error {
 func updateTopic(ctx context.Context, e *env, c *client.Client, stream, topic galgo.Identifier, name string, options []galgo.Header) error {
 	err := c.UpdateTopic(ctx, stream, topic, name, options...)
 	if err == nil {
-		warnOfMoreReplicas(ctx, e, c, stream, galgo.NamedID(name), options)
 		warnOfKeptMessages(ctx, e, c, stream, galgo.NamedID(name), options)
 	}
 	return explainTier(ctx, c, explainOptions(err, options, schema.CheckTopicUpdate))

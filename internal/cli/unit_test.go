@@ -52,9 +52,9 @@ func FuzzPrintable(f *testing.F) {
 	})
 }
 
-// --version and -V work like the command, also if galgo is called iggy-server.
+// --version and -V work like the command.
 func TestVersionFlag(t *testing.T) {
-	for _, args := range [][]string{{"galgo", "--version"}, {"galgo", "-V"}, {"iggy-server", "--version"}, {"galgo", "version"}} {
+	for _, args := range [][]string{{"galgo", "--version"}, {"galgo", "-V"}, {"galgo", "version"}} {
 		var out, talk strings.Builder
 		status := Run(t.Context(), Program{Args: args, Stdout: &out, Stderr: &talk})
 		if status != 0 || !strings.Contains(out.String(), Version) {
