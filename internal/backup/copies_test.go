@@ -13,13 +13,10 @@ func guardAt(n uint32) *copyGuard {
 	return &copyGuard{place: &Fingerprint{Disk: 1, Files: n, Location: n}}
 }
 
-func TestASeriesStaysOpenForAnOlderRelease(t *testing.T) {
+func TestAClosedSeriesIsShared(t *testing.T) {
 	records := metadata.Backups{Attempts: []metadata.BackupAttempt{{Number: 1}}}
-	if !records.HasForgotten(attemptOf(closingOwner)) {
-		t.Error("an older release takes the closing owner for that of a copy")
-	}
 	if _, err := checkOwners(t.Context(), newSeries(t, closingOwner.Number, 1), records, nil); !errors.Is(err, errShared) {
-		t.Errorf("this release finds %v", err)
+		t.Errorf("got %v", err)
 	}
 }
 

@@ -35,7 +35,7 @@ func (c hastyClock) Wait(ctx context.Context, signal <-chan struct{}, deadline t
 	return c.System.Wait(ctx, signal, deadline)
 }
 
-// tierNode is a single node at level 5 with the groups 1 and 2. Each of their segments has one message.
+// tierNode is a single node with the groups 1 and 2. Each of their segments has one message.
 type tierNode struct {
 	emptyNode
 	*Scheduler
@@ -74,7 +74,7 @@ func (n *tierNode) found(withTopic bool) {
 		call(1, schema.OperationCreateStream, schema.CreateStreamRequest{Name: "shop"})
 		call(2, schema.OperationCreateTopic, schema.CreateTopicRequest{Stream: shop, Name: "orders", Partitions: 2})
 	}
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
+	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
 	n.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	if withTopic {
 		tiered := schema.AppendOption(nil, galgo.OptionLocalRetention, galgo.StringValue("1d"))

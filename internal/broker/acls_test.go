@@ -11,7 +11,6 @@ import (
 	"galgo/internal/api/adminapi"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/broker/admin"
 	"galgo/internal/broker/authn"
 	"galgo/internal/message/codec"
 	"galgo/internal/metadata"
@@ -21,6 +20,13 @@ import (
 	"galgo/internal/partition"
 	"galgo/internal/vsr/membership"
 )
+
+// newRigWithoutEnforcement is like a cluster that release 0.5.0 has upgraded.
+func newRigWithoutEnforcement(t *testing.T) *rig {
+	r := newRigAt(t, schema.LevelServed)
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.EnforceACLs(false))
+	return r
+}
 
 // withReader returns a user who has only an ACL to read the topic.
 func (r *rig) withReader() authn.Identity {
@@ -36,7 +42,7 @@ func reading(resource policy.ACLResource, name string) []policy.ACL {
 }
 
 func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
-	r := newRig(t)
+	r := newRigWithoutEnforcement(t)
 	app, root, other := r.withReader(), r.root(), r.broker
 	r.node.Others = []backend.Node{{Name: "other", Replica: 1}}
 	r.options.RequestReport = func(_ membership.NodeID, request []byte, done func([]byte)) { done(other.Report(request)) }
@@ -60,9 +66,9 @@ func TestEveryNodeReportsWhatEnforcementWouldRefuse(t *testing.T) {
 	}
 }
 
-func TestAMemberWithoutItsRightLosesItsSessionBelowLevel5(t *testing.T) {
+func TestAMemberWithoutItsRightLosesItsSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+		r := newRigWithoutEnforcement(t)
 		app, onGroup := r.withReader(), reading(policy.ACLOnGroup, "g")
 		r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "app", Add: onGroup})
 		r.options.HeartbeatInterval = 0 // It must not depend on heartbeats.
@@ -86,7 +92,7 @@ func TestTheReportForgetsWhatAPrefixOrPermissionAllows(t *testing.T) {
 		schema.OperationAlterPrincipal:    policy.PrincipalChange{Name: "app", Add: []policy.ACL{{Resource: policy.ACLOnGroup, Prefixed: true, Name: "app-", Operation: policy.ACLRead}}},
 		schema.OperationUpdatePermissions: metadata.NewPermissions{User: galgo.NamedID("app"), Permissions: &galgo.Permissions{Global: galgo.GlobalPermissions{PollMessages: true}}},
 	} {
-		r := newRig(t)
+		r := newRigWithoutEnforcement(t)
 		app := r.withReader()
 		for i := range 300 {
 			r.conn.View().AllowsCoordinatedGroup(app.Actor, policy.ACLRead, fmt.Sprint("app-", i))
@@ -144,25 +150,4 @@ func TestAPollerOwnsALimitedNumberOfConsumers(t *testing.T) {
 			t.Errorf("%+v: %v", try, got.Code)
 		}
 	}
-}
-
-func TestAGrantAtAPrimaryOfAnEarlierRelease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
-		r.withReader()
-		r.node.OnMetadata = func(req metadata.Request, done func(metadata.Response)) bool {
-			unknown := metadata.NeedsWholePermissions(schema.Level3, req.Operation, req.Body)
-			if unknown {
-				done(metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidCommand})
-			}
-			return unknown
-		}
-		c, _ := r.connect()
-		change := admin.PermissionsChange{User: galgo.NamedID("app"), Key: "key"}
-		change.Grant = &galgo.Permissions{Global: galgo.GlobalPermissions{ReadUsers: true}}
-		err := admin.Caller{Query: c.QueryNode(t.Context(), r.signedIn(c, galgo.ClientID{1}))}.AlterPermissions(change)
-		if u, _ := r.node.View().User(change.User); err != nil || u.Permissions == nil || !u.Permissions.Global.ReadUsers {
-			t.Errorf("the user has %+v: %v", u.Permissions, err)
-		}
-	})
 }

@@ -32,7 +32,8 @@ func TestAutoCommitNamesWhatWasRead(t *testing.T) {
 	if !stored.HasGeneration || stored.Generation != 1 {
 		t.Errorf("the store is %+v, want generation 1", stored)
 	}
-	if all := r.broker.Limits().Read(); !slices.Contains(all, limits.Limit{Name: groups.LimitStoredOffsets, Max: partition.ConsumersMax, Refusals: 1}) {
+	isRefused := func(l limits.Limit) bool { return l.Name == groups.LimitStoredOffsetsPerUser && l.Refusals == 1 }
+	if all := r.broker.Limits().Read(); !slices.ContainsFunc(all, isRefused) {
 		t.Errorf("limits %+v, want the refusal of the offset", all)
 	}
 }
@@ -71,8 +72,7 @@ func TestEverySendNamesThePurgeThatItFollows(t *testing.T) {
 		return false
 	}
 	r.send(s, galgo.ToPartition(0), 1, "m")
-	r.send(s, galgo.ToPartition(0), 2, "m")
-	if !slices.Equal(named, []uint32{0, 1}) {
-		t.Errorf("the sends name the purges %v, want 0 below level 3, and then 1", named)
+	if !slices.Equal(named, []uint32{1}) {
+		t.Errorf("the send names the purges %v, want 1", named)
 	}
 }

@@ -47,11 +47,16 @@ const readAheadMax = 2
 
 func newRig(t testing.TB) *rig {
 	t.Helper()
+	return newRigAt(t, schema.LevelKnown)
+}
+
+func newRigAt(t testing.TB, level schema.Level) *rig {
+	t.Helper()
 	hasher, err := auth.NewHasher(auth.HasherOptions{Params: auth.CheapParams()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{t: t, node: brokertest.NewNode(t)}
+	r := &rig{t: t, node: brokertest.NewNodeAt(t, level)}
 	r.options = broker.Options{Hasher: hasher, Logger: slog.New(slog.DiscardHandler), ReadAheadMax: readAheadMax, StopGrace: 100 * time.Millisecond}
 	r.broker = broker.New(r.options, r.node)
 	t.Cleanup(r.broker.Serve())

@@ -20,15 +20,14 @@ type clientTable struct {
 	shared   cow.Map[uint64, uint32] // slots of the shared sessions, by session number
 	// detachedShared counts the shared sessions that are detached. Unlike other detached sessions, they are alive.
 	detachedShared int
-	evicted        evictedMarks
 }
 
 func newClientTable() clientTable {
-	return clientTable{newTable[uint32, *Client](), cow.New[string, uint32](), cow.New[string, uint32](), cow.New[uint64, uint32](), 0, evictedMarks{logoutTable: newLogoutTable()}}
+	return clientTable{newTable[uint32, *Client](), cow.New[string, uint32](), cow.New[string, uint32](), cow.New[uint64, uint32](), 0}
 }
 
 func (ct *clientTable) copied() clientTable {
-	return clientTable{cow.Clone(ct.records), cow.Clone(ct.slots), cow.Clone(ct.attached), cow.Clone(ct.shared), ct.detachedShared, ct.evicted.copied()}
+	return clientTable{cow.Clone(ct.records), cow.Clone(ct.slots), cow.Clone(ct.attached), cow.Clone(ct.shared), ct.detachedShared}
 }
 
 // remove removes a session. Use state.removeClient, which also ends its group memberships.

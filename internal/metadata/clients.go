@@ -191,7 +191,6 @@ func (s *state) evictDownTo(limit int) []galgo.ClientID {
 	evicted := make([]galgo.ClientID, 0, excess)
 	for _, c := range s.clients.victims(excess, s.level) {
 		s.removeClient(c)
-		s.clients.evicted.note(c)
 		evicted = append(evicted, c.ID)
 	}
 	return evicted

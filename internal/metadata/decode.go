@@ -35,7 +35,6 @@ func Decode(state, clients []byte) (*Machine, error) {
 	if err := m.s.decodeClients(clients); err != nil {
 		return nil, err
 	}
-	m.s.clients.noteSnapshot(m.s.applied, int(m.s.settings.ClientsMax))
 	return m, nil
 }
 

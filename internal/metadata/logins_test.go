@@ -146,37 +146,3 @@ func FuzzLogins(f *testing.F) {
 		}
 	})
 }
-
-func TestEvictedMarksAreRememberedOrInDoubt(t *testing.T) {
-	r := newRig(t)
-	id := func(n byte) (id galgo.ClientID) {
-		copy(id[:], sessionlessPrefix+string(n))
-		return id
-	}
-	var made []uint64
-	for n := range byte(3) {
-		made = append(made, r.login(id(n), RootUser).Session)
-		r.apply(Input{Operation: schema.OperationDetach, Client: id(n), Session: made[n]})
-	}
-	want := func(n byte, after uint64, marked, known bool) {
-		t.Helper()
-		if m, k := r.m.s.clients.WasMarked(RootUser, id(n), after); m != marked || k != known {
-			t.Errorf("mark %d after op %d: marked %t, known %t", n, after, m, k)
-		}
-	}
-	r.m.s.evictDownTo(r.m.s.clients.alive() + 1)
-	want(1, made[0], true, true)
-	want(9, made[0], false, true)
-	r.login(clientID(7), RootUser)
-	r.m = restored(t, r.m)
-	want(1, made[0], false, false)
-	want(2, made[0], true, true)
-	want(9, r.op, false, true)
-	ct := &r.m.s.clients
-	if ct.MayHaveEvicted(RootUser, made[0]) {
-		t.Error("a table that is nearly empty puts a login in doubt")
-	}
-	if ct.noteSnapshot(r.op, ct.alive()+1); !ct.MayHaveEvicted(RootUser, made[0]) || ct.MayHaveEvicted(RootUser, made[2]) {
-		t.Errorf("a full table puts the logins before op %d in doubt, want %d", ct.evicted.crowdedUntil, made[2])
-	}
-}

@@ -22,6 +22,7 @@ import (
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
+	"galgo/internal/metadata/topology"
 	"galgo/internal/partition"
 	"galgo/internal/replica/sched"
 	"galgo/internal/storage/cipher"
@@ -121,7 +122,7 @@ func (n *engineNode) loop() {
 	}
 }
 
-// newEngines returns a cluster at level 3 with one topic, and the groups of its partitions. change may be nil.
+// newEngines returns a cluster with one topic, and the groups of its partitions. change may be nil.
 func newEngines(t *testing.T, nodes int, partitions uint32, change func(*engines)) (c *engines, partitionGroups []uint64) {
 	c = &engines{t: t, cfg: config.Default(), nodes: make([]*engineNode, nodes)}
 	c.cfg.System.Shards, c.cfg.WAL.FileSize, c.cfg.WAL.Limit = 1, 2<<20, 6<<20
@@ -138,10 +139,14 @@ func newEngines(t *testing.T, nodes int, partitions uint32, change func(*engines
 		}
 	})
 	bootstrap, _ := metadata.Bootstrap{Username: "root", PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64}}.Encode()
-	c.metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: bootstrap})
-	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}.Encode()})
+	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: metadata.ClusterID{1}}
+	for i := range nodes {
+		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: c.node(i).Replicas().DiskID()})
+	}
+	c.metadata(metadata.Request{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
+	bootstrapped := c.metadata(metadata.Request{Operation: schema.OperationBootstrap, Body: bootstrap}).Op
 	id := galgo.ClientID{9}
-	session := c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: metadata.Credential{Kind: metadata.CredentialPassword, Op: 1}.Append(nil)}).Op
+	session := c.metadata(metadata.Request{Operation: schema.OperationRegister, Client: id, Body: metadata.Credential{Kind: metadata.CredentialPassword, Op: bootstrapped}.Append(nil)}).Op
 	c.metadata(metadata.Request{Operation: schema.OperationCreateStream, Client: id, Session: session, Request: 1, Body: schema.CreateStreamRequest{Name: "s"}.Append(nil)})
 	c.metadata(metadata.Request{Operation: schema.OperationCreateTopic, Client: id, Session: session, Request: 2,
 		Body: schema.CreateTopicRequest{Stream: galgo.NamedID("s"), Name: "t", Partitions: partitions}.Append(nil)})
@@ -179,7 +184,7 @@ func (c *engines) start(i int) {
 	c.boot++
 	o := engine.Options{
 		Config: c.cfg, Members: groups.NewMembers(metadata.Home{}, time.Minute), Keys: c.keys, Clock: n, Random: rand.Uint64, Space: spaceOf(c.free),
-		Tails: 64 << 20, SegmentFiles: 64, UnsyncedSegments: 64, SegmentSize: 4 << 20, Loop: func() engine.Loop { return n },
+		Tails: 64 << 20, SegmentFiles: 64, UnsyncedSegments: 64, SegmentSize: 4 << 20, Loop: func() engine.Loop { return n }, ChooseNodes: c.onAllNodes,
 		Fail: func(err error) { c.t.Errorf("node %d: %v", i, err) }, Note: func(msg string, args ...any) { c.t.Log(i, msg, args) },
 	}
 	if len(c.nodes) > 1 {
@@ -197,6 +202,19 @@ func (c *engines) start(i int) {
 	defer c.mu.Unlock()
 	c.nodes[i] = n
 	n.running.Go(n.loop)
+}
+
+func (c *engines) onAllNodes(_ *metadata.View, topics []metadata.NewPartitions) (placed [][]membership.NodeID) {
+	for _, t := range topics {
+		for partition := range t.Count {
+			var nodes []membership.NodeID
+			for i := range c.nodes {
+				nodes = append(nodes, membership.NodeID((partition+i)%len(c.nodes)))
+			}
+			placed = append(placed, nodes)
+		}
+	}
+	return placed
 }
 
 func (c *engines) halt(i int) {

@@ -55,7 +55,7 @@ func TestImportKeepsMessagesOffsetsAndSegments(t *testing.T) {
 				t.Errorf("partition %d has the stored offset %d, %v", i, offset, found)
 			}
 			base, all := c.send(g[i]), c.poll(0, g[i])
-			if sent := all[len(all)-1]; base != h.Next || sent.Offset != base || sent.ServerTimestamp <= h.Time {
+			if sent := all[len(all)-1]; base < h.Next+partition.GapMin || sent.Offset != base || sent.ServerTimestamp <= h.Time {
 				t.Errorf("partition %d ended at offset %d and time %d, and then took %+v", i, h.Next, h.Time, sent)
 			}
 		}

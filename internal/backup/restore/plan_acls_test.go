@@ -1,33 +1,25 @@
 package restore
 
 import (
-	"strings"
 	"testing"
 
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 )
 
 func TestARestoreDropsNoDenial(t *testing.T) {
 	source, target := newCatalog(t, "root"), newCatalog(t, "root")
-	raise := metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}.Encode()}
 	deny := func(topic string) []policy.ACL {
 		return []policy.ACL{{Resource: policy.ACLOnTopic, Name: topic, Operation: policy.ACLRead, Deny: true}}
 	}
-	source.succeed(raise)
 	source.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "ann", Add: deny("then")})
 	source.logged(schema.OperationCreateUser, metadata.NewUser{Username: "ann", PasswordHash: "$argon2id$x", Active: true})
 	line := timeline{earlier: source.backup()}
 	source.logged(schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "ann", Remove: deny("then"), Add: deny("now")})
 	source.request(schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NamedID("ann"), Username: new("anna")})
 	line.from = source.backup()
-	if _, err := newPlan(line, new(metadata.RestoreSource), target.m.View()); err == nil || !strings.Contains(err.Error(), "level 5") {
-		t.Errorf("at level 3: %v", err)
-	}
-	target.succeed(raise)
 	p, err := newPlan(line, new(metadata.RestoreSource), target.m.View())
 	if err != nil {
 		t.Fatal(err)

@@ -9,15 +9,11 @@ import (
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
-	"galgo/internal/metadata/topology"
 )
 
-// newRegistry returns a cluster at level 5 that has an id of its own.
+// newRegistry returns a cluster that has an id of its own.
 func newRegistry(t *testing.T, id byte) *catalog {
-	c := newCatalogWithID(t, "root", metadata.ClusterID{id})
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{id}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
-	c.succeed(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	return c
+	return newCatalogWithID(t, "root", metadata.ClusterID{id}, "a")
 }
 
 func (c *catalog) registry() *subjects.View { return c.m.View().Registry() }
@@ -122,9 +118,6 @@ func ordersAs(name string) metadata.RestoreSource {
 
 func TestAWholeRestoreHasAllSchemas(t *testing.T) {
 	line, target := timeline{from: newShop(t).backup()}, newRegistry(t, 2)
-	if said := newCatalog(t, "root").restoreSchemas(line, metadata.RestoreSource{}); !strings.Contains(said, "level 5") {
-		t.Errorf("at level 3: %q", said)
-	}
 	target.register("shop.users-value", "user")
 	target.register("trial", "trial")
 	target.purge("trial", 0)
@@ -164,10 +157,6 @@ func TestDeadLettersBringTheSchemasOfOtherTopics(t *testing.T) {
 	source.purge("shop.orders-value", 1)
 	source.restoreSchemas(line, dead)
 	source.wantSchemas("shop.orders-value 2=2:new shop.orders-value.restored [1=1:old]")
-
-	if said := newCatalog(t, "root").restoreSchemas(line, dead); !strings.Contains(said, "left out") {
-		t.Errorf("at level 3: %q", said)
-	}
 }
 
 func TestOnlyASelectedSchemaBringsTheSubjectOfAnotherTopic(t *testing.T) {

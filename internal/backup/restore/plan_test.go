@@ -26,14 +26,22 @@ type catalog struct {
 var rootClient = galgo.ClientID{1}
 
 func newCatalog(t *testing.T, root string) *catalog {
-	return newCatalogWithID(t, root, metadata.ClusterID{1})
+	return newCatalogWithID(t, root, metadata.ClusterID{1}, "a")
 }
 
-func newCatalogWithID(t *testing.T, root string, id metadata.ClusterID) *catalog {
+func newCatalogWithID(t *testing.T, root string, id metadata.ClusterID, nodes ...string) *catalog {
+	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: id}
+	for i, name := range nodes {
+		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: topology.DiskID{name[0]}})
+	}
+	return newCatalogAt(t, root, raise)
+}
+
+func newCatalogAt(t *testing.T, root string, raise metadata.RaiseLevel) *catalog {
 	c := &catalog{t: t, m: metadata.New()}
 	bootstrap, _ := metadata.Bootstrap{Username: root, PasswordHash: "x", Settings: metadata.Settings{ClientsMax: 64, TokensMax: 10}}.Encode()
 	c.apply(metadata.Input{Operation: schema.OperationBootstrap, Body: bootstrap})
-	c.apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: metadata.RaiseLevel{Level: schema.Level3, ID: id}.Encode()})
+	c.succeed(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 	c.session = c.apply(metadata.Input{Operation: schema.OperationRegister, Client: rootClient, Body: metadata.Credential{Kind: metadata.CredentialPassword, Op: 1}.Append(nil)}).Session
 	return c
 }
@@ -219,7 +227,7 @@ func TestWhatExistedAtAPointInTime(t *testing.T) {
 }
 
 func TestCommitsOfAPointInTimeSkipNothing(t *testing.T) {
-	source := newCatalog(t, "root")
+	source := newCatalogAt(t, "root", metadata.RaiseLevel{Level: schema.Level3, ID: metadata.ClusterID{1}}) // There root owns a group by committing.
 	source.create("a", 2)
 	source.commit("old", "a", 0, 5)
 	line := timeline{earlier: source.backup(), until: source.op}
@@ -431,26 +439,14 @@ func TestTheGroupsOfACopyStayUnusedInALaterRestore(t *testing.T) {
 }
 
 func TestRestoreBringsNoNodesOrMembers(t *testing.T) {
-	withNodes := func(names ...string) *catalog {
-		c, raise := newCatalog(t, "root"), metadata.RaiseLevel{Level: schema.Level4, ID: metadata.ClusterID{1}}
-		for i, name := range names {
-			raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: name, Disk: topology.DiskID{name[0]}})
-		}
-		if len(names) > 0 {
-			c.succeed(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-		}
-		return c
-	}
-	from := withNodes("a", "b", "c")
+	from, into := newCatalogWithID(t, "root", metadata.ClusterID{1}, "a", "b", "c"), newCatalogWithID(t, "root", metadata.ClusterID{1}, "x")
 	from.create("orders", 2)
-	for want, into := range map[string]*catalog{"0 nodes": withNodes(), "1 nodes [{0 0}] [{0 1}] [{0 2}]": withNodes("x")} {
-		into.restore(metadata.RestoreSource{}, mustPlan(t, timeline{from: from.backup()}, metadata.RestoreSource{}), true)
-		got := fmt.Sprint(len(slices.Collect(into.m.View().Nodes())), " nodes")
-		for a := range into.m.View().Assignments() {
-			got += fmt.Sprint(" ", a.Recorded)
-		}
-		if got != want || into.topic("orders").Partitions != 2 {
-			t.Errorf("restored %d partitions with %s, want 2 with %s", into.topic("orders").Partitions, got, want)
-		}
+	into.restore(metadata.RestoreSource{}, mustPlan(t, timeline{from: from.backup()}, metadata.RestoreSource{}), true)
+	got := fmt.Sprint(len(slices.Collect(into.m.View().Nodes())), " nodes")
+	for a := range into.m.View().Assignments() {
+		got += fmt.Sprint(" ", a.Recorded)
+	}
+	if want := "1 nodes [{0 0}] [{0 1}] [{0 2}]"; got != want || into.topic("orders").Partitions != 2 {
+		t.Errorf("restored %d partitions with %s, want 2 with %s", into.topic("orders").Partitions, got, want)
 	}
 }

@@ -12,7 +12,7 @@ func TestARestoreWarnsIfConsumersMaySkip(t *testing.T) {
 		return metadata.RestoreSource{Time: time, Stream: "s", Topic: topic, AsStream: "s", AsTopic: topic}
 	}
 	after := func(number uint64, source metadata.RestoreSource, ended uint64) clusterPast {
-		return clusterPast{level: 5, now: 90, last: metadata.Restore{Number: number, RestoreSource: source, Phase: metadata.RestoreDone, Ended: ended}}
+		return clusterPast{now: 90, last: metadata.Restore{Number: number, RestoreSource: source, Phase: metadata.RestoreDone, Ended: ended}}
 	}
 	foreign := after(1, of("t", 10), 20)
 	foreign.series = 7
@@ -20,10 +20,9 @@ func TestARestoreWarnsIfConsumersMaySkip(t *testing.T) {
 		past clusterPast
 		want string
 	}{
-		"the first restore":     {clusterPast{level: 5, now: 90}, ""},
-		"a low level":           {clusterPast{level: 4, now: 90}, "has level 4"},
-		"a clock set back":      {clusterPast{level: 5, now: 40}, "the clock shows"},
-		"a recovery":            {clusterPast{level: 5, now: 90, recovered: true}, "cluster recover"},
+		"the first restore":     {clusterPast{now: 90}, ""},
+		"a clock set back":      {clusterPast{now: 40}, "the clock shows"},
+		"a recovery":            {clusterPast{now: 90, recovered: true}, "cluster recover"},
 		"after an older backup": {after(1, of("t", 10), 60), "an earlier restore"},
 		"after a whole restore": {after(1, metadata.RestoreSource{Time: 10}, 60), "an earlier restore"},
 		"after unknown ones":    {after(2, of("u", 50), 60), "an earlier restore"},

@@ -60,9 +60,6 @@ func TestQueuesComeBackWithTheirSettings(t *testing.T) {
 			t.Errorf("as %q: got %s, want %s", source.AsTopic, got, want)
 		}
 	}
-	if refusal := newCatalog(t, "root").restoreSchemas(line, as("jobs")); !strings.Contains(refusal, "a queue needs a cluster at level 5") {
-		t.Errorf("below level 5: %q", refusal)
-	}
 }
 
 func TestAPointInTimeHasTheQueuesOfThatTime(t *testing.T) {

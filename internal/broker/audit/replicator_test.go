@@ -11,7 +11,6 @@ import (
 	"galgo"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
-	"galgo/internal/metadata/topology"
 	"galgo/internal/sys/clock"
 )
 
@@ -24,10 +23,7 @@ type replicatedLog struct {
 }
 
 func startReplicated(t *testing.T) *replicatedLog {
-	m, l := metadata.New(), &replicatedLog{}
-	raise := metadata.RaiseLevel{Level: schema.Level5, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "n", Disk: topology.DiskID{1}}}}
-	m.Apply(metadata.Input{Op: 1, Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
-	view := m.View()
+	l, view := &replicatedLog{}, metadata.New().View()
 	l.Log = New(Config{
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Clock: clock.System{}, Propose: l.propose,
 		View: func() *metadata.View { return view }, Node: func() string { return "n" }, Warn: func(string, ...slog.Attr) { l.warnings.Add(1) },

@@ -636,9 +636,17 @@ func (n *Node) Corruption(done func(adminapi.NodeDamage)) {
 	})
 }
 
+// Restore applies a step of a restore, and places the partitions that it adds.
+func (n *Node) Restore(o metadata.RestoreOp) {
+	n.Between(func() {
+		body, _ := n.View().Place(schema.OperationRestore, o.Encode(), onFirstNode)
+		n.Apply(metadata.Input{Operation: schema.OperationRestore, Body: body})
+	})
+}
+
 // RaiseTo raises the feature level.
 func (n *Node) RaiseTo(level schema.Level) {
-	raise := metadata.RaiseLevel{Level: level, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{{Name: "a", Disk: topology.DiskID{1}}}}
+	raise := metadata.RaiseLevel{Level: level, ID: metadata.ClusterID{1}, Founders: []topology.NodeInfo{topology.SingleNode(topology.DiskID{1})}}
 	n.Apply(metadata.Input{Operation: schema.OperationRaiseLevel, Body: raise.Encode()})
 }
 

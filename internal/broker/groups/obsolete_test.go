@@ -14,7 +14,7 @@ func TestAGroupThatARestoreHasYetToAddIsNotDeleted(t *testing.T) {
 	n := brokertest.NewNode(t)
 	step := func(o metadata.RestoreOp) {
 		o.Number = 1
-		n.Between(func() { n.Apply(metadata.Input{Operation: schema.OperationRestore, Body: o.Encode()}) })
+		n.Restore(o)
 	}
 	members := groups.NewMembers(metadata.Home{}, 0)
 	members.Attach(n.View, nil, nil)

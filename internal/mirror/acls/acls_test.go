@@ -108,7 +108,7 @@ func (r *rig) intercept(refuse func(metadata.Request) galgo.Code) {
 
 func TestOnlyCopiedACLsAreWithdrawn(t *testing.T) {
 	r := newRig(t)
-	r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own"), schema.Level5).ACL)
+	r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own")).ACL)
 	if _, err := r.try("ann+a", true); err != nil || r.stored() != "ann+own" {
 		t.Fatalf("a dry run leaves %q: %v", r.stored(), err)
 	}
@@ -185,7 +185,7 @@ func TestNeedsTheCreatorsPresentRights(t *testing.T) {
 }
 
 func TestSumGolden(t *testing.T) {
-	if got := fmt.Sprintf("%x", entryOf(parse("ann-a."), schema.Level5).Sum()); got != "186a49f215547234cd1141f926141cc3" {
+	if got := fmt.Sprintf("%x", entryOf(parse("ann-a.")).Sum()); got != "186a49f215547234cd1141f926141cc3" {
 		t.Error("sum", got)
 	}
 }
@@ -201,8 +201,8 @@ func TestABrokerWithoutAnAuthorizerWithdrawsNothing(t *testing.T) {
 
 func TestARenamedUserLosesCopiedRights(t *testing.T) {
 	r := newRig(t)
-	ann := r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own"), schema.Level5).ACL)
-	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "bob", Add: []policy.ACL{entryOf(parse("bob+b"), schema.Level5).ACL}})
+	ann := r.node.UserWith(t, "ann", galgo.GlobalPermissions{}, entryOf(parse("ann+own")).ACL)
+	r.node.AsRoot(t, schema.OperationAlterPrincipal, policy.PrincipalChange{Name: "bob", Add: []policy.ACL{entryOf(parse("bob+b")).ACL}})
 	r.follow("ann+a ann+b ann-c", "ann+a ann+b ann+own ann-c bob+b", 0)
 	r.node.AsRoot(t, schema.OperationUpdateUser, schema.UpdateUserRequest{User: galgo.NumericID(ann.User), Username: new("bob")})
 	r.follow("ann+a", "ann+a bob+b bob+own bob-c", 0)

@@ -122,6 +122,23 @@ func TestWatermarkOfADeposedLeaderIsRepeated(t *testing.T) {
 	}
 }
 
+func TestAnOlderGalgoIsRefused(t *testing.T) {
+	for want, tellsExtras := range map[string]bool{"": true, "galgo before release 0.5.0": false} {
+		f := newFake(t, 1)
+		on(f, func(int, *kmsg.ListOffsetsRequest) kmsg.Response {
+			response := listed(100).(*kmsg.ListOffsetsResponse)
+			tags := &response.Topics[0].Partitions[0].UnknownTags
+			tags.Set(gaps.Tag, new(gaps.End).Append(nil))
+			if tellsExtras {
+				gaps.Extras{}.SetIn(tags)
+			}
+			return response
+		})
+		_, err := f.open().Ends(t.Context(), []source.Partition{orders}, 0)
+		wantError(t, err, want)
+	}
+}
+
 func TestOnlyAllBrokersDeleteATopic(t *testing.T) {
 	f := newFake(t, 3)
 	on(f, func(broker int, q *kmsg.MetadataRequest) kmsg.Response {

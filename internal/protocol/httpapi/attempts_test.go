@@ -135,7 +135,6 @@ func TestAChangeRunsOnce(t *testing.T) {
 	inRig(t, func(r *rig) {
 		want := func(partitions, clients int) {
 			t.Helper()
-			clients++ // the witness of the login
 			if n := r.node.View().Counts(); int(n.Partitions) != partitions || int(n.Clients) != clients {
 				r.Fatalf("%d partitions and %d entries of the client table, want %d and %d", n.Partitions, n.Clients, partitions, clients)
 			}
@@ -153,7 +152,7 @@ func TestAChangeRunsOnce(t *testing.T) {
 		r.want(200, "POST /grow", "", withKey)
 		newRig(r.T, r.node).want(200, "POST /grow", "", withKey)
 		newRig(r.T, r.node).want(422, "POST /grow?other", "", withKey)
-		want(6, 1+2) // The logins at the other two nodes have their own witnesses.
+		want(6, 1)
 	})
 }
 

@@ -51,6 +51,27 @@ func TestCredentials(t *testing.T) {
 	})
 }
 
+// An earlier release gave a witness to the tokens whose logout it could not record for good.
+func TestALoginWithAWitnessEndsAtTheUpgrade(t *testing.T) {
+	inRig(t, func(r *rig) {
+		key := jose.SigningKey{Algorithm: r.tokens.algorithm, Key: r.tokens.keys[0]}
+		signer, err := jose.NewSigner(key, nil)
+		if err != nil {
+			r.Fatal(err)
+		}
+		var c claims
+		payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(r.token, ".")[1])
+		if err := json.Unmarshal(payload, &c); err != nil {
+			r.Fatal(err)
+		}
+		for witness, status := range map[string]int{"": 200, "w": 401} {
+			c.Login.Witness = witness
+			token, _ := jwt.Signed(signer).Claims(c).Serialize()
+			r.with(token).want(status, me, "")
+		}
+	}, func(c *config.Config) { c.HTTP.JWT.EncodingSecret = strings.Repeat("s", 32) })
+}
+
 func TestWhatEndsALogin(t *testing.T) {
 	ann := galgo.NamedID("ann")
 	for name, end := range map[string]func(*rig){

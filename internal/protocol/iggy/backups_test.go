@@ -37,7 +37,7 @@ func TestClassicClientsRetryWhileATopicIsRestored(t *testing.T) {
 		r := newRig(t)
 		step := func(o metadata.RestoreOp) {
 			o.Number = 1
-			r.node.Between(func() { r.node.Apply(metadata.Input{Operation: schema.OperationRestore, Body: o.Encode()}) })
+			r.node.Restore(o)
 		}
 		step(metadata.RestoreOp{Step: metadata.RestoreBegin})
 		step(metadata.RestoreOp{Step: metadata.RestoreAdd, Batch: metadata.RestoreBatch{

@@ -5,18 +5,14 @@ import (
 	"testing"
 
 	"galgo"
-	"galgo/internal/backend"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
 
-func TestBundlesAreOfferedWhenAllNodesApplyThem(t *testing.T) {
-	for level, want := range map[schema.Level]wire.Abilities{schema.Level2: wire.AbilityBundles, 0: 0} {
-		r := newRig(t)
-		r.node.Others = []backend.Node{{Level: schema.Level2}, {Level: level}}
-		if got, err := wire.DecodeAbilities(r.signedIn().mustRead(wire.CommandGetAbilities, nil)); err != nil || got&^wire.AbilityCompressedSends != want {
-			t.Errorf("the last node has level %d; abilities %b, %v", level, got, err)
-		}
+func TestAbilitiesAreOffered(t *testing.T) {
+	got, err := wire.DecodeAbilities(newRig(t).signedIn().mustRead(wire.CommandGetAbilities, nil))
+	if err != nil || got != wire.AbilityBundles|wire.AbilityCompressedSends {
+		t.Errorf("abilities %b, %v", got, err)
 	}
 }
 

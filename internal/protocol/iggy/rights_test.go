@@ -281,13 +281,14 @@ func (p *peer) mayOrNot(root *peer, c *tried, want bool) {
 	if code == galgo.CodeOK && c.undo != nil {
 		c.undo(root)
 	}
-	offered := c.command != wire.CommandGetSnapshot // the rig has no diagnostics to pack
+	offered := c.command != wire.CommandGetSnapshot && !strings.HasPrefix(c.command.String(), "restore.") // the rig has no diagnostics to pack, and no store
 	if code == galgo.CodeFeatureUnavailable && offered || code == galgo.CodeInvalidCommand {
 		p.t.Errorf("%v is answered %v: not a try of it", c.command, code)
 	}
 }
 
-// Requests about something that does not exist are refused for that, also if the user lacks the right.
+// Requests about a stream or topic that does not exist are refused for that, also if the user lacks the right. Which users
+// exist is not told.
 func TestMissingComesBeforeRights(t *testing.T) {
 	ann, _ := withRights(t, nil)
 	gone := galgo.NumericID(77)
@@ -304,10 +305,10 @@ func TestMissingComesBeforeRights(t *testing.T) {
 		{wire.OperationCreatePartitions, galgo.CodeTopicIDNotFound, schema.PartitionsRequest{Stream: s0, Topic: gone, Count: 1}},
 		{wire.OperationSendMessages, galgo.CodeResourceNotFound, raw(sendBody(t, s0, gone, galgo.ToPartition(0), "m"))},
 		{wire.OperationStoreConsumerOffset, galgo.CodeResourceNotFound, wire.StoreOffsetRequest{Consumer: consumer7, Stream: s0, Topic: gone, Partition: codec.Partition(0)}},
-		{wire.OperationDeleteUser, galgo.CodeResourceNotFound, schema.UserRequest{User: gone}},
-		{wire.OperationUpdateUser, galgo.CodeResourceNotFound, schema.UpdateUserRequest{User: gone}},
-		{wire.OperationUpdatePermissions, galgo.CodeResourceNotFound, wire.UpdatePermissionsRequest{User: gone}},
-		{wire.OperationChangePassword, galgo.CodeResourceNotFound, wire.ChangePasswordRequest{User: gone, Current: "a", New: "b"}},
+		{wire.OperationDeleteUser, galgo.CodeUnauthorized, schema.UserRequest{User: gone}},
+		{wire.OperationUpdateUser, galgo.CodeUnauthorized, schema.UpdateUserRequest{User: gone}},
+		{wire.OperationUpdatePermissions, galgo.CodeUnauthorized, wire.UpdatePermissionsRequest{User: gone}},
+		{wire.OperationChangePassword, galgo.CodeUnauthorized, wire.ChangePasswordRequest{User: gone, Current: "a", New: "b"}},
 	} {
 		if _, code := ann.do(c.op, c.body.Append(nil)); code != c.want {
 			t.Errorf("%v is answered %v, want %v", c.op, code, c.want)

@@ -15,10 +15,6 @@ var anywhere wire.PartitionContext
 
 func TestVersionsOf012(t *testing.T) {
 	r := newRig(t)
-	early := shared(r.connect())
-	if e := early.wantEviction(early.register(password("iggy", "iggy")), wire.EvictionIncompatibleProtocol); e.VersionMax >= wire.Version012 {
-		t.Errorf("at level 2, the server offers %v", e.VersionMax)
-	}
 	for v, accepted := range map[wire.ClientVersion]bool{
 		{Protocol: 12288, SDKVersion: "0.10.0"}:        true,
 		{Protocol: 12289, SDKVersion: "0.10.0"}:        true,

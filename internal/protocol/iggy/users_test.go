@@ -179,7 +179,7 @@ func TestRefusedSecretsCostNoHash(t *testing.T) {
 		want galgo.Code
 	}{
 		{wire.OperationCreateUser, createUser("eve", "secret", nil), galgo.CodeUnauthorized},
-		{wire.OperationChangePassword, changePassword(galgo.NamedID("none"), "secret", "x"), galgo.CodeResourceNotFound},
+		{wire.OperationChangePassword, changePassword(galgo.NamedID("none"), "secret", "x"), galgo.CodeUnauthorized},
 		{wire.OperationChangePassword, changePassword(galgo.NamedID("iggy"), "iggy", "x"), galgo.CodeUnauthorized},
 	} {
 		if _, code := ann.do(c.op, c.body); code != c.want {
@@ -566,7 +566,7 @@ func TestRefusedPermissionsDoNotReachTheNode(t *testing.T) {
 		t.Errorf("a user is answered %v", code)
 	}
 	none := wire.UpdatePermissionsRequest{User: galgo.NumericID(9), Permissions: p}.Append(nil)
-	if _, code := ann.do(wire.OperationUpdatePermissions, none); code != galgo.CodeResourceNotFound {
+	if _, code := ann.do(wire.OperationUpdatePermissions, none); code != galgo.CodeUnauthorized {
 		t.Errorf("permissions of nobody are answered %v", code)
 	}
 	for _, req := range r.node.Proposed {

@@ -267,40 +267,22 @@ func TestRegistryIsStrictOnlyWithNewVersions(t *testing.T) {
 	n.Do("POST "+topic+"/payloads", `{}`, "Content-Type: application/json").Want(400, "version 1", "Unknown")
 	n.Do("POST "+topic+"/messages", `{"messages":[{"base64":"AAAAAAcA"}]}`).Want(200)
 	n.Do("GET "+topic+"/messages?decode=true", "").Want(200, "cannot use its schema", `"undecoded":1`)
-
-	playRegistry(t, registryOf(apitest.Start(t, withRegistry, func(c *config.Config) { c.Cluster.LevelMax = 5 })), []registryStep{
-		{"PUT /config/a", lenient, 42205, "level 6"},
-		{"POST /subjects/a/versions", proposed(`"int"`), 200, `"id":1`},
-	})
-}
-
-func TestRegistryBelowItsLevel(t *testing.T) {
-	t.Parallel()
-	playRegistry(t, registryOf(apitest.Start(t, withRegistry, func(c *config.Config) { c.Cluster.LevelMax = 4 })), []registryStep{
-		{"POST /subjects/s/versions", proposed(`"string"`), 42205, "level"},
-		{"PUT /config", `{"compatibility":"FULL"}`, 42205, "level"},
-		{"GET /subjects", "", 200, "[]"},
-	})
 }
 
 func TestRegistryRepeatsASchemaAsConfluentsDoesOrRefuses(t *testing.T) {
 	const register, a, b = "POST /subjects/s/versions", `"int"`, `"long"`
-	steps := func(versions string) []registryStep {
-		return []registryStep{
-			{register, proposed(a), 200, `"id":1`},
-			{register, proposed(a, `"version":-1`), 200, `"id":1`},
-			{register, proposed(a, `"version":3`), 42201, "next version"},
-			{register, proposed(a, `"version":2`), 42205, "confluent:version"},
-			{register, proposed(b, `"version":2`), 200, `"id":2`},
-			{register, proposed(a, `"version":-1`), 42205, "confluent:version"},
-			{register, proposed(a), 200, `"id":1`},
-			{"DELETE /subjects/s", "", 200, "[1,2]"},
-			{register, proposed(b), 200, `"id":2`},
-			{"GET /subjects/s/versions?deleted=true", "", 200, versions},
-			{"PUT /mode/s?force=true", `{"mode":"IMPORT"}`, 200, ""},
-			{register, proposed(a, `"id":9,"version":1`), 42205, "replacing a softly deleted version"},
-		}
-	}
-	playRegistry(t, registryOf(start(t, withRegistry)), steps("[1,3]"))
-	playRegistry(t, registryOf(apitest.Start(t, withRegistry, func(c *config.Config) { c.Cluster.LevelMax = 5 })), steps("[1,2,3]"))
+	playRegistry(t, registryOf(start(t, withRegistry)), []registryStep{
+		{register, proposed(a), 200, `"id":1`},
+		{register, proposed(a, `"version":-1`), 200, `"id":1`},
+		{register, proposed(a, `"version":3`), 42201, "next version"},
+		{register, proposed(a, `"version":2`), 42205, "confluent:version"},
+		{register, proposed(b, `"version":2`), 200, `"id":2`},
+		{register, proposed(a, `"version":-1`), 42205, "confluent:version"},
+		{register, proposed(a), 200, `"id":1`},
+		{"DELETE /subjects/s", "", 200, "[1,2]"},
+		{register, proposed(b), 200, `"id":2`},
+		{"GET /subjects/s/versions?deleted=true", "", 200, "[1,3]"},
+		{"PUT /mode/s?force=true", `{"mode":"IMPORT"}`, 200, ""},
+		{register, proposed(a, `"id":9,"version":1`), 42205, "replacing a softly deleted version"},
+	})
 }

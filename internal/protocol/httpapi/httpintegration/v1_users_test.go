@@ -7,7 +7,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/config"
 	"galgo/internal/protocol/httpapi/apitest"
 )
 
@@ -124,18 +123,6 @@ func TestNoCredentialForAUserWithMorePermissions(t *testing.T) {
 
 	n.Do("PUT /v1/users/admin/grants", `{"grants":[{"rights":["manage_users"]},{"stream":"s","rights":["manage_topics"]}]}`).Want(204)
 	newToken(admin, "app", "x")
-}
-
-func TestCredentialsOfOtherUsersNeedLevel3(t *testing.T) {
-	n := start(t, func(c *config.Config) { c.Cluster.LevelMax = 2 })
-	n.Do("POST /v1/users", `{"name":"app","password":"secret","grants":[{"stream":"s","rights":["p_msg"]}]}`).Want(201)
-	n.Do("PUT "+appUser+"/password", `{"password":"other"}`).Want(409, "level 3")
-	n.Do("POST "+appUser+"/tokens", `{"name":"x"}`).Want(409, "level 3")
-	n.Do("DELETE "+appUser+"/tokens/x", "").Want(409, "level 3")
-	newToken(n.SignIn("app", "secret"), "app", "own")
-	if err := n.Client().Admin().ResetPassword(t.Context(), galgo.NamedID("app"), "other"); !strings.Contains(fmt.Sprint(err), "level 3") {
-		t.Errorf("the Go client gets %v", err)
-	}
 }
 
 func TestClientsAndAuditRecordsOfAllNodes(t *testing.T) {

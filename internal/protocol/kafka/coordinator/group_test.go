@@ -18,7 +18,6 @@ type rig struct {
 	partitions map[string]int32
 	state      []byte
 	stored     int32 // generation
-	level2     bool
 	refusals   int
 }
 
@@ -48,7 +47,6 @@ func (r *rig) failOver() {
 		},
 		TopicID:   func(_ *Member, name string) (TopicID, bool) { return TopicID{name[0]}, true },
 		TopicName: func(_ *Member, id TopicID) (string, bool) { return string(id[:1]), true },
-		MayMix:    func() bool { return !r.level2 },
 		Refused:   func(string) { r.refusals++ },
 	}, r.stored, r.state)
 }

@@ -242,19 +242,14 @@ func TestClassicMemberOfAMixedGroupIsFenced(t *testing.T) {
 func TestProtocolsThatCannotMix(t *testing.T) {
 	streams := new(classicConsumer).request()
 	streams.Version, streams.Protocols[0].Metadata = 3, (&kmsg.ConsumerMemberMetadata{Topics: []string{"a"}, UserData: []byte{1}}).AppendTo(nil)
-	plain := new(classicConsumer).request()
-	plain.Version = 3
 	for _, tc := range []struct {
 		join          *kmsg.JoinGroupRequest
-		level2        bool
 		first, second string
-	}{{streams, false, "69 1 1", "23 1 1"}, {plain, true, "14 1 1", "14 1 1"}, {joinOf("", nil, "x"), false, "69 1 1", "23 1 0"}} {
+	}{{streams, "69 1 1", "23 1 1"}, {joinOf("", nil, "x"), "69 1 1", "23 1 0"}} {
 		r := newRig(t)
-		r.level2 = tc.level2
 		r.join(tc.join)
 		r.is(tc.first, r.ConsumerHeartbeat(Client{}, beatOf("m", "a")).ErrorCode, len(r.Members), r.refusals)
 		r = newRig(t)
-		r.level2 = tc.level2
 		r.ConsumerHeartbeat(Client{}, beatOf("m", "a"))
 		r.is(tc.second, r.join(tc.join).ErrorCode, len(r.Members), r.refusals)
 	}

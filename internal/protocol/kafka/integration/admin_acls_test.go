@@ -207,8 +207,10 @@ func TestBindingsComeBackAsTheyWereCreated(t *testing.T) {
 
 func TestNoBindingAllowsBesideARefusedDenial(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, withoutEnforcement)
-	if codes := createACLs(n.Dial(), aclOf("* read topic t"), aclOf("ann !read topic t")); slices.Contains(codes, 0) || listACLs(n, everyACL()) != "" {
+	n := kafkatest.Start(t)
+	invalid := aclOf("ann !read topic t")
+	invalid.Host = ""
+	if codes := createACLs(n.Dial(), aclOf("* read topic t"), invalid); slices.Contains(codes, 0) || listACLs(n, everyACL()) != "" {
 		t.Errorf("codes %v, and %q is stored", codes, listACLs(n, everyACL()))
 	}
 }

@@ -14,18 +14,13 @@ import (
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
-func TestProgramThatDeclaresItsReplicasGoesOn(t *testing.T) {
+func TestReassignmentsAndElectionsAreChecked(t *testing.T) {
 	t.Parallel()
-	nodes := kafkatest.StartCluster(t, func(c *config.Config) { c.Cluster.Rebalance.Settled, c.Cluster.LevelMax = time.Second, 3 })
+	nodes := kafkatest.StartCluster(t, func(c *config.Config) { c.Cluster.Rebalance.Settled = time.Second })
 	c, ctx := crewAt(t, nodes[1]), t.Context()
 	admin := kadm.NewClient(c.Kafka())
-	_, err := admin.CreateTopic(ctx, 3, 1, nil, "t")
+	_, err := admin.CreateTopic(ctx, 3, 3, nil, "t")
 	c.ok(err)
-	altered, err := admin.AlterPartitionAssignments(ctx, kadm.AlterPartitionAssignmentsReq{"t": {0: {0}, 1: {1}, 2: {2, 0}}})
-	c.ok(err)
-	c.ok(altered.Error())
-	moving, err := admin.ListPartitionReassignments(ctx, kadm.TopicsSet{"t": {0: {}}})
-	c.is([]any{len(moving), err, len(askMetadata(c.conn, false).Topics[0].Partitions[0].Replicas)}, "[0 <nil> 3]")
 
 	for _, tc := range []struct {
 		topic     string
@@ -33,7 +28,7 @@ func TestProgramThatDeclaresItsReplicasGoesOn(t *testing.T) {
 		replicas  []int32
 		want      *kerr.Error
 	}{
-		{"t", 0, []int32{2, 1, 0}, nil}, {"t", 0, []int32{1}, kerr.InvalidReplicationFactor}, {"t", 0, nil, kerr.NoReassignmentInProgress},
+		{"t", 0, []int32{2, 1, 0}, nil}, {"t", 0, []int32{1}, kerr.InvalidReplicationFactor}, {"t", 1, nil, kerr.NoReassignmentInProgress},
 		{"t", 0, []int32{}, kerr.InvalidReplicaAssignment}, {"t", 0, []int32{0, 1, 1}, kerr.InvalidReplicaAssignment}, {"t", 0, []int32{0, 1, 3}, kerr.InvalidReplicaAssignment},
 		{"t", 3, []int32{0}, kerr.UnknownTopicOrPartition}, {"t", -1, []int32{0}, kerr.UnknownTopicOrPartition}, {"none", 0, []int32{0}, kerr.UnknownTopicOrPartition},
 	} {

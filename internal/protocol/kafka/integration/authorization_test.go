@@ -14,10 +14,16 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
-func withoutEnforcement(c *config.Config) { c.Cluster.LevelMax = 3 }
+// startWithoutEnforcement returns a node like one that release 0.5.0 has upgraded.
+func startWithoutEnforcement(t *testing.T) *kafkatest.Node {
+	n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = int(schema.LevelServed) })
+	n.Do("PUT /v1/acls/enforcement", `{"enforced":false}`).Want(204)
+	return n
+}
 
 // withACLs signs in as a new user without permissions. The bindings lack their principal.
 func (c *crew) withACLs(name string, bindings ...string) *crew {
@@ -38,7 +44,7 @@ func (c *crew) withdraw(user string, resource kmsg.ACLResourceType) {
 func inEveryCluster(t *testing.T, run func(*crew)) {
 	t.Parallel()
 	t.Run("new", func(t *testing.T) { run(newCrew(t, kafkatest.Start(t))) })
-	t.Run("upgraded", func(t *testing.T) { run(newCrew(t, kafkatest.Start(t, withoutEnforcement))) })
+	t.Run("upgraded", func(t *testing.T) { run(newCrew(t, startWithoutEnforcement(t))) })
 }
 
 const crewMessages = " /streams/shop/topics/orders/messages?partition_id=0"
@@ -79,7 +85,7 @@ func TestWhatAnACLGaveEndsWithIt(t *testing.T) {
 
 func TestAnUpgradedClusterLocksNobodyOut(t *testing.T) {
 	t.Parallel()
-	c := newCrew(t, kafkatest.Start(t, withoutEnforcement))
+	c := newCrew(t, startWithoutEnforcement(t))
 	app := c.withACLs("app", "read topic shop.orders")
 	c.code(app.commit(outsider, 0, 1, ""), nil)
 	c.code((&transactor{crew: app, id: "free", producer: -1, epoch: -1}).init(time.Minute), nil)
@@ -125,7 +131,7 @@ func TestASingleConsumerBelongsToItsFirstUser(t *testing.T) {
 	t.Parallel()
 	const offsets = " /streams/shop/topics/orders/consumer-offsets"
 	ledger := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: galgo.NamedID("ledger")}
-	for n, status := range map[*kafkatest.Node]int{kafkatest.Start(t): 403, kafkatest.Start(t, withoutEnforcement): 204} {
+	for n, status := range map[*kafkatest.Node]int{kafkatest.Start(t): 403, startWithoutEnforcement(t): 204} {
 		c := newCrew(t, n)
 		c.ok(c.own.StoreOffset(t.Context(), ledger, crewStreamID, crewTopicID, 0, 2))
 		c.as("poller", 0, true)
@@ -149,7 +155,7 @@ func TestASingleConsumerBelongsToItsFirstUser(t *testing.T) {
 
 func TestARefusedRequestAsksForNoACL(t *testing.T) {
 	t.Parallel()
-	c := newCrew(t, kafkatest.Start(t, withoutEnforcement))
+	c := newCrew(t, startWithoutEnforcement(t))
 	app := c.withACLs("app", "read topic shop.orders")
 	app.conn.Ask(&kmsg.ElectLeadersRequest{Version: 2, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: crewTopic, Partitions: []int32{0}}}})
 	app.conn.Ask(&kmsg.AlterReplicaLogDirsRequest{Version: 2})

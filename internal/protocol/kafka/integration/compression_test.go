@@ -74,24 +74,22 @@ func TestWhichBatchesAreStoredCompressed(t *testing.T) {
 		producer   *kgo.CompressionCodec
 		configs    []string
 		gzip       bool // the option compression_algorithm
-		level      int
 		compressed bool
 	}{
-		"by the producer":             {producer: lz4, compressed: true},
-		"by nobody":                   {producer: none},
-		"below level 3":               {producer: lz4, level: 2},
-		"against the producer":        {producer: lz4, configs: []string{"compression.type=uncompressed"}},
-		"with another codec":          {producer: lz4, configs: []string{"compression.type=zstd"}, compressed: true},
-		"by the config":               {producer: none, configs: []string{"compression.type=snappy"}, compressed: true},
-		"by the option":               {producer: none, gzip: true, compressed: true},
-		"for galgo, by the config":    {configs: []string{"compression.type=zstd"}, compressed: true},
-		"for galgo, by the option":    {gzip: true, compressed: true},
-		"for galgo, below level 3":    {gzip: true, level: 2},
-		"for galgo, without settings": {},
+		"by the producer":               {producer: lz4, compressed: true},
+		"by nobody":                     {producer: none},
+		"against the producer":          {producer: lz4, configs: []string{"compression.type=uncompressed"}},
+		"with another codec":            {producer: lz4, configs: []string{"compression.type=zstd"}, compressed: true},
+		"by the config":                 {producer: none, configs: []string{"compression.type=snappy"}, compressed: true},
+		"by the option":                 {producer: none, gzip: true, compressed: true},
+		"for galgo, by the config":      {configs: []string{"compression.type=zstd"}, compressed: true},
+		"for galgo, by the option":      {gzip: true, compressed: true},
+		"for galgo, against the option": {gzip: true, configs: []string{"compression.type=uncompressed"}},
+		"for galgo, without settings":   {},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			n := withTopic(kafkatest.Start(t, func(cfg *config.Config) { cfg.Cluster.LevelMax = c.level }), 1, c.configs...)
+			n := withTopic(kafkatest.Start(t), 1, c.configs...)
 			if c.gzip {
 				gzip := client.TopicOption(galgo.OptionCompressionAlgorithm, galgo.StringValue("gzip"))
 				if err := n.Client().UpdateTopic(t.Context(), galgo.NamedID("kafka"), galgo.NamedID("t"), "t", gzip); err != nil {

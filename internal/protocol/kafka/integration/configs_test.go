@@ -75,16 +75,6 @@ func TestCompactionOptionsAreKafkasConfigs(t *testing.T) {
 	}
 }
 
-func TestCompactionOptionsAreRefusedByNameBelowLevel3(t *testing.T) {
-	t.Parallel()
-	n := withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 2 }), 1, "cleanup.policy=compact")
-	const body, why = `{"name":"u","partitions_count":1,"options":{"compaction":"true"}}`, `\"compaction\" needs a cluster at level 3`
-	n.Do("POST /streams/kafka/topics", body).Want(400, why)
-	n.Do("PUT /streams/kafka/topics/t", body).Want(400, why)
-	n.Do("POST /v1/streams/kafka/topics", `{"name":"u","options":{"compaction":"true"}}`).Want(400, why)
-	n.Do("GET "+recordsPath, "").Want(200, `"options_without_effect":["compaction"]`)
-}
-
 func TestCompressionLevelsAreShownAsWithoutEffect(t *testing.T) {
 	t.Parallel()
 	names := []string{"compression.gzip.level", "compression.lz4.level", "compression.zstd.level"}

@@ -180,11 +180,6 @@ func TestSegmentBytesCanBeRaised(t *testing.T) {
 	c.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
 	sendMiB(4)
 	c.Do("GET /streams/kafka/topics/t", "").Want(http.StatusOK, `"segments_count":4`)
-
-	log := &lineCounter{TB: t, message: "segments never exceed"}
-	old := crewAt(t, withTopic(kafkatest.Start(log, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1, "segment.bytes=1048576"))
-	old.succeeds(editOf(ofTopic, "t", "segment.bytes=4194304"))
-	old.is(log.lines.Load(), "1")
 }
 
 func TestSearchesByTimeArePaced(t *testing.T) {
@@ -272,15 +267,6 @@ func TestRestoreBringsBackConfigsOfGroupsAndBrokers(t *testing.T) {
 	c.Do("POST /v1/restore", fmt.Sprintf(`{"url":%q}`, store)).Want(http.StatusAccepted)
 	c.until("the group has its config", func() bool { return strings.Contains(answerText(c.Dial().Ask(describeOf(ofGroup, "crew"))), "=50000") })
 	crewAt(t, c.Node).answers(describeOf(ofBroker, ""), "log.retention.ms=7")
-}
-
-func TestLowerLevelKeepsItsRules(t *testing.T) {
-	t.Parallel()
-	c := crewAt(t, withTopic(kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 3 }), 1))
-	c.succeeds(produceOf(0, plainBatch(time.Now().UnixMicro())))
-	c.answers(growthOf("t", 1200), "INVALID_PARTITIONS")
-	c.answers(editOf(ofGroup, "g", "consumer.session.timeout.ms=50000"), "INVALID_REQUEST")
-	c.succeeds(editOf(ofBroker, "0", "!leader.replication.throttled.rate"))
 }
 
 func TestRequestAboveTheNodesLimitIsRefusedByName(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
 
@@ -47,14 +46,12 @@ func TestEveryProtocolPlacesKeysAsKafkaDoes(t *testing.T) {
 	}
 }
 
-func TestAutomaticTopicHasKafkasHashFromLevel3(t *testing.T) {
+func TestAutomaticTopicHasKafkasHash(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[int]galgo.KeyHash{2: galgo.KeyHashIggy, 3: galgo.KeyHashKafka, 5: galgo.KeyHashKafka} {
-		n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = level })
-		n.Dial().Ask(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
-		if got, err := n.Client().FindTopic(t.Context(), "t"); err != nil || got.KeyHash != want {
-			t.Errorf("level %d: the hash is %v, want %v: %v", level, got.KeyHash, want, err)
-		}
+	n := kafkatest.Start(t)
+	n.Dial().Ask(&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
+	if got, err := n.Client().FindTopic(t.Context(), "t"); err != nil || got.KeyHash != galgo.KeyHashKafka {
+		t.Errorf("the hash is %v: %v", got.KeyHash, err)
 	}
 }
 

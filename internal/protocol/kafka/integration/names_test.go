@@ -70,7 +70,7 @@ func TestAPrincipalWithACLsNeedsNoPassword(t *testing.T) {
 	t.Parallel()
 	const account = "system:serviceaccount:payments-prod:order-processor"
 	p := newProvider(t)
-	nodes := kafkatest.StartCluster(t, p.trust, func(c *config.Config) { // Level 5 needs a secret.
+	nodes := kafkatest.StartCluster(t, p.trust, func(c *config.Config) {
 		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
 	})
 	n, token := nodes[0], p.token(account, time.Hour)

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"galgo/internal/config"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/storage/disk/memdisk"
 )
@@ -24,26 +23,6 @@ func TestANewNodeIsReadyForKafkasApplications(t *testing.T) {
 		registry.URL = "http://" + n.Node.Node.Bound().Schemas
 		registry.Do("GET /subjects", "").Want(200)
 		registry.With("").Do("GET /subjects", "").Want(401)
-		n.Stop()
-	}
-}
-
-func TestAnUpgradedNodeKeepsItsDefaults(t *testing.T) {
-	t.Parallel()
-	d := memdisk.New(memdisk.Options{})
-	for _, levelMax := range []int{int(schema.Level5), 0, 0} {
-		n := kafkatest.StartOn(t, d, withDefaults, func(c *config.Config) { c.Cluster.LevelMax = levelMax })
-		if levelMax == 0 {
-			if err := n.Client().Admin().UpgradeClusterTo(t.Context(), int(schema.Level6)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		n.Do("PUT /users/0/password", `{"current_password":"iggy","new_password":"iggy"}`).Want(204)
-		wantAccepted(t, n, "iggy", "iggy", "PLAIN")
-		n.Do("GET /v1/cluster", "").Want(200, `"iggy-node"`)
-		if at := n.Node.Node.Bound().Schemas; at != "" {
-			t.Errorf("the registry is open at %s", at)
-		}
 		n.Stop()
 	}
 }

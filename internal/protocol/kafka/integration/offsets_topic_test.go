@@ -17,7 +17,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/coordinator"
 	"galgo/internal/protocol/kafka/kafkatest"
 )
@@ -189,14 +188,4 @@ func TestOffsetsTopicCannotBeCreatedOrWritten(t *testing.T) {
 	_, err = c.own.CreateTopic(ctx, galgo.NamedID("kafka"), client.TopicSpec{Name: offsetsTopic, Partitions: 1})
 	code, _ := galgo.CodeOf(err)
 	c.is(code, galgo.CodeInvalidTopicName.String())
-}
-
-func TestStoredTopicWithTheNameOfTheOffsetsTopicWorks(t *testing.T) {
-	c, ctx := crewAt(t, kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 2 })), t.Context()
-	c.Topic("t", 1)
-	_, err := c.own.CreateTopic(ctx, galgo.NamedID("kafka"), client.TopicSpec{Name: offsetsTopic, Partitions: 2})
-	c.ok(err)
-	k := c.Kafka(kgo.ConsumeTopics(offsetsTopic))
-	c.ok(k.ProduceSync(ctx, &kgo.Record{Topic: offsetsTopic, Value: []byte("own")}).FirstErr())
-	c.is(string(k.PollFetches(ctx).Records()[0].Value), "own")
 }

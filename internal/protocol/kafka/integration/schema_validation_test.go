@@ -100,7 +100,7 @@ func TestSchemaValidationLetsProducersGoOn(t *testing.T) {
 func TestSchemaValidationAcknowledgesAStoredRetry(t *testing.T) {
 	t.Parallel()
 	nodes := kafkatest.StartCluster(t, withSchemaRegistry, func(c *config.Config) {
-		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)} // It then starts at level 5.
+		c.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}
 	})
 	withTopic(nodes[0], 1)
 	send := func(n *kafkatest.Node, sequence int32, value []byte) (got kmsg.ProduceResponseTopicPartition) {
@@ -141,17 +141,6 @@ func TestSchemaValidationFollowsTheStrategy(t *testing.T) {
 				t.Errorf("%s: a schema of %s gets the code %d", setting, subject, got.ErrorCode)
 			}
 		}
-	}
-}
-
-func TestSchemaValidationNeedsLevel5(t *testing.T) {
-	t.Parallel()
-	n := kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 4 })
-	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: 1, ReplicationFactor: -1}
-	topic.Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: "confluent.key.schema.validation", Value: new("true")}}
-	got := n.Dial().Ask(&kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}}).(*kmsg.CreateTopicsResponse).Topics[0]
-	if got.ErrorCode != kerr.InvalidConfig.Code || !strings.Contains(*got.ErrorMessage, "level 5") {
-		t.Errorf("got %+v, want a refusal that names the level", got)
 	}
 }
 

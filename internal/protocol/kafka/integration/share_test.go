@@ -16,7 +16,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/config"
 	"galgo/internal/protocol/kafka/kafkatest"
 	"galgo/internal/testutil/testenv"
 )
@@ -182,14 +181,6 @@ func TestShareGroupBelongsToItsUser(t *testing.T) {
 	c.code(bob.delete("crew"), kerr.GroupAuthorizationFailed)
 	c.is([]any{bob.listed(), ann.listed("stable")}, "[[] [crew]]")
 	ann.takes("0-9#1", 100)
-}
-
-func TestShareGroupsNameTheLevelThatTheyNeed(t *testing.T) {
-	t.Parallel()
-	c := newCrew(t, kafkatest.Start(t, func(c *config.Config) { c.Cluster.LevelMax = 4 }))
-	a := c.conn.Ask(shareJoinOf("crew", crewTopic)).(*kmsg.ShareGroupHeartbeatResponse)
-	c.code(a.ErrorCode, kerr.UnsupportedVersion)
-	c.is(strings.Contains(*a.ErrorMessage, "galgo cluster upgrade"), "true")
 }
 
 func TestShareFetchCountsTowardsTheQuota(t *testing.T) {

@@ -212,11 +212,11 @@ func TestAccessEndsWithItsAuthority(t *testing.T) {
 	c.wantLogins("after a restart", 1, all, withdrawn)
 }
 
-func TestNoLogoutIsForgottenBelowLevel5(t *testing.T) {
+func TestNoLogoutIsForgotten(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	const table = 16
-	c := newSecuredCluster(t, func(cfg *config.Config) { cfg.Cluster.LevelMax, cfg.Metadata.ClientsTableMax = 3, table })
+	c := newSecuredCluster(t, func(cfg *config.Config) { cfg.Metadata.ClientsTableMax = table })
 	logOut := func() credential {
 		login := c.logIn(rootPassword)
 		c.do(login, "DELETE /users/logout", "")
