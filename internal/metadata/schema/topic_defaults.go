@@ -69,11 +69,10 @@ func (d Defaults) WithOwn(all, own map[string]string) map[string]string {
 	return configs
 }
 
-// settleFollowing turns ConfigFollowDefaults into its note. A topic that begins to follow takes the present defaults, and
-// one that stops keeps the values that it has.
+// settleFollowing makes noteFollows agree with ConfigFollowDefaults. A topic that begins to follow takes the present defaults,
+// and one that stops keeps the values that it has. Without the config the note stays, so that no omission deletes messages.
 func (d Defaults) settleFollowing(configs map[string]string) {
 	asked := configs[ConfigFollowDefaults]
-	delete(configs, ConfigFollowDefaults)
 	switch {
 	case asked == "false":
 		delete(configs, noteFollows)

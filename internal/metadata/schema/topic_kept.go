@@ -6,7 +6,7 @@ import "maps"
 const (
 	// ConfigIdleGroupsHold makes retention wait for a consumer group however long it has been idle.
 	ConfigIdleGroupsHold = "idle.groups.hold"
-	// ConfigFollowDefaults is how clients see and change noteFollows. It is never stored under this name.
+	// ConfigFollowDefaults is how clients see and change noteFollows.
 	ConfigFollowDefaults = "follow.defaults"
 )
 
