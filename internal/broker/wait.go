@@ -36,8 +36,8 @@ func (c *Conn) propose(ctx context.Context, request metadata.Request, late func(
 	if c.View().HasHostACLs() && request.Operation.InSession() {
 		request.Host = c.fetcher.Host
 	}
-	if c.View().DependsOnOrigin() && c.View().RefusesAhead(&request) {
-		return refused(request.Operation, galgo.CodeUnauthorized), true
+	if c.View().DependsOnOrigin() {
+		c.View().ReportTolerated(&request)
 	}
 	return Await(ctx, c, func(done func(metadata.Response)) { c.broker.backend.Metadata(request, done) }, late)
 }

@@ -15,8 +15,8 @@ import (
 // Admit turns a client's metadata request into the operation and body for the log. It rejects an
 // invalid request with a *galgo.Error, whose code is the status of the reply. The primary runs it
 // before proposing, so that Apply never sees a body that does not decode, exceeds a static limit or
-// has an unknown option. The checks depend only on the request and the feature level, with two
-// exceptions: the options of an update are compared with the other options of the topic, and the removal of an ACL may get a tombstone.
+// has an unknown option. The checks depend only on the request and the feature level, with one
+// exception: the options of an update are compared with the other options of the topic.
 //
 // CreateTopic and CreatePartitions become the operations 64 and 65. Trailing bytes after the last
 // field, which clients may send, are dropped.
@@ -42,7 +42,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationRegister:
 		return admitted(op, body, DecodeCredential, canonical[Credential])
 	case schema.OperationCreateUser:
-		return admitted(op, body, DecodeNewUser, func(n NewUser) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly) })
+		return admitted(op, body, DecodeNewUser, canonical[NewUser])
 	case schema.OperationUpdateUser:
 		return admitted(op, body, schema.DecodeUpdateUserRequest, admitUpdateUser)
 	case schema.OperationDeleteUser:
@@ -50,11 +50,11 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationChangePassword:
 		return admitted(op, body, DecodeNewPassword, canonical[NewPassword])
 	case schema.OperationUpdatePermissions:
-		return admitted(op, body, DecodeNewPermissions, func(n NewPermissions) ([]byte, error) { return v.admitGrant(n, n.ExistingOnly && n.Revoked == nil) })
+		return admitted(op, body, DecodeNewPermissions, canonical[NewPermissions])
 	case schema.OperationCreateToken:
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:
-		return admitted(op, body, decodeTokenDeletion, v.admitTokenDeletion)
+		return admitted(op, body, decodeTokenDeletion, canonical[TokenDeletion])
 	case schema.OperationResetPassword:
 		return admitted(op, body, DecodePasswordReset, canonical[PasswordReset])
 	case schema.OperationCreateUserToken:
@@ -62,9 +62,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationDeleteUserToken:
 		return admitted(op, body, schema.DecodeDeleteUserTokenRequest, canonical[schema.DeleteUserTokenRequest])
 	case schema.OperationAlterPrincipal:
-		return admitted(op, body, policy.DecodePrincipalChange, func(c policy.PrincipalChange) ([]byte, error) {
-			return v.s.withTombstones(c).Append(nil), c.CheckLevel(v.s.level)
-		})
+		return admitted(op, body, policy.DecodePrincipalChange, canonical[policy.PrincipalChange])
 	case schema.OperationCreateStream:
 		return admitted(op, body, schema.DecodeCreateStreamRequest, admitCreateStream)
 	case schema.OperationUpdateStream:
@@ -74,13 +72,13 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationCreateTopic:
 		return admitted(schema.Logged(op), body, schema.DecodeCreateTopicRequest, v.admitCreateTopic)
 	case schema.OperationCreateConfiguredTopic:
-		return admitted(op, body, decodeNewTopic, func(n newTopic) ([]byte, error) { return n.encode(), n.Nodes.checkLevel(v.s.level) })
+		return admitted(op, body, decodeNewTopic, canonical[newTopic])
 	case schema.OperationAlterTopic:
-		return admitted(op, body, decodeTopicAlteration, func(a TopicAlteration) ([]byte, error) { return a.Append(nil), a.Nodes.checkLevel(v.s.level) })
+		return admitted(op, body, decodeTopicAlteration, canonical[TopicAlteration])
 	case schema.OperationAlterConfigs:
 		return admitted(op, body, decodeConfigChange, canonical[ConfigChange])
 	case schema.OperationAlterSubject:
-		return admitted(op, body, subjects.DecodeChange, func(c subjects.Change) ([]byte, error) { return body, CheckSubjectLevel(v.s.level, c) })
+		return admitted(op, body, subjects.DecodeChange, func(subjects.Change) ([]byte, error) { return body, nil })
 	case schema.OperationAlterQueue:
 		return admitted(op, body, queues.DecodeChange, func(queues.Change) ([]byte, error) { return body, nil })
 	case schema.OperationDeleteTopicByID:
@@ -127,14 +125,6 @@ func admitted[T any](
 
 // canonical re-encodes a request, which drops any trailing bytes.
 func canonical[T schema.Body](req T) ([]byte, error) { return req.Append(nil), nil }
-
-// admitGrant admits a request that sets permissions.
-func (v *View) admitGrant(req schema.Body, existingOnly bool) ([]byte, error) {
-	if existingOnly {
-		return req.Append(nil), v.s.level.Require(schema.ExistingGrants)
-	}
-	return canonical(req)
-}
 
 func admitUpdateUser(req schema.UpdateUserRequest) ([]byte, error) {
 	return canonicalWithoutOptions(req, req.Options)

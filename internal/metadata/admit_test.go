@@ -38,19 +38,15 @@ func TestAdmitRefusesWhatDoesNotDecode(t *testing.T) {
 	}
 }
 
-func TestAdmitKnowsWhatIsNotThereYet(t *testing.T) {
+func TestAdmitTakesOnlyALogoutWithoutABody(t *testing.T) {
 	v := New().View()
 	for op := range 256 {
 		op := schema.Operation(op)
 		_, _, err := Admit(v, op, nil)
 		code, _ := galgo.CodeOf(err)
 		want := galgo.CodeInvalidCommand
-		switch op {
-		case schema.OperationLogout:
+		if op == schema.OperationLogout {
 			want = galgo.CodeOK
-		case schema.OperationResetPassword, schema.OperationCreateUserToken, schema.OperationDeleteUserToken, schema.OperationAlterPrincipal,
-			schema.OperationUpdateResource, schema.OperationDeleteTopicByID, schema.OperationAlterConfigs, schema.OperationAlterSubject, schema.OperationAlterQueue:
-			want = galgo.CodeFeatureUnavailable
 		}
 		if code != want {
 			t.Errorf("operation %d is admitted with %v, want %v", op, err, want)

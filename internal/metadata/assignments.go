@@ -110,7 +110,7 @@ func (v *View) MembersOnFormerDisks(node membership.NodeID, firstMemberID uint64
 // RequestStep returns the step with which the allocator requests other members for a group. A pin on the present members
 // changes no epoch, so a plain request would undo one that was made after this view.
 func (v *View) RequestStep(group uint64) topology.ReassignStep {
-	if !v.s.level.Has(schema.ChosenNodes) || v.IsPinned(group) {
+	if v.IsPinned(group) {
 		return topology.ReassignRequest
 	}
 	return topology.ReassignUnlessPinned

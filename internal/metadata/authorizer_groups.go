@@ -53,22 +53,19 @@ func (a authorizer) groupFor(user uint32, op policy.ACLOperation, req schema.Gro
 	return nil, nil, galgo.CodeUnauthorized
 }
 
-// RefusesAhead checks a request to join or delete a group before it is proposed, which reports what is only tolerated. It is
-// true if the user has lost the group, although the op would still succeed at the level of the cluster.
-func (a authorizer) RefusesAhead(r *Request) bool {
+// ReportTolerated reports what a request to join or delete a group needs only because ACLs are not enforced. The state machine
+// decides about the request, and reports nothing.
+func (a authorizer) ReportTolerated(r *Request) {
 	op := policy.ACLRead
 	if r.Operation == schema.OperationDeleteConsumerGroup {
 		op = policy.ACLDelete
 	} else if r.Operation != schema.OperationJoinConsumerGroup {
-		return false
+		return
 	}
 	req, err := schema.DecodeGroupRequest(r.Body)
-	if err != nil {
-		return false
+	if err == nil {
+		a.groupFor(r.User, op, req)
 	}
-	_, _, now := a.groupFor(r.User, op, req)
-	_, _, inLog := authorizer{a.s, &RequestOrigin{Host: a.origin.Host}}.groupFor(r.User, op, req)
-	return now == galgo.CodeUnauthorized && inLog == galgo.CodeOK
 }
 
 // LostGroups returns the groups of which a client is a member, and which its user may no longer read.
@@ -79,7 +76,7 @@ func (a authorizer) LostGroups(user uint32, client galgo.ClientID) []*ConsumerGr
 }
 
 // endLostMemberships follows a change of the rights of a user, or of all for Wildcard. A member that may not read would hold
-// its partitions. Below Level5, and after a denial for its host, the member's node ends its session instead.
+// its partitions. After a denial for its host, the member's node ends its session instead.
 func (s *state) endLostMemberships(name string) {
 	user, exists := cow.Get(s.users.names, name)
 	if !s.level.Has(schema.EnforcedACLs) || !exists && name != policy.Wildcard {

@@ -166,7 +166,7 @@ func TestPrincipalsOfLevel5HaveGoldenBytes(t *testing.T) {
 	s := newState()
 	for want, c := range map[string]policy.PrincipalChange{"\x02" + who + zeros(22) + acls: hostDenial, "\x02" + zeros(27) + "\x01": policy.EnforceACLs(true)} {
 		read, err := policy.DecodePrincipalChange([]byte(want))
-		if _, asV1 := policy.DecodePrincipalChange([]byte("\x01" + want[1:])); string(c.Append(nil)) != want || err != nil || asV1 == nil || c.CheckLevel(schema.Level4) == nil {
+		if _, asV1 := policy.DecodePrincipalChange([]byte("\x01" + want[1:])); string(c.Append(nil)) != want || err != nil || asV1 == nil || c.Level() != schema.Level5 {
 			t.Errorf("%q: %v; as version 1: %v", c.Append(nil), err, asV1)
 		}
 		s.principals.Apply(&read)

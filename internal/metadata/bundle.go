@@ -53,7 +53,7 @@ func (v *View) admitBundle(parts schema.Bundle) ([]byte, error) {
 	empty := *noState
 	empty.s.level = v.s.level
 	for i, p := range parts {
-		refused := p.Code == galgo.CodeInvalidOptionValue && v.s.level >= schema.Level5 // by the broker, for the settings of its node
+		refused := p.Code == galgo.CodeInvalidOptionValue // by the broker, for the settings of its node
 		if !p.Operation.Bundles() || p.Code != galgo.CodeOK && !refused {
 			return nil, galgo.Errorf(galgo.CodeInvalidCommand, "part %d of a bundle is %v with code %d: the operation is not allowed in a bundle, or the code is not 0", i, p.Operation, p.Code)
 		}

@@ -35,7 +35,7 @@ func FuzzRequestedNodes(f *testing.F) {
 
 func TestConfigsNeedLevel5AndSurviveASnapshot(t *testing.T) {
 	r, body := clusterRig(t), sampleConfigChange.Append(nil)
-	wantAdmit(t, r.m.View(), galgo.CodeFeatureUnavailable, schema.OperationAlterConfigs, body)
+	r.wantCode(galgo.CodeFeatureUnavailable, schema.OperationAlterConfigs, body)
 	r.raiseToLevel5()
 	size, sections := r.m.s.size(), len(r.m.s.encodeSections())
 	r.must(schema.OperationAlterConfigs, body)

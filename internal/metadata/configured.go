@@ -15,8 +15,8 @@ type ConfiguredTopic = newTopic
 
 func (n newTopic) Append(b []byte) []byte { return append(b, n.encode()...) }
 
-// ConfiguredPartitionsAt returns how many partitions one of these operations may create at a level.
-func ConfiguredPartitionsAt(level schema.Level) uint32 {
+// configuredPartitionsAt returns how many partitions one of these operations may create at a level.
+func configuredPartitionsAt(level schema.Level) uint32 {
 	if !level.Has(schema.StrictTopics) {
 		return PartitionsPerRequestMax
 	}
@@ -29,7 +29,7 @@ func (m *Machine) createConfiguredTopic(c call, req newTopic) result {
 		return rejected(codeOf(err))
 	}
 	c.placement = req.Nodes.byReplicaIndex(&m.s, c.placement)
-	made := m.createTopic(c, req, ConfiguredPartitionsAt(m.s.level))
+	made := m.createTopic(c, req, configuredPartitionsAt(m.s.level))
 	req.Nodes.pin(&m.s, c.user, made.changes)
 	made.payload, made.partitions = nil, 0
 	return made
@@ -104,7 +104,7 @@ func (m *Machine) alterTopic(c call, a TopicAlteration) (res result) {
 		return rejected(codeOf(err))
 	case a.Added > 0:
 		c.placement = a.Nodes.byReplicaIndex(&m.s, c.placement)
-		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}, ConfiguredPartitionsAt(m.s.level))
+		res = m.createPartitions(c, schema.PartitionsRequest{Stream: stream, Topic: topic, Count: a.Added}, configuredPartitionsAt(m.s.level))
 		if res.code != galgo.CodeOK {
 			return res
 		}

@@ -154,7 +154,7 @@ func (s *state) isByOperator(c *Commit, by schema.Actor) bool {
 // restarting.
 func (v *View) MayReclaimGroup(who schema.Actor, name string) bool {
 	k, ok := cow.Find(&v.s.coordinated.records, name)
-	if !ok || !v.s.level.Has(schema.GroupOwners) {
+	if !ok {
 		return false
 	}
 	return slices.ContainsFunc(v.s.groups.Subscriptions(name), func(g *ConsumerGroup) bool {

@@ -37,7 +37,6 @@ func TestDeletionByIDSparesARecreatedTopic(t *testing.T) {
 		return TopicDeletion{topic.Stream, topic.ID, topic.CreatedAt}.Append(nil)
 	}
 	first := deletion()
-	wantAdmit(t, r.m.View(), galgo.CodeFeatureUnavailable, schema.OperationDeleteTopicByID, first)
 	r.raiseToLevel5()
 	r.must(schema.OperationDeleteTopicByID, first)
 	r.createTopic(0, "old", 0)

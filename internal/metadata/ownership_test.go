@@ -49,6 +49,17 @@ func TestAnUpgradeLeavesNamesToTheirFirstUsers(t *testing.T) {
 	want(false, "lacks")
 }
 
+// tombstoneOf returns what earlier releases have logged with the removal of an ACL.
+func tombstoneOf(a policy.ACL) policy.ACL {
+	t := policy.ACL{Resource: a.Resource, Prefixed: a.Prefixed, Name: "withdrawn:" + a.Name, Operation: policy.ACLIdempotentWrite}
+	if a.IsForAllNames() {
+		t.Prefixed, t.Name = true, "withdrawn:"
+	} else if len(t.Name) > galgo.NameMax {
+		t.Prefixed, t.Name = true, strings.ToValidUTF8(t.Name[:galgo.NameMax], "")
+	}
+	return t
+}
+
 func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
 	long := "pay" + strings.Repeat("é", 126)
 	for _, c := range []struct {
@@ -61,7 +72,7 @@ func TestAWithdrawalBelowLevel5EndsOwnership(t *testing.T) {
 		r.alter(policy.PrincipalChange{Name: c.principal, Add: given})
 		r.initAs(old, c.name)
 		r.mustWriteAs(old.Actor(), joined(c.name, old.Actor()))
-		r.alter(policy.PrincipalChange{Name: c.principal, Remove: given})
+		r.alter(policy.PrincipalChange{Name: c.principal, Remove: given, Add: []policy.ACL{tombstoneOf(given[0]), tombstoneOf(given[1])}})
 		r.userWith("next", nil, use.ACL(), read.ACL())
 		r.m = restored(t, r.m)
 		for b := range r.m.View().Bindings("") {

@@ -132,7 +132,7 @@ func (v *View) newPartitionsOfTopic(op schema.Operation, body []byte) NewPartiti
 	switch op {
 	case schema.OperationCreateTopicWithAssignments, schema.OperationCreateConfiguredTopic:
 		req, err := decodeNewTopic(body)
-		if _, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); err == nil && code != galgo.CodeOK && req.Partitions <= ConfiguredPartitionsAt(v.s.level) {
+		if _, code := v.s.catalog.topic(req.Stream, galgo.NamedID(req.Name)); err == nil && code != galgo.CodeOK && req.Partitions <= ConfiguredPartitionsMax {
 			return NewPartitions{nil, req.Options, int(req.Partitions), req.Nodes}
 		}
 	case schema.OperationCreatePartitionsWithAssignments:
@@ -144,7 +144,7 @@ func (v *View) newPartitionsOfTopic(op schema.Operation, body []byte) NewPartiti
 		return v.s.newMirroredPartitions(body)
 	case schema.OperationAlterTopic:
 		req, _ := decodeTopicAlteration(body)
-		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= ConfiguredPartitionsAt(v.s.level) {
+		if t, code := v.s.catalog.topic(galgo.NumericID(req.Stream), galgo.NumericID(req.Topic)); code == galgo.CodeOK && req.Added <= ConfiguredPartitionsMax {
 			return NewPartitions{t, req.To, int(req.Added), req.Nodes}
 		}
 	}

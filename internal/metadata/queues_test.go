@@ -61,7 +61,7 @@ func (r queueRig) configureGroup(want galgo.Code, u *User, name string, values s
 
 func TestQueuesNeedLevel5(t *testing.T) {
 	c := queues.Change{Action: queues.Create, Definition: queues.Definition{Name: "q"}}
-	wantAdmit(t, clusterRig(t).m.View(), galgo.CodeFeatureUnavailable, schema.OperationAlterQueue, c.Append(nil))
+	clusterRig(t).wantCode(galgo.CodeTransientNotAccepted, schema.OperationAlterQueue, c.Append(nil))
 }
 
 func TestQueuesShareNamesAndIDsWithConsumerGroups(t *testing.T) {

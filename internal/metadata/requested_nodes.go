@@ -3,7 +3,6 @@ package metadata
 import (
 	"slices"
 
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 	"galgo/internal/metadata/topology"
 	"galgo/internal/vsr"
@@ -31,13 +30,6 @@ func readRequestedNodes(r *stored.Reader, partitions uint32) RequestedNodes {
 		r.Fail(stored.ErrCorrupt, "%d lists of nodes for %d partitions", len(n), partitions)
 	}
 	return n
-}
-
-func (n RequestedNodes) checkLevel(level schema.Level) error {
-	if len(n) == 0 {
-		return nil
-	}
-	return level.Require(schema.ChosenNodes)
 }
 
 // prefer puts the requested nodes first. Those that the allocator has chosen complete a short list, from other zones if they can.

@@ -17,7 +17,7 @@ func (m *Machine) RegistrySize() int { return m.s.registry.Size() }
 // since. It then checks again, and so finds the text of the refusal.
 func (s *state) alterSubject(c call, change subjects.Change) result {
 	u, ok := cow.Get(s.users.records, c.user)
-	if !ok || CheckSubjectLevel(s.level, change) != nil || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
+	if !ok || checkSubjectLevel(s.level, change) != nil || s.authorizer().CheckSubjectChange(u.Actor(), change) != nil {
 		return outdated()
 	}
 	switch version, err := s.registry.Apply(change, subjects.Stamp{Op: c.op, Timestamp: c.timestamp, Owner: subjects.Owner(u.Born), Floor: s.firstSchemaFloor()}); {
@@ -29,8 +29,8 @@ func (s *state) alterSubject(c call, change subjects.Change) result {
 	return result{}
 }
 
-// CheckSubjectLevel returns a *galgo.Error unless a cluster at a level can store a change of the registry.
-func CheckSubjectLevel(level schema.Level, change subjects.Change) error {
+// checkSubjectLevel returns a *galgo.Error unless a cluster at a level can store a change of the registry.
+func checkSubjectLevel(level schema.Level, change subjects.Change) error {
 	if c, ok := change.(*subjects.Configuration); ok && c.To.ValidateNew != 0 {
 		return level.Require(schema.LenientSchemas)
 	}

@@ -101,14 +101,6 @@ func decodeTokenDeletion(body []byte) (TokenDeletion, error) {
 	return d, err
 }
 
-// admitTokenDeletion takes By below Level5 for the trailing bytes of a client, which an earlier release passes on.
-func (v *View) admitTokenDeletion(d TokenDeletion) ([]byte, error) {
-	if !v.s.level.Has(schema.BoundCredentials) {
-		d.By = 0
-	}
-	return canonical(d)
-}
-
 // SuccessorOf returns the token that takes the place of a deleted one, or nil. That is the one of the op by, if the deleted
 // one has made it, so a program can replace its token. Only 0.4.0 writes the op of the deleted token itself. That selects the
 // newest which it has made, even a thief's, and stays so that those logs replay alike.

@@ -145,17 +145,6 @@ func TestRetriedUpdateGetsItsFirstResult(t *testing.T) {
 	}
 }
 
-// A node of level 2 could not apply any of these.
-func TestResourceFeaturesNeedLevel3(t *testing.T) {
-	r := newRig(t)
-	r.createStream("s")
-	r.wantCode(galgo.CodeFeatureUnavailable, opUpdate, updateOf(galgo.ScopeStream, "", text("name", "new")).Append(nil))
-	r.wantCode(galgo.CodeUnsupportedOptionKey, schema.OperationCreateTopic, createTopicBody(id(0), "t", 1, text("partition_resize_policy", "mutable")))
-	r.wantCode(galgo.CodeUnsupportedOptionKey, schema.OperationCreateTopic, createTopicBody(id(0), "t", 1, text("replication_factor", "1")))
-	r.wantCode(galgo.CodeFeatureUnavailable, schema.OperationUpdatePermissions, NewPermissions{User: id(0), ExistingOnly: true}.Append(nil))
-	r.wantCode(galgo.CodeFeatureUnavailable, schema.OperationCreateUser, NewUser{Username: "ann", PasswordHash: "x", ExistingOnly: true}.Append(nil))
-}
-
 func TestFixedTopicKeepsItsPartitions(t *testing.T) {
 	r := newUpdateRig(t, text("partition_resize_policy", "Fixed"))
 	r.must(opUpdate, updateOf(galgo.ScopeTopic, "", text("message_expiry", "1s")).Append(nil))

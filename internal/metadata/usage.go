@@ -6,7 +6,6 @@ import (
 	"galgo/internal/metadata/mirrors"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/queues"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 	"galgo/internal/metadata/topology"
 )
@@ -48,9 +47,6 @@ func (v *View) Limits() []Limit {
 	})
 	quota := Limit{Name: LimitCoordinatedGroupBytes}
 	quota.Used, quota.Max = s.coordinated.quota.usage()
-	if !s.level.Has(schema.GroupQuotas) { // all users share a number of groups
-		quota.Used, quota.Max = uint64(cow.Count(&s.coordinated.records))*chargeMin, coordinatedGroupsMaxLevel2*chargeMin
-	}
 	charged, chargedMax := v.MostTransactionBytes()
 	schemas, schemasMax := s.registry.MostBytes()
 	topicQueues, userQueues := s.queues.Fullest()

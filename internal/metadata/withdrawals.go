@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"iter"
-	"slices"
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/policy"
@@ -10,8 +9,8 @@ import (
 )
 
 // A user stops owning a group or a transactional id when it loses the ACL that allowed it. From Level5 on, the op that removes
-// the ACL releases the name. Below Level5 that op must leave owners alone, as earlier releases do. So the primary adds a
-// tombstone to it: an ACL that every release stores, and that allows nothing. The raise to Level5 replaces tombstones by releases.
+// the ACL releases the name. Below Level5 it left owners alone, and its proposer added a tombstone instead: an ACL that allows
+// nothing. Old logs and backups have those, and the raise to Level5 replaces them by releases.
 
 // isWithdrawn reports whether a tombstone takes a name from its owner. It takes none that the owner could use again as a free one.
 func (a authorizer) isWithdrawn(owner uint32, use policy.Action) (found bool) {
@@ -53,28 +52,6 @@ func (s *state) ownedNames() iter.Seq2[schema.Actor, policy.Action] {
 			}
 		}
 	}
-}
-
-// withTombstones returns the change as it is logged.
-func (s *state) withTombstones(c policy.PrincipalChange) policy.PrincipalChange {
-	if s.level.Has(schema.EnforcedACLs) || !slices.ContainsFunc(c.Remove, policy.ACL.AllowsUseOfName) {
-		return c
-	}
-	after := *s
-	after.principals, after.origin = s.principals.Preview(&c), RequestOrigin{}
-	user, exists := cow.Get(s.users.names, c.Name)
-	lost, removed, needed := losesName(s, &after), policy.ACLList(slices.SortedFunc(slices.Values(c.Remove), policy.CompareACLs)), map[policy.ACL]bool{}
-	for owner, use := range s.ownedNames() {
-		if (c.Name == policy.Wildcard || exists && owner.User == user) && lost(owner, use) {
-			removed.Each(use.Resource, use.Name, func(acl policy.ACL) { needed[acl] = acl.AllowsUseOfName() })
-		}
-	}
-	for _, acl := range removed {
-		if needed[acl] && len(c.Add) < policy.ACLsPerChangeMax { // No request both adds and removes, so there is room.
-			c.Add = append(c.Add, acl.Tombstone())
-		}
-	}
-	return c
 }
 
 // resolveTombstones runs when the feature level is raised to Level5.

@@ -381,10 +381,6 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}
-	body, code := n.View().WholePermissions(op, body)
-	if code != galgo.CodeOK {
-		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
-	}
 	if placed, ok := n.View().Place(op, body, onFirstNode); ok {
 		body = placed
 	}

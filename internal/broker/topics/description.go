@@ -99,7 +99,7 @@ func (s Settings) isUnfulfilled(v Value) bool {
 	switch v.Option {
 	case galgo.OptionCompressionAlgorithm:
 		return t.Options.Compression == galgo.CompressionGzip && broker.StoredCodec(t, compression.None) != compression.Gzip
-	case galgo.OptionPreallocateSegments, galgo.OptionCompaction, galgo.OptionProtected:
+	case galgo.OptionPreallocateSegments:
 		value, _ := v.OptionIn(&t.Options)
 		return value.String() == "true" && !v.HasEffect(t.Options.Configs, view.Level())
 	}

@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -54,22 +53,6 @@ func (c PrincipalChange) Level() schema.Level {
 		return schema.EnforcedACLs.Level
 	}
 	return schema.ACLs.Level
-}
-
-// CheckLevel returns a *galgo.Error if a cluster at a level cannot store the change.
-func (c PrincipalChange) CheckLevel(level schema.Level) error {
-	if level >= c.Level() || c.Level() == schema.ACLs.Level {
-		return level.Require(schema.ACLs)
-	}
-	what := fmt.Sprintf("the principal %q", PrincipalOf(c.Name))
-	if acls := slices.Concat(c.Add, c.Remove); c.Name == enforcedMark {
-		what = "the enforcement of ACLs"
-	} else if len(c.Quotas) > 0 {
-		what = fmt.Sprint("the quota ", c.Quotas[0])
-	} else if i := slices.IndexFunc(acls, ACL.needsLevel5); i >= 0 {
-		what = fmt.Sprint("the ACL ", acls[i])
-	}
-	return level.Require(schema.EnforcedACLs.For(what))
 }
 
 func (c PrincipalChange) version() uint8 {

@@ -3,7 +3,6 @@ package policy
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 
 	"galgo"
@@ -23,12 +22,12 @@ func TestACLsOfAUserAreLimited(t *testing.T) {
 
 func TestOnlyByteRatesOfUsersExistBelowLevel5(t *testing.T) {
 	c := PrincipalChange{Name: "ann"}
-	if c.SetQuota(Quota{Kind: Consume, Value: 1}); c.CheckLevel(schema.Level3) != nil {
+	if c.SetQuota(Quota{Kind: Consume, Value: 1}); c.Level() != schema.Level3 {
 		t.Error("a byte rate needs more than level 3")
 	}
 	c.SetQuota(Quota{Kind: RequestTime, Value: 55})
-	if err := c.CheckLevel(schema.Level4); !strings.Contains(fmt.Sprint(err), "request_percentage=55 needs a cluster at level 5") {
-		t.Error(err)
+	if c.Level() != schema.Level5 {
+		t.Errorf("a quota of time needs level %d", c.Level())
 	}
 }
 

@@ -3,23 +3,10 @@ package policy
 import (
 	"slices"
 	"strings"
-
-	"galgo"
 )
 
 // A tombstone is an ACL that allows nothing, and records the removal of another below Level5; see withdrawals.go in package metadata.
 const tombstonePrefix = "withdrawn:"
-
-// Tombstone returns what records the removal of the ACL.
-func (a ACL) Tombstone() ACL {
-	t := ACL{Resource: a.Resource, Prefixed: a.Prefixed, Name: tombstonePrefix + a.Name, Operation: ACLIdempotentWrite}
-	if a.IsForAllNames() {
-		t.Prefixed, t.Name = true, tombstonePrefix
-	} else if len(t.Name) > galgo.NameMax {
-		t.Prefixed, t.Name = true, strings.ToValidUTF8(t.Name[:galgo.NameMax], "")
-	}
-	return t
-}
 
 // IsTombstone reports whether the ACL only records the removal of another.
 func (a ACL) IsTombstone() bool {
@@ -46,17 +33,4 @@ func (pt *Table) RemoveTombstones() {
 			pt.put(p)
 		}
 	}
-}
-
-// Preview returns a table with only the principals that a change concerns, as they would be after it. Unlike Clone, any
-// goroutine may call it.
-func (pt *Table) Preview(c *PrincipalChange) Table {
-	after := New()
-	for p := range pt.Principals() {
-		if c.Name == Wildcard || p.Name == Wildcard || p.Name == c.Name {
-			after.put(p)
-		}
-	}
-	after.Apply(c)
-	return after
 }

@@ -90,18 +90,8 @@ var (
 	UniformRules  = since(Level7, "the same rules for all topics, users and tokens")
 )
 
-// operationNeeds has the operations that the levels from Level3 on have added.
-var operationNeeds = map[Operation]Capability{
-	OperationTransaction: Transactions, OperationBackup: Backups, OperationRestore: Backups, OperationAlterPrincipal: ACLs,
-	OperationResetPassword: ManagedCredentials, OperationCreateUserToken: ManagedCredentials, OperationDeleteUserToken: ManagedCredentials,
-	OperationReportSessions: SharedSessions, OperationUpdateResource: ResourceUpdates,
-
-	OperationNode: Membership, OperationReassign: Membership, OperationBalance: Membership,
-
-	OperationAlterQueue: Queues, OperationMirror: Mirrors, OperationAlterSubject: Schemas, OperationAudit: ReplicatedAudit,
-	OperationLogin: RecordedLogins, OperationClaimConsumer: ConsumerOwners, OperationGroupBatch: GroupBatches,
-	OperationAlterConfigs: Configs, OperationDeleteTopicByID: DeletionByID,
-}
+// operationNeeds has the operations that the level above LevelServed adds.
+var operationNeeds = map[Operation]Capability{}
 
 // Has reports whether a cluster at this level has a capability.
 func (l Level) Has(c Capability) bool { return l >= c.Level }

@@ -1,16 +1,15 @@
 package schema
 
 import (
-	"fmt"
 	"unicode/utf8"
 
 	"galgo"
 )
 
-// NoUsername is the one name that no user can have at any level, because in an ACL it means all users.
+// NoUsername is the one name that no user can have, because in an ACL it means all users.
 const NoUsername = "*"
 
-// ValidateUsername returns a CodeInvalidUsername Error unless a user can have the name at some feature level.
+// ValidateUsername returns a CodeInvalidUsername Error unless a user can have the name.
 func ValidateUsername(name string) error {
 	switch {
 	case name == NoUsername:
@@ -19,15 +18,6 @@ func ValidateUsername(name string) error {
 		return galgo.Errorf(galgo.CodeInvalidUsername, "user name has %d bytes, want 1..%d of UTF-8", len(name), galgo.NameMax)
 	}
 	return nil
-}
-
-// ValidateUsernameAt is ValidateUsername for a name that a cluster at this level is to store.
-func ValidateUsernameAt(level Level, name string) error {
-	if err := ValidateUsername(name); err != nil || level.Has(LongUserNames) || ValidateIggyUsername(name) == nil {
-		return err
-	}
-	use := fmt.Sprintf("a user name of %d bytes, instead of %d..%d,", len(name), galgo.UsernameMin, galgo.UsernameMax)
-	return galgo.Errorf(galgo.CodeInvalidUsername, "%s", LongUserNames.For(use).Refusal())
 }
 
 // ValidateIggyUsername returns a CodeInvalidUsername Error unless Iggy's protocols allow a user to get the name.

@@ -66,9 +66,9 @@ func long(otherwise string, least int64) ConfigSpec {
 	return ConfigSpec{Kind: ConfigLong, Default: otherwise, Least: least}
 }
 
-func ifDeleting(k TopicConfigs, _ Level) bool       { return !k.DeletesNothing() }
-func ifCompacting(k TopicConfigs, level Level) bool { return k.Compacted() && level.Has(Compaction) }
-func ifTiered(k TopicConfigs, _ Level) bool         { return k.Tiered() }
+func ifDeleting(k TopicConfigs, _ Level) bool   { return !k.DeletesNothing() }
+func ifCompacting(k TopicConfigs, _ Level) bool { return k.Compacted() }
+func ifTiered(k TopicConfigs, _ Level) bool     { return k.Tiered() }
 
 // TopicSettings has all settings of a topic, in the order in which views list them. Callers must not modify it.
 var TopicSettings = completed(slices.Concat([]Setting{
@@ -86,14 +86,12 @@ var TopicSettings = completed(slices.Concat([]Setting{
 		Effect: "whether a group that no Kafka client has created holds its unread messages however long it is idle"},
 	{Config: ConfigFollowDefaults, ConfigSpec: ConfigSpec{Kind: ConfigBoolean, Default: "true", OneOf: "true false"}, Foreign: true, applies: ifExplicit,
 		Effect: "whether the topic takes the defaults that are set for all brokers, now and later"},
-	{Option: galgo.OptionProtected, level: Protection.Level, write: setProtected, read: readProtected, Forms: "true or false",
-		applies: func(_ TopicConfigs, level Level) bool { return level.Has(Protection) }},
+	{Option: galgo.OptionProtected, level: Protection.Level, write: setProtected, read: readProtected, Forms: "true or false"},
 	{Option: galgo.OptionAutoCreateQueues, level: AutoQueues.Level, write: setAutoCreateQueues, read: readAutoCreateQueues, Forms: "true or false"},
 
 	{Option: galgo.OptionCompaction, level: Compaction.Level, read: readCompaction, Forms: "true or false",
 		Config: ConfigCleanupPolicy, OfBroker: "log.cleanup.policy", ConfigSpec: ConfigSpec{Kind: ConfigList, Default: "delete", OneOf: "compact delete"}, Basic: true,
-		applies: func(k TopicConfigs, level Level) bool { return !k.Compacted() || level.Has(Compaction) },
-		Effect:  "compact keeps only the newest message of each key; without delete, age and size remove nothing"},
+		Effect: "compact keeps only the newest message of each key; without delete, age and size remove nothing"},
 	{Option: galgo.OptionCompactionDirtyRatio, level: Compaction.Level, tune: parseRatio, Forms: "a number from 0 to 1 such as 0.5, or server_default",
 		Config: ConfigDirtyRatio, OfBroker: "log.cleaner.min.cleanable.ratio", ConfigSpec: ConfigSpec{Kind: ConfigDouble, Default: "0.5"}, Basic: true, applies: ifCompacting,
 		Effect: "the share of bytes that are not compacted at which compaction starts"},

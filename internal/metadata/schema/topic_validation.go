@@ -59,7 +59,7 @@ func validationSettings() (all []Setting) {
 		strategies = append(strategies, StrategyPackage+short)
 	}
 	add := func(s Setting) {
-		s.Foreign, s.applies = true, func(_ TopicConfigs, level Level) bool { return level.Has(SchemaValidation) }
+		s.Foreign = true
 		all = append(all, s)
 	}
 	for _, p := range RecordParts {

@@ -416,8 +416,7 @@ func (e *election) leader(leaders [][]int32) int32 {
 
 func (e *election) end(d apiError) { e.result.ErrorCode, e.result.ErrorMessage = d.code, d.text }
 
-// electLeaders moves the leaders of partitions to their first replicas, from level 4 on. Below it, it only reports whether
-// they are there. It never starts an unclean election.
+// electLeaders moves the leaders of partitions to their first replicas. It never starts an unclean election.
 func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 	r.refresh()
 	if d := checkCluster(r, policy.ACLAlter); d.failed() {
@@ -446,7 +445,7 @@ func electLeaders(r *request, q *kmsg.ElectLeadersRequest) kmsg.Response {
 		e.preferred = int32(set.Nodes[0])
 		d := electionResult(q.ElectionType, e.leader(leaders), e.preferred)
 		e.end(d)
-		if d == notPreferredYet && set.InSync.Has(set.Nodes[0]) && r.conn.View().Level().Has(schema.Membership) {
+		if d == notPreferredYet && set.InSync.Has(set.Nodes[0]) {
 			due = append(due, e)
 		}
 	}
