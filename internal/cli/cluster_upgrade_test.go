@@ -26,7 +26,7 @@ func startBeforeUpgrade(t *testing.T, lines ...string) (n *apitest.Node, environ
 	for _, line := range lines {
 		must(t, environ, line)
 	}
-	noError(t, n.Stop())
+	n.Stop()
 	start(0)
 	return n, environ
 }

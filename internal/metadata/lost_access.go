@@ -121,7 +121,7 @@ func (f *lossFinder) lossesOf(u *User) []string {
 	case f.anyHost.hasPermissions(u.ID):
 		return slices.Concat(f.singleConsumers(u), f.serverReads(u))
 	}
-	return slices.Concat(f.ownedNames(u), f.freeNames(u), f.withTopicACLs(u), f.serverReads(u))
+	return slices.Concat(f.ownedNames(u), f.serverReads(u), f.freeNames(u), f.withTopicACLs(u))
 }
 
 // ownedNames returns the groups and transactional ids that a user without permissions has only as their first user.

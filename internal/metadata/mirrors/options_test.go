@@ -35,3 +35,13 @@ func TestOnlyCompactionWaitsForLocalRetention(t *testing.T) {
 		}
 	}
 }
+
+func TestACopyHoldsForIdleGroupsButNeverFollowsDefaults(t *testing.T) {
+	for level, holds := range map[schema.Level]bool{schema.Level6: false, schema.Level7: true} {
+		source := Translation{Level: level, Values: map[string]string{schema.ConfigIdleGroupsHold: "true", schema.ConfigFollowDefaults: "true"}}
+		got, _, err := source.Follow(schema.DefaultTopicOptions(), 1)
+		if err != nil || got.Configs.IdleGroupsHold() != holds || got.Configs.Get(schema.ConfigFollowDefaults) != "" {
+			t.Errorf("at level %d the copy has the configs %q, %v", level, got.Configs, err)
+		}
+	}
+}

@@ -54,7 +54,7 @@ func TestConfigsOfAllBrokersReplaceTheDefaultsOfNodes(t *testing.T) {
 	var topic struct {
 		Configs []struct{ Name string } `json:"kafka_configs"`
 	}
-	n.Do("GET /v1/topics/kafka.t", "").Want(200).Into(&topic)
+	n.Do("GET /v1/topics/t", "").Want(200).Into(&topic)
 	if len(topic.Configs) != 1 {
 		t.Errorf("a new topic has the configs %v, want only its retention", topic.Configs)
 	}
