@@ -4,10 +4,9 @@ FUZZTIME ?= 10s
 CHAOSTIME ?= 5m
 CHAOSCLIENTS ?= $(if $(filter aged,$(CHAOSMODE)),2,8)
 CHAOSMODE ?= fixed
-# The releases from which a cluster can be upgraded node by node.
-EARLIER ?= 752f789 6c9edd1 918296be
-# The highest level of each. Another commit is taken to have the levels of this one.
-level_of = $(if $(filter 752f789%,$(1)),2)$(if $(filter 6c9edd1%,$(1)),4)$(if $(filter 918296b%,$(1)),5)
+# A cluster of the previous release is upgraded node by node. One of an earlier release is upgraded all at once.
+PREVIOUS = e92ea618
+EARLIER ?= 500fa63 752f789 6c9edd1 918296be $(PREVIOUS)
 GO ?= go
 PORTS ?= darwin/arm64 windows/amd64
 ARCHES ?= amd64 arm64
@@ -207,9 +206,9 @@ chaos: ## three real nodes for CHAOSTIME (5m) and CHAOSCLIENTS (8) producers and
 replace: ## replace one of three nodes under load, with REPLACESIZE (10GB) in REPLACEPARTITIONS (1); needs three times that space
 	TEST_REPLACE_SIZE=$(REPLACESIZE) TEST_REPLACE_PARTITIONS=$(REPLACEPARTITIONS) $(GO) test ./test -run '^$$' -bench 'BenchmarkReplace$$' -benchtime 1x -timeout 2h
 
-# This needs the git history. Without it `go test ./test` runs the same steps between two levels of this release.
+# This needs the git history. Without it `go test ./test` runs the rolling upgrade between the two levels of this release.
 .PHONY: upgrade
-upgrade: $(EARLIER:%=upgrade-from/%) ## a rolling upgrade from each commit of EARLIER under load, the downgrade, raising the level, growing, and checkpoint transfers between the two
+upgrade: $(EARLIER:%=upgrade-from/%) ## a node that is upgraded too early from each commit of EARLIER; from the previous release also a rolling upgrade under load, the way back, growing, and checkpoint transfers
 	$(if $(strip $(EARLIER)),,$(error EARLIER is empty; name a commit to upgrade from))
 
 upgrade-from/%:
@@ -217,8 +216,9 @@ upgrade-from/%:
 	rm -rf bin/earlier/$* && mkdir -p bin/earlier/$*
 	set -e; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git archive $* | tar -x -C "$$source"; \
 		$(LESS_GC) $(GO) -C "$$source" build -o "$$PWD/bin/earlier/$*/galgo" ./cmd/galgo
-	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" TEST_EARLIER_LEVEL=$(call level_of,$*) \
-		$(SUMMARIZE) $(GO_TEST) ./test -run 'TestRollingUpgrade|TestTransferBetweenReleases$$|TestAdministrationInAMixedCluster$$|TestGoClientAtTheEarlierRelease$$|TestEarlierReleaseGrows$$|TestDowngradeAfterAChangeOfShards$$|TestPodsAreUpgradedAndScaled$$'
+	TEST_EARLIER_RELEASE="$$PWD/bin/earlier/$*/galgo" \
+		$(SUMMARIZE) $(GO_TEST) ./test -run '^Test(NodeUpgradedTooEarly$(if $(filter $(PREVIOUS),$*),|$(BESIDE_PREVIOUS)))$$'
+BESIDE_PREVIOUS = RollingUpgrade|TransferBetweenReleases|GoClientAtTheEarlierRelease|EarlierReleaseGrows|DowngradeAfterAChangeOfShards|PodsAreUpgradedAndScaled
 
 .PHONY: failover
 failover: ## how long clients stand still when a node is killed, silent or cut off, and how primaries even out

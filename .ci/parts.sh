@@ -7,7 +7,6 @@ gate_parts=(format build lint test short seeds)
 # Prints a part for each word of a variable of the Makefile.
 for_each() { make -s "print/$2" | sed "s#[^ ][^ ]*#$1/&#g"; }
 
-upgrades=$(for_each upgrade EARLIER)
 compilations=$(for_each compile PLATFORMS)
 ports=$(for_each ports PORTS)
 race_shares=4 mutation_shares=6
@@ -16,7 +15,7 @@ race_shares=4 mutation_shares=6
 read -rd '' -a all_parts <<-END || true
 	format build lint tests/packages tests/processes tests/simulator tests/chart bench openapi console
 	$(seq -f race/%g $race_shares)
-	$upgrades
+	upgrade/previous upgrade/older
 	$(echo kafka/{java,others,compare} iggy/{python-new,python-old,rust-edge,rust-new,rust-old,others})
 	$(seq -f mutations/%g $mutation_shares)
 	$compilations count packages fixtures chaos/grow chaos/aged $ports
@@ -90,7 +89,14 @@ part_console() { make console; }
 
 part_race() { make race SHARE="$1/$race_shares"; }
 
-part_upgrade() { make upgrade EARLIER="$1"; }
+part_upgrade() {
+	local previous earlier
+	previous=$(make -s print/PREVIOUS) earlier=$(make -s print/EARLIER)
+	case $1 in
+	previous) make upgrade EARLIER="$previous" ;;
+	older) make upgrade EARLIER="${earlier/$previous/}" ;;
+	esac
+}
 
 # A client that is named fails the run if it cannot be installed. The last lists take what the others leave, so a new client
 # belongs to some part.

@@ -19,7 +19,7 @@ import (
 func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	c := newCuttableOn(t, nil, 3, append(smallLogs, fixedMembers, "GALGO_CLUSTER_TRANSFER_RATE=1 kB", "GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
+	c := newCuttableOn(t, nil, 3, append(smallLogs, anyDisk, "GALGO_CLUSTER_TRANSFER_RATE=1 kB", "GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
 	c.start()
 	b := &busyCluster{fleet: c.fleet, t: t, partitions: 1, admin: c.dial(0)}
 	createTopic(t, b.admin, 1)

@@ -47,7 +47,6 @@ func TestChaosWithGrowth(t *testing.T) {
 	c.f[0].start()
 	admin := c.pinned(0)
 	c.admin = admin.Admin()
-	until(t, "the level is raised", func() bool { return c.admin.UpgradeCluster(t.Context()) == nil })
 	c.join(1)
 	c.join(2)
 	c.awaitRest()

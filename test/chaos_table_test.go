@@ -4,7 +4,6 @@ package test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -34,13 +33,8 @@ func (l *chaosLoad) prepareTable(c *client.Client) {
 	} {
 		spec.Options = append(spec.Options, client.TopicOption(o[0], galgo.StringValue(o[1])))
 	}
-	until(l.t, "the cluster has the level for compaction", func() bool {
-		_, err := c.CreateTopic(context.Background(), chaosStream, spec)
-		if err != nil && !errors.Is(err, &galgo.Error{Code: galgo.CodeUnsupportedOptionKey}) {
-			l.t.Fatal(err)
-		}
-		return err == nil
-	})
+	_, err := c.CreateTopic(context.Background(), chaosStream, spec)
+	check(l.t, err)
 }
 
 // changeTable sets and deletes keys of a partition. It moves on to new keys, because a later message would hide that

@@ -137,9 +137,6 @@ func newChaos(t *testing.T, seed uint64) *chaos {
 		"GALGO_METADATA_JOURNAL_SLOTS=256", "GALGO_WAL_FILE_SIZE=1 MiB", "GALGO_WAL_LIMIT=" + []string{"2 MiB", "4 MiB", "16 MiB"}[c.rng.IntN(3)],
 		"GALGO_SYSTEM_MEMORY_BUDGET=128 MiB", "GALGO_PARTITION_TAIL_BYTES=1 MiB", fmt.Sprintf("GALGO_SYSTEM_SHARDS=%d", 1+c.rng.IntN(2)),
 	}
-	if seed%2 == 0 { // Older clusters replace a disk in another way.
-		env = append(env, fixedMembers)
-	}
 	c.f = newFleetOn(t, mustNetwork(t, 3), 3, env...)
 	for i, s := range c.f {
 		s.device = &device{seed: seed*8 + uint64(i)}

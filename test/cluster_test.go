@@ -21,14 +21,6 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// fixedMembers keeps a new cluster at the level of one that has never had galgo cluster upgrade.
-const fixedMembers = "GALGO_CLUSTER_LEVEL_MAX=3"
-
-// ofNewest follows the level of a cluster in its status.
-var ofNewest = fmt.Sprint(" of ", schema.LevelKnown)
-
-var upgradeToNewest, newestLevel = fmt.Sprint("cluster upgrade --level ", schema.LevelKnown), fmt.Sprint("is at level ", schema.LevelKnown)
-
 // fleet is the servers of a cluster, by replica id.
 type fleet []*server
 
@@ -68,19 +60,6 @@ func (f fleet) start() {
 	for _, s := range f {
 		s.await()
 	}
-}
-
-// startWithFixedMembers starts a cluster that has begun below level 4, and may be upgraded.
-func (f fleet) startWithFixedMembers() {
-	for _, s := range f {
-		s.env = append(slices.Clip(s.env), fixedMembers)
-	}
-	f.start()
-	for _, s := range f {
-		s.kill()
-		s.env = s.env[:len(s.env)-1]
-	}
-	f.start()
 }
 
 // dial connects a client to one node first. The client knows the others too.
@@ -424,16 +403,7 @@ func TestStepDownUnderLoad(t *testing.T) {
 // data from the others, and its vote counts again.
 func TestLostDiskIsReplaced(t *testing.T) {
 	t.Parallel()
-	t.Run("fixed members", func(t *testing.T) { replaceLostDisk(t, fixedMembers) })
-	t.Run("newest level", func(t *testing.T) {
-		testenv.Long(t)
-		replaceLostDisk(t, anyDisk)
-	})
-}
-
-func replaceLostDisk(t *testing.T, env string) {
-	t.Parallel()
-	f, probe := newFleet(t, 3, env), freeAddress(t)
+	f, probe := newFleet(t, 3, anyDisk), freeAddress(t)
 	f[2].env = append(f[2].env, "GALGO_ADMIN_ADDRESS="+probe)
 	f.start()
 	admin := f.dial(0)

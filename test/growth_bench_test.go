@@ -20,7 +20,6 @@ func BenchmarkChangeOfMembers(b *testing.B) {
 	c, ctx := newElastic(b, 4+changes), b.Context()
 	c.link(0).start()
 	admin, writer := c.nodes[0].dial(), c.nodes[0].dial()
-	c.nodes.eventually(0, upgradeToNewest, newestLevel)
 	stream, topic := createTopic(b, admin, 1)
 	startWith(c.link(1), "--join", c.peers[0])
 	startWith(c.link(2), "--join", c.peers[0])

@@ -16,7 +16,6 @@ import (
 
 	"galgo"
 	"galgo/client"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -146,7 +145,7 @@ func TestCommandsForNodes(t *testing.T) {
 	t.Parallel()
 	c := newElastic(t, 5)
 	f := c.nodes
-	f[:1].startWithFixedMembers()
+	f[0].start()
 	admin := f.dial(0)
 	createTopic(t, admin, elasticPartitions)
 	if _, err := admin.SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("before")}}); err != nil {
@@ -156,17 +155,9 @@ func TestCommandsForNodes(t *testing.T) {
 
 	f[0].kill()
 	c.link(0).start()
-	refusesToStart(c.link(1), "run galgo cluster upgrade", "--join", c.peers[0])
-	refusesToStart(f[1], "has not been admitted yet")
-	for range 2 {
-		c.command(0, "cluster upgrade --level 4", 0, "is at level 4")
-	}
-	c.command(0, "cluster status", 0, "level 4"+ofNewest)
-	c.command(0, "cluster status", 0, "run galgo cluster upgrade")
-	c.command(0, "cluster upgrade", 0, newestLevel)
 	c.command(0, "node join-command 127.0.0.2", 0, "nothing is redundant")
 	c.command(0, "node can-stop n0", 1, "s.t, partition 5")
-	startWith(f[1], "--join", c.peers[0])
+	startWith(c.link(1), "--join", c.peers[0])
 	startWith(c.link(2), "--join", c.peers[1])
 	settles(c.t, admin, 3, 3, 3*elasticPartitions)
 	c.command(1, "node remove n2", 1, "--fewer-replicas")
@@ -234,26 +225,19 @@ func TestCommandsForNodes(t *testing.T) {
 	fleet{f[1], f[3], f[4]}.killAndVerify(t)
 }
 
-// At level 4 the lost disk of a founder is replaced by the admission of a new one, and the founders need not list a node
-// that joins.
-func TestFoundersReplaceADiskAtLevel4(t *testing.T) {
+// The lost disk of an initial member is replaced by the admission of a new one, and the former disk is refused.
+func TestFoundersReplaceADisk(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, soonReady, anyDisk)
 	c := &elastic{t: t, nodes: f}
 	c.logOnFailure()
-	f.startWithFixedMembers()
+	f.start()
 	admin := f.dial(0)
 	createTopic(t, admin, elasticPartitions)
 	l := f.producers(t)
 	l.awaitMore(300)
-	c.command(0, "topic create s.one --replicas 1", 0, "has 3 replicas, not 1")
-	c.command(0, "topic delete s.one --yes", 0, "")
-	c.command(0, "node join-command 127.0.0.2", 1, "galgo cluster upgrade")
-	c.command(0, "node keep n1", 1, "galgo cluster upgrade")
 	c.nodes.eventually(0, "node can-stop n1", "can stop")
-	until(t, "the level is raised", func() bool { return admin.Admin().UpgradeCluster(context.Background()) == nil })
-	c.nodes.eventually(0, "cluster status", "level 4 of")
 
 	f[2].kill()
 	former := f[2].dir
@@ -297,7 +281,7 @@ func TestNewClustersOfFixedNodesReplaceEveryDisk(t *testing.T) {
 			c := &elastic{t: t, nodes: f}
 			c.logOnFailure()
 			f.start()
-			f.eventually(0, "cluster status", fmt.Sprint("level ", schema.LevelKnown, ofNewest))
+			f.eventually(0, "cluster status", statusOfLevel(newestLevel))
 			admin := f.dial(0)
 			createTopic(t, admin, elasticPartitions)
 			l := newLoad(t, f[0])

@@ -28,8 +28,8 @@ const (
 		",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/run/galgo/ca"
 )
 
-// releasedCharts has the chart of each release, by its highest level. The first is of a fixed size.
-var releasedCharts = map[int]string{2: "testdata/chart-752f789.tgz", 4: "testdata/chart-6c9edd1.tgz", 5: "testdata/chart-918296be.tgz"}
+// releasedChart is that of the previous release.
+const releasedChart = "testdata/chart-e92ea618.tgz"
 
 var chartVariants = []string{"", " --set nodes=1,http.enabled=false", securedValues + placedValues + ",founders=3" + addedValues}
 
@@ -80,7 +80,7 @@ func TestChartAddsToThePodsOfTheNodes(t *testing.T) {
 	}
 }
 
-// An API server takes the manifests without an unknown field or a warning, also as an upgrade of the released charts.
+// An API server takes the manifests without an unknown field or a warning, also as an upgrade of the released chart.
 // Replacing a volume and changing the number of nodes restart no pod.
 func TestChartOnAnAPIServer(t *testing.T) {
 	testenv.Long(t)
@@ -101,7 +101,9 @@ func TestChartOnAnAPIServer(t *testing.T) {
 
 	const upgrade = "helm -n shop upgrade orders " + chartDir + " --reuse-values --set "
 	const template = "kubectl -n shop get statefulset orders-galgo -o jsonpath={.spec.template}"
-	k.run("helm -n shop install orders " + releasedCharts[2])
+	k.run("helm -n shop install orders " + releasedChart)
+	// An installation that release 0.2.0 has made does not record its initial members.
+	k.run(`kubectl -n shop patch configmap orders-galgo --field-manager=helm --type=json --patch=[{"op":"remove","path":"/data/founders"}]`)
 	k.refuses(upgrade+"nodes=5", "upgrade it with nodes=3")
 	k.run(upgrade + "nodes=3")
 	before := k.run(template)
@@ -122,13 +124,11 @@ func TestChartOnAnAPIServer(t *testing.T) {
 		}
 	}
 
-	for name, chart := range map[string]string{"grown4": releasedCharts[4], "grown5": releasedCharts[5]} {
-		k.run("helm -n shop install " + name + " " + chart)
-		k.run("helm -n shop upgrade " + name + " " + chart + " --set nodes=4 --no-hooks")
-		k.run("helm -n shop upgrade " + name + " " + chartDir + " --reuse-values --timeout 10s") // A hook would time out.
-		got := k.run("kubectl -n shop get configmap " + name + "-galgo -o jsonpath={.data.nodes},{.data.founders},{.data.join}")
-		if !strings.HasPrefix(got, "4,3,"+name+"-galgo-0.") {
-			t.Errorf("nodes, founders and join are %s after the upgrade of a cluster that has grown with %s", got, chart)
-		}
+	k.run("helm -n shop install grown " + releasedChart)
+	k.run("helm -n shop upgrade grown " + releasedChart + " --set nodes=4 --no-hooks")
+	k.run("helm -n shop upgrade grown " + chartDir + " --reuse-values --timeout 10s") // A hook would time out.
+	got := k.run("kubectl -n shop get configmap grown-galgo -o jsonpath={.data.nodes},{.data.founders},{.data.join}")
+	if !strings.HasPrefix(got, "4,3,grown-galgo-0.") {
+		t.Errorf("nodes, founders and join are %s after the upgrade of a cluster that has grown with the released chart", got)
 	}
 }

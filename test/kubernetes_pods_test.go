@@ -3,7 +3,6 @@
 package test
 
 import (
-	"cmp"
 	"encoding/base64"
 	"os"
 	"reflect"
@@ -130,8 +129,7 @@ func TestPodsAreUpgradedAndScaled(t *testing.T) {
 	t.Parallel()
 	needOnPath(t, "TEST_KUBERNETES", "helm")
 	const values = " --set-string env[0].name=GALGO_CLUSTER_REBALANCE_SETTLED,env[0].value=1s,env[1].name=GALGO_CLUSTER_REBALANCE_DISK_PERCENT_MAX,env[1].value=100"
-	chart := cmp.Or(releasedCharts[earlierLevel], releasedCharts[5])
-	k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+chart), podSecrets())
+	k := newKubelet(t, newKubeTools(t, nil).run("helm template galgo "+releasedChart), podSecrets())
 	k.image = earlierRelease
 	k.create(k.pods...)
 	k.publish()

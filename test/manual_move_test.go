@@ -94,7 +94,6 @@ func TestKafkaPlanPinsThePartitionsThatStay(t *testing.T) {
 		addresses = append(addresses, withKafka(c.link(i)))
 	}
 	c.nodes[0].start()
-	c.nodes.eventually(0, upgradeToNewest, newestLevel)
 	startWith(c.nodes[1], "--join", c.peers[0])
 	startWith(c.nodes[2], "--join", c.peers[0])
 	admin := c.nodes[0].dial()

@@ -62,7 +62,6 @@ func newManyNodeCluster(t *testing.T, nodes int) *manyNodeCluster {
 	m.serves(0)
 	m.admin = m.dial(0)
 	t.Cleanup(func() { m.admin.Close() })
-	m.await("the level is raised", func() bool { return m.admin.Admin().UpgradeCluster(t.Context()) == nil })
 	for range nodes - 1 {
 		m.join()
 	}

@@ -11,7 +11,7 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// An earlier release keeps no reserve, and fills its disk to the last byte. Nothing but a topic can be deleted from it.
+// A directory of 0.3.0 or before has no reserve, and may be full to the last byte. Nothing but a topic can be deleted from it.
 func TestFullDirectoryWithoutAReserveFreesItself(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()

@@ -193,7 +193,7 @@ func (s *server) environment() []string {
 	own = append(own, append([]string{
 		"GALGO_SYSTEM_PATH=" + s.dir, "GALGO_TCP_ADDRESS=" + s.address, "GALGO_DISPLAY_CONFIG=false",
 		"GALGO_HTTP_ADDRESS=127.0.0.1:0", "GALGO_QUIC_ADDRESS=127.0.0.1:0", "GALGO_WEBSOCKET_ADDRESS=127.0.0.1:0",
-		"IGGY_KAFKA_ADDRESS=127.0.0.1:0", // earlier releases ignore an unknown variable only with this prefix
+		"IGGY_KAFKA_ADDRESS=127.0.0.1:0", // TestNodeUpgradedTooEarly starts releases that ignore an unknown variable only with this prefix.
 		"IGGY_SCHEMAS_ADDRESS=127.0.0.1:0",
 		"GALGO_SYSTEM_SHARDS=1", // whatever the CPUs, because tests name its files
 		"GALGO_WAL_FILE_SIZE=4 MiB", "GALGO_WAL_LIMIT=8 MiB", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=false",

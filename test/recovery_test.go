@@ -43,14 +43,14 @@ func recoverWithout(lost string, survivors ...*server) {
 	}
 }
 
-// Two of three nodes are lost below level 4. The third goes on with all that it has, and the cluster grows again.
+// Two of three nodes are lost. The third goes on with all that it has, and the cluster grows again.
 func TestRecoveryOfTheMetadata(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	f := newFleet(t, 3, soonReady, anyDisk)
 	c := &elastic{t: t, nodes: f}
 	c.logOnFailure()
-	f.startWithFixedMembers()
+	f.start()
 	createTopic(t, f.dial(0), elasticPartitions)
 	l := f.producers(t)
 	l.awaitMore(300)

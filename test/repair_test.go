@@ -81,7 +81,6 @@ func TestOfflineRepairOfSpreadPartitions(t *testing.T) {
 	const messages, segment = 20, "groups/00000000000000000001/00000000000000000000.log"
 	c := newElastic(t, 4)
 	c.link(0).start()
-	c.nodes.eventually(0, upgradeToNewest, newestLevel)
 	for i := 1; i < len(c.nodes); i++ {
 		startWith(c.link(i), "--join", c.peers[0])
 	}

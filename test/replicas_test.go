@@ -65,7 +65,6 @@ func startZoned(t *testing.T) *zoned {
 		}
 		s.start()
 		c.admin = s.dial()
-		until(t, "the level is raised", func() bool { return c.admin.Admin().UpgradeCluster(t.Context()) == nil })
 	}
 	until(t, "all nodes vote", func() bool {
 		time.Sleep(100 * time.Millisecond)

@@ -27,7 +27,7 @@ func TestSimulatorCommand(t *testing.T) {
 		t.Errorf("seed 7 has %q and %q, and seed 8 %q", first, again, other)
 	}
 	summary := sim(0, "--seeds 1..3 --replicas 1 --faults queues,crash")
-	for _, want := range []string{"3 seeds, 0 failed", "level 6: 3,", "one node: 3,", "queues: 3, mirrors: 0,"} {
+	for _, want := range []string{"3 seeds, 0 failed", "level 7: 3,", "one node: 3,", "queues: 3, mirrors: 0,"} {
 		if !strings.Contains(summary, want) {
 			t.Errorf("three seeds do not print %q:\n%s", want, summary)
 		}

@@ -307,7 +307,6 @@ func TestTransactionsWhilePartitionsMove(t *testing.T) {
 		addresses = append(addresses, withKafka(c.link(i)))
 	}
 	c.nodes[0].start()
-	c.nodes.eventually(0, upgradeToNewest, newestLevel)
 	admin, stream, topic := c.nodes[0].dial(), galgo.NamedID("s"), galgo.NamedID("queue")
 	placeOf := func(partition int) client.PartitionReplicas {
 		r, err := admin.Admin().TopicReplicas(t.Context(), stream, topic)

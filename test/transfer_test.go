@@ -23,7 +23,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/config"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/testutil/testenv"
 )
 
@@ -43,7 +42,7 @@ type busyCluster struct {
 const busyMessage = 1000 // bytes
 
 func newBusyCluster(t testing.TB, partitions uint32, env ...string) *busyCluster {
-	b := &busyCluster{fleet: newFleet(t, 3, append(env[:len(env):len(env)], fixedMembers)...), t: t, partitions: partitions}
+	b := &busyCluster{fleet: newFleet(t, 3, append(env[:len(env):len(env)], anyDisk)...), t: t, partitions: partitions}
 	b.start()
 	b.admin = b.dial(0)
 	const most = 1000 // of one request
@@ -220,11 +219,6 @@ func TestTransferIsThrottledAndResumed(t *testing.T) {
 	if _, err := s.dial().SendMessages(t.Context(), loadStream, loadTopic, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("x")}}); err != nil {
 		t.Errorf("a send at the node that is catching up: %v", err)
 	}
-	at := s.dial()
-	until(t, "the level is raised, below which a stop removes the staged files", func() bool {
-		l, _ := at.Level(t.Context())
-		return l.Level >= int(schema.Level3)
-	})
 	before := seen
 	s.stop()
 	s.start()

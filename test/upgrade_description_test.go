@@ -37,6 +37,13 @@ func itemsOf(value string) []string {
 	return strings.Split(value, separator)
 }
 
+// remove takes an item out of all subjects.
+func (d description) remove(item string) {
+	for subject, value := range d {
+		d[subject] = strings.Join(slices.DeleteFunc(itemsOf(value), func(other string) bool { return other == item }), separator)
+	}
+}
+
 // differences lists how a later description differs from d. A later release may show further settings.
 func (d description) differences(later description) (lines []string) {
 	all := maps.Clone(d)
@@ -99,6 +106,24 @@ func (r *release) eachTopic(c *client.Client, visit func(stream, topic string)) 
 			visit(s.Name, topic.Name)
 		}
 	}
+}
+
+// wantDescription lets retention work, and compares the cluster with a description.
+func (r *release) wantDescription(c *client.Client, want description) {
+	r.t.Helper()
+	describeRetention := r.probeRetention(c)
+	var differences []string
+	// Another shard, or a node that is catching up, may be a few passes behind. What is deleted too early does not return.
+	for range 4 {
+		got := r.describe(c)
+		describeRetention(got)
+		differences = want.differences(got)
+		if len(differences) == 0 {
+			return
+		}
+		r.awaitRetention(c)
+	}
+	r.t.Fatalf("the cluster differs from what 0.5.0 has shown:\n%s", strings.Join(differences, "\n"))
 }
 
 // describe changes nothing in the cluster.
@@ -188,7 +213,9 @@ func (r *release) describeKafka(d description, admin *kadm.Client, topics []stri
 	for _, group := range groups.Groups() {
 		commits, err := admin.FetchOffsets(ctx, group)
 		r.check(cmp.Or(err, commits.Error()))
-		commits.Each(func(o kadm.OffsetResponse) { d.add("commits of "+group, "%s at %d in partition %d", o.Topic, o.At, o.Partition) })
+		commits.Each(func(o kadm.OffsetResponse) {
+			d.add("commits of "+group, "%s at %d in partition %d", o.Topic, o.At, o.Partition)
+		})
 	}
 }
 

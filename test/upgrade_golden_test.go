@@ -3,15 +3,19 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"galgo/internal/sys/freeport"
 	"galgo/internal/testutil/testenv"
@@ -79,7 +83,9 @@ func (g golden) file(suffix string) string { return filepath.Join("testdata", g.
 func (g golden) grown() bool { return strings.HasSuffix(g.path, "grown") }
 
 // loaded reports whether the nodes were killed under load. Such an archive has the limitedTopics too.
-func (g golden) loaded() bool { return !strings.HasPrefix(g.path, "data-") && !strings.HasPrefix(g.path, "level-") }
+func (g golden) loaded() bool {
+	return !strings.HasPrefix(g.path, "data-") && !strings.HasPrefix(g.path, "level-")
+}
 
 // levelOf returns the level at which a stream was filled.
 func (g golden) levelOf(stream string) int {
@@ -142,14 +148,17 @@ func storeIn(root string) testStore { return testStore{url: "file://" + filepath
 const grownLockPort = 10170
 
 // holdPort listens until the test ends, which keeps other runs on this machine from using the ports after that one.
+// The wait has no limit of its own, because all tests of an archive take turns.
 func holdPort(t *testing.T, port int) {
-	until(t, fmt.Sprintf("port %d is free", port), func() bool {
+	for {
 		lock, err := net.Listen("tcp", freeport.Loopback(port))
-		if err == nil {
+		if !errors.Is(err, syscall.EADDRINUSE) {
+			check(t, err)
 			t.Cleanup(func() { lock.Close() })
+			return
 		}
-		return err == nil
-	})
+		time.Sleep(100 * time.Millisecond)
+	}
 }
 
 func grownAddresses(node int) (peer, tcp, kafka string) {
@@ -176,7 +185,114 @@ func (g golden) wantFilled(r *release, earlierChecks int) {
 	}
 }
 
-func TestDataOfEachLevel(t *testing.T) {
+// The nodes start with no command, and show what 0.5.0 showed. So they do after the raise to the newest level, and after its replay.
+func TestDataOfEachReleaseOpensWhole(t *testing.T) {
+	t.Parallel()
+	for _, g := range goldens {
+		t.Run(g.path, func(t *testing.T) {
+			if g.path != "0.5.0/level-2-single" && g.path != "data-1/sealed" {
+				testenv.Long(t)
+			}
+			t.Parallel()
+			r := g.open(t)
+			r.start()
+			g.wantWhole(r, g.levelAtStart())
+			g.raise(r)
+			g.wantWhole(r, newestLevel)
+			r.killAndVerify(t)
+			r.start()
+			g.wantWhole(r, newestLevel)
+			r.killAndVerify(t)
+		})
+	}
+}
+
+// levelAtStart returns the level at which the nodes open their ports. A single node goes further than it must, unless it could
+// return to the previous release, or has a user who might depend on ACLs not being enforced.
+func (g golden) levelAtStart() int {
+	if g.nodes == 1 && (g.level == 0 || g.level == 5) {
+		return newestLevel
+	}
+	return previousLevel
+}
+
+// wantWhole compares the cluster with the ledger, and with what 0.5.0 has shown.
+func (g golden) wantWhole(r *release, level int) {
+	r.t.Helper()
+	for i, s := range r.fleet {
+		c := s.dial()
+		until(r.t, fmt.Sprintf("node %d has level %d", i, level), func() bool {
+			got, err := c.Level(r.t.Context())
+			if got.Level > level {
+				r.t.Fatalf("node %d has level %d, want %d", i, got.Level, level)
+			}
+			return err == nil && got.Level == level
+		})
+	}
+	c := r.dial(0)
+	if g.loaded() {
+		r.wantLedger(c, g.file(ledgerFile))
+	}
+	r.wantDescription(c, g.recorded(r.t, shownFile, level))
+}
+
+// recorded returns a description by 0.5.0, as a cluster at a level must show it.
+func (g golden) recorded(t *testing.T, suffix string, level int) description {
+	d, err := readDescription(g.file(suffix))
+	check(t, err)
+	if level < newestLevel {
+		return d
+	}
+	// These are all that the raise may change: it enforces ACLs, and ends the default name of Iggy's clusters.
+	d.remove(toleratedGroup)
+	d["cluster"] = strings.Replace(d["cluster"], "name iggy-", "name galgo-", 1)
+	// No test can wait for a week, so the setting must show that the idle groups of an old topic still hold its messages.
+	for subject := range d {
+		topic, isConfigs := strings.CutPrefix(subject, "configs of ")
+		stream := strings.FieldsFunc(topic, func(c rune) bool { return c == '.' || c == '-' })[0]
+		if isConfigs && g.levelOf(stream) < 5 {
+			d.add(subject, "idle.groups.hold=true")
+		}
+	}
+	return d
+}
+
+// recordedRestore returns what a restore must show. That of 0.5.0 gave each topic the limit of an old one for timestamps,
+// where it should keep its own.
+func (g golden) recordedRestore(t *testing.T) description {
+	restored, source := g.recorded(t, restoredFile, newestLevel), g.recorded(t, shownFile, newestLevel)
+	isLimit := func(item string) bool { return strings.HasPrefix(item, "message.timestamp.after.max.ms=") }
+	for subject, value := range restored {
+		own := slices.DeleteFunc(itemsOf(source[subject]), func(item string) bool { return !isLimit(item) })
+		restored[subject] = strings.Join(append(slices.DeleteFunc(itemsOf(value), isLimit), own...), separator)
+	}
+	return restored
+}
+
+// raise runs the command, which must stop where a user would lose access until that is accepted.
+func (g golden) raise(r *release) {
+	r.t.Helper()
+	began := g.levelOf("saved")
+	if began == 3 || began == 4 {
+		out, status := r.run(0, "cluster upgrade")
+		if status == 0 || !strings.Contains(out, "saved-auditor") {
+			r.t.Fatalf("galgo cluster upgrade does not stop for the user who would lose a group: status %d\n%s", status, out)
+		}
+	}
+	hasGroup := g.loaded() && (began == 3 || began == 4) // See fillHabits.
+	if hasGroup {
+		r.check(r.commitAsAuditor("saved"))
+	}
+	r.eventually(0, "cluster upgrade"+acceptLostAccess, "")
+	if hasGroup {
+		until(r.t, "the user has lost the group", func() bool { return errors.Is(r.commitAsAuditor("saved"), kerr.GroupAuthorizationFailed) })
+	}
+}
+
+const acceptLostAccess = " --accept-lost-access"
+
+// Every feature goes on with what an earlier release has stored, and later backups build on its backups.
+func TestDataOfEachLevelStaysInUse(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	for _, g := range goldens {
@@ -185,25 +301,20 @@ func TestDataOfEachLevel(t *testing.T) {
 		}
 		t.Run(g.path, func(t *testing.T) {
 			t.Parallel()
-			root := unpack(t, g.file(archiveFile))
-			g.wantRestored(t, root, 0)
-			r := g.serversIn(t, root)
-			if r.source != nil {
-				r.source.start()
-			}
-			const starts = 2 // The second replays the raise, and what this release has written.
+			r := g.open(t)
+			const starts = 2 // The second replays the first raise, and what this release has written.
 			for start := range starts {
 				r.start()
-				r.awaitLevel(max(g.level, levelMax), "saved")
-				if g.level >= 5 {
-					if g.began == 0 {
-						r.awaitCold("saved")
-					}
-					r.awaitCold("logged")
+				if start == 0 {
+					r.awaitLevel(g.levelAtStart(), "saved")
+				} else {
+					r.eventually(0, "cluster upgrade"+acceptLostAccess, "")
+					r.awaitLevel(newestLevel, "saved")
 				}
+				g.awaitCold(r)
 				g.wantFilled(r, start)
 				if g.level >= 3 {
-					want, err := os.ReadFile(filepath.Join(root, layoutFile))
+					want, err := os.ReadFile(filepath.Join(r.root, layoutFile))
 					r.check(err)
 					if got := r.layout(g.level); got != string(want) {
 						t.Errorf("the cluster is\n%s\nwant\n%s", got, want)
@@ -212,7 +323,43 @@ func TestDataOfEachLevel(t *testing.T) {
 				}
 				r.killAndVerify(t)
 			}
-			g.wantRestored(t, root, starts)
+			if g.level < 3 {
+				return
+			}
+			if series, _ := filepath.Glob(filepath.Join(r.root, "store/*/manifests")); len(series) != 1 {
+				t.Fatalf("the store has the series %v, want one", series)
+			}
+			restored := restoreWith(t, "", r.root)
+			g.wantFilled(restored, starts)
+			restored.killAndVerify(t)
+		})
+	}
+}
+
+func (g golden) awaitCold(r *release) {
+	for _, stream := range []string{"saved", "logged"} {
+		if g.levelOf(stream) >= 5 {
+			r.awaitCold(stream)
+		}
+	}
+}
+
+// A new server restores the last backup of each archive, and shows what 0.5.0 showed after that restore.
+func TestBackupsOfEachReleaseOpenWhole(t *testing.T) {
+	t.Parallel()
+	for _, g := range goldens {
+		if g.level < 3 {
+			continue
+		}
+		t.Run(g.path, func(t *testing.T) {
+			if g.path != "0.5.0/level-6-single" {
+				testenv.Long(t)
+			}
+			t.Parallel()
+			r := restoreWith(t, "", unpack(t, g.file(archiveFile)))
+			r.wantDescription(r.dial(0), g.recordedRestore(t))
+			g.wantFilled(r, 0)
+			r.killAndVerify(t)
 		})
 	}
 }
@@ -226,8 +373,7 @@ func TestColdDataOfABackupIsAdopted(t *testing.T) {
 	r.fleet[0].env = append(r.fleet[0].env, store.scheduled(forLevel3...)...)
 	r.start()
 	verifyAndRestore(t, r.dial(0), store.url)
-	r.awaitCold("saved")
-	r.awaitCold("logged")
+	g.awaitCold(r)
 	g.wantFilled(r, 0)
 	r.killAndVerify(t)
 }
@@ -258,23 +404,6 @@ func (r *release) layout(level int) string {
 func (r *release) backUp() {
 	c := r.dial(0)
 	awaitBackup(r.t, c, requestBackup(r.t, c), true)
-}
-
-// wantRestored restores the last backup. All are of one series, so those of this release build on the archive's.
-func (g golden) wantRestored(t *testing.T, root string, earlierChecks int) {
-	if g.level < 3 {
-		return
-	}
-	store := storeIn(root)
-	if series, _ := filepath.Glob(filepath.Join(root, "store/*/manifests")); len(series) != 1 {
-		t.Fatalf("the store has the series %v, want one", series)
-	}
-	r := newRelease(t, 1)
-	r.fleet[0].env = append(r.fleet[0].env, forLevel3...)
-	r.start()
-	verifyAndRestore(t, r.dial(0), store.url)
-	g.wantFilled(r, earlierChecks)
-	r.killAndVerify(t)
 }
 
 // restoreWith starts a new server, restores the last backup of an unpacked archive, and lets retention go on.

@@ -46,7 +46,6 @@ func TestEarlierReleaseGrows(t *testing.T) {
 				s.start()
 				c.nodes.eventually(i, "cluster status", "")
 			}
-			c.nodes.eventually(0, upgradeToNewest, newestLevel)
 			list, err := admin.Admin().Nodes(t.Context())
 			r.check(err)
 			for i := size; i < len(c.nodes); i++ {

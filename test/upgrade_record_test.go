@@ -41,13 +41,6 @@ func TestRecordTheEarlierRelease(t *testing.T) {
 	}
 }
 
-// use chooses the program of the next start of all nodes.
-func (r *release) use(program string) {
-	for _, s := range r.fleet {
-		s.binary = program
-	}
-}
-
 // writeArchive leaves out the store's record of where the directories were. With that, unpacked nodes would take themselves
 // for a copy, and begin another series.
 func (g golden) writeArchive(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -20,24 +19,16 @@ import (
 	"galgo/client"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/testutil/subprocess"
-	"galgo/internal/testutil/testenv"
 )
 
 // earlierRelease is the binary of an earlier release, which `make upgrade` builds; "" if there is none.
 var earlierRelease = os.Getenv("TEST_EARLIER_RELEASE")
 
-// The release of level 2 does not know this setting, and ignores it only with this prefix.
-const heldAtLevel2 = "IGGY_CLUSTER_LEVEL_MAX=2"
+// A node serves at two levels: that of the previous release, and the newest.
+const previousLevel, newestLevel = int(schema.LevelServed), int(schema.LevelKnown)
 
-const levelMax = int(schema.LevelAutomatic)
-
-// earlierLevel is the highest level of the earlier release. Without one, this release stands in for it.
-var earlierLevel = func() int {
-	level, _ := strconv.Atoi(os.Getenv("TEST_EARLIER_LEVEL"))
-	return cmp.Or(level, int(schema.LevelKnown))
-}()
-
-var earlierKnowsLevels = earlierLevel >= 3
+// statusOfLevel is what galgo cluster status says of a level.
+func statusOfLevel(level int) string { return fmt.Sprint("level ", level, " of ", newestLevel) }
 
 // release is a cluster, or a single server, with Kafka's protocol and small files.
 type release struct {
@@ -223,170 +214,10 @@ func (r *release) useLevel(level int, name string, earlierChecks int) {
 	}
 }
 
-// roll restarts one node after another under load. It calls change while a node is down, and after when the cluster is
-// well again.
-func (r *release) roll(l *load, change, after func(node int)) {
-	for i, s := range r.fleet {
-		l.awaitMore(100)
-		if i == 1 { // the downgrade does not depend on an orderly stop
-			s.kill()
-		} else if status := s.stop(); status != 0 {
-			r.t.Fatalf("node %d ends with status %d\n%s", i, status, s.output)
-		}
-		change(i)
-		s.start()
-		until(r.t, "the cluster is well", func() bool { _, status := r.status(); return status == 0 })
-		after(i)
-	}
-}
-
-// A cluster under load is upgraded node by node with its level held, downgraded, upgraded again, and raised. Without
-// the earlier release this one stands in for it, held at level 2.
-func TestRollingUpgrade(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	r := newRelease(t, 3)
-	base := make([][]string, len(r.fleet))
-	use := func(i int, program string, env ...string) {
-		r.fleet[i].binary, r.fleet[i].env = program, slices.Concat(base[i], env)
-	}
-	earlier := func(i int) { use(i, earlierRelease, heldAtLevel2) }
-	for i, s := range r.fleet {
-		base[i] = s.env
-		earlier(i)
-	}
-	r.start()
-	r.fill("before")
-	createTopic(t, r.dial(0), 2)
-	load := r.producers(t)
-	wantStatus := func(text string) {
-		if out, _ := r.status(); !strings.Contains(out, text) {
-			t.Errorf("galgo cluster status lacks %q:\n%s", text, out)
-		}
-	}
-
-	r.roll(load, func(i int) { use(i, "", "GALGO_CLUSTER_LEVEL_MAX=2") }, func(i int) { r.fill(fmt.Sprint("mixed", i)) })
-	wantStatus("level 2" + ofNewest + "\nn0 keeps the level from being raised: its cluster.level_max is 2")
-	r.roll(load, earlier, func(i int) { r.wantFilled(fmt.Sprint("mixed", i)) })
-	r.roll(load, func(i int) { use(i, "") }, func(i int) {
-		if i < len(r.fleet)-1 {
-			wantStatus("level 2" + ofNewest + "\n")
-			wantStatus("n2 keeps the level from being raised")
-		}
-	})
-	r.awaitLevel(levelMax, "before")
-	wantStatus("level 3" + ofNewest + ", cluster id ")
-	load.awaitMore(100)
-	load.end()
-	r.verify(load)
-	for _, name := range []string{"before", "mixed0", "mixed1", "mixed2"} {
-		r.wantFilled(name)
-	}
-
-	// After the raise the earlier release refuses the directory, and leaves it whole.
-	last := r.fleet[2]
-	last.stop()
-	earlier(2)
-	last.launch()
-	if err := last.cmd.Wait(); err == nil {
-		t.Errorf("the earlier release has run on a directory of level 3:\n%s", last.output)
-	}
-	use(2, "")
-	last.start()
-	r.verify(load)
-	r.killAndVerify(t)
-}
-
-// Two releases that share a level take turns in a cluster under load, and each reads what the other has stored.
-func TestRollingUpgradeWithinALevel(t *testing.T) {
-	if earlierRelease == "" {
-		t.Skip("needs TEST_EARLIER_RELEASE")
-	} else if !earlierKnowsLevels {
-		t.Skip("the earlier release has only level 2")
-	}
-	t.Parallel()
-	for level := 3; level <= earlierLevel; level++ {
-		t.Run(fmt.Sprint(level), func(t *testing.T) {
-			t.Parallel()
-			r := newRelease(t, 3)
-			for _, s := range r.fleet {
-				s.binary, s.env = earlierRelease, append(s.env, forLevel3...)
-			}
-			r.startAtLevel(level)
-			r.fillLevel(level, "before")
-			createTopic(t, r.dial(0), 2)
-			load := r.producers(t)
-			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(i int) { r.fillLevel(level, fmt.Sprint("mixed", i)) })
-			r.useLevel(level, "before", 0)
-			r.roll(load, func(i int) { r.fleet[i].binary = earlierRelease }, func(i int) { r.useLevel(level, fmt.Sprint("mixed", i), 0) })
-			r.useLevel(level, "before", 1)
-			r.awaitLevel(level, "before")
-			r.roll(load, func(i int) { r.fleet[i].binary = "" }, func(int) {})
-			r.eventually(0, upgradeToNewest, newestLevel)
-			load.end()
-			r.verify(load)
-			r.killAndVerify(t)
-		})
-	}
-}
-
-// startAtLevel starts a new cluster of the earlier release, with what fillLevel needs.
-func (r *release) startAtLevel(level int) {
-	switch {
-	case level >= 5:
-		r.source = newRelease(r.t, 1)
-		r.source.start()
-		store := directoryStore(r.t)
-		for _, s := range r.fleet {
-			s.env = append(s.env, store.scheduled()...)
-		}
-		r.start()
-	case earlierLevel >= 5: // It would begin at its highest level.
-		r.startWithFixedMembers()
-	default:
-		r.start()
-	}
-	if level < 5 {
-		r.eventually(0, "cluster status", "level 3 of")
-	}
-	if level == 4 {
-		r.raiseToLevel4()
-	}
-}
-
-// raiseToLevel4 makes the call that all releases with that level understand.
-func (r *release) raiseToLevel4() {
-	c := r.dial(0)
-	until(r.t, "the level is raised", func() bool { return c.Admin().UpgradeCluster(r.t.Context()) == nil })
-	r.eventually(0, "cluster status", "level 4 of")
-}
-
-// The earlier release opens a directory whose number of shards this one has changed, with ops in the logs and in checkpoints.
-func TestDowngradeAfterAChangeOfShards(t *testing.T) {
-	if earlierRelease == "" {
-		t.Skip("needs TEST_EARLIER_RELEASE; see make upgrade")
-	}
-	t.Parallel()
-	for _, size := range []int{1, 3} {
-		r := newRelease(t, size)
-		restart := func(program, shards string, end func(*server)) {
-			for _, s := range r.fleet {
-				if s.cmd != nil {
-					end(s)
-				}
-				s.binary, s.env = program, append(s.env, "GALGO_SYSTEM_SHARDS="+shards, heldAtLevel2)
-			}
-			r.start()
-		}
-		restart(earlierRelease, "2", nil)
-		r.fill("saved")
-		restart("", "2", func(s *server) { s.stop() })
-		r.fill("logged")
-		restart("", "3", (*server).kill)
-		restart(earlierRelease, "3", (*server).kill)
-		r.wantFilled("saved")
-		r.wantFilled("logged")
-		r.killAndVerify(t)
+// use chooses the program of the next start of all nodes.
+func (r *release) use(program string) {
+	for _, s := range r.fleet {
+		s.binary = program
 	}
 }
 

@@ -31,7 +31,7 @@ type growing struct {
 	own *client.Client
 }
 
-// withGrowing runs a test with n0 as a cluster of one at level 4. The other nodes have not been started.
+// withGrowing runs a test with n0 as a cluster of one. The other nodes have not been started.
 func withGrowing(t *testing.T, size int, test func(*testing.T, growing)) {
 	synctest.Test(t, func(t *testing.T) {
 		g := growing{virtual: newVirtual(t, 1, size)}
@@ -56,7 +56,6 @@ func withGrowing(t *testing.T, size int, test func(*testing.T, growing)) {
 		g.serves(0)
 		g.own = g.dial(0)
 		defer g.own.Close()
-		until(t, "the cluster is upgraded", func() bool { return g.own.Admin().UpgradeCluster(t.Context()) == nil })
 		test(t, g)
 	})
 }

@@ -40,7 +40,7 @@ type registryClient struct {
 func runRegistry(p *programRun, nodes int) {
 	p.check(pythonSerializers.install(p.ctx, p.runner.cache))
 	p.check(nodeSerializers.install(p.ctx, p.runner.cache))
-	p.startNewest(nodes)
+	p.startSite(nodes)
 	var urls []string
 	for _, n := range p.cluster.nodes {
 		urls = append(urls, "http://"+n.registry)

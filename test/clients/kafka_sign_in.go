@@ -103,7 +103,6 @@ func runSignIn(p *programRun) {
 
 // createSignInUser creates the user without permissions, and gives it ACLs for the topic and for the groups that begin with its name.
 func (p *programRun) createSignInUser() {
-	// The ACLs come first, because they are refused until the cluster has reached the level at which passwords get keys for SCRAM.
 	for _, acls := range []*kadm.ACLBuilder{
 		kadm.NewACLs().Topics(signInTopic).ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead, kadm.OpWrite),
 		kadm.NewACLs().Groups(signInUser + "-").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(kadm.OpRead),

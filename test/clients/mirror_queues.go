@@ -19,7 +19,7 @@ const mirroredShareGroup = "workers"
 // Another one has finished all.
 func runMirrorOfShareGroup(p *programRun) {
 	source, _ := p.startKafkaCluster()
-	p.startNewest(1)
+	p.startSite(1)
 	source.create("jobs", 1)
 	source.configureGroup(mirroredShareGroup, map[string]string{"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "7"})
 	source.fill(40, "jobs")

@@ -23,7 +23,7 @@ const sourcePassword = "only-for-the-source"
 func runMirrorWithFewRights(p *programRun) {
 	site := p.site("source")
 	source, secured := site.startSecuredKafka()
-	p.startNewest(3)
+	p.startSite(3)
 	allow := func(user string) *kadm.ACLBuilder {
 		return kadm.NewACLs().Allow("User:" + user).AllowHosts("*").ResourcePatternType(kadm.ACLPatternLiteral)
 	}

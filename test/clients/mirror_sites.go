@@ -28,8 +28,8 @@ func (p *programRun) site(name string) *programRun {
 	return s
 }
 
-// startNewest starts a cluster with a secret, without which it would not begin at the newest level.
-func (p *programRun) startNewest(nodes int) {
+// startSite starts a cluster with a secret.
+func (p *programRun) startSite(nodes int) {
 	p.startCluster(nodes, "sasl", "GALGO_KAFKA_ANONYMOUS_USER=iggy", "GALGO_DATA_MAINTENANCE_MESSAGES_INTERVAL=1s",
 		"GALGO_CLUSTER_AUTH_ENABLED=true", "GALGO_CLUSTER_AUTH_SHARED_SECRET="+rand.Text()+rand.Text())
 	p.galgo = p.dialGalgo()

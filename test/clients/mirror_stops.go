@@ -17,7 +17,7 @@ import (
 // runMirrorStops has Kafka lose records in each way that must stop a copy.
 func runMirrorStops(p *programRun) {
 	source, nodes := p.startKafkaCluster()
-	p.startNewest(1)
+	p.startSite(1)
 	for _, topic := range []string{"expired", "recreated", "deleted"} {
 		source.create(topic, 1)
 		source.fill(100, topic)

@@ -108,7 +108,7 @@ func runMirrorOfBusyLoss(p *programRun) {
 // startStandby mirrors another galgo cluster through kills.
 func startStandby(p *programRun) (*switchOver, *cluster) {
 	source := p.site("source")
-	source.startNewest(3)
+	source.startSite(3)
 	s := startSwitchOver(p, source.galgo)
 	s.killNodes(func(round int, meanwhile func()) {
 		n := source.cluster.nodes[round%len(source.cluster.nodes)]
@@ -122,7 +122,7 @@ func startStandby(p *programRun) (*switchOver, *cluster) {
 
 // startSwitchOver creates the mirror once the source has a history with holes.
 func startSwitchOver(p *programRun, source *kafkaClient) *switchOver {
-	p.startNewest(3)
+	p.startSite(3)
 	s := &switchOver{programRun: p, source: source, writers: writers{acknowledged: map[*kgo.Record]time.Time{}, undecided: map[string]bool{}}}
 	source.create("orders", loadedPartitions, "retention.ms=-1")
 	source.create("shop.customers", loadedPartitions, "cleanup.policy=compact", "segment.ms=5000", "min.cleanable.dirty.ratio=0.01")

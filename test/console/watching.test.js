@@ -45,7 +45,6 @@ test('the overview tells who leads, of a lost node, of a lost majority and of it
 test('the overview shows zones, a draining node and its moves, and resumes them', async (t) => {
   const first = await startGrowing('node-a', 'east');
   t.after(() => first.kill());
-  await eventually(() => first.galgo('cluster', 'upgrade'));
   await first.galgo('cluster', 'balance', 'pause');
   await first.topic('shop', 'orders', 2);
   const second = await startGrowing('node-b', 'west', first);

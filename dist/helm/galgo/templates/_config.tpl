@@ -12,7 +12,7 @@ encryption.key_file = "/run/galgo/encryption/disk.key"
 [admin]
 address = "0.0.0.0:9600"
 show_names = true
-{{- /* No [kafka] unless it is enabled: the pods of an earlier release read this file too, and refuse keys that they do not know. */}}
+{{- /* Without [kafka], that listener stays on the loopback interface of the pod. */}}
 {{- range $name := concat (list "tcp" "http" "websocket" "quic") (keys (pick $listeners "kafka")) }}
 
 [{{ $name }}]
