@@ -242,8 +242,10 @@ func (c *cluster) all(group uint64, want int) {
 }
 
 // raise gives the cluster the newest level, at which the metadata stores its nodes.
-func (c *cluster) raise() {
-	raise := metadata.RaiseLevel{Level: schema.LevelKnown, ID: metadata.ClusterID{1}}
+func (c *cluster) raise() { c.raiseTo(schema.LevelKnown) }
+
+func (c *cluster) raiseTo(level schema.Level) {
+	raise := metadata.RaiseLevel{Level: level, ID: metadata.ClusterID{1}}
 	for i, w := range c.nodes {
 		raise.Founders = append(raise.Founders, topology.NodeInfo{ID: membership.NodeID(i), Name: fmt.Sprint("n", i), Disk: w.engine.disk.Node})
 	}

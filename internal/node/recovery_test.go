@@ -17,6 +17,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/adminapi"
+	"galgo/internal/backend"
 	"galgo/internal/broker/groups"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/recovery"
@@ -628,9 +629,20 @@ func TestRecoveryWithSeveralPlans(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	d := newDisaster(t, members(t, 7))
+	for i := range d.cfg {
+		d.cfg[i].Cluster.Rebalance.Settled = time.Hour // All seven keep voting.
+	}
 	d.start(0, 1, 2, 3, 4, 5, 6)
 	c := d.dial(6)
 	d.createTopic(c, 1)
+	placed := []backend.PartitionMove{{Group: 1, Step: topology.ReassignPin, Nodes: []membership.NodeID{0, 1, 3, 4, 5}}}
+	eventuallyNil(t, func() error {
+		a, _ := d.nodes[6].node.engine.View().Assignment(1)
+		if a.Recorded.Set() == membership.SetOf(placed[0].Nodes...) && !a.Reassigning() {
+			return nil
+		}
+		return fmt.Errorf("%+v, %v", a, d.nodes[6].node.cluster.services.Load().Resize.Move(t.Context(), placed))
+	})
 	d.send(c, 0, "ab")
 	d.has(0, 0, "ab")
 	d.has(2, 0, "ab")

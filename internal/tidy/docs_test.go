@@ -248,7 +248,6 @@ var documented = []struct {
 	{formats, "archive.mapVersion", layout("archive.mapVersion")},
 	{protocol, "messages", values(protocol, "messages", "vsr.Message")},
 	{protocol, "quorums", quorums},
-	{"docs/reference/older-clusters.md", "capabilities", capabilities},
 	{"docs/reference/topic-options.md", "options", topicOptions},
 }
 

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"galgo"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/vsr"
 )
 
@@ -226,19 +225,6 @@ func quorums(*tree) (string, error) {
 	for n := 1; n <= 7; n++ {
 		q := vsr.QuorumsOf(n)
 		b += fmt.Sprintf("\n| %d | %d | %d | %d |", n, q.Replication, q.ViewChange, q.Nack)
-	}
-	return b, nil
-}
-
-// capabilities makes the table of what each level adds.
-func capabilities(*tree) (string, error) {
-	names := map[schema.Level][]string{}
-	for _, c := range schema.Capabilities {
-		names[c.Level] = append(names[c.Level], c.Name)
-	}
-	b := "| Level | Is needed for |\n| ---: | --- |"
-	for level := schema.Level2; level <= schema.LevelKnown; level++ {
-		b += fmt.Sprintf("\n| %d | %s |", level, strings.Join(names[level], "; "))
 	}
 	return b, nil
 }

@@ -299,7 +299,7 @@ func TestGroupIsRemovedWhileABatchIsPlaced(t *testing.T) {
 // A memory topic acknowledges without any sync. A sync starts in time although batches keep
 // arriving, and the record that follows it marks only the batches that it covered.
 func TestDirectWritesOfAMemoryTopicAreSyncedLater(t *testing.T) {
-	p := newDirectShard(t, memorySpec(1))
+	p := newDirectShardWith(t, func(c *Config) { c.WALFileSize = 1 << 20 }, memorySpec(1)) // No spare file of the log is due.
 	p.holds = func(l sched.Queue) bool { return isDirectSync(l) || l == sched.QueueSync }
 	calls := len(p.disk.Trace())
 	for range 2 {
