@@ -38,7 +38,7 @@ type Node struct {
 	Broker    uint16 // the port at which the node is a broker for Kafka's clients; 0 on a single node
 	// BrokerExternal is the host:port that the node has announced for Kafka's clients of a second network, if any.
 	BrokerExternal string
-	Zone           string // empty below schema.Level4
+	Zone           string
 	Role           NodeRole
 	Status         NodeStatus
 	// MovedAt is when the local node has last seen the addresses change, or zero if it has not since its start.
@@ -46,34 +46,17 @@ type Node struct {
 	// CatchingUp means that the node says that some of its replicas are far behind. It is not a NodeStatus,
 	// because the node forwards writes and may lead other groups, so clients must still be told of it.
 	CatchingUp bool
-	// Level is the feature level that the last handshake with the node implies, or 0 if there was no handshake. For the
-	// local node it is the highest level that the node allows.
-	Level schema.Level
 }
 
 // Membership lists the nodes of the cluster. Self is the index of this node.
 type Membership struct {
 	Name    string
 	Unnamed bool               // Name is a default, and no value for cluster.name.
-	ID      metadata.ClusterID // zero below schema.Level3
+	ID      metadata.ClusterID
 	Nodes   []Node
 	Self    int
-	Levels  Levels
 	// LevelAllowed is the highest level that the release and the settings of this node allow.
 	LevelAllowed schema.Level
-}
-
-// Lacking returns the names of the nodes whose release keeps the cluster from supporting a feature level.
-func (r Membership) Lacking(level schema.Level) (names []string) {
-	if r.Levels.Supports(level) {
-		return nil
-	}
-	for _, n := range r.Nodes {
-		if n.Level != 0 && n.Level < level {
-			names = append(names, n.Name)
-		}
-	}
-	return names
 }
 
 // GroupStatus is the state of this node's replica of a consensus group. Group 0 is the metadata.

@@ -19,7 +19,6 @@ func (n *Node) membership(client netip.Addr) (members backend.Membership) {
 	}
 	view, names := n.engine.View(), n.resolved()
 	members.Name, members.Unnamed, members.ID = names.ClusterName, n.cfg.Cluster.Name == "", view.ClusterID()
-	members.Levels.Recorded, members.Levels.Lowest = view.Level(), view.Level()
 	members.LevelAllowed = highestLevel(&n.cfg.Cluster)
 	var advertised []config.Member
 	if n.cluster != nil {

@@ -44,7 +44,7 @@ type GroupSpec struct {
 }
 
 // MayBeInherited reports whether a replica on the disk of a founder may have been on a former disk under the same member id.
-// That holds for those from before schema.Membership, and for those of two founders (G13).
+// That holds for those from before the metadata stored the nodes, and for those of two founders (G13).
 func MayBeInherited(memberID uint64, a membership.Assignment) bool {
 	return memberID == 0 || a.Initial().Len() == 2
 }

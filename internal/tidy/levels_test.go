@@ -14,12 +14,13 @@ import (
 
 // mayKnowOldLevels has the directories and files that may name a level below the newest, each with the reason.
 var mayKnowOldLevels = map[string]string{
-	"internal/metadata/":               "it replays old logs, and decodes and encodes old snapshots",
-	"internal/cluster/upgrade/":        "it is the gate",
-	"internal/cluster/recovery/run.go": "a recovery takes the place of the gate",
-	"internal/node/level.go":           "it keeps earlier releases from the links until the raise",
-	"internal/engine/open.go":          "it closes the shards until the raise, and recovers what release 0.4.0 has written",
-	"internal/sim/":                    "it plays old clusters",
+	"internal/metadata/":                 "it replays old logs, and decodes and encodes old snapshots",
+	"internal/cluster/upgrade/":          "it is the gate",
+	"internal/cluster/recovery/run.go":   "a recovery takes the place of the gate",
+	"internal/node/level.go":             "it keeps earlier releases from the links until the raise",
+	"internal/engine/open.go":            "it closes the shards until the raise, and recovers what release 0.4.0 has written",
+	"internal/backup/collect_uploads.go": "it reads backups of earlier releases",
+	"internal/sim/":                      "it plays old clusters",
 }
 
 // oldLevelNames returns the names in package schema that stand for a level below the newest.

@@ -229,9 +229,8 @@ func quorums(*tree) (string, error) {
 	return b, nil
 }
 
-// topicOptions makes the table of the topic options. It leaves out their levels, because the manual describes a new cluster.
+// topicOptions makes the table of the topic options.
 func topicOptions(*tree) (string, error) {
-	levels := regexp.MustCompile(`; needs level \d+| from level \d+ on`)
 	b := "| Option | Default | Can change | Meaning |\n| --- | --- | --- | --- |"
 	for _, o := range galgo.TopicOptionCatalogue() {
 		value, updatable := "`"+o.Default.String()+"`", "no"
@@ -243,7 +242,7 @@ func topicOptions(*tree) (string, error) {
 		if o.Updatable {
 			updatable = "yes"
 		}
-		b += fmt.Sprintf("\n| `%s` | %s | %s | %s |", o.Key, value, updatable, levels.ReplaceAllString(o.Description, ""))
+		b += fmt.Sprintf("\n| `%s` | %s | %s | %s |", o.Key, value, updatable, o.Description)
 	}
 	return b, nil
 }

@@ -249,7 +249,7 @@ func (n *Node) Fresh(done func(bool)) {
 func (n *Node) Cluster(netip.Addr) backend.Membership {
 	view := n.View()
 	return backend.Membership{
-		Name: "single-node", ID: view.ClusterID(), Levels: backend.Levels{Recorded: view.Level()}, LevelAllowed: schema.LevelKnown,
+		Name: "single-node", ID: view.ClusterID(), LevelAllowed: schema.LevelKnown,
 		Nodes: append([]backend.Node{{
 			Name: "iggy-node", Address: "127.0.0.1", TCP: 8090, QUIC: 8080, HTTP: 3000, WebSocket: 8092,
 		}}, n.Others...),

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"galgo/internal/message/payload"
-	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/subjects"
 )
 
@@ -133,7 +132,7 @@ func (c *Caller) Register(p Proposal) (found Entry, _ error) {
 		if err == nil && k.NeedsCheck() {
 			err = c.demandCompatible(k)
 		}
-		k.Supersedes = p.Supersedes && c.view.Level().Has(schema.Superseding)
+		k.Supersedes = p.Supersedes
 		return &k.Registration, err
 	})
 	if err != nil || found.Version != nil {

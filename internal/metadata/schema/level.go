@@ -5,7 +5,7 @@ package schema
 // that every node can apply it. The level is never lowered.
 //
 // A release that adds an operation or a format, or changes the effect of an operation, adds a
-// level, and its rows of Capabilities. Only the code of a format, or of a raise, tests a level by its number.
+// level, and its capabilities. Only replay, the formats and package upgrade know a level below the newest.
 type Level uint8
 
 // The levels. Level3 is the first whose number is stored in the metadata.
@@ -21,8 +21,6 @@ const (
 	// LevelServed is the lowest level at which a node serves clients: that of the previous release, for a rolling upgrade.
 	// A cluster below it is raised first.
 	LevelServed = Level6
-	// LevelAutomatic is the highest level to which a cluster that has served raises itself. It takes galgo cluster upgrade to go beyond.
-	LevelAutomatic = Level3
 	// LevelKnown is the highest level that the state machine can apply. A new cluster begins there.
 	LevelKnown = Level7
 )

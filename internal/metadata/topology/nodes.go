@@ -169,7 +169,7 @@ func (t *Table) CheckNodeOp(o *NodeOp) error {
 		return galgo.Errorf(galgo.CodeInvalidCommand, "%v", err)
 	}
 	if !t.HasFounders() {
-		return schema.LevelAutomatic.Require(schema.Membership)
+		return schema.Level3.Require(schema.Membership)
 	}
 	if d, ok := t.RemovedDisk(o.Disk); ok {
 		if o.Step == NodeRemove && !d.Replaced {
