@@ -56,7 +56,7 @@ func (v *View) Unreported() authorizer {
 	return a
 }
 
-// keepsOldRules reports whether the decision must be that of earlier releases, which may apply the same op.
+// keepsOldRules reports whether the decision is part of an op from below Level5, which must replay with its old effect.
 func (a authorizer) keepsOldRules() bool {
 	return !a.s.level.Has(schema.EnforcedACLs) && !a.origin.outsideLog
 }

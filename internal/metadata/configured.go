@@ -7,9 +7,6 @@ import (
 	"galgo/internal/metadata/stored"
 )
 
-// Topics with Kafka configs have their own operations. A node of an older release stops at an
-// unknown operation, whereas it would apply an UpdateTopic with a different result and diverge.
-
 // ConfiguredTopic is the body of schema.OperationCreateConfiguredTopic.
 type ConfiguredTopic = newTopic
 

@@ -2,7 +2,6 @@ package metadata
 
 import (
 	"math"
-	"time"
 
 	"galgo/internal/metadata/cow"
 	"galgo/internal/metadata/schema"
@@ -19,7 +18,7 @@ func (t *Topic) DefaultTimeAhead() uint64 {
 	if t.hasOldRules {
 		return math.MaxInt64
 	}
-	return uint64(time.Hour.Milliseconds())
+	return 60 * 60 * 1000
 }
 
 // ToleratesReassignments reports whether a reassignment to nodes that have the partition already succeeds even if it cannot

@@ -5,7 +5,7 @@ import "galgo/internal/metadata/schema"
 // IsProtected reports whether requests to delete the topic or its messages are refused.
 func (v *View) IsProtected(t *Topic) bool { return v.s.isProtected(t) }
 
-// A restore can bring the option to a level whose earlier releases ignore it, and all replicas must decide alike.
+// A restore could bring the option to a lower level, whose ops must replay without it.
 func (s *state) isProtected(t *Topic) bool {
 	return s.level.Has(schema.Protection) && t.Options.Configs.Protected()
 }

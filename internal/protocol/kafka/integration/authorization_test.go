@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -160,8 +161,10 @@ func TestARefusedRequestAsksForNoACL(t *testing.T) {
 	app.conn.Ask(&kmsg.ElectLeadersRequest{Version: 2, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: crewTopic, Partitions: []int32{0}}}})
 	app.conn.Ask(&kmsg.AlterReplicaLogDirsRequest{Version: 2})
 	c.code(app.commit(outsider, 0, 1, ""), nil)
-	if report := c.Do("GET /v1/acls/enforcement", "").Want(200).Body; !strings.Contains(report, "crew") || strings.Contains(report, "kafka-cluster") {
-		t.Error(report)
+	var report struct{ Missing json.RawMessage }
+	c.Do("GET /v1/acls/enforcement", "").Want(200).Into(&report)
+	if missing := string(report.Missing); !strings.Contains(missing, "crew") || strings.Contains(missing, "kafka-cluster") {
+		t.Error(missing)
 	}
 }
 
