@@ -37,8 +37,8 @@ func (a Admin) ResetPassword(ctx context.Context, user galgo.Identifier, passwor
 	return a.explainCredentialRefusal(ctx, user, err)
 }
 
-// checkChange makes sure that the server knows the changes of other users' credentials. An older one refuses an unknown
-// read, but closes the connection on an unknown operation, which the client would then retry until its budget is spent.
+// checkChange makes sure that the server knows the changes of other users' credentials. One that lacks them refuses an unknown
+// read, but may close the connection on an unknown operation, which the client would then retry until its budget is spent.
 func (a Admin) checkChange(ctx context.Context, call string, user galgo.Identifier) error {
 	if err := checkTarget(call, user); err != nil {
 		return err

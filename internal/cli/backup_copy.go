@@ -14,8 +14,7 @@ import (
 )
 
 const hintLeftOut = "Put the object back from another copy or from the store's older versions, and copy again. " +
-	"Or run galgo backup create, and copy that backup with --backup. It is partial unless a node still has those messages. " +
-	"A server of an earlier release ignores marks; for that, move the object out of the store first."
+	"Or run galgo backup create, and copy that backup with --backup. It is partial unless a node still has those messages."
 
 type copiedBackup struct {
 	Backup archive.ID `json:"backup"`

@@ -226,7 +226,7 @@ func topicGet(ctx context.Context, e *env, args []string) error {
 		if e.humanized() && d.Mirror != "" {
 			t.add("Read-only", "while the mirror "+d.Mirror+" copies it")
 		}
-		if e.humanized() && len(v.Settings) > 0 {
+		if e.humanized() {
 			addSettings(&t, v.Settings)
 		} else {
 			addStoredSettings(&t, d.Topic, &v)

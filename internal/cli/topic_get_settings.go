@@ -38,7 +38,7 @@ func withRemarks(text string, remarks ...string) string {
 	return text + " (" + strings.Join(remarks, "; ") + ")"
 }
 
-// addStoredSettings adds the rows on which scripts rely. People get them from a server that sends no settings.
+// addStoredSettings adds the rows on which scripts rely.
 func addStoredSettings(t *table, stored client.Topic, v *topic) {
 	for _, o := range stored.Options {
 		remark := ""

@@ -377,7 +377,7 @@ func (n *Node) request(req metadata.Request, in metadata.Input) metadata.Respons
 		code, _ := galgo.CodeOf(err)
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: code}
 	}
-	body, ok := metadata.AdmitReplication(op, body, n.View().ReplicaRules(len(n.Cluster(netip.Addr{}).Nodes), 0))
+	body, ok := metadata.AdmitReplication(op, body, n.View().ReplicaRules(0, 0))
 	if !ok {
 		return metadata.Response{Outcome: metadata.OutcomeStatus, Code: galgo.CodeInvalidReplicationFactor}
 	}

@@ -79,7 +79,7 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	switch {
 	case d.Partitions < 1 || d.Partitions > metadata.ConfiguredPartitionsMax:
 		return o, galgo.Errorf(galgo.CodeInvalidPartitionsCount, "%d partitions: want 1 to %d; more can be added later", d.Partitions, metadata.ConfiguredPartitionsMax)
-	case d.Factor == 0 || d.Factor < -1 || !r.replicas.Placed && d.Factor > max(r.replicas.Nodes, CommonFactor):
+	case d.Factor == 0 || d.Factor < -1 || !r.replicas.Placed && d.Factor > CommonFactor:
 		return o, galgo.Errorf(galgo.CodeInvalidReplicationFactor, "replication factor %d: want -1 or %d", d.Factor, DefaultFactor(r.replicas))
 	}
 	native, err := splitOptions(d.Options, level)

@@ -35,7 +35,7 @@ func (r Rules) Defaults() schema.Defaults {
 
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster they always are.
 func (r Rules) syncs(o *schema.TopicOptions) bool {
-	return r.replicas.Placed || r.replicas.Nodes > 1 || o.Syncs(!r.node.Unsynced)
+	return r.replicas.Placed || o.Syncs(!r.node.Unsynced)
 }
 
 // A partition has an odd number of replicas, and at least the floor. Declarative tools compare the number that they read with

@@ -70,7 +70,7 @@ func TestGoldenLines(t *testing.T) {
 		if got := describe(decoded(m)); got != describe(&r) {
 			t.Errorf("%s is read as %s", w.Buf, got)
 		}
-		if printed, _ := json.Marshal(PrintedOf(&r, &m)); !strings.Contains(want, "key_type") && describe(decoded(read(t, string(printed)).Message)) != describe(&r) {
+		if printed, _ := json.Marshal(PrintedOf(&r, &m)); describe(decoded(read(t, string(printed)).Message)) != describe(&r) {
 			t.Errorf("%s is read as another record", printed)
 		}
 	}

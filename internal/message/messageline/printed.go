@@ -89,7 +89,7 @@ func ExportedOf(r *galgo.Record, m *galgo.Message) Printed {
 	if len(r.Value) > valueTextMax {
 		p.Payload = PrintedBytes{Base64: r.Value}
 	}
-	mistaken := func(h PrintedHeader) bool { return h.Key == undecodableName || h.KeyType != "" } // Earlier releases lack key_type.
+	mistaken := func(h PrintedHeader) bool { return h.Key == undecodableName || h.KeyType != "" } // The text of a key that is no string may not give its bytes back.
 	if !haveText(r.Headers) || len(r.Key) > headerTextMax || slices.ContainsFunc(p.Headers, mistaken) {
 		p.Headers, p.Key, p.Tombstone, p.StoredHeaders = nil, nil, false, m.UserHeaders
 		p.setOrigin(record.TimeOf(m.Timestamp)) // Any other time of the record is in the stored headers.

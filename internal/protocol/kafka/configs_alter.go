@@ -175,7 +175,7 @@ func (a *configAlteration) store(r *request, change metadata.ConfigChange) apiEr
 	if len(exempt) > 0 && !d.failed() {
 		first := broker.Entry{Topic: exempt[0]}
 		first.Stream, _ = view.Stream(galgo.NumericID(first.Topic.Stream))
-		r.conn.Warn("the defaults of brokers do not apply to topics from other protocols, from before level 5, or with configs that conflict with them; set their configs one by one",
+		r.conn.Warn("the defaults of brokers do not apply to topics from other protocols or earlier releases, with follow.defaults=false, or with configs that conflict with them; set their configs one by one",
 			slog.Int("topics", len(exempt)), slog.String("first", first.FullName()))
 	}
 	return d
