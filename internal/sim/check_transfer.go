@@ -406,12 +406,10 @@ func (t *transferCheck) offered(group vsr.GroupID, op vsr.Op) {
 }
 
 // alterTransfer returns a message of a transfer as it may leave its sender. A chunk of a partition may
-// be corrupt, and a request for an offer may look like that of an earlier release.
+// be corrupt.
 func (s *nemesis) alterTransfer(m membership.Frame) membership.Frame {
 	switch {
 	case s.w.faultsEnded || m.Group == vsr.MetadataGroup:
-	case m.Kind == vsr.MessageRequestOffer && oneIn(s.strayRand, 4):
-		m.Identity = vsr.Identity{}
 	case m.Kind == vsr.MessageChunk && len(m.Data) > 0 && s.w.plan.faults[faultStray] && oneIn(s.strayRand, 6):
 		rest := *m.Rest
 		rest.Data, m.Rest = slices.Clone(m.Data), &rest

@@ -60,14 +60,14 @@ type admission struct {
 	inherited bool
 }
 
-// growth plays the operator of a cluster from level 4 on. It admits new disks, and gives their groups new members on them. If
+// growth plays the operator of a cluster whose metadata stores its nodes. It admits new disks, and gives their groups new members on them. If
 // the cluster grows, it also admits and removes nodes all the time, and moves groups at random.
 // It reads the model's metadata, so its requests are outdated only by their own delays.
 type growth struct {
 	w   *world
 	rng *rand.Rand
 
-	raising  bool // to level 4; a disk that is replaced from now on may not be the one that the op names
+	raising  bool // The op that first stores the nodes may be proposed. A disk that is replaced from now on may not be the one that the op names
 	raised   bool // The planned steps count from there.
 	founders []topology.DiskID
 	// changing is the node that joins or leaves. There is one at a time, because a new node gets the lowest free id, which
@@ -222,7 +222,7 @@ func (g *growth) underReplicated() string {
 	return ""
 }
 
-// nameFounders returns the disks for a raise to level 4 or above. It returns nil while one is not formatted, or is recovering.
+// nameFounders returns the disks for the raise that first stores the nodes. It returns nil while one is not formatted, or is recovering.
 func (g *growth) nameFounders() (founders []topology.NodeInfo) {
 	for _, n := range g.w.nodes[:g.w.plan.founders] {
 		id, err := superblock.DecodeIdentity(n.disk.Bytes(superblock.IdentityName))

@@ -25,7 +25,7 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 	names := []string{guestName, guestName, "user-0", "user-1"}
 	name := names[c.rng.IntN(len(names))]
 	in.stream = "user " + name
-	if c.w.plan.work.transactions.producers > 0 && oneIn(c.rng, 3) {
+	if c.w.plan.work.transactions.producers > 0 && c.w.level().IsServed() && oneIn(c.rng, 3) {
 		in.kind = unchecked
 		return in, schema.OperationAlterPrincipal, c.drawPrincipal().Append(nil)
 	}
@@ -59,6 +59,9 @@ func (c *client) drawUser(in changeInput) (changeInput, schema.Operation, []byte
 		}
 		return in, schema.OperationUpdatePermissions, n.Append(nil)
 	case 7, 8, 9:
+		if c.w.level() < schema.Level3 { // That release lacks these operations.
+			break
+		}
 		in.kind = unchecked
 		op, body := c.drawCredential(galgo.NamedID(name))
 		return in, op, body.Append(nil)

@@ -361,8 +361,8 @@ func (fr *fetcher) endCatchUp(g *dataGroup) {
 
 // close keeps the progress of the fetches when the node stops. It blocks.
 //
-// Until the raise the node may return to an earlier release. So it then removes the files of the transfers instead, except those that a start
-// needs to complete an installation. An earlier release would neither use nor remove them, and they may
+// Until the raise the node may return to an earlier release, so it then removes the files of the transfers instead, except
+// those that a start needs to complete an installation. That release would neither use nor remove them, and they may
 // take the room that its own transfer needs.
 func (fr *fetcher) close() (err error) {
 	for _, g := range fr.groups.sorted {

@@ -272,8 +272,8 @@ func (s *Store) Delete(ctx context.Context, name string) error {
 	return err
 }
 
-// prunable matches the directories that go when they are empty. Earlier releases write to all others, and their Put fails if
-// its directory goes meanwhile.
+// prunable matches the directories that go when they are empty. They come and go with partitions and borrowers, while a
+// series has only a few others, and writes to those again.
 var prunable = regexp.MustCompile(`/(segments|borrowers)(/|$)`)
 
 // prune removes the prunable directories from dir upwards, and syncs the first that stays. os.Remove would also remove a link to
