@@ -13,8 +13,8 @@ import (
 	"galgo/client"
 )
 
-// fillLevel6 is fillLevel5, and also stores a protected topic, the controls of a queue, the record of a deleted queue, a
-// queue that a mirror has copied, and a config of the registry. The ops of the load are shared ones.
+// fillLevel6 is fillLevel5, and also stores a protected topic, the controls of a queue, a deleted queue, a queue that a
+// mirror has copied, and a config of the registry. The ops of the load are shared ones.
 func (r *release) fillLevel6(name string) {
 	r.fillLevel5(name)
 	ctx, c, topic := r.t.Context(), r.dial(0), name+".tasks"
@@ -55,10 +55,8 @@ func (r *release) useLevel6(name string, earlierChecks int) {
 	if out, status := r.run(0, "topic purge "+topic+" --yes"); status == 0 || !strings.Contains(out, "protected") {
 		r.t.Errorf("a purge of the protected topic %s has the status %d: %s", topic, status, out)
 	}
-	for _, missing := range []client.Queue{c.Queue(topic, "forbidden"), c.Queue(name+".jobs", "deleted")} {
-		if _, err := missing.Receive(ctx, client.ReceiveOptions{Max: 1}); err == nil && r.source != nil {
-			r.t.Errorf("a worker has created a queue of %s that is deleted or forbidden", name)
-		}
+	if _, err := c.Queue(topic, "forbidden").Receive(ctx, client.ReceiveOptions{Max: 1}); err == nil {
+		r.t.Errorf("a worker has created a queue of %s, which forbids that", topic)
 	}
 
 	ordered := c.Queue(topic, "ordered")

@@ -26,12 +26,17 @@ func TestTransferBetweenReleases(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRelease(t, 3)
-			for i, s := range r.fleet {
-				s.binary, s.env = binaries[i], append(s.env, smallLogs...)
+			for _, s := range r.fleet {
+				s.binary, s.env = earlierRelease, append(s.env, smallLogs...)
 			}
 			metrics := freeAddress(t)
 			r.fleet[2].env = append(r.fleet[2].env, "GALGO_ADMIN_ADDRESS="+metrics)
-			r.start()
+			r.start() // A new cluster forms only from nodes of one release.
+			for i, s := range r.fleet {
+				s.stop()
+				s.binary = binaries[i]
+				s.start()
+			}
 			r.fill("before")
 			admin, node := r.dial(0), r.fleet[2]
 			_, err := admin.CreateStream(t.Context(), "orders")
