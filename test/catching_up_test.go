@@ -15,16 +15,20 @@ import (
 	"galgo/internal/testutil/testenv"
 )
 
-// While a node catches up, the others say so, it gives no wrong statistics, and readers go elsewhere.
-func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
+// While a node catches up, the others say so, and it gives no wrong statistics: it reads what it lacks from the others.
+func TestNodeThatIsCatchingUpIsShown(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
 	c := newCuttableOn(t, nil, 3, append(smallLogs, anyDisk, "GALGO_CLUSTER_TRANSFER_RATE=1 kB", "GALGO_KAFKA_ANONYMOUS_USER=iggy")...)
 	c.start()
 	b := &busyCluster{fleet: c.fleet, t: t, partitions: 1, admin: c.dial(0)}
 	createTopic(t, b.admin, 1)
+	b.fleet[2].kill()
 	b.fill(8_000_000)
-	b.loseDisk()
+	for _, s := range b.fleet[:2] { // A stop releases the logs, so the node cannot repair from them.
+		s.stop()
+		s.start()
+	}
 	b.fleet[2].start()
 
 	shows := func(address, path, text string) func() bool {
@@ -35,10 +39,9 @@ func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
 	}
 	until(t, "another node reports the problem", shows(c.http[0], "/v1/overview", `"node_catching_up"`))
 	until(t, "its metrics show it", shows(c.admin[0], "/metrics", `galgo_peer_catching_up{peer="n2"} 1`))
-	until(t, "the node marks the topic", shows(c.http[2], "/v1/topics", `"catching_up":true`))
 	iggyStream := c.http[2] + "/streams/" + loadStream.String()
 	for _, url := range []string{c.http[2] + "/streams", iggyStream, iggyStream + "/topics", iggyStream + "/topics/" + loadTopic.String()} {
-		if status := c.httpStatus(url); status != http.StatusServiceUnavailable {
+		if status := c.httpStatus(url); status != http.StatusOK {
 			t.Errorf("%s: status %d", url, status)
 		}
 	}
@@ -59,12 +62,7 @@ func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
 	var reads sync.WaitGroup
 	for _, args := range [][]string{{"topic", "get", stream, topic}, {"topic", "list", stream}, {"stream", "list"}, {"message", "poll", stream, topic, "0", "--last"}} {
 		reads.Go(func() {
-			if out, status := cli(behind+","+b.fleet[0].address, args...); status != 0 || args[0] != "message" && !strings.Contains(out, " 8000") {
-				t.Errorf("%v with two addresses: status %d\n%s", args, status, out)
-			}
-		})
-		reads.Go(func() {
-			if out, status := cli(behind, append(args, "--timeout", "3s")...); status == 0 || !strings.Contains(out, "This node is catching up") {
+			if out, status := cli(behind, args...); status != 0 || args[0] != "message" && !strings.Contains(out, " 8000") {
 				t.Errorf("%v: status %d\n%s", args, status, out)
 			}
 		})
@@ -78,12 +76,12 @@ func TestNodeThatIsCatchingUpIsShownAndLeft(t *testing.T) {
 		t.Fatal(out)
 	}
 	until(t, "the node has caught up", shows(c.admin[0], "/metrics", `galgo_peer_catching_up{peer="n2"} 0`))
-	until(t, "the node itself knows that", func() bool { // It may learn of the last commit after its peer.
+	until(t, "the node has the last message", func() bool { // It may learn of the last commit after its peer.
 		out, status := cli(behind, "topic", "get", stream, topic)
-		if status == 0 && !strings.Contains(out, " 8001") || status != 0 && !strings.Contains(out, "This node is catching up") {
+		if status != 0 || !strings.Contains(out, " 8000") && !strings.Contains(out, " 8001") {
 			t.Fatalf("status %d\n%s", status, out)
 		}
-		return status == 0
+		return strings.Contains(out, " 8001")
 	})
 	b.killAndVerify(t)
 }

@@ -135,7 +135,7 @@ func TestUpgradeOnAFullFilesystem(t *testing.T) {
 				r.check(filesystemTool("cp", "-a", s.dir, filepath.Join(disk.dir, "data")))
 				disk.fill()
 				if !hasSpareLogFile(s.dir) {
-					disk.free(1 << 20)
+					disk.free(1<<20 + 64<<10) // A log file, and the small files that a start writes before it.
 				}
 				s.dir, s.env, disks = filepath.Join(disk.dir, "data"), append(s.env, quickRemedies...), append(disks, disk)
 			}
