@@ -35,6 +35,8 @@ type report struct {
 	Recovering bool `json:"recovering,omitempty"`
 	// Level is Options.Level.
 	Level schema.Level `json:"level,omitempty"`
+	// Gated is the opposite of upgrade.Node.Earlier. Level cannot tell, because a setting lowers it.
+	Gated bool `json:"gated,omitempty"`
 	// Ready means that the node has the metadata up to the admission of its disk.
 	Ready        bool          `json:"ready"`
 	Uptime       time.Duration `json:"uptime_ns"`
@@ -86,7 +88,7 @@ func (s *Service) report(done func(*report)) {
 	current := e.Current() // The view is read afterwards, so that it is current too.
 	v, loops := e.View(), len(e.Drivers())
 	_, named := v.NodeWithDisk(s.o.Self.Disk)
-	r := &report{Node: s.o.Self, Level: s.o.Level, Ready: named, Uptime: s.o.Clock.Now().Sub(s.started)}
+	r := &report{Node: s.o.Self, Level: s.o.Level, Gated: true, Ready: named, Uptime: s.o.Clock.Now().Sub(s.started)}
 	var mu sync.Mutex
 	left, trusted, exists := loops, 0, map[uint64]bool{}
 	visit := func(st replica.Status) {
@@ -172,12 +174,13 @@ func (s *Service) collect(ctx context.Context) (reports [membership.NodesMax]*re
 // SurveyForUpgrade implements upgrade.Options.Survey.
 func (s *Service) SurveyForUpgrade(ctx context.Context) (nodes []upgrade.Node) {
 	reports := s.collect(ctx)
-	all, _ := s.o.Engine.Replicas().Nodes()
+	all, voters := s.o.Engine.Replicas().Nodes()
 	for id := range all.Nodes() {
 		n := upgrade.Node{NodeInfo: topology.NodeInfo{Name: s.nameOf(s.o.Engine.View(), id)}}
 		if r := reports[id]; r != nil {
-			n = upgrade.Node{NodeInfo: r.Node, Responded: true, Allowed: r.Level, Recovering: r.Recovering}
+			n = upgrade.Node{NodeInfo: r.Node, Responded: true, Earlier: !r.Gated, Allowed: r.Level, Recovering: r.Recovering}
 		}
+		n.Voter = voters.Has(id)
 		nodes = append(nodes, n)
 	}
 	return nodes

@@ -49,10 +49,7 @@ func (s *Service) attempt(ctx context.Context) string {
 	nodes := s.o.Survey(ctx)
 	leads := s.o.Leads() // The view is read afterwards, so that it has all that an earlier primary has committed.
 	v := s.o.View()
-	// The op that first stores the nodes names their disks. It needs all of them, and none that could still forget what a
-	// lost disk has promised. Later a majority is enough, because the links keep earlier releases out until the raise.
-	lacksNodes := !v.HasFounders() && slices.ContainsFunc(nodes, func(n Node) bool { return !n.Responded || n.Recovering })
-	if v.Level().IsServed() || lacksNodes || !leads {
+	if v.Level().IsServed() || !haveEnough(v, nodes) || !leads {
 		return describeWait(v, nodes)
 	}
 	err := s.raise(ctx, v, s.targetOf(v, nodes), nodes)
@@ -60,6 +57,25 @@ func (s *Service) attempt(ctx context.Context) string {
 		return fmt.Sprintf("%s; the last attempt to raise the level: %v", describeWait(v, nodes), err)
 	}
 	return describeWait(v, nodes)
+}
+
+// haveEnough reports whether enough nodes run this release. That the op commits does not prove it: a node that has yet to
+// learn the level of its cluster links to earlier releases too, and their votes count.
+func haveEnough(v *metadata.View, nodes []Node) bool {
+	if !v.HasFounders() {
+		// The op that first stores the nodes names their disks, so none may still forget what a lost disk has promised.
+		return !slices.ContainsFunc(nodes, func(n Node) bool { return !n.runsThisRelease() || n.Recovering })
+	}
+	voters, upgraded := 0, 0
+	for _, n := range nodes {
+		if n.Voter {
+			voters++
+		}
+		if n.Voter && n.runsThisRelease() {
+			upgraded++
+		}
+	}
+	return upgraded > voters/2
 }
 
 // targetOf returns the level that needs no decision of an operator. A new cluster has nothing to lose. Nor has a single node,
@@ -78,7 +94,7 @@ func (s *Service) targetOf(v *metadata.View, nodes []Node) schema.Level {
 func describeWait(v *metadata.View, nodes []Node) string {
 	var silent, recovering []string
 	for _, n := range nodes {
-		if !n.Responded {
+		if !n.runsThisRelease() {
 			silent = append(silent, n.Name)
 		} else if n.Recovering {
 			recovering = append(recovering, n.Name)
@@ -96,6 +112,9 @@ func describeWait(v *metadata.View, nodes []Node) string {
 	switch {
 	case len(silent) > 0:
 		return fmt.Sprintf("%s; down, or on an earlier release: %s", what, strings.Join(silent, ", "))
+	case len(recovering) > 0 && v.Bootstrapped() && !v.HasFounders():
+		return fmt.Sprintf("%s; catching up: %s; if that does not end, start all nodes on their earlier release, and repair or delete the partitions that have no primary there",
+			what, strings.Join(recovering, ", "))
 	case len(recovering) > 0:
 		return fmt.Sprintf("%s; catching up: %s", what, strings.Join(recovering, ", "))
 	}

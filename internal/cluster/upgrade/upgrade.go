@@ -24,12 +24,17 @@ import (
 type Node struct {
 	// NodeInfo has only the name unless the node has responded.
 	topology.NodeInfo
+	Voter     bool // of the metadata
 	Responded bool
+	// Earlier means that it has responded, but runs a release which serves clients below schema.LevelServed.
+	Earlier bool
 	// Allowed is the highest level that its release and its settings allow.
 	Allowed schema.Level
 	// Recovering means that it has yet to recover what a lost disk had promised, or to catch up.
 	Recovering bool
 }
+
+func (n Node) runsThisRelease() bool { return n.Responded && !n.Earlier }
 
 // Options connect a service to its node. All are required.
 type Options struct {
@@ -49,7 +54,9 @@ type Options struct {
 
 // SurveyOfSingle returns Options.Survey for a node without links.
 func SurveyOfSingle(self topology.NodeInfo, allowed schema.Level) func(context.Context) []Node {
-	return func(context.Context) []Node { return []Node{{NodeInfo: self, Responded: true, Allowed: allowed}} }
+	return func(context.Context) []Node {
+		return []Node{{NodeInfo: self, Voter: true, Responded: true, Allowed: allowed}}
+	}
 }
 
 // Service is the part of one node in raising the level. It is safe for concurrent use.

@@ -16,9 +16,9 @@ import (
 
 func threeNodes() []Node {
 	return []Node{
-		{NodeInfo: topology.NodeInfo{ID: 0, Name: "a", Disk: topology.DiskID{1}}, Responded: true, Allowed: schema.LevelKnown},
-		{NodeInfo: topology.NodeInfo{ID: 1, Name: "b", Disk: topology.DiskID{2}}, Responded: true, Allowed: schema.LevelKnown},
-		{NodeInfo: topology.NodeInfo{ID: 2, Name: "c", Disk: topology.DiskID{3}}, Responded: true, Allowed: schema.LevelKnown},
+		{NodeInfo: topology.NodeInfo{ID: 0, Name: "a", Disk: topology.DiskID{1}}, Voter: true, Responded: true, Allowed: schema.LevelKnown},
+		{NodeInfo: topology.NodeInfo{ID: 1, Name: "b", Disk: topology.DiskID{2}}, Voter: true, Responded: true, Allowed: schema.LevelKnown},
+		{NodeInfo: topology.NodeInfo{ID: 2, Name: "c", Disk: topology.DiskID{3}}, Voter: true, Responded: true, Allowed: schema.LevelKnown},
 	}
 }
 
@@ -56,8 +56,10 @@ func withLast(change func(*Node)) []Node {
 }
 
 var (
-	oneDown       = withLast(func(n *Node) { *n = Node{NodeInfo: topology.NodeInfo{Name: "c"}} })
+	oneDown       = withLast(func(n *Node) { *n = Node{NodeInfo: topology.NodeInfo{Name: "c"}, Voter: true} })
 	oneRecovering = withLast(func(n *Node) { n.Recovering = true })
+	oneEarlier    = withLast(func(n *Node) { n.Earlier, n.Allowed = true, schema.Level6 })
+	twoEarlier    = []Node{oneEarlier[0], {NodeInfo: topology.NodeInfo{Name: "b"}, Voter: true}, oneEarlier[2]}
 	oneHeld       = withLast(func(n *Node) { n.Allowed = schema.LevelServed })
 )
 
@@ -67,20 +69,23 @@ func TestWhatTheGateProposes(t *testing.T) {
 		nodes    []Node
 		waits    string
 	}{
-		"a new cluster":                     {0, schema.LevelKnown, threeNodes(), ""},
-		"a new cluster that is held":        {0, schema.LevelServed, oneHeld, ""},
-		"a new cluster without a node":      {0, schema.Level2, oneDown, "earlier release: c"},
-		"fixed members":                     {schema.Level2, schema.LevelServed, threeNodes(), ""},
-		"fixed members without a node":      {schema.Level3, schema.Level3, oneDown, "earlier release: c"},
-		"fixed members with a new disk":     {schema.Level3, schema.Level3, oneRecovering, "catching up: c"},
-		"stored members":                    {schema.Level5, schema.LevelServed, threeNodes(), ""},
-		"stored members without a node":     {schema.Level4, schema.LevelServed, oneDown, ""},
-		"a single node":                     {schema.Level2, schema.LevelKnown, threeNodes()[:1], ""},
-		"a single node that already serves": {schema.LevelServed, schema.LevelServed, threeNodes()[:1], ""},
+		"a new cluster":                         {0, schema.LevelKnown, threeNodes(), ""},
+		"a new cluster that is held":            {0, schema.LevelServed, oneHeld, ""},
+		"a new cluster without a node":          {0, schema.Level2, oneDown, "earlier release: c"},
+		"fixed members":                         {schema.Level2, schema.LevelServed, threeNodes(), ""},
+		"fixed members without a node":          {schema.Level3, schema.Level3, oneDown, "earlier release: c"},
+		"fixed members with a new disk":         {schema.Level3, schema.Level3, oneRecovering, "catching up: c"},
+		"stored members":                        {schema.Level5, schema.LevelServed, threeNodes(), ""},
+		"stored members without a node":         {schema.Level4, schema.LevelServed, oneDown, ""},
+		"fixed members with an earlier release": {schema.Level3, schema.Level3, oneEarlier, "earlier release: c"},
+		"a minority on an earlier release":      {schema.Level5, schema.LevelServed, oneEarlier, ""},
+		"a majority with an earlier release":    {schema.Level5, schema.Level5, twoEarlier, "earlier release: b, c"},
+		"a single node":                         {schema.Level2, schema.LevelKnown, threeNodes()[:1], ""},
+		"a single node that already serves":     {schema.LevelServed, schema.LevelServed, threeNodes()[:1], ""},
 	} {
 		s := serviceAt(t, c.from, slices.Clone(c.nodes))
 		waits := s.attempt(t.Context())
-		if level := s.o.View().Level(); level != c.to || !strings.HasSuffix(waits, c.waits) {
+		if level := s.o.View().Level(); level != c.to || !strings.Contains(waits, c.waits) {
 			t.Errorf("%s: level %d, and it waits for %q; want level %d and %q", name, level, waits, c.to, c.waits)
 		}
 	}
