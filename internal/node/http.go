@@ -15,7 +15,7 @@ import (
 	"galgo/internal/protocol/httpapi/console"
 	"galgo/internal/protocol/httpapi/iggyapi"
 	"galgo/internal/protocol/httpapi/registry"
-	"galgo/internal/protocol/httpapi/v1"
+	v1 "galgo/internal/protocol/httpapi/v1"
 )
 
 // httpRetry is the delay between attempts to bind http.address while it is in use.
@@ -99,7 +99,7 @@ func (h *httpListener) listenRegistry(address string, listen func(string) (net.L
 	return l.Addr().String(), nil
 }
 
-// close is for a start that fails.
+// close is for listeners that were never served.
 func (h *httpListener) close() {
 	for _, l := range []net.Listener{h.listener, h.registry} {
 		if l != nil {

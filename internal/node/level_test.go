@@ -67,6 +67,17 @@ func TestOldSingleNodeRaisesItself(t *testing.T) {
 	}
 }
 
+func TestStartThatFailsDoesNotRaiseTheLevel(t *testing.T) {
+	held, broken := runConfig(), runConfig()
+	held.Cluster.LevelMax = int(schema.LevelServed)
+	broken.TCP.TLS.Enabled, broken.TCP.TLS.SelfSigned, broken.TCP.TLS.CertFile, broken.TCP.TLS.KeyFile = true, false, "missing", "missing"
+	disk, err := begin(t, broken, oldDisks(t, []config.Config{held}, schema.Level3)[0]).ends(t)
+	if err == nil {
+		t.Fatal("the node has started without its certificate")
+	}
+	begin(t, held, disk).serves(t) // The raise would have gone above the setting.
+}
+
 // withOldDisks returns the disks of an old cluster that has the configuration of w.
 func (w *watched) withOldDisks(level schema.Level) []*memdisk.Disk {
 	w.options.Config.Cluster.Auth = config.ClusterAuth{Enabled: true, SharedSecret: strings.Repeat("s", 32)}

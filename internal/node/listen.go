@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,13 +24,7 @@ const issuerUsersName = "issuer_users.json"
 func (n *Node) listen() (all []transport.Listener, err error) {
 	defer func() {
 		if err != nil {
-			for _, l := range all {
-				l.Stop()
-				l.Close()
-			}
-			if n.http != nil {
-				n.http.close()
-			}
+			n.closeUnserved(all)
 		}
 	}()
 	if err := n.issuers.CheckFiles(); err != nil {
@@ -69,6 +65,28 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 		n.http.server.FollowSecrets(func() [2]string { s := n.cluster.secrets.Load(); return [2]string{s.own, s.second} })
 	}
 	return all, n.listenKafka()
+}
+
+// tryListeners returns the error that listen would, and leaves nothing open, watched or logged.
+func (n *Node) tryListeners() error {
+	trial := &Node{cfg: n.cfg, network: n.network, log: slog.New(slog.DiscardHandler), extras: n.extras, engine: n.engine, broker: n.broker, issuers: n.issuers}
+	trial.certificates.log, trial.certificates.metrics = trial.log, &trial.metrics
+	all, err := trial.listen()
+	if err == nil {
+		trial.closeUnserved(all)
+	}
+	return err
+}
+
+// closeUnserved closes what listen has opened.
+func (n *Node) closeUnserved(iggy []transport.Listener) {
+	for _, l := range slices.Concat(iggy, n.kafka) {
+		l.Stop()
+		l.Close()
+	}
+	if n.http != nil {
+		n.http.close()
+	}
 }
 
 func (n *Node) listenStream(address string) (net.Listener, error) {
