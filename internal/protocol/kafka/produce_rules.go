@@ -10,6 +10,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/message/compression"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/schema"
 	"galgo/internal/partition"
 	"galgo/internal/protocol/kafka/records"
 )
@@ -44,11 +45,12 @@ func (c *rulesCache) of(t *metadata.Topic) *sendRules {
 func newSendRules(t *metadata.Topic) *sendRules {
 	configs := t.Options.Configs
 	span := func(name string, otherwise uint64) uint64 {
-		if ms := configs.Scaled(name, 1); ms != galgo.Never {
-			return ms
-		}
-		if ms := configs.Scaled("message.timestamp.difference.max.ms", 1); ms != galgo.Never {
-			return ms
+		own, both := configs.Scaled(name, 1), configs.Scaled(schema.ConfigTimeDifference, 1)
+		switch {
+		case own >= math.MaxInt64 && both != galgo.Never: // As in Kafka 3, a config without a limit leaves it to the older one.
+			return both
+		case own != galgo.Never:
+			return own
 		}
 		return otherwise
 	}

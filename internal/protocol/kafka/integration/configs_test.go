@@ -112,6 +112,17 @@ func TestTimestampsOutOfBoundsAreRefused(t *testing.T) {
 	}
 }
 
+// An upgraded topic has the first config.
+func TestTimestampDifferenceAppliesWithoutAnotherLimit(t *testing.T) {
+	n := withTopic(kafkatest.Start(t), 1, anyTime, "message.timestamp.difference.max.ms=86400000")
+	c, now := n.Dial(), time.Now().UnixMilli()
+	for at, want := range map[int64]int16{now + 2*86_400_000: 32, now + 7_200_000: 0} {
+		if got := producedIn(c.Ask(produceOf(0, plainBatch(now, at)))); got.ErrorCode != want {
+			t.Errorf("time %d: error %d, want %d", at, got.ErrorCode, want)
+		}
+	}
+}
+
 func TestDecompressedRecordsAreBounded(t *testing.T) {
 	n := withTopic(kafkatest.Start(t), 1, "max.decompressed.message.bytes=5000")
 	c := n.Kafka(kgo.DefaultProduceTopic("t"), kgo.ProducerBatchCompression(kgo.GzipCompression()))
