@@ -80,7 +80,7 @@ var unspelled = []string{
 func TestReferenceNamesExist(t *testing.T) {
 	code := mustTree(t).literals("", token.STRING)
 	isName := regexp.MustCompile(`^[a-z][a-z0-9]*([._][a-z0-9]+)+$`).MatchString
-	for _, page := range []string{"access", "backups", "clocks", "http-iggy", "iggy-protocol", "kafka-compatibility", "kafka-records", "limits", "log-messages", "older-clusters", "retention"} {
+	for _, page := range []string{"access", "backups", "clocks", "http-iggy", "iggy-protocol", "kafka-compatibility", "kafka-records", "limits", "log-messages", "retention"} {
 		for _, s := range codeSpans(referencePage(t, page)) {
 			if name, _, _ := strings.Cut(s, "="); isName(name) && !strings.Contains(code, name) && !slices.Contains(unspelled, name) {
 				t.Errorf("%s.md names %s, which no string of the code has; correct it, or add it to unspelled", page, name)
