@@ -45,7 +45,7 @@ func upgradeCluster(ctx, limited context.Context, e *env, c *client.Client, u cl
 		return err
 	}
 	if before.Known < u.Level {
-		return fmt.Errorf("this node is not upgraded yet: its release knows the levels up to %d, and not level %d; restart every node with galgo %s, then run the command again",
+		return fmt.Errorf("this node is not upgraded yet: its release knows the levels up to %d, and not level %d; first run galgo %s on every node, one by one or all at once as docs/operate/upgrade.md says for your release",
 			before.Known, u.Level, Version)
 	}
 	if before.Level < u.Level && u.Level == int(schema.LevelKnown) && !u.AcceptLostAccess {

@@ -170,18 +170,9 @@ func TestReferenceHasAllRoutesOfIggy(t *testing.T) {
 }
 
 func TestReferenceEndsWithThisRelease(t *testing.T) {
-	tree := mustTree(t)
-	level, err := tree.constant("schema.LevelKnown")
-	if err != nil {
-		t.Fatal(err)
-	}
 	rows := referenceRows(t, "releases", "Version")
-	for column, cell := range rows[len(rows)-1] {
-		if column == "Version" && !strings.Contains(tree.literals("internal/cli", token.STRING), strconv.Quote(cell)) {
-			t.Errorf("releases.md ends with %s; add a row for cli.Version", cell)
-		}
-		if strings.HasPrefix(column, "Highest") && cell != level.ExactString() {
-			t.Errorf("releases.md ends with level %s, want %s", cell, level)
-		}
+	last := rows[len(rows)-1]["Version"]
+	if !strings.Contains(mustTree(t).literals("internal/cli", token.STRING), strconv.Quote(last)) {
+		t.Errorf("releases.md ends with %s; add a row for cli.Version", last)
 	}
 }

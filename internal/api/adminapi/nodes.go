@@ -14,7 +14,7 @@ var (
 	})
 	UpgradeCluster = define[Upgrade, None](Call{
 		Command: 9072, Name: "cluster.upgrade", Needs: permission.ManageServers,
-		Routes: []string{"POST /v1/cluster/upgrade"}, Advice: seeNodes,
+		Routes: []string{"POST /v1/cluster/upgrade"}, Advice: "GET /v1/nodes shows the nodes, and GET /v1/acls/enforcement who would lose access",
 	})
 	RemoveNode = define[NodeRemoval, None](Call{
 		Command: 9073, Name: "node.remove", Needs: permission.ManageServers,

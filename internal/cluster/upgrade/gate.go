@@ -56,6 +56,9 @@ func (s *Service) attempt(ctx context.Context) string {
 	if err != nil {
 		return fmt.Sprintf("%s; the last attempt to raise the level: %v", describeWait(v, nodes), err)
 	}
+	if s.o.Single && v.RaiseMayCostAccess() {
+		s.o.Log.Warn("the node stays below the highest level, which enforces ACLs, because users could lose access; run galgo cluster upgrade to see who")
+	}
 	return describeWait(v, nodes)
 }
 

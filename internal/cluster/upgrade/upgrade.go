@@ -103,7 +103,7 @@ func (s *Service) raise(ctx context.Context, before *metadata.View, target schem
 		return err
 	}
 	if before.Bootstrapped() {
-		s.o.Log.Info("raised the level of the cluster: earlier releases no longer open its data", "from", before.Level(), "to", target)
+		s.o.Log.Info("raised the level of the cluster: releases without that level no longer open its data", "from", before.Level(), "to", target)
 	}
 	users := before.UsersWithDanglingPermissions()
 	if before.Level() < schema.Level3 && len(users) > 0 {
