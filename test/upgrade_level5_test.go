@@ -44,6 +44,12 @@ func (r *release) useLevel5(name string, earlierChecks int) {
 func (r *release) createTopic(topic string, configs map[string]*string, values ...string) {
 	_, err := kadm.NewClient(r.kafkaAs("iggy", "iggy")).CreateTopic(r.t.Context(), 1, -1, configs, topic)
 	r.check(err)
+	c := r.dial(0) // Another node may have created it.
+	stream, name, _ := strings.Cut(topic, ".")
+	until(r.t, "the first node knows "+topic, func() bool {
+		_, err := c.Topic(r.t.Context(), galgo.NamedID(stream), galgo.NamedID(name))
+		return err == nil
+	})
 	r.produce(topic, values...)
 }
 
