@@ -98,7 +98,7 @@ func (l *log) push(p *Prepare) {
 func (l *log) add(e entry) {
 	if n := len(l.entries); n == cap(l.entries) {
 		if cap(l.array) < 2*n+1 {
-			l.array = make([]entry, 0, 2*n+windowMax/4)
+			l.array = make([]entry, 0, 2*n+4) // It begins small, because most of many partitions have few ops in flight.
 		}
 		l.array = l.array[:cap(l.array)]
 		copy(l.array, l.entries)
