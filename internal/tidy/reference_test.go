@@ -169,6 +169,18 @@ func TestReferenceHasAllRoutesOfIggy(t *testing.T) {
 	checkListed(t, "http-iggy", listed, served)
 }
 
+func TestFormatsEndWithTheNewestLevel(t *testing.T) {
+	level, err := mustTree(t).constant("schema.LevelKnown")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := referenceRows(t, "../internals/formats", "Version")
+	last := rows[len(rows)-1]["Highest level"]
+	if last != level.ExactString() {
+		t.Errorf("formats.md ends with level %q, want %s", last, level)
+	}
+}
+
 func TestReferenceEndsWithThisRelease(t *testing.T) {
 	rows := referenceRows(t, "releases", "Version")
 	last := rows[len(rows)-1]["Version"]
