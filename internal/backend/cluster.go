@@ -51,7 +51,7 @@ type Node struct {
 // Membership lists the nodes of the cluster. Self is the index of this node.
 type Membership struct {
 	Name    string
-	Unnamed bool               // Name is a default, and no value for cluster.name.
+	Unnamed bool // Name is a default, and no value for cluster.name.
 	ID      metadata.ClusterID
 	Nodes   []Node
 	Self    int
