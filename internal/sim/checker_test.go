@@ -32,6 +32,13 @@ func opByHand(op vsr.Op, consumer uint32) *vsr.Prepare {
 	return p
 }
 
+// raiseByHand lets all nodes apply the first op of a partition.
+func raiseByHand(w *world) {
+	for _, n := range w.nodes {
+		w.model.applies(n, &vsr.Prepare{Header: vsr.Header{Group: handGroup, Op: 1, Operation: partition.OpRaise, Identity: vsr.Identity{1}}})
+	}
+}
+
 func acknowledgement(view vsr.View, op vsr.Op) *membership.Frame {
 	return &membership.Frame{Message: vsr.Message{Kind: vsr.MessagePrepareOk, Group: handGroup, View: view, Op: op}}
 }
@@ -69,29 +76,37 @@ func TestCheckerByHand(t *testing.T) {
 		tell  func(w *world)
 	}{
 		"another op took the place of one that was only acknowledged": {"", func(w *world) {
+			raiseByHand(w)
 			w.checks.shown[2][handGroup] = vsr.State{View: 1} // node 2 took part in view 0 and moved on
 			for _, n := range w.nodes {
-				w.model.applies(n, opByHand(1, 7))
+				w.model.applies(n, opByHand(2, 7))
 			}
 		}},
 		"two replicas apply two ops at one place": {"agreement", func(w *world) {
-			w.model.applies(w.nodes[0], opByHand(1, 7))
-			w.model.applies(w.nodes[2], opByHand(1, 8))
+			raiseByHand(w)
+			w.model.applies(w.nodes[0], opByHand(2, 7))
+			w.model.applies(w.nodes[2], opByHand(2, 8))
 		}},
 		"the same identity with other bytes": {"agreement", func(w *world) {
-			w.model.applies(w.nodes[0], opByHand(1, 7))
-			p := opByHand(1, 8)
-			p.Identity = opByHand(1, 7).Identity
+			raiseByHand(w)
+			w.model.applies(w.nodes[0], opByHand(2, 7))
+			p := opByHand(2, 8)
+			p.Identity = opByHand(2, 7).Identity
 			w.model.applies(w.nodes[2], p)
 		}},
 		"an op is left out": {"order", func(w *world) {
-			w.model.applies(w.nodes[0], opByHand(1, 7))
-			w.model.applies(w.nodes[0], opByHand(3, 7))
+			raiseByHand(w)
+			w.model.applies(w.nodes[0], opByHand(2, 7))
+			w.model.applies(w.nodes[0], opByHand(4, 7))
 		}},
 		"an op is applied twice": {"order", func(w *world) {
-			for _, op := range []vsr.Op{1, 2, 2} {
+			raiseByHand(w)
+			for _, op := range []vsr.Op{2, 3, 3} {
 				w.model.applies(w.nodes[0], opByHand(op, 7))
 			}
+		}},
+		"an op precedes the raise of its partition": {"level", func(w *world) {
+			w.model.applies(w.nodes[0], opByHand(1, 7))
 		}},
 		"a replica comes back without what it has acknowledged": {"held", func(w *world) {
 			w.checks.acknowledges(w.nodes[1], acknowledgement(3, 5))
