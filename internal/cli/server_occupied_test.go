@@ -15,6 +15,7 @@ import (
 
 	"galgo/internal/config"
 	"galgo/internal/storage/disk"
+	"galgo/internal/sys/bind"
 	"galgo/internal/sys/freeport"
 )
 
@@ -130,7 +131,7 @@ func TestNobodyConnectsToTheProbeOfAnAddress(t *testing.T) {
 		}
 	}()
 	for ctx.Err() == nil && err == nil {
-		err = errors.Join(bindOnce("tcp", address), bindOnce("tcp", fmt.Sprint("0.0.0.0:", ports[0])))
+		err = errors.Join(bind.Once("tcp", address), bind.Once("tcp", fmt.Sprint("0.0.0.0:", ports[0])))
 	}
 	if <-ctx.Done(); err != nil {
 		t.Error(err)

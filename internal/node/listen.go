@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"path/filepath"
 	"slices"
@@ -67,17 +66,6 @@ func (n *Node) listen() (all []transport.Listener, err error) {
 	return all, n.listenKafka()
 }
 
-// tryListeners returns the error that listen would, and leaves nothing open, watched or logged.
-func (n *Node) tryListeners() error {
-	trial := &Node{cfg: n.cfg, network: n.network, log: slog.New(slog.DiscardHandler), extras: n.extras, engine: n.engine, broker: n.broker, issuers: n.issuers}
-	trial.certificates.log, trial.certificates.metrics = trial.log, &trial.metrics
-	all, err := trial.listen()
-	if err == nil {
-		trial.closeUnserved(all)
-	}
-	return err
-}
-
 // closeUnserved closes what listen has opened.
 func (n *Node) closeUnserved(iggy []transport.Listener) {
 	for _, l := range slices.Concat(iggy, n.kafka) {
@@ -94,6 +82,13 @@ func (n *Node) listenStream(address string) (net.Listener, error) {
 		return n.network.Listen("tcp", address)
 	}
 	return net.Listen("tcp", address)
+}
+
+func (n *Node) listenPacket(address string) (net.PacketConn, error) {
+	if trial, ok := n.network.(trialNetwork); ok {
+		return trial.listenPacket(address)
+	}
+	return net.ListenPacket("udp", address)
 }
 
 func (n *Node) listenTCP(address string) (transport.Listener, error) {
@@ -131,7 +126,7 @@ func (n *Node) listenQUIC(address string) (transport.Listener, error) {
 	if err != nil {
 		return nil, err
 	}
-	socket, err := net.ListenPacket("udp", address)
+	socket, err := n.listenPacket(address)
 	if err != nil {
 		return nil, err
 	}

@@ -216,11 +216,11 @@ var table = map[string]row{
 		why: "it makes spans of requests; the clients and services of OTLP would link gRPC"},
 
 	// Programs.
-	"internal/node":        {internal: own(server + "node/host message/payload"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
+	"internal/node":        {internal: own(server + "node/host message/payload sys/bind"), external: []string{xsync, xsys, xxh3}, why: "it assembles a server, so it knows every part"},
 	"internal/node/extras": {internal: own("config mirror/kafkasource node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
 	"internal/sim": {internal: own(server + "message/record api/topicname sys/buffer"), external: []string{porcu, xxh3, franz + "/pkg/kmsg", franz + "/pkg/kerr"},
 		why: "it takes the place of the node; porcupine checks histories, faults forge checksums, and group members speak Kafka's protocol"},
-	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/units api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/bind sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/units api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"internal/message/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},
@@ -237,6 +237,7 @@ var table = map[string]row{
 		why: "it runs nodes for tests, and knows no protocol"},
 	"internal/testutil/subprocess": {
 		why: "it runs the binary of any release, so it links no part of the server"},
+	"internal/sys/bind":         {why: "it tells whether an address is free"},
 	"internal/sys/freeport":     {why: "it finds ports for servers"},
 	"internal/testutil/testenv": {why: "the tests of every package may use it"},
 	"test/runner":               {internal: own("testutil/testenv"), why: "it reads the output of go test, and must build when the server does not"},
