@@ -102,7 +102,8 @@ func (l *lostMajority) strike() {
 		if _, named := n.engine.View().NodeWithDisk(n.admission.disk); int64(i) < left && (named || n.admission.memberID == 0) {
 			s := &survivor{node: n, view: n.engine.View(), had: map[vsr.GroupID]vsr.Op{}}
 			for _, status := range w.statuses(n) {
-				if _, stays := n.engine.View().MemberID(uint64(status.Group), n.id); stays || status.Group == vsr.MetadataGroup {
+				_, stays := s.view.MemberID(uint64(status.Group), n.id)
+				if stays || status.Group == vsr.MetadataGroup || !s.view.HasFounders() { // Before that every node has every group.
 					s.had[status.Group] = status.CommitMin
 				}
 			}

@@ -198,7 +198,8 @@ func (u *upgrader) operate() {
 		switch {
 		case u.waitsFor() == "":
 			return
-		case w.steps < w.plan.cluster.upgradeAt && !w.faultsEnded, w.nemesis.mustNotDisturb():
+		case w.steps < w.plan.cluster.upgradeAt && !w.faultsEnded:
+		case w.nemesis.mustNotDisturb() && !w.tier.starves(): // The cold tier of an old cluster starves until the raise.
 		case len(waiting) > 0:
 			u.restart(pick(u.rng, waiting...))
 		case !w.plan.cluster.stays && (w.faultsEnded || oneIn(u.rng, 10)):
