@@ -1,6 +1,7 @@
 // The list of ACLs, and its dialogs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startServer } from './support/server.js';
 import { suite } from './support/suite.js';
 
 const { node, visit } = await suite();
@@ -35,6 +36,14 @@ test('ACLs are added, listed as text and removed, also by the commands that are 
   await tab.click('Remove');
   await tab.sees('The ACL is removed');
   assert.equal(await mayRead(), false);
-  await node.galgo('acl', 'enforce', '--off');
+});
+
+test('ACLs that are not enforced before an upgrade have a warning', async (t) => {
+  const at = await startServer('cluster.level_max = 6');
+  t.after(() => at.kill());
+  await at.galgo('acl', 'add', 'app', 'read', '--topic', 'shop.orders');
+  await at.galgo('acl', 'enforce', '--off');
+  const tab = await visit(t, '#/users', { at });
+  await tab.follow('ACLs');
   await tab.sees('ACLs allow more than they do in Kafka');
 });

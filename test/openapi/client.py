@@ -117,8 +117,9 @@ assert call("getSubjectConfig", "x.y-value").own.compatibility == call("listSubj
 call("deleteVersion", "x.y-value", "1")
 assert call("getVersions", "x.y-value").versions[0].deleted
 assert call("deleteSubject", "x.y-value", permanent=True).versions == [1]
-call("enforceAcls", body=models.ACLEnforcement(False))
-assert not call("getAclReport").enforced
+call("enforceAcls", body=models.ACLEnforcement(True))
+call("enforceAcls", body=models.ACLEnforcement(False), refused=True)
+assert call("getAclReport").enforced
 call("updateUser", "a/1", body=models.UserUpdate(name="a/2", active=False))
 assert [(user.name, user.active) for user in call("listUsers", q="a/").users] == [("a/2", False)]
 call("deleteUser", "a/2")
@@ -178,7 +179,8 @@ assert call("getMirrors").mirrors == []
 
 call("stepDown", body=models.StepDown(call("getCluster").nodes[0].name))
 # This server is no cluster.
-for operation in "upgradeCluster", "getNodes", "getMoves":
+call("upgradeCluster")
+for operation in "getNodes", "getMoves":
     call(operation, refused=True)
 for operation in "checkStop", "keepNode":
     call(operation, "n", refused=True)
