@@ -44,7 +44,7 @@ test('a group of two topics is one row, one page and one move', async (t) => {
   assert.deepEqual(await lags(), [30, 12]);
   await tab.press('Escape');
 
-  await tab.go(`${orders.address}/groups/billing`);
+  await tab.go('#/groups/billing');
   await tab.click('Delete the group in shop.refunds');
   await tab.confirm('billing');
   await tab.click('Delete group');
