@@ -119,11 +119,8 @@ func (e *Engine) onData(group uint64, f func(*data.Shard), lost func()) {
 
 // publish makes a metadata view visible to the broker.
 func (e *Engine) publish(v *metadata.View, op vsr.Op) {
-	before := e.view.Swap(v)
+	e.view.Store(v)
 	e.commit.Store(uint64(op))
-	if before != nil && before.Level() < e.levelServed && v.Level() >= e.levelServed {
-		e.replicas.onEachShard((*data.Shard).Raised)
-	}
 	if e.published != nil {
 		e.published()
 	}

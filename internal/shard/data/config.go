@@ -56,7 +56,6 @@ type Config struct {
 	EraseAfter int
 	// AwaitsRaise reports whether the cluster is below the feature level that this release serves. The shard then proposes
 	// nothing, and leaves no file that an earlier release could not handle. It runs on any goroutine, and may be nil.
-	// Shard.Raised must follow its change.
 	AwaitsRaise func() bool
 
 	// ResumedMax, unless 0, overrides the number of groups that wake together, so that a simulation

@@ -6,15 +6,6 @@ import (
 	"galgo/internal/vsr"
 )
 
-// Raised resumes the proposals that have waited for the end of Config.AwaitsRaise.
-func (d *Shard) Raised() {
-	for _, g := range d.groups.sorted {
-		if len(g.queue) > 0 {
-			d.groups.activate(g)
-		}
-	}
-}
-
 // proposeRaise proposes partition.OpRaise unless the log has it. It precedes every other op of this release, so it is the first op of a new partition.
 func (g *dataGroup) proposeRaise(now uint64) (proposed bool) {
 	if g.machine.Frontier().Raised() {
