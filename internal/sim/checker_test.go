@@ -50,6 +50,9 @@ func aBackup(w *world) (*node, func(commit vsr.Op) *membership.Frame) {
 	if s.Leader == n.id {
 		n = w.nodes[1]
 	}
+	silence := n.silences[vsr.MetadataGroup]
+	silence.owed = 0 // The run may have had a silence of its own, at a later op than those made by hand.
+	n.silences[vsr.MetadataGroup] = silence
 	return n, func(commit vsr.Op) *membership.Frame {
 		return &membership.Frame{Message: vsr.Message{Kind: vsr.MessageCommit, View: s.State.View, Commit: commit, Beat: 1<<32 + uint64(commit)}}
 	}
