@@ -134,9 +134,6 @@ func TestUpgradeOnAFullFilesystem(t *testing.T) {
 				disk := newFilesystem(t, "tmpfs", 256<<20)
 				r.check(filesystemTool("cp", "-a", s.dir, filepath.Join(disk.dir, "data")))
 				disk.fill()
-				if !hasSpareLogFile(s.dir) {
-					disk.free(1<<20 + 64<<10) // A log file, and the small files that a start writes before it.
-				}
 				s.dir, s.env, disks = filepath.Join(disk.dir, "data"), append(s.env, quickRemedies...), append(disks, disk)
 			}
 			r.start()
@@ -161,14 +158,6 @@ func TestUpgradeOnAFullFilesystem(t *testing.T) {
 			r.killAndVerify(t)
 		})
 	}
-}
-
-// hasSpareLogFile reports whether a log has more than one file. A start may have to copy the last file of a log, and on a full
-// disk takes the room of a spare one. A node that has never filled a file has none, and waits until that much is free.
-func hasSpareLogFile(dir string) bool {
-	logs, _ := filepath.Glob(filepath.Join(dir, "shards/*/wal"))
-	files, _ := filepath.Glob(filepath.Join(dir, "shards/*/wal/*.wal"))
-	return len(files) > len(logs)
 }
 
 // clustersOf has the archives that each release can open below the level that this one serves.

@@ -16,6 +16,7 @@ import (
 	"galgo/internal/storage/disk"
 	"galgo/internal/storage/layout"
 	"galgo/internal/storage/space"
+	"galgo/internal/storage/superblock"
 	"galgo/internal/storage/wal"
 )
 
@@ -68,15 +69,17 @@ func fitLogs(c *config.Config, sources config.Sources, total uint64) bool {
 func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) error {
 	defer n.health.waitsFor("")
 	var logged time.Time
-	for first := true; ; first = false {
+	for attempt := 1; ; attempt++ {
 		began := time.Now()
 		err := step()
 		if !errors.Is(err, disk.ErrNoSpace) || errors.Is(err, ErrOutdatedDisk) || errors.Is(err, ErrNewerBoot) {
 			return err
 		}
-		if released, err := releaseLogSpace(&n.cfg, n.space, n.log); err != nil {
-			return err
-		} else if released && first {
+		released, releaseErr := n.releaseLogSpace(attempt > 1)
+		if releaseErr != nil {
+			return releaseErr
+		}
+		if released && attempt <= 2 {
 			continue
 		}
 		next := fmt.Sprintf("free %d MiB on it, outside the data directory, enlarge it, or move the directory to a larger one", spaceToStart(&n.cfg, n.space)>>20)
@@ -100,17 +103,20 @@ func (n *Node) retryOnFullDisk(ctx, work context.Context, step func() error) err
 
 // releaseLogSpace gives a start the space that the logs hold in advance, and reports whether another attempt is of use.
 // That is the last resort of a directory without a reserve, such as one that an earlier release has filled: only a running
-// node can delete a topic.
-func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) (bool, error) {
+// node can delete a topic. It takes the spare files, and with all set also the unwritten part of the files in use, whose
+// next records then need free space. The logs must be closed.
+func (n *Node) releaseLogSpace(all bool) (bool, error) {
+	m, log := n.space, n.log
 	if m == nil {
 		return false, nil
 	}
 	d := m.Disk()
-	if partitions, _ := d.List(layout.Groups); len(partitions) == 0 {
+	_, err := superblock.ReadIdentity(d)
+	if errors.Is(err, superblock.ErrIdentityAbsent) { // A new directory has nothing to delete, and its logs should get their blocks.
 		return false, nil
 	}
 	m.AllowSparseFiles()
-	for _, dir := range logDirs(c, m) {
+	for _, dir := range logDirs(&n.cfg, m) {
 		if freed, err := wal.RemoveSpares(d, dir); errors.Is(err, wal.ErrPoisoned) { // A start must not follow a removal that may not be durable.
 			return false, fmt.Errorf("the disk is full, and the spare files of the log %s cannot be removed; free some space, and check the disk: %w", dir, err)
 		} else if err != nil {
@@ -118,8 +124,21 @@ func releaseLogSpace(c *config.Config, m *space.Manager, log *slog.Logger) (bool
 		} else if freed > 0 {
 			log.Info("removed the spare files of a log to start on a full disk", "log", dir, "bytes", freed)
 		}
+		if all {
+			n.freeUnwrittenPart(dir)
+		}
 	}
 	return true, nil
+}
+
+func (n *Node) freeUnwrittenPart(logDir string) {
+	name, err := wal.NewestFile(n.owned, logDir)
+	if name != "" {
+		err = n.owned.FreeTrailingZeros(name)
+	}
+	if err != nil {
+		n.log.Debug("cannot free the unwritten part of a log to start on a full disk", "log", logDir, "err", err)
+	}
 }
 
 // logDirs returns the directories of the logs that a start opens or creates.

@@ -31,5 +31,8 @@ func (d *OS) Close() error { return nil }
 // CacheBehind does nothing.
 func (d *OS) CacheBehind(int64) {}
 
+// FreeTrailingZeros does nothing.
+func (d *OS) FreeTrailingZeros(string) error { return nil }
+
 // Free returns zeros.
 func (d *OS) Free() (free, total uint64, err error) { return 0, 0, nil }

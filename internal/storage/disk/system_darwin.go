@@ -26,6 +26,9 @@ func allocateBlocks(fd int, size int64) error {
 	return unix.EOPNOTSUPP
 }
 
+// freeBlocks does nothing: a server on macOS is for development, and waits for space instead.
+func freeBlocks(int, int64, int64) error { return nil }
+
 // These are only optimizations on Linux, and have no equivalent here.
 
 func reserveBlocks(int, int64, int64) {}

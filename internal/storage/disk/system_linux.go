@@ -17,6 +17,11 @@ func allocateBlocks(fd int, size int64) error { return unix.Fallocate(fd, 0, 0, 
 // reserveBlocks preallocates the blocks of a range without changing the file's length.
 func reserveBlocks(fd int, off, n int64) { unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, off, n) }
 
+// freeBlocks turns a range into a hole, which reads as zeros.
+func freeBlocks(fd int, off, n int64) error {
+	return unix.Fallocate(fd, unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, off, n)
+}
+
 // beginWrite starts asynchronous writeback of a range.
 func beginWrite(fd int, off, n int64) { unix.SyncFileRange(fd, off, n, unix.SYNC_FILE_RANGE_WRITE) }
 

@@ -40,6 +40,16 @@ func RemoveSpares(d disk.Disk, dir string) (freed int64, _ error) {
 	return freed, nil
 }
 
+// NewestFile returns the name of the last file of a log, or "" if it has none.
+func NewestFile(d disk.Disk, dir string) (string, error) {
+	names, err := listDir(d, dir)
+	if err != nil || len(names.sequences) == 0 {
+		return "", err
+	}
+	l := &Log{dir: dir}
+	return l.fileName(slices.Max(names.sequences), fileSuffix), nil
+}
+
 // spareSize returns the size of a file, or 0 if it has records, or if a heads file shows that it has had some.
 func (l *Log) spareSize(names *dirNames, sequence uint64) (int64, error) {
 	if slices.Contains(names.heads, sequence) {
