@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"galgo/internal/config"
+	"galgo/internal/node"
 	"galgo/internal/storage/disk"
-	"galgo/internal/sys/bind"
 )
 
 // ExitOccupied is the exit status of a server whose address or data directory was not free in time. It is
@@ -95,13 +95,5 @@ func findOccupied(c config.Config) error {
 	if err := d.Close(); err != nil {
 		return err
 	}
-	for _, l := range c.Listeners() {
-		if l.Optional {
-			continue
-		}
-		if err := bind.Once(l.Network, l.Address); err != nil {
-			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
-		}
-	}
-	return nil
+	return node.CheckAddresses(&c)
 }

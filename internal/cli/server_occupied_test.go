@@ -79,6 +79,7 @@ func TestFindOccupied(t *testing.T) {
 	for setting, take := range map[string]func(*config.Config){
 		"tcp.address":       func(c *config.Config) { c.TCP.Address = tcp.Addr().String() },
 		"websocket.address": func(c *config.Config) { c.WebSocket.Address = tcp.Addr().String() },
+		"kafka.address":     func(c *config.Config) { c.Kafka.Address = tcp.Addr().String() },
 		"admin.address":     func(c *config.Config) { c.Admin.Address = tcp.Addr().String() },
 		"quic.address":      func(c *config.Config) { c.QUIC.Address = udp.LocalAddr().String() },
 	} {

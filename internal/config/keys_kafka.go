@@ -61,8 +61,8 @@ var kafkaKeys = []key{
 }
 
 // KafkaOptional reports whether the server starts without the Kafka listener if its address is in
-// use. That holds for a single node on the default port, so that a server that was set up next to a
-// Kafka broker keeps starting. An operator who has chosen a port gets an error instead.
+// use. That holds for a single node on the default port, so that a server starts next to a
+// Kafka broker. An operator who has chosen a port gets an error instead.
 func (c *Config) KafkaOptional() bool {
 	return !c.Cluster.Enabled && len(c.Kafka.ExternalAddresses) == 0 && portOf(c.Kafka.Address) == portOf(Default().Kafka.Address)
 }

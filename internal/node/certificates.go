@@ -149,9 +149,9 @@ func (w *certificateWatch) forPeers(t config.ClusterTLS) (*peer.TLS, error) {
 	return &peer.TLS{Certificate: own.Current, Roots: roots.Current}, nil
 }
 
-// forListener returns the TLS configuration of a listener, or nil if TLS is off.
+// forListener returns the TLS configuration of a listener, or nil if either is off.
 func (w *certificateWatch) forListener(setting string, t config.TLS, address string) (*tls.Config, error) {
-	if !t.Enabled {
+	if !t.Enabled || address == "" {
 		return nil, nil
 	}
 	return w.forClients(transport.CertificateSource{

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"galgo/internal/broker/groups"
 	"galgo/internal/config"
+	"galgo/internal/message/payload"
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/httpapi/console"
 	"galgo/internal/protocol/httpapi/iggyapi"
@@ -32,18 +32,11 @@ type httpListener struct {
 }
 
 // listenHTTP opens both listeners, which share their certificate and their logins.
-func (n *Node) listenHTTP() error {
-	at := n.cfg.Listen()
-	widest := at.HTTP
-	if widest == "" || isLoopback(widest) {
-		widest = cmp.Or(at.Schemas, widest)
-	}
+func (n *Node) listenHTTP(files *listenerFiles) (err error) {
+	at, secure := n.cfg.Listen(), files.http
+	widest := widestHTTP(at)
 	if widest == "" {
 		return nil
-	}
-	secure, err := n.certificates.forListener("http.tls", n.cfg.HTTP.TLS, widest)
-	if err != nil {
-		return err
 	}
 	if secure == nil && !isLoopback(widest) {
 		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; enable TLS", "setting", "http.tls.enabled")
@@ -54,15 +47,14 @@ func (n *Node) listenHTTP() error {
 	if n.bound.Schemas, err = h.listenRegistry(n.resolved().Registry, n.listenStream); err != nil || at.HTTP == "" {
 		return err
 	}
-	if err := n.addRoutes(h.server); err != nil {
+	if err := n.addRoutes(h.server, files.schemas); err != nil {
 		return err
 	}
 	n.bound.HTTP = h.listenAt(at.HTTP, n.listenStream)
 	return nil
 }
 
-// listenAt tolerates an address in use: many programs use port 3000, and servers that ran beside them before galgo had
-// HTTP must keep starting.
+// listenAt tolerates an address in use, because many programs use port 3000, and the other protocols work without HTTP.
 func (h *httpListener) listenAt(address string, listen func(string) (net.Listener, error)) (bound string) {
 	switch l, err := listen(address); {
 	case err == nil:
@@ -116,11 +108,7 @@ func (h *httpListener) serveRegistry(ctx context.Context) error {
 	return registry.New(h.server, h.registry.Addr().String()).Serve(ctx, h.registry, h.secure)
 }
 
-func (n *Node) addRoutes(s *httpapi.Server) error {
-	schemas, err := openSchemas(&n.cfg.Schemas)
-	if err != nil {
-		return err
-	}
+func (n *Node) addRoutes(s *httpapi.Server, schemas *payload.Schemas) error {
 	s.Handle(console.Routes(s)...)
 	s.Handle(iggyapi.Routes()...)
 	if n.extras.Routes != nil {

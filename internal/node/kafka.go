@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 
 	"golang.org/x/sync/errgroup"
@@ -13,14 +14,10 @@ import (
 
 // listenKafka opens the Kafka listeners. They are opened last, because another listener may be
 // configured with Kafka's default port.
-func (n *Node) listenKafka() error {
+func (n *Node) listenKafka(secure *tls.Config) error {
 	address := n.cfg.Listen().Kafka
 	if address == "" {
 		return nil
-	}
-	secure, err := n.certificates.forListener("kafka.tls", n.cfg.Kafka.TLS, address)
-	if err != nil {
-		return err
 	}
 	l, err := n.listenStream(address)
 	switch {

@@ -58,13 +58,6 @@ func (n *Node) newUpgrades() *upgrade.Service {
 // awaitServedLevel returns when this node has a feature level that it serves, and that its settings allow.
 func (n *Node) awaitServedLevel(ctx context.Context) error {
 	defer n.health.waitsFor("")
-	if v := n.engine.View(); v.Bootstrapped() && !v.Level().IsServed() {
-		// The raise ends the way back to the earlier release, which a start that fails anyway must not do.
-		err := n.tryListeners()
-		if err != nil {
-			return err
-		}
-	}
 	err := n.upgrades.AwaitServed(ctx, func(what string) {
 		n.health.waitsFor(what)
 		if c := n.cluster; c != nil && n.engine.Current() && c.hasMetadata() && !c.knowsLevel.Swap(true) {

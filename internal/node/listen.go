@@ -2,7 +2,7 @@ package node
 
 import (
 	"context"
-	"errors"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -14,56 +14,59 @@ import (
 	"galgo/internal/protocol/httpapi"
 	"galgo/internal/protocol/iggy/framed"
 	"galgo/internal/protocol/transport"
+	"galgo/internal/sys/bind"
 )
 
-// issuerUsersName is the file in system.runtime.path that maps trusted token issuers to users.
-const issuerUsersName = "issuer_users.json"
+// CheckAddresses returns an error if the server could not bind an address that it needs. It lets no client connect.
+func CheckAddresses(c *config.Config) error {
+	firstKafka := config.Listener{Setting: "kafka.address", Network: "tcp", Address: c.Listen().Kafka, Optional: c.KafkaOptional()}
+	for _, l := range append(c.Listeners(), firstKafka) {
+		if l.Optional || l.Address == "" {
+			continue
+		}
+		err := bind.Once(l.Network, l.Address)
+		if err != nil {
+			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
+		}
+	}
+	return nil
+}
 
 // listen opens all listeners for clients, or none.
-func (n *Node) listen() (all []transport.Listener, err error) {
+func (n *Node) listen(files *listenerFiles) (all []transport.Listener, err error) {
 	defer func() {
 		if err != nil {
 			n.closeUnserved(all)
 		}
 	}()
-	if err := n.issuers.CheckFiles(); err != nil {
-		return nil, err
-	}
-	if n.owned != nil {
-		if err := n.issuers.KeepUsers(filepath.Join(filepath.Dir(n.cfg.CurrentPath()), issuerUsersName)); err != nil {
-			return nil, err
-		}
-	}
 	at := n.cfg.Listen()
 	for _, t := range []struct {
 		setting, address string
-		open             func(address string) (transport.Listener, error)
+		secure           *tls.Config
+		open             func(address string, secure *tls.Config) (transport.Listener, error)
 		bound            *string
 	}{
-		{"tcp.address", at.TCP, n.listenTCP, &n.bound.TCP},
-		{"quic.address", at.QUIC, n.listenQUIC, &n.bound.QUIC},
-		{"websocket.address", at.WebSocket, n.listenWebSocket, &n.bound.WebSocket},
+		{"tcp.address", at.TCP, files.tcp, n.listenTCP, &n.bound.TCP},
+		{"quic.address", at.QUIC, files.quic, n.listenQUIC, &n.bound.QUIC},
+		{"websocket.address", at.WebSocket, files.webSocket, n.listenWebSocket, &n.bound.WebSocket},
 	} {
 		if t.address == "" {
 			continue
 		}
-		l, err := t.open(t.address)
-		switch {
-		case errors.Is(err, transport.ErrCertificate):
-			return all, err
-		case err != nil:
+		l, err := t.open(t.address, t.secure)
+		if err != nil {
 			return all, fmt.Errorf("%s: %w; is another server running?", t.setting, err)
 		}
 		all = append(all, l)
 		*t.bound = l.Addr().String()
 	}
-	if err := n.listenHTTP(); err != nil {
+	if err := n.listenHTTP(files); err != nil {
 		return all, err
 	}
 	if n.http != nil && n.cluster != nil && n.cfg.Cluster.SecretFile != "" {
 		n.http.server.FollowSecrets(func() [2]string { s := n.cluster.secrets.Load(); return [2]string{s.own, s.second} })
 	}
-	return all, n.listenKafka()
+	return all, n.listenKafka(files.kafka)
 }
 
 // closeUnserved closes what listen has opened.
@@ -84,18 +87,7 @@ func (n *Node) listenStream(address string) (net.Listener, error) {
 	return net.Listen("tcp", address)
 }
 
-func (n *Node) listenPacket(address string) (net.PacketConn, error) {
-	if trial, ok := n.network.(trialNetwork); ok {
-		return trial.listenPacket(address)
-	}
-	return net.ListenPacket("udp", address)
-}
-
-func (n *Node) listenTCP(address string) (transport.Listener, error) {
-	secure, err := n.certificates.forListener("tcp.tls", n.cfg.TCP.TLS, address)
-	if err != nil {
-		return nil, err
-	}
+func (n *Node) listenTCP(address string, secure *tls.Config) (transport.Listener, error) {
 	l, err := n.listenStream(address)
 	if err != nil {
 		return nil, err
@@ -103,12 +95,8 @@ func (n *Node) listenTCP(address string) (transport.Listener, error) {
 	return transport.ListenTCP(l, secure), nil
 }
 
-func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
+func (n *Node) listenWebSocket(address string, secure *tls.Config) (transport.Listener, error) {
 	w := n.cfg.WebSocket
-	secure, err := n.certificates.forListener("websocket.tls", w.TLS, address)
-	if err != nil {
-		return nil, err
-	}
 	l, err := n.listenStream(address)
 	if err != nil {
 		return nil, err
@@ -117,16 +105,9 @@ func (n *Node) listenWebSocket(address string) (transport.Listener, error) {
 	return framed.ListenWebSocket(l, secure, sizeMax, httpapi.NewOriginGuard(&n.cfg).Check), nil
 }
 
-func (n *Node) listenQUIC(address string) (transport.Listener, error) {
+func (n *Node) listenQUIC(address string, secure *tls.Config) (transport.Listener, error) {
 	q := n.cfg.QUIC
-	secure, err := n.certificates.forClients(transport.CertificateSource{
-		Setting: "quic.certificate", CertFile: q.Certificate.CertFile, KeyFile: q.Certificate.KeyFile,
-		SelfSigned: q.Certificate.SelfSigned, Always: q.Certificate.SelfSigned, Exposed: !isLoopback(address),
-	}, q.Certificate.Clients)
-	if err != nil {
-		return nil, err
-	}
-	socket, err := n.listenPacket(address)
+	socket, err := net.ListenPacket("udp", address)
 	if err != nil {
 		return nil, err
 	}

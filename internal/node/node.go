@@ -173,6 +173,12 @@ func Run(ctx context.Context, o Options) error {
 // are awaited until grace ends, and everything else runs until work ends.
 func (n *Node) run(ctx, work, grace context.Context, o Options) error {
 	n.tracer = o.Tracer
+	if n.network == nil {
+		err := CheckAddresses(&n.cfg) // The listeners open last, when the start has changed the directory.
+		if err != nil {
+			return err
+		}
+	}
 	n.watchProcess(&o)
 	closed, err := n.openAdmin(work)
 	if err != nil {
@@ -277,6 +283,10 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	defer stop()
 	defer context.AfterFunc(work, stop)()
 	defer context.AfterFunc(ctx, n.beginStop)()
+	files, err := n.loadListenerFiles() // The bootstrap may raise the level for good, which a start that fails anyway must not do.
+	if err != nil {
+		return err
+	}
 	if err := n.bootstrap(ctx); err != nil {
 		if ctx.Err() != nil { // The node was stopped while it waited for disk space or for other nodes.
 			return nil
@@ -284,7 +294,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 		return err
 	}
 	resetRootPassword(ctx, n)
-	listeners, err := n.listen()
+	listeners, err := n.listen(files)
 	if err != nil {
 		return err
 	}

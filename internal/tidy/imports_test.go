@@ -220,7 +220,7 @@ var table = map[string]row{
 	"internal/node/extras": {internal: own("config mirror/kafkasource node protocol/httpapi/mcp storage/objstore/..."), why: "it has what package node must not import"},
 	"internal/sim": {internal: own(server + "message/record api/topicname sys/buffer"), external: []string{porcu, xxh3, franz + "/pkg/kmsg", franz + "/pkg/kerr"},
 		why: "it takes the place of the node; porcupine checks histories, faults forge checksums, and group members speak Kafka's protocol"},
-	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/bind sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/units api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
+	"internal/cli": {internal: own(server + "client client/compress api/bookmark sys/freeport message/input message/jsonscan message/messageline node/... message/payload api/permission api/position message/record message/search sim api/topicname verify api/units api/when cli/..."), external: []string{cobra, jx, pflag, xsys, xterm, xsync},
 		why: "commands use the client, start the node and inspect data directories"},
 	"internal/message/input": {external: []string{jx, "golang.org/x/text"},
 		why: "it reads text, and knows neither messages nor commands"},
