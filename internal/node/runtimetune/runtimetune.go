@@ -8,7 +8,6 @@ import (
 	"context"
 	"log/slog"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -21,9 +20,6 @@ import (
 func Start(ctx context.Context, c config.Config, allowed int64, environ []string, log *slog.Logger) (stop func()) {
 	tuneGC(c, allowed, environ)
 	tuneProcs(environ)
-	// The last checkpoint allocates for every partition. After a collection it can reuse the garbage of serving,
-	// instead of adding all of that to the peak.
-	context.AfterFunc(ctx, runtime.GC)
 	ctx, cancel := context.WithCancel(ctx)
 	if !isSet(environ, "GOGC") {
 		paceCollections(ctx)

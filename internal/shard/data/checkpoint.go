@@ -290,13 +290,7 @@ func (k *checkpointer) writeTable() {
 	})
 }
 
-func (k *checkpointer) measure(rows []tableRow) {
-	size := 0
-	for i := range rows {
-		size += rowHead + len(rows[i].blob)
-	}
-	k.size.Store(uint64(size))
-}
+func (k *checkpointer) measure(rows []tableRow) { k.size.Store(uint64(sizeOfRows(rows))) }
 
 // pair makes the WAL name the new checkpoint table (phase 3).
 func (k *checkpointer) pair(number uint64, sum snapshot.Sum, rows []tableRow) {

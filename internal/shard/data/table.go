@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"galgo/internal/replica"
 	"galgo/internal/shard/datadir"
@@ -44,9 +45,18 @@ type tableRow struct {
 	leftOut segment.LeftOut // only in a peerCheckpoint
 }
 
+// sizeOfRows leaves out the memberships, which few rows have.
+func sizeOfRows(rows []tableRow) (size int) {
+	for i := range rows {
+		size += rowHead + len(rows[i].blob)
+	}
+	return size
+}
+
 func appendTable(b []byte, rows []tableRow) []byte {
 	le := binary.LittleEndian
 	b = le.AppendUint32(b, uint32(len(rows)))
+	b = slices.Grow(b, sizeOfRows(rows)) // Growing row by row would leave five times the table as garbage.
 	for i := range rows {
 		r := &rows[i]
 		b = le.AppendUint64(b, uint64(r.id))
