@@ -72,6 +72,8 @@ type nodeStatus struct {
 
 	metadata    replicaStatus // group 0, which stays when Groups is filtered
 	unreachable bool          // for the node that has listed the members
+	dialAddress string        // replaces Address if it is set; see target.nodeAddress
+	undialable  error
 }
 
 // replicaStatus is the state of a node in one consensus group.
@@ -157,6 +159,7 @@ func (e *env) clusterNodes(ctx context.Context, c *client.Client) ([]nodeStatus,
 	statuses := make([]nodeStatus, len(m.Nodes))
 	for i, n := range m.Nodes {
 		statuses[i].Name, statuses[i].Address = n.Name, advertisedAddress(n, client.TCP)
+		statuses[i].dialAddress, statuses[i].undialable = e.server().nodeAddress(ctx, m, n, client.TCP)
 		statuses[i].unreachable = n.Status == client.NodeUnreachable
 	}
 	return statuses, options, err
@@ -250,7 +253,7 @@ func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Opt
 		a := &statuses[i]
 		a.Groups = []replicaStatus{}
 		all.Go(func() {
-			c, err := client.Dial(ctx, a.Address, options...)
+			c, err := a.dial(ctx, options)
 			logins.Done()
 			if err != nil {
 				a.Error = a.whyNoLogin(err)
@@ -269,6 +272,13 @@ func queryNodes(ctx context.Context, statuses []nodeStatus, options []client.Opt
 	logins.Wait()
 	loggedIn()
 	all.Wait()
+}
+
+func (a *nodeStatus) dial(ctx context.Context, options []client.Option) (*client.Client, error) {
+	if a.undialable != nil {
+		return nil, a.undialable
+	}
+	return client.Dial(ctx, orElse(a.dialAddress, a.Address), options...)
 }
 
 // whyNoLogin describes the error of connecting to the node.

@@ -90,11 +90,11 @@ func (w clusterWork) run(ctx context.Context, e *env) error {
 // otherAddresses returns the advertised addresses of the healthy nodes of a cluster, without those that the user has given.
 func otherAddresses(ctx context.Context, e *env, c *client.Client) (addresses []string) {
 	m, _ := c.ClusterMetadata(ctx) // Without it, the command waits at the given addresses.
-	t, _ := e.transport()          // The connection has shown that it is valid.
+	t := e.server().transport
 	given := strings.Split(e.serverAddress(), ",")
 	for _, n := range m.Nodes {
-		address := advertisedAddress(n, t)
-		if len(m.Nodes) > 1 && portOf(n, t) != 0 && n.Status == client.NodeHealthy && !slices.Contains(given, address) {
+		address, err := e.server().nodeAddress(ctx, m, n, t)
+		if err == nil && len(m.Nodes) > 1 && portOf(n, t) != 0 && n.Status == client.NodeHealthy && !slices.Contains(given, address) {
 			addresses = append(addresses, address)
 		}
 	}

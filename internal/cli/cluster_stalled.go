@@ -22,7 +22,7 @@ func (n *loginStalledError) Unwrap() error { return n.error }
 
 // pingAll pings each address of the command.
 func (e *env) pingAll(ctx context.Context) (statuses []nodeStatus) {
-	transport, _ := e.transportOptions() // dial has already validated them
+	transport, _ := e.server().transportOptions() // dial has already validated them
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
 		statuses = append(statuses, nodeStatus{Address: address})
 	}

@@ -39,7 +39,7 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 		if err != nil {
 			return err
 		}
-		address, err := addressOf(m, name)
+		address, err := addressOf(ctx, e, m, name)
 		if err != nil {
 			return err
 		}
@@ -64,22 +64,11 @@ func stepDown(ctx context.Context, e *env, name string, groups []uint) error {
 	})
 }
 
-// nodeOptions returns the options for a connection to one node of the cluster. Its address is that of the
-// node's TCP listener, whatever transport reached the cluster.
-func (e *env) nodeOptions() ([]client.Option, error) {
-	login, err := e.login()
-	if err != nil {
-		return nil, err
-	}
-	transport, err := e.transportOptions()
-	return append(transport, client.WithTransport(client.TCP), login), err
-}
-
-func addressOf(m client.ClusterMetadata, name string) (string, error) {
+func addressOf(ctx context.Context, e *env, m client.ClusterMetadata, name string) (string, error) {
 	var names []string
 	for _, n := range m.Nodes {
 		if n.Name == name {
-			return advertisedAddress(n, client.TCP), nil
+			return e.server().nodeAddress(ctx, m, n, client.TCP)
 		}
 		names = append(names, n.Name)
 	}

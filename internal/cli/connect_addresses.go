@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"galgo/client"
-	"galgo/internal/cli/escape"
 )
 
 // defaultPorts has the port of each transport.
@@ -45,47 +44,33 @@ func areLoopback(list string) bool {
 	return !slices.ContainsFunc(strings.Split(list, ","), func(address string) bool { return !isLoopback(address) })
 }
 
-// addressSource is a flag, context or variable that gives an address.
-type addressSource struct{ name, address string }
-
-// addressSources returns the sources that give an address for a transport, in order of precedence.
-func (e *env) addressSources(t client.Transport) []addressSource {
-	p, _ := e.profile() // login reports the error
-	all := []addressSource{
-		{"the command line", e.globals.address}, {"--tcp-server-address", e.globals.address},
-		{"context " + p.Active, p.context().Address}, {"GALGO_ADDRESS", e.getenv("GALGO_ADDRESS")},
+func isLoopback(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
 	}
-	for i := range all {
-		all[i].address = withPorts(all[i].address, defaultPorts[t])
-	}
-	return slices.DeleteFunc(all, func(s addressSource) bool { return s.address == "" })
+	ip := net.ParseIP(host)
+	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// printAddress prints, once, which address the command uses if two of addressSources disagree.
-func (e *env) printAddress() {
-	e.addressPrinted.Do(func() {
-		t, _ := e.transport()
-		sources, others := e.addressSources(t), ""
-		for _, s := range sources {
-			if s.address != sources[0].address {
-				others += "; " + s.name + " is " + s.address
-			}
-		}
-		if others != "" {
-			e.say("Connecting to %s, set by %s%s.", escape.Text(sources[0].address), sources[0].name, escape.Text(others))
-		}
-	})
+// containsAddresses reports whether one comma-separated list has all addresses of another. port completes both.
+func containsAddresses(own, list, port string) bool {
+	spelling := strings.NewReplacer(",localhost:", ","+defaultHost+":")
+	split := func(list string) []string {
+		return strings.Split(spelling.Replace(","+strings.ToLower(withPorts(list, port))), ",")
+	}
+	known := split(own)
+	return !slices.ContainsFunc(split(list), func(address string) bool { return !slices.Contains(known, address) })
 }
 
-// checkAddress refuses a malformed address. The error does not quote it, because a URL may contain
-// a password. For a valid address it calls printAddress.
-func (e *env) checkAddress() error {
-	for address := range strings.SplitSeq(e.serverAddress(), ",") {
+// checkAddress refuses a list with a malformed address. The error does not quote it, because a URL may contain a password.
+func checkAddress(list string) error {
+	for address := range strings.SplitSeq(list, ",") {
 		host, port, _ := net.SplitHostPort(address)
-		if _, err := net.LookupPort("tcp", port); err != nil || strings.ContainsAny(host, "/@ ") || len(host) > 1 && isID(host) {
+		_, err := net.LookupPort("tcp", port)
+		if err != nil || strings.ContainsAny(host, "/@ ") || len(host) > 1 && isID(host) {
 			return usagef("invalid server address: want host or host:port, such as %s, or a comma-separated list; no URL", defaultAddress)
 		}
 	}
-	e.printAddress()
 	return nil
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"net"
-	"strings"
 	"testing"
 
 	"galgo/client/galgotest"
@@ -43,23 +42,14 @@ func TestSeveralAddresses(t *testing.T) {
 	wantExit(t, []string{home}, "me -a "+closedPort(t)+","+closedPort(t), ExitUnreachable)
 }
 
-// A user who has set GALGO_ADDRESS may believe that it applies.
-func TestContextThatWinsIsNamed(t *testing.T) {
+// A user who has chosen a context may believe that it applies.
+func TestVariableThatWinsIsNamed(t *testing.T) {
 	t.Parallel()
-	addr := galgotest.Start(t).Addr()
-	home := "GALGO_HOME=" + t.TempDir()
-	must(t, []string{home}, "context create prod -a "+addr)
-	must(t, []string{home}, "context use prod")
-	other := closedPort(t)
-	for _, tc := range []struct {
-		line, variable string
-		tells          bool
-	}{{"me", other, true}, {"me", addr, false}, {"me", "", false}, {"me -a " + addr, other, false}, {"me -q", other, false}} {
-		r := must(t, []string{home, "GALGO_ADDRESS=" + tc.variable}, tc.line)
-		if got := strings.Contains(r.stderr, "Connecting to "+addr+", set by context prod; GALGO_ADDRESS is "+other); got != tc.tells {
-			t.Errorf("galgo %s with %q says %q, want where it goes: %t", tc.line, tc.variable, r.stderr, tc.tells)
-		}
-	}
+	addr, other := galgotest.Start(t).Addr(), closedPort(t)
+	environ := []string{"GALGO_HOME=" + t.TempDir(), "GALGO_ADDRESS=" + addr}
+	must(t, environ, "context create prod -a "+other)
+	wantExit(t, environ, "context use prod", ExitOK, "GALGO_ADDRESS is set, and takes precedence")
+	wantExit(t, environ, "me", ExitOK, "Connecting to "+addr+", set by GALGO_ADDRESS; context prod is "+other)
 }
 
 // A server that closes the connection gets another hint than one that is not running.
@@ -98,8 +88,8 @@ func TestAnyTwoAddressesThatDifferAreNamed(t *testing.T) {
 
 func TestInvalidAddress(t *testing.T) {
 	for _, address := range []string{"tcp://127.0.0.1:8090", "127.0.0.1:80900", "8090"} {
-		e := env{globals: globals{address: address}}
-		if err := e.checkAddress(); exitOf(err) != ExitUsage {
+		err := checkAddress(withPorts(address, "8090"))
+		if exitOf(err) != ExitUsage {
 			t.Errorf("%s: %v, want the forms of an address", address, err)
 		}
 	}

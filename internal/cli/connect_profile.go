@@ -21,19 +21,24 @@ type profile struct {
 	Sessions map[string]profileSession `json:"sessions,omitempty"`
 }
 
-// profileContext has the address of a server and the credentials for it. Values that are empty come
-// from elsewhere; see env.login.
+// profileContext has the address of a server, the way to reach it, and the credentials for it; see target.
 type profileContext struct {
-	Address  string `json:"address,omitempty"`
-	Username string `json:"username,omitempty"`
-	Password string `json:"password,omitempty"`
-	Token    string `json:"token,omitempty"`
+	Address   string      `json:"address,omitempty"` // empty: the default address
+	Transport string      `json:"transport,omitempty"`
+	TLS       tlsSettings `json:"tls,omitzero"`
+	Username  string      `json:"username,omitempty"`
+	Password  string      `json:"password,omitempty"`
+	Token     string      `json:"token,omitempty"`
 }
 
-// profileSession is the access token of a login.
+// profileSession is the access token of a login, and the way by which the login has reached its server.
 type profileSession struct {
-	Token   string    `json:"token"`
-	Expires time.Time `json:"expires_at,omitzero"` // zero: never
+	Token     string      `json:"token"`
+	Expires   time.Time   `json:"expires_at,omitzero"` // zero: never
+	Transport string      `json:"transport,omitempty"`
+	TLS       tlsSettings `json:"tls,omitzero"`
+	Username  string      `json:"username,omitempty"` // empty if a token or a certificate has signed in
+	Context   string      `json:"context,omitempty"`  // the one that was in use
 }
 
 func (s *profileSession) valid(now time.Time) bool {
@@ -107,6 +112,3 @@ func (e *env) changeProfile(change func(*profile) error) error {
 	}
 	return nil
 }
-
-// context returns the context in use, or an empty one if none is.
-func (p *profile) context() profileContext { return p.Contexts[p.Active] }

@@ -19,5 +19,6 @@ func TestLongPollOverQUIC(t *testing.T) {
 	x.fill(0, large, large)
 	poll := "message poll s from 0 --first -m 2 --output-file " + x.file
 	x.pipe("", poll, ExitOK, "2 messages of")
-	x.pipe("", poll+" --transport quic --tls-insecure --address "+quic, ExitOK, "1 message of")
+	x.environ = append(x.environ, "GALGO_ADDRESS="+quic)
+	x.pipe("", poll+" --transport quic --tls-insecure", ExitOK, "1 message of")
 }

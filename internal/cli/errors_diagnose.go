@@ -116,17 +116,20 @@ func (e *env) explainConnect(ctx context.Context, err error) error {
 
 // wrongTLS says what to change if the server wants TLS and the command uses none, or the reverse.
 func (e *env) wrongTLS(ctx context.Context) string {
-	t, _ := e.transport()
+	t, saved := e.server().transport, e.server().savedTLS
 	if t == client.QUIC {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnoseTimeout)
 	defer cancel()
 	for address := range strings.SplitSeq(e.serverAddress(), ",") {
-		switch secure := e.usesTLS(); {
+		switch secure := e.server().tls.Enabled; {
 		case !secure && speaksTLS(ctx, address):
 			return "The server at " + address + " wants TLS: add --tls, or --tls-ca-file FILE if its certificate is signed by a private CA."
-		case secure && acceptsPlaintext(ctx, address, t):
+		case !secure || !acceptsPlaintext(ctx, address, t):
+		case saved != "":
+			return "The server at " + address + " does not use TLS, which " + saved + " demands. If it is the right server, enable TLS there, or forget that with galgo logout or galgo context delete."
+		default:
 			return "The server at " + address + " does not use TLS: enable TLS there, or omit the --tls flags and the GALGO_TLS variables."
 		}
 	}

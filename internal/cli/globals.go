@@ -3,39 +3,34 @@ package cli
 import (
 	"context"
 	"errors"
-	"net"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"galgo/client"
-	"galgo/internal/broker/auth"
 )
 
 // defaultAddress is where commands look for a server. Transports other than TCP have other ports.
-const defaultAddress = "127.0.0.1:8090"
-
-// The default credentials of a new server that binds only loopback addresses. Commands use them if
-// no others are given and the server is on this machine.
 const (
-	defaultUsername = "iggy"
-	defaultPassword = "iggy"
+	defaultHost    = "127.0.0.1"
+	defaultAddress = defaultHost + ":8090"
 )
 
 // globals has the flags that all commands share.
 type globals struct {
-	output         string
-	quiet          bool
-	address        string
-	username       string
-	password       string
-	token          string
-	timeout        time.Duration
-	transportFlags transportFlags
-	firstAddress   int      // The nodes at the addresses before it are catching up.
-	anyNode        bool     // The command needs only the membership; see dialFirst.
-	advertised     []string // addresses of the nodes, which are tried after the given ones
+	output       string
+	quiet        bool
+	address      string
+	username     string
+	password     string
+	token        string
+	timeout      time.Duration
+	context      string
+	transport    string
+	tls          tlsSettings
+	firstAddress int      // The nodes at the addresses before it are catching up.
+	anyNode      bool     // The command needs only the membership; see dialFirst.
+	advertised   []string // addresses of the nodes, which are tried after the given ones
 }
 
 func (g *globals) outputFlags(fs *flagSet) {
@@ -47,7 +42,10 @@ func (g *globals) connectFlags(fs *flagSet) {
 	fs.StringVarP(&g.address, "tcp-server-address", "a", g.address, "host:port of the server, or a comma-separated list (GALGO_ADDRESS; default "+defaultAddress+", or the transport's)")
 	fs.StringVar(&g.address, "address", g.address, "")
 	_ = fs.MarkHidden("address") // cannot fail: the flag exists
-	g.transportFlags.flags(fs)
+	fs.StringVar(&g.context, "context", g.context, "saved context to use, with its address, TLS and login (GALGO_CONTEXT)")
+	refuseEmpty(fs, "context") // An unset variable in a script must not select the context in use.
+	fs.StringVar(&g.transport, "transport", g.transport, "how to reach the server: tcp, quic or ws (GALGO_TRANSPORT; default tcp)")
+	g.tls.flags(fs)
 	fs.StringVarP(&g.username, "username", "u", g.username, "user name (GALGO_USERNAME, IGGY_USERNAME)")
 	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); prompted for if missing")
 	fs.StringVarP(&g.token, "token", "t", g.token, "personal access token, instead of user name and password (GALGO_TOKEN)")
@@ -56,7 +54,7 @@ func (g *globals) connectFlags(fs *flagSet) {
 
 // otherEnv lists the environment variables that this package reads. The server must not mistake
 // them for misspelt settings.
-var otherEnv = []string{"GALGO_HOME", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN", "GALGO_SOURCE_PASSWORD"}
+var otherEnv = []string{"GALGO_HOME", "GALGO_CONTEXT", "GALGO_SCHEMA_REGISTRY", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_CERT_FILE", "GALGO_TLS_KEY_FILE", "GALGO_TLS_DOMAIN", "GALGO_USERNAME", "GALGO_PASSWORD", "GALGO_TOKEN", "GALGO_SOURCE_PASSWORD"}
 
 func orElse(s, otherwise string) string {
 	if s == "" {
@@ -75,12 +73,6 @@ func (g *globals) check() error {
 	return nil
 }
 
-// serverAddress returns the comma-separated server addresses for the chosen transport.
-func (e *env) serverAddress() string {
-	t, _ := e.transport() // connecting reports the error
-	return e.addressOf(t)
-}
-
 // connect connects to the server and logs in.
 func (e *env) connect(ctx context.Context, opts ...client.Option) (*client.Client, error) {
 	login, err := e.login()
@@ -93,14 +85,15 @@ func (e *env) connect(ctx context.Context, opts ...client.Option) (*client.Clien
 func (e *env) dial(ctx context.Context, opts ...client.Option) (*client.Client, error) {
 	limited, cancel := context.WithTimeout(ctx, e.globals.timeout)
 	defer cancel()
-	transport, err := e.transportOptions()
+	t, err := e.target()
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkAddress(); err != nil {
+	transport, err := t.transportOptions()
+	if err != nil {
 		return nil, err
 	}
-	addresses := strings.Split(e.serverAddress(), ",")
+	addresses := strings.Split(t.address, ",")
 	addresses = slices.Concat(addresses[e.globals.firstAddress:], addresses[:e.globals.firstAddress])
 	opts = slices.Concat([]client.Option{client.WithName("galgo-cli", Version), client.WithRetryBudget(e.globals.timeout)}, transport, opts)
 	if e.globals.anyNode {
@@ -151,88 +144,4 @@ func (e *env) withConnection(ctx context.Context, login client.Option, do func(c
 		return cause
 	}
 	return explainStall(ctx, c, withMirrorHint(ctx, e, c, withProtectionHint(err)))
-}
-
-type credentials struct{ token, username, password string }
-
-func (c credentials) option() client.Option {
-	if c.token != "" {
-		return client.WithToken(c.token)
-	}
-	return client.WithPassword(c.username, c.password)
-}
-
-func (e *env) login() (client.Option, error) {
-	c, err := e.credentials()
-	return c.option(), err
-}
-
-// credentials returns a token, or a user name and a password. It takes them from the first
-// of these that has some:
-//
-//   - the flags
-//   - the remembered login (galgo login)
-//   - the context in use
-//   - the environment
-//   - the client certificate
-//   - the defaults, if the server is on this machine
-func (e *env) credentials() (credentials, error) {
-	if err := e.checkAddress(); err != nil { // before prompting for a password
-		return credentials{}, err
-	}
-	g := &e.globals
-	p, err := e.profile()
-	if err != nil {
-		return credentials{}, err
-	}
-	username, password, token := g.username, g.password, g.token
-	if username == "" && token == "" {
-		if session := p.Sessions[e.serverAddress()]; !e.ignoreLogin && session.valid(time.Now()) {
-			return credentials{token: session.Token}, nil
-		}
-		c := p.context()
-		if at := e.globals.address; at != "" && at != c.Address {
-			c = profileContext{} // its secrets are for another server
-		}
-		username, token, password = c.Username, c.Token, orElse(password, c.Password)
-	}
-	if username == "" && token == "" {
-		username, token = orElse(e.getenv("GALGO_USERNAME"), e.getenv("IGGY_USERNAME")), e.getenv("GALGO_TOKEN")
-	}
-	password = orElse(password, orElse(e.getenv("GALGO_PASSWORD"), e.getenv("IGGY_PASSWORD")))
-	switch {
-	case token != "" && g.username != "":
-		return credentials{}, usagef("--token and --username exclude each other")
-	case token != "":
-		return credentials{token: token}, nil
-	case username == "" && password == "" && clientCertFile(e) != "":
-		return credentials{token: auth.CertificateToken}, nil
-	case username == "" && password == "" && areLoopback(e.serverAddress()):
-		return credentials{username: defaultUsername, password: defaultPassword}, nil
-	case username == "":
-		return credentials{}, usagef("no user name: give --username, or set GALGO_USERNAME")
-	case password == "":
-		if password, err = e.promptPassword(username); err != nil {
-			return credentials{}, err
-		}
-		g.password = password // A command that connects twice asks once.
-	}
-	return credentials{username: username, password: password}, nil
-}
-
-func isLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
-}
-
-// promptPassword prompts for a user's password on the terminal.
-func (e *env) promptPassword(username string) (string, error) {
-	if f, ok := e.program.Stdin.(*os.File); !ok || !isTerminal(f) {
-		return "", usagef("no password for %s: give --password, or set GALGO_PASSWORD", username)
-	}
-	return e.promptSecret("Password for " + username)
 }

@@ -55,7 +55,8 @@ func override[T any](fs *flagSet, flag string, to *T, value T) {
 func (f *mirrorFlags) request(e *env, name string, present client.MirrorSettings) (r client.MirrorRequest, err error) {
 	r = client.MirrorRequest{Name: name, MirrorSettings: present, Credentials: new(client.MirrorCredentials), DryRun: f.dryRun}
 	override(f.fs, "schemas-from", &r.Registry, f.registry)
-	if err := cmp.Or(f.readProperties(e, &r), f.readLogin(e, &r), takeRegistryLogin(&r)); err != nil {
+	var file clientprops.Properties
+	if err := cmp.Or(f.readProperties(e, &file, &r), f.readLogin(e, &r), takeRegistryLogin(&r)); err != nil {
 		return r, err
 	}
 	override(f.fs, "from", &r.Brokers, f.from)
@@ -65,6 +66,10 @@ func (f *mirrorFlags) request(e *env, name string, present client.MirrorSettings
 	override(f.fs, "acls", &r.ACLs, f.acls)
 	if len(r.Brokers) == 0 {
 		return r, usagef("the source has no address: give --from HOST:PORT")
+	}
+	err = checkFileSecrets(e, &file, &r)
+	if err != nil {
+		return r, err
 	}
 	if *r.Credentials == (client.MirrorCredentials{}) && f.clientConfig == "" && !f.removesLogin() {
 		r.Credentials = nil
@@ -79,7 +84,7 @@ func (f *mirrorFlags) removesLogin() bool {
 	return f.fs.Changed("source-mechanism") && f.mechanism == "" || f.fs.Changed("source-cert") && f.certificate == ""
 }
 
-func (f *mirrorFlags) readProperties(e *env, r *client.MirrorRequest) error {
+func (f *mirrorFlags) readProperties(e *env, p *clientprops.Properties, r *client.MirrorRequest) error {
 	if f.clientConfig == "" {
 		return nil
 	}
@@ -87,7 +92,7 @@ func (f *mirrorFlags) readProperties(e *env, r *client.MirrorRequest) error {
 	if err != nil {
 		return err
 	}
-	p, err := clientprops.Read(path)
+	*p, err = clientprops.Read(path)
 	if err != nil {
 		return fmt.Errorf("--client-config: %w", err)
 	}

@@ -52,7 +52,9 @@ type env struct {
 	globals globals
 	// ignoreLogin makes the command log in without the saved login.
 	ignoreLogin    bool
-	addressPrinted sync.Once  // see printAddress
+	targetOnce     sync.Once // guards found and targetErr; see target
+	found          target
+	targetErr      error
 	fullName       string     // of the topic, if an argument has given it; see splitTopicArgument
 	namedByFlag    bool       // The topic was given with --topic, so it is a full name.
 	leading        []string   // the global flags before the name of the command

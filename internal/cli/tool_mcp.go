@@ -25,8 +25,7 @@ func mcpCommand() *command {
 their lag, reading and searching messages. The assistant's program starts it.
 
 The tools use the server's HTTP API, with the permissions of the logged-in user.
-The HTTP port is discovered, unless --url gives it. Credentials in variables
-take precedence over a saved login and the context.`,
+The HTTP port is discovered, unless --url gives it.`,
 		example: "  galgo mcp\n  GALGO_TOKEN=... galgo mcp --url https://galgo.example.com:3000 --allow-send",
 		flags: func(fs *flagSet) {
 			fs.StringVar(&f.url, "url", "", "URL of the server's HTTP API, instead of its address")
@@ -37,39 +36,43 @@ take precedence over a saved login and the context.`,
 }
 
 func (f *mcpFlags) run(ctx context.Context, e *env, _ []string) error {
-	t, err := e.transport()
+	err := f.takeURL(e)
+	if err != nil {
+		return err
+	}
+	t, err := e.target()
 	if err != nil {
 		return err
 	}
 	scheme := "http"
-	if e.usesTLS() || t == client.QUIC {
+	if t.tls.Enabled {
 		scheme = "https"
 	}
-	if err := f.takeURL(e, scheme); err != nil {
-		return err
+	if f.url != "" && t.tls.Enabled && !strings.HasPrefix(strings.ToLower(f.url), "https:") {
+		return usagef("--url %s has no TLS, which %s asks for: write https://", f.url, orElse(t.savedTLS, "a flag or a variable"))
 	}
-	by, err := e.assistantCredentials()
+	by, err := e.credentials()
 	if err != nil {
 		return err
 	}
 	remote := mcp.Remote{Token: by.token, Username: by.username, Password: by.password, Timeout: e.globals.timeout}
-	if remote.TLS, err = e.tlsConfig(); err != nil {
+	remote.TLS, err = t.tls.config()
+	if err != nil {
 		return err
 	}
-	// Pin the address, so that a later galgo context use cannot send the credentials to another
-	// server.
-	e.globals.address = e.serverAddress()
 	remote.Locate = func(ctx context.Context) ([]string, error) {
 		if f.url != "" {
 			return []string{strings.TrimRight(f.url, "/")}, nil
 		}
-		return e.locateHTTP(ctx, by, t, scheme)
+		return e.locateHTTP(ctx, by, t.transport, scheme)
 	}
 	return remote.Serve(ctx, Version, f.send, e.program.Stdin, e.program.Stdout)
 }
 
+var webPorts = map[string]string{"http": "80", "https": "443"}
+
 // takeURL makes the host of --url the address, so that the secrets of other servers are not sent there.
-func (f *mcpFlags) takeURL(e *env, scheme string) error {
+func (f *mcpFlags) takeURL(e *env) error {
 	u, err := url.Parse(f.url)
 	switch {
 	case f.url == "":
@@ -78,24 +81,9 @@ func (f *mcpFlags) takeURL(e *env, scheme string) error {
 		return usagef("--url and the address of the server exclude each other")
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil || strings.ContainsAny(f.url, "?#"):
 		return usagef("--url: want a URL such as http://127.0.0.1:3000, without a password or a query")
-	case scheme == "https" && u.Scheme != scheme:
-		return usagef("--url %s has no TLS, which a flag or a variable asks for: write https://", f.url)
 	}
-	e.globals.address = net.JoinHostPort(u.Hostname(), orElse(u.Port(), u.Scheme))
+	e.globals.address = net.JoinHostPort(u.Hostname(), orElse(u.Port(), webPorts[u.Scheme]))
 	return nil
-}
-
-// assistantCredentials gives environment variables precedence over the profile. An AI assistant
-// gets its restricted user through those variables, and must not inherit the permissions of a saved
-// galgo login.
-func (e *env) assistantCredentials() (credentials, error) {
-	if g := &e.globals; g.username == "" && g.token == "" {
-		g.token = e.getenv("GALGO_TOKEN")
-		if g.token == "" {
-			g.username = orElse(e.getenv("GALGO_USERNAME"), e.getenv("IGGY_USERNAME"))
-		}
-	}
-	return e.credentials()
 }
 
 // locateHTTP returns the URLs of the nodes whose addresses were given.

@@ -22,6 +22,8 @@ type Properties struct {
 	Security    adminapi.MirrorSecurity
 	Credentials adminapi.MirrorCredentials
 	Registry    string
+	// Registries has the URLs of all nodes of the registry as they are written, so they may contain a login.
+	Registries []string
 	// Ignored has the keys without effect, in the order of the file. What may be part of a secret is given as "line 7".
 	Ignored []string
 }
@@ -160,6 +162,6 @@ func (r *reader) readRegistry() {
 	default:
 		r.fail(from, "want USER_INFO, URL or SASL_INHERIT")
 	}
-	u.User = nil
+	u.User, r.Registries = nil, strings.Split(e.value, ",")
 	r.Registry, r.Credentials.RegistryUsername, r.Credentials.RegistryPassword = u.String(), user, password
 }

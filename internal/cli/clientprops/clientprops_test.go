@@ -45,7 +45,7 @@ func readText(t *testing.T, text string, store []byte) (Properties, error) {
 
 func TestFilesAsPeopleSaveThem(t *testing.T) {
 	want := Properties{
-		Brokers: []string{"a:9093", "b:9093"}, Registry: "https://registry:8081", Ignored: []string{"session.timeout.ms"},
+		Brokers: []string{"a:9093", "b:9093"}, Registry: "https://registry:8081", Registries: []string{"https://registry:8081"}, Ignored: []string{"session.timeout.ms"},
 		Security:    adminapi.MirrorSecurity{TLS: true, AnyHostname: true, Mechanism: "SCRAM-SHA-512"},
 		Credentials: adminapi.MirrorCredentials{Username: "zoë", Password: `s3cret\n;ü`, RegistryUsername: "key", RegistryPassword: "s3cret"},
 	}

@@ -23,7 +23,7 @@ const (
 )
 
 // serverVariables say which server the commands of galgo use. Its other variables may hold secrets.
-var serverVariables = []string{"GALGO_HOME", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_DOMAIN"}
+var serverVariables = []string{"GALGO_HOME", "GALGO_CONTEXT", "GALGO_ADDRESS", "GALGO_HTTP_URL", "GALGO_TRANSPORT", "GALGO_TLS", "GALGO_TLS_CA_FILE", "GALGO_TLS_DOMAIN"}
 
 // Inherited returns the part of an environment that jobs get.
 func Inherited(environ []string, withCredentials bool) []string {

@@ -52,7 +52,7 @@ export function Commands({ action }) {
       ${action.command && html`<${Command} name="Command line" text=${lines((step) => step.command)} />`}
       <${Command} name="HTTP request" text=${lines((step) => curl(step, urlOf(step)))} />
       <p class="dim">
-        ${action.command ? 'galgo uses the server of its context or of GALGO_ADDRESS. ' : 'galgo has no command for exactly this. '}
+        ${action.command ? 'galgo uses the server of GALGO_ADDRESS or of its context. ' : 'galgo has no command for exactly this. '}
         <code>galgo token create NAME</code> makes a token.
       </p>
     </div>`;
