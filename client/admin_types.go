@@ -981,6 +981,13 @@ type RecordSchema struct {
 	LastID uint32  `json:"last_id,omitempty"` // without a schema: the highest id of any context
 }
 
+// TokenLink says with which other token an access token ends.
+type TokenLink struct {
+	EndsWith string `json:"ends_with,omitempty"` // the token that has made it
+	// Succeeds means that it takes the place of that token instead, if the login that has asked deletes that one.
+	Succeeds bool `json:"succeeds,omitempty"`
+}
+
 // TopicRef has the names and ids of a topic, and what decides the partition of a key.
 type TopicRef struct {
 	Name       string        `json:"name"` // the full name, which Kafka's clients use too

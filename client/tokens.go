@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/protocol/iggy/wire"
 )
@@ -93,4 +94,14 @@ func (a Admin) TokenSuccessor(ctx context.Context, name string) (string, error) 
 		return "", err
 	}
 	return query(ctx, a.c, call, wire.CommandFindSuccessor, schema.DeleteTokenRequest{Name: name}, decodeJSON[string])
+}
+
+// TokenLinks returns, by name, the tokens of a user that end with another. The zero identifier stands for the logged-in
+// user. Any other needs manage_users.
+func (a Admin) TokenLinks(ctx context.Context, user galgo.Identifier) (map[string]TokenLink, error) {
+	holder := adminapi.TokenHolder{Name: user.Name}
+	if user.Kind == galgo.IdentifierNumeric {
+		holder.ID = &user.ID
+	}
+	return ask[map[string]TokenLink](ctx, a.c, "list the links of tokens", adminapi.ListTokenLinks, holder)
 }

@@ -319,6 +319,14 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.setting }} expires within 14 days'
           description: 'Replace its files. The node needs no restart.'
+      # A token that is made for a day or less is a problem for a shorter time than this rule waits.
+      - alert: GalgoTokenExpires
+        expr: galgo_problems{code="token_expires"} > 0
+        for: 3h
+        labels: {severity: warning}
+        annotations:
+          summary: 'An access token that is in use expires soon'
+          description: 'galgo cluster status names it to an administrator. Give its program a new one, and delete the old one.'
       - alert: GalgoLogRecordsDropped
         expr: increase(galgo_log_dropped_records_total[15m]) > 0
         for: 1m

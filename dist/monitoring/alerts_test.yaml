@@ -200,6 +200,14 @@ tests:
         exp_samples: [{labels: '{alertname="GalgoCertificateExpires",instance="bad"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'galgo_problems{code="token_expires",level="warning",unhealthy="false",instance="bad"}', values: '1x200'}
+      - {series: 'galgo_problems{code="token_expires",level="warning",unhealthy="false",instance="good"}', values: '0x49 1x150'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 195m
+        exp_samples: [{labels: '{alertname="GalgoTokenExpires",instance="bad"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'galgo_log_dropped_records_total{output="stderr",instance="bad"}', values: '0+5x60'}
       - {series: 'galgo_log_dropped_records_total{output="stderr",instance="good"}', values: '5x60'}
     promql_expr_test:

@@ -11,10 +11,17 @@ import (
 )
 
 // watchSessions expires the sessions of silent group members until ctx ends, so that other members
-// get their partitions. Clients that are in no group may be silent forever. It also ends idle sessions that have lost their access.
+// get their partitions. Clients that are in no group may be silent forever. It also ends idle sessions that have lost their access,
+// and keeps track of the tokens that are in use.
 func (b *Broker) watchSessions(ctx context.Context) {
 	interval := b.options.HeartbeatInterval
+	b.usedTokens()
+	surveyed := b.clock.Now()
 	for clock.Sleep(ctx, b.clock, cmp.Or(interval, defaultHeartbeatInterval)) {
+		if b.clock.Now().Sub(surveyed) >= tokenSurveyInterval {
+			b.usedTokens()
+			surveyed = b.clock.Now()
+		}
 		if interval > 0 {
 			b.expireSessions(backend.SessionTimeout(interval))
 		}

@@ -146,8 +146,9 @@ func explainExpiry(err error) error {
 }
 
 type tokenView struct {
-	Name    string `json:"name"`
-	Expires string `json:"expires_at"`
+	Name     string `json:"name"`
+	Expires  string `json:"expires_at"`
+	EndsWith string `json:"ends_with,omitempty"`
 }
 
 func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
@@ -156,14 +157,18 @@ func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
 		if err != nil {
 			return err
 		}
-		all, rows := []tokenView{}, table{{"Name", "Token Expiry Time"}}
+		links, err := readTokenLinks(ctx, c)
+		if err != nil {
+			return err
+		}
+		all, rows := []tokenView{}, table{{"Name", "Token Expiry Time", "Ends with"}}
 		for _, token := range tokens {
-			v, shown := tokenView{token.Name, "never"}, any("never")
+			v, shown := tokenView{token.Name, "never", links[token.Name].EndsWith}, any("never")
 			if token.ExpiresAt != 0 {
 				v.Expires, shown = when.Timestamp(token.ExpiresAt), dateCell(token.ExpiresAt)
 			}
 			all = append(all, v)
-			rows.add(v.Name, shown)
+			rows.add(v.Name, shown, links.cell(v.Name))
 		}
 		return e.print(all, rows)
 	})
@@ -171,11 +176,21 @@ func (t *tokenCommands) list(ctx context.Context, e *env, _ []string) error {
 
 func (t *tokenCommands) delete(ctx context.Context, e *env, yes bool, args []string) error {
 	return t.with(ctx, e, func(limited context.Context, c tokenStore) error {
-		loss := func(context.Context) (string, error) {
-			return "the access tokens " + escape.Text(strings.Join(args, ", ")) + ": clients can no longer log in with them, nor with the tokens that they have made", nil
-		}
+		loss := func(ctx context.Context) (string, error) { return describeTokenLoss(ctx, c, args) }
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error { return deleteTokens(ctx, e, c, args) })
 	})
+}
+
+func describeTokenLoss(ctx context.Context, c tokenStore, names []string) (string, error) {
+	links, err := readTokenLinks(ctx, c)
+	what := "the access tokens " + escape.Text(strings.Join(names, ", "))
+	switch ending := links.endingWith(names); {
+	case links == nil:
+		what += ", and all that they have made"
+	case len(ending) > 0:
+		what += ", and with them " + escape.Text(strings.Join(ending, ", "))
+	}
+	return what + ": clients can no longer log in with them", err
 }
 
 // deleteTokens also names the tokens that have ended with these, and those that stay. The server does not know what has made

@@ -54,7 +54,7 @@ func Admit(v *View, op schema.Operation, body []byte) (logOp schema.Operation, l
 	case schema.OperationCreateToken:
 		return admitted(op, body, DecodeNewToken, canonical[NewToken])
 	case schema.OperationDeleteToken:
-		return admitted(op, body, decodeTokenDeletion, canonical[TokenDeletion])
+		return admitted(op, body, DecodeTokenDeletion, canonical[TokenDeletion])
 	case schema.OperationResetPassword:
 		return admitted(op, body, DecodePasswordReset, canonical[PasswordReset])
 	case schema.OperationCreateUserToken:

@@ -306,7 +306,7 @@ func (m *Machine) handler(in *Input) func(call) result {
 		return func(c call) result { return m.createToken(c, c.user, decoded(in, DecodeNewToken)) }
 	case schema.OperationDeleteToken:
 		return func(c call) result {
-			return m.deleteToken(c, c.user, decoded(in, decodeTokenDeletion))
+			return m.deleteToken(c, c.user, decoded(in, DecodeTokenDeletion))
 		}
 	case schema.OperationResetPassword:
 		return func(c call) result { return m.resetPassword(c, decoded(in, DecodePasswordReset)) }

@@ -92,7 +92,7 @@ func (d TokenDeletion) Append(b []byte) []byte {
 	return b
 }
 
-func decodeTokenDeletion(body []byte) (TokenDeletion, error) {
+func DecodeTokenDeletion(body []byte) (TokenDeletion, error) {
 	req, err := schema.DecodeDeleteTokenRequest(body)
 	d := TokenDeletion{Name: req.Name}
 	if err == nil && len(body) == 1+len(d.Name)+8 {
@@ -111,6 +111,21 @@ func (ut *userTable) SuccessorOf(u *User, old *Token, by uint64) *Token {
 		}
 	}
 	return nil
+}
+
+// TokensEndingWith returns the other tokens of a user that a deletion would end.
+func (ut *userTable) TokensEndingWith(u *User, d TokenDeletion) (ending []*Token) {
+	var successor *Token
+	gone := map[TokenHash]bool{}
+	for _, t := range ut.TokensByAge(u) {
+		switch {
+		case t.Name == d.Name:
+			gone[t.Hash], successor = true, ut.SuccessorOf(u, t, d.By)
+		case t != successor && t.Origin.Maker == MadeByToken && gone[t.Origin.Parent]:
+			gone[t.Hash], ending = true, append(ending, t)
+		}
+	}
+	return ending
 }
 
 // SuccessorOrigin returns the origin of the token that takes the place of this one.

@@ -72,6 +72,16 @@ func (ut *userTable) remove(u *User) {
 	cow.Delete(&ut.names, u.Name)
 }
 
+// ExpiringTokens yields the tokens of all users that have an expiry, the earliest first.
+func (ut *userTable) ExpiringTokens() iter.Seq[*Token] {
+	return func(yield func(*Token) bool) {
+		cow.Each(ut.expiries, func(_ string, key tokenKey) bool {
+			t, _ := cow.Get(ut.tokens, key)
+			return yield(t)
+		})
+	}
+}
+
 // Tokens yields the personal access tokens of a user, by name.
 func (ut *userTable) Tokens(u *User) iter.Seq[*Token] {
 	from, to := tokensOf(u.ID)

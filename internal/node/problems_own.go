@@ -70,6 +70,7 @@ func (f *problemFinder) examine() *problem.Report {
 		x.Add(problem.DiskSlow, x.name, "writes to the disk of node %q keep being slow, so compaction, backups, the scrub and catching up share %d MiB a second", x.name, rate>>20)
 	}
 	n.certificates.report(&x.List, x.name)
+	n.broker.CheckTokens(&x.List)
 	for _, failure := range n.issuers.Failures() {
 		x.Add(problem.IssuerKeys, x.name, "node %q cannot fetch the keys of the issuer %s", x.name, failure)
 	}

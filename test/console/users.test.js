@@ -112,6 +112,24 @@ test('an administrator makes a token for a service, resets its password, and dea
   await assert.rejects(node.ask('GET', '/v1/users/1234'), /404/);
 });
 
+test('the list, the dialog and the toast name the tokens that end with another', async (t) => {
+  await node.galgo('user', 'create', 'rotating', 'secret');
+  let by = basic('rotating', 'secret');
+  for (const name of ['old', 'new', 'newest']) {
+    const headers = { Authorization: by, 'Content-Type': 'application/json' };
+    const made = await fetch(`${node.url}/v1/users/rotating/tokens`, { method: 'POST', headers, body: JSON.stringify({ name }) });
+    by = `Bearer ${(await made.json()).token}`;
+  }
+  const tab = await visit(t, '#/users/rotating');
+  await tab.sees(/new never old .*newest never new /);
+  await tab.click('Delete the token old');
+  await tab.sees('These tokens end with it: new, newest.');
+  await tab.confirm('old');
+  await tab.click('Delete token');
+  await tab.sees('The token old is deleted, and with it new, newest.');
+  await tab.sees('None. A program signs in');
+});
+
 test('a user without permissions manages its own password and tokens, and is told what the other pages need', async (t) => {
   await node.galgo('user', 'create', 'plain', 'secret');
   const tab = await visit(t, '#/clients', { user: 'plain', password: 'secret' });

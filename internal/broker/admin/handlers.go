@@ -39,6 +39,8 @@ var handlers = []Handler{
 	withResult(adminapi.PromoteMirror, Caller.promoteMirror),
 	withResult(adminapi.VerifyMirror, Caller.verifyMirror),
 
+	withCode(adminapi.ListTokenLinks, Caller.listTokenLinks),
+
 	withCode(adminapi.ListACLs, Caller.listACLs),
 	withResult(adminapi.AddACLs, Caller.addACLs),
 	withResult(adminapi.RemoveACLs, Caller.removeACLs),

@@ -40,6 +40,7 @@ func (c Caller) Problems() (problem.List, galgo.Code) {
 	}
 	c.Flush()
 	for _, p := range finder.All(c.Context()) {
+		c.nameToken(&p)
 		if c.nameExamples(&p) {
 			shown = append(shown, p)
 		}

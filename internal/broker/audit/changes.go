@@ -96,7 +96,7 @@ func (c *Change) describe() (records []Record) {
 			op = updateActions[update.Scope]
 		}
 		op = cmp.Or(sameActions[op], op)
-		record.action, record.about = op.String(), names{c.view}.of(fields)
+		record.action, record.about = op.String(), append(names{c.view}.of(fields), c.linkedTokens(fields)...)
 		switch change := fields.(type) {
 		case subjects.Change:
 			record.action, record.about = DescribeSubjectChange(change)
@@ -163,7 +163,7 @@ func fieldsOf(op schema.Operation, body []byte) schema.Body {
 	case schema.OperationDeleteUser:
 		return orNil(schema.DecodeUserRequest(body))
 	case schema.OperationDeleteToken:
-		return orNil(schema.DecodeDeleteTokenRequest(body))
+		return orNil(metadata.DecodeTokenDeletion(body))
 	case schema.OperationDeleteUserToken:
 		return orNil(schema.DecodeDeleteUserTokenRequest(body))
 	}
@@ -245,7 +245,7 @@ func (n names) of(fields schema.Body) []slog.Attr {
 		return principalChange(f)
 	case metadata.NewToken:
 		return []slog.Attr{slog.String("token_name", f.Name)}
-	case schema.DeleteTokenRequest:
+	case metadata.TokenDeletion:
 		return []slog.Attr{slog.String("token_name", f.Name)}
 	}
 	return nil

@@ -108,12 +108,14 @@ type Service struct {
 	throttle *throttle
 	wrong    *wrongPasswords
 	made     *madeTokens
+	used     *usedTokens
 }
 
 func New(cfg Config) *Service {
 	cfg.Hasher.Observe(hasherObserver{cfg.Limits})
 	made := &madeTokens{byLogin: recent[LoginKey, uint64]{max: tokenMakersMax}}
-	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), made}
+	used := &usedTokens{byHash: map[metadata.TokenHash]tokenTimes{}}
+	return &Service{cfg, newThrottle(cfg.Unthrottled, cfg.Clock, cfg.Limits), newWrongPasswords(cfg.Clock), made, used}
 }
 
 const limitPasswordHashes = "password_hashes"
@@ -255,6 +257,7 @@ func (a Authenticator) checkToken(token string) (Identity, Refusal) {
 	case !owner.Active:
 		return Identity{}, Refusal{End: schema.EndUserInactive}
 	}
+	a.service.NoteUse(t)
 	return tokenIdentity(owner, t), Refusal{}
 }
 

@@ -54,6 +54,7 @@ func (a Authenticator) Verify(ctx context.Context, c *Claims) (Identity, galgo.C
 	}
 	token, valid := view.TokenAt(u.ID, c.TokenOp)
 	if valid {
+		a.service.NoteUse(token)
 		who = tokenIdentity(u, token)
 		who.ClaimsID = c.ID
 	} else {

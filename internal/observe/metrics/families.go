@@ -208,6 +208,7 @@ var (
 	phaseNow       = define(gauge, "galgo_phase", "1 for the current phase: starting, serving, stopping or failed.", "phase")
 	problems       = define(gauge, "galgo_problems", "Problems of a kind that this node has, or sees in the cluster.", "code", "level", "unhealthy")
 	certificateEnd = define(gauge, "galgo_certificate_expiry_timestamp_seconds", "When a certificate or authority from a file expires.", "setting")
+	tokenEnd       = define(gauge, "galgo_token_expiry_timestamp_seconds", "When the first access token that is in use at this node expires, without those that are made for a day or less.")
 	logsDropped    = define(counter, "galgo_log_dropped_records_total", "Log records that were dropped because stderr or the log file was blocked or failed.", "output")
 	sourceUp       = define(gauge, "galgo_scrape_source_up", "0 if a part of the node did not respond to this scrape, so that its series are missing.", "source")
 )

@@ -29,6 +29,15 @@ func (m *Metrics) WatchBroker(b *broker.Broker, namesMax int) {
 	m.watch(&source{name: "queues", read: t.readQueues})
 	m.watch(&source{name: "transactions", read: t.readTransactions})
 	m.watch(&source{name: "retention", read: t.readHolds})
+	m.watch(&source{name: "tokens", read: func(s *samples) { s.addTokens(b) }})
+}
+
+// addTokens has no label with a name, because whoever may scrape need not be allowed to see users or tokens.
+func (s *samples) addTokens(b *broker.Broker) {
+	end, exists := b.NextTokenExpiry()
+	if exists {
+		s.add(tokenEnd, float64(end.Unix()))
+	}
 }
 
 func (s *samples) addTotals(t broker.Totals) {

@@ -117,7 +117,7 @@ func (c *Cluster) checkNode(l *List, n *backend.Node) {
 
 // repeats reports whether two nodes have found the same problem of the cluster. Their figures may differ a little.
 func (p *Problem) repeats(q Problem) bool {
-	return q.Class == p.Class && q.Group == p.Group && q.Mirror == p.Mirror && slices.Equal(q.Examples, p.Examples)
+	return q.Class == p.Class && q.Group == p.Group && q.Mirror == p.Mirror && q.Token == p.Token && slices.Equal(q.Examples, p.Examples)
 }
 
 func (c *Cluster) names(chosen func(*backend.Node) bool) string {

@@ -75,6 +75,7 @@ var (
 	DiskSlow           = advisory("disk_slow", "check the disk and what else uses it, give it more throughput, or add nodes")
 	CheckpointFailed   = advisory("checkpoint_failed", `the log record "checkpoint failed" has the error of the disk`)
 	CertificateExpires = advisory("certificate_expires", renew)
+	TokenExpires       = advisory("token_expires", "give its program a new one from galgo token create NAME EXPIRY --user USER, and then delete the old one")
 	IssuerKeys         = advisory("issuer_keys_unavailable", "check the issuer, the network and http.jwt.trusted_issuers; a node that restarts meanwhile refuses its tokens")
 	MemoryLow          = advisory("memory_low", "lower system.memory_budget, give the container more, or move other programs away")
 	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/reference/limits.md, which says how to free or raise it")

@@ -28,6 +28,14 @@ type Problem struct {
 	Private bool `json:"private,omitempty"`
 	// Mirror tells the problems of two mirrors apart when the reports of the nodes are merged.
 	Mirror string `json:"mirror,omitempty"`
+	// Token is not named by Reason either, because the broker adds the name only for those who may see it.
+	Token Token `json:"token,omitzero"`
+}
+
+// Token identifies an access token by its user and the op that has made it.
+type Token struct {
+	User uint32 `json:"user"`
+	Op   uint64 `json:"op"`
 }
 
 // Class is what programs act on.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/broker"
 	"galgo/internal/config"
 	"galgo/internal/metadata"
@@ -15,6 +16,7 @@ import (
 type token struct {
 	Name      string    `json:"name"`
 	ExpiresAt timestamp `json:"expires_at,omitzero"`
+	adminapi.TokenLink
 }
 
 // isCaller reports whether a user is the caller.
@@ -36,9 +38,13 @@ func getTokens(r *request) error {
 	if code != galgo.CodeOK {
 		return explainUserRefusal(r.Refusal(code))
 	}
+	links, code := q.TokenLinks(id, &r.Who)
+	if code != galgo.CodeOK {
+		return r.Refusal(code)
+	}
 	tokens := []token{}
 	for t := range all {
-		tokens = append(tokens, token{t.Name, timestamp(t.ExpiresAt)})
+		tokens = append(tokens, token{t.Name, timestamp(t.ExpiresAt), links[t.Name]})
 	}
 	return r.JSON(http.StatusOK, map[string]any{"tokens": tokens})
 }

@@ -63,7 +63,7 @@
 /** @typedef {Target & {rights: string[], caller_lacks?: string[]}} Grant */
 /** @typedef {{principal: string, operation: string, resource: string, name: string, prefixed?: boolean, deny?: boolean, host?: string, warning?: string}} ACL */
 /** @typedef {{name: string, on: string[], description: string}} Right */
-/** @typedef {{name: string, expires_at?: string}} Token */
+/** @typedef {{name: string, expires_at?: string, ends_with?: string, succeeds?: boolean}} Token */
 /**
  * @typedef {object} User
  * @property {number} id

@@ -1,7 +1,8 @@
 // @ts-check
 // Creating and deleting an access token.
 /** @import {Token, User} from '../api/types.js' */
-import { createToken, deleteToken } from '../api/users.js';
+import { useData } from '../api/changes.js';
+import { createToken, deleteToken, listTokens } from '../api/users.js';
 import { label } from '../lib/format.js';
 import { html } from '../lib/view.js';
 import { Button, Copy, Field, useForm } from '../ui/controls.js';
@@ -33,11 +34,29 @@ export function NewToken({ user }) {
     <//>`;
 }
 
+/**
+ * The tokens that end if one is deleted: those that it has made, and theirs.
+ * @type {(tokens: Token[], name: string) => string[]}
+ */
+function endingWith(tokens, name) {
+  const ending = tokens.filter((token) => token.ends_with === name && !token.succeeds).map((token) => token.name);
+  for (const parent of ending) ending.push(...tokens.filter((token) => token.ends_with === parent).map((token) => token.name));
+  return ending;
+}
+
 /** @param {{user: User, token: Token}} props */
 export function DeleteToken({ user, token: { name } }) {
-  const done = () => tell(`The token ${label(name)} is deleted.`);
+  const { data, stale } = useData(listTokens(user), ['metadata']);
+  /** @type {Token[]} */
+  const tokens = data?.tokens ?? [];
+  const others = endingWith(tokens, name).map(label).join(', ');
+  const successor = tokens.find((token) => token.ends_with === name && token.succeeds);
+  const done = () => tell(`The token ${label(name)} is deleted${others && `, and with it ${others}`}.`);
   return html`
-    <${ActionDialog} title="Delete the token ${label(name)}" verb="Delete token" confirm=${name} build=${() => deleteToken(user, name)} done=${done}>
-      <${Notice} tone="critical" title="This cannot be undone">Clients can no longer sign in with it.<//>
+    <${ActionDialog} title="Delete the token ${label(name)}" verb="Delete token" confirm=${name} ready=${!stale} build=${() => deleteToken(user, name)} done=${done}>
+      <${Notice} tone="critical" title="This cannot be undone">
+        Clients can no longer sign in with it.${others && ` These tokens end with it: ${others}.`}
+      <//>
+      ${successor && html`<p class="dim">${label(successor.name)} stays, and takes its place.</p>`}
     <//>`;
 }

@@ -64,8 +64,13 @@ function Tokens({ user }) {
     <${Button} class="quiet" name="Delete the token ${label(token.name)}" onClick=${opens(DeleteToken, { user, token })}>Delete…<//>`;
   /** @type {Column<Token>[]} */
   const columns = [
-    ['Token', (token) => label(token.name), 'wraps short'],
+    [
+      'Token',
+      (token) => html`${label(token.name)}${token.ends_with && html`<div class="narrow dim">ends with ${label(token.ends_with)}</div>`}`,
+      'wraps short',
+    ],
     ['Expires', (token) => (token.expires_at ? localTime(token.expires_at).slice(0, 16) : 'never')],
+    ['Ends with', (token) => (token.ends_with ? label(token.ends_with) : ''), 'wraps wide'],
     [html`<span class="unseen">Actions</span>`, remove, 'num'],
   ];
   const table = (/** @type {{tokens: Token[]}} */ { tokens }) =>
