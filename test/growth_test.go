@@ -179,8 +179,9 @@ func TestCommandsForNodes(t *testing.T) {
 	c.command(3, "cluster moves", 0, "galgo cluster balance resume")
 
 	// The command that waits loses the address that it was given, and later the node that it has removed.
+	// With the proxy's address alone, it would not trust the loopback addresses that the nodes advertise.
 	var link valve
-	removal := exec.CommandContext(t.Context(), binary, "-a", startProxy(t, f[0].address, &link, &link), "-u", "iggy", "-p", "iggy",
+	removal := exec.CommandContext(t.Context(), binary, "-a", startProxy(t, f[0].address, &link, &link)+","+f[0].address, "-u", "iggy", "-p", "iggy",
 		"node", "remove", "n0", "--wait", "--timeout", "10s")
 	stderr, err := removal.StderrPipe()
 	check(t, err)

@@ -49,7 +49,7 @@ galgo server 2> server.log & until galgo ping; do sleep 0.1; done
 		taskPage{name: "operate/disk-full"},
 		taskPage{name: "guides/compaction", before: "galgo stream delete shop; galgo() { [ $1 = tail ] || command galgo \"$@\"; }"}, // tail never ends
 		taskPage{name: "guides/retention"},
-		taskPage{name: "guides/commands", before: `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv
+		taskPage{name: "guides/commands", without: []string{"Connecting"}, before: `printf 'id;customer\n2;ada\n3;bob\n' > orders.csv
 for topic in shop.orders shop.returns shop.copy orders.events; do galgo topic create $topic; done`},
 	)
 }
