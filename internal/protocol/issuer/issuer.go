@@ -108,11 +108,12 @@ func (s *Set) Verify(text string) (*Token, *Refusal) {
 		return nil, no
 	}
 	i := s.issuers[at]
-	key, no := s.checkSignature(i, token)
+	no := CheckTimes(&standard, s.clockSkew) // This comes first, so that a stale client causes no fetch of keys.
 	if no != nil {
 		return nil, no
 	}
-	if no := CheckTimes(&standard, s.clockSkew); no != nil {
+	key, no := s.checkSignature(i, token)
+	if no != nil {
 		return nil, no
 	}
 	username, no := i.usernameIn(all)

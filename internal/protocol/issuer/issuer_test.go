@@ -188,3 +188,27 @@ func TestKeysInAFile(t *testing.T) {
 		}
 	}
 }
+
+func TestAStaleClientDoesNotDelayANewKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := new(provider).rotate()
+		s := trust(config.TrustedIssuer{}, p)
+		expired, retired := p.token(map[string]any{"exp": time.Now().Add(-time.Hour).Unix()}), p.token(nil)
+		p.rotate()
+		wantVerdict(t, s, expired, "has expired")
+		wantVerdict(t, s, p.rotate().token(nil), "user ann")
+
+		time.Sleep(keySetPause)
+		_, no := s.Verify(retired)
+		if no == nil || no.Temporary {
+			t.Errorf("a key that the issuer does not list: %+v, want a final refusal", no)
+		}
+		newest := p.rotate().token(nil)
+		_, no = s.Verify(newest)
+		if no == nil || !no.Temporary {
+			t.Errorf("a key that could not be looked up: %+v, want a temporary refusal", no)
+		}
+		time.Sleep(keySetPause)
+		wantVerdict(t, s, newest, "user ann")
+	})
+}

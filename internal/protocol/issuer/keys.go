@@ -61,6 +61,10 @@ func (s keySet) signerOf(token *jwt.JSONWebToken) publicKey {
 	return nil
 }
 
+func (s keySet) hasKeyID(id string) bool {
+	return id != "" && slices.ContainsFunc(s.keys, func(k jose.JSONWebKey) bool { return k.KeyID == id })
+}
+
 // publicKey is implemented by all public keys of the standard library.
 type publicKey interface{ Equal(crypto.PublicKey) bool }
 
@@ -68,12 +72,14 @@ func (s *Set) checkSignature(i *issuer, token *jwt.JSONWebToken) (publicKey, *Re
 	if key := i.current().signerOf(token); key != nil {
 		return key, nil
 	}
-	set := s.demandKeys(i)
+	set, fetched := s.demandKeys(i)
 	switch key := set.signerOf(token); {
 	case key != nil:
 		return key, nil
 	case set.failure != nil: // The token may have a new key, and clients do not retry a final refusal.
 		return nil, &Refusal{Reason: fmt.Sprintf("the keys of the issuer %q cannot be fetched", i.Issuer), Temporary: true}
+	case !fetched && !set.hasKeyID(token.Headers[0].KeyID): // An issuer may sign with a new key at once.
+		return nil, &Refusal{Reason: fmt.Sprintf("the token was not signed by a known key, and the keys of the issuer %q are fetched again within %v", i.Issuer, keySetPause), Temporary: true}
 	}
 	return nil, refuse("was not signed by its issuer")
 }
@@ -95,14 +101,15 @@ func (t *Token) IsWithdrawn() bool {
 }
 
 // demandKeys fetches the keys, unless a token has caused that within keySetPause, and returns the newest ones.
-func (s *Set) demandKeys(i *issuer) keySet {
+func (s *Set) demandKeys(i *issuer) (_ keySet, fetched bool) {
 	i.fetching.Lock()
 	defer i.fetching.Unlock()
-	if time.Since(i.demanded) >= keySetPause {
+	fetched = time.Since(i.demanded) >= keySetPause
+	if fetched {
 		i.demanded = time.Now()
 		s.updateKeysLocked(s.stopping, i)
 	}
-	return i.current()
+	return i.current(), fetched
 }
 
 // RefreshKeys keeps the keys of all issuers current until ctx ends.
