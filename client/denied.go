@@ -16,11 +16,11 @@ import (
 // commandNeeds leaves out the admin calls, whose rows name their permissions.
 var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ReadServers: {
-		wire.CommandGetStats, wire.CommandGetSnapshot, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
+		wire.CommandGetStats, wire.CommandGetClient, wire.CommandGetClients, wire.CommandGetGroups,
 		wire.CommandGetDamage, wire.CommandGetLevel, wire.CommandGetTransfers,
 	},
 	permission.ManageServers: {
-		wire.CommandStepDown, wire.CommandSetTransferRate,
+		wire.CommandStepDown, wire.CommandSetTransferRate, wire.CommandGetSnapshot,
 	},
 	permission.ReadUsers: {wire.CommandGetUser, wire.CommandGetUsers, wire.CommandGetGrants, wire.CommandGetPrincipal},
 	permission.ManageUsers: {

@@ -27,7 +27,7 @@ func snapshotCommand() *command {
 		use: "snapshot", short: "Save diagnostics of the server as a ZIP file", args: exactly(0), connects: true,
 		long: `Save diagnostics for troubleshooting: a listing of the data directory, process names,
 resource usage, the end of the log, and the configuration. Passwords and keys are
-omitted. The file name has a timestamp.`,
+omitted. It needs manage_servers. The file name has a timestamp.`,
 		example:          "  galgo snapshot -s server_logs,server_config",
 		legacyShorthands: map[string]string{"o": "out-dir"},
 		meansOutput: func(value string) bool {

@@ -131,8 +131,8 @@ func TestARenameEscapesNobodysDenial(t *testing.T) {
 }
 
 func TestDiagnosticsHeedDenials(t *testing.T) {
-	r, reads := aclRig(t), &galgo.Permissions{Global: galgo.GlobalPermissions{ReadServers: true}}
-	ann, bob := r.userWith("ann", reads), r.userWith("bob", reads, denial(policy.ACLDescribeConfigs.OnCluster(), ""))
+	r, manages := aclRig(t), &galgo.Permissions{Global: galgo.GlobalPermissions{ManageServers: true}}
+	ann, bob := r.userWith("ann", manages), r.userWith("bob", manages, denial(policy.ACLDescribeConfigs.OnCluster(), ""))
 	if v := r.m.View(); !v.Allows(ann.Actor(), RuleDiagnostics, 0, 0) || v.Allows(bob.Actor(), RuleDiagnostics, 0, 0) {
 		t.Error("want a snapshot for ann only")
 	}

@@ -51,8 +51,10 @@ func (r Rule) broadened() Rule {
 		return RuleGetTopic
 	case RuleConfigureTopic, RuleAddPartitions, RuleDeleteTopic:
 		return RuleManageTopic
-	case RuleDescribeCluster, RuleDiagnostics:
+	case RuleDescribeCluster:
 		return RuleServerInfo
+	case RuleDiagnostics:
+		return RuleManageServer
 	case RuleReadQuotas:
 		return RuleReadUsers
 	case RuleManageQuotas:

@@ -143,15 +143,16 @@ func TestCodesOfChangesByProtocol(t *testing.T) {
 	}
 }
 
-func TestSnapshotNeedsManageServersIn012(t *testing.T) {
+func TestSnapshotNeedsManageServers(t *testing.T) {
 	r := newRig(t, func(o *rigOptions) { o.Diagnostics = sections{} })
 	for user, want := range map[string]galgo.Code{"reader": galgo.CodeUnauthorized, "manager": galgo.CodeOK} {
 		r.node.AddUser(t, user, "secret", true, &galgo.Permissions{Global: galgo.GlobalPermissions{ReadServers: true, ManageServers: user == "manager"}})
 		old, p := r.bothProtocols(user, "secret")
 		body := snapshotBody(wire.SnapshotDeflated, wire.SnapshotAll)
-		old.mustRead(wire.CommandGetSnapshot, body)
-		if _, code := p.read(wire.CommandGetSnapshot, body); code != want {
-			t.Errorf("%s: %v, want %v", user, code, want)
+		_, before012 := old.read(wire.CommandGetSnapshot, body)
+		_, code := p.read(wire.CommandGetSnapshot, body)
+		if before012 != want || code != want {
+			t.Errorf("%s: %v before protocol 0.12 and %v in it, want %v", user, before012, code, want)
 		}
 	}
 }

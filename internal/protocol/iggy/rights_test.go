@@ -114,7 +114,7 @@ func everyCommand(t *testing.T) []tried {
 	return []tried{
 		{command: wire.CommandPing, body: nothing},
 		{command: wire.CommandGetStats, rule: "server-info", body: nothing},
-		{command: wire.CommandGetSnapshot, rule: "server-info", body: wire.GetSnapshotRequest{Compression: wire.SnapshotStored}},
+		{command: wire.CommandGetSnapshot, rule: "manage-server", body: wire.GetSnapshotRequest{Compression: wire.SnapshotStored}},
 		{command: wire.CommandGetClusterMetadata, body: nothing},
 		{command: wire.CommandGetGroups, rule: "server-info", body: nothing},
 		{command: wire.CommandGetDamage, rule: "server-info", body: nothing},

@@ -7,7 +7,6 @@ import (
 	"galgo"
 	"galgo/internal/backend"
 	"galgo/internal/broker"
-	"galgo/internal/metadata"
 	"galgo/internal/protocol/iggy/wire"
 )
 
@@ -103,10 +102,6 @@ func (a *reader) snapshot(body []byte) galgo.Code {
 	m, err := wire.DecodeGetSnapshotRequest(body)
 	if err != nil {
 		return galgo.CodeInvalidCommand
-	}
-	// Before protocol 0.12, the permission to read the server's status is enough.
-	if a.conn.v012 && !a.May(metadata.RuleManageServer, broker.Entry{}) {
-		return galgo.CodeUnauthorized
 	}
 	archive, code := snapshot(a.Query, &m)
 	if code == galgo.CodeOK && wire.HeaderSize+len(archive) > int(a.conn.server.options.FrameMax) {

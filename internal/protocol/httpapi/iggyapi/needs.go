@@ -4,7 +4,8 @@ import "galgo/internal/api/permission"
 
 // needs lists the routes by the permission that their refusals name.
 var needs = map[permission.Name][]string{
-	permission.ReadServers:   {"GET /stats", "POST /snapshot", "GET /clients", "GET /clients/{client}"},
+	permission.ReadServers:   {"GET /stats", "GET /clients", "GET /clients/{client}"},
+	permission.ManageServers: {"POST /snapshot"},
 	permission.ReadUsers:     {"GET /users", "GET " + userPath},
 	permission.ManageUsers:   {"POST /users", "PUT " + userPath, "DELETE " + userPath, "PUT " + userPath + "/password", "PUT " + userPath + "/permissions"},
 	permission.ReadStreams:   {"GET /streams"},
