@@ -25,7 +25,7 @@ const (
 	placedValues  = " --set nodes=5,antiAffinity=required,storage.className=fast,nodeSelector.disk=ssd,tolerations[0].operator=Exists" +
 		",priorityClassName=high,imagePullSecrets[0].name=pull,podAnnotations.a=b,secretName=other,env[0].name=A,env[0].value=b"
 	addedValues = " --set serviceAccountName=backups,podLabels.team=shop,extraVolumes[0].name=ca,extraVolumes[0].configMap.name=store-ca" +
-		",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/run/galgo/ca"
+		",extraVolumeMounts[0].name=ca,extraVolumeMounts[0].mountPath=/run/galgo/ca,automountServiceAccountToken=true,admin.showNames=true"
 )
 
 // releasedChart is that of the previous release.
@@ -65,7 +65,10 @@ func TestChartAddsToThePodsOfTheNodes(t *testing.T) {
 	needOnPath(t, "TEST_KUBERNETES", "helm")
 	k := newKubeTools(t, nil)
 	nodes, hook, _ := strings.Cut(k.run("helm template galgo "+chartDir+securedValues+addedValues), "kind: Job")
-	for text, inHook := range map[string]bool{`serviceAccountName: "backups"`: false, "name: store-ca": false, "mountPath: /run/galgo/ca": false, "team: shop": true} {
+	for text, inHook := range map[string]bool{
+		`serviceAccountName: "backups"`: false, "name: store-ca": false, "mountPath: /run/galgo/ca": false, "team: shop": true,
+		"automountServiceAccountToken: true": false, "show_names = true": false,
+	} {
 		if strings.Count(nodes, text) != 1 || strings.Contains(hook, text) != inHook {
 			t.Errorf("want %s once for the nodes, and in the hook: %t", text, inHook)
 		}

@@ -38,7 +38,6 @@ data:
 
     [admin]
     address = "0.0.0.0:9600"
-    show_names = true
 
     [tcp]
     enabled = true
@@ -154,7 +153,7 @@ spec:
         app.kubernetes.io/name: galgo
         app.kubernetes.io/instance: "galgo"
       annotations:
-        checksum/config: "3b9ffb023895decddba89b18cdb3c32cec01f7f475c2596dc70be26d87c11a9e"
+        checksum/config: "3fc2178336046ef689b1d727cf3a132bf8763c5d460cf79feb8f1abe6d4b81a1"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

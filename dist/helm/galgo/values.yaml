@@ -45,6 +45,10 @@ kafka:
 # and enabled: true opens it in any cluster. In an upgrade from a release without it, set either once all pods run the new image.
 schemas: {}
 
+admin:
+  # Lets the metrics at port 9600 name users, streams, topics and consumer groups. That port asks for no login.
+  showNames: false
+
 storage:
   # An upgrade alone cannot change it; see "Larger volumes" in docs/operate/kubernetes.md.
   size: 20Gi
@@ -73,6 +77,8 @@ podAnnotations: {}
 podLabels: {}
 # A ServiceAccount for the nodes, which you create, such as one with a role for the bucket of the backups. Empty: default.
 serviceAccountName: ""
+# Mounts the token and the ca.crt of that account in the nodes, which need them to trust Kubernetes as an issuer of tokens.
+automountServiceAccountToken: false
 
 # More volumes for the nodes, as in a pod: [{name: store-ca, configMap: {name: store-ca}}].
 extraVolumes: []

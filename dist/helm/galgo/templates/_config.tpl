@@ -11,7 +11,9 @@ encryption.key_file = "/run/galgo/encryption/disk.key"
 
 [admin]
 address = "0.0.0.0:9600"
+{{- if (.Values.admin | default dict).showNames }}
 show_names = true
+{{- end }}
 {{- /* Without [kafka], that listener stays on the loopback interface of the pod. */}}
 {{- range $name := concat (list "tcp" "http" "websocket" "quic") (keys (pick $listeners "kafka")) }}
 

@@ -73,7 +73,6 @@ true
 
 {{/* What the pods of the nodes and of the hook have in common. */}}
 {{- define "galgo.pod" -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext:
   {{- toYaml .Values.podSecurityContext | nindent 2 }}

@@ -35,6 +35,7 @@ spec:
         {{- toYaml . | nindent 8 }}
     {{- end }}
     spec:
+      automountServiceAccountToken: false
       {{- include "galgo.pod" . | nindent 6 }}
       restartPolicy: Never
       containers:

@@ -29,6 +29,7 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
+      automountServiceAccountToken: {{ .Values.automountServiceAccountToken | default false }}
       {{- include "galgo.pod" . | nindent 6 }}
       {{- with .Values.serviceAccountName }}
       serviceAccountName: {{ . | quote }}
