@@ -67,6 +67,7 @@ func TestDevRunsACommand(t *testing.T) {
 		{[]string{"--host", "127.0.0.9", "--", "sh", "-c", "galgo me && echo $KAFKA_BOOTSTRAP_SERVERS"}, 0, "127.0.0.9:"},
 		{[]string{"--host", "127.0.0.9", "--", "sh", "-c", "echo $SCHEMA_REGISTRY_URL"}, 0, "http://127.0.0.9:"},
 		{[]string{"--set", "schemas.address=" + taken.Addr().String(), "--", "true"}, 75, "another schema registry"},
+		{[]string{"--set", "kafka.address=0.0.0.0:0", "--", "true"}, 1, "give --host too"},
 		{[]string{"--data="}, 2, "want a directory"},
 		{[]string{"--topic", "a:many", "--", "true"}, 2, "NAME:PARTITIONS"},
 		{[]string{"--set", "kafka.partition=2", "--", "true"}, 2, "kafka.partitions"},

@@ -18,8 +18,8 @@ func TestTaskPagesThatStartANode(t *testing.T) {
 serve() { galgo server "$@" & server=$!; until galgo ping; do kill -0 $server; sleep 0.1; done; }
 stop() { kill $server; wait $server; }
 dev() { galgo dev "$@" -- galgo topic list; }`
-	const checkCertificate = `stop; export GALGO_KAFKA_TLS_{ENABLED=true,SELF_SIGNED=false,CERT_FILE=tls.crt,KEY_FILE=tls.key}
-serve; openssl s_client -connect 127.0.0.1:9092 -CAfile ca.crt -verify_ip 10.0.0.1 -verify_return_error < /dev/null; stop`
+	const checkCertificate = `stop; export GALGO_SERVER_TLS_{CERT_FILE=tls.crt,KEY_FILE=tls.key}
+GALGO_TCP_TLS_ENABLED=false serve; openssl s_client -connect 127.0.0.1:9092 -CAfile ca.crt -verify_ip 10.0.0.1 -verify_return_error < /dev/null; stop`
 	quotas := taskPage{name: "operate/quotas", before: "export GALGO_{USERNAME,PASSWORD}=iggy; galgo user create app --no-password"}
 	if _, err := exec.LookPath("kafka-configs.sh"); err != nil {
 		t.Log("the page on quotas is left out:", err)
@@ -34,7 +34,7 @@ serve; openssl s_client -connect 127.0.0.1:9092 -CAfile ca.crt -verify_ip 10.0.0
 		quotas,
 		taskPage{name: "operate/tls"},
 		taskPage{name: "operate/secure", before: checkCertificate},
-		taskPage{name: "operate/sizing", without: []string{"Many nodes"}},
+		taskPage{name: "operate/sizing", before: "unset GALGO_SERVER_TLS_{CERT,KEY}_FILE", without: []string{"Many nodes"}},
 	)
 }
 

@@ -50,11 +50,7 @@ func pemFiles(t *testing.T, dir string, names ...string) (cert, key string) {
 func securedServer(t *testing.T) (s *server, cert string) {
 	t.Helper()
 	cert, key := pemFiles(t, t.TempDir(), "localhost")
-	var env []string
-	for _, section := range []string{"TCP_TLS", "WEBSOCKET_TLS", "QUIC_CERTIFICATE"} {
-		env = append(env, "GALGO_"+section+"_CERT_FILE="+cert, "GALGO_"+section+"_KEY_FILE="+key, "GALGO_"+section+"_SELF_SIGNED=false")
-	}
-	return newServer(t, append(env, "GALGO_TCP_TLS_ENABLED=true", "GALGO_WEBSOCKET_TLS_ENABLED=true", "GALGO_SYSTEM_LOGGING_FILE_ENABLED=true")...), cert
+	return newServer(t, "GALGO_SERVER_TLS_CERT_FILE="+cert, "GALGO_SERVER_TLS_KEY_FILE="+key, "GALGO_SYSTEM_LOGGING_FILE_ENABLED=true"), cert
 }
 
 // log returns the log files of the server.
@@ -272,7 +268,7 @@ func TestCertificateIsExchangedWithoutARestart(t *testing.T) {
 func TestListenersThatCannotBeOpened(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	s := newServer(t, "GALGO_TCP_TLS_ENABLED=true", "GALGO_TCP_TLS_CERT_FILE=/nowhere/cert.pem", "GALGO_TCP_TLS_KEY_FILE=/nowhere/key.pem", "GALGO_TCP_TLS_SELF_SIGNED=false")
+	s := newServer(t, "GALGO_TCP_TLS_CERT_FILE=/nowhere/cert.pem", "GALGO_TCP_TLS_KEY_FILE=/nowhere/key.pem")
 	out, status := run(t, s.environment(), "server")
 	if status == 0 || !strings.Contains(out, "tcp.tls") || !strings.Contains(out, "/nowhere/cert.pem") {
 		t.Errorf("without a certificate: exit %d\n%s", status, out)

@@ -13,7 +13,7 @@ if missing /etc/galgo/secrets; then install -m 0600 /usr/share/galgo/secrets /et
 
 if systemd_runs; then systemctl daemon-reload || true; fi
 
-# The service is not started, because the first start sets the root user and the cluster name for good.
+# The service is not started, because the first start creates the root user, and sets the cluster name for good.
 # It is not restarted, because the nodes of a cluster must restart one at a time.
 if installed_by_hand; then
   echo "galgo: $own_unit stays in use, and does not run this package's /usr/bin/galgo."

@@ -102,9 +102,8 @@ func (f *healthFlags) address(e *env, args []string) (string, error) {
 	}
 	in := f.server.load(e)
 	c, _, err := config.Load(in)
-	if err != nil { // a cluster node may get its replica id from a flag; admin.address does not depend on it
-		in.Flags["replica-id"] = "0"
-		c, _, _ = config.Load(in)
+	if err != nil { // The server may have flags that complete the settings, such as its replica id or the switch of a protection.
+		c.Admin.Address = config.LoadAdminAddress(in)
 	}
 	switch {
 	case c.Admin.Address != "":

@@ -26,6 +26,7 @@ func TestHealthFindsTheNode(t *testing.T) {
 	}
 	// A server of this cluster would get --replica-id.
 	must(t, environ, "health --config testdata/roster.toml")
+	must(t, environ, "health --config testdata/roster.toml --set cluster.nodes.0.ip=10.0.0.1") // And this one its secret.
 	wantExit(t, nil, "health", ExitError, "admin.address is not set")
 	wantExit(t, nil, "health --set nonsense=1", ExitError, "nonsense")
 }

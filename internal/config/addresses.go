@@ -61,6 +61,15 @@ type Listener struct {
 
 const adminSetting = "admin.address"
 
+// LoadAdminAddress returns admin.address, whatever is wrong with the other settings, or "" if it is not valid.
+func LoadAdminAddress(in LoadInput) string {
+	address := applyLayers(in).cfg.Admin.Address
+	if checkAddress(address) != nil {
+		return ""
+	}
+	return address
+}
+
 // Listeners returns all addresses that a server binds for clients, peers and operators. It omits
 // the first Kafka listener, which yields its port to any of these; see [Config.KafkaOptional].
 func (c Config) Listeners() []Listener {

@@ -21,7 +21,7 @@ func clientAuthKey(section string, of func(*Config) *ClientAuth) key {
 
 func clientCAKey(section string, of func(*Config) *ClientAuth) key {
 	return key{name: section + ".client_ca_file", def: "",
-		at: func(c *Config) any { return &of(c).CAFile }, help: "PEM file of the CAs that sign the certificates of clients; reloaded when it changes"}
+		at: func(c *Config) any { return &of(c).CAFile }, help: "PEM file of the CAs that sign the certificates of clients; reloaded when it changes. With it, client_auth defaults to required"}
 }
 
 const clientUsernameDefault = "common_name"
@@ -44,6 +44,7 @@ func (v *validation) clientAuth(c *Config) {
 		secure  bool
 		*ClientAuth
 	}{
+		{sharedTLS, true, sharedClients(c)},
 		{"tcp.tls", c.TCP.TLS.Enabled, tcpClients(c)},
 		{"quic.certificate", true, quicClients(c)},
 		{"websocket.tls", c.WebSocket.TLS.Enabled, webSocketClients(c)},

@@ -16,6 +16,7 @@ type Config struct {
 	Replace         bool          // start with an empty directory to replace a lost disk; only a flag sets it
 	Root            Root
 	Admin           Admin
+	TLS             TLS // Load passes it on to the listeners, which read only their own.
 	TCP             TCP
 	HTTP            HTTP
 	QUIC            QUIC
@@ -37,8 +38,8 @@ type Config struct {
 	Cluster         Cluster
 }
 
-// Root has the credentials of the first user. They are used only while there is no user, or with System.ResetRootPassword. Both
-// are set or both are empty; without them the server chooses.
+// Root has the credentials of the first user. They are used while there is no user or root has the well-known password, and with
+// System.ResetRootPassword. Both are set or both are empty; without them the server chooses.
 type Root struct {
 	Username string // 3 to 50 bytes
 	Password string // 3 to 100 bytes, secret

@@ -15,8 +15,20 @@ func (c Config) CurrentPath() string {
 	return filepath.Join(c.System.Path, c.System.Runtime.Path, CurrentName)
 }
 
+// lastStart returns the configuration of the last start that served from the data directory, without its secrets, or nil
+// if that is not known. Problems of the file do not matter, because another release may have written it.
+func (l *loader) lastStart() *Config {
+	last := newLoader()
+	text, err := readBounded(l.cfg.CurrentPath(), fileMax)
+	if err != nil || len(text) == 0 || l.cfg.Fresh {
+		return nil
+	}
+	last.applyTOML(CurrentName, string(text))
+	return &last.cfg
+}
+
 // WriteCurrent writes the text of [CurrentTOML] to path. Other programs wait for the file, so it
-// appears atomically. It is not synced, because it is useless after a crash.
+// appears atomically. It is not synced, because a start can do without it.
 func WriteCurrent(path, text string) error {
 	const readableByOwner, directory = 0o600, 0o755
 	if err := os.MkdirAll(filepath.Dir(path), directory); err != nil {

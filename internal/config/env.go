@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -50,6 +51,9 @@ func (l *loader) readEnvironment(in LoadInput) map[string]string {
 		for _, v := range variables {
 			if v.text != "" && concerns(v, in.OtherEnv) {
 				env[v.name], l.variables[v.name] = v.text, v.where
+			}
+			if slices.Contains(in.OtherEnv, v.name) {
+				l.variableOfOthers[v.name] = v.text
 			}
 		}
 	}
@@ -195,7 +199,7 @@ func (l *loader) applyVariable(name, suffix, text string) {
 // is critical.
 func (l *loader) unknownVariable(name, text string) {
 	prefix, suffix, _ := splitPrefix(name)
-	want := hint(name, knownVariables(prefix))
+	want := cmp.Or(sharedTLSHint(suffix), hint(name, knownVariables(prefix)))
 	if prefix == ownPrefix {
 		l.fail(ErrUnknown, "variable "+name, "", l.variables[name], want)
 		return

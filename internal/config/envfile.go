@@ -37,12 +37,30 @@ func (l *loader) readEnvFile(path string, others []string) []variable {
 			continue
 		}
 		v := variable{strings.TrimSpace(name), unquote(strings.TrimSpace(text)), where}
+		if concerns(v, others) && endsInComment(text) {
+			l.fail(ErrInvalid, printable(v.name), hidden, where, "want no trailing comment; put it on its own line, or quote the value if the # belongs to it")
+			continue
+		}
 		if !concerns(v, others) && !belongsElsewhere(v, others) {
 			l.warn(where, ": ", strings.TrimSpace(printable(v.name)+" is not a variable of the server and was ignored; "+hint(v.name, knownVariables(ownPrefix))))
 		}
 		variables = append(variables, v)
 	}
 	return variables
+}
+
+// endsInComment reports whether a value has a # after a blank, outside its quotes. Such a line is refused and not
+// shortened, because a secret or the name of a cluster may be in use with the comment as a part of it.
+func endsInComment(value string) bool {
+	trimmed := strings.TrimSpace(value)
+	if strings.IndexAny(trimmed, `"'`) != 0 {
+		return trailingComment.MatchString(value)
+	}
+	_, afterQuotes, closed := strings.Cut(trimmed[1:], trimmed[:1])
+	if !closed {
+		return trailingComment.MatchString(value)
+	}
+	return strings.HasPrefix(afterQuotes, "#") || trailingComment.MatchString(afterQuotes)
 }
 
 // unquote removes a pair of enclosing quotes.

@@ -42,7 +42,7 @@ func ServerFlags() []Flag {
 		{Name: flagJoin, Usage: "host:port[,...]: join the cluster of these nodes, if the data directory is empty"},
 		{Name: flagZone, Usage: "failure domain of this node, such as a rack"},
 		{Name: flagRecovery, Switch: true, Usage: "after a lost majority: serve nothing until galgo cluster recover has run"},
-		{Name: flagDefaultRoot, Switch: true, Usage: "create the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set; for development"},
+		{Name: flagDefaultRoot, Switch: true, Usage: "create the first user " + defaultRoot + " with password " + defaultRoot + ", unless credentials are set, and allow that password beyond loopback; for development"},
 		{Name: flagReplica, Usage: "this node's entry in cluster.nodes"},
 		{Name: flagAnonymous, Usage: "let Kafka clients without SASL act as this user, such as " + defaultRoot},
 		{Name: flagSet, Many: true, Usage: "key=value: set any key, such as tcp.address=0.0.0.0:8090"},
@@ -111,6 +111,12 @@ func (l *loader) setByName(name, text string, source Source) {
 	}
 	if path, ok := strings.CutPrefix(name, nodesKey+"."); ok {
 		l.setNode(path, text, source, func(p any) error { return setText(p, text) })
+		return
+	}
+	rest, isIssuer := strings.CutPrefix(name, issuersKey+".")
+	if isIssuer {
+		index, field, _ := strings.Cut(rest, ".")
+		l.setIssuer(index, field, text, source, func(p any) error { return setText(p, text) })
 		return
 	}
 	l.unknownKey(name, source.Where)

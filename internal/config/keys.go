@@ -45,7 +45,7 @@ const nodesKey = "cluster.nodes"
 
 // keys is the table, in the order of the sample file. As TOML needs it, keys without a section
 // come first, and the keys of a section are together.
-var keys = slices.Concat(generalKeys, transportKeys, httpKeys, kafkaKeys, schemaKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, storeKeys, clusterKeys, inactiveKeys)
+var keys = slices.Concat(generalKeys, sharedTLSKeys, transportKeys, httpKeys, kafkaKeys, schemaKeys, systemKeys, storageKeys, tokenKeys, maintenanceKeys, storeKeys, clusterKeys, inactiveKeys)
 
 // byName finds a row; built once, never changed.
 var byName = func() map[string]*key {
@@ -96,6 +96,9 @@ func leaf(name string) string { return name[strings.LastIndexByte(name, '.')+1:]
 
 // envSuffix returns the variable of a key without its prefix.
 func envSuffix(name string) string {
+	if section(name) == sharedTLS {
+		return sharedTLSVariables + strings.ToUpper(leaf(name))
+	}
 	return strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
 }
 

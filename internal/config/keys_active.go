@@ -21,7 +21,7 @@ var generalKeys = []key{
 	{name: "replica_id", def: "0", max: "255", at: func(c *Config) any { return &c.Cluster.ReplicaID },
 		help: "this node's entry in cluster.nodes; unless set, the entry with this machine's host name. Must be 0 without cluster.enabled"},
 	{name: "root.username", def: "", env: true, at: func(c *Config) any { return &c.Root.Username },
-		help: "name of the first user, 3 to 50 bytes; used only while no user exists"},
+		help: "name of the first user, 3 to 50 bytes; used while no user exists, or root has the password iggy"},
 	{name: "root.password", def: "", env: true, secret: true, at: func(c *Config) any { return &c.Root.Password },
 		help: "password of the first user, 3 to 100 bytes"},
 }
@@ -40,7 +40,7 @@ var transportKeys = []key{
 	{name: "tcp.tls.enabled", def: "false", at: func(c *Config) any { return &c.TCP.TLS.Enabled },
 		help: "accept clients over TLS only, on the same port"},
 	{name: "tcp.tls.self_signed", def: "true", at: func(c *Config) any { return &c.TCP.TLS.SelfSigned },
-		help: "generate a certificate for localhost at each start if cert_file is empty or does not exist; for development"},
+		help: selfSignedHelp},
 	{name: "tcp.tls.cert_file", def: "", at: func(c *Config) any { return &c.TCP.TLS.CertFile },
 		help: certHelp},
 	{name: "tcp.tls.key_file", def: "", at: func(c *Config) any { return &c.TCP.TLS.KeyFile },
@@ -65,7 +65,7 @@ var transportKeys = []key{
 	{name: "quic.max_idle_timeout", def: "30s", at: func(c *Config) any { return &c.QUIC.MaxIdleTimeout },
 		help: "idle time after which a connection is closed; 0: never"},
 	{name: "quic.certificate.self_signed", def: "true", at: func(c *Config) any { return &c.QUIC.Certificate.SelfSigned },
-		help: "generate a certificate for localhost at each start and ignore cert_file; for development"},
+		help: "generate a certificate for localhost at each start and ignore cert_file; for development. With cert_file, it defaults to false"},
 	{name: "quic.certificate.cert_file", def: "", at: func(c *Config) any { return &c.QUIC.Certificate.CertFile },
 		help: certHelp},
 	{name: "quic.certificate.key_file", def: "", at: func(c *Config) any { return &c.QUIC.Certificate.KeyFile },
@@ -82,7 +82,7 @@ var transportKeys = []key{
 	{name: "websocket.tls.enabled", def: "false", at: func(c *Config) any { return &c.WebSocket.TLS.Enabled },
 		help: "accept clients over TLS only (wss), on the same port"},
 	{name: "websocket.tls.self_signed", def: "true", at: func(c *Config) any { return &c.WebSocket.TLS.SelfSigned },
-		help: "generate a certificate for localhost at each start if cert_file is empty or does not exist; for development"},
+		help: selfSignedHelp},
 	{name: "websocket.tls.cert_file", def: "", at: func(c *Config) any { return &c.WebSocket.TLS.CertFile },
 		help: certHelp},
 	{name: "websocket.tls.key_file", def: "", at: func(c *Config) any { return &c.WebSocket.TLS.KeyFile },
@@ -122,15 +122,17 @@ const (
 
 // The descriptions of all certificate and key files.
 const (
-	certHelp = "PEM file of the certificate and its chain; reloaded when it changes"
+	certHelp = "PEM file of the certificate and its chain, which turns TLS on; reloaded when it changes"
 	keyHelp  = "PEM file of the certificate's private key"
+
+	selfSignedHelp = "generate a certificate for localhost at each start if cert_file is empty or does not exist; for development. With cert_file, it defaults to false"
 )
 
 var systemKeys = []key{
 	{name: "system.path", def: "local_data", check: checkPath, at: func(c *Config) any { return &c.System.Path },
 		help: "the data directory"},
 	{name: "system.reset_root_password", def: "false", at: func(c *Config) any { return &c.System.ResetRootPassword },
-		help: "at the start, give the root user the password of GALGO_ROOT_PASSWORD"},
+		help: "at the start, give the root user the password of GALGO_ROOT_PASSWORD, which ends its logins and access tokens"},
 	{name: "system.memory_budget", def: "2 GiB", min: "64 MiB", max: "1 TiB", at: func(c *Config) any { return &c.System.MemoryBudget },
 		help: "maximum bytes of requests and polled messages buffered for all connections; at the limit the server stops reading sockets. Reads of the cold tier take up to an eighth. The default is lower if the process has less than 5 GiB of memory"},
 	{name: "system.cached_behind", def: "0", max: "1 TiB", at: func(c *Config) any { return &c.System.CachedBehind },
@@ -138,7 +140,7 @@ var systemKeys = []key{
 	{name: "system.shards", def: "0", min: "0", max: "1024", at: func(c *Config) any { return &c.System.Shards },
 		help: "number of event loops that the partitions are spread over, each with its own write-ahead log; a start converts the directory to another number; 0: that of the directory, and for a new one a quarter of the CPUs"},
 	{name: "system.encryption.enabled", def: "false", at: func(c *Config) any { return &c.System.Encryption.Enabled },
-		help: "encrypt messages, names and all state in the data directory; only for a new directory"},
+		help: "encrypt messages, names and all state in the data directory; only for a new directory. A key turns it on"},
 	{name: "system.encryption.key", def: "", secret: true, at: func(c *Config) any { return &c.System.Encryption.Key },
 		help: "32 bytes in base64, as from openssl rand -base64 32; prefer GALGO_SYSTEM_ENCRYPTION_KEY to a configuration file"},
 	{name: "system.encryption.key_file", def: "", at: func(c *Config) any { return &c.System.Encryption.KeyFile },
@@ -154,7 +156,7 @@ var systemKeys = []key{
 	{name: "system.logging.audit", def: "true", at: func(c *Config) any { return &c.System.Logging.Audit },
 		help: "log who changes streams, topics, users, permissions and offsets, regardless of system.logging.level"},
 	{name: "system.logging.file_enabled", def: "true", at: func(c *Config) any { return &c.System.Logging.FileEnabled },
-		help: "log to files as well as to standard error"},
+		help: "log to files as well as to standard error. With encryption, it defaults to false, because the files are not encrypted"},
 	{name: "system.logging.max_file_size", def: "500 MB", at: func(c *Config) any { return &c.System.Logging.MaxFileSize },
 		help: "size at which a log file is rotated; half of max_total_size if that is less; 0: never"},
 	{name: "system.logging.max_total_size", def: "4 GB", at: func(c *Config) any { return &c.System.Logging.MaxTotalSize },

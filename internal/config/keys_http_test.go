@@ -46,7 +46,19 @@ func TestHTTPSettingsThatAreRefused(t *testing.T) {
 
 func TestClientAuthWithoutEffectIsRefused(t *testing.T) {
 	const mode, file = "GALGO_KAFKA_TLS_CLIENT_AUTH=required", "GALGO_KAFKA_TLS_CLIENT_CA_FILE=ca.pem"
-	for says, env := range map[string][]string{"kafka.tls.client_ca_file": {mode}, "optional or required": {file}, "kafka.tls.enabled": {mode, file}} {
+	for says, env := range map[string][]string{
+		"kafka.tls.client_ca_file": {mode}, "optional or required": {file, "GALGO_KAFKA_TLS_CLIENT_AUTH=none"}, "kafka.tls.enabled": {mode, file, "GALGO_KAFKA_TLS_ENABLED=false"},
+	} {
 		wantText(t, onlyProblem(t, LoadInput{Env: env}), says)
 	}
+}
+
+func TestIssuerByFlags(t *testing.T) {
+	const set = "http.jwt.trusted_issuers.0."
+	c, _ := mustLoad(t, LoadInput{Set: []string{set + "issuer=idp", set + "audience=galgo", set + "jwks_file=keys", set + "username_claim=sub", set + "allowed_users=a,b*"}})
+	got := c.HTTP.JWT.TrustedIssuers
+	if len(got) != 1 || got[0].Issuer != "idp" || len(got[0].AllowedUsers) != 2 {
+		t.Errorf("got %+v", got)
+	}
+	wantText(t, onlyProblem(t, LoadInput{Set: []string{set + "isuer=idp"}}), "isuer", "want issuer")
 }

@@ -50,7 +50,7 @@ var kafkaKeys = []key{
 	{name: "kafka.tls.allow_plaintext", def: "false", at: func(c *Config) any { return &c.Kafka.AllowPlaintext },
 		help: "with kafka.tls.enabled, also serve clients without TLS on that port, so that they can change one by one"},
 	{name: "kafka.tls.self_signed", def: "true", at: func(c *Config) any { return &c.Kafka.TLS.SelfSigned },
-		help: "generate a certificate for localhost at each start if cert_file is empty or does not exist; for development"},
+		help: selfSignedHelp},
 	{name: "kafka.tls.cert_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.CertFile },
 		help: certHelp},
 	{name: "kafka.tls.key_file", def: "", at: func(c *Config) any { return &c.Kafka.TLS.KeyFile },

@@ -84,8 +84,8 @@ func Load(in LoadInput) (Config, Sources, error) {
 
 // applyLayers applies all layers in rising order of precedence. It does not validate the result.
 func applyLayers(in LoadInput) *loader {
-	l := &loader{cfg: Default(), given: map[*key]given{}, variables: map[string]string{}, assigned: map[string]assignment{}, environ: in.Env, cpus: max(1, in.CPUs)}
-	l.sources.of = map[string]Source{}
+	l := newLoader()
+	l.environ, l.cpus = in.Env, max(1, in.CPUs)
 	l.cfg.System.Path, l.cfg.Root = cmp.Or(in.Dir, l.cfg.System.Path), in.Root
 	env := l.readEnvironment(in)
 	l.applyFile(l.choosePath(in, env))
@@ -95,6 +95,13 @@ func applyLayers(in LoadInput) *loader {
 	l.ownEntry(in.Hostname)
 	l.replicaByHostname(in.Hostname)
 	return l
+}
+
+func newLoader() *loader {
+	return &loader{
+		cfg: Default(), sources: Sources{of: map[string]Source{}}, given: map[*key]given{},
+		variables: map[string]string{}, variableOfOthers: map[string]string{}, assigned: map[string]assignment{},
+	}
 }
 
 // loader collects the layers.
@@ -110,6 +117,8 @@ type loader struct {
 	cpus      int
 	// formerDataPath is the data directory of releases that did not know IGGY_PATH; empty unless that is set.
 	formerDataPath string
+	// variableOfOthers has the values of the variables in LoadInput.OtherEnv.
+	variableOfOthers map[string]string
 }
 
 // getenv returns a variable of the process, whichever program it is for.
@@ -165,7 +174,7 @@ func (l *loader) simplified(k *key, text string, source Source) string {
 // setKey stores a value through assign; shown is the value as it was given.
 func (l *loader) setKey(k *key, shown string, source Source, assign func(p any) error) {
 	if k.env && source.Layer != LayerEnvironment {
-		l.fail(ErrInvalid, k.name, hidden, source.Where, "set it by "+ownPrefix+envSuffix(k.name)+" only: it is a credential for the first start")
+		l.fail(ErrInvalid, k.name, hidden, source.Where, "set it by "+ownPrefix+envSuffix(k.name)+" only: it is a credential of the root user")
 		return
 	}
 	p := k.at(&l.cfg)
@@ -188,6 +197,10 @@ func (l *loader) finish() {
 	l.checkAliases()
 	l.resolvePaths()
 	l.resolveStoreURL()
+	l.shareTLS()
+	l.turnOnProtections()
+	l.checkOpenLinks()
+	l.checkCommandsCertificate()
 	l.checkGiven()
 	l.fitHeartbeatTimeout()
 	for _, p := range l.cfg.problems() {
@@ -275,7 +288,7 @@ func (l *loader) checkReach() {
 	if IsLoopbackHost(hostOf(c.TCP.Address)) {
 		l.warn("tcp.address ", c.TCP.Address, " accepts local clients only, but the advertised address is ", self.HostFor(netip.Addr{}), "; set tcp.address, such as 0.0.0.0:8090, or open all listeners with --host ", self.IP)
 	}
-	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled {
+	if len(c.Cluster.Nodes) > 1 && !c.Cluster.Auth.Enabled && l.isSet(peerAuthSetting) {
 		l.warn("cluster.auth.enabled is false: anyone who can reach ", self.PeerBind(), " can impersonate a node of the cluster; enable it and set cluster.auth.shared_secret")
 	}
 }

@@ -37,13 +37,28 @@ You can set any key in three ways. For example, to listen on all interfaces:
 Flags override variables, variables override the file, and the file overrides the defaults.
 
 - **Flags** are ^--set key=value^ for any key, and those [below](#flags-of-galgo-server). ^galgo config^ accepts them too.
-- **Variables** are ^GALGO_^ and the key in upper case, with ^_^ for each dot. The prefix ^IGGY_^ also works, and ^GALGO_^ overrides it.
-  ^GALGO_ENV_PATH^ (or ^IGGY_ENV_PATH^) names a file of ^NAME=value^ lines, which the process's own variables override.
+- **Variables** are ^GALGO_^ and the key in upper case, with ^_^ for each dot; those of ^[tls]^ begin with ^GALGO_SERVER_TLS_^. The prefix ^IGGY_^ also works, and ^GALGO_^ overrides it.
+  ^GALGO_ENV_PATH^ (or ^IGGY_ENV_PATH^) names a file of ^NAME=value^ lines, which the process's own variables override. A comment there needs its own line, and a value with a blank before ^#^ needs quotes.
   ^galgo server --list-config-env-vars^ prints all their names.
   Quotes around a whole value, and a trailing newline, are removed. Empty variables are ignored, and so are those that Kubernetes sets for a
   Service named ^galgo^ (^GALGO_PORT=tcp://…^).
 - **The file** is TOML. ^--config^, ^GALGO_CONFIG_PATH^ or ^IGGY_CONFIG_PATH^ names it, in this order, and it must then
   exist. Otherwise the server reads ^galgo.toml^ in the working directory, if there is one.
+
+## Protections
+
+What you give for a protection turns it on. Only a switch that you set yourself leaves it unused.
+
+| Given | Changes the default of |
+| --- | --- |
+| a key in ^system.encryption^ | ^system.encryption.enabled^ to true, and with it ^system.logging.file_enabled^ to false |
+| a secret in ^cluster.auth^ | ^cluster.auth.enabled^ to true |
+| a file in ^cluster.tls^ | ^cluster.tls.enabled^ to true |
+| a file in ^tls^, or in the TLS section of one listener | its ^enabled^ to true, and with ^cert_file^ its ^self_signed^ to false |
+| ^client_ca_file^ | ^client_auth^ to ^required^ |
+
+The start is refused until you set the switch, if the protection cannot begin by itself: in a directory that is not encrypted, in a cluster that has run without it,
+and at a listener that had its certificate at the last start and did not use it. A cluster whose nodes listen beyond loopback needs a secret, or ^cluster.auth.enabled=false^.
 
 ## Errors
 
@@ -92,10 +107,15 @@ GALGO_ROOT_USERNAME=admin GALGO_ROOT_PASSWORD=secret galgo server
 
 A server that has no users creates the root user from these variables. Set both or
 neither. ^IGGY_ROOT_USERNAME^ and ^IGGY_ROOT_PASSWORD^ also work, but a file or ^--set^ does not. Without them the
-user is ^iggy^. Its password is ^iggy^ if only loopback addresses are bound, and otherwise a random one that is logged once.
+user is ^iggy^. Its password is ^iggy^ if only loopback addresses are bound, and otherwise a random one that is shown once, on standard error.
+
+While root has the password ^iggy^, a start with both variables replaces its name and its password. Without them, such a node refuses to listen beyond loopback,
+unless you ask for that password with ^--with-default-root-credentials^ or ^GALGO_ROOT_PASSWORD=iggy^. Once root has another password, the variables change nothing.
 
 If the password is lost, restart any one node with both variables and ^--set system.reset_root_password=true^, and then remove that setting. Root gets the new password,
-and keeps its access tokens and its name, which the log shows. In a cluster a majority must be running.
+and keeps its name, which the log shows.
+
+Both replacements end root's logins and, without ^personal_access_token.independent^, its access tokens. In a cluster they wait for a majority.
 
 ## The log level
 
@@ -119,6 +139,7 @@ A cluster node binds the ports of its entry in [cluster.nodes](#nodes-of-a-clust
 // title continues the previous table, so a new section cannot be missing from the page.
 var sectionTitles = map[string]string{
 	"display_config":        "General",
+	"tls":                   "TLS for all listeners",
 	"admin":                 "Clients and connections",
 	"http":                  "HTTP",
 	"kafka":                 "Kafka's protocol",
@@ -149,7 +170,7 @@ func TestDocsListEverySetting(t *testing.T) {
 		&c.Kafka.RepeatReplicas: true, // galgo dev
 		&c.CPUs:                 true,
 		&c.Cluster.Nodes:        true, &c.HTTP.JWT.TrustedIssuers: true, // arrays of tables
-		&c.HTTP.TLS.SelfSigned: true, // not a setting: HTTP never generates a certificate
+		&c.HTTP.TLS.SelfSigned: true, &c.TLS.SelfSigned: true, // not settings: these sections never generate a certificate
 	}
 	for i := range keys {
 		if keys[i].class == active {

@@ -172,11 +172,9 @@ func TestPathsAsPeopleTypeThem(t *testing.T) {
 			continue
 		}
 		valid := env
-		if strings.HasSuffix(k.name, ".client_ca_file") {
-			listener := "GALGO_" + envSuffix(section(k.name))
-			valid = append(slices.Clip(env), listener+"_CLIENT_AUTH=optional", listener+"_CERT_FILE=c", listener+"_KEY_FILE=k")
-			if byName[section(k.name)+".enabled"] != nil {
-				valid = append(valid, listener+"_ENABLED=true")
+		for _, beside := range []string{section(k.name) + ".cert_file", section(k.name) + ".key_file"} {
+			if beside != k.name && byName[section(k.name)+".client_ca_file"] != nil {
+				valid = append(slices.Clip(valid), "GALGO_"+envSuffix(beside)+"=f")
 			}
 		}
 		for typed, want := range map[string]string{

@@ -115,7 +115,7 @@ func TestBadValues(t *testing.T) {
 		{"certificate without a key", LoadInput{Env: []string{"IGGY_WEBSOCKET_TLS_ENABLED=true", "IGGY_WEBSOCKET_TLS_CERT_FILE=a.pem"}}, []string{"websocket.tls.key_file", "websocket.tls.cert_file"}},
 		{"key without a certificate", LoadInput{Env: []string{"GALGO_TCP_TLS_ENABLED=true", "GALGO_TCP_TLS_KEY_FILE=a.key"}}, []string{"tcp.tls.cert_file", "tcp.tls.key_file"}},
 		{"QUIC without a certificate", env("GALGO_QUIC_CERTIFICATE_SELF_SIGNED=false"), []string{"quic.certificate.cert_file"}},
-		{"files of what is off", LoadInput{Env: []string{"GALGO_TCP_TLS_CERT_FILE=a.pem", "GALGO_WEBSOCKET_TLS_KEY_FILE=a.key"}}, nil},
+		{"files of what is off", LoadInput{Env: []string{"GALGO_TCP_TLS_CERT_FILE=a.pem", "GALGO_TCP_TLS_ENABLED=false", "GALGO_WEBSOCKET_TLS_KEY_FILE=a.key", "GALGO_WEBSOCKET_ENABLED=false"}}, nil},
 		{"window of a request", env("GALGO_QUIC_RECEIVE_WINDOW=1 MiB"), []string{"quic.stream_receive_window", "quic.receive_window", "1 MiB"}},
 		{"no window", env("GALGO_QUIC_STREAM_RECEIVE_WINDOW=0"), []string{"quic.stream_receive_window", "at least 1 B"}},
 		{"no stream", env("GALGO_QUIC_MAX_CONCURRENT_BIDI_STREAMS=0"), []string{"quic.max_concurrent_bidi_streams", "1 to 65536"}},

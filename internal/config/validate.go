@@ -31,6 +31,7 @@ func (c *Config) problems() []*Problem {
 	v.metadata(c)
 	v.listeners(c)
 	v.kafkaExternal(c)
+	v.sharedTLS(&c.TLS)
 	v.certificates(c)
 	v.clientAuth(c)
 	servesHTTP := c.HTTP.Enabled || c.Listen().Schemas != ""
@@ -309,9 +310,11 @@ func (v *validation) peerSecurity(c *Cluster) {
 	switch t := &c.TLS; {
 	case !t.Enabled:
 	case !c.Auth.Enabled:
-		v.add("cluster.tls.enabled", "true", "want cluster.auth.enabled too, which authenticates the peer")
+		v.add("cluster.tls.enabled", "true", "want cluster.auth.enabled too, with a shared secret, which authenticates the peer")
 	case c.Plaintext:
 		v.add("cluster.plaintext", "true", "want either this or cluster.tls.enabled")
+	case t.SelfSigned && t.CertFile+t.KeyFile+t.CAFile != "":
+		v.add("cluster.tls.self_signed", "true", "want either this, or the files of cluster.tls, which it would leave unused")
 	case !t.SelfSigned && t.CertFile == "":
 		v.add("cluster.tls.cert_file", "", "want a certificate, or cluster.tls.self_signed")
 	case !t.SelfSigned && t.KeyFile == "":

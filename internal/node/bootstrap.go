@@ -131,10 +131,10 @@ func retriable(err error) bool {
 }
 
 // makeRoot creates the root user. Every attempt uses the same name and password, because an earlier
-// attempt may have an unknown outcome and a generated password is logged only once.
+// attempt may have an unknown outcome and a generated password is shown only once.
 func (n *Node) makeRoot(ctx context.Context, settings metadata.Settings) error {
 	if n.root == nil {
-		root, err := newRootUser(ctx, &n.cfg, n.passwordCost, n.backend.View().Level(), n.log)
+		root, err := newRootUser(ctx, &n.cfg, n.passwordCost, n.backend.View().Level(), n.log, n.console)
 		if err != nil {
 			return err
 		}

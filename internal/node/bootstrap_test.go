@@ -26,13 +26,13 @@ func (u *undecided) Metadata(req metadata.Request, done func(metadata.Response))
 }
 
 // The root user is the same at each attempt to create it, as an earlier attempt may have
-// succeeded. Its password is logged once.
+// succeeded. Its password is shown once.
 func TestRootUserIsTheSameAtEachAttempt(t *testing.T) {
 	c := runConfig()
 	c.Root.Username, c.Root.Password, c.TCP.Address = "", "", "0.0.0.0:8090"
 	var logged bytes.Buffer
 	asked := &undecided{}
-	n := &Node{cfg: c, log: slog.New(slog.NewTextHandler(&logged, nil)), backend: asked}
+	n := &Node{cfg: c, log: slog.New(slog.DiscardHandler), console: &logged, backend: asked}
 	for range 3 {
 		if err := n.makeRoot(context.Background(), metadata.Settings{ClientsMax: 64, TokensMax: 10}); !retriable(err) {
 			t.Fatal(err)

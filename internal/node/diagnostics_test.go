@@ -76,7 +76,7 @@ func TestReachable(t *testing.T) {
 		"127.0.0.1:1": false, "[::1]:1": false, "localhost:1": false, "0.0.0.0:1": true, "[::]:1": true, "10.0.0.1:1": true, "broker:1": true, "": false,
 	} {
 		for _, at := range []config.Bound{{TCP: address}, {QUIC: address}, {WebSocket: address}, {TCP: "127.0.0.1:2", QUIC: address}} {
-			if got := reachable(at); got != want {
+			if got := Reachable(at); got != want {
 				t.Errorf("%+v: %v, want %v", at, got, want)
 			}
 		}

@@ -39,7 +39,7 @@ func (n *Node) listenHTTP(files *listenerFiles) (err error) {
 		return nil
 	}
 	if secure == nil && !isLoopback(widest) {
-		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; enable TLS", "setting", "http.tls.enabled")
+		n.log.Warn("HTTP is served without TLS to other machines: passwords and tokens can be read in transit; give a certificate", "setting", "tls.cert_file")
 	}
 	httpapi.OfferHTTP2(secure)
 	h := &httpListener{server: httpapi.New(n.broker, &n.cfg, n.issuers, n.log), secure: secure}

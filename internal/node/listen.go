@@ -25,7 +25,11 @@ func CheckAddresses(c *config.Config) error {
 			continue
 		}
 		err := bind.Once(l.Network, l.Address)
-		if err != nil {
+		switch {
+		case err == nil:
+		case l.Setting == "schemas.address":
+			return fmt.Errorf("%s: %w; is another schema registry running?", l.Setting, err)
+		default:
 			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
 		}
 	}
@@ -141,8 +145,8 @@ func (n *Node) serveAll(ctx context.Context, listeners []transport.Listener) err
 	return all.Wait()
 }
 
-// reachable reports whether clients on other machines can connect to any of the addresses.
-func reachable(at config.Bound) bool {
+// Reachable reports whether clients on other machines can connect to any of the addresses.
+func Reachable(at config.Bound) bool {
 	for _, address := range []string{at.TCP, at.QUIC, at.WebSocket, at.HTTP, at.Kafka, at.Schemas} {
 		if address != "" && !isLoopback(address) {
 			return true

@@ -7,8 +7,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +42,8 @@ import (
 type Options struct {
 	Config config.Config
 	Log    *slog.Logger
+	// Console is where a generated password is shown, which must be in no log file; nil means standard error.
+	Console io.Writer
 	// Sources says which values of Config the operator has set. The node may fit the others to its disk.
 	Sources config.Sources
 	// Disk, if set, is used instead of the directory at Config.System.Path. The node
@@ -90,6 +94,7 @@ type Node struct {
 	extras         Extras
 	kafkaPorts     kafka.PortMap
 	failOnFullDisk bool
+	console        io.Writer
 
 	cfg      config.Config
 	network  Network // nil for the machine's network
@@ -156,7 +161,7 @@ func randomUint64() uint64 {
 // cluster stays longer, until ctx ends at the latest.
 func Run(ctx context.Context, o Options) error {
 	n := &Node{cfg: o.Config, log: o.Log, version: o.Version, network: o.Network, passwordCost: o.PasswordCost, extras: o.Extras, kafkaPorts: o.KafkaPorts, failOnFullDisk: o.FailOnFullDisk}
-	n.log = n.warnings.Beside(n.log, generatedMark)
+	n.log, n.console = n.warnings.Beside(n.log), cmp.Or[io.Writer](o.Console, os.Stderr)
 	work, fatal := context.WithCancelCause(context.Background())
 	n.fatal = fatal
 	n.certificates.log, n.certificates.metrics = n.log, &n.metrics
@@ -287,13 +292,19 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	if err != nil {
 		return err
 	}
-	if err := n.bootstrap(ctx); err != nil {
+	err = n.checkRootBeforeUpgrade()
+	if err == nil {
+		err = n.bootstrap(ctx)
+	}
+	if err == nil {
+		err = n.secureRoot(ctx)
+	}
+	if err != nil {
 		if ctx.Err() != nil { // The node was stopped while it waited for disk space or for other nodes.
 			return nil
 		}
 		return err
 	}
-	resetRootPassword(ctx, n)
 	listeners, err := n.listen(files)
 	if err != nil {
 		return err

@@ -2,29 +2,118 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"galgo"
+	"galgo/internal/broker"
+	"galgo/internal/broker/auth"
 	"galgo/internal/metadata"
 	"galgo/internal/sys/clock"
 )
 
-// resetRootPassword obeys system.reset_root_password.
-func resetRootPassword(ctx context.Context, n *Node) {
-	if !n.cfg.System.ResetRootPassword {
-		return
+// ErrWellKnownPassword refuses a start at which anybody on the network could sign in as root.
+var ErrWellKnownPassword = errors.New("node: the root user has the well-known password, and other machines could connect")
+
+// ErrRootNotReplaced refuses a start after which root would have other credentials than the operator believes.
+var ErrRootNotReplaced = errors.New("node: cannot give the root user the configured credentials")
+
+// rootRetry is the backoff while the root user cannot be read or changed.
+const rootRetry = 200 * time.Millisecond
+
+// secureRoot runs before the listeners open. The configured credentials replace the well-known password, and with
+// system.reset_root_password any other. Whoever configures the well-known one has asked for it.
+func (n *Node) secureRoot(ctx context.Context) error {
+	given, exposed := n.cfg.Root, Reachable(n.cfg.Listen())
+	switch {
+	case n.cfg.System.ResetRootPassword:
+	case given.Password == auth.WellKnown:
+		if exposed && n.rootHas(auth.WellKnown) {
+			n.log.Warn("other machines can sign in as root with the well-known password, as this start has asked for")
+		}
+		return nil
+	case given.Password == "" && !exposed, n.root != nil && n.root.hash == n.storedRoot().PasswordHash:
+		return nil
+	case given.Username == n.storedRoot().Name && n.rootHas(given.Password):
+		return nil
+	case !n.rootHas(auth.WellKnown):
+		n.logUnusedRoot()
+		return nil
 	}
-	n.log.Info("resetting the password of the root user before serving clients; in a cluster that waits for a majority")
-	code := n.broker.ResetRootPassword(ctx, n.cfg.Root.Password)
-	for ; code.Retriable(); code = n.broker.ResetRootPassword(ctx, n.cfg.Root.Password) {
-		if !clock.Sleep(ctx, clock.System{}, time.Second) {
-			return
+	n.health.waitsFor("a majority, to check the password of the root user")
+	defer n.health.waitsFor("")
+	n.log.Info("checking the password of the root user before serving clients; in a cluster that waits for a majority")
+	for {
+		err := n.secureCurrentRoot(ctx)
+		if !retriable(err) {
+			return err
+		}
+		if !clock.Sleep(ctx, clock.System{}, rootRetry) {
+			return context.Cause(ctx)
 		}
 	}
-	if code != galgo.CodeOK {
-		n.log.Error("cannot reset the password of the root user; it keeps its password, and the next start tries again", "code", code)
-		return
+}
+
+// secureCurrentRoot first catches up with the cluster, because the password may have changed while this node was down.
+func (n *Node) secureCurrentRoot(ctx context.Context) error {
+	if !n.broker.NewRequestConn(broker.TransportTCP, "").Refresh(ctx) {
+		return &galgo.Error{Code: galgo.CodeTransientNotAccepted}
 	}
-	root, _ := n.engine.View().User(galgo.NumericID(metadata.RootUser))
-	n.log.Warn("the root user has the configured password now, and keeps its name and its access tokens; remove system.reset_root_password, or the next start undoes any later change", "username", root.Name)
+	given, name := n.cfg.Root, n.storedRoot().Name
+	isWellKnown := n.rootHas(auth.WellKnown)
+	switch {
+	case isWellKnown && given.Password == "":
+		return refuseWellKnown()
+	case isWellKnown:
+		name = given.Username
+	case !n.cfg.System.ResetRootPassword:
+		n.logUnusedRoot()
+		return nil
+	}
+	switch code := n.broker.ResetRoot(ctx, name, given.Password); {
+	case code == galgo.CodeUserAlreadyExists:
+		return fmt.Errorf("%w: another user has the name %q; choose another in GALGO_ROOT_USERNAME, or root's present one, %q", ErrRootNotReplaced, name, n.storedRoot().Name)
+	case code != galgo.CodeOK:
+		return fmt.Errorf("%w: %w", ErrRootNotReplaced, &galgo.Error{Code: code})
+	case n.cfg.System.ResetRootPassword:
+		n.log.Warn("the root user has the configured password now; remove system.reset_root_password, or the next start undoes any later change", "username", name)
+	default:
+		n.log.Warn("the configured credentials have replaced the well-known password of the root user; its logins and access tokens have ended", "username", name)
+	}
+	return nil
+}
+
+// checkRootBeforeUpgrade keeps a single node from upgrading its formats for good at a start that secureRoot would refuse.
+// A node of a cluster cannot know the current password before it has caught up.
+func (n *Node) checkRootBeforeUpgrade() error {
+	upgrades := n.cluster == nil && !n.engine.View().Level().IsServed()
+	if upgrades && n.cfg.Root.Password == "" && Reachable(n.cfg.Listen()) && n.rootHas(auth.WellKnown) {
+		return refuseWellKnown()
+	}
+	return nil
+}
+
+func refuseWellKnown() error {
+	return fmt.Errorf("%w; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD, which replace it, or keep it with --with-default-root-credentials", ErrWellKnownPassword)
+}
+
+func (n *Node) logUnusedRoot() {
+	if n.cfg.Root.Password != "" {
+		n.log.Info("the root user keeps credentials of its own, which are not the configured ones; system.reset_root_password replaces its password", "username", n.storedRoot().Name)
+	}
+}
+
+// storedRoot returns an empty user before the first start has created root.
+func (n *Node) storedRoot() *metadata.User {
+	root, exists := n.engine.View().User(galgo.NumericID(metadata.RootUser))
+	if !exists {
+		return new(metadata.User)
+	}
+	return root
+}
+
+func (n *Node) rootHas(password string) bool {
+	same, _ := auth.Verify(n.storedRoot().PasswordHash, []byte(password)) // A hash that cannot be checked admits nobody.
+	return same
 }

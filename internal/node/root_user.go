@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 
 	"galgo"
@@ -17,12 +18,12 @@ import (
 // rootUser is the first user as this node would create it.
 type rootUser struct {
 	name, hash string
-	generated  bool // The password was generated, and the log shows it.
+	generated  bool // The password was generated, and was shown.
 }
 
 // newRootUser chooses the name and the password, and logs the choice.
-func newRootUser(ctx context.Context, cfg *config.Config, cost auth.Params, level schema.Level, log *slog.Logger) (*rootUser, error) {
-	name, password, generated := rootCredentials(cfg, log)
+func newRootUser(ctx context.Context, cfg *config.Config, cost auth.Params, level schema.Level, log *slog.Logger, console io.Writer) (*rootUser, error) {
+	name, password, generated := rootCredentials(cfg, log, console)
 	hasher, err := auth.NewHasher(auth.HasherOptions{Params: cost})
 	if err != nil {
 		return nil, err
@@ -37,36 +38,36 @@ func newRootUser(ctx context.Context, cfg *config.Config, cost auth.Params, leve
 	return &rootUser{name, hash, generated}, nil
 }
 
-// warnIfReplaced warns if another node created the root user, because this node may have logged a
+// warnIfReplaced warns if another node created the root user, because this node may have shown a
 // password that does not work.
 func (r *rootUser) warnIfReplaced(view *metadata.View, log *slog.Logger) {
 	if r == nil || !r.generated {
 		return
 	}
 	if root, ok := view.User(galgo.NumericID(0)); ok && root.PasswordHash != r.hash {
-		log.Warn("another node created the root user; use the name and password from that node's configuration or log, not those logged here")
+		log.Warn("another node created the root user; use the name and password from that node's configuration or standard error, not those shown here")
 	}
 }
 
-// generatedMark is the prefix of the only log message that contains a secret. Diagnostic snapshots
-// omit such lines.
+// generatedMark begins the line that shows a generated password. Diagnostic snapshots omit such lines, because
+// the log files of earlier releases have them.
 const generatedMark = "root user made: name"
 
 // rootCredentials chooses the first password: see the decision on root credentials in
 // docs/internals/decisions.
-func rootCredentials(cfg *config.Config, log *slog.Logger) (name, password string, generated bool) {
+func rootCredentials(cfg *config.Config, log *slog.Logger, console io.Writer) (name, password string, generated bool) {
 	root := cfg.Root
 	switch {
 	case root.Username != "":
 		log.Info("root user made with the configured name and password", "username", root.Username)
 		return root.Username, root.Password, false
-	case !reachable(cfg.Listen()):
+	case !Reachable(cfg.Listen()):
 		log.Warn("root user made with the well-known name and password; set GALGO_ROOT_USERNAME and GALGO_ROOT_PASSWORD before others can reach this server", "username", auth.WellKnown)
 		return auth.WellKnown, auth.WellKnown, false
 	}
 	password = rand.Text()
-	// The password is part of the message, because the logger masks attributes that hold secrets.
-	log.Warn(generatedMark + " " + auth.WellKnown + ", password " + password + " (generated, shown only here)")
+	log.Warn("root user made with a generated password, which is shown once, on standard error", "username", auth.WellKnown)
+	fmt.Fprintf(console, "%s %s, password %s (generated, shown only here)\n", generatedMark, auth.WellKnown, password)
 	return auth.WellKnown, password, true
 }
 

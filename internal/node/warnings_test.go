@@ -25,21 +25,23 @@ func TestShardsWhoseLogsMayFillTheDiskGetAWarning(t *testing.T) {
 	}
 }
 
-func TestTheOverviewHasWarningsButNotTheGeneratedPassword(t *testing.T) {
+func TestAGeneratedPasswordIsOnlyOnTheConsole(t *testing.T) {
 	c := runConfig()
 	c.System.Path, c.Root = t.TempDir(), config.Root{}
 	c.TCP.Address, c.HTTP.Address, c.HTTP.Enabled, c.QUIC.Enabled, c.WebSocket.Enabled = "0.0.0.0:1", "0.0.0.0:2", true, false, false
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	var log strings.Builder
+	var log, console strings.Builder
 	var kept string
-	if err := Run(ctx, Options{Config: c, Log: slog.New(slog.NewTextHandler(&log, nil)), Network: memnet.New(0).Host("node"), Ready: func(n *Node) {
+	if err := Run(ctx, Options{Config: c, Log: slog.New(slog.NewTextHandler(&log, nil)), Console: &console, Network: memnet.New(0).Host("node"), Ready: func(n *Node) {
 		kept = fmt.Sprint(n.warnings.Warnings())
 		stop()
 	}}); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(log.String(), generatedMark) || strings.Contains(kept, generatedMark) || !strings.Contains(kept, "without TLS") {
-		t.Errorf("kept %s\nof the log %s", kept, &log)
+	var password string
+	fmt.Sscanf(console.String(), generatedMark+" iggy, password %s", &password)
+	if password == "" || strings.Contains(log.String()+kept, password) || !strings.Contains(kept, "without TLS") {
+		t.Errorf("showed %s\nand kept %s\nof the log %s", &console, kept, &log)
 	}
 }

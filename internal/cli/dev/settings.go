@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strconv"
 
+	"galgo/internal/config"
+	"galgo/internal/node"
 	"galgo/internal/node/launch"
 	"galgo/internal/sys/freeport"
 )
@@ -114,5 +116,14 @@ func settings(o *Options) (all [][]string, _ error) {
 		}
 		all = append(all, slices.Concat(launch.Development(), cluster, own, o.Set))
 	}
-	return all, nil
+	return all, checkReach(o.Host, all[0])
+}
+
+// checkReach refuses settings that open a listener to other machines. Whoever reaches it is root, which only --host asks for.
+func checkReach(host string, settings []string) error {
+	c, _, err := config.Load(config.LoadInput{NoDefaultFile: true, Set: settings})
+	if err != nil || !config.IsLoopbackHost(host) || !node.Reachable(c.Listen()) { // The start reports a wrong setting, with the warnings.
+		return nil
+	}
+	return errors.New("--set opens a listener to other machines, where anybody could act as root; if you want that, give --host too, such as --host 0.0.0.0")
 }

@@ -53,7 +53,7 @@ func Load(in config.LoadInput, w io.Writer) (node.Options, *logging.Logs, error)
 	if c.DisplayConfig {
 		io.WriteString(logs.Console(), config.Display(c, sources))
 	}
-	return node.Options{Config: c, Sources: sources, Log: logs.Logger(), LogDropped: logs.Dropped, Opened: func() func() { return logToFile(logs) }}, logs, nil
+	return node.Options{Config: c, Sources: sources, Log: logs.Logger(), Console: logs.Console(), LogDropped: logs.Dropped, Opened: func() func() { return logToFile(logs) }}, logs, nil
 }
 
 // logToFile also writes the log to its file, until closing is called.

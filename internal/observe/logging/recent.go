@@ -41,9 +41,9 @@ type tally struct {
 	minutes [recentMinutes]struct{ minute, count int64 }
 }
 
-// Beside returns a logger that writes to log and to r. r gets no record whose message contains secret.
-func (r *Recent) Beside(log *slog.Logger, secret string) *slog.Logger {
-	return slog.New(slog.NewMultiHandler(log.Handler(), recentHandler{to: r, secret: secret}))
+// Beside returns a logger that writes to log and to r.
+func (r *Recent) Beside(log *slog.Logger) *slog.Logger {
+	return slog.New(slog.NewMultiHandler(log.Handler(), recentHandler{to: r}))
 }
 
 func (r *Recent) add(w Warning) {
@@ -95,8 +95,8 @@ func (r *Recent) Total() uint64 {
 }
 
 type recentHandler struct {
-	to                     *Recent
-	secret, group, details string
+	to             *Recent
+	group, details string
 }
 
 func (recentHandler) Enabled(_ context.Context, level slog.Level) bool {
@@ -104,9 +104,6 @@ func (recentHandler) Enabled(_ context.Context, level slog.Level) bool {
 }
 
 func (h recentHandler) Handle(_ context.Context, record slog.Record) error {
-	if strings.Contains(record.Message, h.secret) {
-		return nil
-	}
 	numbers := map[string]uint64{}
 	for a := range record.Attrs {
 		h.note(a)

@@ -11,7 +11,7 @@ import (
 func TestRecentKeepsAnHourWithoutSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r Recent
-		log := r.Beside(slog.New(slog.DiscardHandler), "root made")
+		log := r.Beside(slog.New(slog.DiscardHandler))
 		want := func(want string) {
 			t.Helper()
 			got := ""
@@ -23,7 +23,6 @@ func TestRecentKeepsAnHourWithoutSecrets(t *testing.T) {
 			}
 		}
 		log.Info("no warning")
-		log.Warn("root made with hunter2")
 		log.With("password", "hunter2").Error("rare", slog.Group("g", "token", "hunter2"))
 		for range 2 {
 			for i := range 500 {

@@ -36,6 +36,7 @@ var advices = []advice{
 	{"check the port, the TLS settings and the credentials of the client at this address", false,
 		[]string{"connection closed: the TLS or WebSocket handshake failed", "connection closed: the peer does not use Iggy's protocol", "session refused or ended"}},
 	{"before other machines can reach this server: galgo user password", false, []string{"root user made with the well-known"}},
+	{"galgo user password, or restart with another GALGO_ROOT_PASSWORD", false, []string{"other machines can sign in as root"}},
 	{"galgo restore status lists the topics; galgo restore resume-retention lets them delete old messages", false, []string{"the disk is filling while retention is paused"}},
 	{"check the time service", false, []string{"the wall clock jumped", "clock skew"}},
 }
