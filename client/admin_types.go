@@ -20,11 +20,14 @@ type Grant struct {
 	CallerLacks []string `json:"caller_lacks"`
 }
 
-// Principal is what Kafka's tools have set for a user, or for all users.
+// Principal has the roles, ACLs and quotas of a user, with those for all users.
 type Principal struct {
 	ACLs             []string `json:"acls,omitempty"`               // such as `Read on topic "orders"`; they add to the permissions
 	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"` // at each node; 0 means no quota
 	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
+
+	Roles     []RoleGrant `json:"roles,omitempty"`      // that the user's own ACLs make up
+	OtherACLs []string    `json:"other_acls,omitempty"` // those of ACLs that belong to none of Roles
 }
 
 // AuditRecord is a record of the audit log.
@@ -854,6 +857,23 @@ type MissingACL struct {
 	ACL      ACL       `json:"acl"`
 	LastHost string    `json:"last_host"`
 	LastTime time.Time `json:"last_time"`
+}
+
+// RoleGrant is a role on some names. A name may end with a star to be a prefix, as in "shop.*", or be "*" for all. It need
+// not exist. A role is stored as ACLs, so each group and transactional id of a user may be used with each of its topics.
+type RoleGrant struct {
+	Role             string   `json:"role"`                        // "producer", "consumer", "worker", "viewer", "monitor" or "admin"
+	Topics           []string `json:"topics,omitempty"`            // if nothing is named, the last three roles are for all topics
+	Groups           []string `json:"groups,omitempty"`            // for a worker, its queues
+	TransactionalIDs []string `json:"transactional_ids,omitempty"` // of a producer or an admin
+}
+
+// RoleResult is the result of [Admin.GrantRole] and [Admin.RevokeRole].
+type RoleResult struct {
+	Changed bool        `json:"changed"`
+	Roles   []RoleGrant `json:"roles"` // all that the user has afterwards
+	// Notes says in sentences what the role does not allow after a grant, or what stays allowed after a revocation.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // SchemaVersion is a version of a subject.

@@ -35,10 +35,11 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	permission.ManageTopics:  {wire.CommandCreateTopic},
 	permission.ReadTopic: {
 		wire.CommandGetTopic, wire.CommandGetRetention, wire.CommandGetOffsets, wire.CommandGetUncommitted, wire.CommandGetConsumerGroup, wire.CommandGetConsumerGroups,
-		wire.CommandCreateConsumerGroup, wire.CommandDeleteConsumerGroup, wire.CommandJoinConsumerGroup, wire.CommandLeaveConsumerGroup,
+		wire.CommandCreateConsumerGroup, wire.CommandJoinConsumerGroup, wire.CommandLeaveConsumerGroup,
 	},
 	permission.ManageTopic: {
 		wire.CommandUpdateTopic, wire.CommandDeleteTopic, wire.CommandPurgeTopic, wire.CommandCreatePartitions, wire.CommandDeletePartitions, wire.CommandDeleteSegments,
+		wire.CommandDeleteConsumerGroup,
 	},
 	permission.PollMessages: {
 		wire.CommandPollMessages, wire.CommandGetConsumerOffset, wire.CommandStoreConsumerOffset, wire.CommandDeleteConsumerOffset,
@@ -46,6 +47,15 @@ var commandNeeds = map[permission.Name][]wire.Command{
 	},
 	permission.SendMessages: {wire.CommandSendMessages},
 }
+
+// ownerRules completes the refusals that also depend on who owns a group or a consumer.
+var ownerRules = map[wire.Command]string{
+	wire.CommandDeleteConsumerGroup:  ", and has neither created the group nor the role admin with it",
+	wire.CommandStoreConsumerOffset:  offsetOfOther,
+	wire.CommandDeleteConsumerOffset: offsetOfOther,
+}
+
+const offsetOfOther = ", or the offset is another user's; moving that needs the role consumer with a group of its name, or manage_topic"
 
 // causes explains the codes whose own text does not say why galgo sends them.
 var causes = map[galgo.Code]string{
@@ -78,7 +88,7 @@ func (k *call) explainDenial(err error) error {
 }
 
 func (k *call) lacking(name permission.Name) error {
-	return galgo.Errorf(galgo.CodeUnauthorized, "an ACL denies this, or %s", permission.Lacking(name, k.path(name)...))
+	return galgo.Errorf(galgo.CodeUnauthorized, "an ACL denies this, or %s%s", permission.Lacking(name, k.path(name)...), ownerRules[k.header.EffectiveCommand()])
 }
 
 // path decodes the stream and the topic of a request that needs a permission, as far as it has them.

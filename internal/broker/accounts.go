@@ -6,6 +6,7 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/api/permission"
+	"galgo/internal/broker/role"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 )
@@ -21,7 +22,7 @@ type Account struct {
 
 // rightsSize estimates how many bytes of a response the permissions and ACLs of a user become.
 func rightsSize(view *metadata.View, u *metadata.User) int {
-	const permissionByteSize, aclSize = 80, 400
+	const permissionByteSize, aclSize = 80, 800
 	return u.PermissionsSize()*permissionByteSize + (len(view.Principal(u.Name).ACLs)+len(view.Principal(policy.Wildcard).ACLs))*aclSize
 }
 
@@ -98,6 +99,11 @@ func (q *Query) accountOf(u *metadata.User) Account {
 	for _, acl := range slices.Concat(q.view.Principal(u.Name).ListedACLs(), q.view.Principal(policy.Wildcard).ListedACLs()) {
 		a.ACLs = append(a.ACLs, acl.String())
 	}
+	var others []policy.ACL
+	a.Roles, others = role.Held(q.view.Principal(u.Name).ListedACLs())
+	for _, acl := range append(others, q.view.Principal(policy.Wildcard).ListedACLs()...) {
+		a.OtherACLs = append(a.OtherACLs, acl.String())
+	}
 	a.ProducerByteRate, a.ConsumerByteRate = uint64(q.view.Quota(u.ID, "", policy.Produce).Value), uint64(q.view.Quota(u.ID, "", policy.Consume).Value)
 	a.MayCreateToken = a.MayManageTokens && q.view.Covers(q.by.Actor, u.Permissions)
 	// A user who manages users can give itself the permission to see any name.
@@ -129,7 +135,7 @@ func (q *Query) namedGrant(g permission.Grant, seesAll bool) adminapi.Grant {
 	}
 	named.StreamID = &g.Target[0]
 	s, exists := q.view.Stream(galgo.NumericID(g.Target[0]))
-	if exists && (seesAll || q.allows(metadata.RuleGetStream, s.ID, 0)) {
+	if exists && (seesAll || q.view.MayDescribeStream(q.by.Actor, s)) {
 		named.Stream = s.Name
 	}
 	if len(g.Target) == 1 {

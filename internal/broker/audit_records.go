@@ -27,10 +27,9 @@ func (r reportedRecord) key() adminapi.Cursor {
 	return adminapi.Cursor(fmt.Sprintf("%016x%016x%s", ^uint64(r.Time.UnixMicro()), ^r.Number, r.Node))
 }
 
-// AuditRecords lists audit records. They name any user, stream and topic, so reading them takes the permission to manage the
-// server. It asks all nodes even for replicated records: that needs no quorum, and includes what this node has yet to apply.
+// AuditRecords lists audit records. It asks all nodes even for replicated records: that needs no quorum, and includes what this node has yet to apply.
 func (q *Query) AuditRecords(r adminapi.AuditRequest) (adminapi.AuditPage, galgo.Code) {
-	if !q.allows(metadata.RuleManageServer, 0, 0) {
+	if !q.view.MayReadAudit(q.by.Actor) {
 		return adminapi.AuditPage{}, galgo.CodeUnauthorized
 	}
 	r.Limit = min(r.Rows(), adminapi.AuditPageMax)

@@ -100,7 +100,7 @@ func (q *Query) May(rule metadata.Rule, e Entry) bool {
 func (q *Query) Sees(e Entry) bool {
 	switch {
 	case e.Topic == nil:
-		return q.May(metadata.RuleGetStream, e)
+		return q.view.MayDescribeStream(q.by.Actor, e.Stream)
 	case e.Group != nil:
 		return q.view.MayDescribeGroup(q.by.Actor, e.Group)
 	}
@@ -187,13 +187,25 @@ func (l *Listing) walkTopic(view *metadata.View, e Entry, from string, yield fun
 	return true
 }
 
-// Size returns the bytes and messages that a stream or a topic holds. With catchingUp they are too low,
+// TopicCount counts the topics of a stream that the session may know of.
+func (q *Query) TopicCount(s *metadata.Stream) uint32 {
+	if q.allows(metadata.RuleGetStream, s.ID, 0) {
+		return s.Topics
+	}
+	return uint32(len(q.describedTopics(s)))
+}
+
+// Size returns the bytes and messages in a topic, or in those of a stream that the session may know of. With catchingUp they are too low,
 // because this node has yet to copy some.
 func (q *Query) Size(e Entry) (bytes, messages uint64, catchingUp bool) {
 	if e.Topic != nil {
 		return q.sumOfTopic(e.Topic)
 	}
+	whole := q.May(metadata.RuleGetStream, e)
 	for t := range q.view.Topics(e.Stream) {
+		if !whole && !q.seesTopic(t) {
+			continue
+		}
 		b, m, c := q.sumOfTopic(t)
 		bytes, messages, catchingUp = bytes+b, messages+m, catchingUp || c
 	}

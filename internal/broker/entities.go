@@ -81,7 +81,7 @@ func (q *Query) Stream(id galgo.Identifier) (schema.StreamDetails, galgo.Code) {
 	switch {
 	case !ok:
 		return schema.StreamDetails{}, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetStream, s.ID, 0) && !q.seesStreamByACL(s):
+	case !q.view.MayDescribeStream(q.by.Actor, s):
 		return schema.StreamDetails{}, galgo.CodeUnauthorized
 	case q.strict && q.incompleteStream(s), !q.Reserve(int(s.Topics)*topicSize + streamSize):
 		return schema.StreamDetails{}, galgo.CodeTransientNotAccepted
@@ -104,17 +104,19 @@ func (b *Broker) StreamOptions() codec.Options { return schema.StreamOptions(b.o
 // Streams lists the streams by id. It is refused while this node catches up, so that the client asks another. No node could
 // do better for a partition whose members do not respond, so its stream is only marked.
 func (q *Query) Streams() (iter.Seq[schema.StreamInfo], galgo.Code) {
-	if !q.allows(metadata.RuleGetStreams, 0, 0) {
+	if !q.view.MayListStreams(q.by.Actor) {
 		return nil, galgo.CodeUnauthorized
 	}
 	if q.strict && q.incomplete(q.view.AllPartitions()) || !q.strict && q.catchesUp() || !q.Reserve(int(q.view.Counts().Streams)*streamSize) {
 		return nil, galgo.CodeTransientNotAccepted
 	}
-	return each(q.view.Streams(), q.streamInfo), galgo.CodeOK
+	seen := slices.DeleteFunc(slices.Collect(q.view.Streams()), func(s *metadata.Stream) bool { return !q.view.MayDescribeStream(q.by.Actor, s) })
+	return each(slices.Values(seen), q.streamInfo), galgo.CodeOK
 }
 
 func (q *Query) streamInfo(s *metadata.Stream) schema.StreamInfo {
 	info := metadata.StreamInfo(s)
+	info.TopicsCount = q.TopicCount(s)
 	var catchingUp bool
 	if info.Size, info.MessagesCount, catchingUp = q.Size(Entry{Stream: s}); catchingUp {
 		info.AddMark(schema.MarkCatchingUp)
@@ -170,24 +172,13 @@ func (q *Query) Topics(stream galgo.Identifier) (count int, _ iter.Seq[schema.To
 	switch {
 	case !ok:
 		return 0, nil, galgo.CodeStreamIDNotFound
-	case !q.allows(metadata.RuleGetTopics, s.ID, 0) && !q.seesStreamByACL(s):
+	case !q.allows(metadata.RuleGetTopics, s.ID, 0) && !q.view.MayDescribeStream(q.by.Actor, s):
 		return 0, nil, galgo.CodeUnauthorized
 	case q.strict && q.incompleteStream(s), !q.Reserve(int(s.Topics) * topicSize):
 		return 0, nil, galgo.CodeTransientNotAccepted
 	}
 	topics := q.describedTopics(s)
 	return len(topics), each(slices.Values(topics), q.topicInfo), galgo.CodeOK
-}
-
-// seesStreamByACL lets a user look up the stream of a topic that an ACL shows it, as Iggy's SDKs do. No ACL names a stream.
-func (q *Query) seesStreamByACL(s *metadata.Stream) bool {
-	for t := range q.view.Topics(s) {
-		e := Entry{Stream: s, Topic: t}
-		if q.seesTopic(t) && q.view.Grants(q.by.Actor, policy.ACLDescribe.On(policy.ACLOnTopic, e.FullName())) {
-			return true
-		}
-	}
-	return false
 }
 
 // describedTopics returns the topics of a stream that the session may see, without those that an ACL denies it.
@@ -248,7 +239,7 @@ func (q *Query) visibleTopic(stream, topic galgo.Identifier) (*metadata.Topic, g
 	if code != galgo.CodeOK {
 		return nil, code
 	}
-	if !q.allows(metadata.RuleGetTopic, t.Stream, t.ID) {
+	if !q.view.MayInspectTopic(q.by.Actor, t) {
 		return nil, galgo.CodeUnauthorized
 	}
 	return t, galgo.CodeOK

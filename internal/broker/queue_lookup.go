@@ -98,7 +98,7 @@ func topicNamed(view *metadata.View, s *Session, name string) (Entry, error) {
 	case galgo.CodeOK:
 		return e, nil
 	case galgo.CodeUnauthorized:
-		return Entry{}, galgo.Errorf(code, "the user may not use topic %q; grant it poll_messages, or the ACL Read on the topic", name)
+		return Entry{}, galgo.Errorf(code, "the user may not use topic %q; grant it a role on the topic", name)
 	}
 	return Entry{}, galgo.Errorf(code, "there is no topic %.300q; galgo topic list shows the names", name)
 }

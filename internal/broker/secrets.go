@@ -27,14 +27,12 @@ type NewUser struct {
 	NoPassword  bool // The user signs in only by tokens and certificates.
 	Active      bool
 	Permissions *galgo.Permissions
-	// ExistingOnly refuses permissions on a stream or topic that does not exist.
-	ExistingOnly bool
 }
 
 // CreateUser creates a user. A successful response holds schema.UserDetails.
 func (c *Conn) CreateUser(ctx context.Context, s *Session, r RequestID, u NewUser) metadata.Response {
 	const op = schema.OperationCreateUser
-	user := metadata.NewUser{Username: u.Name, Active: u.Active, ExistingOnly: u.ExistingOnly}
+	user := metadata.NewUser{Username: u.Name, Active: u.Active, ExistingOnly: true}
 	view := c.View()
 	if !view.Allows(s.Actor, metadata.RuleManageUsers, 0, 0) || isRetry(view, s, r) {
 		// A refusal must not cost a hash.
@@ -76,15 +74,14 @@ func isRetry(view *metadata.View, s *Session, r RequestID) bool {
 
 // Grant describes the new permissions of a user.
 type Grant struct {
-	User         galgo.Identifier
-	Permissions  *galgo.Permissions // nil removes them all
-	ExistingOnly bool               // as in NewUser
+	User        galgo.Identifier
+	Permissions *galgo.Permissions // nil removes them all
 }
 
 // SetPermissions replaces the permissions of a user.
 func (c *Conn) SetPermissions(ctx context.Context, s *Session, r RequestID, g Grant) metadata.Response {
 	view := c.View()
-	change := metadata.NewPermissions{User: g.User, ExistingOnly: g.ExistingOnly}
+	change := metadata.NewPermissions{User: g.User, ExistingOnly: true}
 	switch _, known := view.User(g.User); {
 	case !known:
 		change.Refusal = galgo.CodeResourceNotFound

@@ -12,7 +12,6 @@ import (
 	"galgo/internal/broker/authn"
 	"galgo/internal/broker/groups"
 	"galgo/internal/metadata"
-	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 )
 
@@ -60,10 +59,13 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 	return groups.UncommittedPartitions(q.view, g), galgo.CodeOK
 }
 
+// MaySeek reports whether the session may move the group of an entry.
+func (q *Query) MaySeek(e Entry) bool { return q.view.MaySeekGroup(q.by.Actor, e.Group) }
+
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, code galgo.Code) {
-	if !q.MayOnGroup(policy.ACLRead, e) {
-		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, aboutGroup(e)...)
+	if !q.MaySeek(e) {
+		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, AboutGroup(e)...)
 		return nil, galgo.CodeUnauthorized
 	}
 	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() { moves, code = q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to, clock) })
@@ -158,7 +160,7 @@ func (c *Conn) auditSeek(who schema.Actor, plans []SeekPlan, made int, code galg
 	}
 	for _, p := range plans {
 		for _, m := range p.Moves {
-			about := append(aboutGroup(p.Entry), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
+			about := append(AboutGroup(p.Entry), slog.Uint64("partition", uint64(m.Partition)), slog.Uint64("from", m.From), slog.Uint64("to", m.To))
 			record := c.broker.audit.Begin(c.View(), who, c.Address, "seek", about...)
 			if made == 0 {
 				record.Write(code)
@@ -170,6 +172,7 @@ func (c *Conn) auditSeek(who schema.Actor, plans []SeekPlan, made int, code galg
 	}
 }
 
-func aboutGroup(e Entry) []slog.Attr {
+// AboutGroup names a group in an audit record.
+func AboutGroup(e Entry) []slog.Attr {
 	return []slog.Attr{slog.String("stream", e.Stream.Name), slog.String("topic", e.Topic.Name), slog.String("group", e.Group.Name)}
 }

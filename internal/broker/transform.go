@@ -66,8 +66,8 @@ func (t *transformation) findSource() error {
 	switch t.source, ok = t.view.Partition(topic, r.Partition); {
 	case !t.allows(metadata.RulePoll, topic.Stream, topic.ID):
 		return galgo.Errorf(galgo.CodeUnauthorized, "the user may not poll the topic %q", r.Topic)
-	case groups.IsForbidden(t.view, t.by.Actor, topic, r.Group):
-		return galgo.Errorf(galgo.CodeUnauthorized, "the group %q belongs to another user; choose another name", r.Group)
+	case groups.IsForbiddenFromOutside(t.view, t.by.Actor, topic, r.Group):
+		return galgo.Errorf(galgo.CodeUnauthorized, "the group %q belongs to another user; choose another name, or grant the role consumer with this group", r.Group)
 	case groups.HasNativeMembers(t.view, topic, r.Group), groups.Stored(t.view, r.Group).Members > 0:
 		return galgo.Errorf(metadata.GroupInUse, "the group %q has members, which would read the same messages; stop them, or choose another name", r.Group)
 	case !ok:

@@ -20,7 +20,7 @@ and All. The name '*' stands for all names.`
 func aclCommand() *command {
 	return &command{
 		use: "acl", short: "ACLs, and who may do what", connects: true,
-		long: "ACLs allow or deny operations by name, as in Kafka, and apply in every protocol. They add to\nthe permissions of galgo user grant, and a denial overrides both.",
+		long: "ACLs allow or deny operations by name, as in Kafka, and apply in every protocol. The roles of\ngalgo user grant are sets of them. Use these commands for denials, hosts and subjects.",
 		subs: []*command{
 			{use: "list [USER]", short: "List all ACLs, or those that apply to a user", args: between(0, 1), connects: true, run: aclList},
 			aclChangeCommand("add", "Add ACLs", addACLs), aclChangeCommand("remove", "Remove ACLs that match in every field", removeACLs), aclCheckCommand(),
@@ -187,7 +187,7 @@ func aclCheckCommand() *command {
 	return &command{
 		use: "check USER OPERATION|PERMISSION", short: "Say whether a user may do something, and why", args: exactly(2), connects: true,
 		long: `Say whether a user may do something, by its permissions and ACLs, and why. Give an operation
-of galgo acl add, or a permission of galgo user grant. The resource need not exist, and is the
+of galgo acl add, or one of Iggy's permissions. The resource need not exist, and is the
 cluster if none is given. The exit status is 0 if the user may, and 9 if it may not.`,
 		example: "  galgo acl check app read --group billing --host 10.1.2.3\n  galgo acl check app send_messages --topic shop.orders",
 		flags: func(fs *flagSet) {

@@ -9,6 +9,7 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/api/permission"
+	"galgo/internal/broker/role"
 	"galgo/internal/metadata/policy"
 )
 
@@ -16,11 +17,11 @@ func userPermissionsCommand() *command {
 	var rights permissionFlags
 	var none, yes bool
 	return &command{
-		use: "permissions USER", short: "Replace all permissions of a user", args: exactly(1), connects: true,
-		long: `Replace all permissions of a user with those of -g and -s, or remove them with --none.
-It prints what it has removed, and the command that undoes it. Always give one of these
-flags: in a script, no flags mean --none. To show permissions, use galgo user get; to
-change single ones, galgo user grant and revoke.
+		use: "permissions USER", short: "Replace all of Iggy's permissions of a user", args: exactly(1), connects: true,
+		long: `Replace all of Iggy's permissions of a user with those of -g and -s, or remove them with
+--none. It prints what it has removed, and the command that undoes it. Roles stay.
+To change single permissions, give them to galgo user grant or revoke in place of a role:
+galgo user grant ann poll_messages,read_topic shop.orders. To show them, use galgo user get.
 
 ` + permissionsHelp,
 		example: "  galgo user permissions ann --none\n  galgo user permissions ann -g r_str,p_msg -s shop:m_str",
@@ -36,9 +37,8 @@ change single ones, galgo user grant and revoke.
 				return err
 			case grants != nil && none:
 				return usagef("--none excludes the flags that grant permissions")
-			case grants == nil && !none && isTerminal(e.program.Stdin):
-				defer e.say("Nothing is changed. In a script this command means --none and removes all permissions, so use galgo user get to show them.")
-				return userGet(ctx, e, args)
+			case grants == nil && !none:
+				return usagef("give the new permissions with -g and -s, or remove all with --none; galgo user get shows them")
 			}
 			return e.replacePermissions(ctx, args[0], grants, yes)
 		},
@@ -91,21 +91,36 @@ func lostPermissions(from, to *galgo.Permissions, names targetNames) (lost []str
 
 // userGrantCommand returns the grant command if to is true, and otherwise the revoke command.
 func userGrantCommand(to bool) *command {
-	name, short := "revoke", "Revoke permissions from a user, keeping the others"
+	name, short := "revoke", "Take a role from a user, keeping the others"
 	if to {
-		name, short = "grant", "Grant permissions to a user, keeping the others"
+		name, short = "grant", "Give a user a role, keeping the others"
 	}
+	var on roleFlags
 	var rights permissionFlags
 	return &command{
-		use: name + " USER [RIGHT[,RIGHT...] [STREAM [TOPIC]]]", short: short, args: between(1, 4), connects: true, flags: rights.register,
-		long: short + `. They apply globally, or to an
-existing topic, such as shop.orders, or to a whole stream, such as 'shop.*'. A name
-that both a stream and a topic have is refused. -g and -s are those of
-galgo user create. The change of each stream or topic is atomic.
-
-` + permissionNamesHelp,
-		example: fmt.Sprintf("  galgo user %s ann poll_messages,read_topic shop.orders\n  galgo user %[1]s ann read_servers", name),
+		use: name + " USER ROLE [TOPIC]", short: short, args: between(1, 4), connects: true,
+		long: short + ".\n\n" + rolesHelp + "\n\nIn place of a role it takes Iggy's permissions; see galgo user permissions --help.",
+		example: fmt.Sprintf(`  galgo user %s shop producer 'shop.*'
+  galgo user %[1]s billing consumer shop.orders --group billing
+  galgo user %[1]s mailer worker shop.signups --queue mail
+  galgo user %[1]s prometheus monitor`, name),
+		flags: func(fs *flagSet) {
+			on.register(fs)
+			rights.register(fs)
+		},
 		run: func(ctx context.Context, e *env, args []string) error {
+			hasRole := len(args) > 1 && isRole(args[1])
+			switch {
+			case hasRole && len(rights.global)+len(rights.streams) > 0:
+				return usagef("-g and -s are for Iggy's permissions, and exclude a role; for a group, write --group")
+			case hasRole:
+				return e.changeRole(ctx, args, &on, to)
+			case len(args) > 1 && (on.areGiven() || !isPermissionList(args[1])):
+				_, err := role.Find(args[1])
+				return usagef("%v; for Iggy's permissions, see galgo user permissions --help", err)
+			case on.areGiven():
+				return usagef("too few arguments: give a role after USER")
+			}
 			grants, err := rights.parse()
 			if err == nil && len(args) > 1 {
 				grants = append(grants, grantArgument{path: args[2:], words: permissionWords(args[1])})
@@ -116,7 +131,7 @@ galgo user create. The change of each stream or topic is atomic.
 			case err != nil:
 				return err
 			case len(grants) == 0:
-				return usagef("too few arguments: give the permissions after USER, or with -g and -s")
+				return usagef("too few arguments: give a role after USER")
 			}
 			return e.onUser(ctx, args[0], func(ctx context.Context, c *client.Client, user galgo.Identifier) error {
 				return changeAllPermissions(ctx, e, c, user, grants, to)

@@ -17,6 +17,13 @@ func permissionWords(list string) []string {
 	return strings.Split(strings.ReplaceAll(list, " ", ","), ",")
 }
 
+// isPermissionList reports whether a list has at least one permission, so that its other words are likely mistyped ones.
+func isPermissionList(list string) bool {
+	return slices.ContainsFunc(permission.All, func(p permission.Permission) bool {
+		return slices.Contains(permissionWords(list), string(p.Name)) || slices.Contains(permissionWords(list), p.Short)
+	})
+}
+
 // grantArgument is permissions as the command line gives them.
 type grantArgument struct {
 	path   []string // nothing for the server, a stream or the full name of a topic, or a stream and a topic
@@ -40,21 +47,25 @@ type permissionFlags struct {
 }
 
 func (f *permissionFlags) register(fs *flagSet) {
-	fs.StringSliceVarP(&f.global, "global-permissions", "g", nil, "global permissions, such as m_str,r_top (repeat)")
-	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "permissions on a stream or a topic, such as shop:poll_messages or shop.orders:s_msg (repeat)")
+	fs.StringSliceVarP(&f.global, "global-permissions", "g", nil, "Iggy's global permissions, such as m_str,r_top (repeat)")
+	fs.StringArrayVarP(&f.streams, "stream-permissions", "s", nil, "Iggy's permissions on a stream or a topic, such as shop:poll_messages or shop.orders:s_msg (repeat)")
 }
 
 var permissionsHelp = permissionNamesHelp + `
 
--s takes 'STREAM.*:LIST', STREAM.TOPIC:LIST, or STREAM[:LIST]#TOPIC:LIST#TOPIC:LIST. A name
-must exist. Digits are an id, which need not exist; write name:7 for the name 7.`
+-s takes 'STREAM.*:LIST', STREAM.TOPIC:LIST, or STREAM[:LIST]#TOPIC:LIST#TOPIC:LIST. The stream
+and the topic must exist. Digits are an id; write name:7 for the name 7.`
 
 var permissionNamesHelp = func() string {
 	text := "Permissions, their abbreviations, and what they can be granted on:"
 	for _, p := range permission.All {
 		text += fmt.Sprintf("\n  %-14s  %s  %s", p.Name, p.Short, strings.Trim(fmt.Sprint(p.Name.Scopes()), "[]"))
 	}
-	return text
+	return text + `
+
+The permissions to read a stream or topic also let a user join any of its groups and queues,
+and so take messages from other users' programs. For a user who only looks, grant the role
+viewer or monitor.`
 }()
 
 // parse returns what the flags grant; nil without these flags.

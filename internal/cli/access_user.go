@@ -12,12 +12,12 @@ import (
 
 func userCommand() *command {
 	return &command{
-		use: "user", short: "Users and their permissions", connects: true,
-		long: "Users and their permissions.\n\n" + identifierHelp,
+		use: "user", short: "Users and their roles", connects: true,
+		long: "Users and their roles.\n\n" + identifierHelp,
 		subs: []*command{
 			userCreateCommand(), userPermissionsCommand(), userGrantCommand(true), userGrantCommand(false),
 			{use: "list", short: "List the users", args: exactly(0), connects: true, run: userList},
-			{use: "get USER", short: "Show a user with its permissions, ACLs and quotas", args: exactly(1), connects: true, run: userGet},
+			{use: "get USER", short: "Show a user with its roles, permissions, ACLs and quotas", args: exactly(1), connects: true, run: userGet},
 			destructive(&command{use: "delete USER", short: "Delete a user with its tokens, and end its sessions", args: exactly(1)}, userDelete),
 			{use: "name USER NAME", short: "Rename a user", args: exactly(2), connects: true, run: userName},
 			{use: "status USER active|inactive", short: "Activate or deactivate a user", args: exactly(2), connects: true, run: userStatus},
@@ -41,8 +41,8 @@ func userCreateCommand() *command {
 	status := "active"
 	return &command{
 		use: "create USERNAME [PASSWORD]", short: "Create a user", args: between(1, 2), connects: true,
-		long:             "Create a user. Prompts for the password if it is not given.\n\n" + permissionsHelp,
-		example:          "  galgo user create ann -g r_str,p_msg\n  galgo user create svc secret -s shop:poll_messages -s shop.orders:send_messages",
+		long:             "Create a user. Prompts for the password if it is not given. It may do nothing until\ngalgo user grant gives it a role. For -g and -s, see galgo user permissions --help.",
+		example:          "  galgo user create ann\n  galgo user create billing --no-password",
 		legacyShorthands: map[string]string{"u": "user-status"},
 		flags: func(fs *flagSet) {
 			fs.StringVar(&status, "user-status", status, "active or inactive: whether the user may log in")
@@ -127,7 +127,14 @@ func printUser(ctx context.Context, e *env, c *client.Client, d client.UserDetai
 	t.add("Status", v.Status)
 	t.add("Username", v.Username)
 	v.Permissions.addTo(&t, names, e.globals.output != outputJSON && e.humanized())
-	for _, acl := range v.ACLs {
+	for _, g := range v.Roles {
+		t.add("Role", describeRole(g))
+	}
+	acls := v.ACLs
+	if len(v.Roles) > 0 && e.humanized() {
+		acls = v.OtherACLs
+	}
+	for _, acl := range acls {
 		t.add("ACL", acl)
 	}
 	if v.ProducerByteRate > 0 {

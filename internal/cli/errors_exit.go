@@ -161,7 +161,7 @@ func hintFor(err error) string {
 		return "The message is corrupt on disk or lost in the store. galgo cluster status names the segment and the way to repair it. " +
 			"To read on behind it, use galgo consume --partition and --from, or galgo group seek."
 	case code == galgo.CodeUnauthorized:
-		return "galgo acl check names the permission or the ACL that decides. galgo user get USER shows the permissions, and galgo user grant adds to them."
+		return "galgo user get USER shows the roles of a user, and galgo user grant adds one. galgo acl check names the permission or the ACL that decides."
 	case isTransient(err):
 		return "The server cannot accept this request now. " + hintStalled
 	case isClientCertificate(err):

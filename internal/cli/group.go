@@ -9,7 +9,6 @@ import (
 	"galgo"
 	"galgo/client"
 	"galgo/internal/cli/escape"
-	"galgo/internal/cli/human"
 )
 
 func groupCommand() *command {
@@ -116,11 +115,14 @@ func groupDelete(ctx context.Context, e *env, yes bool, args []string) error {
 	return e.onGroup(ctx, args, func(limited context.Context, c *client.Client, stream, topic, group galgo.Identifier) error {
 		loss := func(ctx context.Context) (string, error) {
 			d, err := c.ConsumerGroup(ctx, stream, topic, group)
-			return fmt.Sprintf("consumer group %s of topic %s of stream %s and its stored offsets: it has %s now",
-				escape.Text(d.Name), argumentFor(topic), argumentFor(stream), human.Count(uint64(d.MembersCount), "member")), err
+			return fmt.Sprintf("consumer group %s of topic %s of stream %s and its stored offsets", escape.Text(d.Name), argumentFor(topic), argumentFor(stream)), err
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
-			if err := c.DeleteConsumerGroup(ctx, stream, topic, group); err != nil {
+			err := refuseRunningGroup(ctx, c, argumentFor(group), groupPart{stream: stream, topic: topic, group: group})
+			if err == nil {
+				err = c.DeleteConsumerGroup(ctx, stream, topic, group)
+			}
+			if err != nil {
 				return err
 			}
 			e.say("Consumer group %s of topic %s of stream %s is deleted.", argumentFor(group), argumentFor(topic), argumentFor(stream))

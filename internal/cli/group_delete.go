@@ -14,7 +14,7 @@ func groupDeleteCommand() *command {
 	allTopics := false
 	return withFlags(destructive(&command{
 		use: "delete [STREAM TOPIC] GROUP", short: "Delete a consumer group and its offsets", args: between(1, 3),
-		long: "Delete a consumer group and its offsets. With GROUP alone it must have no members.",
+		long: "Delete a consumer group and its offsets. It must have no members.",
 	}, func(ctx context.Context, e *env, yes bool, args []string) (err error) {
 		switch {
 		case len(args) == 1 && e.namedByFlag:
@@ -48,10 +48,9 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			return fmt.Sprintf("consumer group %s and its stored offsets in %s", escape.Text(name), strings.Join(topicNames(parts), ", ")), nil
 		}
 		return e.confirmThen(ctx, limited, yes, loss, func(ctx context.Context) error {
-			if members, err := mostMembers(ctx, c, parts); err != nil {
+			err := refuseRunningGroup(ctx, c, escape.Text(name), parts...)
+			if err != nil {
 				return err
-			} else if members > 0 {
-				return fmt.Errorf("nothing is deleted: group %s has %s; stop them first", escape.Text(name), human.Count(uint64(members), "member"))
 			}
 			for _, p := range parts {
 				if err := c.DeleteConsumerGroup(ctx, p.stream, p.topic, p.group); err != nil {
@@ -62,4 +61,16 @@ func deleteWholeGroup(ctx context.Context, e *env, yes, allTopics bool, name str
 			return nil
 		})
 	})
+}
+
+// refuseRunningGroup is needed because the commands speak Iggy's protocol, in which a server must delete a group with its members.
+func refuseRunningGroup(ctx context.Context, c *client.Client, name string, parts ...groupPart) error {
+	members, err := mostMembers(ctx, c, parts)
+	switch {
+	case isDenied(err) || isMissing(err): // The deletion is sent all the same, so that the audit log records it.
+		return nil
+	case members > 0:
+		return fmt.Errorf("nothing is deleted: group %s has %s; stop them first", name, human.Count(uint64(members), "member"))
+	}
+	return err
 }

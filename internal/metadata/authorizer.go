@@ -214,6 +214,7 @@ func (a authorizer) allows(user uint32, rule Rule, stream, topic uint32) bool {
 	if lists := a.acls(user); len(lists[0])+len(lists[1]) == 0 {
 		return permitted
 	}
+	permitted = permitted || a.passesOnStream(user, rule, stream)
 	switch ruleACLs[rule].resource {
 	case policy.ACLOnCluster:
 		return a.passes(user, rule, policy.ACLCluster, permitted)
@@ -253,7 +254,7 @@ func (a authorizer) hasTopicACL(user uint32, operations policy.ACLOperations, wa
 			return false
 		}
 		if acl.Prefixed { // Only a denial of the whole prefix matches this name.
-			acl.Name += "\xff"
+			acl.Name += anyEnd
 		}
 		allowed, _ := a.match(user, policy.ACLOnTopic, acl.Name)
 		return allowed&operations != 0
@@ -307,6 +308,17 @@ func (s *state) permittedSomewhere(user uint32, rule Rule, counts func(stream, t
 			slices.ContainsFunc(in.Topics, func(t galgo.TopicPermissions) bool { return permitsInTopic(t, rule) && counts(in.StreamID, t.TopicID) })
 	}
 	return user == RootUser || ok && u.Permissions != nil && (permitsGlobally(&u.Permissions.Global, rule) || slices.ContainsFunc(u.Permissions.Streams, inStream))
+}
+
+// MayReadAudit reports whether a user may read the audit log, which names every user and topic. Kafka gives Read on the
+// cluster no meaning of its own, so that ACL admits a user who may see all of those anyway.
+func (a authorizer) MayReadAudit(who schema.Actor) bool {
+	lists := a.acls(who.User)
+	hides := func(acl policy.ACL) bool { return acl.Deny && acl.Operations()&describing != 0 && a.applies(acl) }
+	return a.Allows(who, RuleManageServer, 0, 0) ||
+		a.Grants(who, policy.ACLRead.OnCluster()) && a.Allows(who, RuleServerInfo, 0, 0) &&
+			a.Grants(who, policy.ACLDescribe.On(policy.ACLOnTopic, anyEnd)) && a.Grants(who, policy.ACLDescribe.On(policy.ACLOnGroup, anyEnd)) &&
+			!slices.ContainsFunc(lists[0], hides) && !slices.ContainsFunc(lists[1], hides)
 }
 
 // OffsetsRule returns the rule under which a user may query the start and end offsets of a topic's

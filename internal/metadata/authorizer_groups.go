@@ -10,8 +10,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The operations on a consumer group are ACLRead to join, commit and seek, ACLDescribe and ACLDelete. galgo's own rules, in
-// group_owner.go, do not tell them apart.
+// The operations on a consumer group are ACLRead to join, commit and seek, ACLDescribe and ACLDelete. galgo's own rules are in
+// group_owner.go, and for seeking and deleting in group_control.go.
 
 // AllowsGroup reports whether a user may take an operation on the group of a name in one topic, which need not exist.
 func (a authorizer) AllowsGroup(who schema.Actor, op policy.ACLOperation, t *Topic, name string) bool {
@@ -26,7 +26,7 @@ func (a authorizer) MayDescribeGroup(who schema.Actor, g *ConsumerGroup) bool {
 func (a authorizer) allowsGroup(user uint32, op policy.ACLOperation, t *Topic, name string) bool {
 	ownRules := func() bool {
 		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
-			return a.mayUseGroup(user, g)
+			return a.mayOnGroup(user, op, g)
 		}
 		return a.mayNameGroup(user, t.Stream, t.ID, name)
 	}
@@ -107,11 +107,15 @@ func (a authorizer) AllowsCoordinatedGroup(who schema.Actor, op policy.ACLOperat
 // AllowsCoordinatedGroupIn is AllowsCoordinatedGroup for the part of the group in a topic, which a client creates by using it.
 // The caller checks the right on the topic.
 func (a authorizer) AllowsCoordinatedGroupIn(who schema.Actor, op policy.ACLOperation, t *Topic, name string) bool {
-	return a.mayUseAllGroups(who) || a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
-		if g, ok := a.s.groups.ConsumerGroup(t, galgo.NamedID(name)); ok {
-			return a.mayUseThroughCoordinator(who, g)
+	return op != policy.ACLDelete && a.mayUseAllGroups(who) || a.s.users.exists(who) && a.decide(who.User, op.On(policy.ACLOnGroup, name), func() bool {
+		g, exists := a.s.groups.ConsumerGroup(t, galgo.NamedID(name))
+		switch {
+		case !exists:
+			return !a.isGroupReservedForOthers(who, name)
+		case op == policy.ACLDelete:
+			return a.controlsGroup(who.User, g)
 		}
-		return !a.isGroupReservedForOthers(who, name)
+		return a.mayUseThroughCoordinator(who, g)
 	})
 }
 
@@ -131,7 +135,7 @@ func (a authorizer) MayStoreOffset(who schema.Actor, t *Topic, c galgo.Consumer,
 		return a.decide(who.User, x, func() bool { return true })
 	}
 	overrides := func(x policy.Action) bool {
-		return a.allows(who.User, RuleGetTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
+		return a.allows(who.User, RuleManageTopic, t.Stream, t.ID) || a.tolerates(who.User, x)
 	}
 	for name := range a.s.namesOfKey(c) {
 		same := policy.ACLRead.On(policy.ACLOnGroup, name)

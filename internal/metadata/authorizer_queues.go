@@ -29,19 +29,19 @@ func (a authorizer) ownsQueue(who schema.Actor, t *Topic, name string) bool {
 	return ok && q.Owned && q.Creator == who && a.keepsName(who.User, policy.ACLRead.On(policy.ACLOnGroup, name))
 }
 
-// AuthorizeQueueManager is asked besides AuthorizeQueue before a queue is changed, moved or deleted. The
-// position of a group can be set back, but a queue loses its attempts and dead letters for good, so it is guarded as a purge is.
+// AuthorizeQueueManager is asked besides AuthorizeQueue before a queue is changed, moved or deleted, or a job that the user has
+// not received is. A queue loses its attempts and dead letters for good, so it is guarded as a purge is.
 // The state machine does not ask, because released logs must replay alike.
 func (a authorizer) AuthorizeQueueManager(who schema.Actor, op policy.ACLOperation, t *Topic, name string) error {
 	rule, verbs := RuleDeleteTopic, "seek or delete queue %q of topic %q, or discard its messages"
 	if op == policy.ACLAlterConfigs {
-		rule, verbs = RuleConfigureTopic, "change queue %q of topic %q"
+		rule, verbs = RuleConfigureTopic, "change queue %q of topic %q, or its jobs"
 	}
 	action := op.On(policy.ACLOnGroup, name)
 	if a.Decide(who, action, a.ownsQueue(who, t, name) || a.Allows(who, rule, t.Stream, t.ID)) {
 		return nil
 	}
-	return galgo.Errorf(galgo.CodeUnauthorized, "the user may not "+verbs+"; grant it manage_topic, or the ACL %v", name, a.nameOf(t), action.ACL())
+	return galgo.Errorf(galgo.CodeUnauthorized, "the user may not "+verbs+"; grant it the role admin with this queue, or the ACL %v", name, a.nameOf(t), action.ACL())
 }
 
 // AuthorizeQueuesManager is AuthorizeQueueManager for all queues of a share group.
@@ -61,8 +61,8 @@ func (a authorizer) AuthorizeQueue(who schema.Actor, op policy.ACLOperation, t *
 	case a.AllowsQueue(who, op, t, name):
 		return nil
 	case !a.Allows(who, RulePoll, t.Stream, t.ID):
-		return galgo.Errorf(galgo.CodeUnauthorized, "the user may not poll the topic of queue %q; grant it poll_messages, or the ACL Read on the topic", name)
+		return galgo.Errorf(galgo.CodeUnauthorized, "the user may not poll the topic of queue %q; grant it the role worker", name)
 	}
-	return galgo.Errorf(galgo.CodeUnauthorized, "queue %q of topic %q belongs to another user, or ACLs keep it from this one; grant the user read_topic or the ACL %v",
+	return galgo.Errorf(galgo.CodeUnauthorized, "queue %q of topic %q belongs to another user, or ACLs keep it from this one; grant the user the role worker with this queue, or the ACL %v",
 		name, a.nameOf(t), op.On(policy.ACLOnGroup, name).ACL())
 }

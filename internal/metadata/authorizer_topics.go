@@ -27,6 +27,12 @@ func (a authorizer) MayDescribeTopic(who schema.Actor, t *Topic) bool {
 	return a.MayAccessTopic(who, t) && (a.s.principals.CountACLs() == 0 || a.Decide(who, policy.ACLDescribe.On(policy.ACLOnTopic, a.nameOf(t)), true))
 }
 
+// MayInspectTopic reports whether a user may see the groups, metrics and problems of a topic. The permissions to poll and to
+// send do not include that.
+func (a authorizer) MayInspectTopic(who schema.Actor, t *Topic) bool {
+	return a.Allows(who, RuleDescribeTopic, t.Stream, t.ID)
+}
+
 // MayCreateTopic reports whether the user may create a topic, and its stream if that is missing.
 func (a authorizer) MayCreateTopic(who schema.Actor, stream, topic string) bool {
 	return a.s.users.exists(who) && a.mayCreateTopic(who.User, stream, topic)
@@ -83,7 +89,7 @@ func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bo
 	if a.keepsOldRules() || name == stream.Name {
 		return a.allows(user, RuleManageStream, stream.ID, 0)
 	}
-	if !a.mayManageStream(user, stream, RuleManageTopic) {
+	if !a.mayManageStream(user, stream, RuleManageTopic) || !a.permitted(user, RuleManageStream, stream.ID, 0) && !a.administersStream(user, name) {
 		return false
 	}
 	denials := a.denialsToKeep(user)
@@ -93,7 +99,7 @@ func (a authorizer) mayRenameStream(user uint32, stream *Stream, name string) bo
 			return false
 		}
 	}
-	return a.allows(user, RuleCreateStream, 0, 0) || !a.namesTopic(func(acl policy.ACL) bool { return acl.ReachesInto(name) })
+	return a.allows(user, RuleCreateStream, 0, 0) || a.administersStream(user, name) || !a.namesTopic(func(acl policy.ACL) bool { return acl.ReachesInto(name) })
 }
 
 // denialsToKeep returns the denials of all users and hosts, or none for a user who could remove them anyway.

@@ -84,6 +84,8 @@ type ConsumerGroup struct {
 	Members []Member
 	// Subscription is nil unless the group is part of a CoordinatedGroup.
 	Subscription *Subscription
+	// Creator is zero if a coordinator or a restore has made the group, or it is from below Level7; see controlsGroup.
+	Creator schema.Actor
 
 	// owners and ownerEpochs are indexed by partition. The method index fills them when the group
 	// is stored; they are empty if the group has no members.

@@ -18,7 +18,11 @@ func (a authorizer) May(who schema.Actor, x policy.Action) bool {
 		return a.mayOnTopic(who, x)
 	case x.Resource == policy.ACLOnCluster:
 		return a.Decide(who, x, a.hasOnCluster(who, op))
-	case x.Resource == policy.ACLOnGroup && (op == policy.ACLRead || op == policy.ACLDescribe || op == policy.ACLDelete):
+	case x.Resource == policy.ACLOnGroup && op == policy.ACLDelete:
+		parts := a.s.groups.Subscriptions(x.Name)
+		controls := func(g *ConsumerGroup) bool { return a.controlsGroup(who.User, g) }
+		return a.AllowsCoordinatedGroup(who, op, x.Name) && (a.grants(who.User, x) || len(parts) == 0 || slices.ContainsFunc(parts, controls))
+	case x.Resource == policy.ACLOnGroup && (op == policy.ACLRead || op == policy.ACLDescribe):
 		return a.AllowsCoordinatedGroup(who, op, x.Name) && (a.grants(who.User, x) || a.mayUseAny(who, a.s.groups.Subscriptions(x.Name)))
 	case x.Resource == policy.ACLOnGroup && op == policy.ACLDescribeConfigs:
 		return a.Decide(who, x, a.seesServer(who))

@@ -8,10 +8,9 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// galgo's own rule for consumer groups is the same in all protocols: a user may describe, join, seek and
-// delete a group if they may read the group's topic (RuleGetTopic), or have a Read ACL on it. Kafka clients create a group
-// implicitly, with only the permission to poll. So the user whose client created a group may use it
-// too, as its owner.
+// galgo's own rule for consumer groups is the same in all protocols: a user may describe and join a group if they may read
+// the group's topic (RuleGetTopic), or have a Read ACL on it. Kafka clients create a group implicitly, with only the
+// permission to poll. So the user whose client created a group may use it too, as its owner.
 
 // mayNameGroup reports whether a user may create and use the consumer group of a name, whoever owns it.
 func (a authorizer) mayNameGroup(user, stream, topic uint32, group string) bool {
@@ -28,6 +27,14 @@ func (a authorizer) mayUseGroup(user uint32, g *ConsumerGroup) bool {
 	}
 	u, _ := cow.Get(s.users.records, user)
 	return a.OwnsGroup(u.Actor(), g) || !a.hasOwner(g) && !s.principals.IsReserved(policy.ACLOnGroup, g.Name)
+}
+
+// mayOnGroup is galgo's own rule for an operation on a group that exists.
+func (a authorizer) mayOnGroup(user uint32, op policy.ACLOperation, g *ConsumerGroup) bool {
+	if op == policy.ACLDelete && (a.origin.outsideLog || a.s.level.Has(schema.GroupCreators)) {
+		return a.controlsGroup(user, g)
+	}
+	return a.mayUseGroup(user, g)
 }
 
 // OwnsGroup reports whether a user is the owner of a group that a coordinator uses.

@@ -22,6 +22,7 @@ type groupTable struct {
 	coordinatorMade cow.Map[topicKey, uint32]   // the number of groups with OriginCoordinator in each topic
 	unused          cow.Map[groupKey, struct{}] // see View.IsUnusedCopy
 	owned           int                         // the partitions that have an owner, summed over all groups
+	withCreator     int                         // the groups that have a Creator
 	// edition is raised with each change of subscriptions; see subscriptionKeys.
 	edition uint64
 }
@@ -42,7 +43,7 @@ func newGroupTable() groupTable {
 func (gt *groupTable) copied() groupTable {
 	return groupTable{
 		cow.Clone(gt.records), cow.Clone(gt.names), cow.Clone(gt.memberships),
-		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned, gt.edition,
+		cow.Clone(gt.revoking), cow.Clone(gt.subscriptions), cow.Clone(gt.coordinatorMade), cow.Clone(gt.unused), gt.owned, gt.withCreator, gt.edition,
 	}
 }
 
@@ -50,6 +51,9 @@ func (gt *groupTable) copied() groupTable {
 func (gt *groupTable) add(g *ConsumerGroup) {
 	gt.put(g)
 	cow.Set(&gt.names, groupName(g.topicKey(), g.Name), g.ID)
+	if g.hasCreator() {
+		gt.withCreator++
+	}
 }
 
 // remove removes a group with its memberships and its subscription. The caller updates the group count of the topic.
@@ -65,6 +69,9 @@ func (gt *groupTable) remove(g *ConsumerGroup) {
 	cow.Delete(&gt.unused, g.key())
 	if g.madeByCoordinator() {
 		gt.countCoordinatorMade(g.topicKey(), -1)
+	}
+	if g.hasCreator() {
+		gt.withCreator--
 	}
 	cow.Delete(&gt.names, groupName(g.topicKey(), g.Name))
 }

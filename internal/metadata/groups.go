@@ -7,7 +7,7 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// The handlers that create and delete consumer groups. group_owner.go has the authorization rule.
+// The handlers that create and delete consumer groups. group_owner.go and group_control.go have the rules of access.
 
 func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) result {
 	s := &m.s
@@ -31,13 +31,17 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	case old.NextConsumerGroup >= ConsumerGroupsMax:
 		return rejected(galgo.CodeError)
 	}
-	g := s.addConsumerGroup(old, req.Name)
+	var creator schema.Actor
+	if s.level.Has(schema.GroupCreators) && c.user != RootUser { // Root needs no record to control a group.
+		creator = s.users.actorOf(c.user)
+	}
+	g := s.addConsumerGroup(old, req.Name, creator)
 	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
 }
 
-func (s *state) addConsumerGroup(old *Topic, name string) *ConsumerGroup {
+func (s *state) addConsumerGroup(old *Topic, name string, creator schema.Actor) *ConsumerGroup {
 	t := *old
-	g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: name}
+	g := &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: uint32(t.NextConsumerGroup), Name: name, Creator: creator}
 	t.NextConsumerGroup++
 	t.ConsumerGroups++
 	s.catalog.putTopic(&t)
@@ -53,6 +57,10 @@ func (m *Machine) deleteConsumerGroup(c call, req schema.GroupRequest) result {
 	}
 	if s.restore.has(t) {
 		return rejected(CodeRestoring)
+	}
+	// Iggy's protocol deletes a group with its members, but it knows nothing of Kafka's.
+	if s.level.Has(schema.GroupCreators) && len(g.Subscribers()) > 0 {
+		return rejected(GroupInUse)
 	}
 	s.dropConsumerGroup(g)
 	s.removeIfEmpty(g.Name)

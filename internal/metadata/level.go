@@ -105,6 +105,7 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 // retention may delete nor which records a topic accepts. The proposer has made sure that lost access is accepted.
 func (s *state) reachLevel7() []Change {
 	s.storeNodeDefaults()
+	s.removeDanglingPermissions()
 	if !s.principals.ACLsEnforced() {
 		s.principals.Enforce(true)
 		s.endLostMemberships(policy.Wildcard)

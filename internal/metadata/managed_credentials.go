@@ -3,6 +3,7 @@ package metadata
 import (
 	"galgo"
 	"galgo/internal/metadata/cow"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/metadata/schema"
 	"galgo/internal/metadata/stored"
 )
@@ -92,7 +93,8 @@ func (a authorizer) credentialHolder(caller uint32, id galgo.Identifier) (*User,
 
 func (a authorizer) covers(user uint32, p *galgo.Permissions) bool {
 	u, ok := cow.Get(a.s.users.records, user)
-	return user == RootUser || ok && Covers(u.Permissions, p)
+	isAdmin := a.administers(user, "") && a.grants(user, policy.ACLAll.OnCluster())
+	return user == RootUser || isAdmin || ok && Covers(u.Permissions, p)
 }
 
 // Covers reports whether who may do everything that p permits.

@@ -10,8 +10,8 @@ import (
 )
 
 // Permissions refer to streams and topics by id, and ids are reused. So from Level3 on, deleting a
-// stream or topic also removes the permissions on it. Permissions on an unused id can still be
-// granted, as Iggy's clients before protocol 0.12 expect, and then apply to the next stream or topic with that id.
+// stream or topic also removes the permissions on it. Permissions on an unused id would apply to the next
+// stream or topic with that id, so every new op refuses them, and the raise to Level7 removes those of older ops.
 
 // anyTopic is a topic id that means the whole stream.
 const anyTopic = math.MaxUint32
@@ -58,9 +58,7 @@ func (c *catalog) checkGranted(p *galgo.Permissions, existingOnly bool) galgo.Co
 	return galgo.CodeOK
 }
 
-// removeDanglingPermissions removes the permissions that deletions below Level3 have left behind.
-// They are indistinguishable from permissions that were granted in advance, so those are removed
-// too.
+// removeDanglingPermissions removes the permissions that deletions below Level3 have left behind, and those that were granted in advance.
 func (s *state) removeDanglingPermissions() { s.users.editPermissions(s.catalog.withoutDangling) }
 
 // UsersWithDanglingPermissions names the users who have permissions on streams or topics that do not exist.

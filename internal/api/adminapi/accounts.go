@@ -14,11 +14,14 @@ type Grant struct {
 	CallerLacks []string `json:"caller_lacks,omitempty" client:"caller_lacks"`
 }
 
-// Principal is what Kafka's tools have set for a user, or for all users.
+// Principal has the roles, ACLs and quotas of a user, with those for all users.
 //
 //client:copy
 type Principal struct {
 	ACLs             []string `json:"acls,omitempty"`               // such as `Read on topic "orders"`; they add to the permissions
 	ProducerByteRate uint64   `json:"producer_byte_rate,omitempty"` // at each node; 0 means no quota
 	ConsumerByteRate uint64   `json:"consumer_byte_rate,omitempty"`
+
+	Roles     []RoleGrant `json:"roles,omitempty"`      // that the user's own ACLs make up
+	OtherACLs []string    `json:"other_acls,omitempty"` // those of ACLs that belong to none of Roles
 }

@@ -16,20 +16,39 @@ import (
 const aclRowSize = 1000
 
 func aclRowOf(view *metadata.View, b policy.Binding) adminapi.ACL {
-	row := adminapi.ACL{Principal: b.Principal, Operation: b.Operation.String(), Resource: strings.ReplaceAll(b.Resource.String(), " ", "_"), Name: b.Name, Prefixed: b.Prefixed, Deny: b.Deny, Host: b.Host, Warning: b.Warning()}
+	row := adminapi.ACL{Principal: b.Principal, Operation: b.Operation.String(), Resource: strings.ReplaceAll(b.Resource.String(), " ", "_"), Name: b.Name, Prefixed: b.Prefixed, Deny: b.Deny, Host: b.Host, Warning: whyIneffective(view, b)}
 	name := strings.TrimPrefix(b.Principal, policy.UserPrefix)
-	switch u, exists := view.User(galgo.NamedID(name)); {
-	case row.Warning != "":
-	case strings.Contains(b.Name, policy.Wildcard) && (b.Prefixed || b.Name != policy.Wildcard):
-		row.Warning = "* is a wildcard only as the whole name; use a prefix without it"
-	case checkTopicPrefix(b.ACL) != nil:
-		row.Warning = checkTopicPrefix(b.ACL).Error()
-	case !exists && name != policy.Wildcard:
+	_, exists := view.User(galgo.NamedID(name))
+	if row.Warning == "" && !exists && name != policy.Wildcard {
 		row.Warning = "no user has this name yet"
-	case exists && u.ID == metadata.RootUser:
-		row.Warning = "the root user may do everything"
 	}
 	return row
+}
+
+// whyIneffective says why an ACL can never decide a request, or is empty. Only Kafka's protocol stores such a one, as Kafka does.
+func whyIneffective(view *metadata.View, b policy.Binding) string {
+	u, exists := view.User(galgo.NamedID(strings.TrimPrefix(b.Principal, policy.UserPrefix)))
+	switch {
+	case b.Warning() != "":
+		return b.Warning()
+	case strings.Contains(b.Name, policy.Wildcard) && (b.Prefixed || b.Name != policy.Wildcard):
+		return "* is a wildcard only as the whole name; use a prefix without it"
+	case checkTopicPrefix(b.ACL) != nil:
+		return checkTopicPrefix(b.ACL).Error()
+	case exists && u.ID == metadata.RootUser:
+		return "the root user may do everything"
+	}
+	return ""
+}
+
+// checkEffect refuses an ACL that is not valid, or would have no effect. A denial of that kind would only seem to protect.
+func checkEffect(view *metadata.View, b policy.Binding) error {
+	err := b.Check()
+	why := whyIneffective(view, b)
+	if err == nil && why != "" {
+		return fmt.Errorf("the ACL %v would have no effect: %s", b, why)
+	}
+	return err
 }
 
 // checkTopicPrefix refuses a prefix that no full name begins with. One with a wildcard has its own warning.

@@ -48,6 +48,8 @@ var handlers = []Handler{
 	withResult(adminapi.GetACLReport, Caller.getACLReport),
 	withoutResult(adminapi.EnforceACLs, Caller.enforceACLs),
 	withoutResult(adminapi.AlterPermissions, Caller.alterGrants),
+	withResult(adminapi.GrantRole, Caller.grantRole),
+	withResult(adminapi.RevokeRole, Caller.revokeRole),
 
 	withoutResult(adminapi.DeclareTopic, Caller.declareTopic),
 	withoutResult(adminapi.AlterConfigs, Caller.alterConfigs),

@@ -24,7 +24,7 @@ func discardDeadLetters(c Caller, r adminapi.DeadLetterChoice) (adminapi.DeadLet
 }
 
 func changeDeadLetters(c Caller, r adminapi.DeadLetterChoice, action queue.Action, name string) (none adminapi.DeadLetterResult, _ error) {
-	op := policy.ACLRead
+	op := policy.ACLAlterConfigs
 	if action == queue.Discard {
 		op = policy.ACLDelete
 	}
@@ -64,7 +64,7 @@ func (c queueCall) countMoved() (known, gone uint64) {
 
 func redriveDeadLetters(c Caller, r adminapi.NamedQueue) (none adminapi.DeadLetterResult, _ error) {
 	const name = "redrive dead letters"
-	q, err := openQueue(c, r, policy.ACLRead, name)
+	q, err := openQueue(c, r, policy.ACLAlterConfigs, name)
 	if err != nil {
 		return none, err
 	}

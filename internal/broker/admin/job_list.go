@@ -9,6 +9,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/broker/fetch"
+	"galgo/internal/metadata"
 	"galgo/internal/metadata/policy"
 	"galgo/internal/partition/queue"
 )
@@ -78,9 +79,12 @@ func ListJobs(c Caller, r adminapi.JobsRequest) (none adminapi.JobPage, _ error)
 	if err != nil {
 		return none, err
 	}
-	q, err := openQueue(c, r.NamedQueue, policy.ACLRead, "")
+	q, err := openQueue(c, r.NamedQueue, policy.ACLDescribe, "")
 	if err != nil {
 		return none, err
+	}
+	if !c.May(metadata.RulePoll, q.In) {
+		return none, galgo.Errorf(galgo.CodeUnauthorized, "the user may not read the messages of topic %q; grant it the role viewer", q.In.FullName())
 	}
 	sources := q.Sources[min(r.From.Partition, uint32(len(q.Sources))):]
 	if r.OnePartition || r.OnlyFrom {

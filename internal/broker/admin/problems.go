@@ -58,7 +58,7 @@ func (c Caller) nameExamples(p *problem.Problem) bool {
 	p.Examples, p.Private, p.Mirror = nil, false, ""
 	var names []string
 	for _, group := range examples {
-		if e, id, ok := c.FindPartition(group); ok && len(names) < problem.NamedMax && (!private || c.May(metadata.RuleGetTopic, e)) {
+		if e, id, ok := c.FindPartition(group); ok && len(names) < problem.NamedMax && (!private || c.View().MayInspectTopic(c.Session().Actor, e.Topic)) {
 			p.Topics, names = append(p.Topics, e.TopicName()), append(names, fmt.Sprintf("partition %d of %q", id, e.FullName()))
 		}
 	}

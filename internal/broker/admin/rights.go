@@ -46,12 +46,11 @@ func (c Caller) changeRights(key string, op schema.Operation, fields schema.Body
 type PermissionsChange struct {
 	User galgo.Identifier
 	permission.Change
-	ExistingOnly bool   // as in NewUser, for what is granted
-	Key          string // the same in each retry; may be empty
+	Key string // the same in each retry; may be empty
 }
 
 func (c Caller) alterGrants(r adminapi.GrantsChange) error {
-	p := PermissionsChange{User: galgo.NumericID(r.UserID), Key: r.Key, ExistingOnly: true}
+	p := PermissionsChange{User: galgo.NumericID(r.UserID), Key: r.Key}
 	if r.User != "" {
 		p.User = galgo.NamedID(r.User)
 	}
@@ -70,7 +69,7 @@ func (c Caller) AlterPermissions(p PermissionsChange) error {
 		return err
 	}
 	revoked := cmp.Or(p.Revoke, new(galgo.Permissions))
-	return c.writePermissions(p.Key, metadata.NewPermissions{User: p.User, Permissions: p.Grant, Revoked: revoked, ExistingOnly: p.ExistingOnly})
+	return c.writePermissions(p.Key, metadata.NewPermissions{User: p.User, Permissions: p.Grant, Revoked: revoked, ExistingOnly: true})
 }
 
 func (c Caller) writePermissions(key string, n metadata.NewPermissions) error {
@@ -120,7 +119,7 @@ func (c Caller) alterACLs(list adminapi.ACLList, remove bool) (done adminapi.ACL
 	for _, row := range list.ACLs {
 		b, err := bindingOf(c.View(), row)
 		if err == nil && !remove {
-			err = checkTopicPrefix(b.ACL)
+			err = checkEffect(c.View(), b)
 		}
 		if err != nil {
 			return done, galgo.Errorf(galgo.CodeInvalidFormat, "%v", err)

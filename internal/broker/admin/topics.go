@@ -10,6 +10,7 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/api/topicname"
 	"galgo/internal/broker"
+	"galgo/internal/broker/groups"
 	"galgo/internal/broker/quota"
 	"galgo/internal/broker/topics"
 	"galgo/internal/metadata"
@@ -154,9 +155,9 @@ func (c Caller) commitStart(r adminapi.GroupStart) error {
 	p, hasPartition := c.View().PartitionAt(e.Stream.ID, e.Topic.ID, r.Partition)
 	switch {
 	case !c.View().Allows(who, metadata.RulePoll, e.Stream.ID, e.Topic.ID), !c.View().AllowsCoordinatedGroup(who, policy.ACLRead, r.Group),
-		!c.View().AllowsCoordinatedGroupIn(who, policy.ACLRead, e.Topic, r.Group):
+		groups.IsForbiddenFromOutside(c.View(), who, e.Topic, r.Group):
 		c.audit("seek", galgo.CodeUnauthorized, slog.String("topic", e.FullName()), slog.String("group", r.Group))
-		return galgo.Errorf(galgo.CodeUnauthorized, "the user must be allowed to poll the topic and to use the group; see galgo acl check")
+		return galgo.Errorf(galgo.CodeUnauthorized, "%s", metadata.WhyNotOnGroup(policy.ACLRead, r.Group))
 	case !hasGroup:
 		return broker.ErrorOf(galgo.CodeConsumerGroupIDNotFound)
 	case !hasPartition:

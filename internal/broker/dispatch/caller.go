@@ -43,6 +43,15 @@ func (c Caller) check(source Source, op policy.ACLOperation) (*metadata.Topic, g
 	return t, galgo.CodeOK
 }
 
+// checkListing is check for a look at a source. Its jobs need the right to read the topic, because their reasons may quote messages.
+func (c Caller) checkListing(source Source, withJobs bool) galgo.Code {
+	t, code := c.check(source, policy.ACLDescribe)
+	if code == galgo.CodeOK && withJobs && !c.fetcher.View().Allows(c.who, metadata.RulePoll, t.Stream, t.ID) {
+		return galgo.CodeUnauthorized
+	}
+	return code
+}
+
 // Change is steps for one source, and their outcome. Without steps it only makes sure that the queue has started there.
 type Change struct {
 	Source Source
@@ -117,11 +126,8 @@ func (c Caller) await(call *call, deadline time.Time) bool {
 
 // List returns up to queue.ListMax messages of a state from an offset on, and the status of the source. It changes nothing.
 func (c Caller) List(source Source, state queue.State, from uint64, count uint32) (queue.Result, queue.Status, galgo.Code) {
-	op := policy.ACLRead // Reasons may quote messages.
-	if count == 0 {
-		op = policy.ACLDescribe
-	}
-	if _, code := c.check(source, op); code != galgo.CodeOK {
+	code := c.checkListing(source, count > 0)
+	if code != galgo.CodeOK {
 		return queue.Result{}, queue.Status{}, code
 	}
 	return c.service.list(c.ctx, c.waiter, source, queue.Step{Action: queue.List, State: state, From: from, To: queue.End, Count: count})
@@ -129,7 +135,7 @@ func (c Caller) List(source Source, state queue.State, from uint64, count uint32
 
 // ListStates is List for several states at one moment, with up to count messages of each between two offsets. The runs ascend.
 func (c Caller) ListStates(source Source, states []queue.State, from, to uint64, count uint32) (runs []queue.Run, _ queue.Status, _ galgo.Code) {
-	_, code := c.check(source, policy.ACLRead)
+	code := c.checkListing(source, true)
 	if code != galgo.CodeOK {
 		return nil, queue.Status{}, code
 	}

@@ -36,7 +36,7 @@ func (c Caller) grant(take *call) (*Grant, galgo.Code) {
 		Source: take.at.source, Holder: take.take.Holder, Epoch: result.Epoch, Runs: result.Runs, Lease: take.lease(), caller: c, from: take.at,
 	}
 	var code galgo.Code
-	if g.Log, code = c.open(g.Source); code != galgo.CodeOK {
+	if g.Log, code = c.open(g.Source, policy.ACLRead); code != galgo.CodeOK {
 		g.GiveBack()
 		return nil, code
 	}
@@ -44,8 +44,8 @@ func (c Caller) grant(take *call) (*Grant, galgo.Code) {
 }
 
 // open returns the log of a source, for reads of offsets that a scan has chosen.
-func (c Caller) open(source Source) (log fetch.Log, code galgo.Code) {
-	t, code := c.check(source, policy.ACLRead)
+func (c Caller) open(source Source, op policy.ACLOperation) (log fetch.Log, code galgo.Code) {
+	t, code := c.check(source, op)
 	if code == galgo.CodeOK {
 		log, code = c.fetcher.OpenLog(c.who, t, source.Partition.ID, metadata.RulePoll)
 	}
@@ -283,7 +283,7 @@ func EachMessage(runs []queue.Run, visit func(galgo.Message, *queue.Run)) func(*
 
 // ReadListed is ReadRuns for the result of List.
 func (c Caller) ReadListed(source Source, runs []queue.Run, bytes int, visit func(galgo.Message, *queue.Run)) Reading {
-	log, code := c.open(source)
+	log, code := c.open(source, policy.ACLDescribe)
 	if code != galgo.CodeOK {
 		return Reading{Unread: runs, Code: code}
 	}

@@ -12,6 +12,12 @@ func IsForbidden(view *metadata.View, who schema.Actor, t *metadata.Topic, name 
 	return !view.AllowsCoordinatedGroupIn(who, policy.ACLRead, t, name)
 }
 
+// IsForbiddenFromOutside is IsForbidden for a commit in a group without members.
+func IsForbiddenFromOutside(view *metadata.View, who schema.Actor, t *metadata.Topic, name string) bool {
+	g, _ := view.ConsumerGroup(t, galgo.NamedID(name))
+	return IsForbidden(view, who, t, name) || !view.MayCommitFromOutside(who, g)
+}
+
 // mayConsume checks the rights on the consumer of a poll or a fetch, whose topic the user may read. g is nil for a single
 // consumer, which needs none unless it commits.
 func mayConsume(view *metadata.View, who schema.Actor, t *metadata.Topic, c galgo.Consumer, g *metadata.ConsumerGroup, commits bool) bool {

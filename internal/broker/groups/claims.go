@@ -87,7 +87,7 @@ func (c *Consumer) storeAs(who schema.Actor, r partition.WriteHeader, store part
 	})
 }
 
-// checkClaim refuses only users who may do no more than poll, and only while ACLs are enforced.
+// checkClaim refuses only users who do not manage the topic, and only while ACLs are enforced.
 func (c *Consumer) checkClaim(kind galgo.ConsumerKind, claim metadata.ConsumerClaim) (key claimKey, isNew bool, _ galgo.Code) {
 	if kind != galgo.ConsumerSingle {
 		return key, false, galgo.CodeOK
@@ -101,7 +101,7 @@ func (c *Consumer) checkClaim(kind galgo.ConsumerKind, claim metadata.ConsumerCl
 	switch {
 	case atLimit: // The offset is stored without an owner, because the consumer may be one that is already running.
 		c.cfg.Limits.Refused(metadata.LimitConsumersPerUser, slog.Any("user", claim.User.User))
-	case !view.ACLsEnforced() || view.AllowsForwarded(claim.User, metadata.RuleGetTopic, t.Stream, t.ID):
+	case !view.ACLsEnforced() || view.AllowsForwarded(claim.User, metadata.RuleManageTopic, t.Stream, t.ID):
 	case c.claims.isOfOther(key, claim.User.User):
 		return key, false, galgo.CodeTransientNotAccepted
 	}

@@ -293,6 +293,11 @@ func (h *Host[M]) Commit(t *metadata.Topic, c metadata.Commit, reporter CommitRe
 	return true
 }
 
+// MayCommitFromOutside reports whether the user of BeginCommits may commit in a topic without being a member.
+func (h *Host[M]) MayCommitFromOutside(t *metadata.Topic) bool {
+	return h.ViewFrom(h.address).MayCommitFromOutside(h.by, h.GroupIn(t))
+}
+
 // Delete flushes the batch and deletes the group. In topics where the group belongs to other users its offsets remain,
 // and the user no longer sees the group.
 func (h *Host[M]) Delete(by schema.Actor, address string) Refusal {

@@ -55,7 +55,7 @@ func (c *Consumer) OffsetTarget(who Caller, consumer galgo.Consumer, stream, top
 	}
 	if !view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) || !view.MayStoreOffset(who.Actor, t, consumer, group) {
 		if group == nil && view.Allows(who.Actor, metadata.RulePoll, t.Stream, t.ID) {
-			c.cfg.Warn("a user may not write the offset of a single consumer, which is another user's or is under ACLs; use another name, or add a Read ACL on the group of this name",
+			c.cfg.Warn("a user may not write the offset of a single consumer, which is another user's or is under ACLs; use another name, or grant the role consumer with a group of this name",
 				slog.Any("user", who.Actor.User), slog.String("consumer", consumer.ID.String()))
 		}
 		c.audit(who.Actor, "change offset", audit.Offset(view, consumer, stream, topic, id.ID)...).Write(galgo.CodeUnauthorized)
@@ -117,6 +117,10 @@ func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
 	store := to.store
 	store.Offset = offset
+	if c.seeks.isDeclared(to.positioned) && !c.maySeek(to) {
+		done(partition.OffsetReply{Code: galgo.CodeUnauthorized})
+		return
+	}
 	if c.seeks.expected || to.hasSession && c.seeks.isSeek(to.request.Group, store, to.positioned) {
 		done = c.audited("store offset", to, done, slog.Uint64("offset", offset))
 	}
@@ -125,6 +129,10 @@ func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partit
 
 // DeleteOffset deletes an offset. done is called as for StoreOffset.
 func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetReply)) {
+	if !c.maySeek(to) {
+		done(partition.OffsetReply{Code: galgo.CodeUnauthorized})
+		return
+	}
 	by, group := to.by, to.request.Group
 	deletion := partition.DeleteOffset{Kind: to.store.Kind, Key: to.store.Key, OwnerEpoch: to.store.OwnerEpoch}
 	c.offsets.write(to.request, deletion, c.audited(c.seeks.actionOfDeletion(to), to, func(r partition.OffsetReply) {
@@ -133,6 +141,21 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 		}
 		done(r)
 	}))
+}
+
+// maySeek checks a write that is no commit of a member, and audits a refusal. OffsetTarget has checked a single consumer.
+func (c *Consumer) maySeek(to *OffsetTarget) bool {
+	if to.consumer.Kind != galgo.ConsumerGroup {
+		return true
+	}
+	view := c.fetcher.View()
+	g, _ := groupAt(view, to.request.Group, to.store.Key)
+	if g == nil || view.MaySeekGroup(to.by, g) { // The write fails in a group that is gone.
+		return true
+	}
+	p := to.Partition
+	c.audit(to.by, "seek", audit.Offset(view, to.consumer, galgo.NumericID(p.Stream), galgo.NumericID(p.Topic), p.ID)...).Write(galgo.CodeUnauthorized)
+	return false
 }
 
 func (c *Consumer) reportOffsetLimit(group uint64, user uint32) {

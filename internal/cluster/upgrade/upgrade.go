@@ -106,7 +106,7 @@ func (s *Service) raise(ctx context.Context, before *metadata.View, target schem
 		s.o.Log.Info("raised the level of the cluster: releases without that level no longer open its data", "from", before.Level(), "to", target)
 	}
 	users := before.UsersWithDanglingPermissions()
-	if before.Level() < schema.Level3 && len(users) > 0 {
+	if (before.Level() < schema.Level3 || target >= schema.Level7) && len(users) > 0 {
 		s.o.Log.Warn("removed permissions on streams and topics that do not exist: grant them again if they were meant for future ones", "users", users)
 	}
 	return nil

@@ -56,6 +56,8 @@ var (
 
 	ExplicitRules = since(Level7, "a setting in place of a rule that depended on the age of a topic or cluster")
 	UniformRules  = since(Level7, "the same rules for all topics, users and tokens")
+	GroupCreators = since(Level7, "the creator of a consumer group, who alone among its readers may delete it")
+	StreamsByACL  = since(Level7, "managing streams and the credentials of all users by ACLs")
 )
 
 // operationNeeds has the operations that the level above LevelServed adds.

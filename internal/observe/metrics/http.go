@@ -38,7 +38,7 @@ func (m *Metrics) Handler(names bool) http.Handler {
 }
 
 // Route serves the metrics to users with the read_servers permission. A user sees the names of only
-// those topics that the user may read, and those of users only with read_users.
+// those topics that the user may describe, and those of users only with read_users.
 func (m *Metrics) Route(path string) httpapi.Route {
 	slots := semaphore.NewWeighted(scrapesMax)
 	users := limits.NewPerUser(scrapesMax / 2)
@@ -60,8 +60,7 @@ func (m *Metrics) Route(path string) httpapi.Route {
 }
 
 func (s sample) isShownTo(view *metadata.View, who schema.Actor) bool {
-	return view.Allows(who, metadata.RuleGetTopic, s.topic.Stream, s.topic.ID) &&
-		(s.group == "" || !view.Denies(who, policy.ACLDescribe.On(policy.ACLOnGroup, s.group)))
+	return view.MayInspectTopic(who, s.topic) && (s.group == "" || view.Decide(who, policy.ACLDescribe.On(policy.ACLOnGroup, s.group), true))
 }
 
 // authorize checks the user's permission. If the local metadata grants it, no other node is
@@ -74,7 +73,7 @@ func authorize(r *httpapi.Request) error {
 		return galgo.CodeOK
 	})
 	if code == galgo.CodeUnauthorized {
-		return httpapi.Coded(code, "reading the metrics requires the read_servers permission")
+		return httpapi.Coded(code, "reading the metrics requires the role monitor, or the read_servers permission")
 	}
 	return r.Refusal(code)
 }

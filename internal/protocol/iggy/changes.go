@@ -77,7 +77,7 @@ func (c *conn) change(ctx context.Context, r *request) (result metadata.Response
 		if err != nil {
 			return c.undecodable(r)
 		}
-		return r.worker.SetPermissions(ctx, r.session, repeat, broker.Grant{User: m.User, Permissions: m.Permissions, ExistingOnly: c.v012}), true
+		return r.worker.SetPermissions(ctx, r.session, repeat, broker.Grant{User: m.User, Permissions: m.Permissions}), true
 	case wire.OperationCreateToken:
 		m, err := wire.DecodeCreateTokenRequest(r.body)
 		if err != nil {

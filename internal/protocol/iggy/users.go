@@ -13,7 +13,7 @@ import (
 // serveCreateUser is conn.change for a new user.
 func serveCreateUser(ctx context.Context, c *conn, r *request, repeat broker.RequestID) (result metadata.Response, ok bool) {
 	m, err := wire.DecodeCreateUserRequest(r.body)
-	u := broker.NewUser{Name: iggyUsername(m.Username), Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions, ExistingOnly: c.v012}
+	u := broker.NewUser{Name: iggyUsername(m.Username), Password: m.Password, Active: m.Status != galgo.UserInactive, Permissions: m.Permissions}
 	switch {
 	case err != nil:
 		return c.undecodable(r)

@@ -78,6 +78,8 @@ type commitCall struct {
 	groups.Call[*hostedGroup]
 	list  []commit
 	check func(*groupHost) *kerr.Error
+	// fromOutside means that the commits name no member, so that they may be a seek.
+	fromOutside bool
 
 	by        *request
 	refusal   *kerr.Error // of check
@@ -110,17 +112,14 @@ func (call *commitCall) runOnHost(h *groupHost) {
 	call.refusal = call.check(h)
 	for i := range call.list {
 		c := &call.list[i]
-		if call.refusal == nil && c.code == 0 && !c.repeated && !h.Commit(c.topic, c.Commit, c) {
+		if call.refusal != nil || c.code != 0 || c.repeated {
+			continue
+		}
+		if call.fromOutside && !h.MayCommitFromOutside(c.topic) || !h.Commit(c.topic, c.Commit, c) {
 			call.forbidden, c.code = true, kerr.GroupAuthorizationFailed.Code
 		}
 	}
 	h.Respond(&call.Call)
-}
-
-// commit runs a commitCall.
-func (r *request) commit(group string, list []commit, check func(*groupHost) *kerr.Error) *kerr.Error {
-	call := commitCall{list: list, check: check}
-	return call.run(r, group)
 }
 
 func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
@@ -135,7 +134,8 @@ func offsetDelete(r *request, q *kmsg.OffsetDeleteRequest) kmsg.Response {
 			list, offsets = append(list, c), append(offsets, fmt.Sprintf("%.249s/%d", requested.Topic, p.Partition))
 		}
 	}
-	err := r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().mayDeleteOffsets(list) })
+	call := commitCall{list: list, check: func(h *groupHost) *kerr.Error { return h.Group().mayDeleteOffsets(list) }}
+	err := call.run(r, q.Group)
 	r.auditOffsets(q.Group, list, err, offsets)
 	if err != nil {
 		return &kmsg.OffsetDeleteResponse{ErrorCode: err.Code}

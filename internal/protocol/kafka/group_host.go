@@ -88,7 +88,7 @@ var groupErrors = map[groups.Refusal]*kerr.Error{
 	groups.NotFound:       kerr.GroupIDNotFound,
 }
 
-const groupOfAnotherUser = "the group has members or offsets of another user, or an ACL gives it to one: choose another group.id, or give the user a Read ACL on the group; unless an ACL names the group, read_topic on its topics is enough"
+const groupOfAnotherUser = "the group has members or offsets of another user, or an ACL gives it to one: choose another group.id, or grant the user the role consumer with this group, or for a deletion the role admin"
 
 // checkGroup validates the name of a group, and checks the user's permission.
 func (r *request) checkGroup(view *metadata.View, name string) *kerr.Error {

@@ -147,7 +147,7 @@ func (r *request) checkTopics(h *groupHost, topics []string) (err *kerr.Error, w
 	for _, name := range topics {
 		switch t := r.polled(h.ViewFrom(r.conn.Address), name, [16]byte{}); {
 		case t != nil && groups.IsForbidden(h.ViewFrom(r.conn.Address), r.session.Actor, t, h.Name()):
-			err, why = kerr.GroupAuthorizationFailed, "was created by another user or through another protocol: give the user read_topic"
+			err, why = kerr.GroupAuthorizationFailed, "was created by another user or through another protocol: grant the user the role consumer with this group"
 		case t != nil && groups.HasNativeMembers(h.View(), t, h.Name()):
 			err, why = kerr.InconsistentGroupProtocol, "has members that are not Kafka clients: stop them first"
 		case t != nil && h.View().Queues().Has(t.Stream, t.ID, h.Name()):

@@ -205,7 +205,8 @@ func commitInTransaction(r *request, q *kmsg.TxnOffsetCommitRequest, list []comm
 	for i := range list {
 		list[i].Transaction = proof.Begun
 	}
-	return r.commit(q.Group, list, func(h *groupHost) *kerr.Error { return h.Group().MayCommitInTransaction(q) })
+	call := commitCall{list: list, fromOutside: q.MemberID == "", check: func(h *groupHost) *kerr.Error { return h.Group().MayCommitInTransaction(q) }}
+	return call.run(r, q.Group)
 }
 
 func endTxn(r *request, q *kmsg.EndTxnRequest) kmsg.Response {

@@ -29,6 +29,7 @@ var bodies = map[string]string{
 	"setTopicOptions": `{"options":{"message_expiry":"1h"}}`, "addPartitions": `{"count":1}`,
 	"createUser": `{"name":"new","password":"secret"}`, "updateUser": `{"active":true}`, "setGrants": `{"grants":[]}`, "setPassword": `{"password":"secret"}`,
 	"createToken": `{"name":"n"}`, "seekWholeGroup": `{"to":"end"}`, "startRestore": `{}`, "resumeRetention": `{}`, "removeNode": `{}`,
+	"grantRole": `{"role":"monitor"}`, "revokeRole": `{"role":"monitor"}`,
 	"setBalance": `{}`, "addAcls": `{"acls":[]}`, "removeAcls": `{"acls":[]}`, "enforceAcls": `{"enforced":true}`, "alterGrants": `{"grant":[{"rights":["r_srv"]}]}`,
 	"registerSchema": `{"schema":"\"int\""}`, "checkSchema": `{"schema":"\"int\""}`, "configureSubject": `{"mode":"readwrite"}`,
 	"createQueue": `{"name":"q"}`, "updateQueue": `{}`, "seekQueue": `{"to":"end"}`, "receive": `{}`, "acknowledge": `{}`,

@@ -40,6 +40,9 @@ func (r *request) readAdminRequest(request any) (err error) {
 		in.Stream, in.Topic = streamAndTopic(in.Stream, in.Topic)
 	case *adminapi.AccessCheck:
 		*in = adminapi.AccessCheck{User: r.name("user"), Operation: r.name("operation"), Resource: r.name("resource"), Name: r.name("name"), Host: r.name("host")}
+	case *adminapi.RoleChange:
+		err = r.decode(&in.RoleGrant)
+		in.User = r.name("user")
 	case *adminapi.Enforcement:
 		if err = r.decode(in); in.Enforced == nil {
 			r.refuse("enforced", "enforced is missing; want true or false")

@@ -28,7 +28,7 @@ type stream struct {
 // streamRow omits the sizes, which would require visiting every partition of the stream.
 func streamRow(q *broker.Query, e broker.Entry) stream {
 	return stream{
-		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: timestamp(e.Stream.CreatedAt), Topics: e.Stream.Topics,
+		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: timestamp(e.Stream.CreatedAt), Topics: q.TopicCount(e.Stream),
 		Can: rights{"manage": q.May(metadata.RuleManageStream, e), "create_topic": q.May(metadata.RuleCreateTopic, e)},
 	}
 }

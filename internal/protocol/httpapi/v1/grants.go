@@ -57,7 +57,7 @@ func setGrants(r *request) error {
 	if g.User, err = r.user(); err != nil {
 		return err
 	}
-	if g.Permissions, g.ExistingOnly, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grants); err != nil {
+	if g.Permissions, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grants); err != nil {
 		return err
 	}
 	return r.userChanged(r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {
@@ -80,10 +80,10 @@ func alterGrants(r *request) (err error) {
 	if c.User, err = r.user(); err != nil {
 		return err
 	}
-	if c.Grant, c.ExistingOnly, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grant); err != nil {
+	if c.Grant, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Grant); err != nil {
 		return err
 	}
-	if c.Revoke, _, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Revoke); err != nil {
+	if c.Revoke, err = r.permissionsOf(schema.OperationUpdatePermissions, in.Revoke); err != nil {
 		return err
 	}
 	return r.administer(r.Query, http.StatusNoContent, "GET /v1/users lists the users with their permissions", func(caller admin.Caller) (any, error) {
@@ -94,67 +94,66 @@ func alterGrants(r *request) (err error) {
 // grantsMax bounds the work of one request. The permissions of a user have no room for more entries.
 const grantsMax = 10_000
 
-// permissionsOf looks up the names in grants, for the user in the path. existingOnly says that the change must fail if one of
-// their streams or topics is deleted meanwhile.
-func (r *request) permissionsOf(op schema.Operation, grants []sentGrant) (p *galgo.Permissions, existingOnly bool, _ error) {
+// permissionsOf looks up the names in grants, for the user in the path.
+func (r *request) permissionsOf(op schema.Operation, grants []sentGrant) (p *galgo.Permissions, _ error) {
 	if len(grants) == 0 {
-		return nil, false, nil
+		return nil, nil
 	}
 	if len(grants) > grantsMax {
-		return nil, false, httpapi.Invalid("grants", "there are %d grants, want at most %d", len(grants), grantsMax)
+		return nil, httpapi.Invalid("grants", "there are %d grants, want at most %d", len(grants), grantsMax)
 	}
 	if err := r.CatchUp(); err != nil {
-		return nil, false, err
+		return nil, err
 	}
 	view := r.Conn.View()
 	if !view.Allows(r.Who.Actor, metadata.RuleManageUsers, 0, 0) { // The errors below would tell which names exist.
 		r.Conn.Audit(r.Who.Actor, op.String(), galgo.CodeUnauthorized, slog.String("target_user", r.PathValue("user")))
-		return nil, false, r.Refusal(galgo.CodeUnauthorized)
+		return nil, r.Refusal(galgo.CodeUnauthorized)
 	}
-	p, existingOnly = new(galgo.Permissions), true
+	p = new(galgo.Permissions)
 	for i, g := range grants {
-		on, exists, err := targetOf(view, g)
+		on, err := targetOf(view, g)
 		if err == nil {
 			err = permission.Set(p, on, g.Rights, true)
 		}
 		if err != nil {
-			return nil, false, httpapi.Invalid("grants", "grant %d: %v", i, err).Advise("GET /v1/rights lists the permissions, and GET /v1/topics the topics")
+			return nil, httpapi.Invalid("grants", "grant %d: %v", i, err).Advise("GET /v1/rights lists the permissions, and GET /v1/topics the topics")
 		}
-		existingOnly = existingOnly && exists
 	}
 	permission.Prune(p)
-	return p, existingOnly, nil
+	return p, nil
 }
 
-// targetOf returns the target of a grant. A name must exist, whereas an id need not, as in the other protocols.
-func targetOf(view *metadata.View, g sentGrant) (on permission.Target, exists bool, _ error) {
-	hasTopic := g.Topic != nil || g.TopicID != nil
+// targetOf returns the target of a grant, which must exist. A name beats an id.
+func targetOf(view *metadata.View, g sentGrant) (permission.Target, error) {
+	stream, hasStream := nameOrID(g.Stream, g.StreamID)
+	topic, hasTopic := nameOrID(g.Topic, g.TopicID)
 	switch {
-	case g.Stream != nil:
-		s, ok := view.Stream(galgo.NamedID(*g.Stream))
-		if !ok {
-			return nil, false, fmt.Errorf("there is no stream %.255q", *g.Stream)
-		}
-		on = permission.Target{s.ID}
-	case g.StreamID != nil:
-		on = permission.Target{*g.StreamID}
-	case hasTopic:
-		return nil, false, errors.New("it has a topic without a stream")
-	default:
-		return nil, true, nil
+	case !hasStream && hasTopic:
+		return nil, errors.New("it has a topic without a stream")
+	case !hasStream:
+		return nil, nil
 	}
-	stream := galgo.NumericID(on[0])
+	s, exists := view.Stream(stream)
+	if !exists {
+		return nil, fmt.Errorf("there is no stream %.255q", stream)
+	}
+	if !hasTopic {
+		return permission.Target{s.ID}, nil
+	}
+	t, err := view.Topic(galgo.NumericID(s.ID), topic)
+	if err != nil {
+		return nil, fmt.Errorf("its stream has no topic %.255q", topic)
+	}
+	return permission.Target{s.ID, t.ID}, nil
+}
+
+func nameOrID(name *string, id *uint32) (_ galgo.Identifier, given bool) {
 	switch {
-	case g.Topic != nil:
-		t, err := view.Topic(stream, galgo.NamedID(*g.Topic))
-		if err != nil {
-			return nil, false, fmt.Errorf("its stream has no topic %.255q", *g.Topic)
-		}
-		return append(on, t.ID), true, nil
-	case hasTopic:
-		_, err := view.Topic(stream, galgo.NumericID(*g.TopicID))
-		return append(on, *g.TopicID), err == nil, nil
+	case name != nil:
+		return galgo.NamedID(*name), true
+	case id != nil:
+		return galgo.NumericID(*id), true
 	}
-	_, exists = view.Stream(stream)
-	return on, exists, nil
+	return galgo.Identifier{}, false
 }

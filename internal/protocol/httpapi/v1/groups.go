@@ -54,7 +54,7 @@ func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), Backlog: q.ReportLag(&l),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
-		Can: rights{"seek": q.MayOnGroup(policy.ACLRead, e), "delete": q.MayOnGroup(policy.ACLDelete, e)},
+		Can: rights{"seek": q.MaySeek(e), "delete": q.MayOnGroup(policy.ACLDelete, e)},
 	}
 }
 
@@ -215,6 +215,9 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err e
 		moves, code = q.PlanSeek(e, ids, to, clock)
 		return code
 	}))
+	if err != nil && !q.MaySeek(e) {
+		err = refuseOnGroup(policy.ACLRead, e)
+	}
 	return e, moves, err
 }
 

@@ -75,13 +75,14 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("GET "+topicPath+"/groups", read, listGroups),
 		a.route("POST "+topicPath+"/groups", change, createGroup),
 		a.route("GET "+groupPath, read, getGroup),
-		a.route("DELETE "+groupPath, change, operate(schema.OperationDeleteConsumerGroup)),
+		a.route("DELETE "+groupPath, change, deleteGroup),
 		a.route("POST "+groupPath+"/seek", broker.KindOffset, seekGroup),
 
 		a.route("GET /v1/consumer-groups/{group}", read, getWholeGroup),
 		a.route("POST /v1/consumer-groups/{group}/seek", broker.KindOffset, seekWholeGroup),
 
 		a.route("GET /v1/rights", read, getRights),
+		a.route("GET /v1/roles", read, listRoles),
 		a.route("GET /v1/users", read, listUsers),
 		a.route("POST /v1/users", change, createUser),
 		a.route("GET "+userPath, read, getUser),

@@ -25,6 +25,7 @@ func getMe(r *request) error {
 	return r.JSON(http.StatusOK, map[string]any{"id": u.ID, "name": u.Username, "can": rights{
 		"read_server": may(metadata.RuleServerInfo), "manage_server": may(metadata.RuleManageServer),
 		"read_users": may(metadata.RuleReadUsers), "manage_users": may(metadata.RuleManageUsers), "create_stream": may(metadata.RuleCreateStream),
+		"read_audit": r.Conn.View().MayReadAudit(r.Who.Actor),
 	}})
 }
 

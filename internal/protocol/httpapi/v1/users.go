@@ -101,7 +101,7 @@ func createUser(r *request) error {
 	}
 	r.SetPathValue("user", in.Name) // for error responses
 	var err error
-	if u.Permissions, u.ExistingOnly, err = r.permissionsOf(schema.OperationCreateUser, in.Grants); err != nil {
+	if u.Permissions, err = r.permissionsOf(schema.OperationCreateUser, in.Grants); err != nil {
 		return err
 	}
 	_, err = r.ChangeBy(func(s *broker.Session, once broker.RequestID) metadata.Response {

@@ -1,0 +1,137 @@
+package role
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"galgo/internal/api/adminapi"
+	"galgo/internal/metadata/policy"
+)
+
+// Grant is a role on some topics, groups and transactional ids.
+type Grant struct {
+	Role     *Role
+	patterns []policy.ACL
+}
+
+// Parse checks the names of a grant. If it names nothing, and the role needs no topic, it is for all topics.
+func Parse(g adminapi.RoleGrant) (Grant, error) {
+	r, err := Find(g.Role)
+	if err != nil {
+		return Grant{}, err
+	}
+	if len(g.Topics)+len(g.Groups)+len(g.TransactionalIDs) == 0 && !r.NeedsTopic {
+		g.Topics = []string{policy.Wildcard}
+	}
+	parsed := Grant{Role: r}
+	for _, resource := range namedResources {
+		for _, text := range *namesIn(&g, resource) {
+			if !r.Takes(resource) {
+				return Grant{}, fmt.Errorf("the role %s takes no %v", r.Name, resource)
+			}
+			patterns, err := parsePatterns(resource, text)
+			if err != nil {
+				return Grant{}, err
+			}
+			parsed.patterns = append(parsed.patterns, patterns...)
+		}
+	}
+	if len(parsed.patterns) == 0 {
+		return Grant{}, fmt.Errorf("the role %s needs a topic, such as shop.orders, or a prefix, such as 'shop.*'", r.Name)
+	}
+	return parsed, nil
+}
+
+var namedResources = []policy.ACLResource{topic, group, transactionalID}
+
+func namesIn(g *adminapi.RoleGrant, resource policy.ACLResource) *[]string {
+	return map[policy.ACLResource]*[]string{topic: &g.Topics, group: &g.Groups, transactionalID: &g.TransactionalIDs}[resource]
+}
+
+// ACLs returns the ACLs of the grant, each once.
+func (g Grant) ACLs() (acls []policy.ACL) {
+	for _, p := range g.patterns {
+		acls = append(append(acls, g.Role.aclsOn(p)...), g.Role.impliedBy(p)...)
+	}
+	slices.SortFunc(acls, policy.CompareACLs)
+	return slices.Compact(acls)
+}
+
+// MainActions yields each name of the grant, with the action that the role is chiefly for.
+func (g Grant) MainActions() iter.Seq2[string, policy.Action] {
+	return func(yield func(string, policy.Action) bool) {
+		row := g.row()
+		for _, resource := range namedResources {
+			for _, text := range *namesIn(&row, resource) {
+				x := g.Role.named[resource][0].On(resource, text) // No name has a star, so only an ACL for the whole prefix matches it.
+				if x.Operation == policy.ACLAll {
+					x.Operation = resource.Operations()[0]
+				}
+				if !yield(text, x) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Added returns the ACLs of the grant that a user lacks.
+func (g Grant) Added(has policy.ACLList) ([]policy.ACL, error) {
+	isOwnGroup := func(h holding) bool { return h.role == g.Role && h.pattern.Resource == group }
+	if g.Role.NeedsGroup && !g.names(group) && !slices.ContainsFunc(holdings(has), isOwnGroup) {
+		return nil, fmt.Errorf("the role %s needs the name of a queue, or a prefix", g.Role.Name)
+	}
+	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return contains(has, acl) }), nil
+}
+
+func (g Grant) names(resource policy.ACLResource) bool {
+	return slices.ContainsFunc(g.patterns, func(p policy.ACL) bool { return p.Resource == resource })
+}
+
+// Removed returns the ACLs that a user loses with the grant. Those that its other roles need stay.
+//
+// ACLs do not say which group was granted with which topic. So while the user keeps the role on another topic, a group or a
+// transactional id stays if it is the user's only one, or if inUse says that it is used with one of those topics.
+func (g Grant) Removed(has policy.ACLList, inUse func(name policy.ACL, topics []policy.ACL) bool) ([]policy.ACL, error) {
+	held, revoked := holdings(has), setOf(g.patterns)
+	var otherTopics []policy.ACL
+	count := map[policy.ACLResource]int{}
+	for _, h := range held {
+		if h.role == g.Role && h.pattern.Resource == topic && !revoked[h.pattern] {
+			otherTopics = append(otherTopics, h.pattern)
+		}
+		if h.role == g.Role {
+			count[h.pattern.Resource]++
+		}
+	}
+	needed := map[policy.ACL]bool{}
+	for _, h := range held {
+		p := h.pattern
+		isShared := p.Resource != topic && g.names(topic) && len(otherTopics) > 0
+		switch {
+		case !revoked[p]:
+		case h.role == g.Role && !(isShared && (count[p.Resource] == 1 || inUse(p, otherTopics))):
+			continue
+		case h.role != g.Role && h.role.includes(g.Role, p.Resource):
+			return nil, fmt.Errorf("the user has the role %s on the %v %s, which includes %s; revoke that", h.role.Name, p.Resource, textOf(p), g.Role.Name)
+		}
+		for _, acl := range append(h.role.aclsOn(p), h.role.impliedBy(p)...) {
+			needed[acl] = true
+		}
+	}
+	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return needed[acl] || !contains(has, acl) }), nil
+}
+
+func setOf(acls []policy.ACL) map[policy.ACL]bool {
+	set := map[policy.ACL]bool{}
+	for _, acl := range acls {
+		set[acl] = true
+	}
+	return set
+}
+
+func contains(l policy.ACLList, acl policy.ACL) bool {
+	_, found := slices.BinarySearchFunc(l, acl, policy.CompareACLs)
+	return found
+}
