@@ -69,10 +69,16 @@ func (k *call) explainDenial(err error) error {
 	if e, ok := err.(*galgo.Error); ok && causes[e.Code] != "" && strings.HasSuffix(e.Detail, e.Code.Text()) { // Other details come from the server.
 		return galgo.Errorf(e.Code, "%s", causes[e.Code])
 	}
-	if err == nil || !refused(err, galgo.CodeUnauthorized) {
-		return err
+	if err == nil {
+		return nil
 	}
 	command := k.header.EffectiveCommand()
+	if command == wire.CommandDeleteConsumerGroup && refused(err, galgo.CodeConsumerGroupPartitionNotOwned) {
+		return galgo.Errorf(galgo.CodeConsumerGroupPartitionNotOwned, "the group has Kafka clients as members; stop them first")
+	}
+	if !refused(err, galgo.CodeUnauthorized) {
+		return err
+	}
 	if command == wire.CommandFindTopic || command == wire.CommandCheckKeys || command == wire.CommandFindSuspects {
 		return galgo.Errorf(galgo.CodeUnauthorized, "%s", permission.LackingAny(k.path("")...))
 	}

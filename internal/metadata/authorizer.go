@@ -254,7 +254,7 @@ func (a authorizer) hasTopicACL(user uint32, operations policy.ACLOperations, wa
 			return false
 		}
 		if acl.Prefixed { // Only a denial of the whole prefix matches this name.
-			acl.Name += anyEnd
+			acl.Name += anyName
 		}
 		allowed, _ := a.match(user, policy.ACLOnTopic, acl.Name)
 		return allowed&operations != 0
@@ -317,7 +317,7 @@ func (a authorizer) MayReadAudit(who schema.Actor) bool {
 	hides := func(acl policy.ACL) bool { return acl.Deny && acl.Operations()&describing != 0 && a.applies(acl) }
 	return a.Allows(who, RuleManageServer, 0, 0) ||
 		a.Grants(who, policy.ACLRead.OnCluster()) && a.Allows(who, RuleServerInfo, 0, 0) &&
-			a.Grants(who, policy.ACLDescribe.On(policy.ACLOnTopic, anyEnd)) && a.Grants(who, policy.ACLDescribe.On(policy.ACLOnGroup, anyEnd)) &&
+			a.Grants(who, policy.ACLDescribe.On(policy.ACLOnTopic, anyName)) && a.Grants(who, policy.ACLDescribe.On(policy.ACLOnGroup, anyName)) &&
 			!slices.ContainsFunc(lists[0], hides) && !slices.ContainsFunc(lists[1], hides)
 }
 

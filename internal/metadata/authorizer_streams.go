@@ -20,12 +20,9 @@ func (a authorizer) MayListStreams(who schema.Actor) bool {
 	return a.Allows(who, RuleGetStreams, 0, 0) || a.s.users.exists(who) && a.hasTopicACL(who.User, 1<<policy.ACLDescribe, func(policy.ACL) bool { return true })
 }
 
-// anyEnd makes a name that only an ACL for the whole prefix before it matches.
-const anyEnd = "\xff"
-
 // administers reports whether ACLs allow a user everything on every name that begins with a prefix.
 func (a authorizer) administers(user uint32, prefix string) bool {
-	return a.s.level.Has(schema.StreamsByACL) && a.grants(user, policy.ACLAll.On(policy.ACLOnTopic, prefix+anyEnd))
+	return a.s.level.Has(schema.StreamsByACL) && a.grants(user, policy.ACLAll.On(policy.ACLOnTopic, prefix+anyName))
 }
 
 // administersStream reports whether ACLs allow a user everything on every topic that a stream with this name can have.

@@ -38,6 +38,14 @@ func (a authorizer) MayCommitFromOutside(who schema.Actor, g *ConsumerGroup) boo
 	return a.MaySeekGroup(who, g) || g.madeByCoordinator() && !a.hasOwner(g) && !a.s.principals.IsReserved(policy.ACLOnGroup, g.Name)
 }
 
+// creatorOf returns ConsumerGroup.Creator for a new group. Root needs no record, and a name that ACLs give away is not the creator's.
+func (s *state) creatorOf(name string, by schema.Actor) schema.Actor {
+	if !s.level.Has(schema.GroupCreators) || by.User == RootUser || s.principals.IsReserved(policy.ACLOnGroup, name) {
+		return schema.Actor{}
+	}
+	return by
+}
+
 const groupCreatorSize = groupKeySize + 12
 
 // appendGroupCreators appends

@@ -125,9 +125,14 @@ func (a authorizer) hasOwner(g *ConsumerGroup) bool {
 	return ok && a.OwnsGroup(u.Actor(), g) && a.allows(u.ID, RulePoll, g.Stream, g.Topic) && !g.isAbandoned(a.s.timestamp)
 }
 
-// isOwnable reports whether the first user of a group becomes its owner. If it has the name from an ACL, that would outlast the ACL.
+// isOwnable reports whether the first user of a group becomes its owner. If it has the name from an ACL, that would outlast
+// the ACL. And a reader who joins a group that ACLs give to others must not come to control it.
 func (s *state) isOwnable(name string, by schema.Actor) bool {
-	byACL := s.principals.IsReserved(policy.ACLOnGroup, name) && s.authorizer().atAnyHost().grants(by.User, policy.ACLRead.On(policy.ACLOnGroup, name))
+	reserved := s.principals.IsReserved(policy.ACLOnGroup, name)
+	if s.level.Has(schema.GroupCreators) {
+		return !reserved
+	}
+	byACL := reserved && s.authorizer().atAnyHost().grants(by.User, policy.ACLRead.On(policy.ACLOnGroup, name))
 	return s.level.Has(schema.GroupOwners) && (!s.level.Has(schema.EnforcedACLs) || !byACL)
 }
 

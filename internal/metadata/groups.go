@@ -31,11 +31,7 @@ func (m *Machine) createConsumerGroup(c call, req schema.CreateGroupRequest) res
 	case old.NextConsumerGroup >= ConsumerGroupsMax:
 		return rejected(galgo.CodeError)
 	}
-	var creator schema.Actor
-	if s.level.Has(schema.GroupCreators) && c.user != RootUser { // Root needs no record to control a group.
-		creator = s.users.actorOf(c.user)
-	}
-	g := s.addConsumerGroup(old, req.Name, creator)
+	g := s.addConsumerGroup(old, req.Name, s.creatorOf(req.Name, s.users.actorOf(c.user)))
 	return result{payload: schema.ConsumerGroupDetails{GroupInfo: GroupInfo(old, g)}.Append(nil)}
 }
 

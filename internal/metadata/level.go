@@ -106,10 +106,8 @@ func (m *Machine) onRaiseLevel(in *Input) Output {
 func (s *state) reachLevel7() []Change {
 	s.storeNodeDefaults()
 	s.removeDanglingPermissions()
-	if !s.principals.ACLsEnforced() {
-		s.principals.Enforce(true)
-		s.endLostMemberships(policy.Wildcard)
-	}
+	s.principals.Enforce(true)
+	s.endLostMemberships(policy.Wildcard)
 	return s.storeOldTopicRules()
 }
 

@@ -32,22 +32,25 @@ func (v *View) RaiseMayCostAccess() bool {
 	return false
 }
 
-// LostAccess yields the users who lose something when ACLs are enforced, by id, and then the names that become users.
+// LostAccess yields the users who lose something by the raise, by id, and then the names that become users.
 func (v *View) LostAccess() iter.Seq[LostAccess] {
 	return func(yield func(LostAccess) bool) {
-		if v.ACLsEnforced() {
+		if v.s.level.Has(schema.UniformRules) {
 			return
 		}
 		f := newLossFinder(&v.s)
 		for u := range v.Users() {
-			lost := f.lossesOf(u)
+			lost := f.withLastPermissions(u)
+			if !v.ACLsEnforced() {
+				lost = append(lost, f.lossesOf(u)...)
+			}
 			if len(lost) > 0 && !yield(LostAccess{u.Name, lost}) {
 				return
 			}
 		}
 		const anonymous = "the rights of kafka.anonymous_user, if a client with this name in its certificate has them now: it becomes a user with only its ACLs"
 		for p := range v.Principals() {
-			if p.Name != policy.Wildcard && v.s.isAdmittedByACLs(p.Name) && !yield(LostAccess{p.Name, []string{anonymous}}) {
+			if !v.ACLsEnforced() && p.Name != policy.Wildcard && v.s.isAdmittedByACLs(p.Name) && !yield(LostAccess{p.Name, []string{anonymous}}) {
 				return
 			}
 		}
@@ -78,7 +81,7 @@ func newLossFinder(s *state) *lossFinder {
 	return f
 }
 
-// anyName is no valid name, so only an ACL for all names matches it.
+// anyName is no valid name, so only an ACL for all names matches it, and after a prefix only one for that whole prefix.
 const anyName = "\xff"
 
 // widestName returns a name that another ACL matches only if it matches all names of this one.
@@ -122,6 +125,19 @@ func (f *lossFinder) lossesOf(u *User) []string {
 		return slices.Concat(f.singleConsumers(u), f.serverReads(u))
 	}
 	return slices.Concat(f.ownedNames(u), f.serverReads(u), f.freeNames(u), f.withTopicACLs(u))
+}
+
+// withLastPermissions returns what a user with ACLs loses if the raise removes all its permissions, because they are on
+// streams and topics that do not exist.
+func (f *lossFinder) withLastPermissions(u *User) []string {
+	lists := f.anyHost.acls(u.ID)
+	if !u.Active || len(lists[0])+len(lists[1]) == 0 || permitsNothing(u.Permissions) {
+		return nil
+	}
+	if !permitsNothing(&galgo.Permissions{Global: u.Permissions.Global, Streams: f.s.catalog.withoutDangling(u.Permissions)}) {
+		return nil
+	}
+	return []string{"the groups and transactional ids on which it has no ACL, because all its permissions are on streams and topics that do not exist"}
 }
 
 // ownedNames returns the groups and transactional ids that a user without permissions has only as their first user.
@@ -206,20 +222,20 @@ func (f *lossFinder) serverReads(u *User) (lost []string) {
 }
 
 // singleConsumers returns the topics in which a user with permissions could be using the single consumer of another.
-// Only a user who may read the topic, or has an ACL on the name, may go on with that.
+// Only a user who manages the topic, or has an ACL on the name, may go on with that.
 func (f *lossFinder) singleConsumers(u *User) (lost []string) {
 	isOpen := func(name string) bool { return f.isOpen(u, policy.ACLRead.On(policy.ACLOnGroup, name)) }
-	if u.passesEverywhere(RuleGetTopic) && !f.s.principals.HasDenials() || !isOpen(anyName) {
+	if u.passesEverywhere(RuleManageTopic) && !f.s.principals.HasDenials() || !isOpen(anyName) {
 		return nil
 	}
 	reserved := slices.ContainsFunc(f.reservations, isOpen)
 	for t := range f.topicsInReach(u) {
-		if !f.anyHost.allows(u.ID, RulePoll, t.Stream, t.ID) || f.allHosts.allows(u.ID, RuleGetTopic, t.Stream, t.ID) {
+		if !f.anyHost.allows(u.ID, RulePoll, t.Stream, t.ID) || f.allHosts.allows(u.ID, RuleManageTopic, t.Stream, t.ID) {
 			continue
 		}
 		// The offsets that an old topic had before Level5, or got from a restore, have no recorded owner.
 		if reserved || t.hasOldRules || f.hasOtherOwner(u, t) {
-			lost = append(lost, fmt.Sprintf("the single consumers that it shares with other users in topic %q, unless it gets read_topic", f.anyHost.nameOf(t)))
+			lost = append(lost, fmt.Sprintf("the single consumers that it shares with other users in topic %q, unless it gets the role consumer with their names as groups", f.anyHost.nameOf(t)))
 		}
 		if len(lost) == lostNamesMax {
 			break

@@ -77,6 +77,7 @@ type RestoredGroup struct {
 	ID                  uint32
 	Unused              bool // see View.IsUnusedCopy
 	// Unless Origin is OriginExisting, the group is part of a coordinated group, and the other fields apply.
+	// From Level7 on, the Owner of a group that no coordinator has made is ConsumerGroup.Creator.
 	Origin                Origin
 	Owner, Creator, Payer string // names of users, or empty
 	Offsets               []schema.CommittedOffset
@@ -330,6 +331,9 @@ func (s *state) addRestoredGroup(t *Topic, e *RestoredGroup) error {
 	}
 	if !exists {
 		g = &ConsumerGroup{Stream: t.Stream, Topic: t.ID, ID: e.ID, Name: e.Name}
+		if e.Origin != OriginCoordinator {
+			g.Creator = s.creatorOf(e.Name, s.actorNamed(e.Owner))
+		}
 		t.ConsumerGroups++
 		s.catalog.putTopic(t)
 		s.groups.add(g)

@@ -104,7 +104,7 @@ call("deleteToken", "a/1", "key")
 assert not call("getTokens", "a/1").tokens
 call("alterGrants", "a/1", body=models.GrantChanges.from_dict({"grant": [{"rights": ["read_users"]}]}))
 acls = models.ACLs.from_dict({"acls": [{"principal": "User:a/1", "operation": "Read", "resource": "topic", "name": "x.y", "deny": True}]})
-assert "viewer" in [role.name for role in call("listRoles").roles]
+assert "viewer" in [role.name for role in call("getRoles").roles]
 role = models.RoleGrant.from_dict({"role": "consumer", "topics": ["x.*"], "groups": ["g"]})
 assert call("grantRole", "a/1", body=role).roles == [role]
 assert call("revokeRole", "a/1", body=role).roles == []

@@ -144,6 +144,9 @@ func (p *planner) addGroup(topic *plannedTopic, g versions[metadata.ConsumerGrou
 			group.Owner, group.Creator = "", "" // A user that exists already does not get its tombstones.
 		}
 	}
+	if first.Creator.Born != 0 {
+		group.Owner = p.userName(first.Creator.Born)
+	}
 	p.groups = append(p.groups, group)
 }
 

@@ -127,7 +127,16 @@ func (c Caller) roleNotes(u *metadata.User, g role.Grant, revoked bool) (notes [
 	if !revoked && g.Role.Takes(policy.ACLOnGroup) && c.View().IsConfined(u.Actor()) && !slices.ContainsFunc(c.View().Principal(u.Name).ACLs, usesGroup) {
 		notes = append(notes, "The user can use no consumer group, because none is named.")
 	}
+	if !revoked && !c.View().IsConfined(u.Actor()) {
+		cause := "it has Iggy's permissions too, which galgo user permissions --none removes"
+		if !c.View().ACLsEnforced() {
+			cause = "ACLs are not enforced until galgo cluster upgrade"
+		}
+		notes = append(notes, "The user may do more than its roles allow, because "+cause+".")
+	}
 	return notes
 }
 
-func usesGroup(acl policy.ACL) bool { return acl.Resource == policy.ACLOnGroup && acl.AllowsUseOfName() }
+func usesGroup(acl policy.ACL) bool {
+	return acl.Resource == policy.ACLOnGroup && acl.AllowsUseOfName()
+}

@@ -113,8 +113,8 @@ func TestCodesOfChangesByProtocol(t *testing.T) {
 		{wire.OperationCreateStream, schema.CreateStreamRequest{Name: "k", Options: textOption("encryption_key", "xyzzy")}, 4106, 4041},
 		{wire.OperationCreateStream, schema.CreateStreamRequest{Name: "k", Options: textOption("encryption_key_source", "server")}, 4105, 4041},
 		{wire.OperationCreateUser, wire.CreateUserRequest{Username: "bob", Password: "secret", Options: textOption("status", "active")}, 4042, 4041},
-		{wire.OperationCreateUser, wire.CreateUserRequest{Username: "bob", Password: "secret", Permissions: inAdvance}, 1009, galgo.CodeOK},
-		{wire.OperationUpdatePermissions, wire.UpdatePermissionsRequest{User: galgo.NamedID("ann"), Permissions: inAdvance}, 1009, galgo.CodeOK},
+		{wire.OperationCreateUser, wire.CreateUserRequest{Username: "bob", Password: "secret", Permissions: inAdvance}, 1009, 1009},
+		{wire.OperationUpdatePermissions, wire.UpdatePermissionsRequest{User: galgo.NamedID("ann"), Permissions: inAdvance}, 1009, 1009},
 	} {
 		_, v012 := p.do(c.op, c.body.Append(nil))
 		if bytes.Contains(r.node.LastProposed().Body, []byte("xyzzy")) && c.v012 == 4106 {

@@ -197,7 +197,8 @@ func wordsOf(v *classicVector, body []byte) ([]string, error) {
 // The other server was a stand-in with shortcuts. These responses are what it should have said, by the name of the request:
 //   - it put a message with the key "vec-order-key-1" into partition 0, where partition 2 belongs to that key;
 //   - its messages had other times than they have here;
-//   - it did not rename a user who was to have another name, and found him later.
+//   - it did not rename a user who was to have another name, and found him later;
+//   - it stored permissions on a stream that did not exist.
 const (
 	renamed = "status 20"
 	four    = `messages 4, offset 0, "one", headers , offset 1, "two", headers HEADERS, offset 2, "three!", headers , offset 3, "b", headers `
@@ -211,6 +212,7 @@ var javaAnswers = map[string]string{
 	"poll_messages.last":   `partition 0, at 3, messages 1, offset 3, "b", headers `,
 	"poll_messages.empty":  "partition 0, at 3, messages 0", "poll_messages.group_2": `partition 2, at 0, messages 1, offset 0, "k", headers `,
 	"get_consumer_offset":     "0000000003000000000000000100000000000000",
+	"create_user.permissions": "status 1009",
 	"update_permissions.none": renamed, "change_password": renamed, "delete_user": renamed,
 }
 

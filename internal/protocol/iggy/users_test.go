@@ -574,9 +574,9 @@ func TestRefusedPermissionsDoNotReachTheNode(t *testing.T) {
 			t.Errorf("%v of %d bytes goes on to the node", req.Operation, len(req.Body))
 		}
 	}
-	root.must(wire.OperationUpdatePermissions, own)
-	if u, _ := r.node.View().User(galgo.NumericID(1)); len(u.Permissions.Streams) != 1000 {
-		t.Errorf("permissions for %d streams", len(u.Permissions.Streams))
+	_, code := root.do(wire.OperationUpdatePermissions, own)
+	if code != galgo.CodeStreamIDNotFound || len(r.node.LastProposed().Body) < 1000 {
+		t.Errorf("root's permissions for streams that do not exist are answered %v, or do not reach the node", code)
 	}
 	long := &galgo.Permissions{Streams: make([]galgo.StreamPermissions, codec.PermissionsMax/12+1)}
 	for n := range long.Streams {

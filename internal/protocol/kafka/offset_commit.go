@@ -49,9 +49,9 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 			list = append(list, c)
 		}
 	}
-	p.call.list, p.call.fromOutside = list, q.MemberID == ""
+	p.call.list, p.call.fromOutside = list, q.Generation < 0 || q.MemberID == ""
 	err := p.call.run(r, q.Group)
-	if q.MemberID == "" && (r.link.committedIn.enter(q.Group, r.conn.Begun()) || err == nil && p.seeks || err != nil && r.isSeekIn(view, q.Group, list)) {
+	if p.call.fromOutside && (r.link.committedIn.enter(q.Group, r.conn.Begun()) || err == nil && p.seeks || err != nil && r.isSeekIn(view, q.Group, list)) {
 		r.auditOffsets(q.Group, list, err, r.committed(q))
 	}
 	if err == nil && len(p.frame) <= smallFrame {
@@ -74,7 +74,7 @@ func (p *committing) findTopic(view *metadata.View, q *kmsg.OffsetCommitRequestT
 }
 
 func (p *committing) check(h *groupHost) *kerr.Error {
-	p.seeks = p.query.MemberID == "" && p.isSeek(p.call.list, h.GroupIn)
+	p.seeks = p.call.fromOutside && p.isSeek(p.call.list, h.GroupIn)
 	return h.Group().MayCommit(&p.query)
 }
 

@@ -134,11 +134,12 @@ func TestUsers(t *testing.T) {
 	ada.Do("POST "+messages, toFirst("a")).Want(201)
 	ada.Do("GET "+messages, "").Want(403)
 	for _, right := range []string{"manage_stream", "read_stream", "manage_topics", "read_topics", "poll_messages", "send_messages"} {
-		n.Do("PUT /users/1/permissions", `{"permissions":{"streams":{"7":{"`+right+`":true,"topics":{"9":{}}}}}}`).Want(204)
-		if got := n.Do("GET /users/1", "").Want(200, `"7":{`, `"9":{`, `"`+right+`":true`).Body; strings.Count(got, "true") != 1 {
+		n.Do("PUT /users/1/permissions", `{"permissions":{"streams":{"0":{"`+right+`":true,"topics":{"0":{}}}}}}`).Want(204)
+		if got := n.Do("GET /users/1", "").Want(200, `"streams":{"0":{`, `"topics":{"0":{`, `"`+right+`":true`).Body; strings.Count(got, "true") != 1 {
 			t.Errorf("%s gives %s", right, got)
 		}
 	}
+	n.Do("PUT /users/1/permissions", `{"permissions":{"streams":{"7":{"poll_messages":true}}}}`).Want(404, `"stream_id_not_found"`)
 	ada.Do("PUT /users/me/password", `{"current_password":"secret","new_password":"other"}`).Want(204)
 	ada = n.SignIn("ada", "other")
 	ada.Do("PUT /users/me/password", `{"current_password":"secret","new_password":"third"}`).Want(400, `"invalid_credentials"`)

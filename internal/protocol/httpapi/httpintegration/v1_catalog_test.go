@@ -127,8 +127,13 @@ func TestListsAndRightsFollowTheUser(t *testing.T) {
 	equal(t, "topics", listAll(user, "/v1/topics?"), "st")
 	user.Do("GET "+topic, "").Want(200, `"can":{"create_group":true,"manage":false,"read":true,"send":false}`)
 	user.Do("GET /v1/me", "").Want(200, `"name":"reader"`, `"read_server":false`)
-	user.Do("POST "+group+"/seek", `{"to":"end"}`).Want(200)
+	user.Do("POST "+group+"/seek", `{"to":"end"}`).Want(403, "the role consumer")
+	user.Do("DELETE "+group, "").Want(403, "the role admin")
+	user.Do("POST "+topic+"/groups", `{"name":"own"}`).Want(201)
+	user.Do("POST "+topic+"/groups/own/seek", `{"to":"end"}`).Want(200)
+	user.Do("DELETE "+topic+"/groups/own", "").Want(204)
 	must(t, n.Client().JoinConsumerGroup(t.Context(), streamID, topicID, groupID))
+	n.Do("DELETE "+group, "").Want(409, "group_has_members")
 	user.Do("GET "+group, "").Want(200, `"partitions":[0,1,2]}`)
 }
 

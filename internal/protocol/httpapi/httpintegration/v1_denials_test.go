@@ -15,10 +15,10 @@ func TestTheGoClientNamesTheMissingPermission(t *testing.T) {
 	c, err := client.Dial(ctx, n.Node.Bound().TCP, client.WithPassword("nobody", "secret"))
 	must(t, err)
 	defer c.Close()
-	me := galgo.Consumer{Kind: galgo.ConsumerGroup, ID: groupID}
+	me := galgo.Consumer{Kind: galgo.ConsumerSingle, ID: groupID}
 	for want, err := range map[string]error{
 		"send_messages on topic s.t":                  second(c.SendMessages(ctx, streamID, topicID, galgo.ToPartition(0), []galgo.Message{{Payload: []byte("a")}})),
-		"poll_messages on topic s.t":                  c.StoreOffset(ctx, me, streamID, topicID, 0, 0),
+		"poll_messages on topic s.t":                  second(c.Poll(ctx, client.PollRequest{Consumer: me, Stream: streamID, Topic: topicID, Strategy: galgo.FromFirst(), Count: 1})),
 		"send_messages or poll_messages on topic s.t": second(c.FindTopic(ctx, "s.t")),
 		"read_topic on topic id:0 of stream id:0":     second(c.Topic(ctx, galgo.NumericID(0), galgo.NumericID(0))),
 		`read_topics on stream "s"`:                   second(c.Topics(ctx, streamID)),

@@ -135,7 +135,7 @@ func TestOnlyAManagerDestroysJobs(t *testing.T) {
 		} {
 			switch response := user.Do(call[0], call[1]); {
 			case !allowed:
-				response.Want(403, "manage_topic")
+				response.Want(403, "the role admin")
 			case call[1] == "":
 				response.Want(204)
 			default:
@@ -149,7 +149,8 @@ func TestOnlyAManagerDestroysJobs(t *testing.T) {
 	manage(reader, false)
 	manage(poller, false)
 	reader.Do("POST "+jobQueue+"/seek", `{"to":"end","dry_run":true}`).Want(200)
-	reader.Do("POST "+deadJobs+"/retry", `{"all":true}`).Want(200, `"count":1`)
+	reader.Do("POST "+deadJobs+"/retry", `{"all":true}`).Want(403, "the role admin")
+	manager.Do("POST "+deadJobs+"/retry", `{"all":true}`).Want(200, `"count":1`)
 	manage(manager, true)
 
 	poller.Do(receiveJobs, "").Want(404, "was deleted")

@@ -43,8 +43,9 @@ func TestUsersAndGrantsByName(t *testing.T) {
 		n.Do("PUT "+appUser+"/grants", body).Want(400, says)
 	}
 	const unused = `{"stream_id":9,"rights":["poll_messages"]}`
-	n.Do("PUT "+appUser+"/grants", `{"grants":[`+unused+`,`+sends+`]}`).Want(204)
-	n.Do("GET "+appUser, "").Want(200, sends+","+unused)
+	n.Do("PUT "+appUser+"/grants", `{"grants":[`+unused+`,`+sends+`]}`).Want(400, "no stream")
+	n.Do("PUT "+appUser+"/grants", `{"grants":[`+sends+`]}`).Want(204)
+	n.Do("GET "+appUser, "").Want(200, sends)
 
 	var page struct{ Cursor string }
 	n.Do("GET /v1/users?limit=2", "").Want(200, `"name":"app"`, `"root":true`).Into(&page)

@@ -34,6 +34,8 @@ func TestNativeGroupsOfOneNameAreOneGroup(t *testing.T) {
 	n.Do("GET "+whole, "").Want(200, `"member_count":0,"lag":0,`)
 
 	n.Do("POST /v1/users", `{"name":"app","password":"secret","grants":[{"stream":"s","topic":"u","rights":["read_topic"]}]}`).Want(201)
+	n.SignIn("app", "secret").Do("POST "+whole+"/seek", `{"to":"start"}`).Want(403, "the role consumer")
+	n.Do("POST /v1/users/app/roles", `{"role":"consumer","topics":["s.u"],"groups":["g"]}`).Want(200, "may do more than its roles")
 	n.SignIn("app", "secret").Do("POST "+whole+"/seek", `{"to":"start"}`).Want(200, `"partitions":[{"topic":"s.u"`)
 	n.Do("GET "+whole, "").Want(200, `"member_count":0,"lag":1,`)
 }

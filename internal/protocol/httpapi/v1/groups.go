@@ -211,6 +211,11 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err e
 	} else if last := ids[len(ids)-1]; last >= e.Topic.Partitions {
 		r.SetPathValue("partition", fmt.Sprint(last)) // for the error response
 	}
+	moves, err = r.movesOf(q, e, ids, to, clock)
+	return e, moves, err
+}
+
+func (r *request) movesOf(q *broker.Query, e broker.Entry, ids []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, err error) {
 	err = r.Refusal(r.Try(func() (code galgo.Code) {
 		moves, code = q.PlanSeek(e, ids, to, clock)
 		return code
@@ -218,7 +223,7 @@ func (r *request) planSeek(in *seek) (e broker.Entry, moves []groups.Move, err e
 	if err != nil && !q.MaySeek(e) {
 		err = refuseOnGroup(policy.ACLRead, e)
 	}
-	return e, moves, err
+	return moves, err
 }
 
 // seekPartitions returns the partitions sorted and without duplicates.

@@ -16,7 +16,7 @@ type roleRow struct {
 	TakesTransactionalIDs bool   `json:"takes_transactional_ids"`
 }
 
-func listRoles(r *request) error {
+func getRoles(r *request) error {
 	var all []roleRow
 	for _, row := range role.All {
 		all = append(all, roleRow{row.Name, row.Description, row.NeedsTopic, row.NeedsGroup, row.Takes(policy.ACLOnGroup), row.Takes(policy.ACLOnTransactionalID)})

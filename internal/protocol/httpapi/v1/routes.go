@@ -82,7 +82,7 @@ func Routes(b *broker.Broker, lags *groups.LagMeter, warnings *logging.Recent, s
 		a.route("POST /v1/consumer-groups/{group}/seek", broker.KindOffset, seekWholeGroup),
 
 		a.route("GET /v1/rights", read, getRights),
-		a.route("GET /v1/roles", read, listRoles),
+		a.route("GET /v1/roles", read, getRoles),
 		a.route("GET /v1/users", read, listUsers),
 		a.route("POST /v1/users", change, createUser),
 		a.route("GET "+userPath, read, getUser),

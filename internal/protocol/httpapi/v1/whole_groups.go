@@ -113,10 +113,9 @@ func (r *request) planWholeSeek(in *wholeSeek) (plans []broker.SeekPlan, err err
 		for id := range e.Topic.Partitions {
 			ids = append(ids, id)
 		}
-		if err := r.Refusal(r.Try(func() (code galgo.Code) {
-			plan.Moves, code = q.PlanSeek(e, ids, to, clock)
-			return code
-		})); err != nil {
+		var err error
+		plan.Moves, err = r.movesOf(q, e, ids, to, clock)
+		if err != nil {
 			return nil, err
 		}
 		plans = append(plans, plan)

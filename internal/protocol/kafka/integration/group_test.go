@@ -199,7 +199,7 @@ func TestGroupShowsInGalgoAndMovesThere(t *testing.T) {
 	c.code(c.commit(outsider, 0, 1, ""), kerr.UnknownMemberID)
 	c.code(c.forget(0), kerr.GroupSubscribedToTopic)
 	c.code(c.delete("crew"), kerr.NonEmptyGroup)
-	c.ok(c.own.DeleteConsumerGroup(t.Context(), crewStreamID, crewTopicID, crewID))
+	c.is(strings.Contains(fmt.Sprint(c.own.DeleteConsumerGroup(t.Context(), crewStreamID, crewTopicID, crewID)), "Kafka clients as members"), "true")
 	c.code(c.commit(m, 0, 5, ""), nil)
 	c.Do("GET"+crewPath, "").Want(200, `"member_count":1,"lag":5`)
 
@@ -250,7 +250,11 @@ func TestGroupGoesFromProtocolToProtocol(t *testing.T) {
 
 // as signs a new user in, who may poll one topic of the stream.
 func (c *crew) as(name string, topic uint32, polls bool) *crew {
-	rights := &galgo.Permissions{Streams: []galgo.StreamPermissions{{Topics: []galgo.TopicPermissions{{TopicID: topic, PollMessages: polls, SendMessages: true}}}}}
+	return c.with(name, galgo.TopicPermissions{TopicID: topic, PollMessages: polls, SendMessages: true})
+}
+
+func (c *crew) with(name string, on ...galgo.TopicPermissions) *crew {
+	rights := &galgo.Permissions{Streams: []galgo.StreamPermissions{{Topics: on}}}
 	_, err := c.own.CreateUser(c.t.Context(), client.UserSpec{Name: name, Password: "password", Permissions: rights})
 	c.ok(err)
 	other := crewAt(c.t, c.Node)
@@ -259,9 +263,33 @@ func (c *crew) as(name string, topic uint32, polls bool) *crew {
 	return other
 }
 
+func TestAReaderSharesAGroupButNeitherMovesNorDeletesIt(t *testing.T) {
+	t.Parallel()
+	for _, byRole := range []bool{false, true} {
+		c := newCrew(t, kafkatest.Start(t))
+		reader, owner := c.with("reader", galgo.TopicPermissions{ReadTopic: true}), c.with("owner", galgo.TopicPermissions{PollMessages: !byRole})
+		if byRole {
+			_, err := c.own.Admin().GrantRole(t.Context(), "owner", client.RoleGrant{Role: "consumer", Topics: []string{"shop.orders"}, Groups: []string{"crew"}})
+			c.ok(err)
+		}
+		c.code(owner.commit(outsider, 0, 3, ""), nil)
+
+		m := reader.join("consumer", time.Minute)
+		c.code(reader.commit(m, 0, 4, ""), nil)
+		reader.leave(m)
+		c.code(reader.commit(outsider, 0, 9, ""), kerr.GroupAuthorizationFailed)
+		c.code(reader.commit(&kmsg.JoinGroupResponse{Generation: -1, MemberID: "made-up"}, 0, 9, ""), kerr.GroupAuthorizationFailed)
+		c.code(reader.forget(0), kerr.GroupAuthorizationFailed)
+		c.code(reader.delete("crew"), kerr.GroupAuthorizationFailed)
+		c.is(c.offsets(), "[0:4]")
+		c.code(owner.commit(outsider, 0, 1, ""), nil)
+	}
+}
+
 func TestGroupRights(t *testing.T) {
 	t.Parallel()
 	c := newCrew(t, kafkatest.Start(t))
+	c.makeTopic("other")
 	reader, sender, neighbour := c.as("reader", 0, true), c.as("sender", 0, false), c.as("neighbour", 1, true)
 	c.code(sender.join("consumer", time.Minute).ErrorCode, kerr.GroupAuthorizationFailed)
 	c.code(neighbour.commit(outsider, 0, 1, ""), kerr.TopicAuthorizationFailed)
@@ -279,7 +307,6 @@ func TestGroupRights(t *testing.T) {
 	c.is([]any{neighbour.offsets(), neighbour.listed(), reader.offsets()}, "[[] [] [0:1]]")
 
 	// A commit in a topic that the reader may not poll does not lock it out, and is not shown to it.
-	c.makeTopic("other")
 	c.conn.Ask(&kmsg.OffsetCommitRequest{Group: "crew", Topics: []kmsg.OffsetCommitRequestTopic{
 		{Topic: "shop.other", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 5}}},
 	}})

@@ -45,7 +45,7 @@ func allowedUsers() map[kmsg.Key][]string {
 		kmsg.DescribeConfigs: seeGroups, kmsg.DescribeLogDirs: nil, kmsg.ListConfigResources: nil, kmsg.CreateTopics: nil,
 		kmsg.DeleteTopics: manage, kmsg.CreatePartitions: manage, kmsg.AlterConfigs: manage, kmsg.IncrementalAlterConfigs: manage, kmsg.DeleteRecords: manage,
 		kmsg.JoinGroup: seeGroups, kmsg.SyncGroup: seeGroups, kmsg.Heartbeat: seeGroups, kmsg.LeaveGroup: seeGroups, kmsg.ConsumerGroupHeartbeat: seeGroups,
-		kmsg.OffsetCommit: seeGroups, kmsg.OffsetDelete: seeGroups, kmsg.DescribeGroups: seeGroups, kmsg.ConsumerGroupDescribe: seeGroups, kmsg.DeleteGroups: seeGroups,
+		kmsg.OffsetCommit: seeGroups, kmsg.OffsetDelete: seeGroups, kmsg.DescribeGroups: seeGroups, kmsg.ConsumerGroupDescribe: seeGroups, kmsg.DeleteGroups: manage,
 		kmsg.ShareGroupHeartbeat: seeGroups, kmsg.ShareGroupDescribe: seeGroups, kmsg.ShareFetch: seeGroups, kmsg.ShareAcknowledge: seeGroups,
 		kmsg.DescribeShareGroupOffsets: seeGroups, kmsg.AlterShareGroupOffsets: seeGroups, kmsg.DeleteShareGroupOffsets: seeGroups,
 	}
@@ -245,7 +245,7 @@ func TestCodesForTopicsThatDoNotExist(t *testing.T) {
 		{galgo.StreamPermissions{ManageTopics: true}, "shop.new", kerr.UnknownTopicOrPartition, nil},
 	} {
 		name := fmt.Sprint("user", i)
-		user := c.as(name, 9, false)
+		user := c.with(name)
 		c.ok(c.own.UpdatePermissions(t.Context(), galgo.NamedID(name), &galgo.Permissions{Streams: []galgo.StreamPermissions{test.rights}}))
 		c.code(user.lookUp(test.topic, false), test.asks)
 		c.code(user.lookUp(test.topic, true), test.create)

@@ -247,6 +247,7 @@ func TestRefusedTransactions(t *testing.T) {
 	c.is(x.add(1, 7), "[55 3]")
 	c.code(x.produce("not added"), kerr.InvalidTxnState)
 
+	c.makeTopic("other")
 	other := c.as("other", 1, true)
 	thief := *x
 	thief.crew = other
