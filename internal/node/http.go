@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
@@ -82,7 +81,7 @@ func (h *httpListener) listenRegistry(address string, listen func(string) (net.L
 		h.server.Log.Warn("the server runs without the schema registry's port, so serializers there reach another program: set schemas.address to a free address, or to off", "err", err)
 		return "", nil
 	case err != nil:
-		return "", fmt.Errorf("schemas.address: %w; is another schema registry running?", err)
+		return "", errCannotBind("schemas.address", err)
 	}
 	if s.AnonymousUser != "" && !isLoopback(address) {
 		h.server.Log.Warn("clients of the schema registry on other machines need no password; unset schemas.anonymous_user to require one", "setting", "schemas.anonymous_user", "user", s.AnonymousUser)

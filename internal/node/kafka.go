@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
@@ -25,7 +24,7 @@ func (n *Node) listenKafka(secure *tls.Config) error {
 		n.log.Warn("the server runs without Kafka's protocol: set kafka.address to a free address, or kafka.enabled=false", "err", err)
 		return nil
 	case err != nil:
-		return fmt.Errorf("kafka.address: %w; is another server running?", err)
+		return errCannotBind("kafka.address", err)
 	}
 	listen := transport.ListenTCP
 	if secure != nil && n.cfg.Kafka.AllowPlaintext {
@@ -35,7 +34,7 @@ func (n *Node) listenKafka(secure *tls.Config) error {
 		second, err := n.listenStream(external)
 		if err != nil {
 			l.Close()
-			return fmt.Errorf("kafka.external_addresses: %w; is another server running?", err)
+			return errCannotBind("kafka.external_addresses", err)
 		}
 		n.kafka, n.bound.KafkaExternal = append(n.kafka, listen(second, secure)), second.Addr().String()
 	}

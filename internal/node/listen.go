@@ -25,15 +25,19 @@ func CheckAddresses(c *config.Config) error {
 			continue
 		}
 		err := bind.Once(l.Network, l.Address)
-		switch {
-		case err == nil:
-		case l.Setting == "schemas.address":
-			return fmt.Errorf("%s: %w; is another schema registry running?", l.Setting, err)
-		default:
-			return fmt.Errorf("%s: %w; is another server running?", l.Setting, err)
+		if err != nil {
+			return errCannotBind(l.Setting, err)
 		}
 	}
 	return nil
+}
+
+func errCannotBind(setting string, err error) error {
+	other := "server"
+	if setting == "schemas.address" {
+		other = "schema registry"
+	}
+	return fmt.Errorf("%s: %w; is another %s running?", setting, err, other)
 }
 
 // listen opens all listeners for clients, or none.
@@ -59,7 +63,7 @@ func (n *Node) listen(files *listenerFiles) (all []transport.Listener, err error
 		}
 		l, err := t.open(t.address, t.secure)
 		if err != nil {
-			return all, fmt.Errorf("%s: %w; is another server running?", t.setting, err)
+			return all, errCannotBind(t.setting, err)
 		}
 		all = append(all, l)
 		*t.bound = l.Addr().String()
