@@ -61,8 +61,7 @@ func Sections() (all []Section) {
 // CanSnapshot checks that the session may take a snapshot, and that the node offers snapshots.
 func (q *Query) CanSnapshot() galgo.Code {
 	switch {
-	// The log has the audit records, so an ACL that is merely tolerated for RuleDiagnostics is not enough.
-	case !q.allows(metadata.RuleManageServer, 0, 0), !q.allows(metadata.RuleDiagnostics, 0, 0):
+	case !q.allows(metadata.RuleDiagnostics, 0, 0):
 		return galgo.CodeUnauthorized
 	case q.conn.broker.options.Diagnostics == nil:
 		return galgo.CodeFeatureUnavailable

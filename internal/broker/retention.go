@@ -12,6 +12,7 @@ import (
 	"galgo/internal/broker/groups"
 	"galgo/internal/broker/limits"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
 	"galgo/internal/partition"
 )
 
@@ -101,6 +102,7 @@ func (q *Query) Holds(t *metadata.Topic) (h Holds) {
 	names := slices.SortedFunc(maps.Keys(byConsumer), func(a, b consumerName) int {
 		return cmp.Or(cmp.Compare(byConsumer[b], byConsumer[a]), cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
 	})
+	names = slices.DeleteFunc(names, q.hides)
 	for _, c := range names[:min(len(names), holdersMax)] {
 		h.Holders = append(h.Holders, adminapi.Holder{Kind: c.kind, Name: c.name, HeldBytes: byConsumer[c]})
 	}
@@ -142,7 +144,7 @@ func (q *Query) StoredOffsets(stream, topic galgo.Identifier) (adminapi.TopicOff
 		f := q.StatsOf(p)
 		for _, c := range consumers {
 			switch who, ok := q.nameOf(t, &c); {
-			case !ok, who.kind == adminapi.HolderQueue:
+			case !ok, who.kind == adminapi.HolderQueue, q.hides(who):
 			case len(list.Offsets) == offsetsListedMax:
 				list.Omitted++
 			default:
@@ -168,6 +170,11 @@ func (q *Query) consumers(p *metadata.Partition) ([]partition.Consumer, bool) {
 		q.conn.broker.backend.Consumers(p.Group, func(all []partition.Consumer, ok bool) { done(response{all, ok}) })
 	}, nil)
 	return r.consumers, r.ok
+}
+
+// hides reports whether ACLs keep the session from seeing a consumer. The node's own queries have no session.
+func (q *Query) hides(c consumerName) bool {
+	return q.by != nil && q.view.Forbids(q.by.Actor, policy.ACLDescribe.On(policy.ACLOnGroup, c.name))
 }
 
 // nameOf returns false for a deleted group.

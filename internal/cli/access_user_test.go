@@ -92,10 +92,14 @@ func TestPermissionFlags(t *testing.T) {
 		string(codec.AppendPermissions(nil, *got.Permissions)) != string(codec.AppendPermissions(nil, want)) {
 		t.Errorf("sent %+v, %v, want %+v", got, err, want)
 	}
-	run(strings.Fields("user permissions ann"), environ, "")
+	r = run(strings.Fields("user permissions ann"), environ, "")
+	if r.status != 2 || !strings.Contains(r.stderr, "--none") || len(s.Requests(wire.CommandUpdatePermissions)) > 0 {
+		t.Errorf("without flags: exit %d: %s", r.status, r.stderr)
+	}
+	run(strings.Fields("user permissions ann --none"), environ, "")
 	none, err := wire.DecodeUpdatePermissionsRequest(s.Requests(wire.CommandUpdatePermissions)[0].Body)
 	if err != nil || none.Permissions != nil {
-		t.Errorf("without flags it sends %+v, %v", none, err)
+		t.Errorf("with --none it sends %+v, %v", none, err)
 	}
 	run(strings.Fields("pat create ci 1h 30m"), environ, "")
 	token, err := wire.DecodeCreateTokenRequest(s.Requests(wire.CommandCreateToken)[0].Body)

@@ -177,7 +177,7 @@ var ruleACLs = [ruleEnd]struct {
 }{
 	RuleServerInfo:      {policy.ACLOnCluster, describing, describing, false},
 	RuleDescribeCluster: {policy.ACLOnCluster, 1 << policy.ACLDescribe, describing, false},
-	RuleDiagnostics:     {policy.ACLOnCluster, 1 << policy.ACLAlter, describing, false},
+	RuleDiagnostics:     {policy.ACLOnCluster, 1 << policy.ACLAlter, 0, false},
 	RuleReadUsers:       {policy.ACLOnCluster, 1 << policy.ACLDescribe, 0, false},
 	RuleManageUsers:     {policy.ACLOnCluster, 1 << policy.ACLAlter, 0, false},
 	RuleManageServer:    {policy.ACLOnCluster, 1 << policy.ACLAlter, 0, false},

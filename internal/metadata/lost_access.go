@@ -215,9 +215,6 @@ func (f *lossFinder) serverReads(u *User) (lost []string) {
 	if lacks(RuleServerInfo) || lacks(RuleDescribeCluster) {
 		lost = append(lost, "the reads of the server's state, which need both Describe and DescribeConfigs on the cluster")
 	}
-	if lacks(RuleDiagnostics) && denied&describing == 0 {
-		lost = append(lost, "diagnostic snapshots, which need Alter on the cluster")
-	}
 	return lost
 }
 

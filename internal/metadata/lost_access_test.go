@@ -45,7 +45,7 @@ func TestWhoLosesAccessByTheRaise(t *testing.T) {
 	}{
 		"root alone":               {true, func(*rig) {}, ""},
 		"a user without any right": {true, func(r *rig) { r.userWith("app", nil) }, ""},
-		"a reader with ACLs":       {true, func(r *rig) { r.userWith("app", reads, writeTopic, readGroup.ACL()) }, ""},
+		"a reader with ACLs":       {true, func(r *rig) { r.userWith("app", reads, writeTopic, readGroup.ACL()) }, "app: the single consumers"},
 		"a poller of a new topic":  {false, func(r *rig) { r.claim(r.userWith("app", polls).Actor(), 7) }, ""},
 		"a poller of an old topic": {true, func(r *rig) { r.userWith("app", polls) }, `app: the single consumers that it shares with other users in topic "s.t"`},
 		"a poller beside an owner": {false, func(r *rig) { r.userWith("app", polls); r.claim(r.userWith("other", reads).Actor(), 7) }, "app: the single consumers"},

@@ -94,7 +94,8 @@ func (g Grant) names(resource policy.ACLResource) bool {
 // ACLs do not say which group was granted with which topic. So while the user keeps the role on another topic, a group or a
 // transactional id stays if it is the user's only one, or if inUse says that it is used with one of those topics.
 func (g Grant) Removed(has policy.ACLList, inUse func(name policy.ACL, topics []policy.ACL) bool) ([]policy.ACL, error) {
-	held, revoked := holdings(has), setOf(g.patterns)
+	revoked, implied := setOf(g.patterns), g.impliedPatterns()
+	held := slices.DeleteFunc(holdings(has), func(h holding) bool { return h.role == g.Role && implied[h.pattern] })
 	var otherTopics []policy.ACL
 	count := map[policy.ACLResource]int{}
 	for _, h := range held {
@@ -121,6 +122,17 @@ func (g Grant) Removed(has policy.ACLList, inUse func(name policy.ACL, topics []
 		}
 	}
 	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return needed[acl] || !contains(has, acl) }), nil
+}
+
+// impliedPatterns returns the patterns that come with those of the grant, such as all groups for an admin of all topics.
+func (g Grant) impliedPatterns() map[policy.ACL]bool {
+	implied := map[policy.ACL]bool{}
+	for _, p := range g.patterns {
+		for _, acl := range g.Role.impliedBy(p) {
+			implied[patternOf(acl)] = true
+		}
+	}
+	return implied
 }
 
 func setOf(acls []policy.ACL) map[policy.ACL]bool {

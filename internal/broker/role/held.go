@@ -65,11 +65,8 @@ func Held(has policy.ACLList) (rows []adminapi.RoleGrant, others []policy.ACL) {
 
 // row is the inverse of Parse. It leaves out the patterns that come with another one.
 func (g Grant) row() adminapi.RoleGrant {
-	implied := map[policy.ACL]bool{}
+	implied := g.impliedPatterns()
 	for _, p := range g.patterns {
-		for _, acl := range g.Role.impliedBy(p) {
-			implied[patternOf(acl)] = true
-		}
 		parsed, _ := parsePatterns(p.Resource, textOf(p)) // An ACL that was added by hand may have any name.
 		if len(parsed) > 1 {
 			implied[parsed[1]] = true

@@ -56,6 +56,7 @@ func TestRolesReadBackAsTheyWereGranted(t *testing.T) {
 		"+consumer a.b @g,+worker a.b @q,-worker a.b @q": "[{consumer [a.b] [g] []}]",
 		"+viewer a.b,+monitor a.c,-viewer a.b":           "[{monitor [a.c] [] []}]",
 		"+viewer a.b,+consumer a.c @g,-viewer a.b":       "[{consumer [a.c] [g] []}]",
+		"+admin,+admin a.*,-admin":                       "[{admin [a.*] [] []}]",
 		"+viewer,+viewer a.b,-viewer":                    "[{viewer [a.b] [] []}]",
 		"+consumer a.b a.c @g,-consumer a.b @g":          "[{consumer [a.c] [g] []}]",
 		"+consumer a.b a.c @g @h,-consumer a.b @g":       "[{consumer [a.c] [h] []}]",

@@ -22,7 +22,7 @@ type Properties struct {
 	Security    adminapi.MirrorSecurity
 	Credentials adminapi.MirrorCredentials
 	Registry    string
-	// Registries has the URLs of all nodes of the registry as they are written, so they may contain a login.
+	// Registries has the URLs of all nodes of the registry, without their logins.
 	Registries []string
 	// Ignored has the keys without effect, in the order of the file. What may be part of a secret is given as "line 7".
 	Ignored []string
@@ -162,6 +162,13 @@ func (r *reader) readRegistry() {
 	default:
 		r.fail(from, "want USER_INFO, URL or SASL_INHERIT")
 	}
-	u.User, r.Registries = nil, strings.Split(e.value, ",")
+	for text := range strings.SplitSeq(e.value, ",") {
+		node, err := url.Parse(strings.TrimSpace(text))
+		if err == nil {
+			node.User = nil
+			r.Registries = append(r.Registries, node.String())
+		}
+	}
+	u.User = nil
 	r.Registry, r.Credentials.RegistryUsername, r.Credentials.RegistryPassword = u.String(), user, password
 }

@@ -12,7 +12,7 @@ import (
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
 	"galgo/internal/protocol/httpapi/apitest"
-	"galgo/internal/protocol/httpapi/v1"
+	v1 "galgo/internal/protocol/httpapi/v1"
 )
 
 type operation struct {
@@ -102,7 +102,7 @@ func TestEveryRouteChecksRights(t *testing.T) {
 		}
 		n.With("").Do(o.line, bodies[id]).Want(401)
 		switch {
-		case id == "getMe", id == "followChanges", id == "getRights":
+		case id == "getMe", id == "followChanges", id == "getRights", id == "getRoles":
 		case id == "getTopicSchemas":
 			user.Do(o.line, "").Want(200, `{}`)
 		case id == "listUsers":
