@@ -69,7 +69,9 @@ func TestACLCommands(t *testing.T) {
 		{"acl remove app read,delete --topic s. --prefix", ExitNotFound, "nothing is removed"},
 		{"acl remove app read --topic s. --prefix", ExitOK, "Removed 1 ACL"},
 		{"acl remove app read --topic s. --prefix", ExitNotFound, "galgo user revoke"},
-		{"acl add app read --topic s.*", ExitOK, "use a prefix"},
+		{"acl add app read --topic s.*", ExitUsage, "use a prefix"},
+		{"acl add app read --topic s.t --deny --host localhost", ExitUsage, "names are not resolved"},
+		{"acl add iggy read --topic s.t --deny", ExitUsage, "root"},
 		{"acl add app read --topic a+b. --prefix", ExitUsage, "_x.a_2bb."},
 		{"acl add ap read --group g", ExitOK, "no user has this name"},
 		{"acl add app reed --group g", ExitUsage, "is no operation"},
@@ -102,7 +104,7 @@ func TestACLCommands(t *testing.T) {
 func TestACLsArePaged(t *testing.T) {
 	t.Parallel()
 	admin := galgotest.Start(t).Client().Admin()
-	for _, principal := range []string{"User:a", "User:ab", "Group:a"} {
+	for _, principal := range []string{"User:a", "User:ab", "User:*"} {
 		var acls []client.ACL
 		for i := range 700 {
 			acls = append(acls, client.ACL{Principal: principal, Operation: "read", Resource: "group", Name: fmt.Sprint(i)})
@@ -146,12 +148,12 @@ func TestRemovingPermissionsNamesWhatRemains(t *testing.T) {
 	wantExit(t, environ, "acl check app read --topic s.t", ExitRefused)
 
 	const odd = "o'$x;\x1b#:"
-	for _, line := range []string{"stream create " + odd, "user create " + odd + " secret -g r_srv -s s.t:p_msg,s_msg -s 1:m_str -s 9#4:r_top"} {
+	for _, line := range []string{"stream create " + odd, "user create " + odd + " secret -g r_srv -s s.t:p_msg,s_msg -s 1:m_str"} {
 		must(t, environ, line)
 	}
 	before := must(t, environ, "user get -o json "+odd).stdout
 	must(t, environ, "acl add "+odd+" read --group "+odd)
-	said := must(t, environ, "user permissions "+odd).stderr
+	said := must(t, environ, "user permissions --none "+odd).stderr
 	wantExit(t, environ, "acl check "+odd+" read_servers", ExitRefused)
 	runSuggested(t, environ, said, 2)
 	if after := must(t, environ, "user get -o json "+odd).stdout; after != before || !strings.Contains(said, "Removed: read_servers on everything") {

@@ -20,7 +20,7 @@ func TestChangingSinglePermissions(t *testing.T) {
 		}
 	}
 	const before = `"permissions":{"global":["read_servers"],"streams":[]}`
-	if status, shown := atTerminal(t, t.Context(), environ, "user permissions ann", nil); status != 0 || !strings.Contains(shown, "--none") {
+	if status, shown := atTerminal(t, t.Context(), environ, "user permissions ann", nil); status == 0 || !strings.Contains(shown, "--none") {
 		t.Errorf("exit %d, %q", status, shown)
 	}
 	want(before)
@@ -49,7 +49,7 @@ func TestChangingSinglePermissions(t *testing.T) {
 		}
 	}
 
-	must(t, environ, "user permissions ann") // as scripts for earlier releases do it
+	must(t, environ, "user permissions ann --none")
 	want(`"username":"ann"`)
 }
 

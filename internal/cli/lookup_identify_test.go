@@ -95,7 +95,7 @@ func TestDigitsThatNameTwoUsers(t *testing.T) {
 		}
 		return clienttest.OK(schema.UserDetails{UserInfo: u}.Append(nil))
 	})
-	for _, line := range []string{"user delete 100", "user get 100", "user name 100 eve", "user status 100 inactive", "user permissions 100", "user password 100 secret other"} {
+	for _, line := range []string{"user delete 100", "user get 100", "user name 100 eve", "user status 100 inactive", "user permissions 100 --none", "user password 100 secret other"} {
 		wantExit(t, environ, line, ExitUsage, `id:100 for "ann"`, "name:100 for the one with id 7")
 	}
 	wantExit(t, environ, "user delete name:100", ExitOK, "User name:100 is deleted.")

@@ -311,10 +311,10 @@ func (s *state) permittedSomewhere(user uint32, rule Rule, counts func(stream, t
 }
 
 // MayReadAudit reports whether a user may read the audit log, which names every user and topic. Kafka gives Read on the
-// cluster no meaning of its own, so that ACL admits a user who may see all of those anyway.
+// cluster no meaning of its own, so that ACL admits a user who may see all of those anyway, and is denied nothing.
 func (a authorizer) MayReadAudit(who schema.Actor) bool {
 	lists := a.acls(who.User)
-	hides := func(acl policy.ACL) bool { return acl.Deny && acl.Operations()&describing != 0 && a.applies(acl) }
+	hides := func(acl policy.ACL) bool { return acl.Deny && a.applies(acl) }
 	return a.Allows(who, RuleManageServer, 0, 0) ||
 		a.Grants(who, policy.ACLRead.OnCluster()) && a.Allows(who, RuleServerInfo, 0, 0) &&
 			a.Grants(who, policy.ACLDescribe.On(policy.ACLOnTopic, anyName)) && a.Grants(who, policy.ACLDescribe.On(policy.ACLOnGroup, anyName)) &&
