@@ -112,6 +112,16 @@ func (q *Query) MayOnGroup(op policy.ACLOperation, e Entry) bool {
 	return q.view.AllowsGroup(q.by.Actor, op, e.Topic, e.Group.Name)
 }
 
+// MayCreateTopicIn reports whether the session may create a topic of some name in a stream.
+func (q *Query) MayCreateTopicIn(s *metadata.Stream) bool {
+	return q.view.Unreported().MayCreateSomeTopicIn(q.by.Actor, s)
+}
+
+// MayCreateGroupIn reports whether the session may create a group of some name in a topic.
+func (q *Query) MayCreateGroupIn(t *metadata.Topic) bool {
+	return q.view.Unreported().MayCreateSomeGroup(q.by.Actor, t)
+}
+
 // seesTopic needs two of Kafka's operations, because galgo shows the options of a topic together with its partitions.
 func (q *Query) seesTopic(t *metadata.Topic) bool {
 	return q.allows(metadata.RuleDescribeConfigs, t.Stream, t.ID) && q.view.MayDescribeTopic(q.by.Actor, t)

@@ -249,14 +249,18 @@ func (a authorizer) nameOf(t *Topic) string {
 
 // hasTopicACL reports whether an ACL of the user allows one of the operations on some topic, and is wanted.
 func (a authorizer) hasTopicACL(user uint32, operations policy.ACLOperations, wanted func(policy.ACL) bool) bool {
+	return a.hasACL(user, policy.ACLOnTopic, operations, wanted)
+}
+
+func (a authorizer) hasACL(user uint32, resource policy.ACLResource, operations policy.ACLOperations, wanted func(policy.ACL) bool) bool {
 	matches := func(acl policy.ACL) bool {
-		if acl.Resource != policy.ACLOnTopic || acl.Deny || acl.Operations()&operations == 0 || !wanted(acl) {
+		if acl.Resource != resource || acl.Deny || acl.Operations()&operations == 0 || !wanted(acl) {
 			return false
 		}
 		if acl.Prefixed { // Only a denial of the whole prefix matches this name.
 			acl.Name += anyName
 		}
-		allowed, _ := a.match(user, policy.ACLOnTopic, acl.Name)
+		allowed, _ := a.match(user, resource, acl.Name)
 		return allowed&operations != 0
 	}
 	lists := a.acls(user)

@@ -44,7 +44,13 @@ func (r *request) serveAdminCall(h *admin.Handler) error {
 		defer q.Done()
 		query = func() (*broker.Query, error) { return q, nil }
 	}
-	serve := func(c admin.Caller) (any, error) { return h.Serve(c, in) }
+	serve := func(c admin.Caller) (any, error) {
+		result, err := h.Serve(c, in)
+		if err != nil {
+			return nil, err
+		}
+		return r.withRights(c.Query, in, result), nil
+	}
 	switch {
 	case h.Bare:
 		return r.serveBare(query, serve)

@@ -11,9 +11,6 @@ import (
 	"galgo/internal/protocol/httpapi"
 )
 
-// rights says what the caller may do with a resource.
-type rights map[string]bool
-
 type stream struct {
 	ID         uint32    `json:"id"`
 	Name       string    `json:"name"`
@@ -29,7 +26,7 @@ type stream struct {
 func streamRow(q *broker.Query, e broker.Entry) stream {
 	return stream{
 		ID: e.Stream.ID, Name: e.Stream.Name, CreatedAt: timestamp(e.Stream.CreatedAt), Topics: q.TopicCount(e.Stream),
-		Can: rights{"manage": q.May(metadata.RuleManageStream, e), "create_topic": q.May(metadata.RuleCreateTopic, e)},
+		Can: rights{"manage": q.May(metadata.RuleManageStream, e), "create_topic": q.MayCreateTopicIn(e.Stream)},
 	}
 }
 

@@ -54,7 +54,7 @@ func groupRow(q *broker.Query, e broker.Entry, l groups.Lag) group {
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, Topic: e.Topic.Name, TopicID: e.Topic.ID, ID: e.Group.ID, Name: e.Group.Name,
 		MemberCount: e.Group.MemberCount(), Backlog: q.ReportLag(&l),
 		NoCommit: l.NoCommit, Abandoned: q.IsAbandoned(e),
-		Can: rights{"seek": q.MaySeek(e), "delete": q.MayOnGroup(policy.ACLDelete, e)},
+		Can: groupRights(q, e),
 	}
 }
 

@@ -21,11 +21,12 @@ func getMe(r *request) error {
 	if code != galgo.CodeOK {
 		return r.Refusal(code)
 	}
+	view, who := r.Conn.View().Unreported(), r.Who.Actor
 	may := func(rule metadata.Rule) bool { return q.May(rule, broker.Entry{}) }
 	return r.JSON(http.StatusOK, map[string]any{"id": u.ID, "name": u.Username, "can": rights{
 		"read_server": may(metadata.RuleServerInfo), "manage_server": may(metadata.RuleManageServer),
 		"read_users": may(metadata.RuleReadUsers), "manage_users": may(metadata.RuleManageUsers), "create_stream": may(metadata.RuleCreateStream),
-		"read_audit": r.Conn.View().MayReadAudit(r.Who.Actor),
+		"read_audit": view.MayReadAudit(who), "create_topic": view.MayCreateSomeTopic(who), "register_schema": view.MayRegisterSomeSchema(who),
 	}})
 }
 

@@ -102,7 +102,7 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: broker.TopicRetention{Tier: sum.Tier},
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
-			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.May(metadata.RuleGetTopic, e),
+			"manage": q.May(metadata.RuleManageTopic, e), "create_group": q.MayCreateGroupIn(e.Topic),
 		},
 	}
 }

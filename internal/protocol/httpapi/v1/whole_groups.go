@@ -21,7 +21,7 @@ func getWholeGroup(r *request) error {
 	if code != galgo.CodeOK {
 		return r.wholeGroupRefusal(code)
 	}
-	return r.JSON(http.StatusOK, g)
+	return r.JSON(http.StatusOK, withRightsInTopics(q, g))
 }
 
 func (r *request) wholeGroupRefusal(code galgo.Code) error {
