@@ -54,3 +54,24 @@ test('a group of two topics is one row, one page and one move', async (t) => {
   await tab.click('Delete group');
   await tab.seesRows(['archive', 'zebra']);
 });
+
+test('a running group is not deleted, also if its member joins while the dialog is open', async (t) => {
+  const topic = await node.topic('shop', 'live');
+  await topic.send(range(1000, () => ({ text: 'x'.repeat(1000) })));
+  await topic.group('live');
+  const tab = await visit(t, '#/groups/live');
+  const [path, empty] = ['**/topics/live/groups/live', await topic.ask('GET', '/groups/live')];
+  await tab.page.route(path, (route) => (route.request().method() === 'GET' ? route.fulfill({ json: empty }) : route.continue()));
+  await tab.click('Delete the group');
+  await tab.confirm('live');
+  t.after(await topic.join('live'));
+  await tab.click('Delete group');
+  await tab.sees('The group has members, so nothing is deleted Stop its consumers first', tab.dialog);
+  await tab.press('Escape');
+
+  await tab.page.unroute(path);
+  await tab.click('Delete the group');
+  await tab.confirm('live');
+  await tab.sees('The group has 1 member, so it cannot be deleted', tab.dialog);
+  assert.ok(await tab.button('Delete group').isDisabled());
+});

@@ -89,7 +89,7 @@ test('buttons follow rights, and a missing right is explained and signs nobody o
   const rights = (list) => ['-s', `${stream_id}#${id}:${list}`];
   await node.galgo('user', 'create', 'reader', 'secret', ...rights('read_topic,poll_messages'));
   const tab = await visit(t, '#/', { user: 'reader', password: 'secret' });
-  await tab.sees('the permission read_servers');
+  await tab.sees('the role monitor');
   await tab.seesRows(['rights.open']);
   await tab.go(closed.address);
   await tab.sees(/lacks the permission.*galgo user grant/);
@@ -98,7 +98,7 @@ test('buttons follow rights, and a missing right is explained and signs nobody o
   await tab.follow('Messages');
   await tab.sees('hello');
   await tab.button('Send…').press('Enter');
-  await tab.sees('the permission send_messages');
+  await tab.sees('the role producer on this topic');
 
   await node.galgo('user', 'permissions', 'reader', ...rights('read_topic,poll_messages,send_messages'));
   await tab.click('Send…');

@@ -80,6 +80,7 @@ test('hostile names and payloads stay text on every page, and fit a phone', asyn
   }
   await node.galgo('user', 'create', markup, 'secret', '-g', 'm_srv,m_usr,m_str,p_msg,s_msg');
   await node.galgo('user', 'grant', '--', markup, 'read_topic', hostile, hostile);
+  await node.galgo('user', 'grant', '--group', markup, '--', markup, 'consumer', 'shop.*');
   await node.galgo('token', 'create', markup.slice(0, 30), '--user', markup);
   const tab = await visit(t, '#/', { user: markup, password: 'secret' });
   const look = async (name) => {

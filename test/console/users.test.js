@@ -1,4 +1,4 @@
-// Users, their permissions and tokens, clients and audit records.
+// Users, their passwords and tokens, clients and audit records.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually, range, startCluster } from './support/server.js';
@@ -6,13 +6,10 @@ import { suite } from './support/suite.js';
 
 const { node, visit } = await suite();
 
-const grantsOf = async (name) => (await node.ask('GET', `/v1/users/${name}`)).grants.map((g) => `${g.stream ?? '*'} ${g.topic ?? '*'} ${g.rights}`);
 const statusWith = async (Authorization) => (await fetch(`${node.url}/v1/me`, { headers: { Authorization } })).status;
 const basic = (user, password) => `Basic ${btoa(`${user}:${password}`)}`;
-const tick = (tab, right) => tab.dialog.getByRole('checkbox', { name: new RegExp(`^${right} `) }).click();
 
-test('a user is created, and gets and loses permissions by name, also by the commands that are shown', async (t) => {
-  await node.topic('shop', 'orders');
+test('a user is created with a password, which no command shows', async (t) => {
   const tab = await visit(t, '#/users');
   await tab.click('New user');
   await tab.field('Name').fill('app');
@@ -25,37 +22,6 @@ test('a user is created, and gets and loses permissions by name, also by the com
   await tab.click('Create');
   await tab.sees('None. The user can sign in');
   assert.equal(await statusWith(basic('app', 'first-secret')), 200);
-
-  await tab.click('Grant…');
-  await tab.field('Topic').fill('shop.order');
-  await tick(tab, 'send_messages');
-  await tab.click('Save');
-  await tab.sees('has no topic "order"', tab.dialog);
-  await tab.field('Topic').fill('shop.orders');
-  await tab.click('Save');
-  await tab.sees('topic shop.orders send_messages');
-
-  await tab.click('Grant…');
-  await tab.field('On').selectOption('A stream and its topics');
-  await tab.field('Stream').fill('shop');
-  await tick(tab, 'read_stream');
-  // What somebody else grants while the dialog is open stays.
-  await node.galgo('user', 'grant', 'app', 'read_servers');
-  await tab.click('Save');
-  await tab.sees('stream shop read_stream');
-  assert.deepEqual(await grantsOf('app'), ['* * read_servers', 'shop * read_stream', 'shop orders send_messages']);
-
-  await tab.click('Change those on topic shop.orders');
-  await tick(tab, 'send_messages');
-  await tick(tab, 'poll_messages');
-  await node.shell((await tab.commands())[0]);
-  assert.equal((await grantsOf('app'))[2], 'shop orders poll_messages');
-  await tab.press('Escape');
-  await tab.click('Change those on everything');
-  await tick(tab, 'read_servers');
-  await tab.click('Save');
-  await tab.follow('Users');
-  await tab.sees('app read_stream on stream shop poll_messages on topic shop.orders');
 });
 
 test('an administrator makes a token for a service, resets its password, and deactivates, renames and deletes it', async (t) => {
@@ -133,9 +99,9 @@ test('the list, the dialog and the toast name the tokens that end with another',
 test('a user without permissions manages its own password and tokens, and is told what the other pages need', async (t) => {
   await node.galgo('user', 'create', 'plain', 'secret');
   const tab = await visit(t, '#/clients', { user: 'plain', password: 'secret' });
-  await tab.sees('the permission read_servers');
+  await tab.sees('the role monitor');
   await tab.follow('Audit');
-  await tab.sees('the permission manage_servers');
+  await tab.sees('the role viewer on all topics');
   await tab.follow('Users');
   await tab.seesRows(['plain']);
   await tab.page.locator('.bar').getByRole('link', { name: 'plain' }).click();
@@ -161,10 +127,9 @@ test('who lacks a permission of a user is told so, and gets no token or password
   const tab = await visit(t, '#/users/operator', { user: 'helpdesk', password: 'secret' });
   assert.ok(await tab.button('Reset password…').isDisabled());
   await tab.button('New token').press('Enter');
-  await tab.sees('This needs the permission manage_servers on everything, which this user has');
-  await tab.click('Change those on everything');
-  await tick(tab, 'manage_servers');
-  await tab.click('Save');
+  await tab.sees('This needs the role admin on all topics, because this user has manage_servers on everything');
+  await tab.click('Remove those on everything');
+  await tab.click('Remove');
   await tab.button('New token').click({ trial: true });
 });
 
@@ -201,9 +166,9 @@ test('the ACLs and quotas of a user are shown as text', async (t) => {
   await node.galgo('user', 'create', 'kafka-app', 'secret');
   const tab = await visit(t, '#/users');
   // Only Kafka's protocol sets quotas, and it is turned off here.
-  const principal = { acls: ['Read on topic prefix "<b>shop."'], producer_byte_rate: 5000 };
+  const principal = { other_acls: ['Read on topic prefix "<b>shop."'], producer_byte_rate: 5000 };
   const user = { ...(await node.ask('GET', '/v1/users/kafka-app')), ...principal };
   await tab.page.route('**/v1/users/kafka-app*', (route) => route.fulfill({ json: user }));
   await tab.page.getByRole('link', { name: 'kafka-app' }).click();
-  for (const text of ['None, apart from its ACLs', principal.acls[0], 'Send at most 4.9 KiB a second']) await tab.sees(text);
+  for (const text of [principal.other_acls[0], 'Send at most 4.9 KiB a second']) await tab.sees(text);
 });

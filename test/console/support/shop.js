@@ -42,12 +42,9 @@ export async function fillShop(node) {
     await (await node.topic(...name.split('/'), 1 + (i % 2))).send(range(40 + (hash(i) % 900), mixed));
   }
   await node.ask('POST', '/v1/streams/shop/topics/payments/groups', { name: 'billing' });
-  const grants = [
-    { rights: ['read_servers'] },
-    { stream: 'warehouse', rights: ['read_stream'] },
-    { stream: 'shop', topic: 'orders', rights: ['poll_messages', 'send_messages'] },
-  ];
-  await node.ask('POST', '/v1/users', { name: 'checkout', password: 'a secret', grants });
+  await node.ask('POST', '/v1/users', { name: 'checkout', password: 'a secret', grants: [{ stream: 'warehouse', rights: ['read_stream'] }] });
+  await node.ask('POST', '/v1/users/checkout/roles', { role: 'producer', topics: ['shop.*'] });
+  await node.ask('POST', '/v1/users/checkout/roles', { role: 'consumer', topics: ['shop.payments'], groups: ['checkout'] });
   await node.ask('POST', '/v1/users', { name: 'former-colleague', password: 'a secret', active: false });
   await node.ask('POST', '/v1/users/checkout/tokens', { name: 'production', expires_in: '90d' });
   return orders;
@@ -75,6 +72,7 @@ export async function tour(tab, { topic, group, user, needle }, look) {
     ['clients', '#/clients'],
     ['users', '#/users', 'New user'],
     ['user', `#/users/${encodeURIComponent(user)}`, 'Grant…'],
+    ['revoke', `#/users/${encodeURIComponent(user)}`, 'Revoke the role consumer'],
     ['token', `#/users/${encodeURIComponent(user)}`, 'New token'],
     ['audit', '#/audit'],
     ['settings', '#/settings'],

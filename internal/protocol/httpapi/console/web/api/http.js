@@ -4,9 +4,9 @@ import { setClock } from '../lib/clock.js';
 
 /** An error of the API, with the next step. Its status is 0 if no answer came. */
 export class Refusal extends Error {
-  constructor(status, { reason, next }) {
+  constructor(status, { reason, next, code }) {
     super(reason ?? `the server responded with status ${status}`);
-    Object.assign(this, { status, next, passing: status === 0 || status > 500 });
+    Object.assign(this, { status, next, codeName: code, passing: status === 0 || status > 500 });
   }
 }
 

@@ -7,6 +7,7 @@ import { headerFlags } from './actions.js';
 
 /** @typedef {{subject: string, version: number, id: number, guid: string, type: string, deleted?: boolean, created_at: string}} Version */
 /** @typedef {Version & {version_count: number, compatibility: string, mode: string}} Subject */
+/** @typedef {{register: boolean, configure: boolean, delete: boolean}} SubjectRights */
 /** @typedef {{name: string, subject: string, version: number}} Reference */
 /** @typedef {Version & {schema: string, references?: Reference[], imports?: {name: string, schema: string}[]}} Schema */
 /** @typedef {{key?: Schema, value?: Schema}} TopicSchemas */

@@ -6,8 +6,7 @@
  * @template T
  * @typedef {[title: unknown, cell: (row: T) => unknown, classes?: string]} Column
  */
-/** @typedef {Event & {target: HTMLInputElement}} FieldEvent */
-/** @typedef {{read_server: boolean, manage_server: boolean, read_users: boolean, manage_users: boolean}} ServerRights */
+/** @typedef {Record<'read_server' | 'manage_server' | 'read_users' | 'manage_users' | 'read_audit' | 'register_schema', boolean>} ServerRights */
 /** @typedef {{can: ServerRights, me: {id: number, name: string}, path: string[], query: Record<string, string | undefined>}} PageProps */
 
 /** @typedef {{stream: string, name: string, full_name: string}} TopicName */
@@ -62,8 +61,10 @@
 /** @typedef {{stream?: string, topic?: string, stream_id?: number, topic_id?: number}} Target What a permission is granted on. */
 /** @typedef {Target & {rights: string[], caller_lacks?: string[]}} Grant */
 /** @typedef {{principal: string, operation: string, resource: string, name: string, prefixed?: boolean, deny?: boolean, host?: string, warning?: string}} ACL */
-/** @typedef {{name: string, on: string[], description: string}} Right */
 /** @typedef {{name: string, expires_at?: string, ends_with?: string, succeeds?: boolean}} Token */
+/** @typedef {{name: string, description: string, takes_groups: boolean, takes_transactional_ids: boolean}} Role */
+/** @typedef {{role: string, topics?: string[], groups?: string[], transactional_ids?: string[]}} RoleGrant */
+/** @typedef {{changed: boolean, notes?: string[]}} RoleResult */
 /**
  * @typedef {object} User
  * @property {number} id
@@ -73,7 +74,9 @@
  * @property {boolean} [root]
  * @property {number} token_count
  * @property {Grant[]} grants
+ * @property {RoleGrant[]} [roles]
  * @property {string[]} [acls]
+ * @property {string[]} [other_acls]
  * @property {number} [producer_byte_rate]
  * @property {number} [consumer_byte_rate]
  * @property {{manage: boolean, reset_password: boolean, tokens: boolean, create_token: boolean}} can
@@ -171,6 +174,7 @@ export {};
 /** @typedef {{ordered?: boolean, dead_letter_stops_key?: boolean, dead_letter_age_ms?: number, paused?: boolean}} QueueControls */
 /** @typedef {Counted & {partition: number}} QueuePartition */
 /** @typedef {QueueName & Counted & {share_group: boolean, settings: QueueSettings, partitions?: QueuePartition[], unavailable_partitions?: number[]}} Queue */
+/** @typedef {Queue & {can: {read_jobs: boolean, change: boolean, delete: boolean}}} OpenedQueue */
 /** @typedef {{partition: number, offset: number}} Place */
 /** @typedef {Place & {attempts: number, until?: string, cause?: string, reason?: string, died_at?: string, exported?: boolean, unreadable?: string}} Job It is also a message. */
 

@@ -18,9 +18,6 @@ function withPasswords(action, passwords) {
 /** @type {Action} */
 export const listUsers = { path: ['users'], command: galgo('user list') };
 
-/** @type {Action} */
-export const listRights = { path: ['rights'] };
-
 /** @type {(user: User) => Action} */
 export const getUser = (user) => ({ path: pathOf(user), command: galgo('user get', [user]) });
 
@@ -51,37 +48,24 @@ export function setPassword(user, password, current) {
   return withPasswords({ method: 'PUT', path: pathOf(user, 'password'), command }, { password, current_password: current });
 }
 
-/**
- * Names decide where a target has them. Otherwise its stream or topic is deleted, and only the ids are left.
- * @type {(target: Target) => string}
- */
-const keyOf = ({ stream, stream_id, topic, topic_id }) => JSON.stringify([stream ?? stream_id, topic ?? topic_id]);
-
-/** @type {(user: User, target: Target) => string[]} */
-export const rightsOn = (user, target) => user.grants.find((grant) => keyOf(grant) === keyOf(target))?.rights ?? [];
-
-/** @type {(user: User, target: Target, steps: [string, string[]][]) => string | undefined} */
-function grantCommand(user, target, steps) {
+/** @type {(user: User, target: Target, rights: string[]) => string | undefined} */
+function revokeCommand(user, target, rights) {
   const parts = [
     { name: target.stream, id: target.stream_id },
     { name: target.topic, id: target.topic_id },
   ].filter(({ name, id }) => name !== undefined || id !== undefined);
   if (parts.some(({ name }) => name === undefined)) return undefined;
   if (parts.length === 1) parts[0].name += '.*'; // A topic may have the name of the stream.
-  return steps.map(([verb, names]) => galgo(`user ${verb}`, [user, names.join(), ...parts])).join(' &&\n  ');
+  return galgo('user revoke', [user, rights.join(), ...parts]);
 }
 
-/**
- * Grants and revokes what makes the permissions of a user on one target these.
- * @type {(user: User, target: Target, rights: string[]) => Action}
- */
-export function setRights(user, target, rights) {
-  const held = rightsOn(user, target);
-  const changes = { grant: rights.filter((right) => !held.includes(right)), revoke: held.filter((right) => !rights.includes(right)) };
-  const steps = Object.entries(changes).filter(([, names]) => names.length > 0);
-  const body = Object.fromEntries(steps.map(([verb, names]) => [verb, [{ ...target, rights: names }]]));
-  return { method: 'PATCH', path: pathOf(user, 'grants'), body, command: grantCommand(user, target, steps) };
-}
+/** @type {(user: User, target: Target, rights: string[]) => Action} */
+export const removeRights = (user, target, rights) => ({
+  method: 'PATCH',
+  path: pathOf(user, 'grants'),
+  body: { revoke: [{ ...target, rights }] },
+  command: revokeCommand(user, target, rights),
+});
 
 /** @type {(user: User) => Action} */
 export const listTokens = (user) => ({ path: pathOf(user, 'tokens'), command: galgo('token list', [], { user }) });

@@ -1,8 +1,10 @@
 // Actions that cannot be undone. They name what is lost as of now, and want the name typed.
+
 import { get, purge, remove } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { go, href } from '../lib/address.js';
 import { contents, count, label } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { joinName } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
@@ -14,7 +16,7 @@ const messages = (thing) => `${contents(thing)[0]} (${contents(thing)[1]})`;
 const losses = {
   stream: (stream) => `${count(stream.topic_count, 'topic')} with ${messages(stream)}, and all their groups and offsets.`,
   topic: (topic) => `${messages(topic)} in ${count(topic.partition_count, 'partition')}, ${count(topic.group_count, 'group')}, and all offsets.`,
-  group: (group) => `the offsets of the group in this topic, where it has ${count(group.member_count, 'member')}. The messages stay.`,
+  group: () => 'the offsets of the group in this topic. The messages stay.',
 };
 
 const names = {
@@ -23,12 +25,24 @@ const names = {
   group: (group) => `${group.name} in ${joinName(group.stream, group.topic)}`,
 };
 
+const stopFirst = 'Stop its consumers first: they would create the group again, and lose their place.';
+
+/** A member may join after the dialog has last asked. */
+const reword = (error) =>
+  error.codeName === 'group_has_members' ? { message: 'The group has members, so nothing is deleted', next: stopFirst } : error;
+
 function Destroy({ verb, kind, thing, action, loss, done }) {
   const { data = thing } = useData(get(kind, thing));
   const fullName = label(names[kind](thing));
+  const isRunning = data.member_count > 0;
+  const running =
+    isRunning &&
+    html`
+    <${Notice} tone="warning" title="The group has ${count(data.member_count, 'member')}, so it cannot be deleted">${stopFirst}<//>`;
   return html`
-    <${ActionDialog} title="${verb} ${fullName}" verb="${verb} ${kind}" confirm=${thing.name} build=${() => action(kind, thing)} done=${done}>
-      <${Notice} tone="critical" title="This cannot be undone">You lose ${loss(data)}<//>
+    <${ActionDialog} title="${verb} ${fullName}" verb="${verb} ${kind}" confirm=${thing.name} ready=${!isRunning} build=${() => action(kind, thing)}
+      done=${done} reword=${reword}>
+      ${isRunning ? running : html`<${Notice} tone="critical" title="This cannot be undone">You lose ${loss(data)}<//>`}
     <//>`;
 }
 
@@ -51,6 +65,7 @@ function Purge({ kind, thing }) {
 /** For a stream or a topic. */
 export function DestroyButtons({ kind, thing }) {
   const button = ([text, dialog]) => html`
-    <${Button} class="critical toned" may=${thing.can.manage} right="manage_${kind}" onClick=${opens(dialog, { kind, thing })}>${text}…<//>`;
+    <${Button} class="critical toned" may=${thing.can.manage} right=${kind === 'stream' ? needed.streamAdmin : needed.topicAdmin}
+      onClick=${opens(dialog, { kind, thing })}>${text}…<//>`;
   return Object.entries({ Purge, Delete }).map(button);
 }

@@ -1,13 +1,16 @@
 // @ts-check
 // Creating and changing a user.
-/** @import {User} from '../api/types.js' */
+/** @import {RoleResult, User} from '../api/types.js' */
+import { grantRole } from '../api/roles.js';
 import { createUser, deleteUser, renameUser, setActive, setPassword } from '../api/users.js';
 import { go, href, userPath } from '../lib/address.js';
 import { count, label } from '../lib/format.js';
-import { html } from '../lib/view.js';
+import { html, useState } from '../lib/view.js';
+import { tellAccess } from '../ui/access-notes.js';
 import { Field, useForm } from '../ui/controls.js';
 import { ActionDialog } from '../ui/dialog.js';
 import { Notice, tell } from '../ui/notice.js';
+import { useRoleFields } from './role.js';
 
 /** @param {{name: string, bind: (name: string) => object, required?: boolean}} props */
 const NewPassword = ({ name, bind, required = true }) => html`
@@ -23,16 +26,29 @@ function checkRepeated({ password, again }) {
 
 export function NewUser() {
   const [values, bind] = useForm({ name: '', password: '', again: '' });
+  const [roleFields, readGrant] = useRoleFields('None yet');
+  const [exists, setExists] = useState(false); // If only the role is refused, the next try must not create the user again.
+  const user = { name: values.name.trim() };
   const build = () => {
     checkRepeated(values);
-    return createUser(values.name.trim(), values.password);
+    const [creation, grant] = [createUser(user.name, values.password), readGrant()];
+    if (exists && !grant) throw new Error('The user is created. Choose a role for it, or cancel.');
+    if (!grant) return creation;
+    const granting = grantRole(user, grant);
+    return exists ? granting : { ...creation, sequel: granting, effect: 'the user is created', onEffect: () => setExists(true) };
   };
+  const done = (/** @type {RoleResult} */ { notes }) => {
+    go(href(userPath(user)));
+    tellAccess(user, `The user ${label(user.name)} is created.`, notes);
+  };
+  const password = html`
+    <${NewPassword} name="Password" bind=${bind} required=${false} />
+    <p class="dim">Leave both empty for a user that signs in only with tokens or certificates.</p>`;
   return html`
-    <${ActionDialog} title="New user" verb="Create" build=${build} done=${(/** @type {User} */ user) => go(href(userPath(user)))}>
-      <${Field} label="Name" required ...${bind('name')} />
-      <${NewPassword} name="Password" bind=${bind} required=${false} />
-      <p class="dim">Leave both empty for a user that signs in only with tokens or certificates.</p>
-      <p class="dim">A new user has no permissions. Its page opens next, where you grant them and create tokens.</p>
+    <${ActionDialog} title="New user" verb=${exists ? 'Grant' : 'Create'} build=${build} done=${done}>
+      <${Field} label="Name" required disabled=${exists} ...${bind('name')} />
+      ${!exists && password}
+      ${roleFields}
     <//>`;
 }
 
@@ -61,7 +77,7 @@ export function RenameUser({ user }) {
   return html`
     <${ActionDialog} title="Rename ${label(user.name)}" verb="Rename" ready=${name !== user.name} build=${() => renameUser(user, name)} done=${done}>
       <${Field} label="Name" required ...${bind('name')} />
-      <p class="dim">Clients that sign in with the name need the new one. Permissions and tokens stay.</p>
+      <p class="dim">Clients that sign in with the name need the new one. Roles, permissions and tokens stay.</p>
     <//>`;
 }
 
@@ -71,7 +87,7 @@ export function SwitchUser({ user }) {
   const done = () => tell(`The user ${label(user.name)} is ${user.active ? 'inactive' : 'active'}.`);
   return html`
     <${ActionDialog} title="${verb} ${label(user.name)}" verb=${verb} build=${() => setActive(user, !user.active)} done=${done}>
-      <p>An inactive user cannot sign in, with its password or with a token. It keeps its permissions and tokens.</p>
+      <p>An inactive user cannot sign in, with its password or with a token. It keeps its roles, permissions and tokens.</p>
     <//>`;
 }
 
@@ -83,6 +99,6 @@ export function DeleteUser({ user }) {
   };
   return html`
     <${ActionDialog} title="Delete ${label(user.name)}" verb="Delete user" confirm=${user.name} build=${() => deleteUser(user)} done=${done}>
-      <${Notice} tone="critical" title="This cannot be undone">You lose its permissions and ${count(user.token_count, 'token')}. Its logins end.<//>
+      <${Notice} tone="critical" title="This cannot be undone">You lose its roles, its permissions and ${count(user.token_count, 'token')}. Its logins end.<//>
     <//>`;
 }

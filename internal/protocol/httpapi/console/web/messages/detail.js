@@ -1,4 +1,5 @@
 // One whole message.
+
 import { getMessage, withQuery } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { open } from '../api/session.js';
@@ -9,6 +10,7 @@ import { save } from '../lib/export.js';
 import { label, localTime, sentence, size } from '../lib/format.js';
 import { indented } from '../lib/json.js';
 import { formatName, fromBase64, hexDump, keyText, recognise, toHex } from '../lib/payload.js';
+import { needed } from '../lib/roles.js';
 import { html, useLayoutEffect, useMemo, useRef, useState } from '../lib/view.js';
 import { Button, Choice, Copy } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
@@ -128,7 +130,7 @@ function Message({ topic, message, needle, layout }) {
     <${Headers} topic=${topic} message=${message} needle=${needle} layout=${layout} />
     <div class="stack tight"><h3>Record</h3><${Facts} pairs=${Object.entries(facts)} /></div>
     <div class="row">
-      <${Button} icon="send" may=${topic.can.send} right="send_messages" disabled=${message.truncated}
+      <${Button} icon="send" may=${topic.can.send} right=${needed.producer} disabled=${message.truncated}
         onClick=${opens(SendMessage, { topic, original: message })}>Send a copy…<//>
       <${Button} onClick=${() => go(around)}>Show its neighbours<//>
     </div>`;

@@ -1,9 +1,11 @@
 // @ts-check
 /** @import {ACL, Column, PageProps} from '../api/types.js' */
+
 import { listACLs } from '../api/acls.js';
 import { NewACL, RemoveACL } from '../dialogs/acl.js';
 import { label } from '../lib/format.js';
 import { aclText } from '../lib/grant.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens } from '../ui/dialog.js';
@@ -27,7 +29,7 @@ function Enforcement({ enforced }) {
 
 /** @param {PageProps} props */
 export function ACLsPage({ can }) {
-  const may = { may: can.manage_users, right: 'manage_users' };
+  const may = { may: can.manage_users, right: needed.admin };
   const remove = (/** @type {ACL} */ acl) => html`
     <${Button} class="quiet" name="Remove ${label(aclText(acl))} for ${label(acl.principal)}" ...${may} onClick=${opens(RemoveACL, { acl })}>Remove…<//>`;
   /** @type {Column<ACL>[]} */
@@ -38,8 +40,8 @@ export function ACLsPage({ can }) {
   ];
   const list = html`<${Listing} of="acls" action=${listACLs} kinds=${['metadata']} columns=${columns} above=${Enforcement} empty="No ACLs." />`;
   return html`
-    <${Heading} title="ACLs" above=${[['Users', '#/users']]} note=${['They add to the permissions, and a denial overrides both.']}>
+    <${Heading} title="ACLs" above=${[['Users', '#/users']]} note=${['A role is a set of ACLs; grant it on the page of its user. A denial overrides all that is allowed.']}>
       <${Button} class="primary" icon="plus" ...${may} onClick=${opens(NewACL)}>New ACL<//>
     <//>
-    ${can.read_users ? list : html`<${MissingRight} to="see the ACLs" right="read_users" />`}`;
+    ${can.read_users ? list : html`<${MissingRight} to="see the ACLs" right=${needed.monitor} />`}`;
 }

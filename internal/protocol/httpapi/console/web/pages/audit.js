@@ -1,10 +1,12 @@
 // @ts-check
 // The audit records.
 /** @import {AuditCoverage, AuditRecord, Column, PageProps} from '../api/types.js' */
+
 import { listAudit } from '../api/actions.js';
 import { useTicks } from '../api/changes.js';
 import { address, go, here } from '../lib/address.js';
 import { label, sentence, shortTime } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { useStore } from '../lib/store.js';
 import { html } from '../lib/view.js';
 import { Button, Field, useForm } from '../ui/controls.js';
@@ -82,5 +84,5 @@ export function AuditPage({ can }) {
     <${Listing} of="records" action=${listAudit(chosen)} kinds=${['metadata', 'tick']} columns=${columns} above=${Coverage} empty="No records to show." />`;
   return html`
     <${Heading} title="Audit records" note=${['Who has changed what, and what was refused.']} />
-    ${can.manage_server ? list : html`<${MissingRight} to="see the audit records" right="manage_servers" />`}`;
+    ${can.read_audit ? list : html`<${MissingRight} to="see the audit records" right=${needed.auditor} />`}`;
 }

@@ -1,10 +1,12 @@
 // @ts-check
 // The backups that the cluster keeps, and its running or last restore.
 /** @import {Backup, Backups, Column, PageProps, Restore, Restores, StoreRequests} from '../api/types.js' */
+
 import { backupStatus, restoreStatus } from '../api/backups.js';
 import { useData, useTicks } from '../api/changes.js';
 import { CancelRestore, CreateBackup, PinBackup, ResumeRetention } from '../dialogs/backups.js';
 import { count, duration, label, localTime, number, sentence, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Age, Gauge } from '../ui/charts.js';
 import { Button } from '../ui/controls.js';
@@ -15,7 +17,7 @@ import { Table } from '../ui/table.js';
 import { Tier } from '../ui/tier.js';
 
 const kinds = ['metadata', 'tick'];
-const right = 'manage_servers';
+const right = needed.admin;
 
 /** @param {string} time */
 const toSeconds = (time) => localTime(time).slice(0, -4);
@@ -145,5 +147,5 @@ function Status({ may }) {
 /** @param {PageProps} props */
 export function BackupsPage({ can }) {
   if (can.read_server) return html`<${Status} may=${can.manage_server} />`;
-  return html`<${Heading} title="Backups" /><${MissingRight} to="see the backups" right="read_servers" />`;
+  return html`<${Heading} title="Backups" /><${MissingRight} to="see the backups" right=${needed.monitor} />`;
 }

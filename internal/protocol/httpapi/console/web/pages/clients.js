@@ -1,10 +1,12 @@
 // @ts-check
 // The connections of all nodes.
 /** @import {Client, Column, PageProps} from '../api/types.js' */
+
 import { listClients } from '../api/actions.js';
 import { useTicks } from '../api/changes.js';
 import { groupPath, href, userPath } from '../lib/address.js';
 import { label, localTime, protocolName } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Age } from '../ui/charts.js';
 import { Heading, listed } from '../ui/layout.js';
@@ -47,5 +49,5 @@ export function ClientsPage({ can }) {
   const list = html`<${Listing} of="clients" action=${listClients} kinds=${['metadata', 'tick']} columns=${columns} above=${MissingNodes} empty="No client is connected." />`;
   return html`
     <${Heading} title="Clients" note=${['One row for each connection, at all nodes']} />
-    ${can.read_server ? list : html`<${MissingRight} to="see the clients" right="read_servers" />`}`;
+    ${can.read_server ? list : html`<${MissingRight} to="see the clients" right=${needed.monitor} />`}`;
 }

@@ -1,10 +1,12 @@
 // One consumer group, with all its topics.
+
 import { wholeGroup } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { Delete } from '../dialogs/destroy.js';
 import { MoveGroup } from '../dialogs/move.js';
 import { href, partOf, placeOf, topicOf, topicPath } from '../lib/address.js';
 import { count, label, localTime, number, protocolName } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
@@ -51,7 +53,8 @@ function Partitions({ group, topic, members }) {
   const remove = opens(Delete, { kind: 'group', thing: partOf(group, topic), stays: several });
   const tools = html`
     ${several && html`<span class="dim">lag ${lagOf(topic)}</span>`}
-    <${Button} class="quiet" name=${several ? `Delete the group in ${label(topic.name)}` : 'Delete the group'} onClick=${remove}>Delete…<//>`;
+    <${Button} class="quiet" name=${several ? `Delete the group in ${label(topic.name)}` : 'Delete the group'} may=${topic.can.delete} right=${needed.groupAdmin}
+      onClick=${remove}>Delete…<//>`;
   return html`
     <${Card} title=${label(topic.name)} heading=${html`<${TopicLink} topic=${topic} />`} tools=${tools}>
       <${Table} columns=${columns} rows=${topic.partitions ?? []} empty="The topic has no partitions." />
@@ -66,7 +69,7 @@ function Group({ group }) {
   return html`
     <${Heading} title=${group.name} above=${[['Groups', '#/groups']]} note=${note}>
       <${ShowCommand} action=${wholeGroup(group)} />
-      <${Button} onClick=${opens(MoveGroup, { group })}>Move…<//>
+      <${Button} may=${group.topics.some((topic) => topic.can.seek)} right=${needed.consumer} onClick=${opens(MoveGroup, { group })}>Move…<//>
     <//>
     <dl class="card figures">
       <${Figure} name="Lag" value=${lagOf(group)}>

@@ -1,12 +1,14 @@
 // @ts-check
 // The jobs of a queue that are in one state, of which the user chooses some to change.
-/** @import {Column, Job, PageProps, Queue, Topic} from '../api/types.js' */
+/** @import {Column, Job, OpenedQueue, PageProps, Topic} from '../api/types.js' */
 /** @import {Change} from '../dialogs/jobs.js' */
+
 import { withQuery } from '../api/actions.js';
 import { listJobs, placeText, queueChanges } from '../api/queues.js';
 import { ChangeJobs, Redrive } from '../dialogs/jobs.js';
 import { go, here, placeOf } from '../lib/address.js';
 import { count, legible, sentence, shortTime } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html, useState } from '../lib/view.js';
 import { Detail } from '../messages/detail.js';
 import { content, headers, keyOf } from '../messages/rows.js';
@@ -46,7 +48,7 @@ const message = (job) =>
 /** A message that dies again is not chosen again. @param {Job} job */
 const idOf = (job) => `${placeOf(job)} ${job.died_at}`;
 
-/** @param {{queue: Queue, topic?: Topic, query: PageProps['query']}} props */
+/** @param {{queue: OpenedQueue, topic?: Topic, query: PageProps['query']}} props */
 export function Jobs({ queue, topic, query }) {
   const state = Object.keys(states).find((name) => name === query.state) ?? 'dead';
   const { title, changes } = states[state];
@@ -56,6 +58,7 @@ export function Jobs({ queue, topic, query }) {
   const jobs = result.data?.jobs ?? [];
   const [marked, mark] = useState(/** @type {string[]} */ ([]));
   const chosen = jobs.filter((job) => marked.includes(idOf(job)));
+  const may = (/** @type {Change} */ change) => (change === 'Discard' ? queue.can.delete : queue.can.change);
 
   /** @type {(name: string, some: Job[]) => unknown} */
   const box = (name, some) => {
@@ -67,13 +70,16 @@ export function Jobs({ queue, topic, query }) {
   const link = (job) => (topic ? html`<${RowLink} to=${here({ message: placeOf(job) })} name=${placeText(job)} />` : placeText(job));
   /** @type {Column<Job>[]} */
   const columns = [
-    [html`<label>${box('Choose this page', jobs)} Place</label>`, (job) => html`${box(`Choose ${placeText(job)}`, [job])} ${link(job)}`],
+    changes.some(may)
+      ? [html`<label>${box('Choose this page', jobs)} Place</label>`, (job) => html`${box(`Choose ${placeText(job)}`, [job])} ${link(job)}`]
+      : ['Place', link],
     ['Message', message, 'letter'],
     state === 'dead' ? ['Reason', death, 'letter'] : ['State', progress, 'letter'],
   ];
   const mayChangeAll = state === 'dead' && !chosen.length;
   const button = (/** @type {Change} */ change) => html`
-    <${Button} disabled=${mayChangeAll ? !queue.counts?.dead : !chosen.length} onClick=${opens(ChangeJobs, { change, queue, chosen: mayChangeAll ? undefined : chosen })}>
+    <${Button} may=${may(change)} right=${needed.queueAdmin} disabled=${mayChangeAll ? !queue.counts?.dead : !chosen.length}
+      onClick=${opens(ChangeJobs, { change, queue, chosen: mayChangeAll ? undefined : chosen })}>
       ${change}${mayChangeAll ? ' all' : chosen.length > 0 && ` ${chosen.length}`}…
     <//>`;
   const options = Object.keys(states).filter((name) => name !== 'waiting' || queue.settings.ordered);
@@ -81,7 +87,7 @@ export function Jobs({ queue, topic, query }) {
   const tools = html`
     <${Select} aria-label="State" value=${state} options=${options.map((name) => [name, sentence(name)])} onInput=${choose} />
     <${ShowCommand} action=${action} />${changes.map(button)}
-    ${state === 'dead' && queue.counts?.moved && html`<${Button} onClick=${opens(Redrive, { queue })}>Redrive…<//>`}`;
+    ${state === 'dead' && queue.counts?.moved && html`<${Button} may=${queue.can.change} right=${needed.queueAdmin} onClick=${opens(Redrive, { queue })}>Redrive…<//>`}`;
   const unlisted =
     result.data?.unlisted && html`<p class="padded dim">The queue has not looked at ${count(result.data.unlisted, 'later message')} yet.</p>`;
   return html`

@@ -1,9 +1,11 @@
 // @ts-check
 // The mirrors, with their progress, their lag, and what they do not copy.
 /** @import {Column, Mirror, MirroredTopic, PageProps} from '../api/types.js' */
+
 import { useData, useTicks } from '../api/changes.js';
 import { listMirrors, mirrorStatus } from '../api/mirrors.js';
 import { count, duration, label, number, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Age, Gauge } from '../ui/charts.js';
 import { ShowCommand } from '../ui/dialog.js';
@@ -99,4 +101,4 @@ function All() {
 /** @param {PageProps} props */
 export const MirrorsPage = ({ can }) => html`
   <${Heading} title="Mirrors" />
-  ${can.read_server ? html`<${All} />` : html`<${MissingRight} to="see the mirrors" right="read_servers" />`}`;
+  ${can.read_server ? html`<${All} />` : html`<${MissingRight} to="see the mirrors" right=${needed.monitor} />`}`;

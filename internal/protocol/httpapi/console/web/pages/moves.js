@@ -1,8 +1,10 @@
 // @ts-check
 // The replicas that move between nodes.
 /** @import {Action, Column, Move, Moves, ServerRights} from '../api/types.js' */
+
 import { useData } from '../api/changes.js';
 import { count, duration, label, sentence, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { galgo } from '../lib/shell.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
@@ -81,7 +83,7 @@ export function MovesCard({ moves: { moves, total, paused, rate_limit: limit, by
       <${Table} columns=${columns} rows=${moves} empty="No replica has to move." />
       <div class="bottom row">
         <span class="grow dim">${sentence(facts.filter(Boolean).join(' · '))}</span>
-        <${Button} class="quiet" may=${can.manage_server} right="manage_servers" onClick=${opens(Switch, { paused })}>${paused ? 'Resume…' : 'Pause…'}<//>
+        <${Button} class="quiet" may=${can.manage_server} right=${needed.admin} onClick=${opens(Switch, { paused })}>${paused ? 'Resume…' : 'Pause…'}<//>
       </div>
     <//>`;
 }

@@ -1,8 +1,10 @@
 // @ts-check
 // The nodes of the overview, and the figures that are sums over them.
 /** @import {Column, Counter, ListedNode, Load, Node, Overview, Problem, ServerRights} from '../api/types.js' */
+
 import { stepDown } from '../api/actions.js';
 import { count, label, number, perSecond, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html, useEffect, useRef } from '../lib/view.js';
 import { Age, Curve, Gauge } from '../ui/charts.js';
 import { Button } from '../ui/controls.js';
@@ -136,7 +138,7 @@ export function Nodes({ data: { cluster, problems, started_at }, can, rateOf, ch
   ];
   const node = cluster.nodes.find((one) => one.answering)?.name ?? '';
   const stepDownButton = html`
-    <${Button} class="quiet" may=${can.manage_server} right="manage_servers" onClick=${opens(StepDown, { node })}>Step down…<//>`;
+    <${Button} class="quiet" may=${can.manage_server} right=${needed.admin} onClick=${opens(StepDown, { node })}>Step down…<//>`;
   return html`
     <${Card} title="Nodes">
       <${Table} columns=${columns} rows=${cluster.nodes} />

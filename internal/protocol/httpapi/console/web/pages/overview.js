@@ -1,6 +1,7 @@
 import { listGroups, overview, withQuery } from '../api/actions.js';
 import { allKinds, outage, useData, useTicks } from '../api/changes.js';
 import { count, duration, label, localTime, number, sentence, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { useStore } from '../lib/store.js';
 import { html, useRef } from '../lib/view.js';
 import { Age, Gauge } from '../ui/charts.js';
@@ -79,6 +80,6 @@ export function OverviewPage({ can, query }) {
   if (can.read_server) return html`<${Health} can=${can} query=${query} />`;
   return html`
     <${Heading} title="Overview" />
-    <${MissingRight} to="see the state of the server" right="read_servers" />
+    <${MissingRight} to="see the state of the server" right=${needed.monitor} />
     <${TopicList} />`;
 }

@@ -1,16 +1,18 @@
 // @ts-check
 // The list of queues, and one queue.
-/** @import {Column, Counted, PageProps, Queue, QueueCount, QueuePartition, QueueSettings, Topic} from '../api/types.js' */
+/** @import {Column, Counted, OpenedQueue, PageProps, Queue, QueueCount, QueuePartition, QueueSettings, Topic} from '../api/types.js' */
+
 import { useData, useTicks } from '../api/changes.js';
 import { getQueue, listQueues, queueChanges } from '../api/queues.js';
 import { Pause } from '../dialogs/jobs.js';
 import { href, queuePath, topicPath } from '../lib/address.js';
 import { count, duration, label, localTime, number } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Facts, Figure, Heading } from '../ui/layout.js';
-import { Loaded, Notice } from '../ui/notice.js';
+import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Listing, RowLink, Table } from '../ui/table.js';
 import { Jobs } from './jobs.js';
 
@@ -91,14 +93,15 @@ function Settings({ settings }) {
   return html`<${Card} title="Settings"><div class="padded"><${Facts} pairs=${Object.entries(facts)} /></div><//>`;
 }
 
-/** @param {{queue: Queue, query: PageProps['query']}} props */
+/** @param {{queue: OpenedQueue, query: PageProps['query']}} props */
 function WholeQueue({ queue, query }) {
   /** @type {Topic | undefined} A worker's user may see the queue, but not the topic. */
   const topic = useData({ path: ['topics', queue.topic] }, ['metadata']).data;
+  const jobs = html`<${Jobs} queue=${queue} topic=${topic} query=${query} />`;
   return html`
     <${Heading} title=${queue.name} above=${[['Queues', '#/queues']]} note=${[queue.share_group ? 'Share group' : 'Queue', label(queue.topic)]}>
       ${topic && html`<a href=${href(topicPath(topic))}>Open the topic</a>`}
-      <${Button} onClick=${opens(Pause, { queue })}>${queue.settings.paused ? 'Resume' : 'Pause'}…<//>
+      <${Button} may=${queue.can.change} right=${needed.queueAdmin} onClick=${opens(Pause, { queue })}>${queue.settings.paused ? 'Resume' : 'Pause'}…<//>
       <${ShowCommand} action=${getQueue(queue)} />
     <//>
     <${Warnings} queue=${queue} />
@@ -112,7 +115,7 @@ function WholeQueue({ queue, query }) {
       <//>
       <${Figure} name="Accepted" value=${counted(queue, 'accepted')}>failed attempts: ${counted(queue, 'failed')}<//>
     </dl>
-    <${Jobs} queue=${queue} topic=${topic} query=${query} />
+    ${queue.can.read_jobs ? jobs : html`<${MissingRight} to="see the jobs, which are messages" right=${needed.viewer} />`}
     <div class="halves">
       <${Card} title="Partitions"><${Table} columns=${partitionColumns} rows=${queue.partitions ?? []} empty="The topic has no partitions." /><//>
       <${Settings} settings=${queue.settings} />
@@ -122,6 +125,6 @@ function WholeQueue({ queue, query }) {
 /** @param {PageProps} props */
 export function QueuePage({ path: [, topic, , name], query }) {
   useTicks();
-  const show = (/** @type {Queue} */ queue) => html`<${WholeQueue} queue=${queue} query=${query} />`;
+  const show = (/** @type {OpenedQueue} */ queue) => html`<${WholeQueue} queue=${queue} query=${query} />`;
   return html`<${Loaded} result=${useData(getQueue({ topic, name }), queueChanges)}>${show}<//>`;
 }

@@ -1,11 +1,13 @@
 // @ts-check
 /** @import {Column, PageProps, TopicName} from '../api/types.js' */
-/** @import {Reference, Schema, Subject, TopicSchemas, Version} from '../api/schemas.js' */
+/** @import {Reference, Schema, Subject, SubjectRights, TopicSchemas, Version} from '../api/schemas.js' */
+
 import { useData } from '../api/changes.js';
 import { getConfig, getVersion, listSubjects, listVersions, topicSchemas } from '../api/schemas.js';
 import { DeleteSchema, RegisterSchema, SetCompatibility } from '../dialogs/schema.js';
 import { go, here, href } from '../lib/address.js';
 import { label, localTime, number } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Button, Copy, Select } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
@@ -19,10 +21,12 @@ const kinds = ['metadata'];
 /** @param {Version} version */
 const deletion = ({ deleted }) => deleted && html` <span class="badge warning">deleted</span>`;
 
-/** @param {{subject?: string, from?: Schema}} props */
-const Register = (props) => html`<${Button} class="primary" icon="plus" onClick=${opens(RegisterSchema, props)}>Register…<//>`;
+/** @param {{may: boolean, subject?: string, from?: Schema, classes?: string}} props */
+const Register = ({ may, subject, from, classes = 'primary' }) => html`
+  <${Button} class=${classes} icon="plus" may=${may} right=${needed.registrar} onClick=${opens(RegisterSchema, { subject, from })}>Register…<//>`;
 
-export function SchemasPage() {
+/** @param {PageProps} props */
+export function SchemasPage({ can }) {
   /** @type {Column<Subject>[]} */
   const columns = [
     ['Subject', (s) => html`<${RowLink} to=${href(['schemas', s.subject])} name=${s.subject} />${deletion(s)}`, 'wraps'],
@@ -34,7 +38,7 @@ export function SchemasPage() {
   ];
   const empty = 'No subjects that you may read. Serializers register their schemas by themselves.';
   return html`
-    <${Heading} title="Schemas"><${Register} /><//>
+    <${Heading} title="Schemas"><${Register} may=${can.register_schema} /><//>
     <${Listing} of="subjects" action=${listSubjects} kinds=${kinds} columns=${columns} empty=${empty} />`;
 }
 
@@ -58,8 +62,8 @@ function SchemaBody({ schema, since }) {
   return html`<div class="padded stack"><${Facts} pairs=${facts} /><${SchemaText} schema=${schema} since=${since} /></div>`;
 }
 
-/** @param {{schema: Schema, versions: Version[], since?: string}} props */
-function VersionCard({ schema, versions, since = String(versions.findLast((v) => v.version < schema.version)?.version ?? 'none') }) {
+/** @param {{schema: Schema, versions: Version[], can?: SubjectRights, since?: string}} props */
+function VersionCard({ schema, versions, can, since = String(versions.findLast((v) => v.version < schema.version)?.version ?? 'none') }) {
   const other = useData(since === 'none' ? undefined : getVersion(schema.subject, since), kinds);
   const options = [
     ['none', 'No comparison'],
@@ -74,7 +78,7 @@ function VersionCard({ schema, versions, since = String(versions.findLast((v) =>
     <${Card} title="Version ${schema.version}${schema.deleted ? ', deleted' : ''}" tools=${tools}>
       ${!other.stale && html`<${ReadFailure} error=${other.error} />`}
       <${SchemaBody} schema=${schema} since=${other.stale ? undefined : other.data} />
-      <div class="padded"><${Button} class="critical toned" onClick=${deleting}>Delete version…<//></div>
+      ${can && html`<div class="padded"><${Button} class="critical toned" may=${can.delete} right=${needed.subjectAdmin} onClick=${deleting}>Delete version…<//></div>`}
     <//>`;
 }
 
@@ -97,14 +101,17 @@ export function SubjectPage({ path: [, subject], query }) {
   const versions = list.data?.versions ?? [];
   const wanted = query.version ?? (versions.findLast((v) => !v.deleted) ?? versions.at(-1))?.version;
   const shown = useData(wanted && getVersion(subject, wanted), kinds);
-  const { own, effective: config } = useData(getConfig(subject), kinds).data ?? {};
+  const { own, effective: config, can } = useData(getConfig(subject), kinds).data ?? {};
   const permanent = !query.cursor && !list.data?.cursor && versions.every((v) => v.deleted);
-  const card = (/** @type {Schema} */ schema) => html`<${VersionCard} schema=${schema} versions=${versions} since=${query.since} />`;
+  const card = (/** @type {Schema} */ schema) => html`<${VersionCard} schema=${schema} versions=${versions} can=${can} since=${query.since} />`;
+  const right = needed.subjectAdmin;
+  const buttons = () => html`
+    <${Register} may=${can.register} subject=${subject} from=${shown.stale ? undefined : shown.data} />
+    <${Button} may=${can.configure} right=${right} onClick=${opens(SetCompatibility, { subject, own: own?.compatibility })}>Compatibility…<//>
+    ${versions.length > 0 && html`<${Button} class="critical toned" may=${can.delete} right=${right} onClick=${opens(DeleteSchema, { subject, permanent })}>Delete…<//>`}`;
   return html`
     <${Heading} title=${subject} above=${[['Schemas', '#/schemas']]} note=${config && [`compatibility: ${config.compatibility}`, `mode: ${config.mode}`]}>
-      <${Register} subject=${subject} from=${shown.stale ? undefined : shown.data} />
-      ${config && html`<${Button} onClick=${opens(SetCompatibility, { subject, own: own?.compatibility })}>Compatibility…<//>`}
-      ${versions.length > 0 && html`<${Button} class="critical toned" onClick=${opens(DeleteSchema, { subject, permanent })}>Delete…<//>`}
+      ${can && buttons()}
     <//>
     <div class="halves">
       ${wanted && html`<${Loaded} result=${shown}>${card}<//>`}
@@ -112,12 +119,18 @@ export function SubjectPage({ path: [, subject], query }) {
     </div>`;
 }
 
+/** @param {{subject: string}} props */
+function RegisterFirst({ subject }) {
+  const can = useData(getConfig(subject), kinds).data?.can;
+  return can && html`<${Register} classes="" may=${can.register} subject=${subject} />`;
+}
+
 /** The tab of a topic. @param {{topic: TopicName}} props */
 export function SchemasOfTopic({ topic }) {
   /** @type {(title: string, schema?: Schema) => unknown} */
   const card = (title, schema) => {
     const link = schema && html`<a href=${href(['schemas', schema.subject])}>Version ${schema.version} of ${label(schema.subject)}</a>`;
-    const add = html`<${Button} icon="plus" onClick=${opens(RegisterSchema, { subject: `${topic.full_name}-${title.toLowerCase()}` })}>Register…<//>`;
+    const add = html`<${RegisterFirst} subject="${topic.full_name}-${title.toLowerCase()}" />`;
     const none = html`<p class="empty">No schema that you may read.</p>`;
     return html`<${Card} title=${title} tools=${link ?? add}>${schema ? html`<${SchemaBody} schema=${schema} />` : none}<//>`;
   };

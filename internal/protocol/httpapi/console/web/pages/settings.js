@@ -1,6 +1,7 @@
 import { settings } from '../api/actions.js';
 import { useData } from '../api/changes.js';
 import { label } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { ShowCommand } from '../ui/dialog.js';
 import { Heading } from '../ui/layout.js';
@@ -25,5 +26,5 @@ function Settings({ q = '' }) {
 export function SettingsPage({ can, query }) {
   return html`
     <${Heading} title="Settings" note=${['In effect at this node, without secrets. A change needs a restart.']} />
-    ${can.read_server ? html`<${Settings} q=${query.q} />` : html`<${MissingRight} to="see the settings" right="read_servers" />`}`;
+    ${can.read_server ? html`<${Settings} q=${query.q} />` : html`<${MissingRight} to="see the settings" right=${needed.monitor} />`}`;
 }

@@ -4,6 +4,7 @@ import { NewStream, NewTopic } from '../dialogs/create.js';
 import { DestroyButtons } from '../dialogs/destroy.js';
 import { href, streamPath } from '../lib/address.js';
 import { contents, count, localTime, number } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
 import { Button } from '../ui/controls.js';
 import { opens } from '../ui/dialog.js';
@@ -22,7 +23,7 @@ const columns = [
 export function StreamsPage({ can }) {
   return html`
     <${Heading} title="Streams">
-      <${Button} class="primary" icon="plus" may=${can.create_stream} right="manage_streams" onClick=${opens(NewStream)}>New stream<//>
+      <${Button} class="primary" icon="plus" may=${can.create_stream} right=${needed.admin} onClick=${opens(NewStream)}>New stream<//>
     <//>
     <${Listing} of="streams" action=${listStreams} kinds=${['metadata']} columns=${columns}
       empty="No streams to show. A stream holds topics, and a topic holds messages." />`;
@@ -33,7 +34,7 @@ function Stream({ stream }) {
   return html`
     <${Heading} title=${stream.name} above=${[['Streams', '#/streams']]} note=${note}>
       <${DestroyButtons} kind="stream" thing=${stream} />
-      <${Button} class="primary" icon="plus" may=${stream.can.create_topic} right="manage_topics" onClick=${opens(NewTopic, { stream })}>
+      <${Button} class="primary" icon="plus" may=${stream.can.create_topic} right=${needed.creator} onClick=${opens(NewTopic, { stream })}>
         New topic
       <//>
     <//>

@@ -6,6 +6,7 @@ import { SendMessage } from '../dialogs/send.js';
 import { AddPartitions, ChangeSettings } from '../dialogs/topic.js';
 import { href, streamOf, streamPath, topicPath } from '../lib/address.js';
 import { contents, count, label, localTime, number, sentence, shortTime, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { retentionText, topicMarks, topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
 import { Browser } from '../messages/browser.js';
@@ -19,7 +20,7 @@ import { GroupList } from './groups.js';
 import { SchemasOfTopic } from './schemas.js';
 
 function Messages({ topic, query }) {
-  if (!topic.can.read) return html`<${MissingRight} to="read the messages of this topic" right="poll_messages" />`;
+  if (!topic.can.read) return html`<${MissingRight} to="read the messages of this topic" right=${needed.viewer} />`;
   if (topic.restoring) return null;
   return html`<${Browser} key=${topic.created_at} topic=${topic} query=${query} />`;
 }
@@ -27,7 +28,7 @@ function Messages({ topic, query }) {
 function Groups({ topic, query }) {
   return html`
     <${GroupList} topic=${topic} sort=${query.sort}>
-      <${Button} icon="plus" may=${topic.can.create_group} right="read_topic" onClick=${opens(NewGroup, { topic })}>New group<//>
+      <${Button} icon="plus" may=${topic.can.create_group} right=${needed.consumer} onClick=${opens(NewGroup, { topic })}>New group<//>
     <//>`;
 }
 
@@ -80,7 +81,8 @@ function Details({ topic }) {
     ['Segments', (p) => number(p.segment_count), 'num wide'],
     ['Size', (p) => size(p.size), 'num'],
   ];
-  const change = (text, dialog) => html`<${Button} may=${topic.can.manage} right="manage_topic" onClick=${opens(dialog, { topic })}>${text}<//>`;
+  const change = (text, dialog) =>
+    html`<${Button} may=${topic.can.manage} right=${needed.topicAdmin} onClick=${opens(dialog, { topic })}>${text}<//>`;
   const facts = [
     ...topic.settings.map(settingFact),
     ['full name', topic.full_name],
@@ -155,7 +157,7 @@ function Topic({ topic, tab, query }) {
   if (topic.tier) note.push(`${size(topic.tier.cold_bytes)} cold`);
   return html`
     <${Heading} title=${topicTitle(topic)} marks=${topicMarks(topic)} note=${note}>
-      <${Button} icon="send" may=${topic.can.send} right="send_messages" onClick=${opens(SendMessage, { topic })}>Send…<//>
+      <${Button} icon="send" may=${topic.can.send} right=${needed.producer} onClick=${opens(SendMessage, { topic })}>Send…<//>
     <//>
     <${Mirrored} topic=${topic} />
     <${Restored} topic=${topic} />

@@ -3,6 +3,7 @@ import { useTicks } from '../api/changes.js';
 import { NewTopic } from '../dialogs/create.js';
 import { address, href, topicPath } from '../lib/address.js';
 import { number, perSecond, size } from '../lib/format.js';
+import { needed } from '../lib/roles.js';
 import { useStore } from '../lib/store.js';
 import { retentionText, topicMarks, topicTitle } from '../lib/topic.js';
 import { html } from '../lib/view.js';
@@ -37,7 +38,8 @@ export function TopicList({ stream }) {
   return html`<${Listing} of="topics" action=${action} kinds=${['metadata', 'messages', 'tick']} columns=${columns} empty="No topics to show." />`;
 }
 
-// The permission to create a topic depends on its stream, so the server names it when it refuses.
-export const TopicsPage = () => html`
-  <${Heading} title="Topics"><${Button} class="primary" icon="plus" onClick=${opens(NewTopic)}>New topic<//><//>
+export const TopicsPage = ({ can }) => html`
+  <${Heading} title="Topics">
+    <${Button} class="primary" icon="plus" may=${can.create_topic} right=${needed.creator} onClick=${opens(NewTopic)}>New topic<//>
+  <//>
   <${TopicList} />`;

@@ -1,14 +1,17 @@
 // @ts-check
-// One user, with its permissions and tokens.
-/** @import {Column, Grant, PageProps, Token, User} from '../api/types.js' */
+// One user, with its roles, permissions and tokens.
+/** @import {Column, Grant, PageProps, RoleGrant, Token, User} from '../api/types.js' */
 import { useData } from '../api/changes.js';
 import { getUser, listTokens } from '../api/users.js';
-import { ChangeRights } from '../dialogs/rights.js';
+import { RemovePermissions } from '../dialogs/permissions.js';
+import { GrantRole, RevokeRole } from '../dialogs/role.js';
 import { DeleteToken, NewToken } from '../dialogs/token.js';
 import { DeleteUser, RenameUser, SetPassword, SwitchUser } from '../dialogs/user.js';
 import { label, localTime, size } from '../lib/format.js';
 import { targetText } from '../lib/grant.js';
+import { namesOf, needed } from '../lib/roles.js';
 import { html } from '../lib/view.js';
+import { AccessNotes } from '../ui/access-notes.js';
 import { Button } from '../ui/controls.js';
 import { opens, ShowCommand } from '../ui/dialog.js';
 import { Card, Heading } from '../ui/layout.js';
@@ -16,44 +19,59 @@ import { Loaded, MissingRight, Notice } from '../ui/notice.js';
 import { Table } from '../ui/table.js';
 
 /**
- * The permission that is missing for a token or a password of a user. Either would give all permissions of that user.
+ * What is missing for a token or a password of a user. Either would give all permissions of that user.
  * @param {User} user
  */
 function lacking(user) {
   const grant = user.can.manage ? user.grants.find((one) => one.caller_lacks?.length) : undefined;
-  return grant ? `${grant.caller_lacks?.[0]} on ${label(targetText(grant))}, which this user has` : 'manage_users';
+  return grant ? `${needed.admin}, because this user has ${grant.caller_lacks?.[0]} on ${label(targetText(grant))}` : needed.admin;
 }
 
 /** @param {{user: User}} props */
-function Rights({ user }) {
-  if (user.root) return html`<${Card} title="Permissions"><p class="empty">The root user has all permissions, and keeps them.</p><//>`;
-  const may = { may: user.can.manage, right: 'manage_users' };
-  const change = (/** @type {Grant} */ grant) => html`
-    <${Button} class="quiet" name="Change those on ${label(targetText(grant))}" ...${may} onClick=${opens(ChangeRights, { user, grant })}>Change…<//>`;
+function Roles({ user }) {
+  if (user.root) return html`<${Card} title="Roles"><p class="empty">The root user may do everything, and needs no role.</p><//>`;
+  const may = { may: user.can.manage, right: needed.admin };
+  const revoke = (/** @type {RoleGrant} */ grant) => html`
+    <${Button} class="quiet" name="Revoke the role ${grant.role}" ...${may} onClick=${opens(RevokeRole, { user, grant })}>Revoke…<//>`;
+  /** @type {Column<RoleGrant>[]} */
+  const columns = [
+    ['Role', (grant) => grant.role],
+    ['For', (grant) => namesOf(grant).map((name) => html`<div>${label(name)}</div>`), 'wraps'],
+    [html`<span class="unseen">Actions</span>`, revoke, 'num'],
+  ];
+  const grant = html`<${Button} icon="plus" ...${may} onClick=${opens(GrantRole, { user })}>Grant…<//>`;
+  const empty = user.acls || user.grants.length > 0 ? 'None.' : 'None. The user can sign in, and sees no stream or topic.';
+  return html`<${Card} title="Roles" tools=${grant}><${Table} columns=${columns} rows=${user.roles ?? []} empty=${empty} /><//>`;
+}
+
+/** @param {{user: User}} props */
+function Permissions({ user }) {
+  if (user.root || user.grants.length === 0) return undefined;
+  const remove = (/** @type {Grant} */ grant) => html`
+    <${Button} class="quiet" name="Remove those on ${label(targetText(grant))}" may=${user.can.manage} right=${needed.admin}
+      onClick=${opens(RemovePermissions, { user, grant })}>Remove…<//>`;
   /** @type {Column<Grant>[]} */
   const columns = [
     ['On', (grant) => html`${label(targetText(grant))}<div class="narrow dim">${grant.rights.join(', ')}</div>`, 'wraps'],
     ['Permissions', (grant) => grant.rights.join(', '), 'wraps wide'],
-    [html`<span class="unseen">Actions</span>`, change, 'num'],
+    [html`<span class="unseen">Actions</span>`, remove, 'num'],
   ];
-  const grant = html`<${Button} icon="plus" ...${may} onClick=${opens(ChangeRights, { user })}>Grant…<//>`;
-  const empty = user.acls ? 'None, apart from its ACLs.' : 'None. The user can sign in, and sees no stream or topic.';
-  return html`<${Card} title="Permissions" tools=${grant}><${Table} columns=${columns} rows=${user.grants} empty=${empty} /><//>`;
+  return html`<${Card} title="Iggy's permissions"><${Table} columns=${columns} rows=${user.grants} /><//>`;
 }
 
 /**
- * The ACLs and quotas of the user, and those of all users.
+ * The quotas of the user, its ACLs that belong to no role, and those of all users.
  * @param {{user: User}} props
  */
 function Principal({ user }) {
   const quota = (/** @type {string} */ verb, /** @type {number | undefined} */ rate) =>
     rate ? [`${verb} at most ${size(rate)} a second at each node`] : [];
-  const rows = [...quota('Send', user.producer_byte_rate), ...quota('Read', user.consumer_byte_rate), ...(user.acls ?? [])];
+  const rows = [...quota('Send', user.producer_byte_rate), ...quota('Read', user.consumer_byte_rate), ...(user.other_acls ?? [])];
   /** @type {Column<string>[]} */
   const columns = [['For this user or for all', label, 'wraps']];
   return (
     rows.length > 0 &&
-    html`<${Card} title="ACLs and quotas" tools=${html`<a href="#/acls">Change ACLs</a>`}><${Table} columns=${columns} rows=${rows} /><//>`
+    html`<${Card} title="Other ACLs and quotas" tools=${html`<a href="#/acls">All ACLs</a>`}><${Table} columns=${columns} rows=${rows} /><//>`
   );
 }
 
@@ -104,9 +122,11 @@ export function UserPage({ me, path }) {
       <${Actions} user=${user} own=${user.id === me.id} />
     <//>
     ${!user.active && html`<${Notice} tone="warning" title="This user is inactive">It cannot sign in, with its password or with a token.<//>`}
+    <${AccessNotes} user=${user} />
     <div class="halves">
-      <${Rights} user=${user} />
-      ${user.can.tokens ? html`<${Tokens} user=${user} />` : !user.root && html`<${MissingRight} to="see the tokens of this user" right="manage_users" />`}
+      <${Roles} user=${user} />
+      ${user.can.tokens ? html`<${Tokens} user=${user} />` : !user.root && html`<${MissingRight} to="see the tokens of this user" right=${needed.admin} />`}
+      <${Permissions} user=${user} />
       <${Principal} user=${user} />
     </div>`;
   return html`<${Loaded} result=${useData({ path }, ['metadata'])}>${page}<//>`;

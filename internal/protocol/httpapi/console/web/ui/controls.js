@@ -3,9 +3,9 @@ import { html, useId, useState } from '../lib/view.js';
 import { Icon } from './icon.js';
 import { needs, tell } from './notice.js';
 
-/** A button that the user may not use stays reachable, and names the right. One without children has name for its label. */
-export function Button({ icon, name, may = true, right, onClick, children, ...rest }) {
-  const behaviour = may ? { onClick, title: name } : { onClick: () => tell(needs(right)), title: needs(right), 'aria-disabled': true };
+/** A button that the user may not use stays reachable, and names the role that it needs. One without children has name for its label. */
+export function Button({ icon, name, may = true, right, disabled, onClick, children, ...rest }) {
+  const behaviour = may ? { onClick, title: name, disabled } : { onClick: () => tell(needs(right)), title: needs(right), 'aria-disabled': true };
   const shown = may ? icon : 'lock';
   return html`
     <button type="button" aria-label=${name} ...${behaviour} ...${rest}>${shown && html`<${Icon} name=${shown} />`}${children}</button>`;

@@ -72,6 +72,7 @@ async function perform(action, once) {
     return await ask(action.sequel, { once: `${once}-sequel` });
   } catch (refusal) {
     refusal.message = `only ${action.effect}; for the rest, ${refusal.message}`;
+    action.onEffect?.();
     changes.set([...allKinds, 'own']);
     throw refusal;
   }

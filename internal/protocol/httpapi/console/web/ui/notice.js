@@ -41,6 +41,7 @@ export function Loaded({ result: { data, error }, children }) {
     ${data ? children(data) : !error && html`<p class="empty" aria-busy="true">Loading…</p>`}`;
 }
 
-export const needs = (right) => `This needs the permission ${right}. A user with manage_users can grant it under Users, or with galgo user grant.`;
+/** right is one of needed, in lib/roles.js. */
+export const needs = (right) => `This needs ${right}. An admin grants roles under Users, or with galgo user grant.`;
 
 export const MissingRight = ({ to, right }) => html`<${Notice} icon="lock" title="You may not ${to}">${needs(right)}<//>`;
