@@ -96,6 +96,8 @@ var table = map[string]row{
 	"internal/protocol/httpapi/mcp": {internal: own("protocol/httpapi"), external: []string{"github.com/modelcontextprotocol/go-sdk", xsync},
 		why: "the tools for assistants are a client of /v1, and do not know the broker"},
 	"internal/protocol/httpapi/apitest": {internal: own("client broker/auth config node node/extras storage/disk testutil/inprocess"), why: "it starts real nodes for tests"},
+	"internal/protocol/roletest": {internal: own("api/adminapi broker/auth config protocol/httpapi/apitest protocol/kafka/kafkatest storage/disk/memdisk"), external: []string{franz + "/pkg/kmsg"},
+		why: "it furnishes a real node on which the tests of all protocols try the roles"},
 	"internal/protocol/issuer": {internal: own(". broker broker/authn config metadata/..."), external: []string{jose},
 		why: "it checks the tokens of identity providers for all protocols, and fetches their keys, which the broker cannot"},
 	"internal/protocol/kafka/sasl": {why: "a codec knows bytes and values, not users"},
