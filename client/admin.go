@@ -139,7 +139,7 @@ func (a Admin) TopicID(ctx context.Context, stream, topic galgo.Identifier) (str
 var adminRefusals = map[galgo.Code]string{
 	galgo.CodeInvalidCommand:            lacksCall,
 	galgo.CodeCannotModifyRootUser:      "only root may manage the password and the tokens of root",
-	galgo.CodeConsumerGroupNameNotFound: "there is no such consumer group, or the user lacks the permission read_topic on its topics",
+	galgo.CodeConsumerGroupNameNotFound: "there is no such consumer group, or the user lacks the permission read_topic on its topics (or a role with the group)",
 }
 
 // explainAdmin says what the code of a refusal means for the calls of Admin.

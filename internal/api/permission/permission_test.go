@@ -9,6 +9,14 @@ import (
 	"galgo"
 )
 
+func TestEveryRefusalNamesARole(t *testing.T) {
+	for _, p := range All {
+		if roleFor[p.Name] == "" {
+			t.Errorf("the refusal for %s names no role", p.Name)
+		}
+	}
+}
+
 // The name of each field of the public types must set that field and no other.
 func TestEveryFieldHasItsName(t *testing.T) {
 	for scope, on := range []Target{{}, {1}, {1, 2}} {

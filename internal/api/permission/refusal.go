@@ -7,16 +7,34 @@ import (
 	"galgo/internal/api/topicname"
 )
 
-// Lacking says that a user lacks a permission, and on what. path is the stream and the topic of the refused request, as
-// far as it has them. Callers pass them as the client wrote them, so that a refusal never discloses a name.
+// roleFor names the narrowest role that allows what a permission allows, because roles are what people grant.
+var roleFor = map[Name]string{
+	ManageServers: "admin on all topics",
+	ManageUsers:   "admin on all topics",
+	ReadServers:   "monitor",
+	ReadUsers:     "monitor",
+	ManageStreams: "admin on the topics of the stream",
+	ManageStream:  "admin on the topics of the stream",
+	ReadStreams:   "monitor",
+	ReadStream:    "monitor",
+	ManageTopics:  "producer or admin",
+	ManageTopic:   "admin",
+	ReadTopics:    "monitor",
+	ReadTopic:     "consumer or worker, with the name of any group or queue",
+	PollMessages:  "consumer or worker, with the name of any group or queue",
+	SendMessages:  "producer",
+}
+
+// Lacking says that a user lacks a permission, on what, and which role would do. path is the stream and the topic of the
+// refused request, as far as it has them. Callers pass them as the client wrote them, so that a refusal never discloses a name.
 func Lacking(n Name, path ...galgo.Identifier) string {
 	scopes := n.Scopes()
-	return lacking(string(n), path[:min(len(path), int(scopes[len(scopes)-1]))])
+	return fmt.Sprintf("%s (or the role %s)", lacking(string(n), path[:min(len(path), int(scopes[len(scopes)-1]))]), roleFor[n])
 }
 
 // LackingAny is Lacking for a request that any permission on a topic allows.
 func LackingAny(path ...galgo.Identifier) string {
-	return lacking(string(SendMessages+" or "+PollMessages), path)
+	return lacking(string(SendMessages+" or "+PollMessages), path) + " (or a role)"
 }
 
 // LackingOf is Lacking for a caller who wants a password or token of a user who has more permissions. stream and topic

@@ -89,7 +89,7 @@ var meanings = map[galgo.Code]meaning{
 	galgo.CodePersonalAccessTokenExpired:       {status: http.StatusUnauthorized, next: "create a new access token: galgo token create"},
 	galgo.CodeInvalidPersonalAccessTokenExpiry: {reason: "the expiry is too late: " + auth.OutlivingReason, next: auth.OutlivingAdvice},
 	galgo.CodeInvalidCredentials:               {next: "check the name and the password"},
-	galgo.CodeUnauthorized:                     {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator to grant the permission: galgo user grant; if the user has it, galgo acl check shows whether an ACL denies it"},
+	galgo.CodeUnauthorized:                     {status: http.StatusForbidden, reason: "the user lacks the permission for this operation", next: "ask an administrator for the role: galgo user grant; if the user has it, galgo acl check shows whether an ACL denies it"},
 
 	galgo.CodeTopicMirrored:  {status: http.StatusConflict, reason: "a mirrored topic is read-only until galgo mirror promote", next: "galgo mirror list shows the mirrors and their sources"},
 	galgo.CodeTopicProtected: {status: http.StatusConflict, next: broker.ProtectedAdvice},

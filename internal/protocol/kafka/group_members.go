@@ -235,7 +235,7 @@ func (r *request) checkSubscription(h *groupHost, q *kmsg.ConsumerGroupHeartbeat
 	}
 	for _, name := range q.SubscribedTopicNames {
 		if e, code := r.lookUp(name, [16]byte{}); code == galgo.CodeUnauthorized || code == galgo.CodeOK && !seesOffsets(h.ViewFrom(r.conn.Address), r.session.Actor, e.Topic) {
-			return kerr.TopicAuthorizationFailed, permission.Lacking(permission.PollMessages) + " on topic " + name
+			return kerr.TopicAuthorizationFailed, "topic " + name + ": " + permission.Lacking(permission.PollMessages)
 		}
 	}
 	return r.checkTopics(h, q.SubscribedTopicNames)

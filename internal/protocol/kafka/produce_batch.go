@@ -168,7 +168,7 @@ func (d *delivery) refuseDestination(to *destination, code int16) {
 	case view.Denies(r.session.Actor, policy.ACLWrite.On(policy.ACLOnTopic, nameOfTarget(r, to.name))):
 		d.response.ErrorMessage = new("an ACL denies the user Write on this topic; see galgo acl list")
 	default:
-		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages) + " on this topic")
+		d.response.ErrorMessage = new(permission.Lacking(permission.SendMessages))
 	}
 }
 

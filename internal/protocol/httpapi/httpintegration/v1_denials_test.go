@@ -24,7 +24,7 @@ func TestTheGoClientNamesTheMissingPermission(t *testing.T) {
 		`read_topics on stream "s"`:                   second(c.Topics(ctx, streamID)),
 		"manage_users":                                c.DeleteUser(ctx, galgo.NamedID("iggy")),
 	} {
-		if code, _ := galgo.CodeOf(err); code != galgo.CodeUnauthorized || !strings.HasSuffix(fmt.Sprint(err), "lacks the permission "+want) {
+		if code, _ := galgo.CodeOf(err); code != galgo.CodeUnauthorized || !strings.Contains(fmt.Sprint(err), "lacks the permission "+want+" (or ") {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

@@ -26,7 +26,7 @@ func getWholeGroup(r *request) error {
 
 func (r *request) wholeGroupRefusal(code galgo.Code) error {
 	if code == galgo.CodeConsumerGroupNameNotFound {
-		return httpapi.Coded(code, "group %q does not exist, or the user lacks the permission read_topic on its topics", r.path.Group)
+		return httpapi.Coded(code, "group %q does not exist, or the user lacks the permission read_topic on its topics (or a role with the group)", r.path.Group)
 	}
 	return r.Refusal(code)
 }

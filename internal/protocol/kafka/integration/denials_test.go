@@ -28,9 +28,9 @@ func TestRefusalsNameTheMissingPermission(t *testing.T) {
 	created, _ := admin.CreateTopic(ctx, 1, -1, nil, "shop.b")
 	want(created.ErrMessage, `"shop.b": the user lacks the permission manage_topics`)
 	deleted, _ := admin.DeleteTopic(ctx, "shop.a")
-	want(deleted.ErrMessage, `"shop.a": the user lacks the permission manage_topic;`)
+	want(deleted.ErrMessage, `"shop.a": the user lacks the permission manage_topic (or the role admin);`)
 	grown, _ := admin.CreatePartitions(ctx, 1, "shop.a")
-	want(grown["shop.a"].ErrMessage, `"shop.a": the user lacks the permission manage_topic;`)
+	want(grown["shop.a"].ErrMessage, `"shop.a": the user lacks the permission manage_topic (or the role admin);`)
 
 	describe := kmsg.NewPtrDescribeConfigsRequest()
 	describe.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "shop.a"}}
