@@ -150,15 +150,6 @@ func (f *filesystem) fill() {
 	}
 }
 
-// free gives back some of what fill has taken.
-func (f *filesystem) free(bytes int64) {
-	f.t.Helper()
-	filler := filepath.Join(f.dir, "filler")
-	info, err := os.Stat(filler)
-	f.must(err)
-	f.must(os.Truncate(filler, info.Size()-bytes))
-}
-
 func (f *filesystem) freeSpace() {
 	f.t.Helper()
 	f.must(os.Remove(filepath.Join(f.dir, "filler")))
