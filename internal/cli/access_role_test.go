@@ -45,6 +45,11 @@ func TestRoleCommands(t *testing.T) {
 			t.Errorf("galgo %s: exit %d, want %d and %q:\n%s%s", step.line, r.status, step.status, step.says, r.stdout, r.stderr)
 		}
 	}
+	for _, prefix := range []string{"shop.*", "shop.orders*", "wordcount-*"} {
+		if r := must(t, environ, "user grant app consumer "+prefix+" --group billing*"); strings.Contains(r.stdout+r.stderr, "not allowed") {
+			t.Errorf("the grant on %s says: %s%s", prefix, r.stdout, r.stderr)
+		}
+	}
 	offsets := must(t, environ, "offset list later topic").stdout
 	must(t, environ, "user revoke app viewer")
 	must(t, environ, "user grant app producer later.topic")

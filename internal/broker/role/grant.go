@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata/policy"
@@ -64,7 +65,7 @@ func (g Grant) MainActions() iter.Seq2[string, policy.Action] {
 		row := g.row()
 		for _, resource := range namedResources {
 			for _, text := range *namesIn(&row, resource) {
-				x := g.Role.named[resource][0].On(resource, text) // No name has a star, so only an ACL for the whole prefix matches it.
+				x := g.Role.named[resource][0].On(resource, exampleOf(text))
 				if x.Operation == policy.ACLAll {
 					x.Operation = resource.Operations()[0]
 				}
@@ -74,6 +75,15 @@ func (g Grant) MainActions() iter.Seq2[string, policy.Action] {
 			}
 		}
 	}
+}
+
+// exampleOf returns a name that a pattern matches. For a prefix it is one that no narrower ACL is likely to match.
+func exampleOf(text string) string {
+	prefix, isPrefix := strings.CutSuffix(text, policy.Wildcard)
+	if !isPrefix || prefix == "" {
+		return text
+	}
+	return prefix + "-any-name"
 }
 
 // Added returns the ACLs of the grant that a user lacks.
