@@ -45,7 +45,7 @@ func TestACLsAndQuotasAreShownAndRestored(t *testing.T) {
 	awaitRestore(t, restoring)
 	for _, c := range []*elastic{first, second} {
 		c.command(0, "user get ann", 0, `Read on topic "*"`)
-		c.command(0, "user get ann -o json", 0, `"acls":["Read on topic \"*\""],"producer_byte_rate":5000}`)
+		c.command(0, "user get ann -o json", 0, `"acls":["Read on topic \"*\""],"producer_byte_rate":5000,`)
 	}
 	if all, err := kadm.NewClient(restored).DescribeClientQuotas(t.Context(), false, nil); err != nil || len(all) != 2 || all[1].Values[0].Value != 55 {
 		t.Errorf("the restored quotas are %v, %v", all, err)

@@ -35,7 +35,7 @@ galgo server 2> server.log & until galgo ping; do sleep 0.1; done
 	runTaskPages(t, strings.NewReplacer(
 		"galgo cluster status", "true", // It depends on how full the disk of this machine is.
 		"s3://offsite/galgo", `"file://$PWD/offsite"`, "--backup 17", "", "/etc/galgo/", "", "tail -f access.log", "echo ada /",
-		"90d --user app", "90d --user app | tee token", "$TOKEN", "$(tail -1 token)", "kcat -F", `kcat -c 1 -f "kcat reads %s" -F`,
+		"90d --user billing", "90d --user billing | tee token", "$TOKEN", "$(tail -1 token)", "kcat -F", `kcat -c 1 -f "kcat reads %s" -F`,
 		" --to end", "", " | jq .id", "", "galgo consume ", "galgo consume --to end "),
 		taskPage{name: "operate/topics", before: start + ordersOfThePages},
 		taskPage{name: "operate/consumer-groups"},
@@ -71,7 +71,7 @@ printf 'id\n2\n' > orders.csv`
 		"shop.orders --schema-file shop/", "shop.protobuf --schema-file shop/", "shop.orders --decode", "shop.protobuf --decode",
 		"schema copy https://registry.example.com", "schema copy http://localhost:8081 --into-context old",
 		"galgo dev ", "true ", "-C -e", `-C -e -f "kcat reads %s\n"`, " --from start --to end", "",
-		"galgo consume ", "galgo consume --from start --to end ", "create assistant", "create assistant secret-1"),
+		"galgo consume ", "galgo consume --from start --to end "),
 		taskPage{name: "guides/schemas", before: schemas, prints: []string{`{"id":41}`, `{"id":42}`, `{"1":42}`}},
 		taskPage{name: "guides/mcp"},
 		taskPage{name: "guides/transactions"},

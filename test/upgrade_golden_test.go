@@ -31,13 +31,15 @@ type golden struct {
 	// source is the port that holdPort locks for the server "source", which the mirrors follow from level 5 on.
 	source int
 	env    []string
+	// hasReader means that a user besides root reads topics whose offsets have no owners, and so might share a consumer with root.
+	hasReader bool
 }
 
 // From level 2 on, the stream "saved" is in the checkpoints, and "logged" in the logs of the killed nodes. From level 3 on,
 // an archive has the store with the backups, and from level 5 on that has cold messages too.
 var goldens = []golden{
-	{path: "data-1/stopped", nodes: 1}, // 0.1.0
-	{path: "data-1/killed", nodes: 1},
+	{path: "data-1/stopped", nodes: 1, hasReader: true}, // 0.1.0
+	{path: "data-1/killed", nodes: 1, hasReader: true},
 	{path: "data-1/sealed", nodes: 1, env: sealed},
 	{path: "data-1/cluster", nodes: 3},
 	{path: "data-2/logged", nodes: 1}, // between releases
@@ -210,7 +212,7 @@ func TestDataOfEachReleaseOpensWhole(t *testing.T) {
 // levelAtStart returns the level at which the nodes open their ports. A single node goes further than it must, unless it could
 // return to the previous release, or has a user who might depend on ACLs not being enforced.
 func (g golden) levelAtStart() int {
-	if g.nodes == 1 && (g.level == 0 || g.level == 5) {
+	if g.nodes == 1 && !g.hasReader && (g.level == 0 || g.level == 5) {
 		return newestLevel
 	}
 	return previousLevel
