@@ -145,8 +145,8 @@ func TestRestoreIsNoWayToGainPermissions(t *testing.T) {
 	r.all("user grant ops manage_servers", "backup create"+asOps)
 	r.expect("restore --topic shop.orders --as a"+asOps, ExitDenied, "lacks the permission manage_streams")
 	r.all("user grant ops manage_streams", "restore --topic shop.orders --as a"+asOps)
-	r.expect("restore"+asOps, ExitDenied, "manage_users, which a whole restore needs")
-	r.expect("restore "+store+" --topic shop.orders --as b"+asOps, ExitDenied, "manage_users, which a restore that names a URL needs")
+	r.expect("restore"+asOps, ExitDenied, "manage_users (or the role admin on all topics), which a whole restore needs")
+	r.expect("restore "+store+" --topic shop.orders --as b"+asOps, ExitDenied, "manage_users (or the role admin on all topics), which a restore that names a URL needs")
 	r.expect("audit", ExitOK, "ops start restore refused Unauthorized")
 }
 

@@ -25,6 +25,11 @@ type deployment struct {
 
 func (d *deployment) locked(f func()) { d.mu.Lock(); defer d.mu.Unlock(); f() }
 
+// OnGroupManageError gives the cause when a member loses its partitions without a revocation.
+func (d *deployment) OnGroupManageError(err error) {
+	d.t.Errorf("a member of group %s has lost its partitions: %v", d.group, err)
+}
+
 func (d *deployment) start(n *kafkatest.Node, protocol kgo.Opt) *kgo.Client {
 	assigned := func(_ context.Context, c *kgo.Client, m map[string][]int32) {
 		d.locked(func() {
@@ -44,7 +49,7 @@ func (d *deployment) start(n *kafkatest.Node, protocol kgo.Opt) *kgo.Client {
 			}
 		})
 	}
-	c := n.Kafka(protocol, kgo.ConsumerGroup(d.group), kgo.ConsumeTopics(crewTopic), kgo.DisableAutoCommit(), kgo.AlwaysRetryEOF(),
+	c := n.Kafka(protocol, kgo.ConsumerGroup(d.group), kgo.ConsumeTopics(crewTopic), kgo.DisableAutoCommit(), kgo.AlwaysRetryEOF(), kgo.WithHooks(d),
 		kgo.HeartbeatInterval(100*time.Millisecond), kgo.FetchMaxWait(100*time.Millisecond), kgo.OnPartitionsAssigned(assigned), kgo.OnPartitionsRevoked(revoked))
 	go func() {
 		for fetches := kgo.Fetches(nil); !fetches.IsClientClosed(); {
