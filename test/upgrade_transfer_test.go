@@ -119,13 +119,9 @@ func TestTransferBetweenReleases(t *testing.T) {
 
 // growMetadataLog writes more than two files of the log.
 func (r *release) growMetadataLog(admin *client.Client) {
-	_, err := admin.CreateUser(r.t.Context(), client.UserSpec{Name: "large", Password: "secret"})
-	r.check(err)
-	rights := galgo.Permissions{Streams: make([]galgo.StreamPermissions, 4000)}
-	for i := range rights.Streams {
-		rights.Streams[i].StreamID = uint32(i)
-	}
-	for range 60 {
-		r.check(admin.UpdatePermissions(r.t.Context(), galgo.NamedID("large"), &rights))
+	for i := range 60 {
+		text := fmt.Sprintf(`{"type": "record", "name": "R%d", "doc": "%s", "fields": []}`, i, strings.Repeat("x", 44_000))
+		_, err := admin.Admin().Schemas().Register(r.t.Context(), client.SchemaProposal{Subject: fmt.Sprint("large-", i), Type: "AVRO", Text: text})
+		r.check(err)
 	}
 }
