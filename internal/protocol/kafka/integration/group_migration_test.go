@@ -35,7 +35,7 @@ func (d *deployment) start(n *kafkatest.Node, protocol kgo.Opt) *kgo.Client {
 		d.locked(func() {
 			for _, p := range m[crewTopic] {
 				if d.owners[p] != nil {
-					d.t.Errorf("partition %d has two owners in group %s", p, d.group)
+					d.t.Errorf("partition %d of group %s is assigned while it has an owner; to that same member: %t", p, d.group, d.owners[p] == c)
 				}
 				d.owners[p] = c
 			}
