@@ -124,7 +124,7 @@ func (c *Client) Topic(ctx context.Context, stream, topic galgo.Identifier) (Top
 	return get(ctx, c, call, wire.CommandGetTopic, schema.TopicRequest{Stream: stream, Topic: topic}, galgo.CodeTopicIDNotFound, decodeTopic)
 }
 
-// CreateTopic creates a topic in a stream. If the name is taken the error has
+// CreateTopic creates a topic in a stream, with the defaults of Iggy's SDKs. If the name is taken the error has
 // CodeTopicNameAlreadyExists. [Admin.CreateTopic] takes a full name.
 func (c *Client) CreateTopic(ctx context.Context, stream galgo.Identifier, spec TopicSpec) (TopicDetails, error) {
 	call := describe("create topic", stream, "/", spec.Name)

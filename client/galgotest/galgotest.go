@@ -86,7 +86,9 @@ func OpenWith(settings ...string) (at Addresses, stop func() error, err error) {
 func run(dir string, log io.Writer, settings []string) (at Addresses, stop func() error, err error) {
 	n, err := launch.Start(context.Background(), launch.Spec{
 		Dir: dir, Root: config.Root{Username: Username, Password: Password}, Settings: append(launch.Development(), settings...), Log: log,
-		Adjust: func(o *node.Options) { o.Version, o.PasswordCost = "0.0.0-test", auth.CheapParams() },
+		Adjust: func(o *node.Options) {
+			o.Version, o.PasswordCost, o.Config.Kafka.PretendReplicas = "0.0.0-test", auth.CheapParams(), true
+		},
 	})
 	if err != nil {
 		return at, nil, err

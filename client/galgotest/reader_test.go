@@ -58,9 +58,9 @@ func TestRecordsComeBackUnchanged(t *testing.T) {
 func TestWriterPlacesKeysByTheHashOfTheTopic(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, 6)
-	s.node.CreateTopic("shop.java", 6, client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("kafka")))
+	s.node.CreateTopic("shop.iggy", 6, client.TopicOption(galgo.OptionKeyHash, galgo.StringValue("iggy")))
 	w := client.NewWriter(s.client(), client.WriterConfig{})
-	for topic, hash := range map[string]galgo.KeyHash{orders: galgo.KeyHashIggy, "shop.java": galgo.KeyHashKafka} {
+	for topic, hash := range map[string]galgo.KeyHash{orders: galgo.KeyHashKafka, "shop.iggy": galgo.KeyHashIggy} {
 		var records []galgo.Record
 		for i := range 12 {
 			records = append(records, galgo.Record{Topic: topic, Key: fmt.Append(nil, "k", i)})

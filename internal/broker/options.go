@@ -134,12 +134,12 @@ type Options struct {
 
 // TopicOptions are the settings of a node that package topics needs.
 type TopicOptions struct {
-	Partitions     int           // kafka.partitions
-	Retention      time.Duration // kafka.retention
-	RepeatReplicas bool          // see config.Kafka
-	RequestMax     int64         // message_bus.max_message_size
-	Unsynced       bool          // partition.durability is memory
-	KeepUnread     bool          // data_maintenance.messages.keep_unread
+	Partitions      int           // kafka.partitions
+	Retention       time.Duration // kafka.retention
+	PretendReplicas bool          // see config.Kafka
+	RequestMax      int64         // message_bus.max_message_size
+	Unsynced        bool          // partition.durability is memory
+	KeepUnread      bool          // data_maintenance.messages.keep_unread
 }
 
 func (o Options) withDefaults() Options {

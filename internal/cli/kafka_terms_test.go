@@ -36,10 +36,10 @@ func TestConfigsMeanWhatTheyMeanToKafkaClients(t *testing.T) {
 		wantExit(t, r.environ, "topic create n.t "+flags, ExitError, says)
 	}
 	wantExit(t, r.environ, "stream get n", ExitNotFound, "")
-	wantExit(t, r.environ, "topic create n.t -p 2 -r 3 --add-config cleanup.policy=[compact,delete],retention.ms=5000 -c max.message.bytes=900", ExitOK, "1 replica, not 3")
+	wantExit(t, r.environ, "topic create n.t -p 2 -r 1 --add-config cleanup.policy=[compact,delete],retention.ms=5000 -c max.message.bytes=900", ExitOK, "is created")
 	wantSame()
 	wantExit(t, r.environ, "topic create n.t -r 1", ExitExists, "")
-	wantExit(t, r.environ, "topic create n.old --replication-factor 3", ExitOK, "1 replica, not 3")
+	wantExit(t, r.environ, "topic create n.old --replication-factor 3", ExitError, "galgo dev")
 	_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "retention.bytes", Value: new("7")}, {Op: kadm.DeleteConfig, Name: "retention.ms"}}, "s.t")
 	noError(t, err)
 	must(t, r.environ, "topic update n.t --set retention.bytes=7 --delete-config retention.ms")

@@ -71,12 +71,9 @@ func (f *topicCreation) declare(ctx context.Context, e *env, c *client.Client, n
 		return err
 	}
 	warnOfConfigsWithoutEffect(e, configs)
-	ref, _ := c.FindTopic(ctx, name) // Only the notes need it.
-	if ref.KeyHash == galgo.KeyHashKafka && f.keyHash == "" && ref.Partitions > 1 && !f.byFullName {
-		e.say("The topic places keys as Kafka's Java client does; --key-hash changes that.")
-	}
+	ref, _ := c.FindTopic(ctx, name) // Only the warning needs it.
 	if has, err := c.Admin().TopicReplicas(ctx, galgo.NamedID(ref.Stream), galgo.NamedID(ref.Topic)); err == nil && has.Replicas < int(factor) {
-		e.say("Warning: the topic has %s, not %d, because there are too few nodes. The factor is accepted, as it is from Kafka's clients.", human.Count(uint64(has.Replicas), "replica"), factor)
+		e.say("Warning: the topic has %s, not %d, because there are too few nodes. Only a server for development accepts that.", human.Count(uint64(has.Replicas), "replica"), factor)
 	}
 	return nil
 }

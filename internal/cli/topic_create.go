@@ -26,7 +26,7 @@ func (s *topicSettings) register(fs *flagSet) {
 	fs.StringVarP(&s.maxSize, "max-topic-size", "m", "", `size above which old segments are deleted, as "10 GiB" or unlimited`)
 	fs.StringVar(&s.local, "local-retention", "", "what each partition keeps on the disks, with the rest in store.url: as 7d, 10GB, unlimited or off")
 	fs.BoolVar(&s.compact, "compact", false, "keep only the last message of each key")
-	fs.StringVar(&s.keyHash, "key-hash", "", "iggy, or kafka to put each key into the partition that Kafka's Java client chooses")
+	fs.StringVar(&s.keyHash, "key-hash", "", "kafka (the default) or iggy: whose partition for a key galgo chooses")
 	fs.StringArrayVar(&s.set, "set", nil, "KEY=VALUE, an option that galgo options topic lists, or a config of Kafka such as retention.ms=7d (repeat)")
 	fs.StringVar(&s.replicas, "replicas", "", "nodes that have each partition: 1, 3, 5 or auto")
 	fs.StringVar(&s.factor, "replication-factor", "", "")
@@ -100,9 +100,8 @@ deletes all messages at that age; --retention keeps those that are unread.
 With a config of Kafka, or with -r REPLICAS, the topic gets the defaults that it
 would get from a Kafka client.
 
-NAME may also be two arguments, STREAM TOPIC. The stream must then exist, and keys
-go where Iggy's SDKs put them. COMPRESSION is none or gzip, and EXPIRY is the same
-as --retention.`,
+NAME may also be two arguments, STREAM TOPIC. The stream must then exist.
+COMPRESSION is none or gzip, and EXPIRY is the same as --retention.`,
 		example:  "  galgo topic create shop.orders\n  galgo topic create shop.clicks --partitions 6 --set retention.ms=7d\n  galgo topic create shop.customers --compact --set compaction_max_lag=1h\n  galgo topic create shop audit 1 7 days",
 		args:     atLeast(1),
 		connects: true,
@@ -200,7 +199,7 @@ func (f *topicCreation) isDeclared() bool {
 // store returns the details of the new topic, unless it was declared.
 func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (d client.TopicDetails, refusal error) {
 	if !f.isDeclared() {
-		d, refusal = f.createWithOptions(ctx, c, stream, spec)
+		d, refusal = c.Admin().CreateTopicIn(ctx, stream, spec)
 		refusal = explainTier(ctx, c, explainOptions(refusal, spec.Options, checkForNewTopic(spec)))
 		if code, _ := galgo.CodeOf(refusal); code != galgo.CodeInvalidReplicationFactor || f.factor == "" {
 			return d, refusal
@@ -214,19 +213,10 @@ func (f *topicCreation) store(ctx context.Context, e *env, c *client.Client, str
 		stream = galgo.NamedID(s.Name)
 	}
 	err := f.declare(ctx, e, c, topicname.Join(stream.Name, spec.Name), spec)
-	if err != nil && refusal != nil && exitOf(err) == ExitError {
+	if code, _ := galgo.CodeOf(err); refusal != nil && exitOf(err) == ExitError && code != galgo.CodeInvalidReplicationFactor {
 		return d, refusal
 	}
 	return d, err
-}
-
-// createWithOptions gives a topic with a full name Kafka's key hash. Scripts rely on the hash that the form STREAM TOPIC has
-// always given.
-func (f *topicCreation) createWithOptions(ctx context.Context, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) (client.TopicDetails, error) {
-	if f.byFullName && f.keyHash == "" {
-		spec.Options = schema.WithSharedKeyHash(spec.Options)
-	}
-	return c.CreateTopic(ctx, stream, spec)
 }
 
 func (f *topicCreation) create(ctx context.Context, e *env, c *client.Client, stream galgo.Identifier, spec client.TopicSpec) error {

@@ -20,8 +20,9 @@ type Kafka struct {
 	AllowPlaintext    bool // beside TLS
 
 	InitialRebalanceDelay time.Duration
-	// RepeatReplicas lets a single node name itself as often as a topic has declared replicas. Only galgo dev sets it.
-	RepeatReplicas bool
+	// PretendReplicas lets fewer than three nodes accept topics that ask for three, and name themselves as often as a topic has
+	// declared replicas. Only galgo dev and galgotest set it.
+	PretendReplicas bool
 }
 
 var kafkaKeys = []key{

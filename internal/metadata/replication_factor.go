@@ -17,7 +17,7 @@ func (v *View) ReplicaRules(founders, floor int) schema.ReplicaRules {
 	if !v.s.level.Has(schema.Membership) {
 		return schema.ReplicaRules{Nodes: founders}
 	}
-	if v.IsSingle() { // Programs that were written for three nodes are tried on one, so it ignores their factors.
+	if v.IsSingle() {
 		return schema.ReplicaRules{Nodes: 1}
 	}
 	active, staying := 0, v.Staying()

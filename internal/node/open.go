@@ -160,7 +160,7 @@ func (n *Node) makeBroker() error {
 		PartitionsMax: n.cfg.Metadata.PartitionsMax, Isolated: n.cluster.isolated, CannotServe: n.cluster.cannotServe, CleanerDisabled: !n.cfg.DataMaintenance.Messages.Enabled,
 		Polls: groups.PollLimits{WaitMax: l.Polls.WaitMax, Waiting: l.Polls.Waiting, WaitingPerSession: l.Polls.WaitingPerSession, BytesMax: int(l.Polls.BytesMax)},
 		Topics: broker.TopicOptions{
-			Partitions: n.cfg.Kafka.Partitions, Retention: n.cfg.Kafka.Retention, RepeatReplicas: n.cfg.Kafka.RepeatReplicas, RequestMax: int64(n.cfg.MessageBus.MaxMessageSize),
+			Partitions: n.cfg.Kafka.Partitions, Retention: n.cfg.Kafka.Retention, PretendReplicas: n.cfg.Kafka.PretendReplicas, RequestMax: int64(n.cfg.MessageBus.MaxMessageSize),
 			Unsynced: n.cfg.Partition.Durability == config.DurabilityMemory, KeepUnread: n.cfg.DataMaintenance.Messages.Hold,
 		},
 	}, n.backend)

@@ -38,6 +38,7 @@ func (p *programRun) startWorker(more ...string) *worker {
 	w.properties = p.write("worker.properties", slices.Concat([]string{
 		"bootstrap.servers=" + p.galgo.bootstrap, "listeners=" + w.url, "group.id=workers",
 		"config.storage.topic=connect-configs", "offset.storage.topic=connect-offsets", "status.storage.topic=connect-status",
+		"config.storage.replication.factor=-1", "offset.storage.replication.factor=-1", "status.storage.replication.factor=-1",
 		"key.converter=org.apache.kafka.connect.storage.StringConverter", "value.converter=org.apache.kafka.connect.storage.StringConverter",
 		"plugin.discovery=service_load", "offset.flush.interval.ms=200", "scheduled.rebalance.max.delay.ms=0",
 		"session.timeout.ms=6000", "heartbeat.interval.ms=500", "consumer.session.timeout.ms=6000", "consumer.heartbeat.interval.ms=500",

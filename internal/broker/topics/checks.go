@@ -30,8 +30,11 @@ func (r Rules) checkGuarantees(configs map[string]string, o *schema.TopicOptions
 		switch majority := int64(r.replicas.Of(o)/2 + 1); {
 		case name == schema.ConfigMessageBytes && n > r.node.RequestMax:
 			warn("a request above message_bus.max_message_size is still refused")
+		case name == schema.ConfigInSync && n > majority && r.pretends(int(n)):
+		case name == schema.ConfigInSync && n > majority && r.replicas.Nodes == 1 && schema.OwnConfigs(configs)[name] == "":
+			warn("a single node has the only replica") // A default from an earlier release must not refuse every new topic.
 		case name == schema.ConfigInSync && n > majority && r.replicas.Nodes == 1:
-			warn("a single node has the only replica") // Kafka too waits for no more replicas than there are.
+			return schema.InvalidConfig("%s=%d: a single node has the only replica; leave it out, %s", name, n, tooFewNodes)
 		case name == schema.ConfigSegmentBytes && min(n, galgo.SegmentSizeMax)-int64(o.SegmentSize) >= galgo.SegmentSizeUnit:
 			strict := r.view.Level().Has(schema.UniformRules) || schema.NewTopicConfigs(configs).FollowsDefaults()
 			if strict && schema.OwnConfigs(configs)[name] != "" {

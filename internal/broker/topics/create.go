@@ -57,7 +57,7 @@ func (e Editor) PlanCreation(d Declaration) (Plan, error) {
 	if d.Partitions == -1 {
 		d.Partitions = rules.node.Partitions
 	}
-	p := Plan{Name: d.Name, Added: uint32(d.Partitions), factor: d.Factor}
+	p := Plan{Name: d.Name, Added: uint32(d.Partitions)}
 	p.Options, err = rules.optionsOf(&d)
 	if err == nil {
 		err = e.checkTier(nil, &p.Options, p.Added)
@@ -79,8 +79,11 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	switch {
 	case d.Partitions < 1 || d.Partitions > metadata.ConfiguredPartitionsMax:
 		return o, galgo.Errorf(galgo.CodeInvalidPartitionsCount, "%d partitions: want 1 to %d; more can be added later", d.Partitions, metadata.ConfiguredPartitionsMax)
-	case d.Factor == 0 || d.Factor < -1 || !r.replicas.Placed && d.Factor > CommonFactor:
+	case d.Factor == 0 || d.Factor < -1:
 		return o, galgo.Errorf(galgo.CodeInvalidReplicationFactor, "replication factor %d: want -1 or %d", d.Factor, DefaultFactor(r.replicas))
+	case r.replicas.Nodes < CommonFactor && d.Factor > DefaultFactor(r.replicas) && !r.pretends(d.Factor):
+		return o, galgo.Errorf(galgo.CodeInvalidReplicationFactor, "replication factor %d: a partition has only %d here, because more need %d active nodes; ask for -1, %s",
+			d.Factor, DefaultFactor(r.replicas), d.Factor|1, tooFewNodes)
 	}
 	native, err := splitOptions(d.Options, level)
 	if err != nil {
@@ -94,7 +97,7 @@ func (r Rules) optionsOf(d *Declaration) (o schema.TopicOptions, _ error) {
 	if err != nil {
 		return o, err
 	}
-	if r.replicas.Placed && d.Factor > 0 && (d.Factor == 1 || d.Factor > CommonFactor || r.replicas.Nodes >= CommonFactor || d.Nodes != nil) {
+	if r.replicas.Placed && d.Factor > 0 && (d.Factor == 1 || r.replicas.Nodes >= CommonFactor || d.Nodes != nil) {
 		o = o.WithReplicationFactor(d.Factor)
 	}
 	o, err = r.replicas.Complete(o)

@@ -29,7 +29,6 @@ type Plan struct {
 	operation schema.Operation
 	body      schema.Body // nil if nothing changes
 	newStream string      // to be created first
-	factor    int         // the replicas that the client has asked for
 }
 
 // Commit makes the change.
@@ -40,11 +39,6 @@ func (e Editor) Commit(p Plan) error {
 	}
 	if p.body != nil && (code == galgo.CodeOK || code == galgo.CodeStreamNameAlreadyExists) {
 		code = e.Change(p.operation, p.body)
-	}
-	copies := e.Conn.ReplicaRules().Of(&p.Options)
-	if code == galgo.CodeOK && copies < p.factor && !e.Conn.Options().Topics.RepeatReplicas {
-		e.Conn.Warn("a new topic has fewer copies than its Kafka client has asked for, because the cluster has too few nodes",
-			slog.String("topic", p.Name), slog.Int("copies", copies), slog.Int("replication_factor", p.factor))
 	}
 	return Refusal(code, p.Name)
 }

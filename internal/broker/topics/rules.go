@@ -8,8 +8,8 @@ import (
 	"galgo/internal/metadata/schema"
 )
 
-// CommonFactor is a replication factor that even a single node accepts: many applications request it, and do not start without
-// their topics.
+// CommonFactor is the highest replication factor that a server for development pretends to have: many applications request it,
+// and do not start without their topics.
 const CommonFactor = 3
 
 // Rules has what decides the settings of topics at one moment, beside the topics themselves.
@@ -33,6 +33,14 @@ func (r Rules) Defaults() schema.Defaults {
 	return d
 }
 
+// pretends reports whether a number of replicas is accepted although the nodes are too few for it.
+func (r Rules) pretends(replicas int) bool {
+	return r.node.PretendReplicas && r.replicas.Nodes < CommonFactor && replicas <= CommonFactor
+}
+
+// tooFewNodes is the advice in the refusal of replicas that need more nodes.
+const tooFewNodes = "add nodes, or develop against galgo dev, which accepts it"
+
 // syncs reports whether a topic's batches are synced before they are acknowledged. In a cluster they always are.
 func (r Rules) syncs(o *schema.TopicOptions) bool {
 	return r.replicas.Placed || o.Syncs(!r.node.Unsynced)
@@ -43,10 +51,10 @@ func (r Rules) syncs(o *schema.TopicOptions) bool {
 
 // ShownFactor returns the replication factor that Kafka's clients see.
 func (r Rules) ShownFactor(o *schema.TopicOptions) int {
-	return ShownCount(r.replicas.Of(o), o.DeclaredFactor(), r.node.RepeatReplicas)
+	return ShownCount(r.replicas.Of(o), o.DeclaredFactor(), r.node.PretendReplicas)
 }
 
-// ShownCount exceeds the stored replicas only with config.Kafka.RepeatReplicas, because that hides missing copies.
+// ShownCount exceeds the stored replicas only with config.Kafka.PretendReplicas, because that hides missing copies.
 func ShownCount(stored, declared int, repeats bool) int {
 	if declared == 0 || declared > stored && (declared > CommonFactor || !repeats) {
 		return stored

@@ -113,7 +113,7 @@ func (d *demo) exercise(ctx context.Context) error {
 	if d.cfg.Grow {
 		count, padding, pace, scenario = growPartitions, strings.Repeat(".", growPadding), growPace, d.grow
 	}
-	if _, err := admin.CreateTopic(ctx, stream, client.TopicSpec{Name: "events", Partitions: uint32(count)}); err != nil {
+	if _, err := admin.Admin().CreateTopicIn(ctx, stream, client.TopicSpec{Name: "events", Partitions: uint32(count)}); err != nil {
 		return err
 	}
 	for i := range count {

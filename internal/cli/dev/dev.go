@@ -113,7 +113,7 @@ func (o *Options) spec(dir string, i int, settings []string) launch.Spec {
 			ports.isPublished = isFromOutside
 		}
 		n.Version, n.Extras, n.KafkaPorts = o.Version, extras.All(), ports
-		n.Config.Kafka.RepeatReplicas = o.Nodes <= 1 // The topic files of production read back.
+		n.Config.Kafka.PretendReplicas = o.Nodes < 3 // The topic files of production read back.
 		if o.Nodes > 1 {
 			n.Log = slog.New(quietPeers{n.Log.Handler()})
 		}

@@ -131,7 +131,7 @@ func (t *Translation) getsLocalRetention() bool {
 func (t *Translation) copyConfig(into map[string]string, name string, o *schema.TopicOptions) (err error) {
 	value, majority := t.Values[name], t.Rules.Of(o)/2+1
 	switch n, _ := strconv.ParseInt(value, 10, 64); {
-	case name == schema.ConfigInSync && n > int64(majority) && t.Rules.Nodes > 1:
+	case name == schema.ConfigInSync && n > int64(majority):
 		return fmt.Errorf("a batch is acknowledged here when %d of the %d replicas have it", majority, t.Rules.Of(o))
 	case name == schema.ConfigRemoteStorage && value == "true" && !o.Configs.Tiered() && !t.getsLocalRetention():
 		return errors.New("the disks here keep all records, until you give the mirror or this cluster's topic --local-retention")

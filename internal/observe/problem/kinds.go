@@ -80,6 +80,7 @@ var (
 	MemoryLow          = advisory("memory_low", "lower system.memory_budget, give the container more, or move other programs away")
 	LimitNearlyReached = advisory("limit_nearly_reached", "look up the limit by its name in docs/reference/limits.md, which says how to free or raise it")
 	NoFailover         = advisory("no_failover", "add a third node")
+	ReplicasMissing    = advisory("replicas_missing", "add nodes; or accept fewer copies with galgo topic update TOPIC --set replicas=1 --set min.insync.replicas=1")
 	NodeWaits          = advisory("node_waiting", "galgo node list and galgo cluster moves show the progress")
 	LevelOutdated      = advisory("level_outdated", "once you need no way back to an earlier release, run galgo cluster upgrade; to stay at this level, set cluster.level_max")
 	StrandedClients    = advisory("clients_without_failover", "restart them before this node stops, or they may hang; galgo client list shows them")

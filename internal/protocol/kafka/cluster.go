@@ -36,12 +36,12 @@ type cluster struct {
 	all, offline membership.NodeSet
 	primary      int32 // of the metadata; -1 if none is known
 	replicas     backend.ReplicaMap
-	repeats      bool // see config.Kafka.RepeatReplicas
+	repeats      bool // see config.Kafka.PretendReplicas
 }
 
 func (r *request) cluster() cluster {
 	members := r.conn.Cluster()
-	c := cluster{id: members.ID.String(), primary: -1, replicas: members.ReplicaMap(r.conn.View()), repeats: r.server.cfg.Kafka.RepeatReplicas}
+	c := cluster{id: members.ID.String(), primary: -1, replicas: members.ReplicaMap(r.conn.View()), repeats: r.server.cfg.Kafka.PretendReplicas}
 	local := r.link.dialedAddress()
 	for i, m := range members.Nodes {
 		host, port := r.server.cfg.KafkaEndpoint(config.Member{Name: m.Name, Host: m.Address, Ports: config.Ports{Kafka: int(m.Broker)}, KafkaExternal: m.BrokerExternal}, local)

@@ -30,11 +30,12 @@ func TestCreateTopics(t *testing.T) {
 		want       error
 	}{
 		{"orders", -1, -1, "", nil},
-		{"shop.orders", 2, 3, "cleanup.policy=compact, delete", nil},
+		{"shop.orders", 2, 1, "cleanup.policy=compact, delete", nil},
 		{"orders", 1, 1, "", kerr.TopicAlreadyExists},
 		{"a b", 1, 1, "", kerr.InvalidTopicException},
 		{"_x.shop.orders", 1, 1, "", kerr.InvalidTopicException},
 		{"a", 0, 1, "", kerr.InvalidPartitions},
+		{"a", 1, 2, "", kerr.InvalidReplicationFactor},
 		{"a", 1, 4, "", kerr.InvalidReplicationFactor},
 		{"a", 1, 1, "colour=red", kerr.InvalidConfig},
 		{"a", 1, 1, "cleanup.policy=shred", kerr.InvalidConfig},

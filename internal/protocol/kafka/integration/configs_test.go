@@ -22,7 +22,7 @@ import (
 func TestConfigsKeepTheirPromiseOrAreRefused(t *testing.T) {
 	admin := kadm.NewClient(kafkatest.Start(t, func(c *config.Config) { c.Partition.Durability = config.DurabilityMemory }).Kafka())
 	for text, accepted := range map[string]bool{
-		"max.message.bytes=2147483647": true, "min.insync.replicas=2": true, "flush.messages=1": true, "flush.ms=0": true,
+		"max.message.bytes=2147483647": true, "min.insync.replicas=2": false, "flush.messages=1": true, "flush.ms=0": true,
 		"max.message.bytes=1048588": true, "min.insync.replicas=1": true, "flush.ms=9223372036854775807": true,
 		"remote.log.copy.disable=false": true, "remote.log.delete.on.disable=false": true, "remote.copy.lag.ms=0": true, "remote.copy.lag.bytes=-1": true,
 		"max.decompressed.message.bytes=2147483639": true, "errors.deadletterqueue.group.enable=false": true, "retention.bytes=-2": true,

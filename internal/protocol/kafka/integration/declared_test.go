@@ -142,18 +142,33 @@ func TestManagerOfATopicReordersItsReplicas(t *testing.T) {
 	manager.answers(reassignmentOf("t", other), "CLUSTER_AUTHORIZATION_FAILED") // The operator has pinned it.
 }
 
-func TestOneServerShowsItsOnlyCopy(t *testing.T) {
+func TestOneServerRefusesReplicasThatItCannotHave(t *testing.T) {
 	t.Parallel()
-	log := &lineCounter{TB: t, message: "fewer copies", detail: "replication_factor=3"}
-	c := crewAt(t, kafkatest.Start(log))
-	c.answers(creationOf("t", 1, 3), "ReplicationFactor:1")
+	c := crewAt(t, kafkatest.Start(t))
+	c.answers(creationOf("t", 1, 3), "INVALID_REPLICATION_FACTOR")
+	c.answers(creationOf("t", 1, -1, "min.insync.replicas=2"), "INVALID_CONFIG")
+	c.succeeds(creationOf("t", 1, 1, "min.insync.replicas=1"))
 	c.is(c.replicasOf("t"), "[[0]]")
-	c.is(log.lines.Load(), "1")
+	c.answers(reassignmentOf("t", []int32{0, 0, 0}), "INVALID_REPLICA_ASSIGNMENT")
+}
+
+func TestTopicOfDevGoesOnInAServerAndIsAProblem(t *testing.T) {
+	t.Parallel()
+	disk := memdisk.New(memdisk.Options{})
+	t.Run("dev", func(t *testing.T) {
+		c := crewAt(t, kafkatest.StartOn(t, disk, func(c *config.Config) { c.Kafka.PretendReplicas = true }))
+		c.succeeds(creationOf("t", 1, 3))
+		c.succeeds(creationOf("u", 1, 3, "min.insync.replicas=2"))
+	})
+	c := crewAt(t, kafkatest.StartOn(t, disk))
+	c.Do("GET /v1/overview", "").Want(200, `"code":"replicas_missing"`, "a replication factor of 3", "min.insync.replicas=2")
+	c.Do("POST /v1/topics/u/payloads", "1").Want(200)
+	c.succeeds(replacementOf("u", "min.insync.replicas=2", "retention.ms=5000"))
 }
 
 func TestDevReadsBackTheDeclaredFactor(t *testing.T) {
 	t.Parallel()
-	c := crewAt(t, kafkatest.Start(t, func(c *config.Config) { c.Kafka.RepeatReplicas = true }))
+	c := crewAt(t, kafkatest.Start(t, func(c *config.Config) { c.Kafka.PretendReplicas = true }))
 	c.answers(creationOf("t", 1, 3), "ReplicationFactor:3")
 	c.succeeds(growthOf("t", 2, []int32{0, 0, 0}))
 	c.is(c.replicasOf("t"), "[[0 0 0] [0 0 0]]")

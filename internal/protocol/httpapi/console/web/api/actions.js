@@ -58,7 +58,7 @@ export function createTopic(stream, { name, partitions, expiry, size, compaction
   const options = given({ ...policy, max_topic_size: size, key_hash: hash });
   const flags = { 'max-topic-size': size, 'key-hash': hash, set: assignments(given(policy)) };
   const command = stream
-    ? galgo('topic create', [stream, name, partitions], { ...flags, 'key-hash': hash || 'kafka' })
+    ? galgo('topic create', [stream, name, partitions], flags)
     : galgo('topic create', [name], { partitions, ...flags });
   const place = stream ? { stream: stream.name, name } : splitName(name);
   const action = post(['streams', place.stream, 'topics'], { name: place.name, partition_count: partitions, options }, command);
