@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 
+	"galgo"
 	"galgo/internal/api/adminapi"
 )
 
@@ -24,6 +25,12 @@ func (a Admin) Groups(ctx context.Context) ([]WholeGroup, error) {
 	r := adminapi.GroupsRequest{}
 	all, err := pages(ctx, a.c, "list groups", adminapi.ListWholeGroups, &r, &r.PageRequest)
 	return all.Groups, err
+}
+
+// CheckSeek fails with CodeUnauthorized unless the group exists and the caller may move it. A tool that sets the offsets of
+// another program's group asks this first, because the server takes those of any member as commits.
+func (a Admin) CheckSeek(ctx context.Context, stream, topic, group galgo.Identifier) error {
+	return tell(ctx, a.c, describe("move group", group.String()), adminapi.CheckSeek, adminapi.GroupInTopic{Stream: stream, Topic: topic, Group: group})
 }
 
 // Group returns a group with its members and partitions. If the caller may use no group with that name, the error has

@@ -104,7 +104,7 @@ func (q *Query) Sees(e Entry) bool {
 	case e.Group != nil:
 		return q.view.MayDescribeGroup(q.by.Actor, e.Group)
 	}
-	return q.seesTopic(e.Topic)
+	return q.seesTopic(e.Topic) || q.May(metadata.RulePoll, e) && q.view.MayInspectTopic(q.by.Actor, e.Topic) // A worker sees it without its settings.
 }
 
 // MayOnGroup reports whether the session may take an operation on the group of an entry.

@@ -62,10 +62,18 @@ func (q *Query) UncommittedPartitions(stream, topic, group galgo.Identifier) ([]
 // MaySeek reports whether the session may move the group of an entry.
 func (q *Query) MaySeek(e Entry) bool { return q.view.MaySeekGroup(q.by.Actor, e.Group) }
 
+// AuthorizeSeek is MaySeek for a request, whose refusal it audits.
+func (q *Query) AuthorizeSeek(e Entry) bool {
+	may := q.MaySeek(e)
+	if !may {
+		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, AboutGroup(e)...)
+	}
+	return may
+}
+
 // PlanSeek checks the permission to seek a group that the query has found, and computes the moves.
 func (q *Query) PlanSeek(e Entry, partitions []uint32, to galgo.PollingStrategy, clock position.Clock) (moves []groups.Move, code galgo.Code) {
-	if !q.MaySeek(e) {
-		q.conn.Audit(q.by.Actor, "seek", galgo.CodeUnauthorized, AboutGroup(e)...)
+	if !q.AuthorizeSeek(e) {
 		return nil, galgo.CodeUnauthorized
 	}
 	q.conn.fetcher.Paced(q.ctx, q.by.Actor.User, func() { moves, code = q.conn.consumer.PlanSeek(q.ctx, q.view, e.Group, partitions, to, clock) })

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"math"
 	"time"
 
 	"galgo/internal/broker/authn"
@@ -30,7 +29,7 @@ func (b *Broker) usedTokens() []authn.UsedToken {
 func (b *Broker) NextTokenExpiry() (_ time.Time, exists bool) {
 	for _, t := range b.usedTokens() {
 		if !t.ShortLived {
-			return time.UnixMicro(int64(min(t.ExpiresAt, math.MaxInt64))), true
+			return t.End, true
 		}
 	}
 	return time.Time{}, false
@@ -41,7 +40,7 @@ func (b *Broker) CheckTokens(l *problem.List) {
 	reported := 0
 	for _, t := range b.usedTokens() {
 		if t.Due && reported < dueTokensMax {
-			end := time.UnixMicro(int64(t.ExpiresAt)).UTC().Format(time.RFC3339)
+			end := t.End.UTC().Format(time.RFC3339)
 			l.Add(problem.TokenExpires, "", "an access token that is in use expires at %s", end).Token = problem.Token{User: t.User, Op: t.Op}
 			reported++
 		}

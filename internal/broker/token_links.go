@@ -4,7 +4,6 @@ import (
 	"galgo"
 	"galgo/internal/api/adminapi"
 	"galgo/internal/broker/authn"
-	"galgo/internal/metadata"
 )
 
 // TokenLinks returns, by name, the tokens of a user that end with another. It needs the same right as TokensOf.
@@ -23,8 +22,8 @@ func (q *Query) TokenLinks(user galgo.Identifier, who *authn.Identity) (map[stri
 	}
 	links := map[string]adminapi.TokenLink{}
 	for t := range q.view.Tokens(u) {
-		parent, exists := q.view.TokenWithHash(t.Origin.Parent)
-		if exists && t.Origin.Maker == metadata.MadeByToken {
+		parent, exists := q.view.ParentOf(t.Origin)
+		if exists {
 			succeeds := u.ID == q.by.Actor.User && q.conn.broker.heldToken(q.view, login, parent.Name) == t.Op
 			links[t.Name] = adminapi.TokenLink{EndsWith: parent.Name, Succeeds: succeeds}
 		}

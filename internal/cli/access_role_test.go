@@ -58,3 +58,21 @@ func TestRoleCommands(t *testing.T) {
 		t.Errorf("root sees\n%sand a producer\n%swant the group only for root", offsets, shown)
 	}
 }
+
+func TestAReaderSharesAGroupButNoCommandMovesItForThem(t *testing.T) {
+	t.Parallel()
+	_, environ := startWithApp(t, 0)
+	const app = "-u app -p secret "
+	for _, line := range []string{"topic create shared.topic", "produce shared.topic first second", "consume shared.topic --group theirs --count 1", "user permissions app -g read_topics"} {
+		must(t, environ, line)
+	}
+	for _, line := range []string{"group seek theirs --to end", "group seek theirs --to start"} {
+		wantExit(t, environ, app+line, ExitDenied, "the role consumer")
+	}
+	if got := must(t, environ, app+"consume shared.topic --group theirs --to end").stdout; !strings.Contains(got, "second") || strings.Contains(got, "first") {
+		t.Errorf("the group has moved, and yields %q", got)
+	}
+	if got := must(t, environ, app+"me").stdout; !strings.Contains(got, "app") {
+		t.Errorf("galgo me names no user:\n%s", got)
+	}
+}

@@ -2,11 +2,10 @@ package cli
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"galgo"
 	"galgo/client"
+	"galgo/internal/api/adminapi"
 )
 
 // tokenLinks has the tokens that end with another, by name. It is nil if the server does not tell.
@@ -19,11 +18,16 @@ func readTokenLinks(ctx context.Context, store tokenStore) (links tokenLinks, er
 	case userTokens:
 		links, err = s.admin.TokenLinks(ctx, s.user)
 	}
-	code, _ := galgo.CodeOf(err)
-	if code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable {
+	if isUnknownCall(err) {
 		return nil, nil
 	}
 	return links, err
+}
+
+// isUnknownCall reports whether the server lacks a call, as Apache Iggy's and one of the previous release may.
+func isUnknownCall(err error) bool {
+	code, _ := galgo.CodeOf(err)
+	return code == galgo.CodeInvalidCommand || code == galgo.CodeFeatureUnavailable
 }
 
 func (l tokenLinks) cell(name string) string {
@@ -33,17 +37,10 @@ func (l tokenLinks) cell(name string) string {
 	return orElse(l[name].EndsWith, "-")
 }
 
-// endingWith returns the other tokens that end if the named ones are deleted.
-func (l tokenLinks) endingWith(deleted []string) (ending []string) {
-	for _, name := range slices.Sorted(maps.Keys(l)) {
-		ends, link := false, l[name]
-		for range len(l) { // This bounds the walk, whatever a server has sent.
-			ends = ends || !link.Succeeds && slices.Contains(deleted, link.EndsWith)
-			link = l[link.EndsWith]
-		}
-		if ends && !slices.Contains(deleted, name) {
-			ending = append(ending, name)
-		}
+func (l tokenLinks) endingWith(deleted []string) []string {
+	links := map[string]adminapi.TokenLink{}
+	for name, link := range l {
+		links[name] = adminapi.TokenLink(link)
 	}
-	return ending
+	return adminapi.TokensEndingWith(links, deleted...)
 }

@@ -78,6 +78,6 @@ func clientGet(ctx context.Context, e *env, args []string) error {
 		if err != nil {
 			return err
 		}
-		return printConnection(e, d)
+		return printConnection(ctx, e, c, d)
 	})
 }

@@ -90,6 +90,7 @@ func pingOnce(ctx context.Context, e *env, c *client.Client) (time.Duration, err
 type connection struct {
 	ID        uint32       `json:"client_id"`
 	UserID    *uint32      `json:"user_id"` // null before the login
+	User      string       `json:"user,omitempty"`
 	Address   string       `json:"address"`
 	Transport string       `json:"transport"`
 	Groups    uint32       `json:"consumer_groups"`
@@ -117,10 +118,15 @@ func (c *connection) user() string {
 	return fmt.Sprint(*c.UserID)
 }
 
-func printConnection(e *env, d client.ClientDetails) error {
+// printConnection asks for the name of the user, which Iggy's protocol does not send. The caller may lack the right to that.
+func printConnection(ctx context.Context, e *env, from *client.Client, d client.ClientDetails) error {
 	c := connectionOf(d.ClientInfo)
+	if c.UserID != nil {
+		c.User, _ = userNameOf(ctx, from, galgo.NumericID(*c.UserID))
+	}
 	t := table{{"Property", "Value"}}
 	t.add("Client ID", c.ID)
+	t.add("User", orElse(c.User, "-"))
 	t.add("User ID", c.user())
 	t.add("Address", c.Address)
 	t.add("Transport", c.Transport)
@@ -141,7 +147,7 @@ func meCommand() *command {
 				if err != nil {
 					return err
 				}
-				return printConnection(e, d)
+				return printConnection(ctx, e, c, d)
 			})
 		},
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"galgo/client"
+	"galgo/internal/config"
 )
 
 // defaultPorts has the port of each transport.
@@ -46,11 +47,7 @@ func areLoopback(list string) bool {
 
 func isLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return err == nil && config.IsLoopbackHost(host)
 }
 
 // containsAddresses reports whether one comma-separated list has all addresses of another. port completes both.

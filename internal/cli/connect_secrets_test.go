@@ -204,6 +204,8 @@ func TestRefusalsOfSecretsNameTheRemedy(t *testing.T) {
 	s.prepare(createProd, "context use prod")
 	s.wantRefusal("me --tls-insecure", "--tls-insecure changes: leave that out")
 	s.wantRefusal("GALGO_TLS_CA_FILE=STAGING_CA me", "GALGO_TLS_CA_FILE changes")
+	s.wantRefusal("me --tls=false", "context prod has TLS for this server: leave the flag out")
+	s.wantRefusal("GALGO_TLS=true me --tls=false -a STAGING -t flag-secret", "leave out one of the two")
 	s.wantRefusal("me --tls-domain localhost", "--tls-domain")
 	s.wantRefusal("me -a STAGING -u ann", "context prod are for PROD")
 	s.wantRefusal("me -a STAGING --context prod -t flag-secret", "give only one of them")

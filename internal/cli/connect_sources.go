@@ -34,6 +34,7 @@ type sources struct {
 	contextName      string
 	selectedBy       string // selectedByFlag, selectedByVariable, or empty for galgo context use
 	sessions         map[string]profileSession
+	noTLS            bool // the command line has --tls=false
 }
 
 const selectedByFlag, selectedByVariable = "--context", "GALGO_CONTEXT"
@@ -57,7 +58,7 @@ func givenSources(e *env) (sources, error) {
 	}
 	var err error
 	variables.tls, err = tlsVariables(e)
-	return sources{flags: flags, variables: variables}, err
+	return sources{flags: flags, variables: variables, noTLS: g.noTLS}, err
 }
 
 func allSources(e *env) (sources, error) {

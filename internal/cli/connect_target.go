@@ -87,6 +87,9 @@ func (s sources) resolve(ignoreLogin bool) (t target, err error) {
 		t.transport, err = parseTransport(saved.transport)
 	}
 	s.chooseTLS(&t, saved, variablesApply)
+	if s.noTLS && t.tls.Enabled {
+		return t, refuseNoTLS(&t)
+	}
 	if keeper != nil && keeper.saved {
 		t.unprotected = checkProtection(t.tls, keeper)
 	}

@@ -7,6 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+
+	"github.com/spf13/pflag"
+
+	"galgo/client"
 )
 
 // tlsSettings say how the server's certificate is checked, and which one the client has. The profile stores them.
@@ -26,6 +30,31 @@ func (s *tlsSettings) flags(fs *flagSet) {
 	fs.BoolVar(&s.Insecure, "tls-insecure", s.Insecure, "accept any certificate: a man in the middle can read the password; implies --tls")
 	fs.StringVar(&s.CertFile, "tls-cert-file", s.CertFile, "PEM file of a client certificate; implies --tls, and signs in as its user if no other is given (GALGO_TLS_CERT_FILE)")
 	fs.StringVar(&s.KeyFile, "tls-key-file", s.KeyFile, "PEM file of that certificate's key, if it is not in the same file (GALGO_TLS_KEY_FILE)")
+}
+
+// tlsSwitch tells --tls=false from a command line without the flag.
+type tlsSwitch struct {
+	pflag.Value
+	of *globals
+}
+
+func (s *tlsSwitch) IsBoolFlag() bool { return true }
+
+func (s *tlsSwitch) Set(text string) error {
+	err := s.Value.Set(text)
+	s.of.noTLS = !s.of.tls.Enabled
+	return err
+}
+
+// refuseNoTLS is the error for --tls=false where something else asks for TLS. Obeying would send its secret in the clear.
+func refuseNoTLS(t *target) error {
+	switch {
+	case t.savedTLS != "":
+		return usagef("--tls=false, but %s has TLS for this server: leave the flag out, or forget that with galgo logout or galgo context delete", t.savedTLS)
+	case t.transport == client.QUIC:
+		return usagef("--tls=false, but QUIC always uses TLS: leave the flag out, or give --transport tcp")
+	}
+	return usagef("--tls=false, but another --tls flag or a GALGO_TLS variable asks for TLS: leave out one of the two")
 }
 
 // tlsVariables refuses an unknown value of GALGO_TLS, because whoever has set it probably relies on TLS.

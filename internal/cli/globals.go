@@ -28,6 +28,7 @@ type globals struct {
 	context      string
 	transport    string
 	tls          tlsSettings
+	noTLS        bool     // --tls=false
 	firstAddress int      // The nodes at the addresses before it are catching up.
 	anyNode      bool     // The command needs only the membership; see dialFirst.
 	advertised   []string // addresses of the nodes, which are tried after the given ones
@@ -46,6 +47,8 @@ func (g *globals) connectFlags(fs *flagSet) {
 	refuseEmpty(fs, "context") // An unset variable in a script must not select the context in use.
 	fs.StringVar(&g.transport, "transport", g.transport, "how to reach the server: tcp, quic or ws (GALGO_TRANSPORT; default tcp)")
 	g.tls.flags(fs)
+	flag := fs.Lookup("tls")
+	flag.Value = &tlsSwitch{flag.Value, g}
 	fs.StringVarP(&g.username, "username", "u", g.username, "user name (GALGO_USERNAME, IGGY_USERNAME)")
 	fs.StringVarP(&g.password, "password", "p", g.password, "password (GALGO_PASSWORD, IGGY_PASSWORD); prompted for if missing")
 	fs.StringVarP(&g.token, "token", "t", g.token, "personal access token, instead of user name and password (GALGO_TOKEN)")

@@ -50,6 +50,10 @@ func whileIdle(ctx context.Context, c *client.Client, stream, topic, group galgo
 	if err := check(0); err != nil {
 		return err
 	}
+	err := c.Admin().CheckSeek(ctx, stream, topic, group)
+	if err != nil && !isUnknownCall(err) { // A server without the call lets every member seek.
+		return err
+	}
 	return asMember(ctx, c, stream, topic, group, func([]uint32) error {
 		if err := check(1); err != nil { // another client joined concurrently
 			return err

@@ -32,6 +32,7 @@ func furnishReports(s *clienttest.Server) {
 	} {
 		s.Script(c, clienttest.OK([]byte("null")))
 	}
+	s.Script(wire.Command(adminapi.CheckSeek.Command), clienttest.OK(nil))
 	s.Script(wire.Command(adminapi.ListTokenLinks.Command), clienttest.OK([]byte("{}")))
 	connections, _ := json.Marshal(adminapi.ConnectionPage{Clients: []adminapi.Connection{
 		{Node: "n", ID: 7, Protocol: "iggy", Transport: "tcp", UserID: new(uint32(0)), User: "iggy", Address: "127.0.0.1:50000", Groups: []string{"workers"}},

@@ -27,8 +27,7 @@ func (a authorizer) administers(user uint32, prefix string) bool {
 
 // administersStream reports whether ACLs allow a user everything on every topic that a stream with this name can have.
 func (a authorizer) administersStream(user uint32, name string) bool {
-	plain := topicname.Join(name, "x")
-	return a.administers(user, plain[:len(plain)-1]) && a.administers(user, topicname.EscapedPrefix(name))
+	return a.administers(user, topicname.Prefix(name, "")) && a.administers(user, topicname.EscapedPrefix(name))
 }
 
 // passesOnStream reports whether ACLs let a user pass a rule on a stream, or on all streams.

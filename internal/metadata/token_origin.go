@@ -113,19 +113,10 @@ func (ut *userTable) SuccessorOf(u *User, old *Token, by uint64) *Token {
 	return nil
 }
 
-// TokensEndingWith returns the other tokens of a user that a deletion would end.
-func (ut *userTable) TokensEndingWith(u *User, d TokenDeletion) (ending []*Token) {
-	var successor *Token
-	gone := map[TokenHash]bool{}
-	for _, t := range ut.TokensByAge(u) {
-		switch {
-		case t.Name == d.Name:
-			gone[t.Hash], successor = true, ut.SuccessorOf(u, t, d.By)
-		case t != successor && t.Origin.Maker == MadeByToken && gone[t.Origin.Parent]:
-			gone[t.Hash], ending = true, append(ending, t)
-		}
-	}
-	return ending
+// ParentOf returns the token that has made another, if that still exists.
+func (ut *userTable) ParentOf(o TokenOrigin) (*Token, bool) {
+	parent, exists := ut.TokenWithHash(o.Parent)
+	return parent, exists && o.Maker == MadeByToken
 }
 
 // SuccessorOrigin returns the origin of the token that takes the place of this one.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"galgo"
+	"galgo/internal/broker/auth"
 	"galgo/internal/cluster/formation"
 	"galgo/internal/cluster/peer"
 	"galgo/internal/cluster/resize"
@@ -148,10 +150,10 @@ func (c *cluster) askToJoin(ctx context.Context, addresses []string, disk peer.D
 	for round := 0; ; round++ {
 		var denial, all error
 		for _, address := range addresses {
-			a, err := peer.Join(ctx, o, address, disk, request)
+			a, err := c.node.joinUnlessWellKnown(request, func(request []byte) (peer.Admission, error) { return peer.Join(ctx, o, address, disk, request) })
 			switch {
-			case err == nil:
-				return a, nil
+			case err == nil, errors.Is(err, ErrWellKnownPassword):
+				return a, err
 			case errors.Is(err, peer.ErrVersion):
 				err = fmt.Errorf("upgrade it first: %w", err)
 			case errors.Is(err, peer.ErrDenied):
@@ -197,6 +199,10 @@ func (c *cluster) answerWhileAsking(ctx context.Context) {
 // admit implements peer.Options.Admit.
 func (c *cluster) admit(ctx context.Context, request []byte) (peer.Admission, error) {
 	if s := c.services.Load(); s != nil && c.hasMetadata() {
+		request, guarded := bytes.CutPrefix(request, []byte(unlessWellKnown))
+		if guarded && c.node.engine.Current() && c.node.rootHas(auth.WellKnown) {
+			return peer.Admission{}, peer.Deny(ErrWellKnownPassword)
+		}
 		return s.Resize.Admit(ctx, request)
 	}
 	c.mu.Lock()

@@ -89,6 +89,8 @@ type Network interface {
 
 // Node is one running server.
 type Node struct {
+	rootChecks sync.Map // of bool, by rootCheck
+
 	// See Options.
 	passwordCost   auth.Params
 	extras         Extras
@@ -311,6 +313,7 @@ func (n *Node) serve(ctx, work context.Context, ready func(*Node)) error {
 	}
 	n.addr = listeners[0].Addr() // there is at least one, as the configuration was checked
 	n.announce()
+	n.warnOfUnnamedHosts(files)
 	shardLayoutOf(n).warn(n.log)
 	n.health.serves.Store(true)
 	if ready != nil {

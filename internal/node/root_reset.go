@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"galgo"
 	"galgo/internal/broker"
 	"galgo/internal/broker/auth"
+	"galgo/internal/cluster/peer"
+	"galgo/internal/cluster/resize"
 	"galgo/internal/metadata"
 	"galgo/internal/sys/clock"
 )
@@ -88,10 +91,33 @@ func (n *Node) secureCurrentRoot(ctx context.Context) error {
 // A node of a cluster cannot know the current password before it has caught up.
 func (n *Node) checkRootBeforeUpgrade() error {
 	upgrades := n.cluster == nil && !n.engine.View().Level().IsServed()
-	if upgrades && n.cfg.Root.Password == "" && Reachable(n.cfg.Listen()) && n.rootHas(auth.WellKnown) {
+	if upgrades && n.refusesWellKnown() && n.rootHas(auth.WellKnown) {
 		return refuseWellKnown()
 	}
 	return nil
+}
+
+// refusesWellKnown reports whether this node would not start while root has the well-known password.
+func (n *Node) refusesWellKnown() bool { return n.cfg.Root.Password == "" && Reachable(n.cfg.Listen()) }
+
+// unlessWellKnown precedes the request to join of a node that refusesWellKnown.
+const unlessWellKnown = "unless root has the well-known password:"
+
+// joinUnlessWellKnown has the cluster check root's password before the admission. Afterwards, a refusal would leave a member
+// that is down, and a cluster of two without its majority. A denial is only a text.
+func (n *Node) joinUnlessWellKnown(request []byte, join func([]byte) (peer.Admission, error)) (peer.Admission, error) {
+	if !n.refusesWellKnown() {
+		return join(request)
+	}
+	a, err := join(append([]byte(unlessWellKnown), request...))
+	switch {
+	case !errors.Is(err, peer.ErrDenied):
+	case strings.Contains(err.Error(), ErrWellKnownPassword.Error()):
+		return a, refuseWellKnown()
+	case strings.Contains(err.Error(), resize.NoAdmission): // The previous release does not know the condition.
+		return join(request)
+	}
+	return a, err
 }
 
 func refuseWellKnown() error {
@@ -113,7 +139,16 @@ func (n *Node) storedRoot() *metadata.User {
 	return root
 }
 
+// rootCheck is the verdict on a password. It is kept, because a check costs a slow hash.
+type rootCheck struct{ hash, password string }
+
 func (n *Node) rootHas(password string) bool {
-	same, _ := auth.Verify(n.storedRoot().PasswordHash, []byte(password)) // A hash that cannot be checked admits nobody.
+	check := rootCheck{n.storedRoot().PasswordHash, password}
+	verdict, known := n.rootChecks.Load(check)
+	if known {
+		return verdict == true
+	}
+	same, _ := auth.Verify(check.hash, []byte(password)) // A hash that cannot be checked admits nobody.
+	n.rootChecks.Store(check, same)
 	return same
 }

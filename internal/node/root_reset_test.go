@@ -141,3 +141,14 @@ func TestANodeAsksItsClusterForThePasswordOfRoot(t *testing.T) {
 		w.startWithRoot(2, outdated, config.Root{}).serves(w.T)
 	})
 }
+
+func TestANodeThatWouldRefuseTheWellKnownPasswordIsNotAdmitted(t *testing.T) {
+	c := strangers(t, 2)
+	c[0].Root, c[1].Root = wellKnownRoot, config.Root{}
+	c[1].Schemas.Address = "0.0.0.0:0" // The start ends before it binds that.
+	founder := upgraded(t, c[0])
+	_, err := begin(t, c[1], empty()).ends(t)
+	if count := founder.node.engine.View().CountNodes(); !errors.Is(err, ErrWellKnownPassword) || count != 1 {
+		t.Errorf("the start ends with %v, and the cluster has %d nodes", err, count)
+	}
+}

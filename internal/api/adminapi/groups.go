@@ -1,5 +1,7 @@
 package adminapi
 
+import "galgo"
+
 // The calls about consumer groups across their topics.
 var (
 	ListWholeGroups = define[GroupsRequest, GroupPage](Call{
@@ -8,7 +10,17 @@ var (
 	})
 	// GetWholeGroup has a counterpart in /v1 that explains a missing group.
 	GetWholeGroup = define[string, WholeGroup](Call{Command: 9048, Name: "consumer_group.get_whole", Bare: true})
+	// CheckSeek refuses a caller who may not move a group. In Iggy's protocol a seek is made of a member's commits, which
+	// are open to all who share the group, so a tool asks before it joins.
+	CheckSeek = define[GroupInTopic, None](Call{Command: 9160, Name: "consumer_group.check_seek"})
 )
+
+// GroupInTopic names a consumer group in one topic.
+type GroupInTopic struct {
+	Stream galgo.Identifier `json:"stream"`
+	Topic  galgo.Identifier `json:"topic"`
+	Group  galgo.Identifier `json:"group"`
+}
 
 // GroupsRequest selects whole groups.
 type GroupsRequest struct {

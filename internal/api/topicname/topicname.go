@@ -48,6 +48,20 @@ func Unescaped(stream, topic string) string {
 // EscapedPrefix returns the start of those names in a stream that need escaping.
 func EscapedPrefix(stream string) string { return EscapedMark + escape(stream) + "." }
 
+// Prefix returns how the names of a stream's topics begin if their own names begin with start, and need no escapes after it.
+func Prefix(stream, start string) string {
+	return strings.TrimSuffix(Join(stream, start+anyEnd), anyEnd)
+}
+
+// SplitPrefix is Split for the beginning of a name.
+func SplitPrefix(prefix string) (stream, start string, ok bool) {
+	stream, topic, ok := Split(prefix + anyEnd)
+	return stream, strings.TrimSuffix(topic, anyEnd), ok
+}
+
+// anyEnd completes a prefix to a name. It is never escaped.
+const anyEnd = "x"
+
 // Split is the inverse of Join. It also takes a name as people type it, without escapes, such as "my shop.orders".
 // It returns false for an empty name, for one with wrong escapes, and for one that is made of an id.
 func Split(name string) (stream, topic string, ok bool) {

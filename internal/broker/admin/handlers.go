@@ -91,6 +91,7 @@ var handlers = []Handler{
 	withCode(adminapi.ListAudit, Caller.AuditRecords),
 	withCode(adminapi.ListWholeGroups, Caller.listWholeGroups),
 	withCode(adminapi.GetWholeGroup, Caller.getWholeGroup),
+	withResult(adminapi.CheckSeek, Caller.checkSeek),
 }
 
 // Handler serves one call.

@@ -56,7 +56,7 @@ func (c Caller) changeRole(r adminapi.RoleChange, revoke bool) (none adminapi.Ro
 		return none, broker.ErrorOf(galgo.CodeTransientNotCommitted)
 	}
 	held, _ := role.Held(has)
-	return adminapi.RoleResult{Changed: changes, Roles: append([]adminapi.RoleGrant{}, held...), Notes: c.roleNotes(u, g, revoke)}, nil
+	return adminapi.RoleResult{Changed: changes, Roles: append([]adminapi.RoleGrant{}, held...), Notes: c.roleNotes(u, g, held, revoke)}, nil
 }
 
 func (c Caller) planRoleChange(u *metadata.User, named adminapi.RoleGrant, revoke bool) (g role.Grant, change policy.PrincipalChange, err error) {
@@ -77,42 +77,18 @@ func (c Caller) planRoleChange(u *metadata.User, named adminapi.RoleGrant, revok
 	change.Name = u.Name
 	has := c.View().Principal(u.Name).ListedACLs()
 	if revoke {
-		change.Remove, err = g.Removed(has, c.isGroupUsedIn)
+		change.Remove = g.Removed(has)
 	} else {
 		change.Add, err = g.Added(has)
 	}
 	return g, change, err
 }
 
-// isGroupUsedIn reports whether a topic that matches one of some patterns has a group or a queue that matches another.
-func (c Caller) isGroupUsedIn(name policy.ACL, topics []policy.ACL) bool {
-	if name.Resource != policy.ACLOnGroup {
-		return false
-	}
-	view := c.View()
-	for s := range view.Streams() {
-		for t := range view.Topics(s) {
-			used := false
-			for g := range view.ConsumerGroups(t) {
-				used = used || name.Matches(g.Name)
-			}
-			for q := range view.Queues().OfTopic(t.Stream, t.ID) {
-				used = used || name.Matches(q.Name)
-			}
-			e := broker.Entry{Stream: s, Topic: t}
-			if used && slices.ContainsFunc(topics, func(p policy.ACL) bool { return p.Matches(e.FullName()) }) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // notesMax keeps the result of a change with many names short.
 const notesMax = 10
 
 // roleNotes says where a user's access differs from what the change suggests, because of denials, permissions or other ACLs.
-func (c Caller) roleNotes(u *metadata.User, g role.Grant, revoked bool) (notes []string) {
+func (c Caller) roleNotes(u *metadata.User, g role.Grant, held []adminapi.RoleGrant, revoked bool) (notes []string) {
 	for text, x := range g.MainActions() {
 		e := c.View().Explain(u, netip.Addr{}, x)
 		switch {
@@ -124,7 +100,8 @@ func (c Caller) roleNotes(u *metadata.User, g role.Grant, revoked bool) (notes [
 			notes = append(notes, fmt.Sprintf("%v on the %v %s is not allowed: %s.", x.Operation, x.Resource, text, e.Reason))
 		}
 	}
-	if !revoked && g.Role.Takes(policy.ACLOnGroup) && c.View().IsConfined(u.Actor()) && !slices.ContainsFunc(c.View().Principal(u.Name).ACLs, usesGroup) {
+	hasRole := !revoked || slices.ContainsFunc(held, func(row adminapi.RoleGrant) bool { return row.Role == g.Role.Name })
+	if hasRole && g.Role.Takes(policy.ACLOnGroup) && c.View().IsConfined(u.Actor()) && !slices.ContainsFunc(c.View().Principal(u.Name).ACLs, usesGroup) {
 		notes = append(notes, "The user can use no consumer group, because none is named.")
 	}
 	if !revoked && !c.View().IsConfined(u.Actor()) {

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"galgo"
+	"galgo/internal/api/adminapi"
 	"galgo/internal/metadata"
 	"galgo/internal/metadata/schema"
 )
@@ -24,8 +25,8 @@ func (c *Change) linkedTokens(fields schema.Body) []slog.Attr {
 }
 
 func (c *Change) parentToken(o metadata.TokenOrigin) []slog.Attr {
-	parent, exists := c.view.TokenWithHash(o.Parent)
-	if !exists || o.Maker != metadata.MadeByToken {
+	parent, exists := c.view.ParentOf(o)
+	if !exists {
 		return nil
 	}
 	return []slog.Attr{slog.String("ends_with", parent.Name)}
@@ -36,9 +37,16 @@ func (c *Change) endingTokens(user galgo.Identifier, d metadata.TokenDeletion) [
 	if code != galgo.CodeOK { // The deletion will be refused.
 		return nil
 	}
+	links := map[string]adminapi.TokenLink{}
+	for t := range c.view.Tokens(u) {
+		parent, exists := c.view.ParentOf(t.Origin)
+		if exists {
+			links[t.Name] = adminapi.TokenLink{EndsWith: parent.Name, Succeeds: parent.Name == d.Name && t.Op == d.By}
+		}
+	}
 	var list []string
-	for _, t := range c.view.TokensEndingWith(u, d) {
-		list = append(list, quoteIfNeeded(t.Name))
+	for _, name := range adminapi.TokensEndingWith(links, d.Name) {
+		list = append(list, quoteIfNeeded(name))
 	}
 	if list == nil {
 		return nil

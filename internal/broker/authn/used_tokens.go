@@ -12,6 +12,8 @@ import (
 const (
 	// tokenUseSpan is how long a token counts as used after its last use. It covers a job that runs daily.
 	tokenUseSpan = 25 * time.Hour
+	// tokenUseStep is how precisely the last use of a token is known.
+	tokenUseStep = time.Minute
 	// tokenWarningMax is the longest forewarning of an expiry, as for a certificate.
 	tokenWarningMax = 14 * 24 * time.Hour
 	// shortTokenLife is the life up to which a token is taken to be short-lived by design. It is a day, and some slack.
@@ -26,6 +28,9 @@ type usedTokens struct {
 	firstOp uint64
 	started bool
 	byHash  map[metadata.TokenHash]tokenTimes
+
+	// noted has the time of each use that was recorded since the last survey, so that most requests need not take the lock.
+	noted sync.Map
 }
 
 // tokenTimes has zero for a token of unknown age, and for one that has not been used.
@@ -46,16 +51,23 @@ func (s *Service) NoteUse(t *metadata.Token) {
 		return
 	}
 	u, now := s.used, s.cfg.Clock.Now()
+	noted, _ := u.noted.Load(t.Hash)
+	last, known := noted.(time.Time)
+	if known && now.Sub(last) < tokenUseStep {
+		return
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	times := u.timesOf(t, now)
 	times.used = now
 	u.byHash[t.Hash] = times
+	u.noted.Store(t.Hash, now)
 }
 
 // UsedToken is an access token that has been used at this node lately, and that will expire.
 type UsedToken struct {
 	*metadata.Token
+	End time.Time
 	// ShortLived means that it was made for a day or less.
 	ShortLived bool
 	// Due means that it is time to replace it.
@@ -81,6 +93,7 @@ func (s *Service) UsedTokens() (inUse []UsedToken) {
 		}
 	}
 	u.byHash = kept
+	u.noted.Clear()
 	return inUse
 }
 
@@ -90,9 +103,9 @@ func judge(view *metadata.View, t *metadata.Token, appeared, now time.Time) Used
 	end := time.UnixMicro(int64(min(t.ExpiresAt, math.MaxInt64)))
 	life, left := end.Sub(appeared), end.Sub(now)
 	if life > shortTokenLife {
-		return UsedToken{Token: t, Due: left < min(tokenWarningMax, life/4)}
+		return UsedToken{Token: t, End: end, Due: left < min(tokenWarningMax, life/4)}
 	}
-	return UsedToken{Token: t, ShortLived: true, Due: left < life/10 && !hasFollower(view, t)}
+	return UsedToken{Token: t, End: end, ShortLived: true, Due: left < life/10 && !hasFollower(view, t)}
 }
 
 // hasFollower reports whether the user has got another token since, which lasts longer.

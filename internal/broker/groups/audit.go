@@ -36,11 +36,8 @@ func (d *seekDetector) isSeek(group uint64, r partition.StoreOffset, positioned 
 		d.stored = map[storedKey]uint64{}
 	}
 	d.stored[key] = r.Offset
-	return d.isDeclared(positioned) || known && r.Offset < last || !known && !d.polled.Load()
+	return d.commandLine.Load() && !positioned || known && r.Offset < last || !known && !d.polled.Load()
 }
-
-// isDeclared reports whether a write is a seek for certain. Programs also move back, or store before they poll.
-func (d *seekDetector) isDeclared(positioned bool) bool { return d.commandLine.Load() && !positioned }
 
 // actionSeekToStart is a seek to offset 0, which deletes the stored offset; see position.Before.
 const actionSeekToStart = "seek to start"

@@ -114,13 +114,12 @@ func (to *OffsetTarget) Expect(view *metadata.View, want Position) galgo.Code {
 }
 
 // StoreOffset writes an offset. done is called once, on a goroutine of the node, and must not block.
+//
+// It needs no right to seek. A partition takes a group's offset only from the member that owns it, and whoever may join shares
+// the group: a member also commits after a reconnect, skips what it cannot process, and goes back to repeat.
 func (c *Consumer) StoreOffset(to *OffsetTarget, offset uint64, done func(partition.OffsetReply)) {
 	store := to.store
 	store.Offset = offset
-	if c.seeks.isDeclared(to.positioned) && !c.maySeek(to) {
-		done(partition.OffsetReply{Code: galgo.CodeUnauthorized})
-		return
-	}
 	if c.seeks.expected || to.hasSession && c.seeks.isSeek(to.request.Group, store, to.positioned) {
 		done = c.audited("store offset", to, done, slog.Uint64("offset", offset))
 	}
@@ -143,7 +142,7 @@ func (c *Consumer) DeleteOffset(to *OffsetTarget, done func(partition.OffsetRepl
 	}))
 }
 
-// maySeek checks a write that is no commit of a member, and audits a refusal. OffsetTarget has checked a single consumer.
+// maySeek checks a deletion, which no member needs in order to commit, and audits a refusal. OffsetTarget has checked a single consumer.
 func (c *Consumer) maySeek(to *OffsetTarget) bool {
 	if to.consumer.Kind != galgo.ConsumerGroup {
 		return true

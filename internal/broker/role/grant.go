@@ -3,6 +3,7 @@ package role
 import (
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -53,7 +54,7 @@ func namesIn(g *adminapi.RoleGrant, resource policy.ACLResource) *[]string {
 // ACLs returns the ACLs of the grant, each once.
 func (g Grant) ACLs() (acls []policy.ACL) {
 	for _, p := range g.patterns {
-		acls = append(append(acls, g.Role.aclsOn(p)...), g.Role.impliedBy(p)...)
+		acls = append(acls, g.Role.allOn(p)...)
 	}
 	slices.SortFunc(acls, policy.CompareACLs)
 	return slices.Compact(acls)
@@ -88,8 +89,8 @@ func exampleOf(text string) string {
 
 // Added returns the ACLs of the grant that a user lacks.
 func (g Grant) Added(has policy.ACLList) ([]policy.ACL, error) {
-	isOwnGroup := func(h holding) bool { return h.role == g.Role && h.pattern.Resource == group }
-	if g.Role.NeedsGroup && !g.names(group) && !slices.ContainsFunc(holdings(has), isOwnGroup) {
+	isOwnGroup := func(p policy.ACL) bool { return p.Resource == group && containsAll(has, g.Role.allOn(p)) }
+	if g.Role.NeedsGroup && !g.names(group) && !slices.ContainsFunc(patternsOf(has), isOwnGroup) {
 		return nil, fmt.Errorf("the role %s needs the name of a queue, or a prefix", g.Role.Name)
 	}
 	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return contains(has, acl) }), nil
@@ -99,39 +100,16 @@ func (g Grant) names(resource policy.ACLResource) bool {
 	return slices.ContainsFunc(g.patterns, func(p policy.ACL) bool { return p.Resource == resource })
 }
 
-// Removed returns the ACLs that a user loses with the grant. Those that its other roles need stay.
-//
-// ACLs do not say which group was granted with which topic. So while the user keeps the role on another topic, a group or a
-// transactional id stays if it is the user's only one, or if inUse says that it is used with one of those topics.
-func (g Grant) Removed(has policy.ACLList, inUse func(name policy.ACL, topics []policy.ACL) bool) ([]policy.ACL, error) {
-	revoked, implied := setOf(g.patterns), g.impliedPatterns()
-	held := slices.DeleteFunc(holdings(has), func(h holding) bool { return h.role == g.Role && implied[h.pattern] })
-	var otherTopics []policy.ACL
-	count := map[policy.ACLResource]int{}
-	for _, h := range held {
-		if h.role == g.Role && h.pattern.Resource == topic && !revoked[h.pattern] {
-			otherTopics = append(otherTopics, h.pattern)
-		}
-		if h.role == g.Role {
-			count[h.pattern.Resource]++
+// Removed returns the ACLs that a user loses with the grant: the role ends on every name of the grant, and on no other.
+// What the user's other roles need stays, unless they are only a part of this one.
+func (g Grant) Removed(has policy.ACLList) []policy.ACL {
+	revoked, implied, needed := setOf(g.patterns), g.impliedPatterns(), map[policy.ACL]bool{}
+	for _, h := range holdings(has, g) {
+		if h.role != g.Role || !revoked[h.pattern] && !implied[h.pattern] {
+			maps.Copy(needed, setOf(h.role.allOn(h.pattern)))
 		}
 	}
-	needed := map[policy.ACL]bool{}
-	for _, h := range held {
-		p := h.pattern
-		isShared := p.Resource != topic && g.names(topic) && len(otherTopics) > 0
-		switch {
-		case !revoked[p]:
-		case h.role == g.Role && !(isShared && (count[p.Resource] == 1 || inUse(p, otherTopics))):
-			continue
-		case h.role != g.Role && h.role.includes(g.Role, p.Resource):
-			return nil, fmt.Errorf("the user has the role %s on the %v %s, which includes %s; revoke that", h.role.Name, p.Resource, textOf(p), g.Role.Name)
-		}
-		for _, acl := range append(h.role.aclsOn(p), h.role.impliedBy(p)...) {
-			needed[acl] = true
-		}
-	}
-	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return needed[acl] || !contains(has, acl) }), nil
+	return slices.DeleteFunc(g.ACLs(), func(acl policy.ACL) bool { return needed[acl] || !contains(has, acl) })
 }
 
 // impliedPatterns returns the patterns that come with those of the grant, such as all groups for an admin of all topics.
@@ -156,4 +134,8 @@ func setOf(acls []policy.ACL) map[policy.ACL]bool {
 func contains(l policy.ACLList, acl policy.ACL) bool {
 	_, found := slices.BinarySearchFunc(l, acl, policy.CompareACLs)
 	return found
+}
+
+func containsAll(l policy.ACLList, acls []policy.ACL) bool {
+	return !slices.ContainsFunc(acls, func(acl policy.ACL) bool { return !contains(l, acl) })
 }

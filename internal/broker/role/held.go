@@ -13,30 +13,72 @@ type holding struct {
 	pattern policy.ACL
 }
 
-// holdings leaves out a role that another one on the same pattern includes, as that of a viewer includes a monitor's.
-func holdings(has policy.ACLList) (all []holding) {
-	var last policy.ACL
-	for _, acl := range has {
-		pattern := patternOf(acl)
-		if acl.Deny || acl.Host != "" || pattern == last {
-			continue
-		}
-		last = pattern
-		whole := wholeRoles(has, pattern)
-		for _, r := range whole {
-			if !slices.ContainsFunc(whole, func(other *Role) bool { return other != r && other.includes(r, pattern.Resource) }) {
-				all = append(all, holding{r, pattern})
+// holdings returns the roles that explain the ACLs of a user. asked is a grant about which the caller asks, or zero: where
+// several explanations fit, its role is taken to be held, and its groups to be in use by no other role.
+func holdings(has policy.ACLList, asked Grant) (all []holding) {
+	patterns, askedOn, hasGroup := patternsOf(has), setOf(asked.patterns), map[*Role]bool{}
+	explain := func(p policy.ACL) []*Role {
+		return rolesOn(has, p, func(r *Role) bool { return hasGroup[r] && p.Resource == topic || r == asked.Role && askedOn[p] })
+	}
+	for _, p := range patterns {
+		if p.Resource == group && !askedOn[p] {
+			for _, r := range explain(p) {
+				hasGroup[r] = true
 			}
+		}
+	}
+	for _, p := range patterns {
+		for _, r := range explain(p) {
+			all = append(all, holding{r, p})
 		}
 	}
 	return all
 }
 
+func patternsOf(has policy.ACLList) (patterns []policy.ACL) {
+	for _, acl := range has {
+		if !acl.Deny && acl.Host == "" {
+			patterns = append(patterns, patternOf(acl))
+		}
+	}
+	return slices.Compact(patterns)
+}
+
+// coincidental has the roles whose ACLs on a pattern can be the sum of others, the least likely to have been granted first.
+var coincidental = []string{"worker", "consumer", "viewer"}
+
+// rolesOn leaves out a role that others add up to, unless it is known to be meant, and one that a single other includes.
+func rolesOn(has policy.ACLList, pattern policy.ACL, isMeant func(*Role) bool) []*Role {
+	whole := wholeRoles(has, pattern)
+	for _, name := range coincidental {
+		i := slices.IndexFunc(whole, func(r *Role) bool { return r.Name == name })
+		if i >= 0 && !isMeant(whole[i]) && isSumOfOthers(has, pattern, whole[i], whole) {
+			whole = slices.Delete(whole, i, i+1)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(whole), func(r *Role) bool {
+		return slices.ContainsFunc(whole, func(other *Role) bool { return other != r && other.includes(r, pattern.Resource) })
+	})
+}
+
+func isSumOfOthers(has policy.ACLList, pattern policy.ACL, r *Role, whole []*Role) bool {
+	var sum []policy.ACL
+	if containsAll(has, seeCluster) { // It has ACLs on all groups.
+		sum = slices.Clone(seeCluster)
+	}
+	for _, other := range whole {
+		if other != r {
+			sum = append(sum, other.allOn(pattern)...)
+		}
+	}
+	slices.SortFunc(sum, policy.CompareACLs)
+	return containsAll(sum, r.allOn(pattern))
+}
+
 func wholeRoles(has policy.ACLList, pattern policy.ACL) (whole []*Role) {
-	lacks := func(acl policy.ACL) bool { return !contains(has, acl) }
 	for i := range All {
 		r := &All[i]
-		if r.Takes(pattern.Resource) && !slices.ContainsFunc(r.aclsOn(pattern), lacks) && !slices.ContainsFunc(r.impliedBy(pattern), lacks) {
+		if r.Takes(pattern.Resource) && containsAll(has, r.allOn(pattern)) {
 			whole = append(whole, r)
 		}
 	}
@@ -45,7 +87,7 @@ func wholeRoles(has policy.ACLList, pattern policy.ACL) (whole []*Role) {
 
 // Held returns one row for each role whose ACLs a user has, however it has got them, and the ACLs that belong to no role.
 func Held(has policy.ACLList) (rows []adminapi.RoleGrant, others []policy.ACL) {
-	held, shown := holdings(has), map[policy.ACL]bool{}
+	held, shown := holdings(has, Grant{}), map[policy.ACL]bool{}
 	for i := range All {
 		g := Grant{Role: &All[i]}
 		for _, h := range held {

@@ -51,14 +51,13 @@ func topicPrefixes(typed string) ([]policy.ACL, error) {
 	if typed == topicname.DefaultStream+"." {
 		return nil, errors.New("the names of the topics in the stream " + topicname.DefaultStream + " have no common prefix; name each topic, or a prefix of its name")
 	}
-	const anyEnd = "x"
-	stream, rest, ok := topicname.Split(typed + anyEnd)
+	stream, start, ok := topicname.SplitPrefix(typed)
 	if !ok {
 		return nil, fmt.Errorf("no topic can have a name that begins with %.255q", typed)
 	}
-	prefix := policy.ACL{Resource: topic, Prefixed: true, Name: strings.TrimSuffix(topicname.Join(stream, rest), anyEnd)}
+	prefix := policy.ACL{Resource: topic, Prefixed: true, Name: topicname.Prefix(stream, start)}
 	escaped := policy.ACL{Resource: topic, Prefixed: true, Name: topicname.EscapedPrefix(stream)}
-	if rest != anyEnd || stream == topicname.DefaultStream || prefix == escaped {
+	if start != "" || stream == topicname.DefaultStream || prefix == escaped {
 		return []policy.ACL{prefix}, nil
 	}
 	return []policy.ACL{prefix, escaped}, nil

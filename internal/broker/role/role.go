@@ -99,9 +99,9 @@ func Find(name string) (*Role, error) {
 // Takes reports whether a grant of the role can name resources of a kind.
 func (r *Role) Takes(resource policy.ACLResource) bool { return r.named[resource] != nil }
 
-// aclsOn returns the role's ACLs on one pattern, without those that it implies.
-func (r *Role) aclsOn(pattern policy.ACL) []policy.ACL {
-	return allowing(pattern, r.named[pattern.Resource])
+// allOn returns the role's ACLs on one pattern, and those that come with them.
+func (r *Role) allOn(pattern policy.ACL) []policy.ACL {
+	return append(allowing(pattern, r.named[pattern.Resource]), r.impliedBy(pattern)...)
 }
 
 // impliedBy returns the ACLs that come with the role on one pattern.

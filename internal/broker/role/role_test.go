@@ -10,7 +10,7 @@ import (
 	"galgo/internal/metadata/policy"
 )
 
-// change applies steps such as "+consumer shop.orders @billing #tx". The group "used" counts as in use.
+// change applies steps such as "+consumer shop.orders @billing #tx".
 func change(has policy.ACLList, steps ...string) (policy.ACLList, error) {
 	for _, step := range steps {
 		words := strings.Split(step[1:], " ")
@@ -30,7 +30,7 @@ func change(has policy.ACLList, steps ...string) (policy.ACLList, error) {
 		if err == nil && step[0] == '+' {
 			added, err = g.Added(has)
 		} else if err == nil {
-			removed, err = g.Removed(has, func(name policy.ACL, _ []policy.ACL) bool { return name.Name == "used" })
+			removed = g.Removed(has)
 		}
 		if err != nil {
 			return has, err
@@ -43,27 +43,39 @@ func change(has policy.ACLList, steps ...string) (policy.ACLList, error) {
 
 func TestRolesReadBackAsTheyWereGranted(t *testing.T) {
 	for steps, want := range map[string]string{
-		"+producer shop.* #tx-*":                         "[{producer [shop.*] [] [tx-*]}]",
-		"+Consumer a.b @g,+worker a.c @q":                "[{consumer [a.b] [g] []} {worker [a.c] [q] []}]",
-		"+consumer a.b @g,+worker a.b @q":                "[{consumer [a.b] [g] []} {worker [a.b] [q] []}]",
-		"+viewer":                                        "[{viewer [*] [] []}]",
-		"+viewer a.*,+monitor":                           "[{viewer [a.*] [] []} {monitor [*] [] []}]",
-		"+admin":                                         "[{admin [*] [] []}]",
-		"+admin a.* @a-*":                                "[{admin [a.*] [a-*] []}]",
-		"+consumer my~shop.*":                            "[{consumer [_x.my_20shop.*] [] []}]",
-		"+consumer a.größe":                              "[{consumer [_x.a.gr_c3_b6_c3_9fe] [] []}]",
-		"+producer a.b,+consumer a.b,-consumer a.b":      "[{producer [a.b] [] []}]",
-		"+consumer a.b @g,+worker a.b @q,-worker a.b @q": "[{consumer [a.b] [g] []}]",
-		"+viewer a.b,+monitor a.c,-viewer a.b":           "[{monitor [a.c] [] []}]",
-		"+viewer a.b,+consumer a.c @g,-viewer a.b":       "[{consumer [a.c] [g] []}]",
-		"+admin,+admin a.*,-admin":                       "[{admin [a.*] [] []}]",
-		"+viewer,+viewer a.b,-viewer":                    "[{viewer [a.b] [] []}]",
-		"+consumer a.b a.c @g,-consumer a.b @g":          "[{consumer [a.c] [g] []}]",
-		"+consumer a.b a.c @g @h,-consumer a.b @g":       "[{consumer [a.c] [h] []}]",
-		"+consumer a.b a.c @used @h,-consumer a.b @used": "[{consumer [a.c] [h used] []}]",
-		"+consumer a.b @g,-consumer @g":                  "[{consumer [a.b] [] []}]",
-		"+worker a.b @q,+worker a.c":                     "[{worker [a.b a.c] [q] []}]",
-		"+producer a.b,-consumer a.b":                    "[{producer [a.b] [] []}]",
+		"+producer shop.* #tx-*":                                        "[{producer [shop.*] [] [tx-*]}]",
+		"+Consumer a.b @g,+worker a.c @q":                               "[{consumer [a.b] [g] []} {worker [a.c] [q] []}]",
+		"+consumer a.b @g,+worker a.b @q":                               "[{consumer [a.b] [g] []} {worker [a.b] [q] []}]",
+		"+viewer":                                                       "[{viewer [*] [] []}]",
+		"+viewer a.*,+monitor":                                          "[{viewer [a.*] [] []} {monitor [*] [] []}]",
+		"+admin":                                                        "[{admin [*] [] []}]",
+		"+admin a.* @a-*":                                               "[{admin [a.*] [a-*] []}]",
+		"+consumer my~shop.*":                                           "[{consumer [_x.my_20shop.*] [] []}]",
+		"+consumer a.größe":                                             "[{consumer [_x.a.gr_c3_b6_c3_9fe] [] []}]",
+		"+producer a.b,+consumer a.b,-consumer a.b":                     "[{producer [a.b] [] []}]",
+		"+consumer a.b @g,+worker a.b @q,-worker a.b @q":                "[{consumer [a.b] [g] []}]",
+		"+viewer a.b,+monitor a.c,-viewer a.b":                          "[{monitor [a.c] [] []}]",
+		"+viewer a.b,+consumer a.c @g,-viewer a.b":                      "[{consumer [a.c] [g] []}]",
+		"+admin,+admin a.*,-admin":                                      "[{admin [a.*] [] []}]",
+		"+viewer,+viewer a.b,-viewer":                                   "[{viewer [a.b] [] []}]",
+		"+consumer a.b a.c @g,-consumer a.b @g":                         "[{consumer [a.c] [] []}]",
+		"+consumer a.b a.c @g,-consumer a.b":                            "[{consumer [a.c] [g] []}]",
+		"+consumer a.b @g,+monitor a.b":                                 "[{consumer [a.b] [g] []} {monitor [a.b] [] []}]",
+		"+consumer a.b @g,+monitor a.b,-consumer a.b @g":                "[{monitor [a.b] [] []}]",
+		"+consumer a.b,+monitor a.b,-consumer a.b":                      "[{monitor [a.b] [] []}]",
+		"+consumer a.b @g,+monitor a.b,-monitor a.b":                    "[{consumer [a.b] [g] []}]",
+		"+consumer * @*,+monitor":                                       "[{consumer [*] [*] []} {monitor [*] [] []}]",
+		"+consumer * @*,+monitor,-consumer * @*":                        "[{monitor [*] [] []}]",
+		"+worker a.b @q,+monitor a.b,-worker a.b @q":                    "[{monitor [a.b] [] []}]",
+		"+worker a.b @q,+producer a.b":                                  "[{producer [a.b] [] []} {worker [a.b] [q] []}]",
+		"+worker a.b @q,+producer a.b,-worker a.b @q":                   "[{producer [a.b] [] []}]",
+		"+consumer a.b @g,+worker a.b @q,+monitor a.b,-consumer a.b @g": "[{worker [a.b] [q] []} {monitor [a.b] [] []}]",
+		"+viewer,-monitor":                                              "[{viewer [*] [] []}]",
+		"+viewer,+consumer * @g,-consumer * @g":                         "[{viewer [*] [] []}]",
+		"+consumer a.b a.c @g @h,-consumer a.b @g":                      "[{consumer [a.c] [h] []}]",
+		"+consumer a.b @g,-consumer @g":                                 "[{consumer [a.b] [] []}]",
+		"+worker a.b @q,+worker a.c":                                    "[{worker [a.b a.c] [q] []}]",
+		"+producer a.b,-consumer a.b":                                   "[{producer [a.b] [] []}]",
 	} {
 		has, err := change(nil, strings.Split(steps, ",")...)
 		rows, others := Held(has)
@@ -98,7 +110,6 @@ func TestGrantsThatCannotMeanWhatTheySayAreRefused(t *testing.T) {
 		"+worker a.b":       "needs the name of a queue",
 		"+viewer a.b @g":    "takes no group",
 		"+consumer a.b #tx": "takes no transactional id",
-		"+viewer,-monitor":  "has the role viewer",
 	} {
 		_, err := change(nil, strings.Split(steps, ",")...)
 		if !strings.Contains(fmt.Sprint(err), want) {

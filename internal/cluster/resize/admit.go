@@ -68,11 +68,14 @@ func JoinRequest(self topology.NodeInfo, replace bool) []byte {
 	return topology.NodeOp{Step: topology.NodeAdmit, Replace: replace, NodeInfo: self}.Encode()
 }
 
+// NoAdmission begins the denial of a request that a node cannot read.
+const NoAdmission = "the request admits no node"
+
 // Admit implements peer.Options.Admit.
 func (s *Service) Admit(ctx context.Context, request []byte) (peer.Admission, error) {
 	o, err := topology.DecodeNodeOp(request)
 	if err != nil || o.Step != topology.NodeAdmit {
-		return peer.Admission{}, peer.Deny(fmt.Errorf("the request admits no node: %v", err))
+		return peer.Admission{}, peer.Deny(fmt.Errorf("%s: %v", NoAdmission, err))
 	}
 	current, v := s.o.Engine.Current(), s.o.Engine.View()
 	former, known := v.NodeNamed(o.Name)

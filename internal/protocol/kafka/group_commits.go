@@ -86,6 +86,9 @@ type commitCall struct {
 	forbidden bool        // The user may not use the group in some topic.
 }
 
+// isFromOutside reports whether a commit names no member of its group.
+func isFromOutside(generation int32, member string) bool { return generation < 0 || member == "" }
+
 // run returns the error of the whole request. After one the call must not be read, because the host may still write to it.
 func (call *commitCall) run(r *request, group string) *kerr.Error {
 	err := r.mayCallGroup(group)

@@ -49,7 +49,7 @@ func offsetCommit(r *request, q *kmsg.OffsetCommitRequest) kmsg.Response {
 			list = append(list, c)
 		}
 	}
-	p.call.list, p.call.fromOutside = list, q.Generation < 0 || q.MemberID == ""
+	p.call.list, p.call.fromOutside = list, isFromOutside(q.Generation, q.MemberID)
 	err := p.call.run(r, q.Group)
 	if p.call.fromOutside && (r.link.committedIn.enter(q.Group, r.conn.Begun()) || err == nil && p.seeks || err != nil && r.isSeekIn(view, q.Group, list)) {
 		r.auditOffsets(q.Group, list, err, r.committed(q))

@@ -14,6 +14,8 @@ import (
 	"galgo/internal/api/permission"
 	"galgo/internal/broker/dispatch"
 	"galgo/internal/metadata"
+	"galgo/internal/metadata/policy"
+	"galgo/internal/metadata/queues"
 	"galgo/internal/partition/queue"
 	"galgo/internal/protocol/kafka/gaps"
 	"galgo/internal/protocol/kafka/share"
@@ -136,7 +138,11 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 	var changes []dispatch.Change
 	if !d.failed() {
 		q, refusal := ensureQueue(r, g.name, t)
-		if d, result.TopicID = refusal, topicID(t); !d.failed() {
+		d, result.TopicID = refusal, topicID(t)
+		if !d.failed() {
+			d = g.checkReset(r, t, q, item.Partitions)
+		}
+		if !d.failed() {
 			changes = startsOf(r, t, q)
 		}
 	}
@@ -157,6 +163,28 @@ func (g *shareGroup) seekQueue(r *request, item kmsg.AlterShareGroupOffsetsReque
 		result.Partitions = append(result.Partitions, kmsg.AlterShareGroupOffsetsResponseTopicPartition{Partition: p.Partition, ErrorCode: outcome.code, ErrorMessage: outcome.text})
 	}
 	return result
+}
+
+// checkReset keeps a reader from changing the jobs in the queue of another user. Kafka asks only for Read, which every worker
+// has. That stays enough in a share group that the user has made, and for a reset that changes no job.
+func (g *shareGroup) checkReset(r *request, t *metadata.Topic, q *queues.Queue, starts []kmsg.AlterShareGroupOffsetsRequestTopicPartition) apiError {
+	changesJobs := func(start kmsg.AlterShareGroupOffsetsRequestTopicPartition) bool {
+		p, exists := g.view.Partition(t, uint32(start.Partition))
+		if !exists {
+			return false
+		}
+		status := g.seen[p.Group] // It has no epoch if the partition is unavailable.
+		return status.Epoch == 0 || status.IsUsed() || status.Failed > 0 || uint64(start.StartOffset) > p.EpochBase()
+	}
+	if q.Creator == r.session.Actor || !slices.ContainsFunc(starts, changesJobs) {
+		return apiError{}
+	}
+	err := r.conn.View().AuthorizeQueueManager(r.session.Actor, policy.ACLDelete, t, q.Name)
+	if err != nil {
+		r.refuseGroup(q.Name)
+		return newAPIError(kerr.GroupAuthorizationFailed, "another user has created the share group, and %s", detailOf(err))
+	}
+	return apiError{}
 }
 
 // warnOfSkip precedes a seek. Kafka's requests cannot be forced, so unfinished messages only cause a warning.

@@ -205,7 +205,7 @@ func commitInTransaction(r *request, q *kmsg.TxnOffsetCommitRequest, list []comm
 	for i := range list {
 		list[i].Transaction = proof.Begun
 	}
-	call := commitCall{list: list, fromOutside: q.Generation < 0 || q.MemberID == "", check: func(h *groupHost) *kerr.Error { return h.Group().MayCommitInTransaction(q) }}
+	call := commitCall{list: list, fromOutside: isFromOutside(q.Generation, q.MemberID), check: func(h *groupHost) *kerr.Error { return h.Group().MayCommitInTransaction(q) }}
 	return call.run(r, q.Group)
 }
 

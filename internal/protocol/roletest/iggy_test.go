@@ -400,6 +400,11 @@ func adminCommands(w *World) (commands []command) {
 	return commands
 }
 
+func asJSON(id galgo.Identifier) string {
+	text, _ := json.Marshal(id)
+	return string(text)
+}
+
 func adminCallsOnTopics() []adminCall {
 	const (
 		topic      = `{"topic":"` + Topic + `"`
@@ -418,6 +423,7 @@ func adminCallsOnTopics() []adminCall {
 		{"partition.move", string(move), noCluster},
 		{"consumer_group.list_whole", "{}", looks("billing")},
 		{"consumer_group.get_whole", `"{group}"`, Traits{Harmless: true, Hidden: "not found"}},
+		{"consumer_group.check_seek", `{"stream":` + asJSON(shop) + `,"topic":` + asJSON(orders) + `,"group":` + asJSON(galgo.NamedID("{group}")) + "}", harmless},
 		{"consumer_group.commit_start", group + "}", changes},
 		{"transaction.list", "{}", looks("theirs")},
 		{"transaction.abort", `{"id":"theirs","number":{number}}`, changes},

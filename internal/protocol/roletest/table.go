@@ -39,8 +39,6 @@ type Traits struct {
 	AsMember bool
 	// RootOnly says why an admin is refused.
 	RootOnly string
-	// ExceptFor names a reader whom the call lets change another user's group or queue, against the promise.
-	ExceptFor string
 }
 
 // Result is the outcome of a call.
@@ -102,8 +100,6 @@ func (c Call) remark() string {
 	switch {
 	case c.RootOnly != "":
 		return " (only root: " + c.RootOnly + ")"
-	case c.ExceptFor != "":
-		return " (an exception: " + c.ExceptFor + " changes what another user has made)"
 	case c.Ends != "":
 		return fmt.Sprintf(" (ends with %q)", c.Ends)
 	}
@@ -217,10 +213,7 @@ func (w *World) checkPromises(c Call, u *User, r Result, verdict string, changed
 		}
 	case "consumer", "worker", "read_topic", "poll_messages":
 		ofOthers := slices.DeleteFunc(changed, func(name string) bool { return owners[name] == "" || owners[name] == u.Name })
-		switch {
-		case u.Name == c.ExceptFor && len(ofOthers) == 0:
-			w.t.Errorf("%s changes nothing of another user for %s; remove the exception from its row", c.title(), u.Name)
-		case u.Name != c.ExceptFor && len(ofOthers) > 0 && !c.AsMember:
+		if len(ofOthers) > 0 && !c.AsMember {
 			w.t.Errorf("%s lets %s, who may only read, change %q of another user", c.title(), u.Name, ofOthers)
 		}
 	}

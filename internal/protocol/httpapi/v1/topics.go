@@ -34,7 +34,7 @@ type topic struct {
 	Protected      bool              `json:"protected,omitempty"`
 	Paused         bool              `json:"retention_paused,omitempty"`
 	Rate           *rate             `json:"rate,omitempty"`
-	Retention      retention         `json:"retention"`
+	Retention      *retention        `json:"retention,omitempty"`
 	Options        map[string]string `json:"options,omitzero"`
 	Changeable     []string          `json:"changeable_options,omitzero"`
 	Partitions     []topicPartition  `json:"partitions,omitzero"`
@@ -98,7 +98,7 @@ func topicRow(q *broker.Query, e broker.Entry) topic {
 	return topic{
 		Stream: e.Stream.Name, StreamID: e.Stream.ID, ID: e.Topic.ID, Name: e.Topic.Name, CreatedAt: timestamp(e.Topic.CreatedAt),
 		PartitionCount: e.Topic.Partitions, Groups: e.Topic.ConsumerGroups, Messages: sum.Messages, Size: sum.Bytes, CatchingUp: sum.CatchingUp,
-		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: retentionOf(q, e.Topic), Restoring: restoring, Paused: paused,
+		FullName: e.FullName(), KeyHash: e.Topic.Options.KeyHash.String(), Rate: rateOf(q, e.Topic), Retention: optional(retentionOf(q, e.Topic), q.May(metadata.RuleDescribeConfigs, e)), Restoring: restoring, Paused: paused,
 		Mirror: q.MirrorOf(e.Topic), Protected: q.View().IsProtected(e.Topic), TopicRetention: broker.TopicRetention{Tier: sum.Tier},
 		Can: rights{
 			"read": q.May(metadata.RulePoll, e), "send": q.May(metadata.RuleSend, e),
@@ -126,12 +126,15 @@ func getTopic(r *request) error {
 		return err
 	}
 	t := topicRow(q, e)
-	t.Options, err = optionsOf(e.Topic)
+	if q.May(metadata.RuleDescribeConfigs, e) {
+		t.Options, err = optionsOf(e.Topic)
+		t.TopicRetention, t.Changeable = q.Retention(e.Topic), changeableOptions()
+		t.Description = topics.RulesOf(r.Conn).Resolve(e.Topic).Describe()
+	}
 	if err != nil {
 		return err
 	}
-	t.TopicRetention, t.Changeable, t.Partitions = q.Retention(e.Topic), changeableOptions(), []topicPartition{}
-	t.Description = topics.RulesOf(r.Conn).Resolve(e.Topic).Describe()
+	t.Partitions = []topicPartition{}
 	replicas := q.Replicas(e)
 	t.Replicas = replicas.Replicas
 	for f := range q.PartitionStats(e) {

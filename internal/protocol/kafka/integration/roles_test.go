@@ -222,10 +222,6 @@ func groupRows(w *roletest.World) (calls []roletest.Call) {
 
 func queueRows(w *roletest.World) (calls []roletest.Call) {
 	for _, queue := range []string{"ship", "mail"} {
-		seeks := changesState
-		if queue == "ship" { // Kafka asks for the same ACL to seek in a share group as to receive from it.
-			seeks.ExceptFor = "worker"
-		}
 		leave := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: queue, MemberID: workerID, MemberEpoch: -1}
 		// Each session has a connection of its own, which stays open, because its end would release the job at some later time.
 		receive := func(u *roletest.User) (*worker, *kafkatest.Conn, roletest.Result) {
@@ -239,7 +235,7 @@ func queueRows(w *roletest.World) (calls []roletest.Call) {
 			callOf(queue, &kmsg.ListGroupsRequest{Version: 5}, looksAt(queue)),
 			callOf(queue, &kmsg.ShareGroupDescribeRequest{Version: 1, GroupIDs: []string{queue}}, onlyLooks),
 			callOf(queue, shareOffsetsOf(queue), looksAt(roleTopic)),
-			callOf(queue, shareSeekOf(queue, roleTopic, 4), seeks),
+			callOf(queue, shareSeekOf(queue, roleTopic, 4), changesState),
 			callOf(queue, shareDeletionOf(queue, roleTopic), changesState),
 			callOf(queue, &kmsg.DeleteGroupsRequest{Version: 2, Groups: []string{queue}}, changesState),
 			stepsOf(kmsg.ShareGroupHeartbeat, queue, asMember, func(u *roletest.User) roletest.Result {

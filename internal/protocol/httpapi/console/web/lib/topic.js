@@ -27,8 +27,10 @@ export function joinName(stream, name) {
   return splitName(full).stream === stream ? full : `${stream} / ${name}`;
 }
 
-/** @param {Retention} retention */
-export function retentionText({ message_expiry, max_topic_size, compaction, keeps_unread }) {
+/** @param {Retention} [retention] is absent for a user who may not see the topic's settings */
+export function retentionText(retention) {
+  if (!retention) return 'hidden';
+  const { message_expiry, max_topic_size, compaction, keeps_unread } = retention;
   const limits = [message_expiry.replace(/^(\d+)(\D+)$/, '$1 $2').replace(/ m$/, ' min'), max_topic_size].filter((limit) => limit !== 'unlimited');
   return [limits.join(' or '), keeps_unread && 'keeps unread', compaction && 'compacted'].filter(Boolean).join(', ') || 'unlimited';
 }

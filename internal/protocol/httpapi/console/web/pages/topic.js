@@ -84,7 +84,7 @@ function Details({ topic }) {
   const change = (text, dialog) =>
     html`<${Button} may=${topic.can.manage} right=${needed.topicAdmin} onClick=${opens(dialog, { topic })}>${text}<//>`;
   const facts = [
-    ...topic.settings.map(settingFact),
+    ...(topic.settings ?? []).map(settingFact),
     ['full name', topic.full_name],
     ['stream', html`<a href=${href(streamPath(streamOf(topic)))}>${label(topic.stream)}</a>`],
     ['id', `${topic.id} in stream ${topic.stream_id}`],
